@@ -44,21 +44,40 @@ func TestFuturesEndWithTheGroup(t *testing.T) {
 	}
 }
 
+// forgetful is a group whose library has ended: it takes calls by chance, and never answers those.
+func forgetful(t *testing.T) *Group {
+	_, tr := raft.NewInmemTransport("n")
+	c := raft.DefaultConfig()
+	c.LocalID, c.LogOutput, c.BatchApplyCh = "n", io.Discard, true
+	r, err := raft.NewRaft(c, &raft.MockFSM{}, raft.NewInmemStore(), raft.NewInmemStore(), raft.NewInmemSnapshotStore(), tr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Shutdown().Error(); err != nil {
+		t.Fatal(err)
+	}
+	g := newGroup(&Host{cfg: Config{NodeID: "n", Logger: slog.New(slog.DiscardHandler)}}, 7)
+	g.raft, g.transport = r, guarded{peers: &progress{}}
+	return g
+}
+
+// Nobody goes on waiting for a proposal that the library has forgotten: the bubble would not end.
+func TestProposalsEndWithTheGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := forgetful(t)
+		for range 40 {
+			g.Propose(Entry{Command: []byte("x")})
+		}
+		synctest.Wait()
+		g.follower.stop()
+		close(g.gone)
+	})
+}
+
 // A transfer that the library has forgotten ends with the group, which waits for it.
 func TestTransferEndsWithTheGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, tr := raft.NewInmemTransport("n")
-		c := raft.DefaultConfig()
-		c.LocalID, c.LogOutput = "n", io.Discard
-		r, err := raft.NewRaft(c, &raft.MockFSM{}, raft.NewInmemStore(), raft.NewInmemStore(), raft.NewInmemSnapshotStore(), tr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := r.Shutdown().Error(); err != nil {
-			t.Fatal(err)
-		}
-		g := newGroup(&Host{cfg: Config{NodeID: "n", Logger: slog.New(slog.DiscardHandler)}}, 7)
-		g.raft, g.transport = r, guarded{peers: &progress{}}
+		g := forgetful(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		var calls sync.WaitGroup

@@ -96,7 +96,7 @@ func (g *Group) ProposeEncoded(e Encoded) *Proposal {
 	if err := g.enter(); err != nil {
 		return refused(err)
 	}
-	return g.follower.follow(g.raft.ApplyLog(raft.Log{Data: e.Bytes()}, 0))
+	return g.follower.follow(ending(g.raft.ApplyLog(raft.Log{Data: e.Bytes()}, 0), g.gone))
 }
 
 // Leadership tells whether this node leads the group, and the current term.
@@ -220,7 +220,7 @@ func (g *Group) catchUp(ctx context.Context, term uint64) error {
 	if err := g.enter(); err != nil {
 		return err
 	}
-	if _, err := g.follower.follow(barrier{g.raft.Barrier(0)}).Wait(ctx); err != nil {
+	if _, err := g.follower.follow(g.barrier()).Wait(ctx); err != nil {
 		return err
 	}
 	if leads, now := g.Leadership(); !leads || now != term {
@@ -230,8 +230,10 @@ func (g *Group) catchUp(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// barrier hides that the library's barrier could be asked for an answer.
-type barrier struct{ raft.Future }
+// barrier ends when all before it is applied. It hides that the library's could be asked for an answer.
+func (g *Group) barrier() raft.Future {
+	return struct{ raft.Future }{ending(g.raft.Barrier(0), g.gone)}
+}
 
 // VerifyLeader is Ready, but fails with ErrNotLeader at once, and asks a
 // majority whether this node leads still. What was acknowledged before the call

@@ -256,3 +256,20 @@ func TestUnknownVersionHalts(t *testing.T) {
 	}
 	n.close()
 }
+
+// A transfer may be repeated by who does not know whether it was made.
+func TestTransferToTheLeader(t *testing.T) {
+	n := startNode(t, nodeConfig{dir: t.TempDir()})
+	g, _ := n.ready(3)
+	if err := g.Transfer(t.Context(), "node-1"); err != nil {
+		t.Errorf("to the node that leads: %v", err)
+	}
+	unled, err := n.host.Open(9, &ledger{group: 9})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := unled.Transfer(t.Context(), "node-1"); !errors.Is(err, raftlog.ErrNotLeader) {
+		t.Errorf("to itself, by a node that does not lead: %v", err)
+	}
+	n.close()
+}

@@ -143,7 +143,6 @@ func (g *Group) start() error {
 	running.Store(r)
 	voter := g.voter
 	t.inbox.voter.Store(&voter)
-	g.logs.Run()
 	if g.alone() {
 		if err := t.inbox.elect(); err != nil { // then it comes when no leader has been heard of for long
 			g.log.Warn("the election comes late", "error", err)
@@ -170,13 +169,26 @@ func (g *Group) connect() (guarded, error) {
 }
 
 // newRaft starts the library, which panics when it can not read its log.
-func newRaft(c *raft.Config, f raft.FSM, logs *backlog, snaps raft.SnapshotStore, t raft.Transport) (r *raft.Raft, err error) {
+func newRaft(c *raft.Config, f raft.FSM, logs *backlog, snaps raft.SnapshotStore, t guarded) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: start: %v", storage.ErrCorrupt, p)
 		}
 	}()
-	return raft.NewRaft(c, f, logs, logs, snaps, t)
+	return raft.NewRaft(c, f, logs, logs, snaps, starting{t, logs.Run})
+}
+
+// starting is a transport that tells when the library has read what it needs for its start
+// and is about to run. When its start returns it may have applied entries already.
+type starting struct {
+	guarded
+	runs func()
+}
+
+// SetHeartbeatHandler is the last thing that the library calls before its goroutines begin.
+func (s starting) SetHeartbeatHandler(f func(raft.RPC)) {
+	s.runs()
+	s.guarded.SetHeartbeatHandler(f)
 }
 
 // voter is the node if it votes by the newest configuration in the log here, and

@@ -60,7 +60,7 @@ func (g *Group) Agreed(ctx context.Context) ([]Member, error) {
 	if err := g.enter(); err != nil {
 		return nil, err
 	}
-	if _, err := g.follower.follow(barrier{g.raft.Barrier(0)}).Wait(ctx); err != nil {
+	if _, err := g.follower.follow(g.barrier()).Wait(ctx); err != nil {
 		return nil, err
 	}
 	if leads, now := g.Leadership(); !leads || now != term {
@@ -105,13 +105,17 @@ func (g *Group) Remove(ctx context.Context, node string, since uint64) error {
 
 // Transfer hands leadership to a member that votes, "" for whichever is the
 // furthest. It returns when this node no longer leads. A member that did not take
-// it must have answered for a while before it is asked again.
+// it must have answered for a while before it is asked again. If it is this node,
+// and it leads, there is nothing to do.
 func (g *Group) Transfer(ctx context.Context, node string) error {
 	if err := g.refusal(); err != nil {
 		return err
 	}
 	if g.raft == nil {
 		return ErrStopped
+	}
+	if node == g.host.cfg.NodeID {
+		return g.VerifyLeader(ctx)
 	}
 	var others []string
 	for _, m := range g.Members() {

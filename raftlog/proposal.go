@@ -207,9 +207,7 @@ func (f *follower) end(p *Proposal, answer any, err error) {
 }
 
 // stop ends the following, and whatever the library has left without an answer.
-// It may be called again. If the library never answers what is awaited at the
-// moment, the goroutine that follows is lost: that happens only when the store
-// has failed.
+// It may be called again.
 func (f *follower) stop() {
 	f.mu.Lock()
 	left := make([]*Proposal, 0, len(f.open))
