@@ -7,6 +7,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	vector "github.com/segmentio/asm/base64"
+
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 )
 
@@ -32,27 +34,12 @@ func makeBase64Tables() (t [4][256]uint32) {
 	return t
 }
 
-// pairs are the two characters that twelve bits become, the first in the upper byte.
-var pairs = makePairs()
-
-func makePairs() (t [1 << 12]uint16) {
-	for i := range t {
-		t[i] = uint16(alphabet[i>>6])<<8 | uint16(alphabet[i&63])
-	}
-	return t
-}
-
-// appendBase64 appends b, six bytes at a time.
+// appendBase64 appends b, by vector instructions where the processor has them.
 func appendBase64(dst, b []byte) []byte {
-	at := len(dst)
-	dst = slices.Grow(dst, base64.StdEncoding.EncodedLen(len(b)))
-	out := dst[at : at+len(b)/6*8]
-	for len(b) >= 8 && len(out) >= 8 { // eight are read
-		w := binary.BigEndian.Uint64(b)
-		binary.BigEndian.PutUint64(out, uint64(pairs[w>>52])<<48|uint64(pairs[w>>40&0xfff])<<32|uint64(pairs[w>>28&0xfff])<<16|uint64(pairs[w>>16&0xfff]))
-		b, out, at = b[6:], out[8:], at+8
-	}
-	return base64.StdEncoding.AppendEncode(dst[:at], b)
+	at, n := len(dst), base64.StdEncoding.EncodedLen(len(b))
+	dst = slices.Grow(dst, n)[:at+n]
+	vector.StdEncoding.Encode(dst[at:], b)
+	return dst
 }
 
 // blob reads a string that is sound base64 without looking for its end first: most of a busy
