@@ -107,7 +107,14 @@ func (r *cborReader) list(want byte, item func()) {
 func (r *cborReader) items(item func()) { r.list(cborArray, item) }
 
 func (r *cborReader) each(member func(name string)) {
-	r.list(cborMap, func() { member(r.text()) })
+	r.list(cborMap, func() {
+		const null = 0xf6
+		if name := r.text(); len(r.b) > 0 && r.b[0] == null {
+			r.b = r.b[1:]
+		} else {
+			member(name)
+		}
+	})
 }
 
 func (r *cborReader) text() string { return string(r.string(cborText)) }

@@ -125,3 +125,30 @@ func FuzzPage(f *testing.F) {
 		}
 	})
 }
+
+// Other servers write null for what they do not have.
+func TestNullMembers(t *testing.T) {
+	for name, body := range map[string]string{
+		"json": `{"ChildShards": null,"NextShardIterator":null,"MillisBehindLatest":7}`,
+		"cbor": "\xa3\x6bChildShards\xf6\x71NextShardIterator\xf6\x72MillisBehindLatest\x07",
+	} {
+		if p, err := codecs[name].page([]byte(body)); err != nil || p.ended || p.next != "" || p.behind != 7 {
+			t.Errorf("%s: %+v, %v", name, p, err)
+		}
+	}
+}
+
+// Blobs are decoded where they lie, by code that differs with their length.
+func TestBlobsOfAnyLength(t *testing.T) {
+	var data []byte
+	for n := range 600 {
+		w := newJSONWriter(0)
+		w.blob(data)
+		field(w, "", "")
+		r := newJSONReader(w.bytes())
+		if got := r.blob(); !bytes.Equal(got, data) || !bytes.HasSuffix(w.bytes(), []byte(`","":""`)) {
+			t.Fatalf("%d bytes became %x: %v", n, got, r.fault())
+		}
+		data = append(data, byte(n*151))
+	}
+}

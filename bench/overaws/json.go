@@ -2,9 +2,11 @@ package overaws
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
+	"slices"
 	"strconv"
+
+	"github.com/segmentio/asm/base64"
 )
 
 type jsonWriter struct {
@@ -48,7 +50,11 @@ func (w *jsonWriter) text(s string) {
 
 func (w *jsonWriter) blob(b []byte) {
 	w.value()
-	w.b = append(base64.StdEncoding.AppendEncode(append(w.b, '"'), b), '"')
+	w.b = append(w.b, '"')
+	at, n := len(w.b), base64.StdEncoding.EncodedLen(len(b))
+	w.b = slices.Grow(w.b, n)[:at+n]
+	base64.StdEncoding.Encode(w.b[at:], b)
+	w.b = append(w.b, '"')
 }
 
 // jsonReader reads what a sound server sends: it goes over blobs, which are most of an answer, as
@@ -115,6 +121,10 @@ func (r *jsonReader) each(member func(name string)) {
 		name := r.text()
 		if !r.take(':') {
 			r.fail()
+			return
+		}
+		if r.peek() == 'n' {
+			r.skip()
 			return
 		}
 		member(name)

@@ -25,6 +25,7 @@ type writer interface {
 // empty; fault tells of it.
 type reader interface {
 	// each calls member with the name of each member of a structure, whose value member reads or skips.
+	// Those that are null are left out.
 	each(member func(name string))
 	// items calls item for each element of a list.
 	items(item func())
