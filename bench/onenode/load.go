@@ -44,6 +44,7 @@ type source struct {
 	data    []byte
 	size    int // of the data of a record
 	keys    []byte
+	blank   bool // zeros follow the number
 }
 
 func newSource(records, size int) *source {
@@ -57,7 +58,9 @@ func newSource(records, size int) *source {
 // fill makes records number first and following. They are overwritten by the
 // next call.
 func (s *source) fill(first uint64) ([]client.Record, written) {
-	_, _ = s.random.Read(s.data) // it never fails
+	if !s.blank {
+		_, _ = s.random.Read(s.data) // it never fails
+	}
 	s.keys = s.keys[:0]
 	ends := make([]int, len(s.records))
 	w := written{records: int64(len(s.records))}
@@ -91,6 +94,7 @@ type puts struct {
 	workers int
 	records int     // of a batch; 1 puts single records
 	size    int     // of a record's data; 0: 1 KiB
+	blank   bool    // data are zeros, not random
 	rate    float64 // records/s of all together; 0: as fast as they go
 
 	// The load ends when it has lasted so long and put so much.
@@ -120,7 +124,9 @@ func (l *puts) run(ctx context.Context) (written, *delays, error) {
 		l.size = recordBytes
 	}
 	for range l.workers {
-		l.callers = append(l.callers, newSource(l.records, l.size))
+		s := newSource(l.records, l.size)
+		s.blank = l.blank
+		l.callers = append(l.callers, s)
 	}
 	loading, enough := context.WithCancel(ctx)
 	defer enough()

@@ -49,6 +49,7 @@ var scenarios = []scenario{
 	{"shards1000", runShards},
 	{"streams1000", runStreams},
 	{"cold", runCold},
+	{"start", runStart},
 	{"delivery", runDelivery},
 	{"idle", runIdle},
 	{"scaling", runScaling},
