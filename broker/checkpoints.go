@@ -204,33 +204,57 @@ type moveCall struct {
 	Of     shardlog.ConsumerGroup
 	Shards []uint32
 	To     From
+	Fence  shardlog.Fence
 }
 
-// move sets where a consumer group goes on in shards, and tells their checkpoints, in no order.
-func (b *Broker) move(ctx context.Context, s *metadata.Stream, of shardlog.ConsumerGroup, shards []uint32, to From) ([]shardlog.Checkpoint, error) {
+// epochs are the highest that a consumer group's checkpoints had at some time, by data group.
+type epochs map[uint32]uint64
+
+func (e epochs) fence(group uint32) shardlog.Fence { return shardlog.Fence(e[group] + 1) }
+
+// firstRefusal leaves out shards that have gone.
+func firstRefusal(answers []shardlog.CheckpointAnswer) error {
+	for _, a := range answers {
+		if a.Refused != nil && a.Refused.Code != stream.CodeNotFound {
+			return a.Refused
+		}
+	}
+	return nil
+}
+
+// move sets where a consumer group goes on in shards that were not leased since their epochs
+// were seen, and tells the checkpoints that it has set, in no order.
+func (t *coordination) move(ctx context.Context, shards []uint32, to From, seen epochs) ([]shardlog.Checkpoint, error) {
 	var mu sync.Mutex
 	var all []shardlog.Checkpoint
-	err := atShards(ctx, s, shards, func(ctx context.Context, group uint32, mine []uint32) error {
-		c := moveCall{Group: group, Of: of, Shards: mine, To: to}
-		return b.atLeader(ctx, group, func(ctx context.Context, node string) error {
-			moved, err := atNode(ctx, b, node, callMoveGroups, c, b.Local().moveHere)
-			if err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				all = append(all, moved...)
-			}
+	err := atShards(ctx, t.s, shards, func(ctx context.Context, group uint32, mine []uint32) error {
+		c := moveCall{Group: group, Of: t.of, Shards: mine, To: to, Fence: seen.fence(group)}
+		var answers []shardlog.CheckpointAnswer
+		err := t.b.atLeader(ctx, group, func(ctx context.Context, node string) (err error) {
+			answers, err = atNode(ctx, t.b.Broker, node, callMoveGroups, c, t.b.moveHere)
 			return err
 		})
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, a := range answers {
+			if a.Refused == nil {
+				all = append(all, a.Checkpoint)
+			}
+		}
+		return firstRefusal(answers)
 	})
 	return all, err
 }
 
-func (b Local) moveHere(ctx context.Context, c moveCall) ([]shardlog.Checkpoint, error) {
+func (b Local) moveHere(ctx context.Context, c moveCall) ([]shardlog.CheckpointAnswer, error) {
 	g := b.group(c.Group)
 	if g == nil || !g.coalescer.Serving() {
 		return nil, errNoLeader
 	}
-	command := shardlog.MoveCheckpoints{Of: c.Of}
+	command := shardlog.MoveCheckpoints{Of: c.Of, Fence: c.Fence}
 	for _, index := range c.Shards {
 		next, err := b.placeOf(ctx, g, stream.ShardID{Stream: c.Of.Stream, Index: index}, c.To)
 		if stream.CodeOf(err) == stream.CodeNotFound && err != nil {
@@ -242,13 +266,7 @@ func (b Local) moveHere(ctx context.Context, c moveCall) ([]shardlog.Checkpoint,
 		command.To = append(command.To, shardlog.Place{Shard: index, Next: next})
 	}
 	a, err := g.coalescer.Do(ctx, command)
-	moved := make([]shardlog.Checkpoint, 0, len(a.Checkpoints))
-	for _, p := range a.Checkpoints {
-		if p.Refused == nil {
-			moved = append(moved, p.Checkpoint)
-		}
-	}
-	return moved, repeatably(err)
+	return a.Checkpoints, repeatably(err)
 }
 
 // placeOf is the position of a place in a shard, as MoveCheckpoints takes it.

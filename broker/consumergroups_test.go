@@ -182,6 +182,35 @@ func TestDeposedCoordinatorMakesNoGroupAnew(t *testing.T) {
 	}
 }
 
+// A coordinator finds that a group is not there, and is held up while another makes it and
+// members read. What it sends afterwards takes them neither back nor past records.
+func TestLateMakingMovesNothing(t *testing.T) {
+	n := startNode(t, storage.NewCrashableMem(), Config{DataGroups: 2})
+	n.create("s", 4)
+	all, _ := n.inGroupOne()
+	for i := range 100 {
+		n.put("s", fmt.Sprint(i), "record")
+	}
+	ctx, r := testContext(t), n.readersOf(1)
+	s, _ := n.meta.Stream("s")
+	late := &coordination{coordinator: &coordinator{of: shardlog.ConsumerGroup{Stream: s.ID, Name: r.group}}, b: n.Local(), data: n.group(1), s: s}
+	seen, err := late.epochs(ctx, late.indexes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.gets("a", all)
+	for _, begin := range []From{{Kind: Latest}, {Kind: TrimHorizon}} {
+		_, err := late.make(ctx, "s", begin, seen)
+		wantCode(t, err, stream.CodeUnavailable, "")
+		for _, l := range r.has["a"] {
+			errs, err := n.Checkpoint(ctx, "s", r.group, "a", []GroupCheckpoint{{HeldLease: l, Next: 1}})
+			if err != nil || errs[0] != nil {
+				t.Errorf("after a start at %+v the reader of %s does not go on: %v, %v", begin, l.Shard, errs, err)
+			}
+		}
+	}
+}
+
 // Calls about groups that are not there leave nothing behind, however many they are.
 func TestNothingIsKeptOfGroupsThatAreNotThere(t *testing.T) {
 	n := startNode(t, storage.NewCrashableMem(), Config{DataGroups: 1})

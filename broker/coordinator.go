@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -148,30 +149,47 @@ func leaseOf(p *shardlog.Checkpoint) consumergroup.Lease {
 // keepOrMake makes the group, unless its data group's log has one: a leader that was deposed and
 // does not know it yet has not heard of groups that were made since.
 func (t *coordination) keepOrMake(ctx context.Context, name string, begin From) (shardlog.GroupRecord, error) {
+	if err := t.refresh(ctx); err != nil {
+		return shardlog.GroupRecord{}, err
+	}
+	seen, err := t.epochs(ctx, t.indexes())
+	if err != nil {
+		return shardlog.GroupRecord{}, err
+	}
 	a, err := t.data.coalescer.Do(ctx, shardlog.KeepGroup{Of: t.of})
 	if err != nil || a.Refusal == nil {
 		return a.Group, err
 	}
-	return t.make(ctx, name, begin)
+	return t.make(ctx, name, begin, seen)
+}
+
+// epochs is asked before checkpoints are moved or dropped, and before the log confirms that
+// this node leads: what a later coordinator leases then has a higher epoch.
+func (t *coordination) epochs(ctx context.Context, shards []uint32) (epochs, error) {
+	known, err := t.b.progress(ctx, t.s, t.of, shards, false)
+	seen := epochs{}
+	for _, p := range known {
+		if sh, ok := t.s.Shard(p.Shard); ok {
+			seen[sh.Group] = max(seen[sh.Group], p.Epoch)
+		}
+	}
+	return seen, err
 }
 
 // make makes the group. Its checkpoints come first: whoever is told that the group is there
 // finds its start in every shard, and what a group of that name has left is gone.
-func (t *coordination) make(ctx context.Context, name string, begin From) (shardlog.GroupRecord, error) {
+func (t *coordination) make(ctx context.Context, name string, begin From, seen epochs) (shardlog.GroupRecord, error) {
 	others, _, err := t.b.ConsumerGroups(ctx, name, "", MaxConsumerGroups)
 	if err == nil && len(others) == MaxConsumerGroups {
 		err = stream.Errorf(stream.CodeLimitExceeded, "Stream %s has %d consumer groups, which is the limit.", name, MaxConsumerGroups)
-	}
-	if err == nil {
-		err = t.refresh(ctx)
 	}
 	if err != nil {
 		return shardlog.GroupRecord{}, err
 	}
 	if begin.Kind == TrimHorizon {
-		err = t.drop(ctx)
+		err = t.drop(ctx, seen)
 	} else {
-		_, err = t.b.move(ctx, t.s, t.of, t.indexes(), begin)
+		_, err = t.move(ctx, t.indexes(), begin, seen)
 	}
 	if err != nil {
 		return shardlog.GroupRecord{}, err
@@ -247,10 +265,10 @@ func (t *coordination) raise(ctx context.Context) error {
 	return nil
 }
 
-// drop forgets all checkpoints of the group.
-func (t *coordination) drop(ctx context.Context) error {
+// drop forgets all checkpoints of the group that were not leased since their epochs were seen.
+func (t *coordination) drop(ctx context.Context, seen epochs) error {
 	return atShards(ctx, t.s, t.indexes(), func(ctx context.Context, group uint32, mine []uint32) error {
-		_, err := t.b.do(ctx, group, shardlog.DropCheckpoints{Of: t.of, Shards: mine}, false)
-		return err
+		a, err := t.b.do(ctx, group, shardlog.DropCheckpoints{Of: t.of, Shards: mine, Fence: seen.fence(group)}, false)
+		return cmp.Or(err, firstRefusal(a.Checkpoints))
 	})
 }

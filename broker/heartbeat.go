@@ -227,10 +227,14 @@ func (b Local) resetHere(ctx context.Context, c groupCall) (nothing, error) {
 	if len(shards) == 0 {
 		shards = t.indexes()
 	}
+	seen, err := t.epochs(ctx, shards)
+	if err != nil {
+		return nothing{}, err
+	}
 	if err := t.raise(ctx); err != nil {
 		return nothing{}, err
 	}
-	moved, err := b.move(ctx, t.s, t.of, shards, c.To)
+	moved, err := t.move(ctx, shards, c.To, seen)
 	for i := range moved {
 		t.group.Learn(leaseOf(&moved[i]), false)
 	}
@@ -248,11 +252,15 @@ func (b Local) forgetHere(ctx context.Context, c groupCall) (nothing, error) {
 	if n := t.group.Size(); n > 0 && !c.Force {
 		return nothing{}, stream.Errorf(stream.CodeInUse, "Consumer group %s has members, %d at the moment.", t.of.Name, n)
 	}
+	seen, err := t.epochs(ctx, t.indexes())
+	if err != nil {
+		return nothing{}, err
+	}
 	if err := t.raise(ctx); err != nil {
 		return nothing{}, err
 	}
 	t.group = nil
-	if err := t.drop(ctx); err != nil {
+	if err := t.drop(ctx, seen); err != nil {
 		return nothing{}, err
 	}
 	_, err = t.data.coalescer.Do(ctx, shardlog.DropGroups{Stream: t.of.Stream, Names: []string{t.of.Name}})

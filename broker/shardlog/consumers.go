@@ -100,8 +100,21 @@ type Save struct {
 // MoveCheckpoints sets where a consumer group goes on, and ends all leases of the shards. The
 // owners stay: the next lease is theirs, with the epoch that the answer tells.
 type MoveCheckpoints struct {
-	Of ConsumerGroup
-	To []Place
+	Of    ConsumerGroup
+	To    []Place
+	Fence Fence
+}
+
+// Fence keeps a command that comes late from undoing what was done since it was decided: it
+// is one more than the highest epoch that was seen then in this data group. A checkpoint that was
+// leased or moved since is refused with CodeUnavailable. 0 refuses none.
+type Fence uint64
+
+func (f Fence) refuses(p *Checkpoint) *stream.Error {
+	if f == 0 || p.Epoch < uint64(f) || planted.On(planted.LateMove) {
+		return nil
+	}
+	return stream.Errorf(stream.CodeUnavailable, "the lease of %s has changed meanwhile", stream.ShardName(p.Shard))
 }
 
 // Place is where to go on in a shard: 0 is the horizon, and everything behind the last
@@ -111,10 +124,12 @@ type Place struct {
 	Next  stream.Position
 }
 
-// DropCheckpoints forgets the checkpoints of a consumer group in shards.
+// DropCheckpoints forgets the checkpoints of a consumer group in shards. The answer has
+// those that were refused.
 type DropCheckpoints struct {
 	Of     ConsumerGroup
 	Shards []uint32
+	Fence  Fence
 }
 
 func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) {
@@ -211,6 +226,9 @@ func (c MoveCheckpoints) apply(m *Machine, b *storage.Batch) (Answer, error) {
 	return m.eachCheckpoint(b, c.Of, len(c.To), func(i int) (uint32, change) {
 		to := c.To[i]
 		return to.Shard, func(s *shard, p *Checkpoint) (_ *stream.Error, err error) {
+			if late := c.Fence.refuses(p); late != nil {
+				return late, nil
+			}
 			p.Next = min(to.Next, s.LastPosition+1)
 			p.Finished = s.Phase == Closed && p.Next > s.EndPosition
 			p.Note, p.SavedMs = nil, m.state.timeMs
@@ -220,11 +238,29 @@ func (c MoveCheckpoints) apply(m *Machine, b *storage.Batch) (Answer, error) {
 	})
 }
 
-func (c DropCheckpoints) apply(m *Machine, b *storage.Batch) (Answer, error) {
+func (c DropCheckpoints) apply(m *Machine, b *storage.Batch) (a Answer, _ error) {
 	for _, index := range c.Shards {
-		m.batch.rows.delete(b, key.Checkpoint(m.group, stream.ShardID{Stream: c.Of.Stream, Index: index}, c.Of.Name))
+		k := key.Checkpoint(m.group, stream.ShardID{Stream: c.Of.Stream, Index: index}, c.Of.Name)
+		p, err := m.checkpointAt(k, index)
+		if err != nil {
+			return Answer{}, fmt.Errorf("checkpoint of %s in %s: %w", c.Of.Name, stream.ShardName(index), err)
+		}
+		if late := c.Fence.refuses(&p); late != nil {
+			a.Checkpoints = append(a.Checkpoints, CheckpointAnswer{p, late})
+			continue
+		}
+		m.batch.rows.delete(b, k)
 	}
-	return Answer{}, nil
+	return a, nil
+}
+
+// checkpointAt reads a checkpoint as the entries before have left it.
+func (m *Machine) checkpointAt(k []byte, index uint32) (Checkpoint, error) {
+	v, ok, err := m.batch.rows.get(m.store, k)
+	if err != nil || !ok {
+		return Checkpoint{Shard: index}, err
+	}
+	return decodeCheckpoint(index, v)
 }
 
 // change changes a checkpoint, or tells why not. err is for what must halt the group.
@@ -250,16 +286,10 @@ func (m *Machine) eachCheckpoint(b *storage.Batch, of ConsumerGroup, n int, f fu
 	return a, nil
 }
 
-func (m *Machine) changeCheckpoint(b *storage.Batch, of ConsumerGroup, s *shard, to *CheckpointAnswer, f change) error {
+func (m *Machine) changeCheckpoint(b *storage.Batch, of ConsumerGroup, s *shard, to *CheckpointAnswer, f change) (err error) {
 	k := key.Checkpoint(m.group, s.ID, of.Name)
-	v, ok, err := m.batch.rows.get(m.store, k)
-	if err != nil {
+	if to.Checkpoint, err = m.checkpointAt(k, s.ID.Index); err != nil {
 		return err
-	}
-	if ok {
-		if to.Checkpoint, err = decodeCheckpoint(s.ID.Index, v); err != nil {
-			return err
-		}
 	}
 	to.Refused, err = f(s, &to.Checkpoint)
 	if err != nil || to.Refused != nil {

@@ -23,6 +23,8 @@ func consumerSamples() []sample {
 		{SaveCheckpoints{Of: readers, Member: "m", Saves: []Save{{ExpectedLease{1, 2}, 300, true, []byte("n")}}}, "011703ac02" + "070772656164657273" + "016d" + "010102ac0201016e"},
 		{MoveCheckpoints{Of: readers, To: []Place{{1, 300}}}, "011803ac02" + "070772656164657273" + "0101ac02"},
 		{DropCheckpoints{Of: readers, Shards: []uint32{300}}, "011903ac02" + "070772656164657273" + "01ac02"},
+		{MoveCheckpoints{Of: readers, To: []Place{{1, 300}}, Fence: 9}, "011a03ac02" + "070772656164657273" + "09" + "0101ac02"},
+		{DropCheckpoints{Of: readers, Shards: []uint32{300}, Fence: 9}, "011b03ac02" + "070772656164657273" + "09" + "01ac02"},
 	}
 }
 

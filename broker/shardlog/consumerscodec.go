@@ -13,14 +13,38 @@ const (
 	kindSaveCheckpoints kind = 23
 	kindMoveCheckpoints kind = 24
 	kindDropCheckpoints kind = 25
+	kindFencedMove      kind = 26
+	kindFencedDrop      kind = 27
 )
 
 func (KeepGroup) kind() kind       { return kindKeepGroup }
 func (DropGroups) kind() kind      { return kindDropGroups }
 func (LeaseShards) kind() kind     { return kindLeaseShards }
 func (SaveCheckpoints) kind() kind { return kindSaveCheckpoints }
-func (MoveCheckpoints) kind() kind { return kindMoveCheckpoints }
-func (DropCheckpoints) kind() kind { return kindDropCheckpoints }
+
+func (c MoveCheckpoints) kind() kind { return c.Fence.choose(kindMoveCheckpoints, kindFencedMove) }
+func (c DropCheckpoints) kind() kind { return c.Fence.choose(kindDropCheckpoints, kindFencedDrop) }
+
+func (f Fence) choose(without, with kind) kind {
+	if f == 0 {
+		return without
+	}
+	return with
+}
+
+func putFence(dst []byte, f Fence) []byte {
+	if f == 0 {
+		return dst
+	}
+	return putUint(dst, uint64(f))
+}
+
+func (r *reader) fence(there bool) Fence {
+	if !there {
+		return 0
+	}
+	return Fence(r.uint())
+}
 
 // decodeConsumers reads the body of a command for consumer groups, nil if it is none.
 func decodeConsumers(r *reader, k kind) Command {
@@ -35,12 +59,12 @@ func decodeConsumers(r *reader, k kind) Command {
 		return SaveCheckpoints{Of: r.consumerGroup(), Member: r.text(), Saves: list(r, 5, func() Save {
 			return Save{ExpectedLease: r.expectedLease(), Next: r.position(), Finished: r.bool(), Note: r.bytes()}
 		})}
-	case kindMoveCheckpoints:
-		return MoveCheckpoints{Of: r.consumerGroup(), To: list(r, 2, func() Place {
+	case kindMoveCheckpoints, kindFencedMove:
+		return MoveCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedMove), To: list(r, 2, func() Place {
 			return Place{Shard: r.uint32(), Next: r.position()}
 		})}
-	case kindDropCheckpoints:
-		return DropCheckpoints{Of: r.consumerGroup(), Shards: list(r, 1, r.uint32)}
+	case kindDropCheckpoints, kindFencedDrop:
+		return DropCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedDrop), Shards: list(r, 1, r.uint32)}
 	}
 	return nil
 }
@@ -63,13 +87,13 @@ func (c SaveCheckpoints) encode(dst []byte) []byte {
 }
 
 func (c MoveCheckpoints) encode(dst []byte) []byte {
-	return putList(putConsumerGroup(dst, c.Of), c.To, func(dst []byte, p Place) []byte {
+	return putList(putFence(putConsumerGroup(dst, c.Of), c.Fence), c.To, func(dst []byte, p Place) []byte {
 		return putUint(putUint(dst, p.Shard), uint64(p.Next))
 	})
 }
 
 func (c DropCheckpoints) encode(dst []byte) []byte {
-	return putList(putConsumerGroup(dst, c.Of), c.Shards, putUint[uint32])
+	return putList(putFence(putConsumerGroup(dst, c.Of), c.Fence), c.Shards, putUint[uint32])
 }
 
 func (g GroupRecord) encode() []byte {

@@ -59,4 +59,5 @@ const (
 	StaleLease      Bug = "stale-lease-saves"  // a checkpoint is taken whatever the epoch of its lease
 	EagerChildren   Bug = "children-too-early" // shards are given out before their parents are finished
 	BackwardSave    Bug = "checkpoint-back"    // a checkpoint that is behind the last one takes its place
+	LateMove        Bug = "late-move"          // checkpoints are moved or dropped though they were leased since that was decided
 )
