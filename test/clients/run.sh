@@ -5,6 +5,7 @@
 # Needs micromamba, Go, Python 3, Node.js, a JDK and Maven, and installs those after Go that are missing
 # on Debian. Each client is pinned beside its tests and fetched from its registry once; what was fetched
 # stays in bin/clients and in the caches of npm and Maven. `all` adds the slow one, the Kinesis Client Library.
+# The README's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=test/clients
@@ -58,13 +59,10 @@ packages() { # what package.json in $1 names
 	npm ci --prefix "$1" --loglevel=error
 	cp "$1/package-lock.json" "$1/node_modules/.installed"
 }
-connector() { # Amazon's connector for Flink, and a certificate: the producer in it speaks nothing but TLS
-	local to=bin/clients/flink jar=amazon-kinesis-connector-flink version=2.4.1
+certificate() { # the Kinesis Producer Library speaks nothing but TLS
+	local to=bin/clients/flink
 	[ -e "$to/trust.p12" ] && return
-	echo "clients: fetching $jar $version"
 	mkdir -p "$to"
-	mvn -q -B -ntp dependency:get -Dtransitive=false -Dartifact="software.amazon.kinesis:$jar:$version"
-	mvn -q -B -ntp dependency:copy -Dartifact="software.amazon.kinesis:$jar:$version" -DoutputDirectory="$PWD/$to"
 	openssl req -x509 -newkey rsa:2048 -nodes -days 365 -subj /CN=127.0.0.1 -addext subjectAltName=IP:127.0.0.1 \
 		-keyout "$to/key.pem" -out "$to/cert.pem" 2>/dev/null
 	keytool -importcert -noprompt -alias runnel -file "$to/cert.pem" -keystore "$to/trust.p12" -storetype PKCS12 -storepass runnel 2>/dev/null
@@ -76,7 +74,7 @@ environment consumers "$here/consumers/requirements.txt"
 environment groups "$here/groups/requirements.txt"
 bin/clients/groups/bin/python -m grpc_tools.protoc -I proto --python_out=bin/clients/groups --grpc_python_out=bin/clients/groups proto/runnel/v1/*.proto
 packages "$here/js"
-connector
+certificate
 environment iceberg "$here/iceberg/requirements.txt"
 [ -d bin/clients/iceberg/jars ] || mvn -q -B -ntp -f "$here/iceberg/pom.xml" dependency:copy-dependencies -DoutputDirectory="$PWD/bin/clients/iceberg/jars"
 python=bin/clients/python/bin/python
@@ -125,7 +123,7 @@ for nodes in 1 3; do
 	step "channels to tables, with schemas of the registry, nodes: $nodes" bin/clients/iceberg/bin/python "$here/iceberg/channel.py" "$nodes"
 	step "consumer group in Python, nodes: $nodes" on "$nodes" env PYTHONPATH=bin/clients/groups:examples/python bin/clients/groups/bin/python "$here/groups/members.py"
 done
-step "Flink's connector with the Kinesis Producer Library, three nodes" \
+step "Flink's connector and the Kinesis Producer Library, three nodes" \
 	on 3 --http-tls-cert bin/clients/flink/cert.pem --http-tls-key bin/clients/flink/key.pem -- mvn -q -B -ntp -f "$here/flink/pom.xml" test
 if [ "${2:-}" = all ]; then
 	packages "$here/kcl"

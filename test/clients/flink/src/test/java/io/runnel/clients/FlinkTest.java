@@ -4,62 +4,102 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.net.URI;
 import java.util.List;
+import java.util.Map;
 import java.util.Properties;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.serialization.SimpleStringSchema;
+import org.apache.flink.api.common.typeinfo.Types;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.ConfigurationUtils;
+import org.apache.flink.connector.kinesis.sink.KinesisStreamsSink;
+import org.apache.flink.connector.kinesis.source.KinesisStreamsSource;
 import org.apache.flink.core.execution.JobClient;
+import org.apache.flink.kinesis.shaded.com.amazonaws.auth.AWSStaticCredentialsProvider;
+import org.apache.flink.kinesis.shaded.com.amazonaws.auth.BasicAWSCredentials;
+import org.apache.flink.kinesis.shaded.com.amazonaws.client.builder.AwsClientBuilder.EndpointConfiguration;
+import org.apache.flink.kinesis.shaded.com.amazonaws.services.kinesis.AmazonKinesis;
+import org.apache.flink.kinesis.shaded.com.amazonaws.services.kinesis.AmazonKinesisClientBuilder;
+import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.streaming.api.functions.sink.SinkFunction;
+import org.apache.flink.streaming.connectors.kinesis.FlinkKinesisConsumer;
+import org.apache.flink.streaming.connectors.kinesis.FlinkKinesisProducer;
+import org.apache.flink.streaming.connectors.kinesis.config.AWSConfigConstants;
+import org.apache.flink.streaming.connectors.kinesis.config.ConsumerConfigConstants;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
-import software.amazon.kinesis.connectors.flink.FlinkKinesisConsumer;
-import software.amazon.kinesis.connectors.flink.FlinkKinesisProducer;
-import software.amazon.kinesis.connectors.flink.config.AWSConfigConstants;
-import software.amazon.kinesis.connectors.flink.config.ConsumerConfigConstants;
-import software.amazon.kinesis.shaded.com.amazonaws.auth.AWSStaticCredentialsProvider;
-import software.amazon.kinesis.shaded.com.amazonaws.auth.BasicAWSCredentials;
-import software.amazon.kinesis.shaded.com.amazonaws.client.builder.AwsClientBuilder.EndpointConfiguration;
-import software.amazon.kinesis.shaded.com.amazonaws.services.kinesis.AmazonKinesis;
-import software.amazon.kinesis.shaded.com.amazonaws.services.kinesis.AmazonKinesisClientBuilder;
 
 /** Jobs of Flink, each in a cluster of its own in this process, read streams and write them. */
+@Timeout(300)
 class FlinkTest {
   private static final URI ENDPOINT = URI.create(System.getenv("RUNNEL_ENDPOINTS").split(",")[0]);
-  private static final ConcurrentLinkedQueue<String> SEEN = new ConcurrentLinkedQueue<>();
+  // A set, since both sinks write at least once.
+  private static final Set<String> SEEN = ConcurrentHashMap.newKeySet();
 
   private final AmazonKinesis kinesis = AmazonKinesisClientBuilder.standard()
       .withEndpointConfiguration(new EndpointConfiguration(ENDPOINT.toString(), "us-east-1"))
       .withCredentials(new AWSStaticCredentialsProvider(new BasicAWSCredentials("AKIAEXAMPLE", "any"))).build();
 
-  @ParameterizedTest
-  @ValueSource(strings = {"POLLING", "EFO"})
-  @Timeout(120)
-  void readsThroughASplit(String publisher) throws Exception {
-    String stream = "flink-" + publisher;
-    create(stream);
-    write(0, 100, stream);
-    SEEN.clear();
+  @Test
+  void sinkAndSource() throws Exception {
+    String stream = "flink-polled";
+    var sink = KinesisStreamsSink.<String>builder()
+        .setStreamName(stream)
+        .setKinesisClientProperties(settings())
+        .setSerializationSchema(new SimpleStringSchema())
+        .setPartitionKeyGenerator(value -> value)
+        .build();
+    var source = KinesisStreamsSource.<String>builder()
+        .setStreamArn("arn:aws:kinesis:us-east-1:000000000000:stream/" + stream)
+        .setSourceConfig(ConfigurationUtils.createConfiguration(readerSettings()))
+        .setDeserializationSchema(new SimpleStringSchema())
+        .build();
+    throughASplit(stream, values -> values.sinkTo(sink), job -> job.fromSource(source, WatermarkStrategy.noWatermarks(), stream, Types.STRING));
+  }
 
-    var settings = settings();
-    settings.setProperty(ConsumerConfigConstants.STREAM_INITIAL_POSITION, "TRIM_HORIZON");
-    settings.setProperty(ConsumerConfigConstants.RECORD_PUBLISHER_TYPE, publisher);
+  /** In this version only the older source has fan-out, and takes aggregated records apart. */
+  @Test
+  void producerLibraryAndFanOut() throws Exception {
+    String stream = "flink-pushed";
+    var sink = new FlinkKinesisProducer<>(new SimpleStringSchema(), producerSettings());
+    sink.setDefaultStream(stream);
+    sink.setDefaultPartition("0");
+    sink.setFailOnError(true);
+    var settings = readerSettings();
+    settings.setProperty(ConsumerConfigConstants.RECORD_PUBLISHER_TYPE, "EFO");
     settings.setProperty(ConsumerConfigConstants.EFO_CONSUMER_NAME, "flink");
-    settings.setProperty(ConsumerConfigConstants.SHARD_DISCOVERY_INTERVAL_MILLIS, "500");
-    var environment = StreamExecutionEnvironment.createLocalEnvironment(2);
+    var source = new FlinkKinesisConsumer<>(stream, new SimpleStringSchema(), settings);
+    throughASplit(stream, values -> values.addSink(sink), job -> job.addSource(source));
+  }
+
+  /** One job reads what others write before and after a split. */
+  private void throughASplit(String stream, Consumer<DataStream<String>> sink, Function<StreamExecutionEnvironment, DataStream<String>> source)
+      throws Exception {
+    create(stream);
+    write(numbers(stream, 0, 100), sink);
+
+    var environment = environment(2);
     environment.enableCheckpointing(200);
-    environment.addSource(new FlinkKinesisConsumer<>(stream, new SimpleStringSchema(), settings)).addSink(new Seen());
+    source.apply(environment).addSink(new Seen());
     JobClient job = environment.executeAsync(stream);
-    awaitSeen(100);
+    awaitSeen(job, stream, 100);
     kinesis.splitShard(stream, "shardId-000000000000", "170141183460469231731687303715884105728");
     awaitActive(stream);
-    write(100, 200, stream);
-    awaitSeen(200);
-    assertEquals(numbers(0, 200), SEEN.stream().sorted().toList());
-    job.cancel().get(60, TimeUnit.SECONDS);
+    write(numbers(stream, 100, 200), sink);
+    awaitSeen(job, stream, 200);
+    job.cancel().get();
+  }
+
+  /** Its cluster has patience with a slow machine. A job that fails is not begun again, which would hide why. */
+  private static StreamExecutionEnvironment environment(int parallelism) {
+    var settings = Map.of("pekko.ask.timeout", "5 min", "heartbeat.timeout", "300000", "restart-strategy.type", "none");
+    return StreamExecutionEnvironment.createLocalEnvironment(parallelism, Configuration.fromMap(settings));
   }
 
   private static final class Seen implements SinkFunction<String> {
@@ -78,8 +118,26 @@ class FlinkTest {
     return settings;
   }
 
-  private static List<String> numbers(int from, int to) {
-    return IntStream.range(from, to).mapToObj(i -> "" + i).sorted().toList();
+  private static Properties readerSettings() {
+    var settings = settings();
+    settings.setProperty(ConsumerConfigConstants.STREAM_INITIAL_POSITION, "TRIM_HORIZON");
+    settings.setProperty(ConsumerConfigConstants.SHARD_DISCOVERY_INTERVAL_MILLIS, "500");
+    return settings;
+  }
+
+  private static Properties producerSettings() {
+    var settings = settings();
+    settings.remove(AWSConfigConstants.AWS_ENDPOINT);
+    settings.setProperty("KinesisEndpoint", ENDPOINT.getHost());
+    settings.setProperty("KinesisPort", "" + ENDPOINT.getPort());
+    settings.setProperty("VerifyCertificate", "false");
+    settings.setProperty("MetricsLevel", "none");
+    settings.setProperty("RecordTtl", "300000");
+    return settings;
+  }
+
+  private static List<String> numbers(String stream, int from, int to) {
+    return IntStream.range(from, to).mapToObj(i -> stream + " " + i).sorted().toList();
   }
 
   private void create(String stream) throws InterruptedException {
@@ -93,26 +151,21 @@ class FlinkTest {
     }
   }
 
-  private static void awaitSeen(int count) throws InterruptedException {
-    while (SEEN.size() < count) {
-      TimeUnit.MILLISECONDS.sleep(50);
-    }
+  private static List<String> seen(String stream) {
+    return SEEN.stream().filter(value -> value.startsWith(stream)).sorted().toList();
   }
 
-  /** Has a job write numbers. */
-  private static void write(int from, int to, String stream) throws Exception {
-    var settings = settings();
-    settings.remove(AWSConfigConstants.AWS_ENDPOINT);
-    settings.setProperty("KinesisEndpoint", ENDPOINT.getHost());
-    settings.setProperty("KinesisPort", "" + ENDPOINT.getPort());
-    settings.setProperty("VerifyCertificate", "false");
-    settings.setProperty("MetricsLevel", "none");
-    var sink = new FlinkKinesisProducer<>(new SimpleStringSchema(), settings);
-    sink.setDefaultStream(stream);
-    sink.setDefaultPartition("0");
-    sink.setFailOnError(true);
-    var environment = StreamExecutionEnvironment.createLocalEnvironment(1);
-    environment.fromCollection(numbers(from, to)).addSink(sink);
-    environment.execute("write " + stream);
+  private static void awaitSeen(JobClient job, String stream, int count) throws InterruptedException {
+    while (seen(stream).size() < count) {
+      job.getJobExecutionResult().getNow(null); // throws what the job has failed of
+      TimeUnit.MILLISECONDS.sleep(50);
+    }
+    assertEquals(numbers(stream, 0, count), seen(stream));
+  }
+
+  private static void write(List<String> values, Consumer<DataStream<String>> sink) throws Exception {
+    var environment = environment(1);
+    sink.accept(environment.fromData(values));
+    environment.execute("write");
   }
 }
