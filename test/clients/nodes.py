@@ -4,8 +4,10 @@ import contextlib
 import itertools
 import os
 import queue
+import random
 import re
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -105,6 +107,22 @@ class Node:
             turns = itertools.cycle(self.endpoints)
             client.meta.events.register(f"before-sign.{service}", lambda request, **_: redirect(request, next(turns)))
         return client
+
+
+def free_ports(*names, hosts=("127.0.0.1",)):
+    """Ports by name that are free at each of the hosts. They lie below those that the
+    system gives to connections, or one of these could have a port while its server is down."""
+    ports = {}
+    for port in random.sample(range(12000, 32000), 1000):
+        try:
+            for host in hosts:
+                socket.create_server((host, port)).close()
+        except OSError:
+            continue
+        ports[names[len(ports)]] = port
+        if len(ports) == len(names):
+            return ports
+    raise RuntimeError("no free ports")
 
 
 def redirect(request, endpoint):

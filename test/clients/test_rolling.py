@@ -12,7 +12,7 @@ import pytest
 from botocore.config import Config
 
 from conftest import active, read, shards_of
-from nodes import Node
+from nodes import Node, free_ports
 
 NODES = (1, 2, 3)
 STREAM = "rolling"
@@ -41,25 +41,9 @@ class Member(Node):
         return ["--http", f"{at}:{self.ports['http']}", "--grpc", f"{at}:0", "--admin", f"{at}:0"]
 
 
-def free_ports(*names):
-    """Ports by name that are free at every node's address. They lie below those that the
-    system gives to connections, or one of these could have a port while its node is down."""
-    ports = {}
-    for port in random.sample(range(12000, 32000), 1000):
-        try:
-            for n in NODES:
-                socket.create_server((host(n), port)).close()
-        except OSError:
-            continue
-        ports[names[len(ports)]] = port
-        if len(ports) == len(names):
-            return ports
-    raise RuntimeError("no free ports")
-
-
 @pytest.fixture
 def members():
-    ports = free_ports("http", "peer")
+    ports = free_ports("http", "peer", hosts=[host(n) for n in NODES])
     with tempfile.TemporaryDirectory(prefix="runnel-clients-") as directory:
         found = [Member(directory, n, ports) for n in NODES]
         try:
