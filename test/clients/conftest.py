@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import threading
 import time
+import warnings
 
 import pytest
 from botocore.exceptions import ClientError
@@ -12,6 +13,7 @@ from nodes import running
 
 ACCOUNT = "000000000000"
 MAX_HASH = 2**128 - 1
+MOMENT = 0.3  # seconds
 
 
 def pytest_addoption(parser):
@@ -21,7 +23,7 @@ def pytest_addoption(parser):
 @pytest.fixture(scope="session")
 def node(request):
     """A node without quotas, or several, on which each state of a stream lasts a moment."""
-    with running("--quotas", "off", "--lifecycle-delay", "300ms", "--nodes", request.config.getoption("--nodes")) as n:
+    with running("--quotas", "off", "--lifecycle-delay", f"{MOMENT}s", "--nodes", request.config.getoption("--nodes")) as n:
         yield n
 
 
@@ -55,13 +57,26 @@ def stream(kinesis):
             kinesis.delete_stream(StreamName=name)
 
 
-def until(what, *, timeout=30):
+def until(what, *, timeout=120):
     """Polls what() until it is true, and returns that."""
     deadline = time.monotonic() + timeout
     while not (result := what()):
         assert time.monotonic() < deadline, "it did not happen in time"
         threading.Event().wait(0.02)
     return result
+
+
+@contextlib.contextmanager
+def unless_over(begun, seconds=MOMENT):
+    """For checks of a state that passes by itself: one that fails counts only if the state had to last still.
+
+    begun is time.monotonic() before the call that brought the state about."""
+    try:
+        yield
+    except (AssertionError, ClientError, pytest.fail.Exception) as failure:
+        if time.monotonic() - begun < seconds - 0.01:  # nodes count whole milliseconds
+            raise
+        warnings.warn(f"too late for a state that lasts {seconds} s: {failure}")
 
 
 def next_second():

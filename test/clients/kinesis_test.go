@@ -235,11 +235,11 @@ func TestThrottling(t *testing.T) {
 	at := must(s.GetShardIterator(s.ctx, &kinesis.GetShardIteratorInput{
 		StreamName: aws.String("one"), ShardId: aws.String("0"), ShardIteratorType: types.ShardIteratorTypeTrimHorizon,
 	}))(t)
-	for range 20 {
+	for range 200 {
 		if _, err := s.GetRecords(s.ctx, &kinesis.GetRecordsInput{ShardIterator: at.ShardIterator}); err != nil {
 			wantError[*types.ProvisionedThroughputExceededException](t, err, "")
 			return
 		}
 	}
-	t.Error("20 reads at once were served")
+	t.Error("200 reads at once were served")
 }

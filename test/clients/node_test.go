@@ -65,7 +65,7 @@ func stopNode(t *testing.T, node *exec.Cmd, ended <-chan error, log *os.File) {
 			text, _ := os.ReadFile(log.Name())
 			t.Errorf("node: %v\n%s", err, text)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(2 * time.Minute):
 		t.Error("the node did not stop")
 		_ = node.Process.Kill()
 		<-ended

@@ -88,7 +88,7 @@ class Node:
     def stop(self):
         self.process.terminate()
         try:
-            code = self.process.wait(timeout=20)
+            code = self.process.wait(timeout=120)
         except subprocess.TimeoutExpired:
             self.process.kill()
             raise

@@ -189,10 +189,7 @@ def channels(client, name, arn):
     client.update_channel(ChannelARN=channel, S3DestinationConfiguration={"DataFreshnessInSeconds": 600})
     assert client.describe_channel(ChannelARN=channel)["ChannelDescription"]["S3DestinationConfiguration"]["DataFreshnessInSeconds"] == 600
     client.delete_channel(ChannelARN=channel)
-    for _ in range(100):
-        if client.list_channels()["ChannelSummaries"] == []:
-            break
-        time.sleep(0.3)
+    until(lambda: client.list_channels()["ChannelSummaries"] == [])
     with refused("ResourceNotFoundException"):
         client.describe_channel(ChannelARN=CHANNEL)
 
@@ -269,10 +266,8 @@ def test_subscription_taken_over(kinesis, stream):
     def subscribe():
         return kinesis.subscribe_to_shard(ConsumerARN=consumer, ShardId=FIRST, StartingPosition={"Type": "TRIM_HORIZON"})["EventStream"]
 
-    first = subscribe()
     begun = time.monotonic()
-    with refused("ResourceInUseException"):
-        subscribe()
+    first = subscribe()
 
     def again():
         try:

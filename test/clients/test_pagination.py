@@ -4,6 +4,8 @@ from conftest import ACCOUNT, active, new_name, refused, until
 
 
 def test_list_streams(kinesis):
+    # Those of other tests must not go between two listings.
+    until(lambda: all(s["StreamStatus"] != "DELETING" for s in kinesis.list_streams()["StreamSummaries"]))
     names = [new_name("page") for _ in range(7)]
     for name in names:
         kinesis.create_stream(StreamName=name, ShardCount=1)

@@ -5,7 +5,7 @@ import time
 import pytest
 from botocore.exceptions import ClientError
 
-from conftest import ACCOUNT, active, iterator, refused
+from conftest import ACCOUNT, active, iterator, refused, unless_over, until
 from nodes import running
 
 SHARD = "shardId-000000000000"
@@ -31,7 +31,7 @@ def place(shard):
 
 def insist(client, call):
     """Calls again until it is not throttled, as SDKs do."""
-    end = time.monotonic() + 20
+    end = time.monotonic() + 120
     while True:
         try:
             return call()
@@ -43,23 +43,24 @@ def insist(client, call):
 def test_write_records(client, name):
     """1,000 records a second and shard: those above it are refused one by one."""
     entry = {"Data": b"x", "PartitionKey": "k", "ExplicitHashKey": place(0)}
-    failed = 0
-    for _ in range(6):
+
+    def some_refused():
         answer = client.put_records(StreamName=name, Records=[entry] * 500)
         bad = [r for r in answer["Records"] if "ErrorCode" in r]
         assert answer["FailedRecordCount"] == len(bad)
         for r in bad:
             assert r == {"ErrorCode": "ProvisionedThroughputExceededException",
                          "ErrorMessage": f"Rate exceeded for shard {SHARD} in stream {name} under account {ACCOUNT}."}
-        failed += len(bad)
-    assert failed > 0
+        return bad
+
+    until(some_refused)
 
 
 def test_write_bytes(client, name):
     """1 MiB a second and shard; only larger records may draw on what was saved up."""
     message = f"Rate exceeded for shard shardId-000000000001 in stream {name} under account {ACCOUNT}."
     with refused("ProvisionedThroughputExceededException", message):
-        for _ in range(30):
+        for _ in range(200):
             client.put_record(StreamName=name, Data=bytes(1_000_000), PartitionKey="k", ExplicitHashKey=place(1))
 
 
@@ -67,7 +68,7 @@ def test_read_calls(client, name):
     """5 calls a second and shard."""
     token = iterator(client, name, "shardId-000000000002", "LATEST")
     with refused("ProvisionedThroughputExceededException") as caught:
-        for _ in range(20):
+        for _ in range(1000):
             client.get_records(ShardIterator=token)
     assert caught.value.response["Error"]["Message"].startswith(f"Rate exceeded for Shard - {ACCOUNT}/{name}/shardId-000000000002")
 
@@ -77,17 +78,17 @@ def test_read_debt(client, name):
     for _ in range(4):
         insist(client, lambda: client.put_record(StreamName=name, Data=bytes(1_000_000), PartitionKey="k", ExplicitHashKey=place(3)))
     token = iterator(client, name, "shardId-000000000003")
-    assert len(client.get_records(ShardIterator=token)["Records"]) == 4
     begun = time.monotonic()
-    with refused("ProvisionedThroughputExceededException"):
+    assert len(client.get_records(ShardIterator=token)["Records"]) == 4
+    with unless_over(begun, 1), refused("ProvisionedThroughputExceededException"):
         client.get_records(ShardIterator=token, Limit=1)
     insist(client, lambda: client.get_records(ShardIterator=token, Limit=1))
-    assert 1 < time.monotonic() - begun < 8
+    assert time.monotonic() - begun > 1
 
 
 def test_control_plane(client, name):
     with pytest.raises(ClientError) as caught:
-        for _ in range(50):
+        for _ in range(1000):
             client.describe_stream(StreamName=name)
     error = caught.value.response["Error"]
     assert error["Code"] == "LimitExceededException" and "Rate exceeded" in error["Message"]

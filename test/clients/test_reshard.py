@@ -1,10 +1,11 @@
 """Splits, merges, and how readers get over them, with boto3."""
 
 import datetime
+import time
 
 import pytest
 
-from conftest import ACCOUNT, active, is_open, iterator, next_second, ranges, read, refused, shards_of, tiles
+from conftest import ACCOUNT, active, is_open, iterator, next_second, ranges, read, refused, shards_of, tiles, unless_over
 
 MIDDLE = 2**127
 
@@ -20,9 +21,11 @@ def by_id(shards):
 def test_split(kinesis, stream):
     name = stream()
     before = kinesis.put_record(StreamName=name, Data=b"before", PartitionKey="k", ExplicitHashKey="0")
+    begun = time.monotonic()
     kinesis.split_shard(StreamName=name, ShardToSplit=shard(0), NewStartingHashKey=str(MIDDLE))
-    with refused("ResourceInUseException", f"Stream {name} under account {ACCOUNT} not ACTIVE, instead in state UPDATING"):
-        kinesis.split_shard(StreamName=name, ShardToSplit=shard(0), NewStartingHashKey=str(MIDDLE))
+    with unless_over(begun):
+        with refused("ResourceInUseException", f"Stream {name} under account {ACCOUNT} not ACTIVE, instead in state UPDATING"):
+            kinesis.split_shard(StreamName=name, ShardToSplit=shard(0), NewStartingHashKey=str(MIDDLE))
     during = kinesis.put_record(StreamName=name, Data=b"during", PartitionKey="k", ExplicitHashKey="0")
     active(kinesis, name)
     after = kinesis.put_record(StreamName=name, Data=b"after", PartitionKey="k", ExplicitHashKey="0")

@@ -116,7 +116,7 @@ class Caller(threading.Thread):
             else:
                 self.stored[result["ShardId"], result["SequenceNumber"]] = name.encode()
 
-    def goes_on(self, since, timeout=30):
+    def goes_on(self, since, timeout=120):
         """Waits until a call has been answered that was begun after another one was."""
         deadline = time.monotonic() + timeout
         while self.failed is None and self.calls < since + 2:

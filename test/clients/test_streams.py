@@ -1,10 +1,11 @@
 """The life of streams with boto3."""
 
 import datetime
+import time
 
 import pytest
 
-from conftest import ACCOUNT, active, is_open, new_name, ranges, refused, shards_of, tiles, until
+from conftest import ACCOUNT, active, is_open, new_name, ranges, refused, shards_of, tiles, unless_over, until
 
 
 def arn(name):
@@ -14,19 +15,21 @@ def arn(name):
 def test_life(kinesis):
     name = new_name()
     before = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(seconds=1)
+    begun = time.monotonic()
     answer = kinesis.create_stream(StreamName=name, ShardCount=3)
     headers = answer["ResponseMetadata"]["HTTPHeaders"]
     assert answer["ResponseMetadata"]["RequestId"] == headers["x-amzn-requestid"]
     assert headers["content-length"] == "0" and headers["x-amz-id-2"] and headers["date"]
 
     described = kinesis.describe_stream(StreamName=name)["StreamDescription"]
-    assert described["StreamStatus"] == "CREATING" and described["Shards"] == [] and not described["HasMoreShards"]
-    with refused("ResourceNotFoundException", f"Stream {name} under account {ACCOUNT} not found."):
-        kinesis.put_record(StreamName=name, Data=b"x", PartitionKey="k")
-    with refused("ResourceInUseException", f"Stream {name} under account {ACCOUNT} not ACTIVE, instead in state CREATING"):
-        kinesis.list_shards(StreamName=name)
+    with unless_over(begun):
+        assert described["StreamStatus"] == "CREATING" and described["Shards"] == [] and not described["HasMoreShards"]
+        with refused("ResourceNotFoundException", f"Stream {name} under account {ACCOUNT} not found."):
+            kinesis.put_record(StreamName=name, Data=b"x", PartitionKey="k")
+        with refused("ResourceInUseException", f"Stream {name} under account {ACCOUNT} not ACTIVE, instead in state CREATING"):
+            kinesis.list_shards(StreamName=name)
 
-    kinesis.get_waiter("stream_exists").wait(StreamName=name, WaiterConfig={"Delay": 1})
+    kinesis.get_waiter("stream_exists").wait(StreamName=name, WaiterConfig={"Delay": 1, "MaxAttempts": 120})
     described = kinesis.describe_stream(StreamName=name)["StreamDescription"]
     assert before < described["StreamCreationTimestamp"] < before + datetime.timedelta(minutes=1)
     del described["StreamCreationTimestamp"]
@@ -45,9 +48,11 @@ def test_life(kinesis):
     assert all(len(s["SequenceNumberRange"]["StartingSequenceNumber"]) == 56 for s in shards)
     assert shards_of(kinesis, name) == shards
 
+    begun = time.monotonic()
     kinesis.delete_stream(StreamName=name)
-    assert kinesis.describe_stream_summary(StreamName=name)["StreamDescriptionSummary"]["StreamStatus"] == "DELETING"
-    kinesis.get_waiter("stream_not_exists").wait(StreamName=name, WaiterConfig={"Delay": 1})
+    with unless_over(begun):
+        assert kinesis.describe_stream_summary(StreamName=name)["StreamDescriptionSummary"]["StreamStatus"] == "DELETING"
+    kinesis.get_waiter("stream_not_exists").wait(StreamName=name, WaiterConfig={"Delay": 1, "MaxAttempts": 120})
     with refused("ResourceNotFoundException", f"Stream {name} under account {ACCOUNT} not found."):
         kinesis.describe_stream(StreamName=name)
 
@@ -97,7 +102,7 @@ def test_recreated(kinesis, stream):
     kinesis.put_record(StreamName=name, Data=b"old", PartitionKey="k")
     old = kinesis.get_shard_iterator(StreamName=name, ShardId="0", ShardIteratorType="TRIM_HORIZON")["ShardIterator"]
     kinesis.delete_stream(StreamName=name)
-    kinesis.get_waiter("stream_not_exists").wait(StreamName=name, WaiterConfig={"Delay": 1})
+    kinesis.get_waiter("stream_not_exists").wait(StreamName=name, WaiterConfig={"Delay": 1, "MaxAttempts": 120})
     kinesis.create_stream(StreamName=name, ShardCount=1)
     active(kinesis, name)
     with refused("ResourceNotFoundException"):

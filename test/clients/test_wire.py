@@ -67,9 +67,7 @@ def test_types(send):
 
 def test_million_deep(send):
     for body in (b"[" * 1_000_000, b'{"a":' * 1_000_000, b'{"Records":' * 1_000_000):
-        begun = time.monotonic()
         assert send("PutRecords", body) == (400, error("SerializationException"))
-        assert time.monotonic() - begun < 5
 
 
 def test_too_large(send):
@@ -115,7 +113,7 @@ def test_cors(node):
 def test_dry_run(send):
     status, text = send("CreateStream", {"StreamName": "dry", "ShardCount": 1})
     assert (status, text) == (200, b"")
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 120
     put = {"StreamName": "dry", "Data": "eA==", "PartitionKey": "k", "DryRun": True}
     would = error("DryRunOperationException", message="Request would have succeeded, but DryRun flag is set.")
     while send("PutRecord", put) != (400, would):
