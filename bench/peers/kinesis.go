@@ -3,17 +3,16 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"path/filepath"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/kinesis"
-	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 	"golang.org/x/sync/errgroup"
 
+	loads "github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/bench/overaws"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // emulator is a server of the AWS protocol that runs on Node.js.
@@ -27,7 +26,7 @@ type emulator struct {
 	addr string
 }
 
-func (e *emulator) setup() string { return e.name + ", in memory; aws-sdk-go-v2" }
+func (e *emulator) setup() string { return e.name + ", in memory" }
 
 func (e *emulator) start(ctx context.Context, dir string) (*servers, error) {
 	addrs, err := freeport.Addrs(2)
@@ -48,8 +47,12 @@ func (e *emulator) start(ctx context.Context, dir string) (*servers, error) {
 	}
 	s := &servers{processes: []*process{p}}
 	err = s.await(ctx, func(ctx context.Context) error {
-		_, err := kinesisClient(e.addr).ListStreams(ctx, &kinesis.ListStreamsInput{})
-		return err
+		return withService(e.addr, func(c *overaws.Service) error {
+			if _, err := c.Shards(ctx, "none"); stream.CodeOf(err) != stream.CodeNotFound {
+				return err
+			}
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, errors.Join(err, s.stop())
@@ -61,69 +64,77 @@ func (e *emulator) open(ctx context.Context, name string, _ load) (topic, error)
 	return openKinesis(ctx, []string{e.addr}, name)
 }
 
-func kinesisClient(addr string) *kinesis.Client {
-	return kinesis.New(kinesis.Options{
-		Region: "us-east-1", BaseEndpoint: aws.String("http://" + addr), Credentials: credentials.NewStaticCredentialsProvider("peers", "peers", ""),
-	})
+// service is the client of runnel bench: an SDK takes more of the cores to read an answer than
+// Runnel to write it, and would be what is measured.
+func service(addr string) (*overaws.Service, error) {
+	return overaws.New(overaws.Config{Endpoint: "http://" + addr, Encoding: "json"})
+}
+
+// withService has connections of its own for do: Node.js closes those that rest.
+func withService(addr string, do func(*overaws.Service) error) error {
+	c, err := service(addr)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(c), c.Close())
 }
 
 // kinesisStream is a stream that is used through the AWS protocol.
 type kinesisStream struct {
-	clients []*kinesis.Client // one for each node
-	name    string
+	addrs []string // one for each node
+	name  string
 }
 
 func openKinesis(ctx context.Context, addrs []string, name string) (topic, error) {
-	s := &kinesisStream{name: name}
-	for _, addr := range addrs {
-		s.clients = append(s.clients, kinesisClient(addr))
-	}
-	if _, err := s.clients[0].CreateStream(ctx, &kinesis.CreateStreamInput{StreamName: &s.name, ShardCount: aws.Int32(shards)}); err != nil {
-		return nil, err
-	}
-	return s, kinesis.NewStreamExistsWaiter(s.clients[0], func(o *kinesis.StreamExistsWaiterOptions) { o.MinDelay = readyEvery }).
-		Wait(ctx, &kinesis.DescribeStreamInput{StreamName: &s.name}, readyPatience)
+	ctx, cancel := context.WithTimeout(ctx, readyPatience)
+	defer cancel()
+	return &kinesisStream{addrs, name}, withService(addrs[0], func(c *overaws.Service) error { return c.Create(ctx, name, shards) })
 }
 
 func (s *kinesisStream) writer(_ context.Context, caller int) (writer, error) {
-	return kinesisWriter{s.clients[caller%len(s.clients)], s.name}, nil
+	c, err := service(s.addrs[caller%len(s.addrs)])
+	return kinesisWriter{c, s.name}, err
 }
 
 type kinesisWriter struct {
-	client *kinesis.Client
-	name   string
+	service *overaws.Service
+	name    string
 }
 
 func (w kinesisWriter) put(ctx context.Context, records []record) error {
-	in := &kinesis.PutRecordsInput{StreamName: &w.name, Records: make([]types.PutRecordsRequestEntry, len(records))}
+	batch := make([]client.Record, len(records))
 	for i, r := range records {
-		in.Records[i] = types.PutRecordsRequestEntry{Data: r.data, PartitionKey: aws.String(r.key)}
+		batch[i] = client.Record{Data: r.data, PartitionKey: r.key}
 	}
-	out, err := w.client.PutRecords(ctx, in)
-	if err == nil && aws.ToInt32(out.FailedRecordCount) > 0 {
-		err = fmt.Errorf("%d records were refused", *out.FailedRecordCount)
+	results, err := w.service.Putter(w.name).Put(ctx, loads.NewBatch(batch))
+	for _, r := range results {
+		if r.Err != nil {
+			return r.Err
+		}
 	}
 	return err
 }
 
-func (w kinesisWriter) flush(context.Context) error { return nil }
+func (w kinesisWriter) flush(context.Context) error { return w.service.Close() }
 
 func (s *kinesisStream) drop(ctx context.Context) error {
-	_, err := s.clients[0].DeleteStream(ctx, &kinesis.DeleteStreamInput{StreamName: &s.name})
-	return err
+	return withService(s.addrs[0], func(c *overaws.Service) error { return c.Delete(ctx, s.name) })
 }
 
 func (s *kinesisStream) readAll(ctx context.Context) (all tally, err error) {
-	list, err := s.clients[0].ListShards(ctx, &kinesis.ListShardsInput{StreamName: &s.name})
+	var ids []string
+	err = withService(s.addrs[0], func(c *overaws.Service) (err error) {
+		ids, err = c.Shards(ctx, s.name)
+		return err
+	})
 	if err != nil {
 		return all, err
 	}
-	parts := make([]tally, len(list.Shards))
+	parts := make([]tally, len(ids))
 	group, ctx := errgroup.WithContext(ctx)
-	for i, shard := range list.Shards {
-		group.Go(func() (err error) {
-			parts[i], err = s.readShard(ctx, s.clients[i%len(s.clients)], shard.ShardId)
-			return err
+	for i, id := range ids {
+		group.Go(func() error {
+			return withService(s.addrs[i%len(s.addrs)], func(c *overaws.Service) error { return s.readShard(ctx, c, id, &parts[i]) })
 		})
 	}
 	err = group.Wait()
@@ -133,23 +144,21 @@ func (s *kinesisStream) readAll(ctx context.Context) (all tally, err error) {
 	return all, err
 }
 
-func (s *kinesisStream) readShard(ctx context.Context, c *kinesis.Client, shard *string) (read tally, err error) {
-	from, err := c.GetShardIterator(ctx, &kinesis.GetShardIteratorInput{StreamName: &s.name, ShardId: shard, ShardIteratorType: types.ShardIteratorTypeTrimHorizon})
-	if err != nil {
-		return read, err
-	}
-	for next := from.ShardIterator; next != nil; {
-		out, err := c.GetRecords(ctx, &kinesis.GetRecordsInput{ShardIterator: next})
-		if err != nil {
-			return read, err
-		}
-		for _, r := range out.Records {
+var errAllRead = errors.New("all is read")
+
+func (s *kinesisStream) readShard(ctx context.Context, c *overaws.Service, shard string, read *tally) error {
+	err := c.Poller(s.name, 0).Read(ctx, shard, loads.From{}, func(page *loads.Chunk) error {
+		before := read.records
+		for r := range page.Records {
 			read.count(r.Data)
 		}
-		if len(out.Records) == 0 && aws.ToInt64(out.MillisBehindLatest) == 0 {
-			break
+		if page.CaughtUp && read.records == before {
+			return errAllRead
 		}
-		next = out.NextShardIterator
+		return nil
+	})
+	if errors.Is(err, errAllRead) {
+		return nil
 	}
-	return read, nil
+	return err
 }
