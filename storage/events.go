@@ -57,6 +57,7 @@ func (e *events) listener() *pebble.EventListener {
 		DataCorruption:  e.corruption,
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { e.log.Warn("writes wait for the disk", "reason", i.Reason) },
 		WALCreated:      func(pebble.WALCreateInfo) { e.filled.Store(0) }, // with each memtable
+		ManifestCreated: e.store.manifestReplaced,
 		FlushEnd:        func(i pebble.FlushInfo) { e.store.sealManifest(i.Err) },
 		CompactionEnd:   func(i pebble.CompactionInfo) { e.store.sealManifest(i.Err) },
 	}

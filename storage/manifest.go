@@ -114,10 +114,7 @@ func (s *Store) setSeal() error {
 	seal := s.seal.Load()
 	seal.mu.Lock()
 	defer seal.mu.Unlock()
-	name, path, err := s.manifest()
-	if err != nil {
-		return err
-	}
+	name, path := s.manifest()
 	info, err := s.cfg.FS.Stat(path)
 	if err != nil {
 		return err
@@ -131,10 +128,7 @@ func (s *Store) sealWhole() error {
 	seal := s.seal.Load()
 	seal.mu.Lock()
 	defer seal.mu.Unlock()
-	name, path, err := s.manifest()
-	if err != nil {
-		return err
-	}
+	name, path := s.manifest()
 	good, _, err := walkManifest(s.cfg.FS, path)
 	if err != nil {
 		return err
@@ -145,14 +139,18 @@ func (s *Store) sealWhole() error {
 	return seal.mark.write(encodeSeal(name, good), true)
 }
 
-// manifest finds the list that is in force.
-func (s *Store) manifest() (name, path string, err error) {
-	desc, err := pebble.Peek(s.cfg.Dir, s.cfg.FS)
-	if err != nil {
-		return "", "", err
+// manifest is the list that is in force.
+func (s *Store) manifest() (name, path string) {
+	path = *s.inForce.Load()
+	return s.cfg.FS.PathBase(path), path
+}
+
+// manifestReplaced hears of each new list once its marker has moved. To look for it
+// instead would read the directory, with all tables, at every seal.
+func (s *Store) manifestReplaced(i pebble.ManifestCreateInfo) {
+	if i.Err == nil {
+		s.inForce.Store(&i.Path)
 	}
-	name = s.cfg.FS.PathBase(desc.ManifestFilename)
-	return name, s.cfg.FS.PathJoin(s.cfg.Dir, name), nil
 }
 
 func syncFile(fs FS, path string) error {

@@ -119,6 +119,7 @@ type Store struct {
 	format  pebble.FormatMajorVersion // in which db is opened
 	lock    *pebble.Lock
 	seal    atomic.Pointer[manifestSeal]
+	inForce atomic.Pointer[string] // path of the list of tables
 	reserve reserve
 	events  *events
 	snaps   snapshots
@@ -184,6 +185,7 @@ func (s *Store) open() error {
 	if err := s.checkManifest(desc); err != nil {
 		return err
 	}
+	s.inForce.Store(&desc.ManifestFilename)
 	if !desc.Exists && s.cfg.ReadOnly {
 		return fmt.Errorf("%w: %s holds no store", ErrNotFound, s.cfg.Dir)
 	}
