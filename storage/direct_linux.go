@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"sync"
 	"unsafe"
@@ -74,7 +75,7 @@ type directFile struct {
 	at    int64 // of piece in the file
 	held  int   // bytes of piece
 	dirty bool  // the file lacks some of them
-	err   error // the first: after it nobody knows what the file holds
+	err   error // why it is closed; after a failure nobody knows what it holds
 }
 
 func (f *directFile) Write(p []byte) (n int, err error) {
@@ -93,10 +94,20 @@ func (f *directFile) flush() error {
 	if f.err != nil || !f.dirty {
 		return f.err
 	}
-	f.err = f.writeHeld()
+	if err := f.writeHeld(); err != nil {
+		// Pebble never closes a file whose sync fails: it would keep its space on a full disk.
+		return errors.Join(err, f.end(err))
+	}
 	whole := f.held &^ (directAlign - 1)
 	f.at, f.held, f.dirty = f.at+int64(whole), copy(f.piece[:], f.piece[whole:f.held]), false
-	return f.err
+	return nil
+}
+
+// end closes the file; all later calls fail with why.
+func (f *directFile) end(why error) error {
+	pieces.Put(f.piece)
+	f.piece, f.err = nil, why
+	return f.File.Close()
 }
 
 func (f *directFile) writeHeld() error {
@@ -135,12 +146,10 @@ func (f *directFile) SyncData() error {
 func (f *directFile) SyncTo(int64) (fullSync bool, err error) { return false, f.err }
 
 func (f *directFile) Close() error {
-	err := f.flush()
-	if f.piece != nil {
-		pieces.Put(f.piece)
-		f.piece, f.err = nil, ErrClosed
+	if err := f.flush(); err != nil {
+		return err
 	}
-	return errors.Join(err, f.File.Close())
+	return f.end(os.ErrClosed)
 }
 
 func setDirect(f vfs.File, on bool) error {

@@ -135,6 +135,7 @@ func TestDirectFileGoesOnWhereItsAlignmentIsRefused(t *testing.T) {
 func TestDirectFileNeverForgetsAFailure(t *testing.T) {
 	for _, size := range []int{5, 2 * directPiece} { // it shows in the sync, or in the write
 		f, _ := balkingTable(t, unix.ENOSPC)
+		below := f.(*directFile).File
 		if _, err := f.Write(noise(size)); errors.Is(err, unix.ENOSPC) != (size > directPiece) {
 			t.Errorf("write of %d bytes: %v", size, err)
 		}
@@ -142,6 +143,9 @@ func TestDirectFileNeverForgetsAFailure(t *testing.T) {
 		for i, next := range []func() error{f.SyncData, more, f.Sync, f.Close} {
 			if err := next(); !errors.Is(err, unix.ENOSPC) {
 				t.Errorf("call %d after %d bytes: %v", i, size, err)
+			}
+			if _, err := below.Stat(); !errors.Is(err, os.ErrClosed) {
+				t.Errorf("after call %d the file keeps its space: %v", i, err)
 			}
 		}
 	}
