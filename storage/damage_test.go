@@ -292,6 +292,24 @@ func TestNoSpace(t *testing.T) {
 	}
 }
 
+// Some file systems, as NFS 3, can not reserve space for a file.
+func TestLogNeedsNoPreallocation(t *testing.T) {
+	failed := make(chan error, 1)
+	s := open(t, Config{Dir: "data", FS: NewCrashableMem(), OnFatal: func(err error) { failed <- err }})
+	defer mustClose(t, s)
+	refused := make(chan error)
+	go func() { refused <- logFile{withoutPreallocation{}, s}.Preallocate(0, 1) }()
+	select {
+	case <-refused: // Pebble goes on without
+	case err := <-failed:
+		t.Fatal(err)
+	}
+}
+
+type withoutPreallocation struct{ vfs.File }
+
+func (withoutPreallocation) Preallocate(int64, int64) error { return syscall.EOPNOTSUPP }
+
 // TestNoSpaceForANewLog fills the disk when Pebble changes to a new log, at
 // which it would panic.
 func TestNoSpaceForANewLog(t *testing.T) {

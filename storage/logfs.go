@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -58,7 +59,11 @@ func (f logFile) SyncTo(length int64) (bool, error) {
 }
 
 func (f logFile) Preallocate(offset, length int64) error {
-	return f.s.logFailed(f.File.Preallocate(offset, length))
+	err := f.File.Preallocate(offset, length)
+	if errors.Is(err, errors.ErrUnsupported) { // Pebble goes on without
+		return err
+	}
+	return f.s.logFailed(err)
 }
 
 // logFailed does not return if an operation of the log has failed while the
