@@ -174,6 +174,8 @@ func (b *Broker) ResetConsumerGroup(ctx context.Context, name, group string, to 
 		}
 		c.Shards = append(c.Shards, index)
 	}
+	slices.Sort(c.Shards)
+	c.Shards = slices.Compact(c.Shards) // a second move of a shard would be fenced by the first
 	_, err := atCoordinator(ctx, b, callReset, name, group, c, b.Local().resetHere)
 	return err
 }

@@ -211,6 +211,42 @@ func TestLateMakingMovesNothing(t *testing.T) {
 	}
 }
 
+// Shards that nobody has leased yet, as children that wait for their parents, are safe from it too.
+func TestLateMakingSkipsNothingThatWaits(t *testing.T) {
+	n := startNode(t, storage.NewCrashableMem(), Config{DataGroups: 2})
+	n.create("s", 4)
+	for i := range 100 {
+		n.put("s", fmt.Sprint(i), "record")
+	}
+	ctx := testContext(t)
+	s, _ := n.meta.Stream("s")
+	c := &coordination{coordinator: &coordinator{of: shardlog.ConsumerGroup{Stream: s.ID, Name: n.readersOf(1).group}}, b: n.Local(), data: n.group(1), s: s}
+	seen, err := c.epochs(ctx, c.indexes())
+	if err == nil {
+		_, err = c.make(ctx, "s", From{Kind: TrimHorizon}, seen)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.make(ctx, "s", From{Kind: Latest}, seen)
+	wantCode(t, err, stream.CodeUnavailable, "")
+	known, err := n.progress(ctx, s, c.of, c.indexes(), false)
+	if err != nil || len(known) != 4 || slices.ContainsFunc(known, func(p progress) bool { return p.Next != 0 }) {
+		t.Errorf("the group does not begin at the horizon: %+v, %v", known, err)
+	}
+}
+
+func TestResetMayNameAShardTwice(t *testing.T) {
+	n := startNode(t, storage.NewCrashableMem(), Config{DataGroups: 1})
+	n.create("s", 2)
+	all, _ := n.inGroupOne()
+	r := n.readersOf(1)
+	r.gets("a", all)
+	if err := n.ResetConsumerGroup(testContext(t), "s", r.group, From{Kind: Latest}, []string{all[0], all[1], all[0]}); err != nil {
+		t.Error(err)
+	}
+}
+
 // Calls about groups that are not there leave nothing behind, however many they are.
 func TestNothingIsKeptOfGroupsThatAreNotThere(t *testing.T) {
 	n := startNode(t, storage.NewCrashableMem(), Config{DataGroups: 1})

@@ -186,12 +186,7 @@ func (t *coordination) make(ctx context.Context, name string, begin From, seen e
 	if err != nil {
 		return shardlog.GroupRecord{}, err
 	}
-	if begin.Kind == TrimHorizon {
-		err = t.drop(ctx, seen)
-	} else {
-		_, err = t.move(ctx, t.indexes(), begin, seen)
-	}
-	if err != nil {
+	if _, err := t.move(ctx, t.indexes(), begin, seen); err != nil { // to the horizon too: its epoch fences a late move
 		return shardlog.GroupRecord{}, err
 	}
 	a, err := t.data.coalescer.Do(ctx, shardlog.KeepGroup{Of: t.of, Make: true})
