@@ -269,3 +269,34 @@ func TestReadersWithOneNode(t *testing.T) {
 		}
 	}
 }
+
+// A subscriber who takes what is stale is served by the follower that he asks, and is told how stale.
+func TestFollowerServesAndTellsHowStale(t *testing.T) {
+	const maxStale = time.Minute
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	c := startCluster(t)
+	sub, err := c.nodes[2].Client(t).Subscribe(ctx, "s", stream.ShardName(0), client.Horizon(), client.FromReplicas(maxStale))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sub.Close()
+	h := &heard{times: map[string]int{}, last: map[string]stream.Position{}}
+	for stale := int64(0); stale == 0; { // at first it does not know how far the leader is, and reads there
+		c.handOver(ctx, c.nodes[0])
+		c.put(ctx, t)
+		for all := false; !all; {
+			b, err := sub.Next(ctx)
+			if err != nil {
+				t.Fatalf("no batch has said how stale it is: %v", err)
+			}
+			h.take(b)
+			if stale = max(stale, b.MillisStale); stale > maxStale.Milliseconds() {
+				t.Fatalf("a batch is %d ms stale", stale)
+			}
+			if all, err = h.exactly(c.stored); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
