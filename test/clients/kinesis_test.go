@@ -57,8 +57,8 @@ func (s session) read(in *kinesis.GetShardIteratorInput) *kinesis.GetRecordsOutp
 	return must(s.GetRecords(s.ctx, &kinesis.GetRecordsInput{ShardIterator: at.ShardIterator}))(s.t)
 }
 
-// TestEveryOperation takes one stream through its life with aws-sdk-go-v2.
-func TestEveryOperation(t *testing.T) {
+// TestLifeOfAStream takes one stream through its life with aws-sdk-go-v2.
+func TestLifeOfAStream(t *testing.T) {
 	s := newSession(t, "--quotas", "off", "--lifecycle-delay", "100ms")
 	name := aws.String("orders")
 	s.create(*name, 2)

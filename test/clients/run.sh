@@ -104,7 +104,7 @@ on() { # runs a command beside $1 nodes; flags for these may come before it, and
 tests() { "$python" -m pytest -q -p no:cacheprovider "$here" "$@"; }
 
 # Terraform waits most of its time: it runs beside the others.
-on 3 "$here/terraform/run.sh" bin/clients/programs >bin/clients/terraform.log 2>&1 &
+{ on 1 "$here/terraform/run.sh" bin/clients/programs && on 3 "$here/terraform/run.sh" bin/clients/programs; } >bin/clients/terraform.log 2>&1 &
 terraform=$!
 step "boto3 and the AWS CLI, one node" tests
 step "boto3 and the AWS CLI, three nodes" tests --nodes 3 --ignore="$here/test_quotas.py" --ignore="$here/test_readme.py" --ignore="$here/test_restart.py" \
@@ -122,9 +122,9 @@ for nodes in 1 3; do
 	done
 	step "channels to tables, with schemas of the registry, nodes: $nodes" bin/clients/iceberg/bin/python "$here/iceberg/channel.py" "$nodes"
 	step "consumer group in Python, nodes: $nodes" on "$nodes" env PYTHONPATH=bin/clients/groups:examples/python bin/clients/groups/bin/python "$here/groups/members.py"
+	step "Flink's connector and the Kinesis Producer Library, nodes: $nodes" \
+		on "$nodes" --http-tls-cert bin/clients/flink/cert.pem --http-tls-key bin/clients/flink/key.pem -- mvn -q -B -ntp -f "$here/flink/pom.xml" test
 done
-step "Flink's connector and the Kinesis Producer Library, three nodes" \
-	on 3 --http-tls-cert bin/clients/flink/cert.pem --http-tls-key bin/clients/flink/key.pem -- mvn -q -B -ntp -f "$here/flink/pom.xml" test
 if [ "${2:-}" = all ]; then
 	packages "$here/kcl"
 	for nodes in 1 3; do
@@ -137,6 +137,6 @@ finished() {
 	cat bin/clients/terraform.log
 	return "$code"
 }
-step "Terraform's AWS provider, three nodes" finished
+step "Terraform's AWS provider, one node and three" finished
 echo "clients: $passed passed, $failed failed"
 [ "$failed" = 0 ]

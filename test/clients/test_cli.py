@@ -105,6 +105,7 @@ def lists(aws, of, *_):
     assert [s["ShardId"] for s in page["Shards"]] == [shard(0)]
     rest = aws("list-shards", *of, "--starting-token", page["NextToken"])
     assert [s["ShardId"] for s in rest["Shards"]] == [shard(1)]
+    assert [s["ShardId"] for s in aws("describe-stream", *of, "--page-size", "1")["StreamDescription"]["Shards"]] == [shard(0), shard(1)]
     assert aws("describe-limits")["OpenShardCount"] >= 2
 
 
@@ -156,7 +157,8 @@ def channels(aws, of, arn, settle):
                "--s3-destination-configuration", json.dumps(to), "--stream-configuration-list", json.dumps(sources))["ChannelDescription"]
     at = ("--channel-arn", made["ChannelARN"])
     until(lambda: aws("describe-channel", *at)["ChannelDescription"]["ChannelStatus"] == "ACTIVE")
-    assert [c["ChannelARN"] for c in aws("list-channels")["ChannelSummaries"]] == [made["ChannelARN"]]
+    aws("wait", "channel-active", *at)
+    assert [c["ChannelARN"] for c in aws("list-channels", "--page-size", "1")["ChannelSummaries"]] == [made["ChannelARN"]]
     aws("update-channel", *at, "--s3-destination-configuration", "DataFreshnessInSeconds=600")
     aws("delete-channel", *at)
     until(lambda: aws("list-channels")["ChannelSummaries"] == [])
@@ -181,7 +183,8 @@ def consumers(aws, _, arn, __):
     at = ("--stream-arn", arn, "--consumer-name", "cli")
     made = aws("register-stream-consumer", *at)["Consumer"]
     assert aws("describe-stream-consumer", *at)["ConsumerDescription"]["ConsumerARN"] == made["ConsumerARN"]
-    assert [c["ConsumerName"] for c in aws("list-stream-consumers", "--stream-arn", arn)["Consumers"]] == ["cli"]
+    aws("register-stream-consumer", "--stream-arn", arn, "--consumer-name", "other")
+    assert sorted(c["ConsumerName"] for c in aws("list-stream-consumers", "--stream-arn", arn, "--page-size", "1")["Consumers"]) == ["cli", "other"]
     aws("deregister-stream-consumer", *at)
 
 
