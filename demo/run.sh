@@ -51,11 +51,11 @@ start_node() {
 
 # until_lines FILE COUNT waits until a follower has shown so many records.
 until_lines() {
-	for _ in $(seq 100); do
+	for _ in $(seq 600); do
 		[ "$(wc -l <"$1")" -ge "$2" ] && return
 		sleep 0.1
 	done
-	die "$(basename "$1") shows $(wc -l <"$1") of $2 records after 10 s"
+	die "$(basename "$1") shows $(wc -l <"$1") of $2 records after a minute"
 }
 
 # follow STREAM shows it from its start into a file, in the background.
