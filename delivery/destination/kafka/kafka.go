@@ -7,7 +7,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,16 +17,23 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/delivery/reach"
 )
 
 // Kind is the category of records that Kafka does not take.
 const Kind = "kafka-failed"
 
 // Destination is a destination.Destination.
-type Destination struct{ client *kgo.Client }
+type Destination struct {
+	client *kgo.Client
+	calls  *semaphore.Weighted // of the client
+}
+
+const allCalls = math.MaxInt64
 
 var _ destination.Destination = (*Destination)(nil)
 
@@ -59,7 +68,7 @@ func New(to *definition.Kafka, dial *net.Dialer) (*Destination, error) {
 	if err != nil {
 		return nil, fmt.Errorf("a client of Kafka: %w", err)
 	}
-	return &Destination{c}, nil
+	return &Destination{c, semaphore.NewWeighted(allCalls)}, nil
 }
 
 func mechanism(to *definition.Kafka) sasl.Mechanism {
@@ -85,33 +94,89 @@ func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) (failed
 		if err != nil {
 			return nil, err
 		}
-		out := make([]*kgo.Record, len(group))
-		place := make(map[*kgo.Record]int, len(group))
-		for i := range group {
-			out[i] = &kgo.Record{Value: group[i].Data, Timestamp: time.UnixMilli(group[i].ArrivedMs)}
-			if group[i].PartitionKey != "" {
-				out[i].Key = []byte(group[i].PartitionKey)
-			}
-			place[out[i]] = i
-		}
-		results, err := d.produce(ctx, out)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range results {
-			if r.Err != nil {
-				failed = append(failed, failure(group[place[r.Record]].ID, r.Err))
-			}
-		}
+		a := attempt{Destination: d, failed: failed}
+		a.send(ctx, group, false)
+		failed = a.failed
 	}
 	return failed, nil
 }
 
+// attempt is one to have a group of records arrive.
+type attempt struct {
+	*Destination
+
+	failed []destination.Failure
+	down   error // why a record has to come again; then no more are sent
+}
+
+// send sends records. A broker refuses all that are in a request for the fault of one, or because
+// together they are too large. So what it refuses is sent again by halves, and a record is given
+// up only when it was alone.
+func (a *attempt) send(ctx context.Context, group []destination.Record, alone bool) {
+	var suspects []destination.Record
+	for i, err := range a.outcomes(ctx, group, alone) {
+		switch {
+		case err == nil:
+		case forGood(err) && !alone:
+			suspects = append(suspects, group[i])
+		default:
+			a.failed = append(a.failed, failure(group[i].ID, err))
+			if !forGood(err) {
+				a.down = err
+			}
+		}
+	}
+	for half := range slices.Chunk(suspects, max(1, (len(suspects)+1)/2)) {
+		a.send(ctx, half, len(half) == 1)
+	}
+}
+
+// outcomes has nil for each record that has arrived.
+func (a *attempt) outcomes(ctx context.Context, group []destination.Record, alone bool) []error {
+	if a.down != nil {
+		return slices.Repeat([]error{a.down}, len(group))
+	}
+	out := make([]*kgo.Record, len(group))
+	place := make(map[*kgo.Record]int, len(group))
+	for i := range group {
+		out[i] = recordOf(&group[i])
+		place[out[i]] = i
+	}
+	results, err := a.produce(ctx, out, alone)
+	errs := slices.Repeat([]error{err}, len(group))
+	for _, r := range results {
+		errs[place[r.Record]] = r.Err
+	}
+	return errs
+}
+
+func recordOf(r *destination.Record) *kgo.Record {
+	out := &kgo.Record{Value: r.Data, Timestamp: time.UnixMilli(r.ArrivedMs)}
+	if r.Data == nil {
+		out.Value = []byte{} // none would delete its key from a compacted topic
+	}
+	if r.PartitionKey != "" {
+		out.Key = []byte(r.PartitionKey)
+	}
+	return out
+}
+
 // produce is ProduceSync that ends when its context does, though records may still be on
 // their way then: for as long as a request may take, and no longer than the client lives.
-func (d *Destination) produce(ctx context.Context, out []*kgo.Record) (kgo.ProduceResults, error) {
+// Records that go alone share no request with those of other calls.
+func (d *Destination) produce(ctx context.Context, out []*kgo.Record, alone bool) (kgo.ProduceResults, error) {
+	share := int64(1)
+	if alone {
+		share = allCalls
+	}
+	if err := d.calls.Acquire(ctx, share); err != nil {
+		return nil, err
+	}
 	results := make(chan kgo.ProduceResults, 1)
-	go func() { results <- d.client.ProduceSync(ctx, out...) }()
+	go func() {
+		defer d.calls.Release(share)
+		results <- d.client.ProduceSync(ctx, out...)
+	}()
 	select {
 	case r := <-results:
 		return r, nil
@@ -121,14 +186,18 @@ func (d *Destination) produce(ctx context.Context, out []*kgo.Record) (kgo.Produ
 }
 
 func failure(id destination.ID, err error) destination.Failure {
-	f := destination.Failure{Record: id, Again: true, Code: "Kafka.ConnectionFailed", Message: err.Error()}
+	f := destination.Failure{Record: id, Again: !forGood(err), Code: "Kafka.ConnectionFailed", Message: err.Error()}
 	if known := new(kerr.Error); errors.As(err, &known) {
 		f.Code = "Kafka." + known.Message
 	}
-	for _, forGood := range []error{kerr.MessageTooLarge, kerr.InvalidRecord, kerr.RecordListTooLarge} {
-		if errors.Is(err, forGood) {
-			f.Again = false
-		}
-	}
+	f.Refused = reach.Unsent(err) || oneOf(err, kerr.UnknownTopicOrPartition, kerr.TopicAuthorizationFailed, kerr.SaslAuthenticationFailed)
 	return f
+}
+
+func forGood(err error) bool {
+	return oneOf(err, kerr.MessageTooLarge, kerr.InvalidRecord, kerr.RecordListTooLarge)
+}
+
+func oneOf(err error, these ...error) bool {
+	return slices.ContainsFunc(these, func(one error) bool { return errors.Is(err, one) })
 }
