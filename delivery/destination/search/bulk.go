@@ -83,7 +83,7 @@ type item map[string]struct {
 // somebody can correct that.
 func about(kind, reason string) bool {
 	switch kind {
-	case "cluster_block_exception", "security_exception", "index_not_found_exception":
+	case "cluster_block_exception", "security_exception", "index_not_found_exception", "index_closed_exception":
 		return true
 	}
 	return strings.Contains(reason, "maximum normal shards open") || strings.Contains(reason, "maximum shards open")

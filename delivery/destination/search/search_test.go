@@ -162,6 +162,7 @@ func TestItems(t *testing.T) {
 		"busy":             {`{"index":{"status":429,"error":{"type":"es_rejected_execution_exception","reason":"full"}}}`, "429", true},
 		"shard away":       {`{"index":{"status":503,"error":{"type":"unavailable_shards_exception"}}}`, "503", true},
 		"disk full":        {`{"index":{"status":403,"error":` + full + `}}`, "403", true},
+		"closed":           {`{"index":{"status":400,"error":{"type":"index_closed_exception","reason":"closed"}}}`, "400", true},
 		"mapping":          {`{"index":{"status":400,"error":{"type":"mapper_parsing_exception"}}}`, "400", false},
 		"text, as of old":  {`{"index":{"status":400,"error":"MapperParsingException[failed to parse]"}}`, "400", false},
 		"without an error": {`{"create":{"status":409}}`, "409", false},
