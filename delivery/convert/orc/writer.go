@@ -139,7 +139,8 @@ func (w *Writer) Close() error {
 		}
 		footer = message(footer, 7, number(number(nil, 1, c.total), 10, some))
 	})
-	packed, err := w.pack(number(footer, 8, 0))
+	const gregorian = 2 // else readers in Java take days before 1582 for those of the Julian calendar
+	packed, err := w.pack(number(number(footer, 8, 0), 11, gregorian))
 	if err != nil {
 		return err
 	}
