@@ -28,7 +28,7 @@ SIZED := ^(TestLeaderKills|TestCatchUp|TestGroups|TestPowerCuts|TestIdle)$$
 # The packages in which goroutines meet; the rest is covered without -race.
 RACE := ./stream/... ./storage/... ./raftlog/... ./broker/... ./api/... ./client/... ./internal/... ./delivery
 
-.PHONY: build run demo test race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery torture ci tools clean planted \
+.PHONY: build run demo test race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
 	image dist test-package test-deploy test-chart test-alerts boards
 
 build: ## the one binary, as it ships
@@ -84,6 +84,10 @@ cluster: ## processes in network namespaces: kill -9, partitions, hung and lost 
 
 delivery: ## nodes that deliver are killed, 40 times; RUNNEL_DELIVERY_KILLS=200 for more
 	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/delivery
+
+delivery-java: ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
+	test/delivery/java/install.sh
+	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/delivery/java
 
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump
 	RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) \

@@ -48,7 +48,10 @@ type Traits struct {
 func Destination(t *testing.T, traits Traits, open func(t *testing.T) (destination.Destination, Sink)) {
 	t.Helper()
 	for name, try := range map[string]func(*testing.T, Traits, destination.Destination, Sink){
-		"batches": batches, "again": batchAgain, "down": down, "lost answer": lostAnswer, "hangs": hangs, "poison": poison, "none": none, "cut short": recordsCutShort,
+		"batches": batches, "again": batchAgain, "down": down, "lost answer": lostAnswer, "hangs": hangs, "none": none, "cut short": recordsCutShort,
+		"poison":      poison(30, func(i int) bool { return i == 0 || i == 13 || i == 14 || i == 29 }),
+		"rare poison": poison(1000, func(i int) bool { return i == 617 }),
+		"half poison": poison(60, func(i int) bool { return i%2 == 1 }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, s := open(t)
@@ -193,16 +196,23 @@ func hangs(t *testing.T, _ Traits, d destination.Destination, s Sink) {
 	mustArrive(t, d, Records(3, 3))
 }
 
-func poison(t *testing.T, traits Traits, d destination.Destination, s Sink) {
+// poison tries so many records, some of which the place refuses.
+func poison(records int, is func(i int) bool) func(*testing.T, Traits, destination.Destination, Sink) {
+	return func(t *testing.T, traits Traits, d destination.Destination, s Sink) {
+		t.Helper()
+		poisoned(t, traits, d, s, Records(0, records), is)
+	}
+}
+
+func poisoned(t *testing.T, traits Traits, d destination.Destination, s Sink, texts []string, is func(i int) bool) {
 	if traits.Poison == "" {
 		t.Skip("no record is refused for itself")
 	}
-	texts := Records(0, 30)
-	bad := map[int]bool{0: true, 13: true, 14: true, 29: true}
+	bad := map[int]bool{}
 	var want []string
 	for i := range texts {
-		if bad[i] {
-			texts[i] = traits.Poison
+		if is(i) {
+			texts[i], bad[i] = traits.Poison, true
 		} else {
 			want = append(want, texts[i])
 		}

@@ -37,7 +37,7 @@ func Program(t *testing.T, name, install string, flags func(port string) []strin
 		_ = server.Process.Kill()
 		<-ended
 	})
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		if c, err := net.Dial("tcp", address); err == nil {
 			_ = c.Close()
 			return address

@@ -1,0 +1,23 @@
+import java.nio.file.Path;
+import java.util.List;
+import org.opensearch.common.settings.Settings;
+import org.opensearch.env.Environment;
+import org.opensearch.node.Node;
+import org.opensearch.transport.Netty4Plugin;
+
+/** One node of OpenSearch, without the scripts of a distribution. Each argument is a setting: NAME=VALUE. */
+public class Server extends Node {
+  Server(Settings settings) {
+    super(new Environment(settings, Path.of(settings.get("path.home"))), List.of(Netty4Plugin.class), true);
+  }
+
+  public static void main(String[] args) throws Exception {
+    Settings.Builder settings = Settings.builder();
+    for (String arg : args) {
+      String[] parts = arg.split("=", 2);
+      settings.put(parts[0], parts[1]);
+    }
+    new Server(settings.build()).start();
+    Thread.currentThread().join();
+  }
+}
