@@ -83,15 +83,16 @@ func (c *cluster) Arrived(t *testing.T) (all []string) {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	for {
-		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for int64(len(all)) < c.PartitionInfo("events", 0).HighWatermark {
 		fetched := r.PollFetches(ctx)
-		cancel()
-		if fetched.NumRecords() == 0 {
-			return all
+		if err := fetched.Err(); err != nil {
+			t.Fatal(err)
 		}
 		fetched.EachRecord(func(r *kgo.Record) { all = append(all, string(r.Value)) })
 	}
+	return all
 }
 
 func TestDestination(t *testing.T) {
