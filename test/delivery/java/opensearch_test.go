@@ -26,9 +26,6 @@ type searchServer struct {
 	direct string
 }
 
-// largestRequest is less than the suite sends at once.
-const largestRequest = 100 << 10
-
 func startSearch(t *testing.T) *searchServer {
 	transport, err := freeport.Addr()
 	if err != nil {
@@ -39,7 +36,7 @@ func startSearch(t *testing.T) *searchServer {
 	s.direct = deliverytest.Program(t, "java", "a JDK", func(port string) []string {
 		return with(t, "opensearch", absolute(t, "opensearch/Server.java"),
 			"path.home="+home, "node.name=test", "discovery.type=single-node", "network.host=127.0.0.1", "http.port="+port, "transport.port="+transportPort,
-			fmt.Sprintf("http.max_content_length=%db", largestRequest), "cluster.routing.allocation.disk.threshold_enabled=false", "monitor.fs.health.enabled=false")
+			"cluster.routing.allocation.disk.threshold_enabled=false", "monitor.fs.health.enabled=false")
 	})
 	go s.serve(s.direct)
 	eventually(t, func(ctx context.Context) error {
@@ -125,7 +122,7 @@ func TestOpenSearch(t *testing.T) {
 		poison string
 	}{
 		"ids":    {false, `{"n":"no number"}`},
-		"no ids": {true, `{"text":"` + strings.Repeat("x", largestRequest) + `"}`},
+		"no ids": {true, `{"text":{"a":1}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			deliverytest.Destination(t, deliverytest.Traits{Once: !c.noIDs, Poison: c.poison}, func(t *testing.T) (destination.Destination, deliverytest.Sink) {
