@@ -183,15 +183,23 @@ func (t *Tables) failed(err error) error {
 	return fmt.Errorf("write a table: %w", asDiskFull(err))
 }
 
-// Finish makes the tables complete and durable, as files.
-func (t *Tables) Finish() error {
+// Rewind ends the open table and lets keys begin anew. Ingest refuses tables that
+// overlap; one reaches from its first key or gap to its last.
+func (t *Tables) Rewind() error {
 	if err := t.endGap(); err != nil {
 		return err
 	}
-	if t.w != nil {
-		if err := t.end(); err != nil {
-			return err
-		}
+	t.next = nil
+	if t.w == nil {
+		return nil
+	}
+	return t.end()
+}
+
+// Finish makes the tables complete and durable, as files.
+func (t *Tables) Finish() error {
+	if err := t.Rewind(); err != nil {
+		return err
 	}
 	return syncDir(t.s.disk, t.dir)
 }
@@ -204,13 +212,6 @@ func (t *Tables) Discard() error {
 		err = t.end()
 	}
 	return errors.Join(err, t.s.disk.RemoveAll(t.dir))
-}
-
-// Span is the keys of [Lo, Hi).
-type Span struct{ Lo, Hi []byte }
-
-func (a Span) overlaps(lo, hi []byte) bool {
-	return (hi == nil || bytes.Compare(a.Lo, hi) < 0) && (lo == nil || bytes.Compare(lo, a.Hi) < 0)
 }
 
 // Ingest takes finished tables into the store, all or nothing, and returns when
