@@ -32,7 +32,7 @@ func (w *simWorld) faults() error {
 		}
 		time.Sleep(w.between(0, 2*time.Second))
 		if w.net.Harmed() > before {
-			w.tally.Effective++
+			w.tally.Harmed++
 		}
 		if err := w.compareNow(); err != nil {
 			return err
@@ -55,6 +55,7 @@ func (w *simWorld) faults() error {
 			return err
 		}
 	}
+	time.Sleep(3 * time.Second) // a doze lets no timer come: trimmers have not looked since the last
 	if err := w.compareNow(); err != nil {
 		return err
 	}
@@ -121,6 +122,10 @@ func (w *simWorld) cutPower(all bool) error {
 		case <-late.C:
 		}
 		late.Stop()
+	}
+	if !first.dead.Load() && first.puts.Load() == 0 { // all who write may be stuck at other nodes
+		rng := w.rand()
+		w.load.Go(func() { w.put(rng, first, first.broker.Load()) })
 	}
 	for begun := time.Now(); first.puts.Load() == 0 && !first.dead.Load() && time.Since(begun) < time.Second; {
 		time.Sleep(time.Millisecond)

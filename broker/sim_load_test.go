@@ -36,28 +36,31 @@ func (w *simWorld) write() {
 	rng := w.rand()
 	for w.calm.Err() == nil {
 		w.pause(time.Duration(rng.Int64N(int64(300 * time.Millisecond))))
-		v, b := w.someone(rng)
-		if b == nil {
-			continue
+		if v, b := w.someone(rng); b != nil {
+			w.put(rng, v, b)
 		}
-		name, n := simStreams[rng.IntN(len(simStreams))], 1+rng.IntN(5)
-		first, floors := w.register.begin(name, n)
-		records := make([]PutRecord, n)
-		for i := range records {
-			records[i] = PutRecord{PartitionKey: fmt.Sprint(rng.Uint32()), Data: payload(first + uint64(i))}
+	}
+}
+
+// put puts some records by one node.
+func (w *simWorld) put(rng *rand.Rand, v *simLife, b *Broker) {
+	name, n := simStreams[rng.IntN(len(simStreams))], 1+rng.IntN(5)
+	first, floors := w.register.begin(name, n)
+	records := make([]PutRecord, n)
+	for i := range records {
+		records[i] = PutRecord{PartitionKey: fmt.Sprint(rng.Uint32()), Data: payload(first + uint64(i))}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	v.puts.Add(1)
+	results, err := b.Put(ctx, name, records)
+	v.puts.Add(-1)
+	cancel()
+	for i := range records {
+		r := PutResult{Err: err}
+		if err == nil {
+			r = results[i]
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-		v.puts.Add(1)
-		results, err := b.Put(ctx, name, records)
-		v.puts.Add(-1)
-		cancel()
-		for i := range records {
-			r := PutResult{Err: err}
-			if err == nil {
-				r = results[i]
-			}
-			w.register.put(v, first+uint64(i), r, floors)
-		}
+		w.register.put(v, first+uint64(i), r, floors)
 	}
 }
 

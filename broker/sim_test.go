@@ -112,7 +112,7 @@ func number(t *testing.T, name string, otherwise int) int {
 // simTally counts what a run has done.
 type simTally struct {
 	Partitions, Cuts, AllCuts, Jumps   int
-	Effective, Struck, Misled          int // partitions and dozes, cuts, and jumps that had an effect
+	Harmed, Struck, Misled, Expired    int // partitions, cuts, jumps and dozes that had an effect
 	Acknowledged, Read, Changed, Lives int
 	Asked                              int // about streams that come and go
 	Histories, Ordered                 int // of such streams; those of which porcupine has found the order in time
@@ -129,7 +129,8 @@ func (y *simTally) add(o simTally) {
 	y.Cuts += o.Cuts
 	y.AllCuts += o.AllCuts
 	y.Jumps += o.Jumps
-	y.Effective += o.Effective
+	y.Harmed += o.Harmed
+	y.Expired += o.Expired
 	y.Struck += o.Struck
 	y.Misled += o.Misled
 	y.Acknowledged += o.Acknowledged
@@ -156,7 +157,7 @@ const few = 4
 func (y *simTally) check(t *testing.T) {
 	cuts := y.Partitions + y.Cuts + y.AllCuts
 	faults := cuts + y.Jumps + y.Dozes
-	if effective := y.Effective + y.Struck + y.Misled; 10*(effective+few) < 9*faults {
+	if effective := y.Harmed + y.Struck + y.Misled + y.Expired; 10*(effective+few) < 9*faults {
 		t.Errorf("only %d of %d faults took effect", effective, faults)
 	}
 	if y.Acknowledged < 20*cuts || y.Read < cuts/2 || y.Changed < cuts/10 {

@@ -131,7 +131,7 @@ func (w *simWorld) furthest() map[uint32]*dataGroup {
 func (w *simWorld) wokeUp() {
 	for _, d := range w.dozes {
 		if w.states.trimmed(d.due) > 0 {
-			w.tally.Effective++
+			w.tally.Expired++
 		}
 	}
 	w.dozes = nil
