@@ -3,13 +3,17 @@ package broker
 import (
 	"context"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/stream"
@@ -37,6 +41,7 @@ type simLife struct {
 	amid   atomic.Pointer[func()]
 	puts   atomic.Int32 // that clients wait for
 	dead   atomic.Bool  // what it says from now on is heard by nobody
+	spools sync.Map     // by group: whether the last snapshot that came was whole
 }
 
 func (n *simNode) now() time.Time {
@@ -52,7 +57,7 @@ func (n *simNode) start(ctx context.Context) error {
 	n.life.Store(v)
 	fs := faultfs.Hook(n.w.disk(n.disk), func(string) error { v.operate(); return nil })
 	var err error
-	v.store, err = storage.Open(storage.Config{Dir: "data", FS: fs, MemtableBytes: 512 << 10, BlockCacheBytes: 1 << 20, OnFatal: v.broken})
+	v.store, err = storage.Open(storage.Config{Dir: "data", FS: fs, MemtableBytes: 512 << 10, BlockCacheBytes: 1 << 20, OnFatal: v.broken, Fault: v.passes})
 	if err != nil {
 		return err
 	}
@@ -64,7 +69,7 @@ func (n *simNode) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	v.net.Spool = v.host.Spool
+	v.net.Spool, v.net.Offer = v.spool, v.host.Offer
 	b, err := Open(ctx, Config{
 		NodeID: n.id, Cluster: simCluster, Found: n.founds, Expect: simVoters, DataGroups: 2,
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
@@ -76,6 +81,29 @@ func (n *simNode) start(ctx context.Context) error {
 	}
 	v.broker.Store(b)
 	return nil
+}
+
+// spool takes a snapshot. All replicas are sound: none may find that what it has does
+// not fit.
+func (v *simLife) spool(ctx context.Context, group uint32, data io.Reader) (io.ReadCloser, error) {
+	r, err := v.host.Spool(ctx, group, data)
+	if s, ok := r.(*snapshot.Spool); ok {
+		v.spools.Store(group, s.Whole())
+	}
+	if errors.Is(err, snapshot.ErrUnfit) {
+		v.broken(err)
+	}
+	return r, err
+}
+
+// passes counts the snapshots that were installed around closed segments.
+func (v *simLife) passes(at fault.Point, group uint32) {
+	if at != fault.InstallRestored {
+		return
+	}
+	if whole, _ := v.spools.Load(group); whole == false {
+		v.node.w.partial.Add(1)
+	}
 }
 
 // broken is told of what must not happen to a node that lives.

@@ -122,6 +122,7 @@ type simTally struct {
 	Dozes, Trimmed                     int // times after which segments had expired; segments
 	Compared                           int // states of two replicas at the same index
 	Once, Doubted                      int // batches that were stored once; of which that was in doubt
+	Partial                            int // snapshots that were installed and had left out closed segments
 }
 
 func (y *simTally) add(o simTally) {
@@ -148,6 +149,7 @@ func (y *simTally) add(o simTally) {
 	y.Compared += o.Compared
 	y.Once += o.Once
 	y.Doubted += o.Doubted
+	y.Partial += o.Partial
 }
 
 // few faults more may come to nothing than a tenth: by chance in a short run.
@@ -159,6 +161,9 @@ func (y *simTally) check(t *testing.T) {
 	faults := cuts + y.Jumps + y.Dozes
 	if effective := y.Harmed + y.Struck + y.Misled + y.Expired; 10*(effective+few) < 9*faults {
 		t.Errorf("only %d of %d faults took effect", effective, faults)
+	}
+	if y.Partial+few < y.Partitions/50 {
+		t.Errorf("only %d snapshots left out closed segments amid %d partitions", y.Partial, y.Partitions)
 	}
 	if y.Acknowledged < 20*cuts || y.Read < cuts/2 || y.Changed < cuts/10 {
 		t.Errorf("only %d records were acknowledged, %d shards read and %d streams changed amid %d faults", y.Acknowledged, y.Read, y.Changed, faults)
@@ -194,6 +199,7 @@ type simWorld struct {
 	moving     chan struct{} // holds who moves replicas about
 	dozes      []simDoze     // whose effect was not seen yet
 	slept      atomic.Int64
+	partial    atomic.Int64
 	history    *simHistory
 	log        simLog
 	logger     *slog.Logger
@@ -269,7 +275,7 @@ func runSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) (s
 	w.quiet()
 	w.load.Wait()
 	w.tally.Moved, w.tally.Replaced = w.register.moves, w.register.replaced
-	w.tally.Near = w.register.near
+	w.tally.Near, w.tally.Partial = w.register.near, int(w.partial.Load())
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
 	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes

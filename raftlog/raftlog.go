@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/runnel-io/runnel/raftlog/entry"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -64,6 +65,10 @@ type StateMachine interface {
 	// Spans are the keys of all that may belong to the state, in the order of keys.
 	Spans() []storage.Span
 }
+
+// Closer is what a StateMachine may be besides, so that a replica that is behind the
+// log is sent only what it lacks.
+type Closer = snapshot.Closer
 
 // What a proposal can fail with. Retryable and MayBeStored tell what that means.
 var (

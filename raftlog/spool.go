@@ -36,7 +36,19 @@ func (h *Host) Spool(ctx context.Context, id GroupID, r io.Reader) (io.ReadClose
 	if err != nil {
 		return nil, fmt.Errorf("spool a snapshot of group %d: %w", id, err)
 	}
+	g.log.Info("a snapshot has come", "bytes", s.Bytes(), "whole", s.Whole())
 	return s, nil
+}
+
+// Offer tells what a node that is about to send a snapshot of a group may leave out;
+// nil is nothing. The transport there gives it to the method Offered of what it is
+// to send, if that has one, before it reads any of it.
+func (h *Host) Offer(id GroupID) []byte {
+	g := h.group(id)
+	if g == nil || g.refusal() != nil {
+		return nil
+	}
+	return g.snaps.Offer()
 }
 
 // group is a group that has been opened and runs, nil if there is none.

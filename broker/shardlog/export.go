@@ -24,11 +24,12 @@ func (m *Machine) Spans() []storage.Span {
 // Export tells all rows of the group as they are in r. Blocks from the next
 // position on belong to entries that were not applied, and are left out.
 func (m *Machine) Export(r storage.Reader, each func(key, value []byte) error) error {
-	state := groupState{next: 1}
-	v, ok, err := get(r, key.GroupState(m.group, groupRow))
-	if err == nil && ok {
-		state, err = decodeGroup(v)
-	}
+	return m.ExportOutside(r, nil, each)
+}
+
+// ExportOutside is Export without the rows in kept.
+func (m *Machine) ExportOutside(r storage.Reader, kept []storage.Span, each func(key, value []byte) error) error {
+	state, err := m.stateIn(r)
 	if err != nil {
 		return fmt.Errorf("export group %d: %w", m.group, err)
 	}
@@ -47,9 +48,20 @@ func (m *Machine) Export(r storage.Reader, each func(key, value []byte) error) e
 		} else if i == len(spans)-2 && planted.On(planted.WindowLost) {
 			continue
 		}
-		if err := scan(r, s.Lo, s.Hi, f); err != nil {
-			return fmt.Errorf("export group %d: %w", m.group, err)
+		for _, s := range s.Without(kept) {
+			if err := scan(r, s.Lo, s.Hi, f); err != nil {
+				return fmt.Errorf("export group %d: %w", m.group, err)
+			}
 		}
 	}
 	return nil
+}
+
+// stateIn is the group's state as it is in r.
+func (m *Machine) stateIn(r storage.Reader) (groupState, error) {
+	v, ok, err := get(r, key.GroupState(m.group, groupRow))
+	if err != nil || !ok {
+		return groupState{next: 1}, err
+	}
+	return decodeGroup(v)
 }

@@ -41,7 +41,8 @@ func (n *Node) openPeers(context.Context) (err error) {
 	}
 	n.forward = nodeapi.NewPeers(n.conn)
 	n.raft = transport.New(transport.Config{
-		Node: n.id, Conn: n.conn, Spool: n.spool, Logger: n.log.With("part", "transport"), SnapshotBytesPerSecond: n.cfg.SnapshotBytesPerSecond,
+		Node: n.id, Conn: n.conn, Spool: n.spool, Offer: n.offer,
+		Logger: n.log.With("part", "transport"), SnapshotBytesPerSecond: n.cfg.SnapshotBytesPerSecond,
 	})
 	s := &servers{stopping: make(chan struct{})}
 	n.servers = s
@@ -125,6 +126,14 @@ func (n *Node) spool(ctx context.Context, group uint32, data io.Reader) (io.Read
 		return nil, errors.New("the node is starting")
 	}
 	return n.host.Spool(ctx, group, data)
+}
+
+// offer tells what the sender of a snapshot may leave out.
+func (n *Node) offer(group uint32) []byte {
+	if n.open.Load() == nil {
+		return nil
+	}
+	return n.host.Offer(group)
 }
 
 // stepDownTime bounds how long a node that stops tries to hand over what it leads.

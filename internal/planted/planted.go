@@ -20,6 +20,7 @@ const (
 	Unpinned       Bug = "transfer-not-pinned"  // the log is cut while a snapshot before it is sent
 	UnsyncedIngest Bug = "ingest-unsynced"      // a snapshot is installed before it is on disk
 	InstallDeletes Bug = "install-deletes-rows" // and then its blocks are deleted with the old ones
+	KeptForEver    Bug = "kept-for-ever"        // closed segments stay with a receiver though the sender has trimmed them
 	AppliedApart   Bug = "applied-apart"        // state and how far it is go into two batches
 )
 

@@ -76,6 +76,28 @@ func (l *Log) TermAt(index uint64) (term uint64, ok bool, err error) {
 	return e.Term, err == nil, err
 }
 
+// Unapplied tells the keys of the rows that entries have stored and that are not
+// applied. A log in a file of its own stores none.
+func (l *Log) Unapplied(each func(key []byte)) error {
+	rows, ok := l.back.(*rowLog)
+	if !ok {
+		return nil
+	}
+	l.lock()
+	defer l.writeMu.Unlock()
+	first, last := l.bounds()
+	for index := max(first, l.cfg.Applied()+1); index <= last; index++ {
+		h, err := rows.header(index)
+		if err != nil {
+			return err
+		}
+		for _, it := range h.items {
+			each(it.key)
+		}
+	}
+	return nil
+}
+
 // Base is an entry that the log needs no more, because a snapshot covers it.
 type Base struct{ Index, Term uint64 }
 

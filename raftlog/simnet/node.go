@@ -15,6 +15,9 @@ type Node struct {
 	// in its place. Nil gives Raft the snapshot itself. It is set before the
 	// first group is opened.
 	Spool func(ctx context.Context, group uint32, data io.Reader) (io.ReadCloser, error)
+	// Offer tells what the sender of a snapshot may leave out. It may be nil, and is
+	// set like Spool.
+	Offer func(group uint32) []byte
 
 	net  *Net
 	id   string

@@ -25,6 +25,9 @@ type spooled struct {
 
 // send has the snapshot spooled at the other end.
 func (t transfer) send(data io.Reader) (io.ReadCloser, error) {
+	if err := t.offer(data); err != nil {
+		return nil, err
+	}
 	r, w := io.Pipe()
 	ctx, cancel := context.WithCancel(t.to.ctx)
 	defer cancel()
@@ -49,6 +52,21 @@ func (t transfer) send(data io.Reader) (io.ReadCloser, error) {
 		_ = s.r.Close()
 	}
 	return s.r, err
+}
+
+// offer tells the data what the other end has. Time passes before that end sees any.
+func (t transfer) offer(data io.Reader) error {
+	to, ok := data.(interface{ Offered([]byte) })
+	if !ok || t.to.node.Offer == nil {
+		return nil
+	}
+	if err := t.pass(); err != nil {
+		return err
+	}
+	if offer := t.to.node.Offer(t.to.group); len(offer) > 0 {
+		to.Offered(offer)
+	}
+	return nil
 }
 
 func (t transfer) spool(ctx context.Context, r io.Reader) (s spooled) {

@@ -12,19 +12,21 @@ import (
 	"github.com/runnel-io/runnel/storage"
 )
 
-// source is the state on its way to another node. A goroutine reads it out of a
-// store snapshot and stays a chunk ahead of the reader.
+// source is the state on its way to another node. From the offer or the first Read on,
+// a goroutine reads it out of a store snapshot and stays a chunk ahead of the reader.
 type source struct {
 	store   *Store
 	snap    *storage.Snapshot
 	state   State
 	release func(sent bool)
 
-	r    *io.PipeReader
-	sent bool // whole; before done
-	done chan struct{}
-	once sync.Once
-	err  error // of Close
+	begin sync.Once // of the goroutine
+	w     *io.PipeWriter
+	r     *io.PipeReader
+	sent  bool // whole; before done
+	done  chan struct{}
+	once  sync.Once
+	err   error // of Close
 }
 
 // send begins to send what is applied now.
@@ -42,14 +44,13 @@ func (s *Store) send() (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, fmt.Errorf("send the state of group %d: %w", s.cfg.Group, err)
 	}
 	r, w := io.Pipe()
-	c.r = r
+	c.r, c.w = r, w
 	s.mu.Lock()
 	s.sources[c] = true
 	s.mu.Unlock()
 	if s.stopped.Err() != nil {
 		_ = r.CloseWithError(ErrStopped)
 	}
-	go c.run(w)
 	return meta(id(c.state), c.state), c, nil
 }
 
@@ -69,27 +70,43 @@ func (c *source) pin() (uint64, error) {
 	return c.state.Index, nil
 }
 
-func (c *source) run(w *io.PipeWriter) {
+// Offered takes the receiver's offer. One that comes after the first Read, or is not
+// understood, is passed over: everything is sent.
+func (c *source) Offered(offer []byte) {
+	if _, ok := c.store.cfg.Machine.(Closer); !ok {
+		return
+	}
+	if kept, err := decodeOffer(offer); err == nil {
+		c.begin.Do(func() { go c.run(kept) })
+	}
+}
+
+func (c *source) run(kept []storage.Span) {
 	defer close(c.done)
-	e := &encoder{to: w}
-	err := e.begin(c.store.cfg.Group, c.state)
+	e := &encoder{to: c.w}
+	err := e.begin(c.store.cfg.Group, c.state, kept)
 	if err == nil {
-		err = c.export(e)
+		err = c.export(e, kept)
 	}
 	if err == nil {
 		err = e.end()
 	}
 	c.sent = err == nil
-	_ = w.CloseWithError(err) // of nil the reader gets io.EOF
+	_ = c.w.CloseWithError(err) // of nil the reader gets io.EOF
 }
 
 // export tells of what can not be read: the receiver can not be to blame for it.
-func (c *source) export(e *encoder) error {
+func (c *source) export(e *encoder, kept []storage.Span) (err error) {
 	var sending error
-	err := c.store.cfg.Machine.Export(c.snap, func(key, value []byte) error {
+	send := func(key, value []byte) error {
 		sending = e.row(key, value)
 		return sending
-	})
+	}
+	if m, ok := c.store.cfg.Machine.(Closer); ok && len(kept) > 0 {
+		err = m.ExportOutside(c.snap, kept, send)
+	} else {
+		err = c.store.cfg.Machine.Export(c.snap, send)
+	}
 	if err != nil && sending == nil {
 		c.store.unreadable(err)
 	}
@@ -108,12 +125,16 @@ func (s *Store) unreadable(err error) {
 	s.cfg.Unreadable(fmt.Errorf("the state can not be read for another node: %w", err))
 }
 
-func (c *source) Read(b []byte) (int, error) { return c.r.Read(b) }
+func (c *source) Read(b []byte) (int, error) {
+	c.begin.Do(func() { go c.run(nil) })
+	return c.r.Read(b)
+}
 
 // Close lets go of the moment, at any time.
 func (c *source) Close() error {
 	c.once.Do(func() {
 		_ = c.r.Close()
+		c.begin.Do(func() { close(c.done) })
 		<-c.done
 		c.store.mu.Lock()
 		delete(c.store.sources, c)

@@ -34,14 +34,16 @@ type Spool struct {
 	name   string
 	state  State
 	tables *storage.Tables
-	empty  storage.Span // goes with the installation
+	empty  storage.Span   // goes with the installation
+	kept   []storage.Span // of which the stream has no rows: those that are here stay
+	bytes  int64          // of the stream
 
 	claimed, gone bool // under store.mu
 }
 
 // Spool reads a snapshot that another node sends, checks it, and writes it to
 // tables. Nothing else changes. ErrStream says that what came was damaged,
-// ErrOutdated that it is of no use here.
+// ErrOutdated, ErrLacking and ErrUnfit that it is of no use here.
 func (s *Store) Spool(ctx context.Context, r io.Reader) (*Spool, error) {
 	d := &decoder{from: r}
 	state, err := d.begin(s.cfg.Group)
@@ -51,13 +53,14 @@ func (s *Store) Spool(ctx context.Context, r io.Reader) (*Spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Spool{store: s, name: spoolName(s.cfg.Group, s.cfg.Number()), state: state}
+	p := &Spool{store: s, name: spoolName(s.cfg.Group, s.cfg.Number()), state: state, kept: d.kept}
 	p.Reader = strings.NewReader(p.name)
 	if p.tables, err = s.cfg.Store.NewTables(strings.TrimSpace(p.name)); err != nil {
 		return nil, err
 	}
 	s.pass(fault.SpoolBegun)
 	err = p.fill(ctx, d)
+	p.bytes = d.bytes
 	if err == nil {
 		err = p.tables.Finish()
 	}
@@ -70,6 +73,12 @@ func (s *Store) Spool(ctx context.Context, r io.Reader) (*Spool, error) {
 	}
 	return p, nil
 }
+
+// Bytes is about how long the stream was.
+func (p *Spool) Bytes() int64 { return p.bytes }
+
+// Whole tells whether the stream has left nothing out.
+func (p *Spool) Whole() bool { return len(p.kept) == 0 }
 
 func (s *Store) keep(p *Spool) error {
 	s.mu.Lock()
@@ -107,38 +116,67 @@ func (s *Store) wants(state State) error {
 	return nil
 }
 
-// fill writes everything that the installation puts in the place of the old, in
-// the order of keys.
+// fill writes everything that the installation puts in the place of the old.
 func (p *Spool) fill(ctx context.Context, d *decoder) error {
 	if err := p.writeHead(); err != nil {
 		return err
 	}
-	spans := p.store.cfg.Machine.Spans()
-	at := -1 // the span that takes rows
-	for {
-		k, v, err := d.row()
-		if err != nil && !errors.Is(err, io.EOF) {
+	in := &intake{p: p, d: d, at: -1}
+	for _, s := range p.store.cfg.Machine.Spans() {
+		in.spans = append(in.spans, s.Without(p.kept)...)
+	}
+	gone, err := p.compare(ctx, in)
+	if err != nil {
+		return err
+	}
+	if err := in.take(ctx, func(_, _ []byte) error { return nil }); err != nil {
+		return err
+	}
+	return p.clear(gone)
+}
+
+// intake is a stream on its way into the tables of a spool.
+type intake struct {
+	p     *Spool
+	d     *decoder
+	spans []storage.Span // that are replaced
+	at    int            // the one that takes rows
+	ended bool
+}
+
+// take writes rows and shows each. After an error of each it may be called again, and
+// goes on with the next.
+func (in *intake) take(ctx context.Context, each func(k, v []byte) error) error {
+	for !in.ended {
+		k, v, err := in.d.row()
+		if in.ended = errors.Is(err, io.EOF); err != nil && !in.ended {
 			return err
 		}
-		for at+1 < len(spans) && (err != nil || at < 0 || bytes.Compare(k, spans[at].Hi) >= 0) {
-			at++
-			if err := p.enter(spans[at]); err != nil {
-				return err
-			}
-		}
-		if err != nil {
-			return nil
-		}
-		if bytes.Compare(k, spans[at].Lo) < 0 || bytes.Compare(k, spans[at].Hi) >= 0 {
-			return malformed("key %x is none of the group's state", k)
-		}
-		if err := p.tables.Set(k, v); err != nil {
+		if err := in.reach(k); err != nil || in.ended {
 			return err
 		}
-		if err := errors.Join(ctx.Err(), p.store.stopped.Err()); err != nil {
+		if in.at < 0 || !in.spans[in.at].Has(k) {
+			return malformed("key %x is none of the group's state, or was to be left out", k)
+		}
+		if err := errors.Join(in.p.tables.Set(k, v), ctx.Err(), in.p.store.stopped.Err()); err != nil {
+			return err
+		}
+		if err := each(k, v); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// reach enters the spans up to that of k, and at the end all that are left.
+func (in *intake) reach(k []byte) error {
+	for in.at+1 < len(in.spans) && (in.ended || in.at < 0 || bytes.Compare(k, in.spans[in.at].Hi) >= 0) {
+		in.at++
+		if err := in.p.enter(in.spans[in.at]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeHead writes what is before the state: no log, if it is in the store, and
@@ -165,12 +203,15 @@ func SetHead(t *storage.Tables, group uint32, s State) error {
 }
 
 // enter begins a span of the state. That of the blocks, which is large, is
-// emptied as a whole.
+// emptied as a whole if none of it is kept.
 func (p *Spool) enter(s storage.Span) error {
 	lo, hi := key.AllBlockBounds(p.store.cfg.Group)
 	if bytes.Equal(s.Lo, lo) && bytes.Equal(s.Hi, hi) {
 		p.empty = s
 		return nil
+	}
+	if err := p.tables.Rewind(); err != nil { // no table may reach over what is kept
+		return err
 	}
 	return p.tables.Clear(s.Lo, s.Hi)
 }
@@ -229,6 +270,9 @@ func (s *Store) Install(name string) (State, error) {
 	}
 	s.changing.Lock()
 	defer s.changing.Unlock()
+	if err := p.onlyApplied(); err != nil {
+		return State{}, fmt.Errorf("install the snapshot of group %d at %d: %w", s.cfg.Group, p.state.Index, err)
+	}
 	ingested := false
 	err := s.cfg.Log.Replace(logstore.Base{Index: p.state.Index, Term: p.state.Term}, func() error {
 		s.pass(fault.InstallLowered)
@@ -252,6 +296,7 @@ func (s *Store) Install(name string) (State, error) {
 		return State{}, fmt.Errorf("install the snapshot of group %d at %d: %w", s.cfg.Group, p.state.Index, err)
 	}
 	s.setLatest(p.state)
+	s.wantsAll.Store(false)
 	return p.state, nil
 }
 

@@ -11,6 +11,14 @@
 // step of the store, in which the rows come, everything that the group's state
 // had goes, and how far the group is changes with them.
 //
+// A receiver whose machine is a Closer first offers the spans that are closed there.
+// The sender leaves their rows out and says so. The same one step then replaces
+// everything else, and removes from those spans what the new state has no more. The
+// offer binds nobody: the receiver looks at what it has when the stream comes, and
+// whatever it applies or appends afterwards can add no row to a closed span but one that
+// is not applied, for which it looks last. If what it has does not fit, it refuses, and
+// offers nothing the next time.
+//
 // What a crash of the receiver leaves:
 //   - while it spools: files that the next start removes;
 //   - before the ingest: all as it was, with a watermark that vouches for nothing.

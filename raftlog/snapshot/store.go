@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -45,6 +46,9 @@ type Log interface {
 	// entries from the index on that pin tells, until release, and if the state was
 	// sent for a while after.
 	Keep(pin func() (uint64, error)) (release func(sent bool), err error)
+	// Unapplied tells the keys of the rows that entries have stored and that are not
+	// applied.
+	Unapplied(each func(key []byte)) error
 	// Replace makes the log empty and begin after base, together with change, in a
 	// way that survives a crash before, amid and after it.
 	Replace(base logstore.Base, change func() error) error
@@ -69,7 +73,8 @@ type Config struct {
 type Store struct {
 	cfg Config
 
-	changing sync.Mutex // held while the log's beginning or everything is replaced
+	changing sync.Mutex  // held while the log's beginning or everything is replaced
+	wantsAll atomic.Bool // what is here did not fit a snapshot: none of it is offered
 
 	mu      sync.Mutex
 	latest  State

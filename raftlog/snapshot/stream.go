@@ -7,13 +7,15 @@ import (
 	"hash/crc32"
 	"io"
 
+	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
 // docs/format/snapshot.md draws the stream.
 const (
 	streamMagic   = "RNLS"
-	streamVersion = 1
+	streamWhole   = 1 // versions
+	streamPartial = 2
 	streamFixed   = 16
 
 	chunkBytes    = 256 << 10
@@ -37,14 +39,23 @@ type encoder struct {
 	rows uint64
 }
 
-func (e *encoder) begin(group uint32, s State) error {
+// begin writes the header of a stream that leaves out the rows in kept.
+func (e *encoder) begin(group uint32, s State, kept []storage.Span) error {
+	version := uint32(streamWhole)
+	if len(kept) > 0 {
+		version = streamPartial
+	}
 	state := s.encode(key.Stable(group, appliedName))
 	b := append(make([]byte, 0, streamFixed+len(state)+4), streamMagic...)
-	b = binary.LittleEndian.AppendUint32(b, streamVersion)
+	b = binary.LittleEndian.AppendUint32(b, version)
 	b = binary.LittleEndian.AppendUint32(b, group)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(state)))
+	b = append(b, state...)
+	if version == streamPartial {
+		b = appendOffer(b, kept)
+	}
 	e.buf = make([]byte, 4, chunkBytes+4)
-	return e.write(append(b, state...))
+	return e.write(b)
 }
 
 // write sends b, which has room for a sum, and the sum.
@@ -92,11 +103,13 @@ func (e *encoder) end() error {
 
 // decoder reads a stream. A row is told only after its chunk was checked.
 type decoder struct {
-	from io.Reader
-	sum  uint32
-	buf  []byte // reused
-	rest []byte // of the chunk
-	rows uint64
+	from  io.Reader
+	sum   uint32
+	buf   []byte // reused
+	rest  []byte // of the chunk
+	rows  uint64
+	bytes int64          // read, without sums
+	kept  []storage.Span // what the header says is left out
 }
 
 func (d *decoder) begin(group uint32) (State, error) {
@@ -104,8 +117,9 @@ func (d *decoder) begin(group uint32) (State, error) {
 	if err != nil {
 		return State{}, err
 	}
-	if v := binary.LittleEndian.Uint32(b[4:]); string(b[:4]) != streamMagic || v != streamVersion {
-		return State{}, malformed("it begins with %x, version %d", b[:4], v)
+	version := binary.LittleEndian.Uint32(b[4:])
+	if string(b[:4]) != streamMagic || version != streamWhole && version != streamPartial {
+		return State{}, malformed("it begins with %x, version %d", b[:4], version)
 	}
 	if g := binary.LittleEndian.Uint32(b[8:]); g != group {
 		return State{}, malformed("it is of group %d", g)
@@ -121,7 +135,30 @@ func (d *decoder) begin(group uint32) (State, error) {
 	if err != nil {
 		return State{}, malformed("its state: %w", err)
 	}
+	if version == streamPartial {
+		if err := d.offer(); err != nil {
+			return State{}, err
+		}
+	}
 	return s, d.check()
+}
+
+func (d *decoder) offer() error {
+	b, err := d.read(4)
+	if err != nil {
+		return err
+	}
+	n := binary.LittleEndian.Uint32(b)
+	if n > maxOfferBytes {
+		return malformed("its offer has %d bytes", n)
+	}
+	if b, err = d.read(int(n)); err != nil {
+		return err
+	}
+	if d.kept, err = decodeOffer(b); err != nil {
+		return malformed("%w", err)
+	}
+	return nil
 }
 
 // read reads n bytes, which hold until the next call, and counts them in.
@@ -134,6 +171,7 @@ func (d *decoder) read(n int) ([]byte, error) {
 		return nil, ended(err)
 	}
 	d.sum = crc32.Update(d.sum, castagnoli, b)
+	d.bytes += int64(n)
 	return b, nil
 }
 

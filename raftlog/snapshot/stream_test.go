@@ -14,7 +14,7 @@ import (
 func encoded(t interface{ Fatal(...any) }, s State, rows [][2][]byte) []byte {
 	var b bytes.Buffer
 	e := &encoder{to: &b}
-	err := e.begin(group, s)
+	err := e.begin(group, s, nil)
 	for _, r := range rows {
 		err = errors.Join(err, e.row(r[0], r[1]))
 	}

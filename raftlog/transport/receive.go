@@ -153,7 +153,11 @@ func (in *bringer) bring(d *download) (message, error) {
 		return message{}, err
 	}
 	defer d.leave(me)
-	if err := in.stream.Send(&nodev1.SnapshotAnswer{Offset: offset}); err != nil {
+	first := &nodev1.SnapshotAnswer{Offset: offset}
+	if offer := in.t.cfg.Offer; offer != nil && offset == 0 {
+		first.Offer = offer(d.group)
+	}
+	if err := in.stream.Send(first); err != nil {
 		return message{}, err
 	}
 	confirmed := offset

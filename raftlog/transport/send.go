@@ -223,9 +223,17 @@ func (u *upload) hear(answers <-chan answered) (payload []byte, err error) {
 		if a.err != nil || len(a.GetPayload()) > 0 {
 			return a.GetPayload(), a.err
 		}
+		u.offered(a.GetOffer())
 		return nil, u.confirm(a.GetOffset())
 	case <-u.ctx.Done():
 		return nil, context.Cause(u.ctx)
+	}
+}
+
+// offered tells the data what the other node has, unless some of it is read.
+func (u *upload) offered(offer []byte) {
+	if data, ok := u.data.(interface{ Offered([]byte) }); ok && len(offer) > 0 && u.read == 0 {
+		data.Offered(offer)
 	}
 }
 

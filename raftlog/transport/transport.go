@@ -25,6 +25,10 @@ type Config struct {
 	// text that Raft is given in its place. It must return soon after ctx ends. Nil:
 	// this node takes no snapshots.
 	Spool func(ctx context.Context, group uint32, data io.Reader) (io.ReadCloser, error)
+	// Offer tells what the sender of a snapshot for a group may leave out, in a few
+	// bytes. There they are given to the data's method Offered, if it has one, before
+	// any is read. It may be nil.
+	Offer func(group uint32) []byte
 	// Logger may be nil.
 	Logger *slog.Logger
 	// SnapshotBytesPerSecond bounds how fast this node sends snapshots; 0 is 64 MiB/s.

@@ -205,7 +205,10 @@ type SnapshotAnswer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Payload []byte                 `protobuf:"bytes,1,opt,name=payload,proto3" json:"payload,omitempty"`
 	// How many bytes the receiver has.
-	Offset        uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	Offset uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	// What the sender may leave out. In the first answer of a stream only, and only
+	// while the receiver has no bytes. A sender is free to pass it over.
+	Offer         []byte `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -254,6 +257,13 @@ func (x *SnapshotAnswer) GetOffset() uint64 {
 	return 0
 }
 
+func (x *SnapshotAnswer) GetOffer() []byte {
+	if x != nil {
+		return x.Offer
+	}
+	return nil
+}
+
 var File_node_v1_raft_proto protoreflect.FileDescriptor
 
 const file_node_v1_raft_proto_rawDesc = "" +
@@ -273,10 +283,11 @@ const file_node_v1_raft_proto_rawDesc = "" +
 	"\x04data\x18\x04 \x01(\fR\x04data\x12\x10\n" +
 	"\x03crc\x18\x05 \x01(\aR\x03crc\x12\x12\n" +
 	"\x04last\x18\x06 \x01(\bR\x04last\x12\x1a\n" +
-	"\btransfer\x18\a \x01(\x06R\btransfer\"B\n" +
+	"\btransfer\x18\a \x01(\x06R\btransfer\"X\n" +
 	"\x0eSnapshotAnswer\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x04R\x06offset2\xd3\x01\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x14\n" +
+	"\x05offer\x18\x03 \x01(\fR\x05offer2\xd3\x01\n" +
 	"\vRaftService\x12;\n" +
 	"\aControl\x12\x15.runnel.node.v1.Frame\x1a\x15.runnel.node.v1.Frame(\x010\x01\x128\n" +
 	"\x04Data\x12\x15.runnel.node.v1.Frame\x1a\x15.runnel.node.v1.Frame(\x010\x01\x12M\n" +

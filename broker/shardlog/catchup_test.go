@@ -1,0 +1,252 @@
+package shardlog
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/raftlog/simnet"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Versions of a snapshot's stream.
+const whole, partial = 1, 2
+
+func inTrio(t *testing.T, f func(t *testing.T, c *trio, n *member)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		f(t, c, c.members[2])
+	})
+}
+
+// wasSent wants streams of these versions, each once or several times, and tells their
+// bytes.
+func (c *trio) wasSent(n *member, want ...byte) int {
+	c.t.Helper()
+	got, size := n.sent()
+	if !bytes.Equal(slices.Compact(got), want) {
+		c.t.Fatalf("streams of versions %d were sent, want %d", got, want)
+	}
+	return size
+}
+
+// TestCatchUpCostsWhatWasMissed: beside that only the two segments that were open are
+// sent, and small rows.
+func TestCatchUpCostsWhatWasMissed(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio, n *member) {
+		const held = 800
+		c.put(held)
+		for _, missed := range []int{0, 20, 200} {
+			c.away(n)
+			c.put(missed)
+			c.outrun()
+			c.start(n, nil)
+			c.same(n)
+			least := missed * trioBlockBytes
+			most := least + 2*trioSegmentBytes + (held+missed)*trioBlockBytes/25
+			if size := c.wasSent(n, partial); size < least || size > most {
+				t.Errorf("%d bytes are sent for %d blocks, want %d to %d", size, missed, least, most)
+			}
+		}
+		c.put(20)
+		c.same(n)
+	})
+}
+
+// lose has blocks of segments that are closed go, in each way, and others come.
+func (c *trio) lose() {
+	c.t.Helper()
+	old := idsOf(c.leader.m.Segments())
+	c.ms += 25 * msPerHour
+	c.put(30)
+	if a := c.do(Trim{Segments: []SegmentID{old[0], old[1], old[3]}}).(Answer); a.Trimmed != 3 {
+		c.t.Fatalf("trimmed: %+v", a)
+	}
+	c.do(DeleteShards{Shards: []stream.ShardID{id(1)}})
+	if c.do(Append{}, c.block(1)) == nil {
+		c.t.Fatal("a shard that is deleted takes a block")
+	}
+	c.do(Purge{Shard: id(1), Segments: MaxPurgeSegments})
+	c.put(10)
+	c.outrun()
+}
+
+// TestCatchUpDropsWhatIsGone: what was trimmed or purged meanwhile goes, and what lies
+// between is not sent for that.
+func TestCatchUpDropsWhatIsGone(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio, n *member) {
+		c.put(400)
+		c.away(n)
+		c.lose()
+		c.start(n, nil)
+		c.same(n)
+		if size := c.wasSent(n, partial); size > 80*trioBlockBytes {
+			t.Errorf("%d bytes are sent for 40 blocks", size)
+		}
+		c.stop(n)
+		c.start(n, nil)
+		c.put(20)
+		c.same(n)
+	})
+}
+
+// TestCatchUpOfALeaderThatWas: blocks that it alone has stored go. One that is aimed at
+// a closed segment would stay if that were kept, so everything is sent then.
+func TestCatchUpOfALeaderThatWas(t *testing.T) {
+	for name, test := range map[string]struct {
+		segment func(current uint64) uint64
+		sent    []byte
+	}{
+		"open":   {func(current uint64) uint64 { return current }, []byte{partial}},
+		"ahead":  {func(current uint64) uint64 { return current + 100 }, []byte{partial}},
+		"closed": {func(current uint64) uint64 { return current - 1 }, []byte{partial, whole}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTrio(t, func(t *testing.T, c *trio, _ *member) {
+				c.put(100)
+				n := c.leader
+				c.net.Isolate(n.name, simnet.Refused)
+				tip, before := n.m.Tip(), len(c.rows(n))
+				row := blockRow(0, test.segment(tip.Current[0].Segment), id(2), tip.Next, c.ms, texts("in vain", 1))
+				if _, err := c.propose(Append{}, row).Wait(t.Context()); !errors.Is(err, raftlog.ErrUnknownOutcome) || len(c.rows(n)) != before+1 {
+					t.Fatalf("the block is not stored in vain: %v", err)
+				}
+				c.elect(n)
+				c.stop(n)
+				c.outrun()
+				c.lose()
+				c.net.Heal()
+				c.start(n, nil)
+				c.same(n)
+				c.wasSent(n, test.sent...)
+
+				c.away(n)
+				c.start(n, nil)
+				c.same(n)
+				c.wasSent(n, partial)
+			})
+		})
+	}
+}
+
+// TestCatchUpWithEverything: of a replica that was erased, one whose program makes no
+// offers, and one whose offers are not understood.
+func TestCatchUpWithEverything(t *testing.T) {
+	for name, edit := range map[string]func(n *member) error{
+		"erased": func(n *member) error { return n.host.Erase(1, n.m) },
+		"older":  func(n *member) error { n.with(func() { n.offer = func([]byte) []byte { return nil } }); return nil },
+		"newer": func(n *member) error {
+			n.with(func() { n.offer = func(own []byte) []byte { return append([]byte{2}, own...) } })
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTrio(t, func(_ *testing.T, c *trio, n *member) {
+				c.put(100)
+				c.away(n)
+				c.lose()
+				c.start(n, func() error { return edit(n) })
+				c.same(n)
+				c.wasSent(n, whole)
+			})
+		})
+	}
+}
+
+// TestCatchUpAfterAnOfferThatHoldsNoMore: the replica is erased between its offer and the
+// stream, which it then refuses.
+func TestCatchUpAfterAnOfferThatHoldsNoMore(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio, n *member) {
+		c.put(100)
+		c.same(n)
+		stale := n.host.Offer(1)
+		n.group.Quarantine(errors.New("damaged"))
+		if offer := n.host.Offer(1); offer != nil {
+			t.Errorf("a replica that is out of service offers %x", offer)
+		}
+		c.away(n)
+		n.with(func() { n.offer = func([]byte) []byte { return stale } })
+		c.start(n, func() error { return n.host.Erase(1, n.m) })
+		c.until("it has refused", func() (refused bool) {
+			n.with(func() { refused = len(n.streams) > 1 })
+			return refused
+		})
+		if rows := c.rows(n); len(rows) > 0 {
+			t.Fatalf("it has taken %d rows", len(rows))
+		}
+		n.with(func() { n.offer = nil })
+		c.same(n)
+		c.wasSent(n, partial, whole)
+	})
+}
+
+// TestCatchUpThroughPowerCuts: wherever the receiver loses its power, it has all rows of
+// the old state or all of the new one, and goes on from there.
+func TestCatchUpThroughPowerCuts(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio, n *member) {
+		c.put(100)
+		c.same(n)
+		old := c.rows(n)
+		c.away(n)
+		c.lose()
+		type cut struct {
+			name string
+			disk *storage.MemFS
+			want map[string]string
+		}
+		var cuts []cut
+		now := c.rows(c.leader)
+		wants := map[fault.Point]map[string]string{
+			fault.SpoolBegun: old, fault.SpoolWritten: old, fault.InstallLowered: old,
+			fault.InstallIngested: now, fault.InstallFlushed: now, fault.InstallRestored: now,
+		}
+		c.net.Isolate(n.name, simnet.Refused)
+		n.fault = func(at fault.Point) {
+			for _, percent := range []int{0, 50, 100} {
+				if wants[at] != nil {
+					disk := n.disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(1, uint64(len(cuts))))})
+					cuts = append(cuts, cut{fmt.Sprintf("%s, %d percent", at, percent), disk, wants[at]})
+				}
+			}
+		}
+		c.start(n, nil)
+		c.net.Heal()
+		c.same(n)
+		c.wasSent(n, partial)
+		c.stop(n)
+		if n.fault = nil; len(cuts) != 3*len(wants) {
+			t.Fatalf("%d cuts", len(cuts))
+		}
+		for _, cut := range cuts {
+			c.net.Isolate(n.name, simnet.Refused)
+			n.disk = cut.disk
+			c.start(n, nil)
+			if !maps.Equal(blocksIn(c.rows(n)), blocksIn(cut.want)) {
+				t.Fatalf("%s: it starts with other blocks", cut.name)
+			}
+			c.outrun()
+			c.net.Heal()
+			c.same(n)
+			c.wasSent(n, partial)
+			c.stop(n)
+		}
+	})
+}
+
+func blocksIn(rows map[string]string) map[string]string {
+	rows = maps.Clone(rows)
+	maps.DeleteFunc(rows, func(k, _ string) bool {
+		_, _, block := key.SegmentOf([]byte(k))
+		return !block
+	})
+	return rows
+}
