@@ -112,7 +112,7 @@ func number(t *testing.T, name string, otherwise int) int {
 // simTally counts what a run has done.
 type simTally struct {
 	Partitions, Cuts, AllCuts, Jumps   int
-	Effective, Struck, Misled          int // partitions and dozes, cuts, and jumps that had an effect
+	Harmed, Struck, Misled, Expired    int // partitions, cuts, jumps and dozes that had an effect
 	Acknowledged, Read, Changed, Lives int
 	Asked                              int // about streams that come and go
 	Histories, Ordered                 int // of such streams; those of which porcupine has found the order in time
@@ -122,6 +122,7 @@ type simTally struct {
 	Dozes, Trimmed                     int // times after which segments had expired; segments
 	Compared                           int // states of two replicas at the same index
 	Once, Doubted                      int // batches that were stored once; of which that was in doubt
+	Partial                            int // snapshots that were installed and had left out closed segments
 }
 
 func (y *simTally) add(o simTally) {
@@ -129,7 +130,8 @@ func (y *simTally) add(o simTally) {
 	y.Cuts += o.Cuts
 	y.AllCuts += o.AllCuts
 	y.Jumps += o.Jumps
-	y.Effective += o.Effective
+	y.Harmed += o.Harmed
+	y.Expired += o.Expired
 	y.Struck += o.Struck
 	y.Misled += o.Misled
 	y.Acknowledged += o.Acknowledged
@@ -147,6 +149,7 @@ func (y *simTally) add(o simTally) {
 	y.Compared += o.Compared
 	y.Once += o.Once
 	y.Doubted += o.Doubted
+	y.Partial += o.Partial
 }
 
 // few faults more may come to nothing than a tenth: by chance in a short run.
@@ -156,8 +159,11 @@ const few = 4
 func (y *simTally) check(t *testing.T) {
 	cuts := y.Partitions + y.Cuts + y.AllCuts
 	faults := cuts + y.Jumps + y.Dozes
-	if effective := y.Effective + y.Struck + y.Misled; 10*(effective+few) < 9*faults {
+	if effective := y.Harmed + y.Struck + y.Misled + y.Expired; 10*(effective+few) < 9*faults {
 		t.Errorf("only %d of %d faults took effect", effective, faults)
+	}
+	if y.Partial+few < y.Partitions/50 {
+		t.Errorf("only %d snapshots left out closed segments amid %d partitions", y.Partial, y.Partitions)
 	}
 	if y.Acknowledged < 20*cuts || y.Read < cuts/2 || y.Changed < cuts/10 {
 		t.Errorf("only %d records were acknowledged, %d shards read and %d streams changed amid %d faults", y.Acknowledged, y.Read, y.Changed, faults)
@@ -193,6 +199,7 @@ type simWorld struct {
 	moving     chan struct{} // holds who moves replicas about
 	dozes      []simDoze     // whose effect was not seen yet
 	slept      atomic.Int64
+	partial    atomic.Int64
 	history    *simHistory
 	log        simLog
 	logger     *slog.Logger
@@ -268,7 +275,7 @@ func runSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) (s
 	w.quiet()
 	w.load.Wait()
 	w.tally.Moved, w.tally.Replaced = w.register.moves, w.register.replaced
-	w.tally.Near = w.register.near
+	w.tally.Near, w.tally.Partial = w.register.near, int(w.partial.Load())
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
 	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes
