@@ -267,7 +267,7 @@ func TestRoutesAreClosed(t *testing.T) {
 		return &Route{Close: func() { open = slices.DeleteFunc(open, func(v int) bool { return v == version }) }}, nil
 	}}), &Stream{Version: 1})
 	for version := 1; version <= 4; version++ {
-		p.stream.Store(&Stream{Version: version, Previous: &definition.Definition{}})
+		p.stream.Store(&Stream{Version: version, Earlier: []*definition.Definition{{}}})
 		for _, v := range []int{version, max(1, version-1), version} {
 			if _, err := p.route(v); err != nil {
 				t.Fatal(err)

@@ -29,8 +29,9 @@ type Stream struct {
 
 	Version    int
 	Definition *definition.Definition
-	// Previous is the version before, nil if there was none: a batch may have been begun by it.
-	Previous *definition.Definition
+	// Earlier are the versions before by which a batch may have been begun, the newest first and
+	// without a gap.
+	Earlier []*definition.Definition
 }
 
 // Streams keeps the delivery streams.
@@ -149,17 +150,21 @@ func (e *Engine) Status() []Status {
 // group is the consumer group of a delivery stream.
 func (s *Stream) group() string { return stream.DeliveryGroup(s.Name, s.ID) }
 
-// of is the definition of a version. One that is older than the last is forgotten: then
-// the present one serves. One that is newer is what this node has not heard of yet: with another
-// in its place the batch would get a second name.
-func (s *Stream) of(version int) (int, *definition.Definition, error) {
+// forgot tells whether a version is older than all that are kept.
+func (s *Stream) forgot(version int) bool { return version < s.Version-len(s.Earlier) }
+
+// of is the definition of a version. No other serves in its place: the batch would get a
+// second name. One that is newer is what this node has not heard of yet.
+func (s *Stream) of(version int) (*definition.Definition, error) {
 	switch {
 	case version > s.Version:
-		return 0, nil, fmt.Errorf("a batch was begun by version %d, and this node knows %d so far", version, s.Version)
-	case version == s.Version-1 && s.Previous != nil:
-		return version, s.Previous, nil
+		return nil, fmt.Errorf("a batch was begun by version %d, and this node knows %d so far", version, s.Version)
+	case s.forgot(version):
+		return nil, fmt.Errorf("a batch was begun by version %d, which is kept no more", version)
+	case version < s.Version:
+		return s.Earlier[s.Version-1-version], nil
 	}
-	return s.Version, s.Definition, nil
+	return s.Definition, nil
 }
 
 // pause is how long to wait after so many failures in a row.

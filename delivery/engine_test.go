@@ -401,7 +401,7 @@ func TestLongError(t *testing.T) {
 // second is orders after its prefix has changed.
 func second() Stream {
 	next := orders(0)
-	next.Version, next.Previous = 2, next.Definition
+	next.Version, next.Earlier = 2, []*definition.Definition{next.Definition}
 	changed := *next.Definition.S3
 	changed.Prefix = "new/"
 	next.Definition = &definition.Definition{S3: &changed}

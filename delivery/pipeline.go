@@ -155,10 +155,11 @@ func (p *pipeline) leave(ctx context.Context) {
 	}
 }
 
-// route is that of a version of the delivery stream. The last two are kept.
+// route is that of a version of the delivery stream. To open one closes all that are older than
+// the one before.
 func (p *pipeline) route(version int) (*Route, error) {
 	s := p.stream.Load()
-	version, d, err := s.of(version)
+	d, err := s.of(version)
 	if err != nil {
 		return nil, err
 	}

@@ -90,7 +90,7 @@ func (w *worker) checkpoint(ctx context.Context, next stream.Position, coming *i
 func (w *worker) deliver(ctx context.Context, b *gathered) error {
 	defer b.memory.release()
 	first, last := b.bounds()
-	if w.intent == nil || w.intent.first != first || w.intent.last != last {
+	if w.intent == nil || w.intent.first != first || w.intent.last != last || w.p.stream.Load().forgot(w.intent.version) {
 		if err := w.begin(ctx, b); err != nil {
 			return err
 		}

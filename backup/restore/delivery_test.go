@@ -12,7 +12,7 @@ import (
 )
 
 // TestBackupsHaveNoSecrets backs up a delivery stream that has a password, now and in the
-// version before. The restored one must say that it lacks it.
+// versions before. The restored one must say that it lacks it.
 func TestBackupsHaveNoSecrets(t *testing.T) {
 	c := start(t, 1, "")
 	b := c.nodes[0].Broker()
@@ -31,6 +31,9 @@ func TestBackupsHaveNoSecrets(t *testing.T) {
 		if time.Now().After(deadline) {
 			t.Fatal("the delivery stream does not become ACTIVE")
 		}
+	}
+	if err := b.UpdateDelivery(t.Context(), "orders", 2, encoded); err != nil {
+		t.Fatal(err)
 	}
 	source, token := backup.Cluster{Calls: c.client.Backups()}, backup.Token{1}
 	p, err := source.Pin(t.Context(), token, 0)

@@ -51,6 +51,9 @@ type Delivery struct {
 	Version    uint32 // of the definition, from 1
 	Definition []byte
 	Previous   []byte // the one before, empty for none: records may be on their way by it
+	// Older are those before Previous by which records may be on their way, the newest first and
+	// without a gap.
+	Older []Replaced
 
 	CreatedMs int64
 	ActiveMs  int64 // since when; records of a source that is not its own count from then on
@@ -127,6 +130,7 @@ func (m *Machine) updateDelivery(c *UpdateDelivery) *stream.Error {
 		return stream.Errorf(stream.CodeInvalidArgument, "the definition of a delivery stream has at most %d bytes", MaxDefinitionBytes)
 	}
 	d := *old
+	d.Older = m.older(old)
 	d.Version, d.Previous, d.Definition, d.UpdatedMs = old.Version+1, old.Definition, c.Definition, m.sys.timeMs
 	m.setDelivery(&d)
 	return nil
@@ -242,13 +246,17 @@ func (w *writer) delivery(d *Delivery) {
 	if d.KeyID != "" {
 		w.string(d.KeyID)
 	}
+	if len(d.Older) > 0 {
+		w.replaced(d.Older)
+	}
 }
 
 // Marks of a delivery stream, as bits.
 const (
 	markOwnSource = 1 << iota
 	markToTable
-	markKey // its id comes last
+	markKey   // its id comes behind the tags
+	markOlder // they come last
 )
 
 func (d *Delivery) marks() (b byte) {
@@ -261,13 +269,16 @@ func (d *Delivery) marks() (b byte) {
 	if d.KeyID != "" {
 		b |= markKey
 	}
+	if len(d.Older) > 0 {
+		b |= markOlder
+	}
 	return b
 }
 
 func (r *reader) delivery(name string) Delivery {
 	d := Delivery{Name: name, ID: r.uint(), Status: DeliveryStatus(r.byte()), Source: r.string()}
 	marks := r.byte()
-	if marks&^(markOwnSource|markToTable|markKey) != 0 {
+	if marks&^(markOwnSource|markToTable|markKey|markOlder) != 0 {
 		r.fail() // what a newer program means by them is not known here
 	}
 	d.OwnSource, d.ToTable = marks&markOwnSource != 0, marks&markToTable != 0
@@ -275,6 +286,9 @@ func (r *reader) delivery(name string) Delivery {
 	d.CreatedMs, d.ActiveMs, d.UpdatedMs, d.Tags = r.time(), r.time(), r.time(), r.tags()
 	if marks&markKey != 0 {
 		d.KeyID = r.string()
+	}
+	if marks&markOlder != 0 {
+		d.Older = r.replaced()
 	}
 	return d
 }

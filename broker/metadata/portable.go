@@ -59,7 +59,11 @@ func portableDelivery(name string, v []byte, definition func([]byte) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	for _, b := range []*[]byte{&d.Definition, &d.Previous} {
+	all := []*[]byte{&d.Definition, &d.Previous}
+	for i := range d.Older {
+		all = append(all, &d.Older[i].Definition)
+	}
+	for _, b := range all {
 		if len(*b) == 0 {
 			continue
 		}

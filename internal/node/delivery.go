@@ -156,9 +156,14 @@ func runningStream(d *broker.Delivery) (s delivery.Stream, err error) {
 	if !d.OwnSource {
 		s.Start = client.AtTime(time.UnixMilli(d.ActiveMs))
 	}
-	if s.Definition, err = definition.Decode(d.Definition); err == nil && len(d.Previous) > 0 {
-		s.Previous, err = definition.Decode(d.Previous)
+	for i, encoded := range d.Earlier() {
+		earlier, err := definition.Decode(encoded)
+		if err != nil {
+			return s, fmt.Errorf("version %d: %w", s.Version-1-i, err)
+		}
+		s.Earlier = append(s.Earlier, earlier)
 	}
+	s.Definition, err = definition.Decode(d.Definition)
 	return s, err
 }
 

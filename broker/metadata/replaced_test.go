@@ -1,0 +1,47 @@
+package metadata
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+func TestOlderDefinitionsAreWhatTheFormatSays(t *testing.T) {
+	w := writer{}
+	w.delivery(&Delivery{ID: 2, Status: DeliveryActive, KeyID: "k", Version: 3, Older: []Replaced{{Definition: []byte{7}, UntilMs: 8}}})
+	if want := []byte{2, 2, 0, 4 | 8, 3, 0, 0, 0, 0, 0, 0, 1, 'k', 1, 1, 7, 8}; !bytes.Equal(w.b, want) {
+		t.Errorf("%x, want %x", w.b, want)
+	}
+}
+
+func TestEarlierDefinitions(t *testing.T) {
+	w := newWorld(t)
+	w.init(1)
+	w.create("s", 1) // keeps records for 24 hours
+	w.must(&CreateDelivery{Delivery: Delivery{Name: "d", Source: "s", Definition: []byte("1")}})
+	w.must(&MoveDelivery{Name: "d", To: DeliveryActive})
+	version := uint32(0)
+	update := func(hoursLater int64, definition string) [][]byte {
+		w.ms += hoursLater * msPerHour
+		version++
+		w.must(&UpdateDelivery{Name: "d", Version: version, Definition: []byte(definition)})
+		w.m = w.restore()
+		d, _ := w.m.Deliveries().Find("d")
+		return d.Earlier()
+	}
+	for _, step := range []struct {
+		hoursLater       int64
+		definition, want string
+	}{{0, "2", "1"}, {10, "3", "21"}, {38, "4", "321"}, {1, "5", "432"}, {1000, "6", "5"}} {
+		if got := bytes.Join(update(step.hoursLater, step.definition), nil); string(got) != step.want {
+			t.Errorf("before version %s there are %q, want %q", step.definition, got, step.want)
+		}
+	}
+	var kept [][]byte
+	for _, letter := range "abcdefg" {
+		kept = update(0, strings.Repeat(string(letter), MaxDefinitionBytes))
+	}
+	if len(kept) != 5 || kept[0][0] != 'f' || kept[4][0] != 'b' {
+		t.Errorf("%d of the largest definitions are kept", len(kept))
+	}
+}
