@@ -40,6 +40,7 @@ type Broker struct {
 	emptied  chan struct{}                         // a replica was emptied or closed, to come again
 	leaders  leaders
 	distant  distant
+	watches  watches
 	placer   *placer
 	pins     pins
 	methods  map[string]method
@@ -88,6 +89,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 		inFlight: newPutRoom(cfg.InFlightBytes, cfg.InFlightBytes), forwarded: newPutRoom(cfg.InFlightBytes, cfg.InFlightBytes),
 		parked:  budget{most: cfg.ParkedBytes},
 		emptied: make(chan struct{}, 1),
+		watches: watches{groups: map[uint32]*watchedGroup{}},
 	}
 	if cfg.Quotas {
 		b.claims.begun = quota.NewKeyed[claimKey](1)

@@ -42,6 +42,7 @@ const (
 	callClaim      = "shard.claim"
 	callTraffic    = "group.traffic"
 	callTide       = "group.index"
+	callWatch      = "group.watch"
 )
 
 func (b Local) methodsByName() map[string]method {
@@ -78,6 +79,7 @@ func (b Local) methodsByName() map[string]method {
 		callClaim:      asMethod(b.claimHere),
 		callTraffic:    asMethod(b.traffic),
 		callTide:       asMethod(b.tideHere),
+		callWatch:      asMethod(b.watchHere),
 	}
 }
 

@@ -80,7 +80,7 @@ var repeatable = map[string]bool{
 	callIndex: true, callDescribe: true, callSummary: true, callStreams: true, callShards: true, callLeader: true,
 	callLocate: true, callStatus: true, callCluster: true, callClock: true, callReady: true, callDo: true, callJoin: true,
 	callFreeze: true, callPin: true, callSegments: true, callRows: true, callRelease: true, callMembers: true,
-	callLook: true, callTraffic: true, callClaim: true, callTide: true,
+	callLook: true, callTraffic: true, callClaim: true, callTide: true, callWatch: true,
 	callBeat: true, callConsumers: true, callGroup: true, callReset: true, callForget: true, callProgress: true, callMoveGroups: true,
 }
 

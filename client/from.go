@@ -48,6 +48,9 @@ func AtPosition(p stream.Position) From {
 	return From{kind: runnelv1.From_KIND_AT_POSITION, position: p}
 }
 
+// Position is what AtPosition was given, and 0 for any other place.
+func (f From) Position() stream.Position { return f.position }
+
 func fromMessage(m *runnelv1.From) From {
 	return From{kind: m.GetKind(), sequence: m.GetSequence(), ms: m.GetTimestampMs(), position: stream.Position(m.GetPosition())}
 }

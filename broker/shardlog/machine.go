@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/storage"
@@ -50,6 +51,8 @@ type Machine struct {
 	dir    map[SegmentID]SegmentInfo
 	public groupState
 	epoch  uint64 // of retention: see RetentionEpoch
+
+	changed atomic.Pointer[chan struct{}] // nil if nobody waits
 }
 
 // pending is what the batch under way has changed and not yet published.
@@ -123,6 +126,7 @@ func (m *Machine) Restore(r storage.Reader) error {
 	}
 	m.cache.DropGroup(m.group)
 	m.publishAll()
+	m.tell()
 	return nil
 }
 
@@ -232,6 +236,7 @@ func (m *Machine) Published(uint64) {
 		s.withdraw()
 	}
 	p.clear()
+	m.tell()
 }
 
 func (p *pending) clear() {
