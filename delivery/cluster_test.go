@@ -21,6 +21,7 @@ type memoryCluster struct {
 	shards  []*memoryShard
 	members map[string]time.Time // until when each is waited for
 	last    stream.Position
+	readers int // that are open
 }
 
 type memoryShard struct {
@@ -28,6 +29,7 @@ type memoryShard struct {
 	records []Record
 	closed  bool
 	grown   chan struct{}
+	watches []context.CancelFunc
 	// expireAt is after how many records that are read the rest expires, 0: never.
 	expireAt int
 
@@ -66,6 +68,10 @@ func (c *memoryCluster) close(shard int) {
 func (s *memoryShard) wake() {
 	close(s.grown)
 	s.grown = make(chan struct{})
+	for _, wake := range s.watches {
+		wake()
+	}
+	s.watches = nil
 }
 
 // expire drops the oldest records of a shard.
@@ -156,12 +162,25 @@ func (c *memoryCluster) Subscribe(_ context.Context, _, shard string, from clien
 		if s.id == shard {
 			for next := stream.Position(0); next <= c.last+1; next++ {
 				if from == client.AtPosition(next) {
+					c.readers++
 					return &memoryReader{c: c, s: s, next: next}, nil
 				}
 			}
 		}
 	}
 	return nil, fmt.Errorf("shard %s has no place %v", shard, from)
+}
+
+func (c *memoryCluster) Watch(ctx context.Context, _, shard string, next stream.Position, f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.shards[slices.IndexFunc(c.shards, func(s *memoryShard) bool { return s.id == shard })]
+	ctx, wake := context.WithCancel(ctx)
+	context.AfterFunc(ctx, f)
+	s.watches = append(s.watches, wake)
+	if n := len(s.records); s.closed || n > 0 && s.records[n-1].position() >= next {
+		wake()
+	}
 }
 
 type memoryReader struct {
@@ -172,7 +191,12 @@ type memoryReader struct {
 }
 
 func (r *memoryReader) Position() stream.Position { return r.next }
-func (r *memoryReader) Close()                    {}
+
+func (r *memoryReader) Close() {
+	r.c.mu.Lock()
+	defer r.c.mu.Unlock()
+	r.c.readers--
+}
 
 // Next returns a few records at once.
 func (r *memoryReader) Next(ctx context.Context) ([]Record, bool, error) {

@@ -22,6 +22,9 @@
 // waits, and shares memory and places with other failing ones only, so that no delivery
 // stream holds up the others.
 //
-// The engine comes through the client, as any user does, and opens destinations through a
+// A delivery stream that gets nothing has no goroutine and no reader. Its workers rest until a
+// Watcher says that their shards are worth reading, and its heartbeats are a timer.
+//
+// The engine reads through the client, as any user does, and opens destinations through a
 // function that it is given. What delivery streams there are is said by whoever keeps them.
 package delivery

@@ -125,7 +125,8 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 		ctx, cancel := context.WithCancel(ctx)
 		p.stop = cancel
 		e.pipelines[s.ID] = p
-		running.Go(func() { p.run(ctx) })
+		running.Add(1)
+		go p.run(ctx, 0, running.Done)
 	}
 	for id, p := range e.pipelines {
 		if !there[id] {

@@ -251,6 +251,10 @@ func (s two) Subscribe(ctx context.Context, name, shard string, from client.From
 	return s.of[name].Subscribe(ctx, name, shard, from)
 }
 
+func (s two) Watch(ctx context.Context, name, shard string, next stream.Position, f func()) {
+	s.of[name].Watch(ctx, name, shard, next, f)
+}
+
 // Batches that wait are sent when others need their memory.
 func TestMemoryIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

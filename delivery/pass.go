@@ -49,6 +49,9 @@ type read struct {
 	err      error
 }
 
+// goneError tells that the shard which is read is no more.
+type goneError struct{ error }
+
 // recordCost is what a record takes beside its bytes.
 const recordCost = 88
 
@@ -67,7 +70,7 @@ func newPass(w *worker) *pass {
 	return p
 }
 
-// run returns nil when the shard is finished.
+// run returns nil when the shard is finished, and errIdle when it has had no records for a while.
 func (p *pass) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var reading sync.WaitGroup
@@ -112,6 +115,7 @@ func (p *pass) await(ctx context.Context) error {
 		if r.err != nil {
 			return r.err
 		}
+		p.w.inVain = 0
 		p.w.p.read(r.records)
 		p.waiting, p.ended, p.position = r.records, r.ended, r.position
 	case err := <-p.sending:
@@ -124,6 +128,8 @@ func (p *pass) await(ctx context.Context) error {
 		p.due = true
 	case <-p.next.memory.pressed:
 		p.due = p.until == 0
+	case <-p.idle():
+		return errIdle
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -252,6 +258,9 @@ func (p *pass) read(ctx context.Context) {
 }
 
 func (p *pass) hand(ctx context.Context, r read) bool {
+	if stream.CodeOf(r.err) == stream.CodeNotFound {
+		r.err = goneError{r.err}
+	}
 	select {
 	case p.reads <- r:
 		return true

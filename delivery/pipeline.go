@@ -17,7 +17,7 @@ type pipeline struct {
 	engine *Engine
 	stream atomic.Pointer[Stream]
 	stop   context.CancelFunc
-	ended  chan struct{} // a worker has ended by itself
+	ring   atomic.Pointer[context.CancelFunc] // ends the wait for the next beat
 
 	mu      sync.Mutex
 	workers map[string]*worker // by shard
@@ -26,7 +26,7 @@ type pipeline struct {
 }
 
 func newPipeline(e *Engine, s *Stream) *pipeline {
-	p := &pipeline{engine: e, ended: make(chan struct{}, 1), workers: make(map[string]*worker), routes: make(map[int]*Route)}
+	p := &pipeline{engine: e, workers: make(map[string]*worker), routes: make(map[int]*Route)}
 	p.stream.Store(s)
 	return p
 }
@@ -38,25 +38,39 @@ const (
 	farewell = 2 * time.Second
 )
 
-func (p *pipeline) run(ctx context.Context) {
-	defer p.leave(ctx)
-	for failures := 0; ctx.Err() == nil; {
-		next, err := p.beat(ctx)
-		if err != nil {
-			failures++
-			next = pause(failures)
-			p.failed(ctx, "the shards of a delivery stream are not given out", err)
-		} else {
-			failures = 0
-		}
-		t := time.NewTimer(next)
-		select {
-		case <-t.C:
-		case <-p.ended:
-		case <-ctx.Done():
-		}
-		t.Stop()
+// run beats once and has itself called for the next beat, so that there is no goroutine in between.
+// When ctx has ended it leaves the group, and calls done.
+func (p *pipeline) run(ctx context.Context, failures int, done func()) {
+	if ctx.Err() != nil {
+		p.leave(ctx)
+		done()
+		return
 	}
+	due, ring := context.WithCancel(ctx)
+	p.ring.Store(&ring) // before the beat: it sees the workers that have ended until now
+	next, err := p.beat(ctx)
+	if err != nil {
+		failures++
+		next = pause(failures)
+		p.failed(ctx, "the shards of a delivery stream are not given out", err)
+	} else {
+		failures = 0
+	}
+	timer := time.AfterFunc(p.sooner(next), ring)
+	context.AfterFunc(due, func() {
+		timer.Stop()
+		p.run(ctx, failures, done)
+	})
+}
+
+// hurry has the next beat come at once.
+func (p *pipeline) hurry() { (*p.ring.Load())() }
+
+// sooner shortens a time by up to an eighth, for each delivery stream by another share: those that
+// begin together do not beat together ever after.
+func (p *pipeline) sooner(d time.Duration) time.Duration {
+	const shares = 251
+	return d - d/8/shares*time.Duration(p.stream.Load().ID%shares)
 }
 
 // beat tells the group what this node works on, and does what it answers.
@@ -122,22 +136,15 @@ func (p *pipeline) giveBack(leased map[string]client.Lease) (gone bool) {
 
 func (p *pipeline) begin(ctx context.Context, shard string, l client.Lease) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	if p.workers[shard] != nil {
+		p.mu.Unlock()
 		return
 	}
 	w := &worker{p: p, lease: l, from: l.From, done: make(chan struct{})}
 	ctx, w.stop = context.WithCancel(ctx)
 	p.workers[shard] = w
-	go func() {
-		defer close(w.done)
-		defer w.stop()
-		w.run(ctx)
-		select {
-		case p.ended <- struct{}{}:
-		default:
-		}
-	}()
+	p.mu.Unlock()
+	w.start(ctx)
 }
 
 // leave ends all workers and gives their shards to others.

@@ -10,6 +10,7 @@ import (
 // Source is the cluster as the engine needs it.
 type Source interface {
 	Groups
+	Watcher
 	// Subscribe reads a shard from a place on, as it grows.
 	Subscribe(ctx context.Context, name, shard string, from client.From) (Reader, error)
 }
@@ -19,6 +20,13 @@ type Source interface {
 type Groups interface {
 	Heartbeat(ctx context.Context, name string, h client.Heartbeat) (client.Leases, error)
 	Checkpoint(ctx context.Context, name, group, member string, marks []client.ShardCheckpoint) ([]error, error)
+}
+
+// Watcher waits for shards that nobody reads.
+type Watcher interface {
+	// Watch calls f once, in a goroutine of its own: when the shard has a record at next or behind,
+	// is closed or gone, or when ctx ends. It may do so without a reason, too. It does not block.
+	Watch(ctx context.Context, name, shard string, next stream.Position, f func())
 }
 
 // Record is a record of a stream. Its producer may have packed many into it.
@@ -43,10 +51,13 @@ type Reader interface {
 // unread bounds the bytes that are on their way to a reader that does not take them.
 const unread = 512 << 10
 
-// FromClient is the cluster that a client speaks to.
-func FromClient(c *client.Client) Source { return cluster{c} }
+// FromClient is the cluster that a client speaks to, and whose shards w watches.
+func FromClient(c *client.Client, w Watcher) Source { return cluster{c, w} }
 
-type cluster struct{ *client.Client }
+type cluster struct {
+	*client.Client
+	Watcher
+}
 
 func (c cluster) Subscribe(ctx context.Context, name, shard string, from client.From) (Reader, error) {
 	s, err := c.Client.Subscribe(ctx, name, shard, from, client.WithCredit(unread))

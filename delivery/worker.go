@@ -25,6 +25,7 @@ type worker struct {
 	intent *intent      // what must be delivered first, nil for nothing
 	broken atomic.Int32 // passes in a row that delivered nothing
 	slow   atomic.Bool  // the last batch took long
+	inVain int          // passes that have ended idle since a record was read
 
 	progress progress  // of the batch of the intent
 	resumed  time.Time // when another worker has begun with that batch; zero: this one has
@@ -32,28 +33,46 @@ type worker struct {
 	oldestMs atomic.Int64 // when the oldest record arrived that is not delivered, 0 for none
 }
 
-// run delivers until the shard is finished, or is no longer the worker's. What fails is
-// begun again from the last checkpoint.
-func (w *worker) run(ctx context.Context) {
-	defer w.oldestMs.Store(0)
+// start has the worker deliver until the shard is finished, or is no longer its own. It does not
+// block.
+func (w *worker) start(ctx context.Context) {
 	var err error
 	if w.intent, err = parseIntent(w.lease.Note); err != nil {
 		w.p.failed(ctx, "a shard can not be delivered", err)
-		<-ctx.Done() // another node may know the format
+		context.AfterFunc(ctx, w.end) // another node may know the format
 		return
 	}
 	if w.intent != nil {
 		w.resumed = time.UnixMilli(w.intent.begunMs)
 	}
+	w.rest(ctx)
+}
+
+// end is the last that a worker does.
+func (w *worker) end() {
+	w.stop()
+	close(w.done)
+	w.p.hurry()
+}
+
+// work delivers until the shard is idle, which it tells, or the worker is to end. What fails is
+// begun again from the last checkpoint.
+func (w *worker) work(ctx context.Context) (idle bool) {
+	defer w.oldestMs.Store(0)
 	for {
 		err := newPass(w).run(ctx)
+		if errors.Is(err, errIdle) {
+			w.inVain++
+			return true
+		}
 		if err == nil || ctx.Err() != nil || stream.CodeOf(err) == stream.CodeFenced {
-			return
+			return false
 		}
 		w.broken.Add(1)
 		w.p.failed(ctx, "a shard is not delivered", fmt.Errorf("%s: %w", w.lease.Shard, err))
-		if sleep(ctx, pause(int(w.broken.Load()))) != nil {
-			return
+		// A stream that gets the name of one that is gone has other positions: it needs a new lease.
+		if sleep(ctx, pause(int(w.broken.Load()))) != nil || errors.As(err, new(goneError)) {
+			return false
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (n *Node) deliver(context.Context) error {
 	to := n.places()
 	to.Called = observe.NewFunctions(n.registry, n.delivers).Called
 	e := delivery.New(delivery.Config{
-		Streams: deliveries{n}, Source: delivery.FromClient(c), Open: to.Open, Node: n.id,
+		Streams: deliveries{n}, Source: delivery.FromClient(c, n.broker), Open: to.Open, Node: n.id,
 		Memory: n.budget.Delivery, Trace: n.cfg.Trace, Logger: n.log.With("part", "delivery"),
 	})
 	observe.RegisterDelivery(n.registry, e.Status, n.broker.GroupLags)
