@@ -51,6 +51,11 @@ func AtPosition(p stream.Position) From {
 // Position is what AtPosition was given, and 0 for any other place.
 func (f From) Position() stream.Position { return f.position }
 
+// Time is what AtTime was given; ok is false for any other place.
+func (f From) Time() (t time.Time, ok bool) {
+	return time.UnixMilli(f.ms), f.kind == runnelv1.From_KIND_AT_TIMESTAMP
+}
+
 func fromMessage(m *runnelv1.From) From {
 	return From{kind: m.GetKind(), sequence: m.GetSequence(), ms: m.GetTimestampMs(), position: stream.Position(m.GetPosition())}
 }

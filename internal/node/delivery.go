@@ -38,7 +38,7 @@ func (n *Node) deliver(context.Context) error {
 	to := n.places()
 	to.Called = observe.NewFunctions(n.registry, n.delivers).Called
 	e := delivery.New(delivery.Config{
-		Streams: deliveries{n}, Source: delivery.FromClient(c, n.broker), Open: to.Open, Node: n.id,
+		Streams: &deliveries{n: n}, Source: directBeats{delivery.FromClient(c, n.broker), n.broker}, Open: to.Open, Node: n.id,
 		Memory: n.budget.Delivery, Trace: n.cfg.Trace, Logger: n.log.With("part", "delivery"),
 	})
 	observe.RegisterDelivery(n.registry, e.Status, n.broker.GroupLags)
@@ -134,19 +134,31 @@ func (n *Node) deliverAgain(ctx context.Context, name string, which setaside.Whi
 	return d.engine.DeliverAgain(ctx, name, which, look)
 }
 
-// deliveries are the delivery streams that this node knows.
-type deliveries struct{ n *Node }
+// deliveries are the delivery streams that this node knows. One goroutine asks for them.
+type deliveries struct {
+	n     *Node
+	known map[uint64]*delivery.Stream // by id: a change of one does not decode all
+}
 
 // Running implements delivery.Streams.
-func (d deliveries) Running() (streams []delivery.Stream, changed <-chan struct{}) {
+func (d *deliveries) Running() (streams []delivery.Stream, changed <-chan struct{}) {
 	active, changed := d.n.broker.ActiveDeliveries()
+	streams = make([]delivery.Stream, 0, len(active))
 	for i := range active {
+		if s := d.known[active[i].ID]; s != nil && s.Version == int(active[i].Version) {
+			streams = append(streams, *s)
+			continue
+		}
 		s, err := runningStream(&active[i])
 		if err != nil {
 			d.n.log.Error("a delivery stream can not run", "stream", active[i].Name, "error", err)
 			continue
 		}
 		streams = append(streams, s)
+	}
+	d.known = make(map[uint64]*delivery.Stream, len(streams))
+	for i := range streams {
+		d.known[streams[i].ID] = &streams[i]
 	}
 	return streams, changed
 }

@@ -1,0 +1,59 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// directBeats is a Source whose heartbeats go straight to the broker: they are all that idle
+// delivery streams do, and gRPC costs several times as much as they. One that fails goes the
+// usual way, where it is tried again.
+type directBeats struct {
+	delivery.Source
+	broker *broker.Broker
+}
+
+// directPatience leaves most of a session for the usual way.
+const directPatience = 5 * time.Second
+
+// Heartbeat implements delivery.Groups.
+func (d directBeats) Heartbeat(ctx context.Context, name string, h client.Heartbeat) (client.Leases, error) {
+	if beat, ok := brokerBeat(h); ok {
+		brief, cancel := context.WithTimeout(ctx, directPatience)
+		defer cancel()
+		if leases, err := d.broker.Heartbeat(brief, name, h.Group, beat); err == nil {
+			return clientLeases(leases), nil
+		}
+	}
+	return d.Source.Heartbeat(ctx, name, h)
+}
+
+// brokerBeat knows the starts that delivery streams have.
+func brokerBeat(h client.Heartbeat) (beat broker.Heartbeat, ok bool) {
+	beat = broker.Heartbeat{Member: h.Member, Label: h.Label, Leave: h.Leave, Session: h.Session, Start: broker.From{Kind: broker.TrimHorizon}}
+	for _, l := range h.Held {
+		beat.Held = append(beat.Held, broker.HeldLease(l))
+	}
+	at, timed := h.Start.Time()
+	if timed {
+		beat.Start = broker.From{Kind: broker.AtTimestamp, TimestampMs: at.UnixMilli()}
+	}
+	return beat, timed || h.Start == client.Horizon()
+}
+
+func clientLeases(leases broker.GroupLeases) client.Leases {
+	out := client.Leases{Next: leases.Next, Generation: leases.Generation}
+	for _, l := range leases.Leases {
+		lease := client.Lease{HeldLease: client.HeldLease{Shard: stream.ShardName(l.Shard), Epoch: l.Epoch}, Note: l.Note}
+		if l.Next > 0 {
+			lease.From = client.AtPosition(l.Next)
+		}
+		out.Leases = append(out.Leases, lease)
+	}
+	return out
+}
