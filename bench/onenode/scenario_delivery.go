@@ -37,22 +37,57 @@ func runDelivery(ctx context.Context, b *bench) error {
 		if err := b.objectDelays(ctx, c); err != nil {
 			return err
 		}
-		for i := range idleDeliveries {
-			if err := c.CreateDelivery(ctx, fmt.Sprintf("idle-%04d", i), "", client.Bucket{Name: "idle", BufferMiB: 5, BufferFor: 5 * time.Minute}); err != nil {
-				return err
-			}
-		}
-		if err := pause(ctx, 30*time.Second); err != nil {
+		if err := b.idleDeliveries(ctx, n, c); err != nil {
 			return err
 		}
-		n.memory.phase()
-		if err := pause(ctx, max(b.seconds(idleSeconds), 10*time.Second)); err != nil {
-			return err
-		}
-		b.report.below("delivery", "resident memory of the node with 1,000 delivery streams that get nothing", goalIdleDeliveries, float64(n.memory.phase()), mebibytes)
-		return nil
+		return b.firstDelays(ctx, c)
 	})
 	return errors.Join(err, b.remove("delivery"))
+}
+
+func idleName(i int) string { return fmt.Sprintf("idle-%04d", i) }
+
+// idleDeliveries makes delivery streams that get nothing, and looks what they cost.
+func (b *bench) idleDeliveries(ctx context.Context, n *node, c *client.Client) error {
+	for i := range idleDeliveries {
+		if err := c.CreateDelivery(ctx, idleName(i), "", client.Bucket{Name: "idle", BufferMiB: 5, BufferFor: 5 * time.Minute}); err != nil {
+			return err
+		}
+	}
+	if err := pause(ctx, 30*time.Second); err != nil {
+		return err
+	}
+	n.memory.phase()
+	before, err := n.ownTime()
+	if err != nil {
+		return err
+	}
+	span := max(b.seconds(idleSeconds), 10*time.Second)
+	if err := pause(ctx, span); err != nil {
+		return err
+	}
+	after, err := n.ownTime()
+	if err != nil {
+		return err
+	}
+	b.report.below("delivery", "resident memory of the node with 1,000 delivery streams that get nothing", goalIdleDeliveries, float64(n.memory.phase()), mebibytes)
+	b.report.note("delivery", "share of one core that it takes", fmt.Sprintf("%.1f %%", 100*(after-before).Seconds()/span.Seconds()))
+	return nil
+}
+
+// firstDelays puts one record into each of some delivery streams that have been idle.
+func (b *bench) firstDelays(ctx context.Context, c *client.Client) error {
+	const woken = 200
+	to := client.Bucket{Name: "woken", BufferMiB: 1}
+	for i := range woken {
+		if err := c.UpdateDelivery(ctx, idleName(i), 1, to); err != nil {
+			return err
+		}
+	}
+	waits, err := watchObjects(ctx, c, idleName, filepath.Join(b.dataDir("delivery"), "delivery", to.Name), woken*deliveryEvery)
+	b.report.below("delivery", "from put to object without a buffer, the first record of one that was idle, p99", goalAtOnce.Seconds(), waits.at(0.99).Seconds(), seconds)
+	b.report.note("delivery", fmt.Sprintf("the same, median of %d", len(waits.ns)), took(waits.at(0.5)))
+	return err
 }
 
 // buffers are two delivery streams: one without a buffer, one with the hints that are usual.
@@ -76,7 +111,8 @@ func (b *bench) objectDelays(ctx context.Context, c *client.Client) error {
 			if err := createDelivery(ctx, c, d.to); err != nil {
 				return err
 			}
-			waits[i], err = watchObjects(ctx, c, d.to.Name, filepath.Join(b.dataDir("delivery"), "delivery", d.to.Name), b.seconds(d.lasts))
+			name := func(int) string { return d.to.Name }
+			waits[i], err = watchObjects(ctx, c, name, filepath.Join(b.dataDir("delivery"), "delivery", d.to.Name), b.seconds(d.lasts))
 			return err
 		})
 	}
@@ -104,12 +140,12 @@ func createDelivery(ctx context.Context, c *client.Client, to client.Bucket) err
 }
 
 // watchObjects puts records that say when they were put, and tells how long each took to its object.
-func watchObjects(ctx context.Context, c *client.Client, name, dir string, lasts time.Duration) (waits delays, err error) {
+func watchObjects(ctx context.Context, c *client.Client, name func(record int) string, dir string, lasts time.Duration) (waits delays, err error) {
 	var putting errgroup.Group
 	count := int(lasts / deliveryEvery)
 	putting.Go(func() error {
-		for range count {
-			if _, err := c.PutDelivery(ctx, name, [][]byte{fmt.Appendln(nil, time.Now().UnixNano())}); err != nil {
+		for i := range count {
+			if _, err := c.PutDelivery(ctx, name(i), [][]byte{fmt.Appendln(nil, time.Now().UnixNano())}); err != nil {
 				return err
 			}
 			if err := pause(ctx, deliveryEvery); err != nil {
