@@ -68,6 +68,7 @@ SIGTERM and SIGINT stop it cleanly. Exit codes: 4 the data directory is in use, 
 
 func dev(ctx context.Context, std stdio, cfg *config.Dev) error {
 	heap := limitMemory(cfg.Nodes)
+	defer shrinkWhenQuiet()()
 	if cfg.Nodes > 1 {
 		return devCluster(ctx, std, cfg, heap)
 	}
@@ -94,6 +95,14 @@ func limitMemory(nodes int) int64 {
 		heap = given
 	}
 	return heap / int64(nodes)
+}
+
+// shrinkWhenQuiet is that of package memory, unless GOGC says what the collector is to do.
+func shrinkWhenQuiet() (stop func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	return memory.ShrinkWhenQuiet()
 }
 
 // serve runs a node that has been started until it is told to stop, or fails.
