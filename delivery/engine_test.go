@@ -251,6 +251,10 @@ func (s two) Subscribe(ctx context.Context, name, shard string, from client.From
 	return s.of[name].Subscribe(ctx, name, shard, from)
 }
 
+func (s two) Watch(ctx context.Context, name, shard string, next stream.Position, f func()) {
+	s.of[name].Watch(ctx, name, shard, next, f)
+}
+
 // Batches that wait are sent when others need their memory.
 func TestMemoryIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -401,7 +405,7 @@ func TestLongError(t *testing.T) {
 // second is orders after its prefix has changed.
 func second() Stream {
 	next := orders(0)
-	next.Version, next.Previous = 2, next.Definition
+	next.Version, next.Earlier = 2, []*definition.Definition{next.Definition}
 	changed := *next.Definition.S3
 	changed.Prefix = "new/"
 	next.Definition = &definition.Definition{S3: &changed}
