@@ -171,7 +171,9 @@ func (w *simWorld) pull(victims []*simNode) (hit bool) {
 	}
 	rng := w.rand()
 	for _, n := range victims {
+		n.links.Lock()
 		n.disk = n.disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
+		n.links.Unlock()
 	}
 	return hit
 }

@@ -21,6 +21,7 @@ import (
 
 // simNode is a node with its disk and its clock; simLife is a process on it.
 type simNode struct {
+	links  sync.Mutex // held while its disk links or is cloned
 	w      *simWorld
 	id     string
 	founds bool
@@ -55,7 +56,7 @@ var simCluster = [16]byte{1}
 func (n *simNode) start(ctx context.Context) error {
 	v := &simLife{node: n, net: n.w.net.Node(n.id)}
 	n.life.Store(v)
-	fs := faultfs.Hook(n.w.disk(n.disk), func(string) error { v.operate(); return nil })
+	fs := faultfs.Hook(n.w.disk(faultfs.LinkUnder(n.disk, &n.links)), func(string) error { v.operate(); return nil })
 	var err error
 	v.store, err = storage.Open(storage.Config{Dir: "data", FS: fs, MemtableBytes: 512 << 10, BlockCacheBytes: 1 << 20, OnFatal: v.broken, Fault: v.passes})
 	if err != nil {
@@ -65,6 +66,8 @@ func (n *simNode) start(ctx context.Context) error {
 		NodeID: n.id, Store: v.store, FS: fs, Transport: v.net, OnFatal: v.broken, Truncation: n.w.truncation,
 		Logger:       n.w.logger.With("node", n.id[15:]),
 		OnQuarantine: func(_ raftlog.GroupID, reason error) { v.broken(reason) },
+		// All replicas are sound: none may find that what it has does not fit.
+		Observe: raftlog.Observe{Unfit: func(_ raftlog.GroupID, reason error) { v.broken(reason) }},
 	})
 	if err != nil {
 		return err
@@ -83,15 +86,11 @@ func (n *simNode) start(ctx context.Context) error {
 	return nil
 }
 
-// spool takes a snapshot. All replicas are sound: none may find that what it has does
-// not fit.
+// spool takes a snapshot, and notes whether it was whole.
 func (v *simLife) spool(ctx context.Context, group uint32, data io.Reader) (io.ReadCloser, error) {
 	r, err := v.host.Spool(ctx, group, data)
 	if s, ok := r.(*snapshot.Spool); ok {
 		v.spools.Store(group, s.Whole())
-	}
-	if errors.Is(err, snapshot.ErrUnfit) {
-		v.broken(err)
 	}
 	return r, err
 }

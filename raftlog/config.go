@@ -60,6 +60,8 @@ type Observe struct {
 	LogWritten func(id GroupID, entries, bytes int, took time.Duration)
 	// Applied: so many entries were applied in one batch, which took so long.
 	Applied func(id GroupID, entries int, took time.Duration)
+	// Unfit: a snapshot was refused because what the group offered can not be kept.
+	Unfit func(id GroupID, reason error)
 }
 
 // Truncation says when applied entries leave the log.

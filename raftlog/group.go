@@ -25,10 +25,11 @@ type Group struct {
 	id   GroupID
 	log  *slog.Logger
 
-	fsm   *fsm
-	logs  *logstore.Log
-	snaps *snapshot.Store
-	raft  *raft.Raft
+	fsm    *fsm
+	logs   *logstore.Log
+	snaps  *snapshot.Store
+	closer bool // its state machine is a Closer
+	raft   *raft.Raft
 
 	backlog   *backlog
 	transport guarded

@@ -55,6 +55,7 @@ func (g *Group) raftConfig() *raft.Config {
 // open brings the group up to the point where it votes and answers.
 func (g *Group) open(sm StateMachine) error {
 	h := g.host
+	_, g.closer = sm.(Closer)
 	applied, snap, err := snapshot.Load(h.cfg.Store, g.id)
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (g *Group) open(sm StateMachine) error {
 	}
 	g.snaps = snapshot.NewStore(snapshot.Config{
 		Group: g.id, Store: h.cfg.Store, Machine: sm, Log: g.logs, InStore: g.fsm.inLog, Applied: g.Applied,
-		Number: func() uint64 { return h.spools.Add(1) }, Unreadable: g.quarantine,
+		Number: func() uint64 { return h.spools.Add(1) }, Unreadable: g.quarantine, Unfit: g.unfit,
 	}, applied, snap)
 	g.fsm.snaps, g.fsm.synced = g.snaps, g.logs.Await
 	latest := g.snaps.Latest()
@@ -94,6 +95,12 @@ func (g *Group) open(sm StateMachine) error {
 		return err
 	}
 	return g.start()
+}
+
+func (g *Group) unfit(reason error) {
+	if f := g.host.cfg.Observe.Unfit; f != nil {
+		f(g.id, reason)
+	}
 }
 
 // settled is the index up to which the state machine needs no entry any more.
@@ -273,10 +280,36 @@ func (g *Group) teardown() {
 	err := g.shutdown()
 	g.follower.stop()
 	if err == nil {
-		err = g.release()
+		err = errors.Join(g.markSuspect(), g.release())
 	}
 	g.closeErr = err
 	g.nudge()
+}
+
+// markSuspect has a quarantine outlast the process as far as snapshots go: the next
+// keeps nothing of what is here. It runs when none can be installed any more.
+func (g *Group) markSuspect() error {
+	if !g.closer || g.damage.Load() == nil || g.host.failed.Load() != nil {
+		return nil
+	}
+	done := make(chan error, 1)
+	go func() {
+		b := g.host.cfg.Store.NewBatch()
+		defer b.Close()
+		snapshot.PutSuspect(b, g.id)
+		done <- b.Commit(true)
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-g.host.dead: // as in shutdown
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(brokenPatience):
+		return fmt.Errorf("%w: %w", ErrHangs, g.refusal())
+	}
 }
 
 // release lets go of what open has opened.

@@ -70,6 +70,9 @@ type StateMachine interface {
 // log is sent only what it lacks.
 type Closer = snapshot.Closer
 
+// MaxGaps is the most spans that a Closer may tell to be gone.
+const MaxGaps = snapshot.MaxGaps
+
 // What a proposal can fail with. Retryable and MayBeStored tell what that means.
 var (
 	// ErrNotLeader: this node does not lead the group. Nothing was stored.

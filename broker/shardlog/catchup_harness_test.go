@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -42,11 +44,13 @@ type member struct {
 	host  *raftlog.Host
 	group *raftlog.Group
 	m     *Machine
+	unfit atomic.Bool // it has refused a snapshot for what it has
 
 	mu      sync.Mutex
 	streams [][]byte
 	offer   func(own []byte) []byte // nil: its own
 	fault   func(at fault.Point)
+	operate func() // before each operation of the store's disk
 }
 
 func newTrio(t *testing.T) *trio {
@@ -89,12 +93,14 @@ func (c *trio) must(err error) {
 func (c *trio) start(n *member, before func() error) {
 	c.t.Helper()
 	var err error
-	n.store, err = storage.Open(storage.Config{Dir: "data", FS: n.disk, MemtableBytes: 1 << 20, BlockCacheBytes: 1 << 20, Fault: n.pass})
+	fs := faultfs.Hook(faultfs.LinkUnder(n.disk, &n.mu), n.before)
+	n.store, err = storage.Open(storage.Config{Dir: "data", FS: fs, MemtableBytes: 1 << 20, BlockCacheBytes: 1 << 20, Fault: n.pass})
 	c.must(err)
 	wire := c.net.Node(n.name)
 	host, err := raftlog.NewHost(raftlog.Config{
 		NodeID: n.name, Store: n.store, FS: n.disk, Transport: wire,
 		Truncation: raftlog.Truncation{Trailing: 8, Threshold: 8, Interval: time.Second, Grace: time.Second},
+		Observe:    raftlog.Observe{Unfit: func(raftlog.GroupID, error) { n.unfit.Store(true) }},
 	})
 	c.must(err)
 	wire.Offer = func(group uint32) []byte { return n.offers(host.Offer(group)) }
@@ -135,6 +141,15 @@ func (n *member) pass(at fault.Point, _ uint32) {
 			n.fault(at)
 		}
 	})
+}
+
+func (n *member) before(string) error {
+	n.with(func() {
+		if n.operate != nil {
+			n.operate()
+		}
+	})
+	return nil
 }
 
 func (n *member) offers(offer []byte) []byte {

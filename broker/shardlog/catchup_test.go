@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -128,6 +129,9 @@ func TestCatchUpOfALeaderThatWas(t *testing.T) {
 				c.start(n, nil)
 				c.same(n)
 				c.wasSent(n, test.sent...)
+				if unfit := n.unfit.Load(); unfit != (name == "closed") {
+					t.Errorf("told to be unfit: %t", unfit)
+				}
 
 				c.away(n)
 				c.start(n, nil)
@@ -189,6 +193,67 @@ func TestCatchUpAfterAnOfferThatHoldsNoMore(t *testing.T) {
 	})
 }
 
+// TestCatchUpWithTooManyGaps: a deleted shard has shared more segments with a living
+// one than an ingest may have gaps.
+func TestCatchUpWithTooManyGaps(t *testing.T) {
+	inTrio(t, func(_ *testing.T, c *trio, n *member) {
+		const segments = snapshot.MaxGaps + 2 // the last is not closed
+		for segment := range uint64(segments) {
+			first := c.leader.m.NextPosition()
+			c.do(Append{}, blockRow(0, segment+1, id(0), first, c.ms, texts("a", 1)), blockRow(0, segment+1, id(1), first+1, c.ms, texts("b", 1)))
+		}
+		c.away(n)
+		c.do(DeleteShards{Shards: []stream.ShardID{id(1)}})
+		for range segments/MaxPurgeSegments + 1 {
+			c.do(Purge{Shard: id(1), Segments: MaxPurgeSegments})
+		}
+		c.outrun()
+		c.start(n, nil)
+		c.same(n)
+		c.wasSent(n, partial, whole)
+	})
+}
+
+// TestCatchUpAfterQuarantine: a replica with a wrong block keeps nothing, though it was
+// restarted since; once it is replaced or erased it offers again.
+func TestCatchUpAfterQuarantine(t *testing.T) {
+	for _, name := range []string{"replaced", "erased"} {
+		t.Run(name, func(t *testing.T) {
+			inTrio(t, func(t *testing.T, c *trio, n *member) {
+				c.put(100)
+				c.same(n)
+				blocks := blocksIn(c.rows(n))
+				k := slices.Min(slices.Collect(maps.Keys(blocks)))
+				b := n.store.NewBatch()
+				b.Set([]byte(k), make([]byte, len(blocks[k])))
+				c.must(b.Commit(true))
+				b.Close()
+				n.group.Quarantine(errors.New("it differs from the others"))
+				c.stop(n)
+				c.outrun()
+				n.sent()
+				c.start(n, func() error {
+					if name != "erased" {
+						return nil
+					}
+					err := n.host.Erase(1, n.m)
+					if snapshot.Suspect(n.store, 1) {
+						t.Error("it is suspect with nothing left")
+					}
+					return err
+				})
+				c.same(n)
+				c.wasSent(n, whole)
+
+				c.away(n)
+				c.start(n, nil)
+				c.same(n)
+				c.wasSent(n, partial)
+			})
+		})
+	}
+}
+
 // TestCatchUpThroughPowerCuts: wherever the receiver loses its power, it has all rows of
 // the old state or all of the new one, and goes on from there.
 func TestCatchUpThroughPowerCuts(t *testing.T) {
@@ -201,7 +266,7 @@ func TestCatchUpThroughPowerCuts(t *testing.T) {
 		type cut struct {
 			name string
 			disk *storage.MemFS
-			want map[string]string
+			want []map[string]string // one of them
 		}
 		var cuts []cut
 		now := c.rows(c.leader)
@@ -210,12 +275,27 @@ func TestCatchUpThroughPowerCuts(t *testing.T) {
 			fault.InstallIngested: now, fault.InstallFlushed: now, fault.InstallRestored: now,
 		}
 		c.net.Isolate(n.name, simnet.Refused)
+		cutPower := func(name string, percents []int, want ...map[string]string) {
+			for _, percent := range percents {
+				disk := n.disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(1, uint64(len(cuts))))})
+				cuts = append(cuts, cut{fmt.Sprintf("%s, %d percent", name, percent), disk, want})
+			}
+		}
+		operations := 0
 		n.fault = func(at fault.Point) {
-			for _, percent := range []int{0, 50, 100} {
-				if wants[at] != nil {
-					disk := n.disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(1, uint64(len(cuts))))})
-					cuts = append(cuts, cut{fmt.Sprintf("%s, %d percent", at, percent), disk, wants[at]})
+			if wants[at] == nil {
+				return
+			}
+			cutPower(fmt.Sprint(at), []int{0, 50, 100}, wants[at])
+			delete(wants, at) // a snapshot may come twice
+			switch at {
+			case fault.InstallLowered:
+				n.operate = func() {
+					operations++
+					cutPower(fmt.Sprintf("operation %d of the ingest", operations), []int{operations % 3 * 50}, old, now)
 				}
+			case fault.InstallIngested:
+				n.operate = nil
 			}
 		}
 		c.start(n, nil)
@@ -223,15 +303,20 @@ func TestCatchUpThroughPowerCuts(t *testing.T) {
 		c.same(n)
 		c.wasSent(n, partial)
 		c.stop(n)
-		if n.fault = nil; len(cuts) != 3*len(wants) {
-			t.Fatalf("%d cuts", len(cuts))
+		if n.fault = nil; len(wants) > 0 || operations == 0 {
+			t.Fatalf("%d points were not passed, %d operations cut", len(wants), operations)
 		}
 		for _, cut := range cuts {
 			c.net.Isolate(n.name, simnet.Refused)
 			n.disk = cut.disk
 			c.start(n, nil)
-			if !maps.Equal(blocksIn(c.rows(n)), blocksIn(cut.want)) {
+			got := blocksIn(c.rows(n))
+			if !slices.ContainsFunc(cut.want, func(want map[string]string) bool { return maps.Equal(got, blocksIn(want)) }) {
 				t.Fatalf("%s: it starts with other blocks", cut.name)
+			}
+			if len(cut.want) > 1 { // the points before and after go on from both
+				c.stop(n)
+				continue
 			}
 			c.outrun()
 			c.net.Heal()

@@ -125,6 +125,9 @@ func (c *comparison) dropBefore(k []byte) error {
 		if c.keeps(blocks.Lo) {
 			c.drop(blocks)
 		}
+		if len(c.gone) > raftlog.MaxGaps {
+			return fmt.Errorf("blocks are gone in more than %d places", raftlog.MaxGaps)
+		}
 	}
 	return c.here.Error()
 }

@@ -31,7 +31,8 @@ type Closer interface {
 	ExportOutside(r storage.Reader, kept []storage.Span, each func(key, value []byte) error) error
 	// Gone tells which parts of kept, closed in r, a later state has no more, in the
 	// order of keys. It calls later once, which tells that state's rows outside kept up to
-	// the first error of each. It fails if they do not fit what r has.
+	// the first error of each. It fails if they do not fit what r has, and as soon as the
+	// parts are more than MaxGaps.
 	Gone(r storage.Reader, kept []storage.Span, later func(each func(key, value []byte) error) error) ([]storage.Span, error)
 }
 
@@ -41,11 +42,15 @@ const (
 	maxOfferBytes = 64 << 10
 )
 
+// MaxGaps bounds the gaps among what is kept. Each may be a table of its own, for which
+// the ingest looks into the store while nobody can commit.
+const MaxGaps = 512
+
 // Offer tells a sender what it need not send; nil asks for everything. It binds
 // nobody: the stream says what was left out, and that is checked when it comes.
 func (s *Store) Offer() []byte {
 	m, ok := s.cfg.Machine.(Closer)
-	if !ok || s.wantsAll.Load() {
+	if !ok || s.wantsAll.Load() || Suspect(s.cfg.Store, s.cfg.Group) {
 		return nil
 	}
 	closed, err := m.Closed(s.cfg.Store)
@@ -126,6 +131,9 @@ func (p *Spool) keeper(r storage.Reader) (Closer, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: the group keeps nothing", ErrLacking)
 	}
+	if Suspect(r, p.store.cfg.Group) {
+		return nil, fmt.Errorf("%w: the group was out of service", ErrLacking)
+	}
 	applied, _, err := Load(r, p.store.cfg.Group)
 	if err != nil {
 		return nil, err
@@ -145,9 +153,9 @@ func (p *Spool) keeper(r storage.Reader) (Closer, error) {
 	return m, nil
 }
 
-// clear writes gaps among what is kept. There may be a table for each segment: they
+// clear writes gaps among what is kept. There may be a table for each: they
 // come last, when the sender waits for no confirmation any more.
-func (p *Spool) clear(gone []storage.Span) error {
+func (p *Spool) clear(ctx context.Context, gone []storage.Span) error {
 	if planted.On(planted.KeptForEver) {
 		return nil
 	}
@@ -155,7 +163,7 @@ func (p *Spool) clear(gone []storage.Span) error {
 		return err
 	}
 	for _, s := range gone {
-		if err := errors.Join(p.store.stopped.Err(), p.tables.Clear(s.Lo, s.Hi)); err != nil {
+		if err := errors.Join(ctx.Err(), p.store.stopped.Err(), p.tables.Clear(s.Lo, s.Hi)); err != nil {
 			return err
 		}
 	}
@@ -192,5 +200,9 @@ func (p *Spool) onlyApplied() error {
 // distrust refuses a snapshot for what is here, and has the next one come whole.
 func (s *Store) distrust(why error) error {
 	s.wantsAll.Store(true)
-	return fmt.Errorf("%w: %w", ErrUnfit, why)
+	err := fmt.Errorf("%w: %w", ErrUnfit, why)
+	if s.cfg.Unfit != nil {
+		s.cfg.Unfit(err)
+	}
+	return err
 }

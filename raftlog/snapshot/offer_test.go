@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"errors"
 	"reflect"
@@ -33,6 +34,21 @@ func TestOffer(t *testing.T) {
 		if got, err := decodeOffer(b); err == nil {
 			t.Errorf("%s: decoded as %s", name, got)
 		}
+	}
+}
+
+func TestGapsEndWithTheirContext(t *testing.T) {
+	s := open(t, storage.NewCrashableMem())
+	tables, err := s.NewTables("gaps")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tables.Discard() }()
+	p := &Spool{store: NewStore(Config{Group: group, Store: s}, State{}, State{}), tables: tables}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := p.clear(ctx, someKept); !errors.Is(err, context.Canceled) {
+		t.Errorf("it ends with %v", err)
 	}
 }
 

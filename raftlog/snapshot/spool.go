@@ -132,7 +132,7 @@ func (p *Spool) fill(ctx context.Context, d *decoder) error {
 	if err := in.take(ctx, func(_, _ []byte) error { return nil }); err != nil {
 		return err
 	}
-	return p.clear(gone)
+	return p.clear(ctx, gone)
 }
 
 // intake is a stream on its way into the tables of a spool.
@@ -180,7 +180,7 @@ func (in *intake) reach(k []byte) error {
 }
 
 // writeHead writes what is before the state: no log, if it is in the store, and
-// how far the group is then.
+// how far the group is then. A state of which nothing is kept is suspect no more.
 func (p *Spool) writeHead() error {
 	group := p.store.cfg.Group
 	if p.store.cfg.InStore {
@@ -188,7 +188,14 @@ func (p *Spool) writeHead() error {
 			return err
 		}
 	}
-	return SetHead(p.tables, group, p.state)
+	if err := SetHead(p.tables, group, p.state); err != nil {
+		return err
+	}
+	if !p.Whole() || !Suspect(p.store.cfg.Store, group) {
+		return nil
+	}
+	k := key.Stable(group, suspectName)
+	return p.tables.Clear(k, append(bytes.Clone(k), 0))
 }
 
 // SetHead writes to tables how far a group is that has got its state from elsewhere.

@@ -17,7 +17,7 @@
 // offer binds nobody: the receiver looks at what it has when the stream comes, and
 // whatever it applies or appends afterwards can add no row to a closed span but one that
 // is not applied, for which it looks last. If what it has does not fit, it refuses, and
-// offers nothing the next time.
+// offers nothing the next time. Nor does one offer that is Suspect.
 //
 // What a crash of the receiver leaves:
 //   - while it spools: files that the next start removes;
@@ -60,6 +60,7 @@ const (
 	erasedName    = "Erased"
 	installedName = "Installed"
 	snapshotName  = "Snapshot"
+	suspectName   = "Suspect"
 )
 
 // A row, version 1, is: version (1), index (8), term (8), applied (8), index of
@@ -107,6 +108,18 @@ func PutErased(b *storage.Batch, group uint32, s State) { put(b, key.Stable(grou
 // removed, zero if it has removed none.
 func LoadErased(r storage.Reader, group uint32) (State, error) { return load(r, group, erasedName) }
 
+// PutSuspect puts into b that the group's state may be wrong in ways that no comparison
+// of small rows finds. A snapshot that leaves nothing out ends that, and so does Forget.
+func PutSuspect(b *storage.Batch, group uint32) {
+	put(b, key.Stable(group, suspectName), State{Index: 1})
+}
+
+// Suspect tells whether that is so, or can not be told.
+func Suspect(r storage.Reader, group uint32) bool {
+	s, err := load(r, group, suspectName)
+	return err != nil || s.Index != 0
+}
+
 // LoadInstalled reads the snapshot that another node has sent last, zero if none
 // has: entries of the log up to it belong to the past.
 func LoadInstalled(r storage.Reader, group uint32) (State, error) {
@@ -130,9 +143,9 @@ func load(r storage.Reader, group uint32, name string) (State, error) {
 	return s, nil
 }
 
-// Forget removes what is known of how far a group is.
+// Forget removes what is known of how far a group is, and that it is suspect.
 func Forget(b *storage.Batch, group uint32) {
-	for _, name := range []string{appliedName, installedName, snapshotName} {
+	for _, name := range []string{appliedName, installedName, snapshotName, suspectName} {
 		b.Delete(key.Stable(group, name))
 	}
 }

@@ -67,6 +67,8 @@ type Config struct {
 	// Unreadable is told when the state can not be read for another node. It may be
 	// nil.
 	Unreadable func(error)
+	// Unfit is told of every refusal with ErrUnfit. It may be nil.
+	Unfit func(error)
 }
 
 // Store is the snapshot store of one group.
