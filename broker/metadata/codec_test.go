@@ -69,10 +69,11 @@ func samples() []Command {
 			ID: 2, Name: "n", Status: DeliveryActive, Source: "s", OwnSource: true, Version: 3, Definition: []byte{4}, Previous: []byte{5, 6},
 			CreatedMs: 7, ActiveMs: 8, UpdatedMs: 9, Tags: tags,
 		}, Limit: 10},
-		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}},
+		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}, Forgetful: true},
 		&MoveDelivery{Name: "n", ID: 2, To: DeliveryDeleting},
 		&TagDelivery{Name: "n", Set: tags, Remove: []string{"x"}},
 		&SetDocument{Name: "n", Version: 3, Value: []byte{4}},
+		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}},
 	}
 }
 

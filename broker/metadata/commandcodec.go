@@ -57,10 +57,11 @@ const (
 	kindRescale
 	kindSealed
 	kindCreateDelivery
-	kindUpdateDelivery
+	kindUpdateDeliveryForgetful
 	kindMoveDelivery
 	kindTagDelivery
 	kindSetDocument
+	kindUpdateDelivery
 )
 
 // Encode makes the command of a log entry. nowMs is the leader's time.

@@ -130,7 +130,10 @@ func (m *Machine) updateDelivery(c *UpdateDelivery) *stream.Error {
 		return stream.Errorf(stream.CodeInvalidArgument, "the definition of a delivery stream has at most %d bytes", MaxDefinitionBytes)
 	}
 	d := *old
-	d.Older = m.older(old)
+	d.Older = nil
+	if !c.Forgetful {
+		d.Older = m.older(old)
+	}
 	d.Version, d.Previous, d.Definition, d.UpdatedMs = old.Version+1, old.Definition, c.Definition, m.sys.timeMs
 	m.setDelivery(&d)
 	return nil

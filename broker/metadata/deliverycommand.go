@@ -15,6 +15,8 @@ type UpdateDelivery struct {
 	Name       string
 	Version    uint32
 	Definition []byte
+	// Forgetful is what earlier builds wrote: no definition is kept but the one that is replaced.
+	Forgetful bool
 }
 
 // MoveDelivery has a delivery stream ACTIVE or DELETING, or with 0 gone.
@@ -44,14 +46,22 @@ func (c *MoveDelivery) Bound(int64, Limits) {}
 func (c *TagDelivery) Bound(int64, Limits) {}
 
 func (*CreateDelivery) kind() kind { return kindCreateDelivery }
-func (*UpdateDelivery) kind() kind { return kindUpdateDelivery }
 func (*MoveDelivery) kind() kind   { return kindMoveDelivery }
 func (*TagDelivery) kind() kind    { return kindTagDelivery }
+
+func (c *UpdateDelivery) kind() kind {
+	if c.Forgetful {
+		return kindUpdateDeliveryForgetful
+	}
+	return kindUpdateDelivery
+}
 
 func blankDelivery(k kind) Command {
 	switch k {
 	case kindCreateDelivery:
 		return &CreateDelivery{}
+	case kindUpdateDeliveryForgetful:
+		return &UpdateDelivery{Forgetful: true}
 	case kindUpdateDelivery:
 		return &UpdateDelivery{}
 	case kindMoveDelivery:

@@ -72,6 +72,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + "02" + "03",
 		name + tags + "010178",
 		name + "03" + "0104",
+		name + "03" + "0104",
 	}
 	for i, c := range samples() {
 		head := "01" + hex.EncodeToString([]byte{byte(i + 1)}) + "d209"

@@ -45,3 +45,26 @@ func TestEarlierDefinitions(t *testing.T) {
 		t.Errorf("%d of the largest definitions are kept", len(kept))
 	}
 }
+
+// An entry of kind 45 leaves what it did in the builds that wrote it.
+func TestUpdateOfEarlierBuildsKeepsOneDefinition(t *testing.T) {
+	w := newWorld(t)
+	w.init(1)
+	w.create("s", 1)
+	w.must(&CreateDelivery{Delivery: Delivery{Name: "d", Source: "s", Definition: []byte("1")}})
+	w.must(&MoveDelivery{Name: "d", To: DeliveryActive})
+	for i, step := range []struct {
+		kind byte
+		want string
+	}{{45, "1"}, {45, "2"}, {49, "32"}, {45, "4"}} {
+		c, _, err := Decode([]byte{version, step.kind, 0, 1, 'd', byte(i + 1), 1, byte('2' + i)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.must(c)
+		d, _ := w.m.Deliveries().Find("d")
+		if got := bytes.Join(d.Earlier(), nil); string(got) != step.want {
+			t.Errorf("after update %d, of kind %d, there are %q, want %q", i+1, step.kind, got, step.want)
+		}
+	}
+}
