@@ -1,11 +1,15 @@
 package delivery
 
 import (
+	"context"
+	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/delivery/destination"
 )
 
 // updated is a delivery stream after an update, with so many versions before it at most.
@@ -43,4 +47,34 @@ func TestUpdatesWhileAnswersAreLost(t *testing.T) {
 			}
 		})
 	}
+}
+
+// moved is a store that answers only for the prefix of updated delivery streams.
+type moved struct{ *shelf }
+
+func (m moved) Put(ctx context.Context, o destination.Object) error {
+	if !strings.HasPrefix(o.Name, "next/") {
+		return errors.New("no answer")
+	}
+	return m.shelf.Put(ctx, o)
+}
+
+func TestBatchLeavesAReplacedVersionThatKeepsFailing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := newMemoryCluster(t, 1), newShelf(t)
+		c.put(0, "a")
+		_, _, stop := start(c, moved{s}, 0, orders(0))
+		time.Sleep(time.Hour)
+		stop()
+		_, _, stop = start(c, moved{s}, 0, updated(orders(0), 4))
+		defer stop()
+		time.Sleep(3*time.Hour - 5*time.Minute)
+		if c.delivered() {
+			t.Error("the batch has left its version early")
+		}
+		time.Sleep(10 * time.Minute)
+		if got := s.contents(); len(got) != 1 || !c.delivered() {
+			t.Errorf("there is %q, delivered %v", got, c.delivered())
+		}
+	})
 }

@@ -116,8 +116,7 @@ func (w *worker) deliver(ctx context.Context, b *gathered) error {
 	}
 	begun := w.p.engine.cfg.Trace.Now()
 	failed, err := w.send(ctx, b, w.intent)
-	for said := new(destination.Error); errors.As(err, &said) && said.Refused && w.intent.version < w.p.stream.Load().Version; {
-		// No object has the name that the old version gives: the batch may have another.
+	for err != nil && ctx.Err() == nil && w.givesWay(err) {
 		if err := w.begin(ctx, b); err != nil {
 			return err
 		}
@@ -130,6 +129,18 @@ func (w *worker) deliver(ctx context.Context, b *gathered) error {
 	w.broken.Store(0)
 	w.p.delivered(b.records, failed, samplesOf(opened(b.records, w.p.stream.Load().Packed), failed))
 	return w.checkpoint(ctx, last+1, nil, false)
+}
+
+// loyalty is how long a batch stays with a version that is replaced and fails.
+const loyalty = 4 * time.Hour
+
+// givesWay tells whether a batch that has failed is begun again by a newer version. If it was
+// refused, no object has its old name. Else one may, but a duplicate is better than to wait until
+// the records expire.
+func (w *worker) givesWay(err error) bool {
+	said := new(destination.Error)
+	refused := errors.As(err, &said) && said.Refused
+	return w.intent.version < w.p.stream.Load().Version && (refused || time.Since(time.UnixMilli(w.intent.begunMs)) >= loyalty)
 }
 
 // trace has the traces of records tell of their delivery.
