@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"maps"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -22,7 +23,8 @@ type pipeline struct {
 	mu      sync.Mutex
 	workers map[string]*worker // by shard
 	counts  counts
-	routes  map[int]*Route // by version
+	routes  map[int]*Route  // by version
+	misses  map[string]miss // by shard
 }
 
 func newPipeline(e *Engine, s *Stream) *pipeline {
@@ -145,6 +147,27 @@ func (p *pipeline) begin(ctx context.Context, shard string, l client.Lease) {
 	p.workers[shard] = w
 	p.mu.Unlock()
 	w.start(ctx)
+}
+
+// miss is how often a shard was found to be gone, and when last.
+type miss struct {
+	times int
+	last  time.Time
+}
+
+// missed counts that a shard is gone, and tells how often it has been of late. Its worker can not:
+// each lease has another.
+func (p *pipeline) missed(shard string) (times int) {
+	const remembered = 10 * time.Minute
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.misses == nil {
+		p.misses = make(map[string]miss)
+	}
+	maps.DeleteFunc(p.misses, func(_ string, m miss) bool { return time.Since(m.last) > remembered })
+	times = p.misses[shard].times + 1
+	p.misses[shard] = miss{times, time.Now()}
+	return times
 }
 
 // leave ends all workers and gives their shards to others.

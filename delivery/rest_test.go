@@ -139,3 +139,17 @@ func TestShardThatIsGoneIsLeasedAnew(t *testing.T) {
 		})
 	}
 }
+
+func TestShardThatStaysGoneIsLeasedEverMoreRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newMemoryCluster(t, 1)
+		c.close(0)
+		gone := func(context.Context) error { return stream.Errorf(stream.CodeNotFound, "no such shard") }
+		_, _, stop := start(hindered{c, gone}, newShelf(t), 0, orders(0))
+		time.Sleep(10 * time.Minute)
+		stop()
+		if leases := c.shards[0].epoch; leases < 10 || leases > 20 {
+			t.Errorf("%d leases in ten minutes", leases)
+		}
+	})
+}

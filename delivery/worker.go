@@ -68,10 +68,13 @@ func (w *worker) work(ctx context.Context) (idle bool) {
 		if err == nil || ctx.Err() != nil || stream.CodeOf(err) == stream.CodeFenced {
 			return false
 		}
-		w.broken.Add(1)
+		failures, gone := int(w.broken.Add(1)), errors.As(err, new(goneError))
+		if gone {
+			failures = max(failures, w.p.missed(w.lease.Shard))
+		}
 		w.p.failed(ctx, "a shard is not delivered", fmt.Errorf("%s: %w", w.lease.Shard, err))
 		// A stream that gets the name of one that is gone has other positions: it needs a new lease.
-		if sleep(ctx, pause(int(w.broken.Load()))) != nil || errors.As(err, new(goneError)) {
+		if sleep(ctx, pause(failures)) != nil || gone {
 			return false
 		}
 	}
