@@ -156,6 +156,14 @@ func (b *Broker) ActiveDeliveries() (active []Delivery, changed <-chan struct{})
 	return active, all.Superseded()
 }
 
+// Incarnation is the id of the stream that bears a full name, as far as this node knows; 0 for none.
+func (b *Broker) Incarnation(name string) stream.StreamID {
+	if s, ok := b.meta.Stream(name); ok {
+		return s.ID
+	}
+	return 0
+}
+
 // keepDeliveries makes the streams that delivery streams need, and removes them, while this
 // node leads the metadata. What to do follows from the metadata alone, and may be repeated.
 func (b *Broker) keepDeliveries(ctx context.Context) {

@@ -46,6 +46,9 @@ type Config struct {
 	Streams Streams
 	Source  Source
 	Open    Open
+	// Incarnation tells which stream bears a name now, as far as Source knows; 0 for none. It does
+	// not block. nil: names are not used again.
+	Incarnation func(name string) stream.StreamID
 	// Node is this node, the same after a crash: it then has its shards back at once, and does
 	// not wait until it is missed.
 	Node   string
@@ -83,6 +86,9 @@ func New(cfg Config) *Engine {
 	}
 	if cfg.Node == "" {
 		cfg.Node = rand.Text()
+	}
+	if cfg.Incarnation == nil {
+		cfg.Incarnation = func(string) stream.StreamID { return 0 }
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // pipeline is one delivery stream on this node: the member of its consumer group, with a
@@ -19,6 +20,7 @@ type pipeline struct {
 	stream atomic.Pointer[Stream]
 	stop   context.CancelFunc
 	ring   atomic.Pointer[context.CancelFunc] // ends the wait for the next beat
+	source stream.StreamID                    // that the leases of the workers are of; beats own it
 
 	mu      sync.Mutex
 	workers map[string]*worker // by shard
@@ -78,11 +80,18 @@ func (p *pipeline) sooner(d time.Duration) time.Duration {
 // beat tells the group what this node works on, and does what it answers.
 func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 	s := p.stream.Load()
+	if now := p.incarnation(); now != p.source {
+		p.giveBack(nil) // epochs begin anew with a stream: they do not tell that positions are of another
+		p.source = now
+	}
 	leases, err := p.engine.cfg.Source.Heartbeat(ctx, s.From, client.Heartbeat{
 		Group: s.group(), Member: p.engine.cfg.Node, Label: p.engine.cfg.Node, Held: p.held(), Session: session, Start: s.Start,
 	})
 	if err != nil {
 		return 0, err
+	}
+	if p.incarnation() != p.source {
+		return 0, nil // the leases may be of either
 	}
 	leased := make(map[string]client.Lease, len(leases.Leases))
 	for _, l := range leases.Leases {
@@ -95,6 +104,11 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 		p.begin(ctx, shard, l)
 	}
 	return max(leases.Next, 100*time.Millisecond), nil
+}
+
+// incarnation is the stream that bears the name of the source now.
+func (p *pipeline) incarnation() stream.StreamID {
+	return p.engine.cfg.Incarnation(p.stream.Load().From)
 }
 
 // held are the leases that are still worked on.
@@ -142,7 +156,7 @@ func (p *pipeline) begin(ctx context.Context, shard string, l client.Lease) {
 		p.mu.Unlock()
 		return
 	}
-	w := &worker{p: p, lease: l, from: l.From, done: make(chan struct{})}
+	w := &worker{p: p, lease: l, source: p.source, from: l.From, done: make(chan struct{})}
 	ctx, w.stop = context.WithCancel(ctx)
 	p.workers[shard] = w
 	p.mu.Unlock()

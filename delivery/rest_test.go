@@ -153,3 +153,49 @@ func TestShardThatStaysGoneIsLeasedEverMoreRarely(t *testing.T) {
 		}
 	})
 }
+
+// reused is a cluster in which the name of the stream is used again.
+type reused struct {
+	*memoryCluster
+	id atomic.Uint64
+}
+
+func (f *reused) incarnation(string) stream.StreamID { return stream.StreamID(f.id.Load()) }
+
+// reborn has another stream bear the name, whose first lease is like that of the old one.
+func (f *reused) reborn() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.id.Add(1)
+	f.last, f.shards[0].records, f.shards[0].next = 0, nil, 1
+}
+
+// The worker of the old stream is woken by records behind its position, or not at all.
+func TestSourceThatIsMadeAgainIsReadFromItsStart(t *testing.T) {
+	for _, records := range []string{"b", "bcdefg"} {
+		synctest.Test(t, func(t *testing.T) {
+			c, s := &reused{memoryCluster: newMemoryCluster(t, 1)}, newShelf(t)
+			_, stop := run(Config{
+				Streams: &fixed{streams: []Stream{orders(0)}}, Source: c, Incarnation: c.incarnation,
+				Open: openerOf(func(string) destination.Store { return s }),
+			})
+			defer stop()
+			c.put(0, "a")
+			c.put(0, "a")
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			s.mu.Lock()
+			clear(s.objects)
+			s.mu.Unlock()
+			c.reborn()
+			for _, r := range records {
+				c.put(0, string(r))
+			}
+			time.Sleep(time.Minute)
+			got := []byte(strings.Join(s.contents(), ""))
+			if slices.Sort(got); string(got) != records {
+				t.Errorf("there is %q, want %q", got, records)
+			}
+		})
+	}
+}

@@ -15,10 +15,11 @@ import (
 
 // worker delivers one shard by one lease.
 type worker struct {
-	p     *pipeline
-	lease client.Lease
-	stop  context.CancelFunc
-	done  chan struct{} // closed when it has ended
+	p      *pipeline
+	lease  client.Lease
+	source stream.StreamID // that the lease is of
+	stop   context.CancelFunc
+	done   chan struct{} // closed when it has ended
 
 	// Where the next pass begins. A pass changes it with every checkpoint.
 	from   client.From
@@ -91,6 +92,9 @@ func (w *worker) lane() *lane {
 // checkpoint stores how far the shard is delivered and what comes next, nil if that is not
 // known yet.
 func (w *worker) checkpoint(ctx context.Context, next stream.Position, coming *intent, finished bool) error {
+	if w.p.incarnation() != w.source {
+		return stream.Errorf(stream.CodeFenced, "the lease is of a stream that is gone")
+	}
 	mark := client.ShardCheckpoint{HeldLease: w.lease.HeldLease, Next: next, Finished: finished}
 	if coming != nil {
 		mark.Note = coming.encode()
