@@ -30,7 +30,7 @@ type Stream struct {
 	Version    int
 	Definition *definition.Definition
 	// Earlier are the versions before by which a batch may have been begun, the newest first and
-	// without a gap.
+	// without a gap. One that can not be read is nil.
 	Earlier []*definition.Definition
 }
 
@@ -157,8 +157,11 @@ func (e *Engine) Status() []Status {
 // group is the consumer group of a delivery stream.
 func (s *Stream) group() string { return stream.DeliveryGroup(s.Name, s.ID) }
 
-// forgot tells whether a version is older than all that are kept.
-func (s *Stream) forgot(version int) bool { return version < s.Version-len(s.Earlier) }
+// forgot tells whether a version is older than all that are kept, or can not be read.
+func (s *Stream) forgot(version int) bool {
+	i := s.Version - 1 - version
+	return i >= len(s.Earlier) || i >= 0 && s.Earlier[i] == nil
+}
 
 // of is the definition of a version. No other serves in its place: the batch would get a
 // second name. One that is newer is what this node has not heard of yet.

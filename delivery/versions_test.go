@@ -78,3 +78,21 @@ func TestBatchLeavesAReplacedVersionThatKeepsFailing(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchOfAnUnreadableVersionIsBegunAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := newMemoryCluster(t, 1), newShelf(t)
+		c.put(0, "a")
+		_, _, stop := start(c, moved{s}, 0, orders(0))
+		time.Sleep(time.Minute)
+		stop()
+		now := updated(orders(0), 4)
+		now.Earlier[0] = nil
+		_, _, stop = start(c, moved{s}, 0, now)
+		defer stop()
+		time.Sleep(time.Minute)
+		if got := s.contents(); len(got) != 1 || !c.delivered() {
+			t.Errorf("there is %q, delivered %v", got, c.delivered())
+		}
+	})
+}

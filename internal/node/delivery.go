@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -149,7 +150,7 @@ func (d *deliveries) Running() (streams []delivery.Stream, changed <-chan struct
 			streams = append(streams, *s)
 			continue
 		}
-		s, err := runningStream(&active[i])
+		s, err := runningStream(&active[i], d.n.log)
 		if err != nil {
 			d.n.log.Error("a delivery stream can not run", "stream", active[i].Name, "error", err)
 			continue
@@ -163,7 +164,7 @@ func (d *deliveries) Running() (streams []delivery.Stream, changed <-chan struct
 	return streams, changed
 }
 
-func runningStream(d *broker.Delivery) (s delivery.Stream, err error) {
+func runningStream(d *broker.Delivery, log *slog.Logger) (s delivery.Stream, err error) {
 	s = delivery.Stream{ID: d.ID, Name: d.Name, From: d.Source, Version: int(d.Version), Packed: !d.OwnSource}
 	if !d.OwnSource {
 		s.Start = client.AtTime(time.UnixMilli(d.ActiveMs))
@@ -171,7 +172,8 @@ func runningStream(d *broker.Delivery) (s delivery.Stream, err error) {
 	for i, encoded := range d.Earlier() {
 		earlier, err := definition.Decode(encoded)
 		if err != nil {
-			return s, fmt.Errorf("version %d: %w", s.Version-1-i, err)
+			log.Warn("an earlier version of a delivery stream can not be read: what it has begun goes by the present one", "stream", d.Name, "version", s.Version-1-i, "error", err)
+			earlier = nil
 		}
 		s.Earlier = append(s.Earlier, earlier)
 	}

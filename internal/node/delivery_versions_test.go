@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -128,5 +129,18 @@ func TestUpdatesDuringAnOutage(t *testing.T) {
 	}
 	if names := s.with("<late>"); !strings.HasPrefix(names[0], "fourth/") {
 		t.Errorf("a new batch is %s", names[0])
+	}
+}
+
+func TestDeliveryRunsWithoutAnUnreadableVersion(t *testing.T) {
+	var logged strings.Builder
+	s, err := runningStream(&broker.Delivery{
+		Version: 3, Definition: toPrefix(t, "third/"), Previous: []byte("?"), Older: []metadata.Replaced{{Definition: toPrefix(t, "first/")}},
+	}, slog.New(slog.NewTextHandler(&logged, nil)))
+	if err != nil || len(s.Earlier) != 2 || s.Earlier[0] != nil || s.Earlier[1].S3.Prefix != "first/" {
+		t.Fatalf("earlier versions %v, %v", s.Earlier, err)
+	}
+	if !strings.Contains(logged.String(), "version=2") {
+		t.Errorf("the log has %q", logged.String())
 	}
 }
