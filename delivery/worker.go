@@ -15,10 +15,11 @@ import (
 
 // worker delivers one shard by one lease.
 type worker struct {
-	p     *pipeline
-	lease client.Lease
-	stop  context.CancelFunc
-	done  chan struct{} // closed when it has ended
+	p      *pipeline
+	lease  client.Lease
+	source stream.StreamID // that the lease is of
+	stop   context.CancelFunc
+	done   chan struct{} // closed when it has ended
 
 	// Where the next pass begins. A pass changes it with every checkpoint.
 	from   client.From
@@ -68,10 +69,13 @@ func (w *worker) work(ctx context.Context) (idle bool) {
 		if err == nil || ctx.Err() != nil || stream.CodeOf(err) == stream.CodeFenced {
 			return false
 		}
-		w.broken.Add(1)
+		failures, gone := int(w.broken.Add(1)), errors.As(err, new(goneError))
+		if gone {
+			failures = max(failures, w.p.missed(w.lease.Shard))
+		}
 		w.p.failed(ctx, "a shard is not delivered", fmt.Errorf("%s: %w", w.lease.Shard, err))
 		// A stream that gets the name of one that is gone has other positions: it needs a new lease.
-		if sleep(ctx, pause(int(w.broken.Load()))) != nil || errors.As(err, new(goneError)) {
+		if sleep(ctx, pause(failures)) != nil || gone {
 			return false
 		}
 	}
@@ -88,6 +92,9 @@ func (w *worker) lane() *lane {
 // checkpoint stores how far the shard is delivered and what comes next, nil if that is not
 // known yet.
 func (w *worker) checkpoint(ctx context.Context, next stream.Position, coming *intent, finished bool) error {
+	if w.p.incarnation() != w.source {
+		return stream.Errorf(stream.CodeFenced, "the lease is of a stream that is gone")
+	}
 	mark := client.ShardCheckpoint{HeldLease: w.lease.HeldLease, Next: next, Finished: finished}
 	if coming != nil {
 		mark.Note = coming.encode()
@@ -116,8 +123,7 @@ func (w *worker) deliver(ctx context.Context, b *gathered) error {
 	}
 	begun := w.p.engine.cfg.Trace.Now()
 	failed, err := w.send(ctx, b, w.intent)
-	for said := new(destination.Error); errors.As(err, &said) && said.Refused && w.intent.version < w.p.stream.Load().Version; {
-		// No object has the name that the old version gives: the batch may have another.
+	for err != nil && ctx.Err() == nil && w.givesWay(err) {
 		if err := w.begin(ctx, b); err != nil {
 			return err
 		}
@@ -130,6 +136,18 @@ func (w *worker) deliver(ctx context.Context, b *gathered) error {
 	w.broken.Store(0)
 	w.p.delivered(b.records, failed, samplesOf(opened(b.records, w.p.stream.Load().Packed), failed))
 	return w.checkpoint(ctx, last+1, nil, false)
+}
+
+// loyalty is how long a batch stays with a version that is replaced and fails.
+const loyalty = 4 * time.Hour
+
+// givesWay tells whether a batch that has failed is begun again by a newer version. If it was
+// refused, no object has its old name. Else one may, but a duplicate is better than to wait until
+// the records expire.
+func (w *worker) givesWay(err error) bool {
+	said := new(destination.Error)
+	refused := errors.As(err, &said) && said.Refused
+	return w.intent.version < w.p.stream.Load().Version && (refused || time.Since(time.UnixMilli(w.intent.begunMs)) >= loyalty)
 }
 
 // trace has the traces of records tell of their delivery.
