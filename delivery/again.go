@@ -21,14 +21,15 @@ type Again struct {
 }
 
 // DeliverAgain delivers the next object of records that a delivery stream has set aside, past
-// its source, and removes it. If look is true it only counts them.
+// its source, and removes it. If look is true it only counts them. It waits a moment for the engine to
+// hear of version, which is the least to go by: an update is often made for just this call.
 //
 // The id of the batch follows from the object: when the answer is lost and it comes again, the
 // destination sees the same batch.
-func (e *Engine) DeliverAgain(ctx context.Context, name string, which setaside.Which, look bool) (Again, error) {
-	p := e.named(name)
-	if p == nil {
-		return Again{}, stream.Errorf(stream.CodeUnavailable, "this node does not deliver %s yet", name)
+func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, which setaside.Which, look bool) (Again, error) {
+	p, err := e.await(ctx, name, version)
+	if err != nil {
+		return Again{}, err
 	}
 	s := p.stream.Load()
 	route, err := p.route(s.Version)
@@ -79,15 +80,36 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, which setaside.W
 	return out, route.Failures.Remove(ctx, object)
 }
 
-func (e *Engine) named(name string) *pipeline {
+// hearPatience is how long the engine may take to hear of what its node knows.
+const hearPatience = 5 * time.Second
+
+// await returns the pipeline of a name once it has that version or a later one.
+func (e *Engine) await(ctx context.Context, name string, version int) (*pipeline, error) {
+	ctx, cancel := context.WithTimeout(ctx, hearPatience)
+	defer cancel()
+	for {
+		p, followed := e.named(name)
+		if p != nil && p.stream.Load().Version >= version {
+			return p, nil
+		}
+		select {
+		case <-followed:
+		case <-ctx.Done():
+			return nil, stream.Errorf(stream.CodeUnavailable, "this node does not deliver version %d of %s yet", version, name)
+		}
+	}
+}
+
+// named is the pipeline of a name, or nil. followed is closed when that may have changed.
+func (e *Engine) named(name string) (_ *pipeline, followed <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, p := range e.pipelines {
 		if p.stream.Load().Name == name {
-			return p
+			return p, e.followed
 		}
 	}
-	return nil
+	return nil, e.followed
 }
 
 // recordsOf are the records that failures are of: a processor may have split some.

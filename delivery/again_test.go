@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // archive is a shelf that can be read.
@@ -49,7 +50,7 @@ func (a archive) Remove(_ context.Context, name string) error {
 func again(t *testing.T, e *Engine, which setaside.Which, look bool) (records, failed int) {
 	t.Helper()
 	for {
-		out, err := e.DeliverAgain(t.Context(), "orders", which, look)
+		out, err := e.DeliverAgain(t.Context(), "orders", 1, which, look)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,6 +104,34 @@ func TestDeliverAgain(t *testing.T) {
 		again(t, e, setaside.Which{Kind: "picky-failed"}, false)
 		if got := aside.told(t, ""); !slices.Equal(got, []string{"bad 2", "unfit"}) || !slices.Equal(p.got, []string{"A", "BAD 1"}) {
 			t.Errorf("%q are set aside, %q have arrived", got, p.got)
+		}
+	})
+}
+
+// Who updates a delivery stream and has it deliver again at once means the new version.
+func TestDeliverAgainWaitsForItsVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, _, stop := routed(t, newMemoryCluster(t, 1), &picky{}, func(r *Route, aside *shelf) {
+			names, err := orders(0).Definition.S3.Namer("orders", 1)
+			if err != nil {
+				t.Error(err)
+			}
+			r.Failures = setaside.New(archive{aside}, names)
+		})
+		defer stop()
+		synctest.Wait()
+		deliver := func() error {
+			_, err := e.DeliverAgain(t.Context(), "orders", 2, setaside.Which{}, false)
+			return err
+		}
+		if err := deliver(); stream.CodeOf(err) != stream.CodeUnavailable {
+			t.Errorf("by a version that never comes: %v", err)
+		}
+		updated := orders(0)
+		updated.Version = 2
+		time.AfterFunc(time.Second, func() { e.cfg.Streams.(*fixed).set(updated) })
+		if err := deliver(); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -77,6 +77,7 @@ type Engine struct {
 
 	mu        sync.Mutex
 	pipelines map[uint64]*pipeline
+	followed  chan struct{} // closed, and made anew, when pipelines have changed
 }
 
 // New makes an Engine.
@@ -96,7 +97,7 @@ func New(cfg Config) *Engine {
 	share := func(bytes int64) lane { return lane{newPool(bytes), semaphore.NewWeighted(batchesAtOnce)} }
 	return &Engine{
 		cfg: cfg, healthy: share(cfg.Memory / 4 * 3), failing: share(cfg.Memory / 4),
-		pipelines: make(map[uint64]*pipeline),
+		pipelines: make(map[uint64]*pipeline), followed: make(chan struct{}),
 	}
 }
 
@@ -140,6 +141,8 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 			delete(e.pipelines, id)
 		}
 	}
+	close(e.followed)
+	e.followed = make(chan struct{})
 }
 
 // Status tells how the delivery streams do on this node, by name.

@@ -49,7 +49,7 @@ type DeliveriesConfig struct {
 	// Status is that of a delivery stream on this node; false if it has no part in it.
 	Status func(name string) (delivery.Status, bool)
 	// Again delivers an object of records that were set aside; see delivery.Engine.DeliverAgain.
-	Again func(ctx context.Context, name string, which setaside.Which, look bool) (delivery.Again, error)
+	Again func(ctx context.Context, name string, version int, which setaside.Which, look bool) (delivery.Again, error)
 }
 
 // RegisterDeliveries serves delivery streams on s.
@@ -256,7 +256,7 @@ func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.Retry
 		return nil, wire.Status(err)
 	}
 	which := setaside.Which{Kind: req.GetKind(), Since: time.UnixMilli(req.GetSinceMs()), After: req.GetAfter()}
-	again, err := s.cfg.Again(ctx, d.Name, which, req.GetDryRun())
+	again, err := s.cfg.Again(ctx, d.Name, int(d.Version), which, req.GetDryRun())
 	return &runnelv1.RetryDeliveryResponse{
 		Object: again.Object, Records: uint64(again.Records), Failed: uint64(again.Failed), Reason: again.Reason,
 	}, wire.Status(err)

@@ -127,12 +127,12 @@ func (n *Node) deliveryStatus(name string) (delivery.Status, bool) {
 }
 
 // deliverAgain is delivery.Engine.DeliverAgain of this node.
-func (n *Node) deliverAgain(ctx context.Context, name string, which setaside.Which, look bool) (delivery.Again, error) {
+func (n *Node) deliverAgain(ctx context.Context, name string, version int, which setaside.Which, look bool) (delivery.Again, error) {
 	d := n.delivery.Load()
 	if d == nil {
 		return delivery.Again{}, stream.Errorf(stream.CodeUnavailable, "This server delivers nothing.")
 	}
-	return d.engine.DeliverAgain(ctx, name, which, look)
+	return d.engine.DeliverAgain(ctx, name, version, which, look)
 }
 
 // deliveries are the delivery streams that this node knows. One goroutine asks for them.
