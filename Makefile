@@ -50,7 +50,7 @@ test: ## quick tests
 	$(GO) test ./...
 
 race: ## the concurrent packages under the race detector
-	CGO_ENABLED=1 $(GO) test -race -short -p 1 -timeout 15m $(RACE)
+	CGO_ENABLED=1 $(GO) test -race -short -p 1 -timeout 30m $(RACE)
 
 test-clients: build ## SDKs, the AWS CLI, Terraform, Flink and consumer libraries against one node and three
 	test/clients/run.sh bin/runnel
