@@ -116,7 +116,12 @@ func atOnce(t *testing.T, s destination.Store, p Place) {
 	var all sync.WaitGroup
 	for range 4 {
 		all.Go(func() {
-			if err := s.Put(t.Context(), o); err != nil {
+			err := s.Put(t.Context(), o)
+			// A real server of S3 may fail in itself and ask for another try, which the engine makes.
+			for tries := 1; err != nil && tries < 4 && strings.Contains(err.Error(), "StatusCode: 500"); tries++ {
+				err = s.Put(t.Context(), o)
+			}
+			if err != nil {
 				t.Error(err)
 			}
 		})
