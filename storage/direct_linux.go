@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	directAlign = 4 << 10 // of addresses, offsets and lengths; no common disk has larger sectors
-	directPiece = 1 << 20 // the most that goes to the disk at once
+	directAlign = 4 << 10  // of addresses, offsets and lengths; no common disk has larger sectors
+	directPiece = 1 << 20  // the most that goes to the disk at once
+	cachedEnd   = 32 << 10 // of a table goes through the page cache: its index, which is read next
 )
 
 // withDirectWrites has logs and tables on the machine's own file system written past
@@ -67,8 +68,8 @@ var pieces = sync.Pool{New: func() any {
 type directFile struct {
 	vfs.File
 	direct bool // O_DIRECT is set
-	// padded: zeros may follow the end, as in a log. If not, the last piece goes through
-	// the page cache, which takes any length. Of a table that is the index, which is read next.
+	// padded: zeros may follow the end, as in a log. If not, the end goes through
+	// the page cache, which takes any length.
 	padded bool
 
 	piece *[directPiece]byte
@@ -111,10 +112,14 @@ func (f *directFile) end(why error) error {
 }
 
 func (f *directFile) writeHeld() error {
-	if pages := (f.held + directAlign - 1) &^ (directAlign - 1); f.direct && (f.padded || pages == f.held) {
-		clear(f.piece[f.held:pages])
-		_, err := f.WriteAt(f.piece[:pages], f.at)
-		if !errors.Is(err, unix.EINVAL) { // it wants another alignment, or a short write has spoiled ours
+	done := 0
+	if n := f.directBytes(); n > 0 {
+		clear(f.piece[min(f.held, n):n])
+		_, err := f.WriteAt(f.piece[:n], f.at)
+		switch {
+		case err == nil && n < f.held:
+			done = n
+		case !errors.Is(err, unix.EINVAL): // it wants another alignment, or a short write has spoiled ours
 			return err
 		}
 	}
@@ -124,8 +129,19 @@ func (f *directFile) writeHeld() error {
 			return err
 		}
 	}
-	_, err := f.WriteAt(f.piece[:f.held], f.at)
+	_, err := f.WriteAt(f.piece[done:f.held], f.at+int64(done))
 	return err
+}
+
+// directBytes is how much of the piece goes past the page cache.
+func (f *directFile) directBytes() int {
+	switch {
+	case !f.direct:
+		return 0
+	case f.padded || f.held%directAlign == 0:
+		return (f.held + directAlign - 1) &^ (directAlign - 1)
+	}
+	return max(f.held-cachedEnd, 0) &^ (directAlign - 1)
 }
 
 func (f *directFile) Sync() error {
