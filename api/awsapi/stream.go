@@ -1,10 +1,13 @@
 package awsapi
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi/eventstream"
@@ -53,7 +56,7 @@ func (h *Handler) stream(a *answer, r *http.Request, events Events) {
 	if r.ProtoMajor == 1 {
 		time.Sleep(sentPause)
 	}
-	f := frames{answer: a, to: eventstream.Writer{W: a}}
+	f := frames{answer: a}
 	// Clients take nothing else first.
 	if f.err = f.send(func(shape.Out) {}, typed("event", ":event-type", "initial-response")); f.err != nil {
 		cancel()
@@ -83,12 +86,20 @@ func typed(kind, name, value string) []eventstream.Header {
 	return []eventstream.Header{{Name: ":message-type", Value: kind}, {Name: name, Value: value}}
 }
 
+// gatherers make one write of a message that is not long. Each write to a stream of HTTP/2 is a frame
+// and a system call, and passes three goroutines.
+var gatherers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 2*encoderBuffer) }}
+
 // send sends a message. Each has a time of its own, in which the client must take it.
 func (f *frames) send(payload shape.Reply, headers []eventstream.Header) error {
 	a := f.answer
 	e := a.codec.measured(payload)
 	defer a.codec.put(e)
 	_ = a.control.SetWriteDeadline(writeDeadline(e.Len())) // the error would be that the connection knows none
+	whole := gatherers.Get().(*bufio.Writer)
+	defer func() { whole.Reset(nil); gatherers.Put(whole) }()
+	whole.Reset(a)
+	f.to.W = whole
 	headers = append(headers, eventstream.Header{Name: ":content-type", Value: a.codec.media})
 	if err := f.to.Begin(e.Len(), headers...); err != nil {
 		return err
@@ -96,7 +107,7 @@ func (f *frames) send(payload shape.Reply, headers []eventstream.Header) error {
 	if err := e.send(&f.to, payload); err != nil {
 		return err
 	}
-	if err := f.to.End(); err != nil {
+	if err := cmp.Or(f.to.End(), whole.Flush()); err != nil {
 		return err
 	}
 	err := a.control.Flush()
