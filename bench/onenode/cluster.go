@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -14,8 +15,8 @@ import (
 	"github.com/runnel-io/runnel/internal/freeport"
 )
 
-// evenAfter is how long a new cluster may take to spread its leaders.
-const evenAfter = 15 * time.Second
+// evenAfter is for how long nothing must have moved in a new cluster.
+const evenAfter = 4 * time.Second
 
 // startCluster runs nodes of a new cluster and returns the first, which has the
 // others. given: clients call one node each, which forwards what others lead.
@@ -48,8 +49,11 @@ func startCluster(ctx context.Context, program, dir string, count int, given boo
 	if err != nil {
 		return nil, err
 	}
+	if err := first.balance(ctx); err != nil {
+		return nil, errors.Join(err, first.kill())
+	}
 	if !given {
-		return first, pause(ctx, evenAfter)
+		return first, nil
 	}
 	first.given = true
 	for _, o := range first.others {
@@ -60,8 +64,37 @@ func startCluster(ctx context.Context, program, dir string, count int, given boo
 		}
 		first.spread = append(first.spread, c)
 	}
-	return first, pause(ctx, evenAfter)
+	return first, nil
 }
 
 // also are clients of the other nodes, if one does not call them all.
 func (n *node) also() []*client.Client { return n.spread }
+
+// balance returns when replicas and leaders are where they stay.
+func (n *node) balance(ctx context.Context) error {
+	c, err := n.connect(1)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	if err := c.Balance(ctx); err != nil {
+		return err
+	}
+	for last, since := "", time.Now(); time.Since(since) < evenAfter; {
+		s, err := c.ClusterStatus(ctx)
+		if err != nil {
+			return err
+		}
+		now := ""
+		for _, g := range s.Groups {
+			now += fmt.Sprint(g.Leader, g.Members)
+		}
+		if now != last || len(s.Todo) > 0 {
+			last, since = now, time.Now()
+		}
+		if err := pause(ctx, 200*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}

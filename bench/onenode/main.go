@@ -21,6 +21,8 @@ type bench struct {
 	nodes    int    // of the cluster; 1: a node that is alone
 	given    bool   // clients call one node each
 	shards   []int  // of scaling
+	larger   []int  // numbers of nodes that scaling tries beside nodes
+	rounds   int    // of scaling
 	profiles string // where profiles of the node are put; "" for none
 	scale    float64
 	report   report
@@ -83,6 +85,11 @@ func run(ctx context.Context, args []string) (err error) {
 		b.shards, err = counts(list)
 		return err
 	})
+	flags.Func("more-nodes", "`COUNTS` of nodes that scaling tries as well, separated by commas", func(list string) (err error) {
+		b.larger, err = counts(list)
+		return err
+	})
+	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of times that scaling tries each size; the median counts")
 	only := flags.String("only", "", "`NAMES` of the scenarios to run, separated by commas: "+names())
 	parent := flags.String("dir", "bin", "`DIR` on the disk to measure; data is put below it and removed at the end, 30 GB for cold")
 	markdown := flags.String("markdown", "", "`FILE` to which the table is written too")
@@ -95,6 +102,9 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	if b.scale <= 0 || b.scale > 10 {
 		return fmt.Errorf("scale %v is not in (0, 10]", b.scale)
+	}
+	if b.rounds < 1 {
+		return fmt.Errorf("%d rounds are too few", b.rounds)
 	}
 	if b.dir, err = os.MkdirTemp(*parent, "runnel-onenode-"); err != nil {
 		return err

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/runnel-io/runnel/client"
 )
 
 // growthSeconds is how long each step of what grows is loaded.
@@ -49,28 +51,44 @@ func perMillion(spent time.Duration, count int64) float64 {
 
 // spend puts a load into a stream on nodes of its own, and tells the processor time of these.
 func (b *bench) spend(ctx context.Context, name string, shards int, l *puts) (put written, spent time.Duration, err error) {
-	err = b.with(ctx, name, func(n *node) error {
-		c, err := n.connect(connections)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = c.Close() }()
-		if _, err := create(ctx, c, streamName, shards); err != nil {
-			return err
-		}
-		before, err := n.processorTime()
-		if err != nil {
-			return err
-		}
-		l.client, l.more, l.stream = c, n.also(), streamName
-		if put, _, err = b.load(ctx, n, name, l); err != nil {
-			return err
-		}
-		after, err := n.processorTime()
-		spent = after - before
+	err = b.withStream(ctx, name, shards, func(n *node, c *client.Client) (err error) {
+		put, spent, err = b.spendOn(ctx, n, c, name, l)
 		return err
 	})
-	return put, spent, errors.Join(err, b.remove(name))
+	return put, spent, err
+}
+
+// withStream has new nodes with a stream, whose data goes afterwards.
+func (b *bench) withStream(ctx context.Context, name string, shards int, do func(*node, *client.Client) error) error {
+	n, err := b.start(ctx, name)
+	if err != nil {
+		return err
+	}
+	c, err := n.connect(connections)
+	if err == nil {
+		if _, err = create(ctx, c, streamName, shards); err == nil {
+			err = do(n, c)
+		}
+		for _, c := range append(n.also(), c) {
+			_ = c.Close()
+		}
+	}
+	// To stop would take longer than the load: each node would look for another to hand over to.
+	return errors.Join(err, n.kill(), b.remove(name))
+}
+
+// spendOn puts a load, and tells the processor time of all nodes meanwhile.
+func (b *bench) spendOn(ctx context.Context, n *node, c *client.Client, name string, l *puts) (put written, spent time.Duration, err error) {
+	before, err := n.processorTime()
+	if err != nil {
+		return put, 0, err
+	}
+	l.client, l.more, l.stream = c, n.also(), streamName
+	if put, _, err = b.load(ctx, n, name, l); err != nil {
+		return put, 0, err
+	}
+	after, err := n.processorTime()
+	return put, after - before, err
 }
 
 // consumerRate is how many records of 1 KiB a second every consumer is sent: what a thousand can be.
