@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Chunk is records of one shard that came together, in order.
+// Chunk is records of one shard that came together, in order. Their data is good until who was given it returns.
 type Chunk struct {
 	Records  iter.Seq[client.StoredRecord]
 	CaughtUp bool          // nothing newer was there

@@ -16,7 +16,7 @@ const (
 
 type cborWriter struct{ b []byte }
 
-func newCBORWriter(size int) writer { return &cborWriter{make([]byte, 0, size)} }
+func newCBORWriter(room []byte) writer { return &cborWriter{room} }
 
 func (w *cborWriter) head(major byte, n uint64) {
 	switch major <<= 5; {

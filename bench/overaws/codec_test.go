@@ -17,7 +17,7 @@ var number = stream.Sequence{CreatedSec: 1_800_000_000, Position: 77, ArrivedSec
 
 // answers writes what a server answers with, in one encoding.
 func answers(c codec, fill func(w writer)) []byte {
-	w := c.writer(0)
+	w := c.writer(nil)
 	w.begin()
 	fill(w)
 	w.end()
@@ -113,7 +113,7 @@ func TestSmallThingsOfCBOR(t *testing.T) {
 // No answer, whatever it is, takes the load down.
 func FuzzPage(f *testing.F) {
 	for _, c := range codecs {
-		_, body := c.putBody("s", []client.Record{{PartitionKey: "k", Data: []byte("data")}, {PartitionKey: "l"}}, 10)
+		_, body := c.putBody(nil, "s", []client.Record{{PartitionKey: "k", Data: []byte("data")}, {PartitionKey: "l"}}, 10)
 		f.Add(body)
 	}
 	f.Add([]byte(`{"Records":[{"Data":"AAAA","x":[1,{}]}],"MillisBehindLatest":0}`))

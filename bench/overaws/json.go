@@ -14,7 +14,7 @@ type jsonWriter struct {
 	comma bool // a value came before on this level
 }
 
-func newJSONWriter(size int) writer { return &jsonWriter{b: make([]byte, 0, size)} }
+func newJSONWriter(room []byte) writer { return &jsonWriter{b: room} }
 
 func (w *jsonWriter) value() {
 	if w.comma {

@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -26,11 +27,12 @@ import (
 
 // Config is where the service is and how it is spoken to.
 type Config struct {
-	Endpoint string // http://127.0.0.1:4567
-	Encoding string // json or cbor
-	HTTP2    bool
-	Region   string      // "": us-east-1
-	TLS      *tls.Config // of https, nil: that of this machine
+	Endpoint  string // http://127.0.0.1:4567
+	Encoding  string // json or cbor
+	HTTP2     bool
+	HTTP2Push bool        // for subscriptions at least, as AWS has it
+	Region    string      // "": us-east-1
+	TLS       *tls.Config // of https, nil: that of this machine
 
 	AccessKeyID, SecretAccessKey, SessionToken string // "": any
 }
@@ -41,7 +43,9 @@ type Service struct {
 	url    *url.URL
 	codec  codec
 	http   *http.Transport
-	lines  *lines // nil: http does everything
+	pushes *http.Transport // of subscriptions: who reads does not share a connection with who puts
+	bodies sync.Pool       // requests whose bodies may be used again: the pauses of the load's own garbage would be measured
+	lines  *lines          // nil: http does everything
 	keys   aws.Credentials
 	signer *v4.Signer
 }
@@ -66,13 +70,12 @@ func New(cfg Config) (*Service, error) {
 		s.keys = aws.Credentials{AccessKeyID: "any", SecretAccessKey: "any"}
 	}
 	const many = 1 << 14
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(!cfg.HTTP2)
-	protocols.SetHTTP2(cfg.HTTP2)
-	protocols.SetUnencryptedHTTP2(cfg.HTTP2)
 	s.http = &http.Transport{
-		Protocols: protocols, TLSClientConfig: cfg.TLS, DisableCompression: true, MaxIdleConns: many, MaxIdleConnsPerHost: many,
+		Protocols: protocols(cfg.HTTP2), TLSClientConfig: cfg.TLS, DisableCompression: true, MaxIdleConns: many, MaxIdleConnsPerHost: many,
 		IdleConnTimeout: time.Minute, ReadBufferSize: 64 << 10, WriteBufferSize: 64 << 10,
+	}
+	s.pushes = &http.Transport{
+		Protocols: protocols(cfg.HTTP2 || cfg.HTTP2Push), TLSClientConfig: cfg.TLS.Clone(), DisableCompression: true, ReadBufferSize: 64 << 10,
 	}
 	if !cfg.HTTP2 && u.Scheme == "http" {
 		s.lines = &lines{addr: u.Host}
@@ -83,12 +86,21 @@ func New(cfg Config) (*Service, error) {
 	return s, nil
 }
 
+func protocols(http2 bool) *http.Protocols {
+	p := new(http.Protocols)
+	p.SetHTTP1(!http2)
+	p.SetHTTP2(http2)
+	p.SetUnencryptedHTTP2(http2)
+	return p
+}
+
 // Close closes connections that are not in use.
 func (s *Service) Close() error {
 	if s.lines != nil {
 		s.lines.close()
 	}
 	s.http.CloseIdleConnections()
+	s.pushes.CloseIdleConnections()
 	return nil
 }
 
@@ -134,11 +146,11 @@ func (s *Service) plain(r *request) *http.Request {
 }
 
 // send sends a request and returns the answer, whose body is to be closed, if it says yes.
-func (s *Service) send(ctx context.Context, r *request) (*http.Response, error) {
+func (s *Service) send(ctx context.Context, by *http.Transport, r *request) (*http.Response, error) {
 	if err := s.sign(ctx, r); err != nil {
 		return nil, err
 	}
-	resp, err := s.http.RoundTrip(s.plain(r).WithContext(ctx))
+	resp, err := by.RoundTrip(s.plain(r).WithContext(ctx))
 	if err != nil {
 		return nil, unanswered(err)
 	}
@@ -186,7 +198,7 @@ func (s *Service) refusal(resp *http.Response, body []byte) error {
 // call sends a request and reads the whole answer.
 func (s *Service) call(ctx context.Context, r *request) ([]byte, error) {
 	if s.lines == nil {
-		resp, err := s.send(ctx, r)
+		resp, err := s.send(ctx, s.http, r)
 		if err != nil {
 			return nil, err
 		}
@@ -210,7 +222,7 @@ func (s *Service) call(ctx context.Context, r *request) ([]byte, error) {
 // ask makes a small request and has each member of its answer read. It waits while there are too many of
 // its kind.
 func (s *Service) ask(ctx context.Context, operation string, fill func(writer), member func(reader, string)) error {
-	w := s.codec.writer(256)
+	w := s.codec.writer(make([]byte, 0, 256))
 	w.begin()
 	fill(w)
 	w.end()

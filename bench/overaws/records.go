@@ -19,18 +19,26 @@ type putter struct {
 
 // Prepare encodes and signs a batch.
 func (p putter) Prepare(b *load.Batch) {
-	r := p.request(p.codec.putBody(p.stream, b.Records, b.Bytes))
+	r := p.request(p.codec.putBody(nil, p.stream, b.Records, b.Bytes))
 	_ = p.sign(context.Background(), r) // the put will tell
 	b.Encoded = r
 }
 
 func (p putter) Put(ctx context.Context, b *load.Batch) ([]client.PutResult, error) {
-	if b.Encoded == nil {
-		p.Prepare(b)
+	r, prepared := b.Encoded.(*request)
+	if !prepared {
+		var room []byte
+		if used, ok := p.bodies.Get().(*request); ok {
+			room = used.body
+		}
+		r = p.request(p.codec.putBody(room, p.stream, b.Records, b.Bytes))
 	}
-	body, err := p.call(ctx, b.Encoded.(*request))
+	body, err := p.call(ctx, r)
 	if err != nil {
 		return nil, err
+	}
+	if !prepared { // after an error it may still be read
+		p.bodies.Put(r)
 	}
 	return p.codec.putResults(body, len(b.Records))
 }
@@ -73,7 +81,7 @@ func place(w writer, kind, number string, from load.From) {
 }
 
 func (p pages) Page(ctx context.Context, iterator string) (*load.Chunk, string, error) {
-	w := p.codec.writer(512)
+	w := p.codec.writer(make([]byte, 0, 512))
 	w.begin()
 	field(w, "ShardIterator", iterator)
 	w.end()

@@ -1,6 +1,7 @@
 package overaws
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -86,7 +87,7 @@ func (c consumer) Read(ctx context.Context, shard string, from load.From, take f
 
 // subscribe reads for as long as one subscription lasts. nil: the shard has ended.
 func (c consumer) subscribe(ctx context.Context, shard string, from *load.From, take func(*load.Chunk) error) error {
-	w := c.codec.writer(512)
+	w := c.codec.writer(make([]byte, 0, 512))
 	w.begin()
 	field(w, "ConsumerARN", c.arn)
 	field(w, "ShardId", shard)
@@ -95,14 +96,15 @@ func (c consumer) subscribe(ctx context.Context, shard string, from *load.From, 
 	place(w, "Type", "SequenceNumber", *from)
 	w.end()
 	w.end()
-	resp, err := c.send(ctx, c.request("SubscribeToShard", w.bytes()))
+	resp, err := c.send(ctx, c.pushes, c.request("SubscribeToShard", w.bytes()))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	decoder := eventstream.NewDecoder()
+	decoder, body := eventstream.NewDecoder(), bufio.NewReaderSize(resp.Body, 32<<10)
+	var m eventstream.Message
 	for {
-		m, err := decoder.Decode(resp.Body, nil)
+		m, err = decoder.Decode(body, m.Payload)
 		switch {
 		case errors.Is(err, io.EOF):
 			return errOver

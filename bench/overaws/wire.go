@@ -3,6 +3,7 @@ package overaws
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
@@ -40,7 +41,7 @@ type reader interface {
 // codec is an encoding of bodies.
 type codec struct {
 	media  string
-	writer func(size int) writer
+	writer func(room []byte) writer // appends to room
 	reader func(body []byte) reader
 }
 
@@ -62,9 +63,9 @@ func appendRecord(w writer, r *client.Record) {
 	}
 }
 
-// putBody is the request for records, and the operation that it is for.
-func (c codec) putBody(streamName string, records []client.Record, bytes int) (operation string, body []byte) {
-	w := c.writer(bytes*4/3 + 100*len(records) + 100)
+// putBody is the request for records, in room if that is enough, and the operation that it is for.
+func (c codec) putBody(room []byte, streamName string, records []client.Record, bytes int) (operation string, body []byte) {
+	w := c.writer(slices.Grow(room[:0], bytes*4/3+100*len(records)+100))
 	w.begin()
 	w.name("StreamName")
 	w.text(streamName)

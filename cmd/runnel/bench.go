@@ -30,6 +30,7 @@ type bench struct {
 	protocol    string
 	http        string
 	http2       bool
+	http2Push   bool
 	connections int
 	run         scenario.Config
 	sizes       string // file
@@ -144,6 +145,7 @@ func (b *bench) where() {
 	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: Runnel's own, or that of AWS in one of its encodings", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
 	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS protocol", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
 	s.Add(config.Setting{Name: "http2", Usage: "`on|off`: speak HTTP/2 there", Default: "off", Bool: true, Parse: config.Switch(&b.http2)})
+	s.Add(config.Setting{Name: "http2-push", Usage: "`on|off`: speak it for subscriptions at least", Default: "off", Bool: true, Parse: config.Switch(&b.http2Push)})
 	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections to each node, for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
 	s.Add(config.Setting{Name: "stream", Usage: "`NAME` of a stream that is there; by default one is made, and removed at the end", Parse: optional(&b.run.Stream)})
 	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards of a stream that is made", Default: "4", Parse: config.Int(&b.run.Shards, 1, 10_000)})
@@ -278,7 +280,7 @@ func (b *bench) overAWS() (scenario.Service, func() error, error) {
 	}
 	s, err := overaws.New(overaws.Config{
 		TLS:      secure,
-		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, Region: os.Getenv("AWS_REGION"),
+		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: os.Getenv("AWS_REGION"),
 		AccessKeyID: key.ID, SecretAccessKey: key.Secret, SessionToken: key.SessionToken,
 	})
 	if err != nil {
