@@ -55,6 +55,9 @@ type Config struct {
 	InFlightBytes  int64 // records on their way to a group's log; 64 MiB
 	ParkedBytes    int64 // records that wait for a reshard; 16 MiB
 
+	// Packing is when blocks of several shards share rows of the store; coalesce.DefaultPacking.
+	Packing coalesce.Packing
+
 	// TrimAfterClockJump lets the node delete expired records although its
 	// clock is more than an hour ahead of what was to be expected.
 	TrimAfterClockJump bool

@@ -183,8 +183,11 @@ func (b *Broker) found(ctx context.Context) error {
 				return err
 			}
 		}
-		if _, err := b.propose(ctx, c); err != nil || b.alone() {
+		if _, err := b.propose(ctx, c); err != nil {
 			return err
+		}
+		if b.alone() {
+			return b.useNewest(ctx)
 		}
 		b.pass(fault.FoundingBegun)
 	}
@@ -262,6 +265,8 @@ func (b *Broker) openData(ctx context.Context, id uint32) (err error) {
 		Writable:   b.deps.Store.CheckWritable,
 		Agrees:     func(ctx context.Context) error { return b.agrees(ctx, g) },
 		QueueBytes: 2 * b.cfg.InFlightBytes, // what the rooms of puts let in
+		Packing:    b.cfg.Packing,
+		MayPack:    func() bool { return b.meta.Topology().Version >= metadata.VersionPacks },
 		Logger:     b.log.With("group", id),
 	})
 	g.trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -427,15 +428,28 @@ func dispensable(s scene, lead GroupReport, node string) error {
 }
 
 func (b Local) finalize(ctx context.Context, version uint32) error {
-	if version == 0 {
-		version = b.cfg.Supports
-		for _, n := range b.meta.Topology().Nodes {
-			if n.State != metadata.NodeRemoved {
-				version = min(version, n.Supports)
-			}
+	_, err := b.propose(ctx, &metadata.Finalize{Version: cmp.Or(version, b.supported())})
+	b.pass(fault.Finalized)
+	return err
+}
+
+// supported is the newest version of formats that all members can use.
+func (b *Broker) supported() uint32 {
+	version := b.cfg.Supports
+	for _, n := range b.meta.Topology().Nodes {
+		if n.State != metadata.NodeRemoved {
+			version = min(version, n.Supports)
 		}
 	}
-	_, err := b.propose(ctx, &metadata.Finalize{Version: version})
-	b.pass(fault.Finalized)
+	return version
+}
+
+// useNewest lets a new cluster begin with the newest formats: it has no program to go back to. One
+// that begins with data, as after a restore, keeps those that it has.
+func (b *Broker) useNewest(ctx context.Context) error {
+	if !b.meta.Unused() {
+		return nil
+	}
+	_, err := b.propose(ctx, &metadata.Finalize{Version: b.supported()})
 	return err
 }

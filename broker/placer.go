@@ -486,7 +486,10 @@ func (p *placer) form(ctx context.Context, s scene) bool {
 		p.note("the cluster is forming: %d of %d nodes have joined", active, s.t.Expect)
 		return true
 	}
-	_, err := p.b.propose(ctx, &metadata.Formed{})
+	err := p.b.useNewest(ctx)
+	if err == nil {
+		_, err = p.b.propose(ctx, &metadata.Formed{})
+	}
 	p.b.pass(fault.ClusterFormed)
 	if err != nil {
 		p.b.log.Warn("the cluster is complete, but that could not be noted; will be tried again", "error", err)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
@@ -52,6 +53,9 @@ func (n *simNode) now() time.Time {
 
 var simCluster = [16]byte{1}
 
+// simPacking differs from node to node, so that with its leader a group begins to pack and ends.
+var simPacking = []coalesce.Packing{{Many: 1, Enough: 1}, {Many: 2, Enough: 8}, coalesce.DefaultPacking}
+
 // start begins a life.
 func (n *simNode) start(ctx context.Context) error {
 	v := &simLife{node: n, net: n.w.net.Node(n.id)}
@@ -77,7 +81,7 @@ func (n *simNode) start(ctx context.Context) error {
 		NodeID: n.id, Cluster: simCluster, Found: n.founds, Expect: simVoters, DataGroups: 2,
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
 		trimEvery: time.Second, tidyEvery: 5 * time.Second,
-		TailCacheBytes: 1 << 20,
+		TailCacheBytes: 1 << 20, Packing: simPacking[int(n.id[15])%len(simPacking)],
 	}, Deps{Store: v.store, Host: v.host, Peers: simPeers{v}, OnCorrupt: v.broken, Logger: n.w.logger.With("node", n.id[15:])})
 	if err != nil {
 		return err

@@ -205,7 +205,7 @@ func (n *node) rowsOf(id stream.StreamID) map[string]int {
 			_, sh, err := key.ParseShard(k)
 			return sh.Stream, err
 		})
-		for class := range uint8(3) {
+		for class := range uint8(7) {
 			lo, _ := key.SegmentBounds(g.id, class, 0)
 			hi, _ := key.SegmentBounds(g.id, class, 1<<62)
 			count("blocks", lo, hi, func(k []byte) (stream.StreamID, error) {

@@ -49,7 +49,7 @@ func (s *Store) options() *pebble.Options {
 		o.TargetFileSizes[i] = 4 << 20
 	}
 	for i := range o.Levels {
-		o.Levels[i].BlockSize = 32 << 10
+		o.Levels[i].BlockSize = 16 << 10 // as much as a pack: who reads one reads no more
 		o.Levels[i].IndexBlockSize = 32 << 10
 		o.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
 	}

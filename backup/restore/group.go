@@ -177,7 +177,7 @@ func (f *blockFilter) takes(k, v []byte) (bool, error) {
 	if !f.taken {
 		return false, nil
 	}
-	if _, err := stream.ParseStoredBlock(v); err != nil {
+	if err := shardlog.EachBlock(b, v, func(key.BlockKey, stream.Block) {}); err != nil {
 		return false, fmt.Errorf("%w: block at position %d: %w", backup.ErrDamaged, b.First, err)
 	}
 	return true, nil

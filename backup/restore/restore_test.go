@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,9 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -165,6 +169,29 @@ func TestDeletedStreamsLeaveNothing(t *testing.T) {
 		if l.seen[at] != sum {
 			t.Fatalf("other bytes at %v", at)
 		}
+	}
+}
+
+// TestPacksAreRestored: the runs that are open in a backup go on after the restore.
+func TestPacksAreRestored(t *testing.T) {
+	packing := func(cfg *node.Config) { cfg.Broker.Packing = coalesce.Packing{Many: 2, Enough: 2} }
+	c, l, to := start(t, 1, "", packing), newLedger(), backup.Dir(t.TempDir())
+	c.create(t, "s", 16)
+	if err := c.put(t.Context(), l, "s", "before", 400, 100); err != nil {
+		t.Fatal(err)
+	}
+	m := c.backup(t, to)
+	if s := m.Groups[1].Segments; len(s) != 1 || s[0].Class != shardlog.Packed(shardlog.ClassDay) {
+		t.Fatalf("nothing is packed: %+v", s)
+	}
+	dir, _ := restored(t, to, m)
+	after := start(t, 1, dir, packing)
+	if err := after.put(t.Context(), l, "s", "after", 400, 100); err != nil {
+		t.Fatal(err)
+	}
+	after.stop(t)
+	if got := start(t, 1, dir).read(t, "s"); len(got) != 800 || !maps.Equal(got, l.seen) {
+		t.Errorf("%d records, or others than were put", len(got))
 	}
 }
 

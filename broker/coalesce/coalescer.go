@@ -25,7 +25,7 @@ const (
 )
 
 // Config is what a Coalescer needs. Zero numbers stand for the defaults;
-// Clock, Writable, Observe and Logger may be nil.
+// Clock, MayPack, Writable, Observe and Logger may be nil.
 type Config struct {
 	Group   Group
 	Machine *shardlog.Machine
@@ -34,6 +34,8 @@ type Config struct {
 	EntryBytes int   // an entry holds at most so much, or one record
 	QueueBytes int64 // records waiting and in flight; beyond it CodeOverloaded
 	InFlight   int   // entries proposed and not yet answered; at most 2
+	Packing    Packing
+	MayPack    func() bool // tells whether all replicas know packs; nil: they do not
 
 	// Agrees tells whether the clock may be used to lead: whether it is right, as
 	// others see it. nil: it is.
@@ -88,6 +90,8 @@ type Coalescer struct {
 	term    uint64
 	tip     shardlog.Tip
 	filler  filler
+	crowds  map[stream.StreamID]crowd
+	packer  stream.Packer
 	key     []byte
 	scratch []stream.Record
 
@@ -106,6 +110,9 @@ func New(cfg Config) *Coalescer {
 	if cfg.InFlight == 0 || cfg.InFlight > DefaultInFlight { // a third could overtake: see shardlog.applyAppend
 		cfg.InFlight = DefaultInFlight
 	}
+	if cfg.Packing == (Packing{}) {
+		cfg.Packing = DefaultPacking
+	}
 	if cfg.Clock == nil {
 		cfg.Clock = NewClock(System())
 	}
@@ -119,6 +126,8 @@ func New(cfg Config) *Coalescer {
 		flying: make(chan *flight, cfg.InFlight+maxControls),
 		ready:  make(chan struct{}),
 		once:   map[onceID]struct{}{},
+
+		crowds: map[stream.StreamID]crowd{},
 	}
 	c.done.Add(2)
 	go c.run(ctx)

@@ -1,13 +1,9 @@
 package coalesce
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -26,6 +22,7 @@ type piece struct {
 type block struct {
 	shard  stream.ShardID
 	class  uint8
+	packed bool // it shares its row, and class is one of packs
 	first  stream.Position
 	pieces []piece
 	count  int          // of records
@@ -53,6 +50,7 @@ type filler struct {
 	size    int
 	floor   int64 // the latest arrival floor of the shards
 	f       *flight
+	firsts  []piece // room for the first piece of each block: small ones have no other
 }
 
 // What an entry holds beside the records of a block: its key and lengths, and what
@@ -96,9 +94,10 @@ func (fl *filler) begin() {
 	if fl.byShard == nil {
 		fl.byShard = map[stream.ShardID]int{}
 	}
+	expected := len(fl.byShard) + len(fl.byShard)/8 // blocks: about as many as the last one had
 	clear(fl.byShard)
 	fl.size, fl.floor = 0, 0
-	fl.f = &flight{}
+	fl.f, fl.firsts = &flight{blocks: make([]block, 0, expected)}, make([]piece, expected)
 }
 
 // takeFrom takes as much of a call as fits and tells whether the entry is full.
@@ -196,6 +195,9 @@ func (fl *filler) newBlock(state shardlog.ShardState) int {
 	fl.f.blocks = append(fl.f.blocks, block{
 		shard: state.ID, class: state.Class(), size: stream.BlockOverhead,
 	})
+	if at < len(fl.firsts) {
+		fl.f.blocks[at].pieces = fl.firsts[at : at : at+1]
+	}
 	fl.byShard[state.ID] = at
 	fl.size += blockOverhead
 	return at
@@ -232,51 +234,4 @@ func (c *Coalescer) release(f *flight) {
 		}
 	}
 	f.calls = nil
-}
-
-// place gives the blocks their positions, stamp and segments. It returns the
-// key of each block, in order: the stores of all replicas take them faster so.
-func (c *Coalescer) place(f *flight) []key.BlockKey {
-	slices.SortFunc(f.blocks, func(a, b block) int {
-		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.shard.Stream, b.shard.Stream), cmp.Compare(a.shard.Index, b.shard.Index))
-	})
-	f.stamp = c.nextStamp(c.filler.floor)
-	keys := make([]key.BlockKey, len(f.blocks))
-	var rolled [len(segmentAgeMs)]bool
-	for i := range f.blocks {
-		b := &f.blocks[i]
-		if !rolled[b.class] {
-			c.roll(b.class, f.stamp)
-			rolled[b.class] = true
-		}
-		seg := &c.tip.Current[b.class]
-		b.first = c.tip.Next
-		c.tip.Next += stream.Position(b.count)
-		if planted.On(planted.ReusePosition) && b.count > 1 {
-			c.tip.Next--
-		}
-		seg.Bytes += uint64(b.size)
-		seg.Blocks++
-		keys[i] = key.BlockKey{Group: c.cfg.Machine.Group(), Class: b.class, Segment: seg.Segment, Shard: b.shard, First: b.first}
-	}
-	return keys
-}
-
-// Segments are begun anew when they are full or, so that little data expires
-// too in time, when they are this old.
-var segmentAgeMs = [...]int64{
-	shardlog.ClassDay:  2 * 3_600_000,
-	shardlog.ClassWeek: 12 * 3_600_000,
-	shardlog.ClassLong: 7 * 24 * 3_600_000,
-	shardlog.ClassRead: 600_000,
-}
-
-// roll begins a new segment of a class if the current one is done.
-func (c *Coalescer) roll(class uint8, stamp int64) {
-	seg := &c.tip.Current[class]
-	if seg.Blocks > 0 && seg.Bytes < c.tip.SegmentBytes && stamp-seg.FirstArrivalMs < segmentAgeMs[class] {
-		return
-	}
-	id := shardlog.SegmentID{Class: class, Segment: seg.Segment + 1}
-	*seg = shardlog.SegmentInfo{SegmentID: id, FirstArrivalMs: stamp}
 }

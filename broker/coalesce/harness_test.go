@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/entry"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -62,6 +63,7 @@ func (w *waiter) Wait(ctx context.Context) (any, error) {
 type logged struct {
 	stamp   shardlog.Stamp
 	command shardlog.Command
+	rows    []raftlog.Row
 	blocks  []stream.Block
 	bytes   int
 }
@@ -146,13 +148,15 @@ func (g *group) note(e entry.Parsed, bytes int) {
 	if err != nil {
 		g.t.Error(err)
 	}
-	l := logged{stamp: at, command: c, bytes: bytes}
+	l := logged{stamp: at, command: c, rows: e.Rows, bytes: bytes}
 	for _, r := range e.Rows {
-		b, err := stream.ParseStoredBlock(r.Value)
+		k, err := key.ParseBlock(r.Key)
+		if err == nil {
+			err = shardlog.EachBlock(k, r.Value, func(_ key.BlockKey, b stream.Block) { l.blocks = append(l.blocks, b) })
+		}
 		if err != nil {
 			g.t.Error(err)
 		}
-		l.blocks = append(l.blocks, b)
 	}
 	g.entries = append(g.entries, l)
 }

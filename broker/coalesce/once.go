@@ -68,12 +68,12 @@ func onceParts(f *flight) []shardlog.OncePart {
 		return nil
 	}
 	var parts []shardlog.OncePart
-	for row := range f.blocks {
+	for i := range f.blocks {
 		from := uint32(0)
-		for _, p := range f.blocks[row].pieces {
+		for _, p := range f.blocks[i].pieces {
 			if p.once != nil {
 				parts = append(parts, shardlog.OncePart{
-					Row: uint32(row), From: from, Count: uint32(p.count),
+					Block: uint32(i), From: from, Count: uint32(p.count),
 					Producer: p.once.Producer, Epoch: p.once.Epoch, Sequence: p.once.Sequence,
 				})
 			}

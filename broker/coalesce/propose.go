@@ -32,29 +32,43 @@ func (g raftGroup) Propose(e raftlog.Encoded) Proposal { return g.ProposeEncoded
 // proposeAppend encodes a filled entry and sends it off. The records are read
 // here for the last time.
 func (c *Coalescer) proposeAppend(f *flight) {
-	keys := c.place(f)
+	c.place(f)
 	at := shardlog.Stamp{Term: c.term, Ms: f.stamp}
 	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f)})
-	size := len(command)
-	for i := range f.blocks {
-		size += keySize + f.blocks[i].size
+	rows, size := 0, len(command)
+	for row := range rowsOf(f.blocks) {
+		rows, size = rows+1, size+keySize+rowBytes(row)
 	}
-	entry := raftlog.NewEntryBuilder(raftlog.EntrySize(len(f.blocks), size))
-	for i := range f.blocks {
-		b := &f.blocks[i]
-		c.key = keys[i].Append(c.key[:0])
-		entry.AppendRow(c.key, func(dst []byte) []byte {
-			h := stream.BlockHeader{First: b.first, ArrivedMs: f.stamp}
-			if b.seal != nil {
-				return stream.AppendSealedBlock(dst, h, c.recordsOf(b), b.shard, b.seal)
-			}
-			return stream.AppendBlock(dst, h, c.recordsOf(b))
-		})
+	entry := raftlog.NewEntryBuilder(raftlog.EntrySize(rows, size))
+	for row := range rowsOf(f.blocks) {
+		c.key = c.keyOf(row).Append(c.key[:0])
+		entry.AppendRow(c.key, func(dst []byte) []byte { return c.appendRow(dst, row, f.stamp) })
 	}
 	encoded := entry.Finish(c.term, command)
 	f.bytes = encoded.Len()
 	c.release(f)
 	c.send(f, encoded)
+}
+
+// appendRow encodes a block that has a row of its own, or a pack.
+func (c *Coalescer) appendRow(dst []byte, row []block, stamp int64) []byte {
+	if !row[0].packed {
+		return c.appendBlock(dst, &row[0], stamp)
+	}
+	for i := range row {
+		begin := len(dst)
+		dst = c.appendBlock(dst, &row[i], stamp)
+		c.packer.Add(row[i].shard.Index, dst[begin:])
+	}
+	return c.packer.Finish(dst)
+}
+
+func (c *Coalescer) appendBlock(dst []byte, b *block, stamp int64) []byte {
+	h := stream.BlockHeader{First: b.first, ArrivedMs: stamp}
+	if b.seal != nil {
+		return stream.AppendSealedBlock(dst, h, c.recordsOf(b), b.shard, b.seal)
+	}
+	return stream.AppendBlock(dst, h, c.recordsOf(b))
 }
 
 // keySize is the length of a block's key, about.

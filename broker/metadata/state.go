@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"sort"
 
@@ -177,6 +178,10 @@ func (s *Stream) find(index uint32) (int, bool) {
 
 // Route is the place in OpenShards of the shard that holds k, -1 if no shard is open.
 func (s *Stream) Route(k stream.HashKey) int {
+	// Ranges are mostly even: then this is the one, and no other has to be fetched from memory.
+	if even, _ := bits.Mul64(k.Hi, uint64(len(s.open))); len(s.open) > 0 && s.open[even].Range.Contains(k) {
+		return int(even)
+	}
 	lo, hi := 0, len(s.open)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)

@@ -15,7 +15,10 @@ import (
 // ProgramVersion is the newest version of entries, wire and disk formats that
 // this program can use. What is used is the cluster's, which is raised when every
 // member supports it and an operator has said so.
-const ProgramVersion = 1 + nextVersion
+const ProgramVersion = VersionPacks + nextVersion
+
+// VersionPacks is the first version in which blocks of several shards may share a row.
+const VersionPacks = 2
 
 // NodeState is where a node is in its life as a member.
 type NodeState uint8

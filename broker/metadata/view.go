@@ -35,6 +35,9 @@ func (m *Machine) Keyring() stream.Keyring { return m.view.sys.Load().keys }
 // Commitment is the account's commitment.
 func (m *Machine) Commitment() Commitment { return *m.view.commitment.Load() }
 
+// Unused tells that there has never been a stream.
+func (m *Machine) Unused() bool { return m.view.sys.Load().nextStream == 1 }
+
 // OnDemandStreams is how many streams are in on-demand mode.
 func (m *Machine) OnDemandStreams() int { return int(m.view.onDemand.Load()) }
 

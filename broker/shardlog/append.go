@@ -14,7 +14,18 @@ import (
 // segmentSlack is by how much one entry may overfill a segment.
 const segmentSlack = 12 << 20
 
-// applyAppend checks the blocks of an entry. A refused block is deleted, and
+// appending is an Append that is being applied.
+type appending struct {
+	b       *storage.Batch
+	at      Stamp
+	once    []OncePart // of the blocks to come
+	refusal error      // of the whole entry
+	blocks  int        // so far
+	refused []error    // by block, up to the last that was
+	tail    tailcache.Entry
+}
+
+// applyAppend checks the blocks of an entry. A row of which no block is taken is deleted, and
 // its positions count as given: a key must never be written twice, because a
 // follower may append the second block before it applies the first.
 //
@@ -22,149 +33,202 @@ const segmentSlack = 12 << 20
 // never stored, as when it tries to hand over its lead: this one is refused, too, or
 // records of a shard would overtake those before them.
 func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, once []OncePart, refusal error) (any, error) {
-	var refused []error
-	items := make([]tailcache.Item, 0, len(rows))
+	a := appending{b: b, at: at, once: once, refusal: refusal}
 	for i, r := range rows {
-		k, block, err := m.parseRow(r, at)
+		k, err := m.parseKey(r.Key)
 		if err != nil {
 			return nil, err
 		}
-		if i == 0 && refusal == nil && k.First != m.state.next && !planted.On(planted.ReusePosition) {
-			refusal = errOvertakes
+		if i == 0 && a.refusal == nil && k.First != m.state.next && !planted.On(planted.ReusePosition) {
+			a.refusal = errOvertakes
 		}
-		m.state.next = block.Last() + 1
-		item, why := tailcache.Item{}, refusal
-		if why == nil {
-			if item, why, err = m.takeOnce(b, k, block, at, partsOf(&once, i)); err != nil {
-				return nil, err
-			}
+		var taken bool
+		if k.IsPack() {
+			taken, err = m.applyPack(&a, k, r.Value)
+		} else {
+			taken, err = m.applyBlock(&a, k, r.Value, len(rows)-i)
 		}
-		if why == nil {
-			items = append(items, item)
-			continue
+		if err != nil {
+			return nil, err
 		}
-		if refused == nil {
-			refused = make([]error, len(rows))
+		if !taken {
+			b.Delete(r.Key)
 		}
-		refused[i] = why
-		b.Delete(r.Key)
 	}
-	if refusal == nil && len(once) > 0 {
-		return nil, fmt.Errorf("a batch is in row %d of %d", once[0].Row, len(rows))
+	return m.endAppend(&a)
+}
+
+func (m *Machine) endAppend(a *appending) (any, error) {
+	if a.refusal != nil {
+		return a.refusal, nil
 	}
-	if len(items) > 0 {
-		m.writeRuns(b)
-		m.writeMoves(b, at.Ms)
-		m.batch.tail = append(m.batch.tail, tailcache.Entry{Items: items})
+	if len(a.once) > 0 {
+		return nil, fmt.Errorf("a batch is in block %d of %d", a.once[0].Block, a.blocks)
 	}
-	switch {
-	case refusal != nil:
-		return refusal, nil
-	case refused != nil:
-		return refused, nil
+	if len(a.tail.Items)+len(a.tail.Packs) > 0 {
+		m.writeRuns(a.b)
+		m.writeMoves(a.b, a.at.Ms)
+		m.writeContents(a.b)
+		m.batch.tail = append(m.batch.tail, a.tail)
+	}
+	if a.refused != nil {
+		return append(a.refused, make([]error, a.blocks-len(a.refused))...), nil
 	}
 	return nil, nil
 }
 
 var errOvertakes = stream.Errorf(stream.CodeUnavailable, "the records before these were not stored")
 
-// parseRow reads a row and holds key, block and command against each other.
-func (m *Machine) parseRow(r raftlog.Row, at Stamp) (key.BlockKey, stream.Block, error) {
-	k, err := key.ParseBlock(r.Key)
-	if err != nil {
-		return k, stream.Block{}, err
-	}
-	block, err := stream.ParseStoredBlock(r.Value)
-	if err != nil {
-		return k, stream.Block{}, fmt.Errorf("block of %s at position %d: %w", k.Shard.Name(), k.First, err)
-	}
-	h := block.Header()
+// parseKey reads the key of a row.
+func (m *Machine) parseKey(b []byte) (key.BlockKey, error) {
+	k, err := key.ParseBlock(b)
 	switch {
+	case err != nil:
 	case k.Group != m.group:
 		err = fmt.Errorf("block of group %d", k.Group)
-	case k.First < m.state.next && !planted.On(planted.ReusePosition):
-		err = fmt.Errorf("position %d is given a second time, next is %d", k.First, m.state.next)
-	case h.First != k.First || h.ArrivedMs != at.Ms || h.Count == 0 || block.Last() > stream.MaxPosition-1:
-		err = fmt.Errorf("block at position %d says position %d, count %d, stamp %d under stamp %d", k.First, h.First, h.Count, h.ArrivedMs, at.Ms)
-	case k.Class >= classes || k.Segment == 0:
-		err = fmt.Errorf("block in segment %d of class %d", k.Segment, k.Class)
+	case k.Class >= classes || k.Segment == 0 || k.IsPack() != isPacked(k.Class):
+		err = fmt.Errorf("block of %s in segment %d of class %d", k.Shard.Name(), k.Segment, k.Class)
 	}
-	return k, block, err
+	return k, err
 }
 
-// take stores a block, or tells why not. err is for what must halt the group.
-func (m *Machine) take(b *storage.Batch, k key.BlockKey, block stream.Block, at Stamp) (item tailcache.Item, why, err error) {
+// applyBlock takes a row that is one block, or not. So many rows are left of the entry.
+func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left int) (taken bool, err error) {
+	block, err := stream.ParseStoredBlock(value)
+	if err != nil {
+		return false, fmt.Errorf("block of %s at position %d: %w", k.Shard.Name(), k.First, err)
+	}
 	s := m.shards[k.Shard]
-	if s == nil {
-		return item, errUnknownShard(k.Shard), nil
-	}
-	if why := errNotTaken(s.ShardState, block.KeyNumber()); why != nil {
-		return item, why, nil
-	}
-	if at.Ms < s.ArrivalFloorMs {
-		return item, stream.Errorf(stream.CodeUnavailable, "the stamp is before the parents of shard %s were closed", s.ID.Name()), nil
-	}
-	seg, why := m.segmentFor(k, s)
-	if why != nil {
-		return item, why, nil
+	seg, err := m.admit(a, k, s, block)
+	if seg == nil {
+		return false, err
 	}
 	if s.last != seg.SegmentID {
-		if err := m.beginRun(b, s, seg, k.First, at.Ms); err != nil {
-			return item, nil, err
+		if _, err := m.beginRun(a.b, s, seg, k.First, a.at.Ms); err != nil {
+			return false, err
 		}
 	}
-	item = tailcache.Item{Shard: s.ID, Block: block, Before: s.LastPosition}
+	if a.tail.Items == nil {
+		a.tail.Items = make([]tailcache.Item, 0, left)
+	}
+	a.tail.Items = append(a.tail.Items, tailcache.Item{Shard: s.ID, Block: block, Before: s.LastPosition})
 	m.count(s, seg, block)
-	return item, nil, nil
+	m.move(s)
+	return true, nil
+}
+
+// admit holds the next block of the entry against its key, the command and its shard, which is
+// nil if there is none. It tells the segment that takes it, or notes why none does. The
+// error is for what must halt the group.
+func (m *Machine) admit(a *appending, k key.BlockKey, s *shard, block stream.Block) (*segment, error) {
+	parts := partsOf(&a.once, a.blocks)
+	if err := m.check(k, block, a.at, parts); err != nil {
+		return nil, err
+	}
+	m.state.next = block.Last() + 1
+	a.blocks++
+	if a.refusal != nil {
+		return nil, nil
+	}
+	var seg *segment
+	why := m.producers.check(k.Shard, parts)
+	if why == nil {
+		why = refuses(s, k, block, a.at)
+	}
+	if why == nil {
+		seg, why = m.segmentFor(a.b, k)
+	}
+	if why != nil {
+		a.refused = append(a.refused, make([]error, a.blocks-len(a.refused))...)
+		a.refused[a.blocks-1] = why
+		return nil, nil
+	}
+	m.producers.remember(a.b, k, parts, a.at.Ms, m.state.livedMs)
+	return seg, nil
+}
+
+// check finds what no leader would propose.
+func (m *Machine) check(k key.BlockKey, block stream.Block, at Stamp, parts []OncePart) error {
+	h := block.Header()
+	switch {
+	case k.First < m.state.next && !planted.On(planted.ReusePosition):
+		return fmt.Errorf("position %d is given a second time, next is %d", k.First, m.state.next)
+	case h.First != k.First || h.ArrivedMs != at.Ms || h.Count == 0 || block.Last() > stream.MaxPosition-1:
+		return fmt.Errorf("block at position %d says position %d, count %d, stamp %d under stamp %d", k.First, h.First, h.Count, h.ArrivedMs, at.Ms)
+	}
+	for _, p := range parts {
+		if p.Count == 0 || uint64(p.From)+uint64(p.Count) > uint64(h.Count) {
+			return fmt.Errorf("a batch of %d records from %d on is in a block of %d", p.Count, p.From, h.Count)
+		}
+	}
+	return nil
+}
+
+// refuses tells why a shard does not take a block, nil if it does.
+func refuses(s *shard, k key.BlockKey, block stream.Block, at Stamp) error {
+	if s == nil {
+		return errUnknownShard(k.Shard)
+	}
+	if why := errNotTaken(&s.ShardState, block.KeyNumber()); why != nil {
+		return why
+	}
+	if at.Ms < s.ArrivalFloorMs {
+		return stream.Errorf(stream.CodeUnavailable, "the stamp is before the parents of shard %s were closed", s.ID.Name())
+	}
+	if class := s.Class(); k.Class != class && k.Class != Packed(class) {
+		return stream.Errorf(stream.CodeUnavailable, "the retention class of shard %s has changed", s.ID.Name())
+	}
+	return nil
 }
 
 // segmentFor finds the segment that the leader chose: the current one of the
-// shard's class, or the next.
-func (m *Machine) segmentFor(k key.BlockKey, s *shard) (*segment, error) {
-	if k.Class != s.Class() {
-		return nil, stream.Errorf(stream.CodeUnavailable, "the retention class of shard %s has changed", s.ID.Name())
-	}
+// class, or the next.
+func (m *Machine) segmentFor(b *storage.Batch, k key.BlockKey) (*segment, error) {
 	id := SegmentID{Class: k.Class, Segment: k.Segment}
 	current := m.state.current[k.Class]
-	seg := m.segments[id]
+	seg := m.filling[k.Class]
 	switch {
-	case k.Segment == current && seg != nil && seg.Bytes < m.state.segmentBytes+segmentSlack:
+	case k.Segment == current && seg != nil && seg.Bytes < fullBytes(k.Class, m.state.segmentBytes)+segmentSlack:
 		return seg, nil
 	case k.Segment == current+1:
+		m.closeSegment(b, k.Class)
 		m.state.current[k.Class] = k.Segment
 		seg = &segment{SegmentInfo: SegmentInfo{SegmentID: id, FirstPosition: k.First}}
-		m.segments[id] = seg
+		m.segments[id], m.filling[k.Class] = seg, seg
 		return seg, nil
 	}
 	return nil, stream.Errorf(stream.CodeInternal, "%s does not take blocks, segment %d does", id, current)
 }
 
-// beginRun notes that the shard's blocks are from here on in another segment.
-func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first stream.Position, ms int64) error {
+// beginRun notes that the shard's blocks are from here on in another run.
+func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first stream.Position, ms int64) (run, error) {
 	k := key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID)
 	var firsts []stream.Position
-	// Within a class segments follow each other: only after blocks in another class can
-	// the shard have been in this one before.
-	if s.last.Segment != 0 && s.last.Class != seg.Class {
+	// Within a class segments follow each other: a shard that was in an earlier one last
+	// has not been in this one.
+	if s.last.Segment != 0 && (s.last.Class != seg.Class || s.last == seg.SegmentID) {
 		v, ok, err := m.batch.rows.get(m.store, k)
-		if err != nil {
-			return err
+		if err == nil && ok {
+			firsts, err = decodeRuns(v)
 		}
-		if ok {
-			if firsts, err = decodeRuns(v); err != nil {
-				return err
-			}
+		if err != nil {
+			return run{}, err
 		}
 	}
+	m.closeRun(s)
 	m.batch.rows.set(b, k, encodeRuns(append(firsts, first)))
-	x := run{segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records}
-	m.batch.runs = append(m.batch.runs, row{key.ShardSegment(m.group, s.ID, first), x.encode()})
+	x := run{first: first, segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records}
+	m.putRun(s.ID, x)
 	s.last = seg.SegmentID
-	return nil
+	return x, nil
 }
 
-// writeRuns puts the other rows of the runs into the batch that the entry has begun. They
-// are apart from the first because the store takes rows faster that follow each other.
+func (m *Machine) putRun(id stream.ShardID, x run) {
+	m.batch.runs = append(m.batch.runs, row{key.ShardSegment(m.group, id, x.first), x.encode()})
+}
+
+// writeRuns puts the rows of the runs into the batch that the entry has begun or closed. They
+// are apart from the others because the store takes rows faster that follow each other.
 func (m *Machine) writeRuns(b *storage.Batch) {
 	for _, r := range m.batch.runs {
 		m.batch.rows.set(b, r.key, r.value)
@@ -179,11 +243,8 @@ func (m *Machine) count(s *shard, seg *segment, block stream.Block) {
 		s.FirstPosition = h.First
 		m.touch(s)
 	}
-	s.LastPosition = block.Last()
-	s.LastArrivalMs = h.ArrivedMs
-	s.Records += uint64(h.Count)
-	s.Bytes += h.Bytes
-	m.move(s)
+	s.count(h)
+	m.show(s)
 
 	if seg.Blocks == 0 {
 		seg.FirstPosition, seg.FirstArrivalMs = h.First, h.ArrivedMs
@@ -192,4 +253,11 @@ func (m *Machine) count(s *shard, seg *segment, block stream.Block) {
 	seg.Bytes += uint64(len(block.Encoded()))
 	seg.Blocks++
 	m.touchSegment(seg)
+}
+
+func (s *ShardState) count(h stream.BlockHeader) {
+	s.LastPosition = h.First + stream.Position(h.Count) - 1
+	s.LastArrivalMs = h.ArrivedMs
+	s.Records += uint64(h.Count)
+	s.Bytes += h.Bytes
 }

@@ -330,8 +330,8 @@ func TestCatchUpThroughPowerCuts(t *testing.T) {
 func blocksIn(rows map[string]string) map[string]string {
 	rows = maps.Clone(rows)
 	maps.DeleteFunc(rows, func(k, _ string) bool {
-		_, _, block := key.SegmentOf([]byte(k))
-		return !block
+		_, err := key.ParseBlock([]byte(k))
+		return err != nil
 	})
 	return rows
 }

@@ -15,7 +15,7 @@ var _ raftlog.Closer = (*Machine)(nil)
 
 // Closed are the blocks of each class before its current segment. Such a segment
 // takes no more, and loses blocks only by all those of a shard at once, together with
-// the row that names the shard.
+// the row that names the shard; the packs of a stream are like one shard in this.
 func (m *Machine) Closed(r storage.Reader) ([]storage.Span, error) {
 	state, err := m.stateIn(r)
 	if err != nil {
@@ -122,7 +122,7 @@ func (c *comparison) dropBefore(k []byte) error {
 		if err != nil {
 			return err
 		}
-		if c.keeps(blocks.Lo) {
+		if c.keeps(blocks.Lo) && hasRows(c.here.Key()) {
 			c.drop(blocks)
 		}
 		if len(c.gone) > raftlog.MaxGaps {
@@ -142,6 +142,13 @@ func (c *comparison) drop(blocks storage.Span) {
 		}
 	}
 	c.gone, c.extends = append(c.gone, blocks), true
+}
+
+// hasRows tells whether a segment-shard row stands for rows of the segment: the blocks of a shard
+// that are in packs have none of their own.
+func hasRows(k []byte) bool {
+	_, class, _, shard, _ := key.ParseSegmentShard(k)
+	return !isPacked(class) || shard == key.Packs(shard.Stream)
 }
 
 // blocksOf are the blocks that a segment-shard row stands for.

@@ -155,7 +155,7 @@ func FuzzRows(f *testing.F) {
 			}
 		}
 		if x, err := decodeRun(1, b); err == nil {
-			if again, err := decodeRun(1, x.encode()); err != nil || again != x {
+			if again, err := decodeRun(1, x.encode()); err != nil || !reflect.DeepEqual(again, x) {
 				t.Fatalf("run: %+v, %v", again, err)
 			}
 		}

@@ -83,13 +83,16 @@ type Lag struct {
 	ArrivedMs int64  // of the first of them; 0 if there is none
 }
 
-// lagBytes is how much is read to count records one by one.
-const lagBytes = 64 << 10
+// How much is read to count records one by one.
+const (
+	lagBytes = 64 << 10
+	lagPacks = 2
+)
 
 // Lag tells what a shard has from a position on that arrived at or after floorMs.
 func (m *Machine) Lag(id stream.ShardID, next stream.Position, floorMs int64) (Lag, error) {
 	s, _ := m.Shard(id)
-	blocks, after, err := m.Read(id, next, floorMs, allRows, lagBytes)
+	blocks, after, err := m.readWithin(id, limit{from: next, floorMs: floorMs, records: allRows, bytes: lagBytes, packs: lagPacks})
 	if err != nil || len(blocks) == 0 {
 		return Lag{}, err
 	}

@@ -30,6 +30,7 @@ func (m *Machine) prepare(c Prepare) Answer {
 		if s == nil {
 			s = &shard{shardRow: shardRow{ShardState: ShardState{ShardSpec: spec, Phase: Prepared}}}
 			m.shards[spec.ID] = s
+			m.roster.outdate()
 			m.touch(s)
 		}
 		if s.Phase == Deleting {
@@ -111,7 +112,7 @@ func (m *Machine) deleteShards(c DeleteShards) Answer {
 			return ShardAnswer{}
 		}
 		if s.Phase != Deleting {
-			s.Phase = Deleting
+			s.Phase, s.open = Deleting, run{} // nobody needs its list
 			m.batch.retention = true
 			m.touch(s)
 		}

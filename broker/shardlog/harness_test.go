@@ -159,6 +159,20 @@ func blockRow(class uint8, segment uint64, shard stream.ShardID, first stream.Po
 	}
 }
 
+// packRow makes one pack of such rows.
+func packRow(blocks ...raftlog.Row) raftlog.Row {
+	var p stream.Packer
+	var value []byte
+	for _, b := range blocks {
+		k, _ := key.ParseBlock(b.Key)
+		value = append(value, b.Value...)
+		p.Add(k.Shard.Index, b.Value)
+	}
+	k, _ := key.ParseBlock(blocks[0].Key)
+	k.Shard = key.Packs(k.Shard.Stream)
+	return raftlog.Row{Key: k.Append(nil), Value: p.Finish(value)}
+}
+
 // put appends records to a shard the way a leader would.
 func (r *replica) put(at Stamp, shard stream.ShardID, records []stream.Record) {
 	r.t.Helper()

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -39,9 +40,12 @@ type Machine struct {
 	state    groupState
 	shards   map[stream.ShardID]*shard
 	segments map[SegmentID]*segment
+	filling  [classes]*segment // the current ones, unless they were trimmed
 	batch    pending
 	moves    moves
-	buf      []byte // of a row, used again
+	contents [classes]contents // of the entry that is being applied
+	buf      []byte            // of a row, used again
+	roster   roster
 
 	producers producers
 
@@ -98,7 +102,8 @@ func (m *Machine) reset() {
 	m.shards = map[stream.ShardID]*shard{}
 	m.segments = map[SegmentID]*segment{}
 	m.batch = pending{}
-	m.moves = moves{}
+	m.moves, m.roster = moves{}, roster{}
+	m.filling, m.contents = [classes]*segment{}, [classes]contents{}
 	m.producers.reset()
 }
 
@@ -116,8 +121,7 @@ func (m *Machine) Restore(r storage.Reader) error {
 		return fmt.Errorf("restore shards of group %d: %w", m.group, err)
 	}
 	for class := range uint8(classes) {
-		lo, hi := key.SegmentsBounds(m.group, class)
-		if err := scan(r, lo, hi, m.restoreSegment); err != nil {
+		if err := m.restoreClass(r, class); err != nil {
 			return fmt.Errorf("restore segments of group %d: %w", m.group, err)
 		}
 	}
@@ -155,9 +159,21 @@ func (m *Machine) restoreShard(k, v []byte) error {
 	if s == nil {
 		s = &shard{}
 	}
-	s.shardRow, s.dirty, s.stale, s.movedBy = row, false, false, 0
+	s.shardRow, s.open, s.dirty, s.stale, s.movedBy = row, run{}, false, false, 0
 	m.shards[id] = s
 	return nil
+}
+
+func (m *Machine) restoreClass(r storage.Reader, class uint8) error {
+	lo, hi := key.SegmentsBounds(m.group, class)
+	if err := scan(r, lo, hi, m.restoreSegment); err != nil {
+		return err
+	}
+	current := SegmentID{Class: class, Segment: m.state.current[class]}
+	if m.filling[class] = m.segments[current]; !isPacked(class) || planted.On(planted.OpenRunsLost) {
+		return nil
+	}
+	return m.restoreContents(r, current)
 }
 
 func (m *Machine) restoreSegment(k, v []byte) error {
@@ -343,7 +359,7 @@ func (m *Machine) Accepts(id stream.ShardID, keyNumber uint32) (ShardState, erro
 	if !ok {
 		return s, errUnknownShard(id)
 	}
-	return s, errNotTaken(s, keyNumber)
+	return s, errNotTaken(&s, keyNumber)
 }
 
 // RetentionEpoch changes whenever what Expiry has told may have changed.

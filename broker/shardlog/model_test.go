@@ -76,12 +76,18 @@ func (m *model) check(t *rapid.T, r *replica) {
 // that was refused, trimmed or purged may have left any.
 func (m *model) checkRows(t *rapid.T, r *replica) {
 	segments, runs, pairs := map[SegmentID]bool{}, map[string]SegmentID{}, map[string]bool{}
+	held := map[SegmentID]bool{}
 	for _, s := range r.m.Segments() {
 		segments[s.SegmentID] = true
 	}
 	_ = scan(r.store, []byte{0}, []byte{0xff}, func(k, v []byte) error {
 		if _, shard, first, err := key.ParseShardSegment(k); err == nil {
 			x, _ := decodeRun(first, v)
+			// A purge that stops between two runs in one segment leaves the second to the next purge.
+			_, named, _ := get(r.store, key.SegmentShard(1, x.segment.Class, x.segment.Segment, shard))
+			if s := m.shards[shard]; s != nil && s.state.Phase == Deleting && !named {
+				return nil
+			}
 			runs[fmt.Sprint(shard, first)] = x.segment
 			if !segments[x.segment] || m.shards[shard] == nil {
 				t.Fatalf("a run of %v at %d is left in %v", shard, first, x.segment)
@@ -93,6 +99,10 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 		if _, class, number, shard, err := key.ParseSegmentShard(k); err == nil {
 			firsts, _ := decodeRuns(v)
 			pairs[fmt.Sprint(SegmentID{class, number}, shard)] = true
+			if shard == key.Packs(shard.Stream) && !held[SegmentID{class, number}] {
+				t.Fatalf("the packs of segment %d of class %d are left without a shard", number, class)
+			}
+			held[SegmentID{class, number}] = true
 			for _, first := range firsts {
 				x := fmt.Sprint(shard, first)
 				if runs[x] != (SegmentID{class, number}) {
@@ -114,6 +124,9 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 		if !pairs[fmt.Sprint(SegmentID{b.Class, b.Segment}, b.Shard)] {
 			t.Fatalf("block %+v is left over", b)
 		}
+		if b.IsPack() {
+			return nil
+		}
 		if s := m.shards[b.Shard]; !slices.ContainsFunc(s.records, func(g got) bool { return g.position == b.First }) {
 			t.Fatalf("block %+v was refused and is left", b)
 		}
@@ -124,7 +137,8 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 // world makes entries and says what they must do.
 type world struct {
 	model
-	r *replica // the leader's, which applies entry by entry
+	r     *replica // the leader's, which applies entry by entry
+	packs int      // so many of four rows are packs
 }
 
 func (w *world) stamp() Stamp { return Stamp{Term: 1, Ms: w.now} }
@@ -238,28 +252,41 @@ func (w *world) trim(*rapid.T) {
 	}
 }
 
-// put appends blocks to some shards, known or not.
+// put appends blocks to some shards, known or not, alone or in packs.
 func (w *world) put(t *rapid.T) {
 	tip := w.r.m.Tip()
 	gap := rapid.SampledFrom([]stream.Position{0, 0, 0, 0, 1, 3}).Draw(t, "gap") // an entry before was not stored
 	next := tip.Next + gap
-	var rows []raftlog.Row
+	var rows, blocks []raftlog.Row
 	rolled := map[uint8]bool{}
-	for range rapid.IntRange(1, 4).Draw(t, "blocks") {
-		id := w.pick(t)
-		s, _ := w.r.m.Shard(id)
+	for range rapid.IntRange(1, 4).Draw(t, "rows") {
+		ids := []stream.ShardID{w.pick(t)}
+		s, _ := w.r.m.Shard(ids[0])
 		class := s.Class()
+		if w.packs > 0 && rapid.IntRange(1, 4).Draw(t, "packed") <= w.packs {
+			class = Packed(class)
+			ids = append(ids, w.pick(t), w.pick(t), w.pick(t))
+			slices.SortFunc(ids, compareShards)
+			ids = slices.Compact(ids)
+		}
 		seg := &tip.Current[class]
-		if !rolled[class] && (seg.Blocks == 0 || seg.Bytes >= tip.SegmentBytes) {
+		old := isPacked(class) && rapid.IntRange(0, 9).Draw(t, "age") == 0
+		if !rolled[class] && (seg.Blocks == 0 || tip.Full(class) || old) {
 			seg.Segment++
 			seg.Blocks, seg.Bytes = 1, 0
 		}
 		rolled[class] = true
-		records := texts(fmt.Sprintf("%d", next), rapid.IntRange(1, 5).Draw(t, "records"))
-		row := blockRow(class, seg.Segment, id, next, w.now, records)
+		for _, id := range ids {
+			records := texts(fmt.Sprintf("%d", next), rapid.IntRange(1, 5).Draw(t, "records"))
+			blocks = append(blocks, blockRow(class, seg.Segment, id, next, w.now, records))
+			next += stream.Position(len(records))
+		}
+		row := blocks[len(blocks)-1]
+		if isPacked(class) {
+			row = packRow(blocks[len(blocks)-len(ids):]...)
+		}
 		seg.Bytes += uint64(len(row.Value))
 		rows = append(rows, row)
-		next += stream.Position(len(records))
 	}
 	answer := w.r.do(w.stamp(), Append{}, rows...)
 	w.next = next
@@ -270,10 +297,11 @@ func (w *world) put(t *rapid.T) {
 		return
 	}
 	refused, _ := answer.([]error)
-	for i, row := range rows {
+	for i, row := range blocks {
 		k, _ := key.ParseBlock(row.Key)
 		s := w.shards[k.Shard]
 		takes := s != nil && s.state.Phase == Open && s.state.ArrivalFloorMs <= w.now && (s.state.Sealing.Key == 0 || s.state.Sealing.Ended)
+		takes = takes && (k.Class == s.state.Class() || k.Class == Packed(s.state.Class()))
 		if takes != (refused == nil || refused[i] == nil) {
 			t.Fatalf("block of %v: refused with %v, shard %+v", k.Shard, refused, s)
 		}
@@ -311,6 +339,11 @@ func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{r: newReplica(t, rapid.SampledFrom([]int64{0, 500, 1 << 20}).Draw(t, "cache"))}
 		w.next, w.shards = 1, map[stream.ShardID]*modelShard{}
+		w.packs = rapid.IntRange(0, 4).Draw(t, "packs")
+		for i := range rapid.Uint32Range(0, 6).Draw(t, "open at first") {
+			w.r.opened(w.stamp(), spec(i, 24))
+			w.shards[id(i)] = &modelShard{state: ShardState{ShardSpec: spec(i, 24), Phase: Open}}
+		}
 		w.r.do(w.stamp(), Configure{SegmentBytes: rapid.Uint64Range(1, 2000).Draw(t, "segment bytes")})
 		t.Repeat(map[string]func(*rapid.T){
 			"":          func(t *rapid.T) { w.check(t, w.r); w.checkRows(t, w.r) },

@@ -37,7 +37,6 @@ func (m *Machine) settle() {
 
 // move marks a shard as moved by the entry that is being applied.
 func (m *Machine) move(s *shard) {
-	m.show(s)
 	if s.movedBy != m.state.entries {
 		s.movedBy = m.state.entries
 		at := m.state.entries % moveWindow

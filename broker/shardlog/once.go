@@ -1,19 +1,15 @@
 package shardlog
 
 import (
-	"fmt"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // OncePart is a batch that is stored once, as a part of a block.
 type OncePart struct {
-	Row         uint32 // place of the block among the rows of the entry
+	Block       uint32 // its place among the blocks of the entry
 	From, Count uint32 // its records in the block
 	Producer    stream.ProducerID
 	Epoch       uint64
@@ -75,32 +71,15 @@ func (m *Machine) lived() int64 {
 
 var errForgotten = stream.Errorf(stream.CodeForgotten, "the batch is older than what is remembered of its producer; it may have been stored")
 
-// partsOf takes the parts of a row off the list.
-func partsOf(once *[]OncePart, row int) []OncePart {
+// partsOf takes the parts of a block off the list.
+func partsOf(once *[]OncePart, block int) []OncePart {
 	all := *once
 	n := 0
-	for n < len(all) && int(all[n].Row) == row {
+	for n < len(all) && int(all[n].Block) == block {
 		n++
 	}
 	*once = all[n:]
 	return all[:n]
-}
-
-// takeOnce is take of a block in which some batches are stored once.
-func (m *Machine) takeOnce(b *storage.Batch, k key.BlockKey, block stream.Block, at Stamp, parts []OncePart) (item tailcache.Item, why, err error) {
-	for _, p := range parts {
-		if p.Count == 0 || uint64(p.From)+uint64(p.Count) > uint64(block.Header().Count) {
-			return item, nil, fmt.Errorf("a batch of %d records from %d on is in a block of %d", p.Count, p.From, block.Header().Count)
-		}
-	}
-	if why := m.producers.check(k.Shard, parts); why != nil {
-		return item, why, nil
-	}
-	item, why, err = m.take(b, k, block, at)
-	if why == nil && err == nil {
-		m.producers.remember(b, k, parts, at.Ms, m.state.livedMs)
-	}
-	return item, why, err
 }
 
 func (c Append) encode(dst []byte) []byte {
@@ -109,7 +88,7 @@ func (c Append) encode(dst []byte) []byte {
 	}
 	dst = putUint(dst, len(c.Once))
 	for _, p := range c.Once {
-		dst = putUint(putUint(putUint(dst, p.Row), p.From), p.Count)
+		dst = putUint(putUint(putUint(dst, p.Block), p.From), p.Count)
 		dst = putUint(putUint(append(dst, p.Producer[:]...), p.Epoch), p.Sequence)
 	}
 	return dst
@@ -121,7 +100,7 @@ func decodeAppend(r *reader) Command {
 	}
 	c := Append{Once: make([]OncePart, r.count(5+len(stream.ProducerID{})))}
 	for i := range c.Once {
-		c.Once[i] = OncePart{Row: r.uint32(), From: r.uint32(), Count: r.uint32(), Producer: r.producer(), Epoch: r.uint(), Sequence: r.uint()}
+		c.Once[i] = OncePart{Block: r.uint32(), From: r.uint32(), Count: r.uint32(), Producer: r.producer(), Epoch: r.uint(), Sequence: r.uint()}
 	}
 	r.bad = r.bad || len(c.Once) == 0
 	return c

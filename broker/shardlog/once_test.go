@@ -40,7 +40,7 @@ func (r *replica) putOnce(at Stamp, shard stream.ShardID, o stream.Once, records
 }
 
 func TestAppendOnceIsWhatTheFormatSays(t *testing.T) {
-	c := Append{Once: []OncePart{{Row: 1, From: 2, Count: 300, Producer: stream.ProducerID{0xaa, 15: 0xbb}, Epoch: 4, Sequence: 500}}}
+	c := Append{Once: []OncePart{{Block: 1, From: 2, Count: 300, Producer: stream.ProducerID{0xaa, 15: 0xbb}, Epoch: 4, Sequence: 500}}}
 	b := Encode(nil, Stamp{3, 300}, c)
 	if got, want := hex.EncodeToString(b), "010103ac02"+"01"+"0102ac02"+"aa0000000000000000000000000000bb"+"04f403"; got != want {
 		t.Errorf("%s, want %s", got, want)
@@ -65,7 +65,7 @@ func TestAppendOnceIsWhatTheFormatSays(t *testing.T) {
 // What names records that are not there does not come from a leader.
 func TestMalformedBatchesHalt(t *testing.T) {
 	for name, part := range map[string]OncePart{
-		"no records": {}, "too many records": {From: 1, Count: 2}, "no such row": {Row: 1, Count: 1},
+		"no records": {}, "too many records": {From: 1, Count: 2}, "no such row": {Block: 1, Count: 1},
 	} {
 		r := newReplica(t, 0)
 		r.opened(Stamp{1, 1000}, spec(0, 24))

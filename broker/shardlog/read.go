@@ -12,7 +12,8 @@ import (
 
 // Read returns blocks of the shard that hold records at or after from and that
 // arrived at or after floorMs, in order and without a gap: at least one record
-// if there is one, and about maxRecords and maxBytes at most. Blocks are whole:
+// if there is one, and about maxRecords and maxBytes at most, or less
+// if they are scattered over many packs. Blocks are whole:
 // the first may begin before from and the last may run over the bounds, which
 // the caller trims. next is where to go on.
 //
@@ -20,24 +21,27 @@ import (
 // opens one gives it to the tail cache. Errors: CodeNotFound for an
 // unknown shard, CodeCorrupt for a block that fails its checksum.
 func (m *Machine) Read(id stream.ShardID, from stream.Position, floorMs int64, maxRecords, maxBytes int) (blocks []stream.Block, next stream.Position, err error) {
-	s, ok := m.Shard(id)
-	if !ok || s.Phase == Deleting {
-		return nil, from, errUnknownShard(id)
+	return m.readWithin(id, limit{from: from, floorMs: floorMs, records: maxRecords, bytes: maxBytes, packs: readPacks})
+}
+
+// readPacks is after how many packs from the store a read ends, however little it has found in them:
+// they are about the 10 MiB that a read may take.
+const readPacks = 640
+
+func (m *Machine) readWithin(id stream.ShardID, l limit) (blocks []stream.Block, next stream.Position, err error) {
+	s, open, err := m.readable(id)
+	if err != nil {
+		return nil, l.from, err
 	}
-	from = max(from, 1)
-	floorMs = max(floorMs, s.FloorMs)
-	if from > s.LastPosition {
-		return nil, from, nil
+	l.from, l.floorMs, l.last, l.open = max(l.from, 1), max(l.floorMs, s.FloorMs), s.LastPosition, open
+	if l.from > s.LastPosition {
+		return nil, l.from, nil
 	}
-	if s.LastArrivalMs < floorMs {
+	if s.LastArrivalMs < l.floorMs {
 		return nil, s.LastPosition + 1, nil
 	}
-	limit := limit{from: from, floorMs: floorMs, last: s.LastPosition, records: maxRecords, bytes: maxBytes}
-	blocks, hit := m.cache.Read(m.group, id, from, s.LastPosition, floorMs, maxRecords, maxBytes)
-	if !hit {
-		if blocks, err = m.readStore(id, limit); err != nil {
-			return nil, from, err
-		}
+	if blocks, err = m.read(id, l); err != nil {
+		return nil, l.from, err
 	}
 	if len(blocks) == 0 {
 		return nil, s.LastPosition + 1, nil
@@ -45,19 +49,43 @@ func (m *Machine) Read(id stream.ShardID, from stream.Position, floorMs int64, m
 	return blocks, blocks[len(blocks)-1].Last() + 1, nil
 }
 
+// readable is a shard as it is published, and its open run.
+func (m *Machine) readable(id stream.ShardID) (state ShardState, open openRun, err error) {
+	if s := m.find(id); s != nil {
+		state, open = s.viewPacked()
+	}
+	if state.Phase == 0 || state.Phase == Deleting {
+		return state, open, errUnknownShard(id)
+	}
+	return state, open, nil
+}
+
+// read asks the tail cache, and then the store, for a shard that has something to give.
+func (m *Machine) read(id stream.ShardID, l limit) (blocks []stream.Block, err error) {
+	if l.open.first > 0 && l.from >= l.open.first {
+		blocks, err = m.readTail(id, l)
+	} else {
+		blocks, _ = m.cache.Read(m.group, id, l.from, l.last, l.floorMs, l.records, l.bytes)
+	}
+	if len(blocks) > 0 || err != nil {
+		return blocks, err
+	}
+	return m.readStore(id, l)
+}
+
 // SeekTime finds the first position of the shard whose record arrived at or
 // after ms and has not been hidden by a change of retention; the position after
 // the last record if there is none.
 func (m *Machine) SeekTime(id stream.ShardID, ms int64) (stream.Position, error) {
-	s, ok := m.Shard(id)
-	if !ok || s.Phase == Deleting {
-		return 0, errUnknownShard(id)
+	s, open, err := m.readable(id)
+	if err != nil {
+		return 0, err
 	}
 	ms = max(ms, s.FloorMs)
 	if s.LastPosition == 0 || s.LastArrivalMs < ms {
 		return s.LastPosition + 1, nil
 	}
-	blocks, err := m.readStore(id, limit{from: 1, floorMs: ms, last: s.LastPosition, records: 1, bytes: 1})
+	blocks, err := m.readStore(id, limit{from: 1, floorMs: ms, last: s.LastPosition, open: open, records: 1, bytes: 1})
 	if err != nil {
 		return 0, err
 	}
@@ -70,8 +98,10 @@ func (m *Machine) SeekTime(id stream.ShardID, ms int64) (stream.Position, error)
 // limit says which blocks a read is after.
 type limit struct {
 	from, last     stream.Position // last is the last published position
+	open           openRun         // as it was then
 	floorMs        int64
 	records, bytes int
+	packs          int // from the store
 }
 
 // full counts a block and tells whether the read has enough.
@@ -110,6 +140,9 @@ func (m *Machine) readStore(id stream.ShardID, l limit) (blocks []stream.Block, 
 
 // readRun adds the blocks of one run, which ends before position end.
 func (m *Machine) readRun(id stream.ShardID, x run, end stream.Position, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
+	if isPacked(x.segment.Class) {
+		return m.readPacked(id, x, l, blocks)
+	}
 	k := key.BlockKey{Group: m.group, Class: x.segment.Class, Segment: x.segment.Segment, Shard: id, First: x.first}
 	lo := k.Append(nil)
 	k.First = end
@@ -172,8 +205,8 @@ func (c *cursor) load() bool {
 	if err == nil {
 		c.block, err = stream.ParseStoredBlock(bytes.Clone(c.it.Value()))
 	}
-	if err == nil && c.block.Header().First != k.First {
-		err = fmt.Errorf("it begins at position %d", c.block.Header().First)
+	if err == nil {
+		err = beginsAt(c.block, k.First)
 	}
 	if err != nil {
 		c.err = c.m.corrupt(fmt.Errorf("block with key %x (group %d, class %d, segment %d, shard %s of stream %d, position %d): %w",

@@ -2,6 +2,7 @@ package shardlog
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -23,16 +24,21 @@ type groupState struct {
 const defaultSegmentBytes = 4 << 20
 
 // groupVersion 2 says that shards may be further than their rows: see moves. readVersion
-// is that of a group that has had records which go when they are read.
+// is that of a group that has had records which go when they are read, packedVersion of one that
+// has had packs.
 const (
-	groupVersion = 2
-	readVersion  = 3
+	groupVersion  = 2
+	readVersion   = 3
+	packedVersion = 4
 )
 
 func (g groupState) encode() []byte {
 	version := byte(groupVersion)
 	if g.current[ClassRead] > 0 {
 		version = readVersion
+	}
+	if slices.Max(g.current[firstPacked:]) > 0 {
+		version = packedVersion
 	}
 	dst := append(make([]byte, 0, 64), version)
 	dst = putUint(dst, uint64(g.next))
@@ -45,16 +51,27 @@ func (g groupState) encode() []byte {
 		dst = putUint(dst, s)
 	}
 	dst = putUint(dst, g.livedMs)
-	if version == readVersion {
-		dst = putUint(dst, g.current[ClassRead])
+	for _, s := range g.later(version) {
+		dst = putUint(dst, s)
 	}
 	return dst
+}
+
+// later are the current segments of those classes that a version has and the first had not.
+func (g *groupState) later(version byte) []uint64 {
+	switch version {
+	case readVersion:
+		return g.current[ClassRead:firstPacked]
+	case packedVersion:
+		return g.current[ClassRead:]
+	}
+	return nil
 }
 
 func decodeGroup(b []byte) (groupState, error) {
 	r := &reader{b: b}
 	v := r.byte()
-	if r.bad || v < rowVersion || v > readVersion {
+	if r.bad || v < rowVersion || v > packedVersion {
 		return groupState{}, fmt.Errorf("group row: version %d is unknown", v)
 	}
 	g := groupState{next: r.position(), timeMs: r.int(), segmentBytes: r.uint(), hash: r.fixed64(), entries: r.uint()}
@@ -62,8 +79,8 @@ func decodeGroup(b []byte) (groupState, error) {
 		g.current[i] = r.uint()
 	}
 	g.livedMs = r.int()
-	if v == readVersion {
-		g.current[ClassRead] = r.uint()
+	for i := range g.later(v) {
+		g.later(v)[i] = r.uint()
 	}
 	return g, r.end("group row")
 }
@@ -143,11 +160,21 @@ type run struct {
 	segment        SegmentID
 	firstArrivalMs int64
 	before         uint64 // records that the shard had when it began
+	// Where the packs begin that hold its blocks, if they are in packs. The row has them once the run is closed.
+	packs []stream.Position
 }
 
 func (x run) encode() []byte {
-	dst := append(make([]byte, 0, 24), rowVersion, x.segment.Class)
-	return putUint(putUint(putUint(dst, x.segment.Segment), x.firstArrivalMs), x.before)
+	dst := append(make([]byte, 0, 24+3*len(x.packs)), rowVersion, x.segment.Class)
+	dst = putUint(putUint(putUint(dst, x.segment.Segment), x.firstArrivalMs), x.before)
+	if x.packs == nil {
+		return dst
+	}
+	dst = putUint(putUint(dst, uint64(x.first-x.packs[0])), len(x.packs)-1)
+	for i := 1; i < len(x.packs); i++ {
+		dst = putUint(dst, uint64(x.packs[i]-x.packs[i-1]))
+	}
+	return dst
 }
 
 func decodeRun(first stream.Position, b []byte) (run, error) {
@@ -156,11 +183,21 @@ func decodeRun(first stream.Position, b []byte) (run, error) {
 		return run{}, err
 	}
 	x := run{first: first, segment: SegmentID{Class: r.byte(), Segment: r.uint()}, firstArrivalMs: r.int(), before: r.uint()}
+	if isPacked(x.segment.Class) && len(r.b) > 0 {
+		before := r.position()
+		x.packs = make([]stream.Position, 1+r.count(1))
+		x.packs[0], r.bad = first-before, r.bad || before >= first
+		for i := 1; i < len(x.packs); i++ {
+			x.packs[i] = x.packs[i-1] + r.position()
+			r.bad = r.bad || x.packs[i] <= x.packs[i-1]
+		}
+	}
 	return x, r.end("shard-segment row")
 }
 
 // A segment-shard row lists the first positions of the shard's runs in the
-// segment: one, or more after its retention class went away and came back.
+// segment: one, or more after it went to another class and came back, or if they are long
+// and in packs. The row of a stream's packs lists none.
 func encodeRuns(firsts []stream.Position) []byte {
 	dst := append(make([]byte, 0, 16), rowVersion)
 	dst = putUint(dst, len(firsts))

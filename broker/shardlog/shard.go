@@ -12,6 +12,7 @@ import (
 // shard is one shard: its row as Apply has it, and what readers see of it.
 type shard struct {
 	shardRow        // Apply's
+	open     run    // its last run, while that is in packs and may get more; Apply's, too
 	dirty    bool   // shown when the batch under way is published
 	stale    bool   // its row is written with the entry that is being applied
 	seen     bool   // readers find it
@@ -19,9 +20,16 @@ type shard struct {
 
 	outRecords, outBytes atomic.Uint64
 
-	mu    sync.Mutex
-	state ShardState    // published
-	wake  chan struct{} // closed when state changes; nil if nobody waits
+	mu     sync.Mutex
+	state  ShardState    // published
+	packed openRun       // with it
+	wake   chan struct{} // closed when state changes; nil if nobody waits
+}
+
+// openRun is what readers need of a run that is open; zero if there is none. Apply only appends to packs.
+type openRun struct {
+	first stream.Position
+	packs []stream.Position
 }
 
 func (s *shard) view() ShardState {
@@ -30,17 +38,24 @@ func (s *shard) view() ShardState {
 	return s.state
 }
 
+// viewPacked is view, and the open run then.
+func (s *shard) viewPacked() (ShardState, openRun) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state, s.packed
+}
+
 func (s *shard) publish() {
 	s.dirty = false
-	s.show(s.ShardState)
+	s.show(&s.ShardState, openRun{s.open.first, s.open.packs})
 }
 
 // withdraw ends the shard for its readers.
-func (s *shard) withdraw() { s.show(ShardState{ShardSpec: ShardSpec{ID: s.ID}}) }
+func (s *shard) withdraw() { s.show(&ShardState{ShardSpec: ShardSpec{ID: s.ID}}, openRun{}) }
 
-func (s *shard) show(state ShardState) {
+func (s *shard) show(state *ShardState, packed openRun) {
 	s.mu.Lock()
-	s.state = state
+	s.state, s.packed = *state, packed
 	wake := s.wake
 	s.wake = nil
 	s.mu.Unlock()

@@ -102,7 +102,8 @@ const (
 	ClassLong uint8 = 2 // longer
 	ClassRead uint8 = 3 // until they are read
 
-	classes = 4
+	firstPacked = 4 // see Packed
+	classes     = 7
 )
 
 // SegmentID names a segment within a group.

@@ -116,6 +116,9 @@ const unreadMs = 24 * msPerHour
 // of its class, the next append begins a new one: no block may ever be written
 // below a range that was deleted.
 func (m *Machine) removeSegment(b *storage.Batch, seg *segment, holds []holding) error {
+	if m.filling[seg.Class] == seg {
+		m.closeSegment(b, seg.Class)
+	}
 	lo, hi := key.SegmentBounds(m.group, seg.Class, seg.Segment)
 	b.DeleteRange(lo, hi)
 	for _, h := range holds {
@@ -165,11 +168,13 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 	}
 	b.Delete(key.Shard(m.group, s.ID))
 	delete(m.shards, s.ID)
+	m.roster.outdate()
 	m.batch.gone = append(m.batch.gone, s)
 	return Answer{Trimmed: len(rows)}, nil
 }
 
-// purgeRun deletes all the shard's blocks in the segment of one of its runs.
+// purgeRun deletes all the shard's blocks in the segment of one of its runs. Those in
+// packs go with the last shard of the stream there.
 func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row) error {
 	_, _, first, err := key.ParseShardSegment(r.key)
 	if err != nil {
@@ -179,9 +184,11 @@ func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row) error {
 	if err != nil {
 		return err
 	}
-	lo, hi := key.BlockBounds(m.group, x.segment.Class, x.segment.Segment, s.ID)
-	b.DeleteRange(lo, hi)
 	m.batch.rows.delete(b, key.SegmentShard(m.group, x.segment.Class, x.segment.Segment, s.ID))
 	m.batch.rows.delete(b, r.key)
+	if isPacked(x.segment.Class) {
+		return m.purgePacks(b, x.segment, s.ID)
+	}
+	b.DeleteRange(key.BlockBounds(m.group, x.segment.Class, x.segment.Segment, s.ID))
 	return nil
 }

@@ -26,10 +26,18 @@ type Item struct {
 	entry *held
 }
 
-// Entry is the blocks of one log entry. Bytes is what they keep in memory; 0
-// means as much as the blocks are long.
+// Pack is blocks of an entry that are stored together. The cache does nothing for each of
+// them: who reads one knows its position.
+type Pack struct {
+	First, Last stream.Position
+	stream.Pack
+}
+
+// Entry is the blocks of one log entry, in the order of their positions. Bytes is what they keep in
+// memory; 0 means as much as the blocks are long.
 type Entry struct {
 	Items []Item
+	Packs []Pack
 	Bytes int64
 }
 
@@ -51,6 +59,7 @@ type Cache struct {
 	used  int64
 	fifo  queue[*held]
 	tails map[id]*tail
+	packs map[uint32]*queue[*Pack] // of each group, by position
 }
 
 type id struct {
@@ -62,6 +71,7 @@ type held struct {
 	group uint32
 	bytes int64
 	items []Item
+	packs int
 }
 
 // tail is the newest blocks of one shard, without a gap between them.
@@ -72,7 +82,7 @@ type tail struct {
 
 // New makes a cache that keeps at most maxBytes, and always the newest entry.
 func New(maxBytes int64) *Cache {
-	return &Cache{max: maxBytes, tails: map[id]*tail{}}
+	return &Cache{max: maxBytes, tails: map[id]*tail{}, packs: map[uint32]*queue[*Pack]{}}
 }
 
 // Add puts entries of a group in, oldest first. The items are the cache's from
@@ -84,7 +94,7 @@ func (c *Cache) Add(group uint32, entries []Entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range entries {
-		h := &held{group: group, bytes: e.Bytes, items: e.Items}
+		h := &held{group: group, bytes: e.Bytes, items: e.Items, packs: len(e.Packs)}
 		for i := range e.Items {
 			it := &e.Items[i]
 			it.entry = h
@@ -94,10 +104,48 @@ func (c *Cache) Add(group uint32, entries []Entry) {
 			h.bytes += itemBytes
 			c.append(id{group, it.Shard}, it)
 		}
+		for i := range e.Packs {
+			if e.Bytes == 0 {
+				h.bytes += int64(e.Packs[i].Size())
+			}
+			h.bytes += itemBytes
+			c.packsOf(group).push(&e.Packs[i])
+		}
 		c.fifo.push(h)
 		c.used += h.bytes
 	}
 	c.shrink()
+}
+
+func (c *Cache) packsOf(group uint32) *queue[*Pack] {
+	if c.packs[group] == nil {
+		c.packs[group] = &queue[*Pack]{}
+	}
+	return c.packs[group]
+}
+
+// Pack finds the pack of a group that holds a position.
+func (c *Cache) Pack(group uint32, p stream.Position) (_ stream.Pack, hit bool) {
+	defer func() { c.count(hit) }()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := c.packs[group]
+	if q == nil {
+		return stream.Pack{}, false
+	}
+	i := sort.Search(q.len(), func(i int) bool { return q.at(i).Last >= p })
+	if i == q.len() || q.at(i).First > p {
+		return stream.Pack{}, false
+	}
+	return q.at(i).Pack, true
+}
+
+func (c *Cache) count(hit bool) {
+	if hit {
+		c.hits.Add(1)
+	} else {
+		c.misses.Add(1)
+	}
 }
 
 func (c *Cache) shrink() {
@@ -144,6 +192,9 @@ func (c *Cache) append(k id, it *Item) {
 func (c *Cache) evict() {
 	h := c.fifo.pop()
 	c.used -= h.bytes
+	for range h.packs {
+		c.packs[h.group].pop()
+	}
 	for i := range h.items {
 		it := &h.items[i]
 		k := id{h.group, it.Shard}
@@ -163,15 +214,9 @@ func (c *Cache) evict() {
 // Read returns blocks of the shard that hold records from position from on, up
 // to position last, and that arrived at or after floorMs, about maxRecords and
 // maxBytes of them but at least one block if there is one. hit is false if the
-// cache does not reach back to from.
+// cache does not reach back to from. Blocks in packs are not among them, and may follow.
 func (c *Cache) Read(group uint32, shard stream.ShardID, from, last stream.Position, floorMs int64, maxRecords, maxBytes int) (blocks []stream.Block, hit bool) {
-	defer func() {
-		if hit {
-			c.hits.Add(1)
-		} else {
-			c.misses.Add(1)
-		}
-	}()
+	defer func() { c.count(hit) }()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.tails[id{group, shard}]
@@ -215,6 +260,7 @@ func (c *Cache) DropGroup(group uint32) {
 			delete(c.tails, k)
 		}
 	}
+	delete(c.packs, group)
 	var rest queue[*held]
 	for c.fifo.len() > 0 {
 		if h := c.fifo.pop(); h.group != group {

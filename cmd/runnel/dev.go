@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/memory"
@@ -149,6 +150,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited
 	b.ShardLimit, b.TrimAfterClockJump = cfg.ShardLimit, cfg.TrimAfterClockJump
+	b.Packing = coalesce.PackingFrom(cfg.PackFrom)
 	if cfg.HTTPCert != "" {
 		nc.HTTPTLS = &awsapi.TLS{CertFile: cfg.HTTPCert, KeyFile: cfg.HTTPKey}
 		if _, err := nc.HTTPTLS.Load(); err != nil {

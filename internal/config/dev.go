@@ -45,6 +45,7 @@ type Node struct {
 	DeliverySecrets string  // directory of their secrets, "" = none
 
 	TrimAfterClockJump bool
+	PackFrom           int // blocks a second; 0: never
 	Pprof              bool
 
 	LogLevel  slog.Level
@@ -120,6 +121,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	s.Add(Setting{
 		Name: "trim-after-clock-jump", Usage: "`on|off`: trim although the clock jumped more than an hour forward while the node was down",
 		Default: "off", Bool: true, Parse: Switch(&d.TrimAfterClockJump),
+	})
+	s.Add(Setting{
+		Name: "pack-from", Usage: "`BLOCKS` a second and group from which a stream of many shards is stored in packs: cheaper to write, slower to replay; 0 is never",
+		Default: "2000", Parse: Int(&d.PackFrom, 0, 1e6),
 	})
 	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), as http://127.0.0.1:4318; without one nothing is traced", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
 	s.Add(Setting{Name: "trace-sample", Usage: "`PART` of the calls to trace, up to 1; those that are part of a trace are traced if that is", Default: "0.01", Parse: part(&d.TraceSample)})

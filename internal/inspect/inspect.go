@@ -67,22 +67,17 @@ type group struct {
 	shards    map[stream.ShardID]*shard
 	segments  map[shardlog.SegmentID]*Segment
 	order     []shardlog.SegmentID
-	unapplied int // blocks behind what the shards have
+	unapplied int // rows behind what the shards have
 }
 
 type shard struct {
-	state      shardlog.ShardState
-	found      Shard
-	firstFound stream.Position
-	lastFound  stream.Position
-	runs       []run              // by first position
-	misled     shardlog.SegmentID // the last one of which it was told that runs do not lead there
-}
-
-// run is where the blocks of a shard lie from a position on, as the index has it.
-type run struct {
-	first   stream.Position
-	segment shardlog.SegmentID
+	state        shardlog.ShardState
+	found        Shard
+	firstFound   stream.Position
+	firstFoundMs int64
+	lastFound    stream.Position
+	runs         []shardlog.Run     // by first position
+	misled       shardlog.SegmentID // the last one of which it was told that runs do not lead there
 }
 
 // The identity is two lines: what it is, and the node's name.
@@ -236,7 +231,7 @@ func (in *inspection) progress() {
 // near names the place behind a key in words.
 func (in *inspection) near(last []byte) string {
 	if k, err := key.ParseBlock(last); err == nil {
-		return segmentName(k.Group, shardlog.SegmentID{Class: k.Class, Segment: k.Segment})
+		return segmentName(k.Group, segmentOf(k))
 	}
 	if len(last) == 0 {
 		return "the first rows"

@@ -14,7 +14,7 @@ import (
 // metadata, were read by those to whom they belong.
 func (in *inspection) row(k, v []byte) {
 	if b, err := key.ParseBlock(k); err == nil {
-		in.block(b, v)
+		in.blocks(b, v)
 		return
 	}
 	if id, shard, first, err := key.ParseShardSegment(k); err == nil {
@@ -59,63 +59,87 @@ func known(k []byte) bool {
 // run notes where the index says that blocks of a shard lie. These rows come
 // before all blocks, in order.
 func (in *inspection) run(id uint32, shard stream.ShardID, first stream.Position, v []byte) {
-	segment, err := shardlog.RunSegment(v)
+	g := in.open(id)
+	x, err := g.machine.Run(shard, first, v)
 	if err != nil {
 		in.report.find(BadRow, fmt.Sprintf("%s, index of %s of %s, position %d", groupName(id), shard.Name(), in.streamName(shard.Stream), first), "%v", err)
 		return
 	}
-	if s := in.open(id).shards[shard]; s != nil {
-		s.runs = append(s.runs, run{first, segment})
+	if s := g.shards[shard]; s != nil {
+		s.runs = append(s.runs, x)
 	}
 }
 
-// block checks a block against its checksum, its key, the directory and its shard.
-func (in *inspection) block(k key.BlockKey, v []byte) {
+// blocks checks a row against its checksums and its key.
+func (in *inspection) blocks(k key.BlockKey, v []byte) {
 	g := in.open(k.Group)
-	id := shardlog.SegmentID{Class: k.Class, Segment: k.Segment}
-	where := fmt.Sprintf("%s, %s of %s, position %d", segmentName(k.Group, id), k.Shard.Name(), in.streamName(k.Shard.Stream), k.First)
-	b, err := stream.ParseStoredBlock(v)
+	applied := k.First < g.machine.NextPosition()
+	err := shardlog.EachBlock(k, v, func(own key.BlockKey, b stream.Block) {
+		in.report.Verified.Blocks++
+		in.report.Verified.Records += uint64(b.Header().Count)
+		s := g.shards[own.Shard]
+		switch {
+		case k.IsPack() && applied:
+			if s != nil && s.lists(own, k.First) { // else it was refused, or its shard has gone
+				in.block(g, s, own, b)
+			}
+		case s == nil || own.First > s.state.LastPosition:
+			// Stored by the log, not yet applied; the rows of state come with that.
+			in.report.Verified.Unapplied++
+			if own.First == k.First {
+				g.unapplied++
+			}
+		default:
+			in.block(g, s, own, b)
+		}
+	})
 	if err != nil {
-		in.report.find(BadBlock, where, "%v", err)
-		return
+		in.report.find(BadBlock, in.place(k), "%v", err)
 	}
-	h := b.Header()
-	if h.First != k.First {
-		in.report.find(BadBlock, where, "the block says that it begins at position %d", h.First)
-		return
+}
+
+// place names a row of a segment in words.
+func (in *inspection) place(k key.BlockKey) string {
+	what := k.Shard.Name()
+	if k.IsPack() {
+		what = "pack"
 	}
-	in.report.Verified.Blocks++
-	in.report.Verified.Records += uint64(h.Count)
-	s := g.shards[k.Shard]
-	if s == nil || k.First > s.state.LastPosition {
-		// Stored by the log, not yet applied; the rows of state come with that.
-		in.report.Verified.Unapplied++
-		g.unapplied++
-		return
-	}
+	return fmt.Sprintf("%s, %s of %s, position %d", segmentName(k.Group, segmentOf(k)), what, in.streamName(k.Shard.Stream), k.First)
+}
+
+func segmentOf(k key.BlockKey) shardlog.SegmentID {
+	return shardlog.SegmentID{Class: k.Class, Segment: k.Segment}
+}
+
+// block checks a block against the directory and its shard.
+func (in *inspection) block(g *group, s *shard, k key.BlockKey, b stream.Block) {
+	id, where := segmentOf(k), in.place(k)
 	if seg := g.segments[id]; seg == nil {
 		in.report.find(OrphanBlock, where, "the directory has no such segment")
 	} else {
 		seg.FoundBlocks++
-		seg.FoundBytes += uint64(len(v))
+		seg.FoundBytes += uint64(len(b.Encoded()))
 	}
-	if at, ok := s.leads(k.First); (!ok || at != id) && s.misled != id {
+	if s.runOf(k.First).Segment != id && s.misled != id {
 		s.misled = id
 		in.report.find(BadRow, where, "the index of the shard does not lead here: readers pass the block over, and perhaps others of the segment")
 	}
 	in.count(s, b, where)
 }
 
-// leads tells in which segment the index finds a position.
-func (s *shard) leads(to stream.Position) (shardlog.SegmentID, bool) {
-	i, found := slices.BinarySearchFunc(s.runs, to, func(r run, to stream.Position) int { return cmp.Compare(r.first, to) })
-	if found {
-		return s.runs[i].segment, true
+// runOf is the run in which the index looks for a position, zero if there is none.
+func (s *shard) runOf(p stream.Position) shardlog.Run {
+	behind, _ := slices.BinarySearchFunc(s.runs, p+1, func(r shardlog.Run, p stream.Position) int { return cmp.Compare(r.First, p) })
+	if behind == 0 {
+		return shardlog.Run{}
 	}
-	if i == 0 {
-		return shardlog.SegmentID{}, false
-	}
-	return s.runs[i-1].segment, true
+	return s.runs[behind-1]
+}
+
+// lists tells whether the index has a block that lies in the pack at a position.
+func (s *shard) lists(k key.BlockKey, pack stream.Position) bool {
+	_, found := slices.BinarySearch(s.runOf(k.First).Packs, pack)
+	return found
 }
 
 func (in *inspection) count(s *shard, b stream.Block, where string) {
@@ -124,7 +148,7 @@ func (in *inspection) count(s *shard, b stream.Block, where string) {
 	s.found.Records += uint64(h.Count)
 	s.found.Bytes += h.Bytes
 	if s.firstFound == 0 || h.First < s.firstFound {
-		s.firstFound = h.First
+		s.firstFound, s.firstFoundMs = h.First, h.ArrivedMs
 	}
 	// Within a class, blocks of a shard come in the order of their positions.
 	if s.state.Phase != shardlog.Deleting && h.First <= s.lastFound && b.Last() > s.lastFound {
@@ -162,27 +186,28 @@ func (in *inspection) conclude() {
 }
 
 // complete tells whether a shard has what it counted. Of one whose first records
-// have been trimmed only the newest end can be told.
+// have expired only the newest end can be told: segments do not go in the order of its records.
 func (in *inspection) complete(s *shard) {
 	if s.state.Phase == shardlog.Deleting || s.state.LastPosition == 0 {
 		return
 	}
 	where := fmt.Sprintf("%s of %s", s.found.Shard, s.found.Stream)
 	switch {
-	case s.firstFound == s.state.FirstPosition && s.found.Records != s.state.Records:
+	case !in.keeps(s.state, s.state.LastArrivalMs):
+	case s.firstFound == s.state.FirstPosition && in.keeps(s.state, s.firstFoundMs) && s.found.Records != s.state.Records:
 		in.report.find(MissingRecords, where, "%d of its %d records are there", s.found.Records, s.state.Records)
 	case s.found.Records > 0 && s.lastFound != s.state.LastPosition:
 		in.report.find(MissingRecords, where, "its last record is at position %d and the newest found at %d", s.state.LastPosition, s.lastFound)
-	case s.found.Records == 0 && in.keeps(s.state):
+	case s.found.Records == 0:
 		in.report.find(MissingRecords, where, "none of its %d records is there", s.state.Records)
 	}
 }
 
-// keeps tells whether the newest records of the shard cannot have been trimmed.
-func (in *inspection) keeps(s shardlog.ShardState) bool {
+// keeps tells whether records of the shard that arrived then or later cannot have been trimmed.
+func (in *inspection) keeps(s shardlog.ShardState, arrivedMs int64) bool {
 	for _, g := range in.groups {
 		if _, mine := g.shards[s.ID]; mine {
-			return s.LastArrivalMs > g.machine.GroupTimeMs()-s.RetentionMs()
+			return arrivedMs > s.HorizonMs(g.machine.GroupTimeMs())
 		}
 	}
 	return false

@@ -45,6 +45,8 @@ const (
 	ReusePosition   Bug = "reuse-position"     // two records get the same one, and nobody checks
 	StaleRetention  Bug = "stale-retention"    // segments go after a day, whatever was set
 	ExportUnapplied Bug = "export-unapplied"   // a snapshot has blocks that were not applied
+	OpenRunsLost    Bug = "open-runs-lost"     // a start does not look for what was packed since the rows of shards were written
+	PacksGoEarly    Bug = "packs-go-early"     // with the first shard of theirs that is purged
 	ForwardUnsure   Bug = "forward-unanswered" // a put whose forwarding failed is acknowledged
 	FlipFirst       Bug = "flip-before-close"  // the shard map changes while the parents still take records
 	EarlyPromotion  Bug = "promote-early"      // a replica votes before it has caught up

@@ -16,13 +16,16 @@ type turns struct {
 func (t *turns) at(items []item) (ended int64, begins bool) {
 	bytes := int64(0)
 	for _, it := range items {
-		bytes += int64(len(it.key)) + int64(it.length)
-		class, segment, ok := key.SegmentOf(it.key)
-		if !ok || segment <= t.newest[class] {
+		k, err := key.ParseBlock(it.key)
+		if err == nil && k.IsPack() { // they are in order wherever they are cut
 			continue
 		}
-		begins = begins || t.newest[class] > 0
-		t.newest[class] = segment
+		bytes += int64(len(it.key)) + int64(it.length)
+		if err != nil || k.Segment <= t.newest[k.Class] {
+			continue
+		}
+		begins = begins || t.newest[k.Class] > 0
+		t.newest[k.Class] = k.Segment
 	}
 	if begins {
 		ended, t.bytes = t.bytes, 0

@@ -2,6 +2,7 @@ package key
 
 import (
 	"encoding/binary"
+	"math"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -15,6 +16,15 @@ type BlockKey struct {
 	Shard   stream.ShardID
 	First   stream.Position
 }
+
+// Packs stands in the place of a shard in the keys of a stream's packs: rows that hold
+// blocks of several of its shards. No shard has this index.
+func Packs(of stream.StreamID) stream.ShardID {
+	return stream.ShardID{Stream: of, Index: math.MaxUint32}
+}
+
+// IsPack tells whether the row is a pack.
+func (b BlockKey) IsPack() bool { return b.Shard == Packs(b.Shard.Stream) }
 
 const blockKeySize = 1 + 4 + 1 + 8 + 12 + 8
 
@@ -36,14 +46,6 @@ func ParseBlock(k []byte) (BlockKey, error) {
 		Shard:   readShard(k[14:]),
 		First:   stream.Position(binary.BigEndian.Uint64(k[26:])),
 	}, nil
-}
-
-// SegmentOf tells in which segment a block's key is; ok is false for other keys.
-func SegmentOf(k []byte) (class uint8, segment uint64, ok bool) {
-	if len(k) != blockKeySize || k[0] != spaceBlock {
-		return 0, 0, false
-	}
-	return k[5], binary.BigEndian.Uint64(k[6:]), true
 }
 
 func classed(space byte, group uint32, class uint8, segment uint64) []byte {

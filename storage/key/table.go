@@ -7,8 +7,13 @@ import "bytes"
 // space, and in the space of blocks never over the end of a segment. So a
 // segment that is trimmed drops whole tables, and new segments overlap no table
 // of an old one, which lets them move down the tree without being rewritten.
+// Packs come in the order of their keys within each stream, so a table of them ends with its stream.
 func TableLimit(start []byte) []byte {
 	const segmentPrefix = 1 + 4 + 1 + 8
+	if k, err := ParseBlock(start); err == nil && k.IsPack() {
+		_, hi := BlockBounds(k.Group, k.Class, k.Segment, k.Shard)
+		return hi
+	}
 	switch {
 	case len(start) == 0:
 		return nil

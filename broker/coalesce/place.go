@@ -1,0 +1,183 @@
+package coalesce
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// place gives the blocks their positions, stamp and segments. They are in the order of their
+// keys then: the stores of all replicas take them faster so.
+func (c *Coalescer) place(f *flight) {
+	slices.SortFunc(f.blocks, func(a, b block) int {
+		if a.together(&b) {
+			return cmp.Compare(a.shard.Index, b.shard.Index)
+		}
+		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.shard.Stream, b.shard.Stream))
+	})
+	f.stamp = c.nextStamp(c.filler.floor)
+	var rolled [len(c.tip.Current)]bool
+	for blocks := range streamsOf(f.blocks) {
+		retention, class := blocks[0].class, blocks[0].class
+		if c.packs(blocks, f.stamp) {
+			class = shardlog.Packed(retention)
+		}
+		if !rolled[class] {
+			c.roll(class, segmentAgeMs[retention], f.stamp)
+			rolled[class] = true
+		}
+		for i := range blocks {
+			blocks[i].class, blocks[i].packed = class, class != retention
+			c.position(&blocks[i])
+		}
+	}
+}
+
+func (c *Coalescer) position(b *block) {
+	b.first = c.tip.Next
+	c.tip.Next += stream.Position(b.count)
+	if planted.On(planted.ReusePosition) && b.count > 1 {
+		c.tip.Next--
+	}
+	seg := &c.tip.Current[b.class]
+	seg.Bytes += uint64(b.size)
+	seg.Blocks++
+}
+
+// Segments are begun anew when they are full or, so that little data expires
+// too in time, when they are this old.
+var segmentAgeMs = [...]int64{
+	shardlog.ClassDay:  2 * 3_600_000,
+	shardlog.ClassWeek: 12 * 3_600_000,
+	shardlog.ClassLong: 7 * 24 * 3_600_000,
+	shardlog.ClassRead: 600_000,
+}
+
+// roll begins a new segment of a class if the current one is done.
+func (c *Coalescer) roll(class uint8, ageMs, stamp int64) {
+	seg := &c.tip.Current[class]
+	if seg.Blocks > 0 && !c.tip.Full(class) && stamp-seg.FirstArrivalMs < ageMs {
+		return
+	}
+	id := shardlog.SegmentID{Class: class, Segment: seg.Segment + 1}
+	*seg = shardlog.SegmentInfo{SegmentID: id, FirstArrivalMs: stamp}
+}
+
+// Packing says when the blocks of a stream go into packs. They are cheaper to write so, and
+// dearer to read from disk: it is for streams whose rows are worth saving.
+type Packing struct {
+	Many   int // blocks of the stream in one entry, from which on they count
+	Enough int // of those within packedForMs
+}
+
+// DefaultPacking begins where rows take about a hundredth of a core on each replica.
+var DefaultPacking = PackingFrom(2000)
+
+// PackingFrom begins at so many blocks a second, and with 0 never.
+func PackingFrom(blocksPerSecond int) Packing {
+	if blocksPerSecond == 0 {
+		return Packing{Many: math.MaxInt}
+	}
+	return Packing{Many: 48, Enough: blocksPerSecond * packedForMs / 1000}
+}
+
+// packedForMs is how long blocks are counted, and how long they go into packs after there
+// were enough: each change costs every shard a run.
+const packedForMs = 10_000
+
+// crowd is what a stream has put into entries that had many of its blocks.
+type crowd struct {
+	blocks  int
+	sinceMs int64
+	untilMs int64 // of packs
+}
+
+// packs tells whether the blocks that an entry has of one stream go into packs.
+func (c *Coalescer) packs(blocks []block, stamp int64) bool {
+	id := blocks[0].shard.Stream
+	x, known := c.crowds[id]
+	if len(blocks) < c.cfg.Packing.Many || c.cfg.MayPack == nil || !c.cfg.MayPack() {
+		return x.untilMs > stamp
+	}
+	if !known {
+		maps.DeleteFunc(c.crowds, func(_ stream.StreamID, x crowd) bool { return x.sinceMs+2*packedForMs <= stamp })
+	}
+	if x.sinceMs+packedForMs <= stamp {
+		x.blocks, x.sinceMs = 0, stamp
+	}
+	if x.blocks += len(blocks); x.blocks >= c.cfg.Packing.Enough {
+		x.blocks, x.sinceMs, x.untilMs = 0, stamp, stamp+packedForMs
+	}
+	c.crowds[id] = x
+	return x.untilMs > stamp
+}
+
+// packBytes is what a pack holds, unless it is one block. Who reads one block reads its pack,
+// and the store reads no less than this anyway.
+const packBytes = 16 << 10
+
+// streamsOf yields the stretches of sorted blocks that have stream and class in common.
+func streamsOf(blocks []block) iter.Seq[[]block] {
+	return func(yield func([]block) bool) {
+		for len(blocks) > 0 {
+			n := 1
+			for n < len(blocks) && blocks[n].together(&blocks[0]) {
+				n++
+			}
+			if !yield(blocks[:n]) {
+				return
+			}
+			blocks = blocks[n:]
+		}
+	}
+}
+
+func (b *block) together(with *block) bool {
+	return b.class == with.class && b.shard.Stream == with.shard.Stream
+}
+
+// rowsOf yields the blocks of each row of an entry that is placed.
+func rowsOf(blocks []block) iter.Seq[[]block] {
+	return func(yield func([]block) bool) {
+		for rest := blocks; len(rest) > 0; {
+			n, size := 1, rowBytes(rest[:1])
+			for ; n < len(rest) && rest[0].packed && rest[n].together(&rest[0]); n++ {
+				if size += rest[n].size + stream.PackBlockOverhead; size > packBytes {
+					break
+				}
+			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// rowBytes is the length of a row's value.
+func rowBytes(row []block) int {
+	if !row[0].packed {
+		return row[0].size
+	}
+	size := stream.PackOverhead
+	for i := range row {
+		size += row[i].size + stream.PackBlockOverhead
+	}
+	return size
+}
+
+func (c *Coalescer) keyOf(row []block) key.BlockKey {
+	b := &row[0]
+	k := key.BlockKey{Group: c.cfg.Machine.Group(), Class: b.class, Segment: c.tip.Current[b.class].Segment, Shard: b.shard, First: b.first}
+	if b.packed {
+		k.Shard = key.Packs(b.shard.Stream)
+	}
+	return k
+}

@@ -1,0 +1,60 @@
+package coalesce
+
+import (
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// rowsFor stores records of so many bytes, one for each shard in turn, and tells how many rows
+// of the entry were packs and how many were not.
+func (r *rig) rowsFor(sizes ...int) (packs, alone int) {
+	r.Helper()
+	var batches []Batch
+	var shards []uint32
+	for i, size := range sizes {
+		batches, shards = append(batches, batch(uint32(i), "a", 1, size)), append(shards, uint32(i))
+	}
+	r.log()
+	results, err := r.c.Append(r.Context(), batches)
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.check("a", shards, results)
+	for _, row := range r.log()[0].rows {
+		if k, _ := key.ParseBlock(row.Key); !k.IsPack() {
+			alone++
+			continue
+		}
+		packs++
+		if p, _ := stream.ParsePack(row.Value); p.Len() > 1 && p.Size() > packBytes {
+			r.Errorf("a pack of %d blocks has %d bytes", p.Len(), p.Size())
+		}
+	}
+	return packs, alone
+}
+
+func TestWhenBlocksArePacked(t *testing.T) {
+	allowed := false
+	bubble(t, Config{Packing: Packing{Many: 3, Enough: 6}, MayPack: func() bool { return allowed }}, func(r *rig) {
+		want := func(when string, packs, alone int, sizes ...int) {
+			t.Helper()
+			if p, a := r.rowsFor(sizes...); p != packs || a != alone {
+				r.Errorf("%s: %d packs and %d other rows", when, p, a)
+			}
+		}
+		want("before the cluster uses packs", 0, 3, 20, 20, 20)
+		allowed = true
+		want("few blocks", 0, 2, 20, 20)
+		want("many, once", 0, 3, 20, 20, 20)
+		time.Sleep(packedForMs * time.Millisecond)
+		want("many, long after", 0, 3, 20, 20, 20)
+		want("many again", 1, 0, 20, 20, 20)
+		want("few, soon after", 1, 0, 20)
+		want("a large one between", 3, 0, 20, packBytes, 20)
+		time.Sleep(packedForMs * time.Millisecond)
+		want("few, long after", 0, 2, 20, 20)
+	})
+}

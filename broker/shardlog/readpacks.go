@@ -1,0 +1,172 @@
+package shardlog
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// packReader gets the blocks of one run out of their packs.
+type packReader struct {
+	m      *Machine
+	shard  stream.ShardID
+	run    run
+	store  bool          // it has a place among the reads of the store; if not, it asks the tail cache only
+	it     *storage.Iter // nil until it is needed
+	buf    []byte
+	loaded int // packs from the store that the read has not counted yet
+}
+
+var (
+	errNotCached = errors.New("the pack is not in the tail cache")
+	errTrimmed   = errors.New("the packs have gone since their run was read")
+)
+
+// readTail reads from the shard's open run what the tail cache has: nothing if that does not
+// reach back far enough.
+func (m *Machine) readTail(id stream.ShardID, l limit) ([]stream.Block, error) {
+	r := packReader{m: m, shard: id, run: run{packs: l.open.packs}}
+	blocks, _, err := r.read(&l, nil)
+	if errors.Is(err, errNotCached) {
+		return nil, nil
+	}
+	return blocks, err
+}
+
+// readPacked adds the blocks of one run in packs.
+func (m *Machine) readPacked(id stream.ShardID, x run, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
+	if x.packs == nil {
+		if x.packs, err = openPacks(x, l.open); err != nil {
+			return nil, false, m.corrupt(fmt.Errorf("shard %s of stream %d: %w", id.Name(), id.Stream, err))
+		}
+	}
+	r := packReader{m: m, shard: id, run: x, store: true}
+	blocks, full, err = r.read(l, blocks)
+	if errors.Is(err, errTrimmed) {
+		err = nil
+	}
+	if r.it != nil {
+		err = errors.Join(err, r.it.Close())
+	}
+	return blocks, full, err
+}
+
+// openPacks are the packs of a run whose row lists none. It is open, so it was the shard's
+// last when open was published.
+func openPacks(x run, open openRun) ([]stream.Position, error) {
+	if open.first != x.first {
+		return nil, fmt.Errorf("the run at position %d in %s lists no packs", x.first, x.segment)
+	}
+	return open.packs, nil
+}
+
+func (r *packReader) read(l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
+	firsts := r.run.packs
+	published, _ := slices.BinarySearch(firsts, l.last+1)
+	behind, _ := slices.BinarySearch(firsts[:published], l.from+1) // the one before these may hold from
+	for firsts = firsts[max(behind-1, 0):published]; len(firsts) > 0; {
+		block, err := r.load(firsts[0])
+		if err != nil {
+			return blocks, false, err
+		}
+		firsts = firsts[1:]
+		switch {
+		case block.Header().ArrivedMs < l.floorMs:
+			if firsts, err = r.skipTo(firsts, l.floorMs); err != nil {
+				return blocks, false, err
+			}
+		case block.Last() >= l.from:
+			l.packs -= r.loaded
+			r.loaded = 0
+			if blocks = append(blocks, block); l.full(block) || l.packs <= 0 {
+				return blocks, true, nil
+			}
+		}
+	}
+	return blocks, false, nil
+}
+
+// skipTo leaves out the blocks that arrived before ms, by bisection: stamps never decrease.
+func (r *packReader) skipTo(firsts []stream.Position, ms int64) (_ []stream.Position, err error) {
+	i := sort.Search(len(firsts), func(i int) bool {
+		if err != nil {
+			return true
+		}
+		var block stream.Block
+		block, err = r.load(firsts[i])
+		return block.Header().ArrivedMs >= ms
+	})
+	return firsts[i:], err
+}
+
+// load gets and checks the shard's block in the pack that begins at a position.
+func (r *packReader) load(first stream.Position) (block stream.Block, err error) {
+	if pack, ok := r.m.cache.Pack(r.m.group, first); ok {
+		block, err = r.unpack(pack, first)
+		return block, r.damaged(first, err)
+	}
+	if !r.store {
+		return block, errNotCached
+	}
+	r.loaded++
+	value, err := r.seek(first)
+	if err != nil {
+		return block, err
+	}
+	pack, err := stream.ParsePack(value)
+	if err == nil {
+		block, err = r.unpack(pack, first)
+	}
+	if err == nil { // the rest of the pack is not kept for it
+		block, err = stream.ParseStoredBlock(bytes.Clone(block.Encoded()))
+	}
+	return block, r.damaged(first, err)
+}
+
+// seek finds the pack that begins at a position in the store. It is good until the next call.
+func (r *packReader) seek(p stream.Position) (value []byte, err error) {
+	in := r.run.segment
+	k := key.BlockKey{Group: r.m.group, Class: in.Class, Segment: in.Segment, Shard: key.Packs(r.shard.Stream), First: p}
+	if r.it == nil {
+		if r.it, err = r.m.store.NewIter(key.BlockBounds(k.Group, k.Class, k.Segment, k.Shard)); err != nil {
+			return nil, r.m.readError(r.shard, r.run, err)
+		}
+	}
+	if r.buf = k.Append(r.buf[:0]); r.it.SeekGE(r.buf) && bytes.Equal(r.it.Key(), r.buf) {
+		return r.it.Value(), nil
+	}
+	// A pack goes with the rows that name its shards, or after them.
+	named, err := HasShard(r.m.store, r.m.group, in, r.shard)
+	if err = errors.Join(r.it.Error(), err); err != nil {
+		return nil, r.m.readError(r.shard, r.run, err)
+	}
+	if named {
+		return nil, r.damaged(p, errors.New("its pack is missing"))
+	}
+	return nil, errTrimmed
+}
+
+func (r *packReader) unpack(pack stream.Pack, first stream.Position) (stream.Block, error) {
+	i, ok := pack.Find(r.shard.Index)
+	if !ok {
+		return stream.Block{}, errors.New("its pack does not have it")
+	}
+	block, err := pack.Block(i)
+	if at := block.Header().First; err == nil && (at < first || at-first > stream.Position(pack.Size())) { // no record is without a byte
+		err = fmt.Errorf("it begins at position %d", at)
+	}
+	return block, err
+}
+
+func (r *packReader) damaged(first stream.Position, err error) error {
+	if err == nil {
+		return nil
+	}
+	return r.m.corrupt(fmt.Errorf("block of shard %s of stream %d in the pack at position %d of group %d: %w", r.shard.Name(), r.shard.Stream, first, r.m.group, err))
+}

@@ -1,0 +1,76 @@
+//go:build faults
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/bench/checker"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// TestManyShards puts batches all over a stream of so many shards that their blocks go into
+// packs, while nodes are killed, one and all. Each node then serves everything.
+func TestManyShards(t *testing.T) {
+	const many = 300
+	soon := []string{"--pack-from", "50"}
+	c := foundWith(t, nil, map[int][]string{1: soon, 2: soon, 3: soon})
+	c.create(many)
+	cl := c.connect(anyNode)
+	all, err := cl.ListShards(c.bounded(), streamName, client.ShardFilter{})
+	if err != nil || len(all) != many {
+		t.Fatalf("%d shards: %v", len(all), err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	l := &load{c: c, checker: checker.New(rand.Uint64()), shards: all, cancel: cancel}
+	t.Cleanup(l.end)
+	l.all.Go(func() { l.spread(ctx, cl) })
+	l.all.Go(func() { l.follow(ctx, cl) })
+	stored := func() { // so many that a new leader begins to pack
+		before := l.checker.Counts().Acked
+		eventually(t, time.Minute, "batches are stored", func() bool { return l.checker.Counts().Acked > before+15*stream.MaxPutRecords })
+	}
+	for _, victims := range [][]int{{c.leads()}, {1, 2, 3}, {1 + rand.IntN(founders)}} {
+		stored()
+		for _, n := range victims {
+			c.nodes[n].kill()
+		}
+		c.start(victims...)
+	}
+	stored()
+	l.verify(1, 2, 3)
+	c.stop()
+	out, err := exec.Command(c.program(1), "inspect", "--output", "json", c.dirs[1]).Output()
+	if err != nil || !regexp.MustCompile(`"class": ?4\b`).Match(out) {
+		t.Errorf("nothing was packed: %v", err)
+	}
+}
+
+// spread puts whole batches, each record with a key of its own.
+func (l *load) spread(ctx context.Context, cl *client.Client) {
+	for batch := 0; ctx.Err() == nil; batch++ {
+		puts, records := make([]checker.Put, stream.MaxPutRecords), make([]client.Record, stream.MaxPutRecords)
+		for i := range puts {
+			key := fmt.Sprint(batch, "-", i)
+			puts[i] = l.checker.Begin(streamName, key, 100+rand.IntN(100))
+			records[i] = client.Record{PartitionKey: key, Data: puts[i].Data}
+		}
+		results, _ := cl.PutBatch(ctx, streamName, records) // the outcome of all that is not acknowledged stays unknown
+		for i, r := range results {
+			if r.Err == nil {
+				puts[i].Acked(r.Sequence)
+			}
+		}
+		select {
+		case <-time.After(rand.N(5 * pace)):
+		case <-ctx.Done():
+		}
+	}
+}
