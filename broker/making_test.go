@@ -22,7 +22,7 @@ func inCluster(t *testing.T) *node {
 	t.Helper()
 	n := startNode(t, storage.NewCrashableMem(), Config{NodeID: here, DataGroups: 1})
 	n.deps.Peers = &restarts{}
-	n.must(&metadata.Join{Node: metadata.Node{ID: here, Supports: 1}}, &metadata.Join{Node: metadata.Node{ID: elsewhere, Supports: 1}},
+	n.must(&metadata.Join{Node: metadata.Node{ID: here, Supports: metadata.ProgramVersion}}, &metadata.Join{Node: metadata.Node{ID: elsewhere, Supports: metadata.ProgramVersion}},
 		&metadata.SetUp{Replication: 3, Expect: 1, PerNode: 1})
 	return n
 }
@@ -75,7 +75,7 @@ func TestLostHomeIsReplaced(t *testing.T) {
 func TestHomeStartsWithoutALeader(t *testing.T) {
 	files := storage.NewCrashableMem()
 	n := startNode(t, files, Config{NodeID: here, DataGroups: 1})
-	n.must(&metadata.Join{Node: metadata.Node{ID: here, Supports: 1}}, &metadata.SetUp{Replication: 3, Expect: 1, PerNode: 1},
+	n.must(&metadata.Join{Node: metadata.Node{ID: here, Supports: metadata.ProgramVersion}}, &metadata.SetUp{Replication: 3, Expect: 1, PerNode: 1},
 		&metadata.Grow{Group: 2, Home: here})
 	if err := n.metaGroup().AddLearner(testContext(t), elsewhere, 0); err != nil {
 		t.Fatal(err)

@@ -142,7 +142,7 @@ func TestNullMembers(t *testing.T) {
 func TestBlobsOfAnyLength(t *testing.T) {
 	var data []byte
 	for n := range 600 {
-		w := newJSONWriter(0)
+		w := newJSONWriter(nil)
 		w.blob(data)
 		field(w, "", "")
 		r := newJSONReader(w.bytes())
