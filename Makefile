@@ -3,7 +3,7 @@
 
 GO       ?= go
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS  := -s -w -X main.version=$(VERSION)
+LDFLAGS  := -s -w -funcalign=16 -X main.version=$(VERSION)
 SHIPPED  := -trimpath -tags grpcnotrace # without pages about calls that nobody serves; they would make it 9 MiB larger
 TOOLS    := $(CURDIR)/bin/tools
 FUZZTIME ?= 10s

@@ -24,7 +24,7 @@ GOBIN=$PWD/bin/tools go install "$nfpm"
 GOBIN=$PWD/bin/tools go install "$sbom"
 
 build() { # for the platform $1/$2 to $3
-	GOOS=$1 GOARCH=$2 go build -tags grpcnotrace -ldflags "-s -w -X main.version=$version" -o "$3" ./cmd/runnel
+	GOOS=$1 GOARCH=$2 go build -tags grpcnotrace -ldflags "-s -w -funcalign=16 -X main.version=$version" -o "$3" ./cmd/runnel
 }
 
 stage=$(mktemp -d)
