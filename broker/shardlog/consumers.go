@@ -208,9 +208,9 @@ func (m *Machine) mayBeSaved(s *shard, p *Checkpoint, member string, save Save) 
 	switch {
 	case p.Owner.ID != member || p.Epoch != save.Epoch && !planted.On(planted.StaleLease):
 		return stream.Errorf(stream.CodeFenced, "the lease of %s with epoch %d has ended", name, save.Epoch)
-	case p.Finished && save.Finished:
-		return nil // as it was answered before
-	case p.Finished || save.Next < p.Next && !planted.On(planted.BackwardSave):
+	case p.Finished && (save.Finished || save.Next >= p.Next):
+		return nil // it stays as it is, and says no less than this
+	case save.Next < p.Next && !planted.On(planted.BackwardSave):
 		return stream.Errorf(stream.CodeInvalidArgument, "the checkpoint in %s is at position %d and does not go back to %d", name, p.Next, save.Next)
 	case save.Next > m.state.next:
 		return stream.Errorf(stream.CodeInvalidArgument, "position %d was never given in %s", save.Next, name)

@@ -109,6 +109,13 @@ func TestCheckpointsOfClosedShards(t *testing.T) {
 			t.Fatalf("finishing: %+v", got)
 		}
 	}
+	// Who has not heard the answer may read again, at a node that does not know of the end yet.
+	if got := r.save(0, held.Epoch, 11, false); got.Refused != nil || !got.Finished || got.Next != 11 {
+		t.Fatalf("the same position once more, not as the end: %+v", got)
+	}
+	if got := r.save(0, held.Epoch, 10, false); got.Refused == nil || got.Refused.Code != stream.CodeInvalidArgument || !got.Finished {
+		t.Fatalf("a finished checkpoint went back: %+v", got)
+	}
 	if got := r.lease("n", 0, held.Epoch); !got.Finished || got.Owner.ID != "m" {
 		t.Fatalf("a finished shard was leased: %+v", got)
 	}
