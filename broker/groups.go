@@ -266,7 +266,7 @@ func (b *Broker) openData(ctx context.Context, id uint32) (err error) {
 		Agrees:     func(ctx context.Context) error { return b.agrees(ctx, g) },
 		QueueBytes: 2 * b.cfg.InFlightBytes, // what the rooms of puts let in
 		Packing:    b.cfg.Packing,
-		MayPack:    func() bool { return b.meta.Topology().Version >= metadata.VersionPacks },
+		Version2:   func() bool { return b.meta.Topology().Version >= metadata.VersionPacks },
 		Logger:     b.log.With("group", id),
 	})
 	g.trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{

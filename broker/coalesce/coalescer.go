@@ -25,7 +25,7 @@ const (
 )
 
 // Config is what a Coalescer needs. Zero numbers stand for the defaults;
-// Clock, MayPack, Writable, Observe and Logger may be nil.
+// Clock, Version2, Writable, Observe and Logger may be nil.
 type Config struct {
 	Group   Group
 	Machine *shardlog.Machine
@@ -35,7 +35,7 @@ type Config struct {
 	QueueBytes int64 // records waiting and in flight; beyond it CodeOverloaded
 	InFlight   int   // entries proposed and not yet answered; at most 2
 	Packing    Packing
-	MayPack    func() bool // tells whether all replicas know packs; nil: they do not
+	Version2   func() bool // tells whether all replicas know the formats of version 2, packs and whole purges; nil: they do not
 
 	// Agrees tells whether the clock may be used to lead: whether it is right, as
 	// others see it. nil: it is.

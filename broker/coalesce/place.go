@@ -103,7 +103,7 @@ type crowd struct {
 func (c *Coalescer) packs(blocks []block, stamp int64) bool {
 	id := blocks[0].shard.Stream
 	x, known := c.crowds[id]
-	if len(blocks) < c.cfg.Packing.Many || c.cfg.MayPack == nil || !c.cfg.MayPack() {
+	if len(blocks) < c.cfg.Packing.Many || !c.knowsVersion2() {
 		return x.untilMs > stamp
 	}
 	if !known {
@@ -118,6 +118,8 @@ func (c *Coalescer) packs(blocks []block, stamp int64) bool {
 	c.crowds[id] = x
 	return x.untilMs > stamp
 }
+
+func (c *Coalescer) knowsVersion2() bool { return c.cfg.Version2 != nil && c.cfg.Version2() }
 
 // packBytes is what a pack holds, unless it is one block. Who reads one block reads its pack,
 // and the store reads no less than this anyway.

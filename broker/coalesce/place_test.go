@@ -38,7 +38,7 @@ func (r *rig) rowsFor(sizes ...int) (packs, alone int) {
 
 func TestWhenBlocksArePacked(t *testing.T) {
 	allowed := false
-	bubble(t, Config{Packing: Packing{Many: 3, Enough: 6}, MayPack: func() bool { return allowed }}, func(r *rig) {
+	bubble(t, Config{Packing: Packing{Many: 3, Enough: 6}, Version2: func() bool { return allowed }}, func(r *rig) {
 		want := func(when string, packs, alone int, sizes ...int) {
 			t.Helper()
 			if p, a := r.rowsFor(sizes...); p != packs || a != alone {

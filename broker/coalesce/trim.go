@@ -346,7 +346,7 @@ func (t *Trimmer) purge(ctx context.Context) error {
 	for _, s := range t.cfg.Machine.Shards() {
 		for s.Phase == shardlog.Deleting && left > 0 {
 			left--
-			a, err := t.cfg.Coalescer.Do(ctx, shardlog.Purge{Shard: s.ID, Segments: purgeAtOnce})
+			a, err := t.cfg.Coalescer.Do(ctx, shardlog.Purge{Shard: s.ID, Segments: purgeAtOnce, Whole: t.cfg.Coalescer.knowsVersion2()})
 			if err != nil {
 				return err
 			}

@@ -202,25 +202,30 @@ func (m *Machine) segmentFor(b *storage.Batch, k key.BlockKey) (*segment, error)
 
 // beginRun notes that the shard's blocks are from here on in another run.
 func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first stream.Position, ms int64) (run, error) {
-	k := key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID)
 	var firsts []stream.Position
 	// Within a class segments follow each other: a shard that was in an earlier one last
 	// has not been in this one.
 	if s.last.Segment != 0 && (s.last.Class != seg.Class || s.last == seg.SegmentID) {
-		v, ok, err := m.batch.rows.get(m.store, k)
-		if err == nil && ok {
-			firsts, err = decodeRuns(v)
-		}
-		if err != nil {
+		var err error
+		if firsts, err = m.runsIn(seg.SegmentID, s.ID); err != nil {
 			return run{}, err
 		}
 	}
 	m.closeRun(s)
-	m.batch.rows.set(b, k, encodeRuns(append(firsts, first)))
+	m.batch.rows.set(b, key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID), encodeRuns(append(firsts, first)))
 	x := run{first: first, segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records}
 	m.putRun(s.ID, x)
 	s.last = seg.SegmentID
 	return x, nil
+}
+
+// runsIn tells where the runs begin that a shard has in a segment.
+func (m *Machine) runsIn(in SegmentID, id stream.ShardID) ([]stream.Position, error) {
+	v, ok, err := m.batch.rows.get(m.store, key.SegmentShard(m.group, in.Class, in.Segment, id))
+	if err != nil || !ok {
+		return nil, err
+	}
+	return decodeRuns(v)
 }
 
 func (m *Machine) putRun(id stream.ShardID, x run) {

@@ -31,6 +31,18 @@ func samples() []sample {
 	}
 }
 
+func TestLastFlagsAreWhatTheFormatSays(t *testing.T) {
+	for _, s := range []sample{
+		{Purge{Shard: stream.ShardID{Stream: 7, Index: 1}, Segments: 128, Whole: true}, "010703ac02" + "0701" + "8001" + "01"},
+		{Trim{Segments: []SegmentID{{Class: 1, Segment: 200}}, Crowded: true}, "010803ac0201" + "01c801" + "01"},
+	} {
+		b := Encode(nil, Stamp{Term: 3, Ms: 300}, s.command)
+		if _, c, err := Decode(b); hex.EncodeToString(b) != s.want || !reflect.DeepEqual(c, s.command) {
+			t.Errorf("%+v is %x and becomes %+v, %v", s.command, b, c, err)
+		}
+	}
+}
+
 func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 	at := Stamp{Term: 3, Ms: 300}
 	for n, s := range samples() {

@@ -73,6 +73,9 @@ type DeleteShards struct{ Shards []stream.ShardID }
 type Purge struct {
 	Shard    stream.ShardID
 	Segments uint32
+	// Whole removes all runs that the shard has in a segment together with its blocks. Without
+	// it, as formats of version 1 have it, the later ones are left to the next Purge.
+	Whole bool
 }
 
 // Trim removes whole segments whose every record has expired; without any it

@@ -81,7 +81,7 @@ func decodeBody(r *reader, k kind) Command {
 	case kindDelete:
 		return DeleteShards{Shards: r.shards()}
 	case kindPurge:
-		return Purge{Shard: r.shard(), Segments: r.uint32()}
+		return Purge{Shard: r.shard(), Segments: r.uint32(), Whole: r.lastFlag()}
 	case kindTrim:
 		return decodeTrim(r)
 	case kindConfigure:
@@ -178,7 +178,9 @@ func (c SetSealing) encode(dst []byte) []byte {
 	return putShards(putSealing(dst, c.Sealing), c.Shards)
 }
 
-func (c Purge) encode(dst []byte) []byte { return putUint(putShard(dst, c.Shard), c.Segments) }
+func (c Purge) encode(dst []byte) []byte {
+	return putLastFlag(putUint(putShard(dst, c.Shard), c.Segments), c.Whole)
+}
 
 func (c Configure) encode(dst []byte) []byte { return putUint(dst, c.SegmentBytes) }
 
@@ -189,10 +191,7 @@ func (c Trim) encode(dst []byte) []byte {
 	for _, s := range c.Segments {
 		dst = putUint(append(dst, s.Class), s.Segment)
 	}
-	if c.Crowded {
-		dst = append(dst, 1)
-	}
-	return dst
+	return putLastFlag(dst, c.Crowded)
 }
 
 func decodeTrim(r *reader) Command {
@@ -200,11 +199,25 @@ func decodeTrim(r *reader) Command {
 	for i := range c.Segments {
 		c.Segments[i] = SegmentID{Class: r.byte(), Segment: r.uint()}
 	}
-	if len(r.b) > 0 {
-		c.Crowded = r.byte() == 1
-		r.bad = r.bad || !c.Crowded
-	}
+	c.Crowded = r.lastFlag()
 	return c
+}
+
+// putLastFlag ends a body with a flag that is written only if it is set.
+func putLastFlag(dst []byte, set bool) []byte {
+	if set {
+		return append(dst, 1)
+	}
+	return dst
+}
+
+func (r *reader) lastFlag() bool {
+	if len(r.b) == 0 {
+		return false
+	}
+	set := r.byte() == 1
+	r.bad = r.bad || !set
+	return set
 }
 
 func putShards(dst []byte, ids []stream.ShardID) []byte {

@@ -83,11 +83,6 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 	_ = scan(r.store, []byte{0}, []byte{0xff}, func(k, v []byte) error {
 		if _, shard, first, err := key.ParseShardSegment(k); err == nil {
 			x, _ := decodeRun(first, v)
-			// A purge that stops between two runs in one segment leaves the second to the next purge.
-			_, named, _ := get(r.store, key.SegmentShard(1, x.segment.Class, x.segment.Segment, shard))
-			if s := m.shards[shard]; s != nil && s.state.Phase == Deleting && !named {
-				return nil
-			}
 			runs[fmt.Sprint(shard, first)] = x.segment
 			if !segments[x.segment] || m.shards[shard] == nil {
 				t.Fatalf("a run of %v at %d is left in %v", shard, first, x.segment)
@@ -215,7 +210,7 @@ func (w *world) deleteShard(t *rapid.T) {
 
 func (w *world) purge(t *rapid.T) {
 	id := w.pick(t)
-	a := w.r.do(w.stamp(), Purge{Shard: id, Segments: rapid.Uint32Range(1, 3).Draw(t, "segments")}).(Answer)
+	a := w.r.do(w.stamp(), Purge{Shard: id, Segments: rapid.Uint32Range(1, 3).Draw(t, "segments"), Whole: true}).(Answer)
 	if s := w.shards[id]; s != nil && s.state.Phase == Deleting && !a.More {
 		delete(w.shards, id)
 	}
@@ -225,7 +220,7 @@ func (w *world) purge(t *rapid.T) {
 func (w *world) purgeAll(t *rapid.T) {
 	id := w.pick(t)
 	w.r.doShards(w.stamp(), DeleteShards{Shards: []stream.ShardID{id}})
-	for w.r.do(w.stamp(), Purge{Shard: id, Segments: 1}).(Answer).More {
+	for w.r.do(w.stamp(), Purge{Shard: id, Segments: 1, Whole: rapid.Bool().Draw(t, "whole")}).(Answer).More {
 		continue
 	}
 	delete(w.shards, id)

@@ -120,6 +120,30 @@ func TestPacksGoWithTheirLastShard(t *testing.T) {
 	}
 }
 
+// TestWholePurge leaves no run that leads to blocks that are gone, and tidies up after one that was not whole.
+func TestWholePurge(t *testing.T) {
+	for _, c := range []struct {
+		whole []bool
+		left  int
+	}{{[]bool{true}, 2}, {[]bool{true, true}, 0}, {[]bool{false}, 4}, {[]bool{false, true}, 2}, {[]bool{false, true, true}, 1}} {
+		r, at := newReplica(t, 0), Stamp{1, 1000}
+		r.opened(at, spec(0, 24))
+		r.do(at, Configure{SegmentBytes: 1 << 20})
+		r.putPack(at, id(0))
+		for range 2 {
+			r.put(at, id(0), texts("alone", 1))
+			r.putPack(at, id(0))
+		}
+		r.do(at, DeleteShards{Shards: []stream.ShardID{id(0)}})
+		for _, whole := range c.whole {
+			r.do(at, Purge{Shard: id(0), Segments: 1, Whole: whole})
+		}
+		if left := r.rowsIn(key.ShardSegmentBounds(1, id(0))); left != c.left {
+			t.Errorf("after %v: %d of 5 runs are left, not %d", c.whole, left, c.left)
+		}
+	}
+}
+
 // TestReaderOfAPurgedShard began before the shard was deleted. The purge has removed the packs
 // with the first of two runs: that is no damage.
 func TestReaderOfAPurgedShard(t *testing.T) {

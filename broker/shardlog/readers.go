@@ -104,7 +104,7 @@ func (m *Machine) removeRead(b *storage.Batch, seg *segment, holds []holding, by
 	for _, h := range read {
 		lo, hi := key.BlockBounds(m.group, seg.Class, seg.Segment, h.shard)
 		b.DeleteRange(lo, hi)
-		m.removeRuns(b, seg, h)
+		m.removeRuns(b, seg.SegmentID, h)
 	}
 	return true, nil
 }

@@ -122,7 +122,7 @@ func (m *Machine) removeSegment(b *storage.Batch, seg *segment, holds []holding)
 	lo, hi := key.SegmentBounds(m.group, seg.Class, seg.Segment)
 	b.DeleteRange(lo, hi)
 	for _, h := range holds {
-		m.removeRuns(b, seg, h)
+		m.removeRuns(b, seg.SegmentID, h)
 	}
 	b.Delete(key.Segment(m.group, seg.Class, seg.Segment))
 	delete(m.segments, seg.SegmentID)
@@ -131,8 +131,8 @@ func (m *Machine) removeSegment(b *storage.Batch, seg *segment, holds []holding)
 }
 
 // removeRuns deletes the rows that lead to a shard's blocks in a segment.
-func (m *Machine) removeRuns(b *storage.Batch, seg *segment, h holding) {
-	m.batch.rows.delete(b, key.SegmentShard(m.group, seg.Class, seg.Segment, h.shard))
+func (m *Machine) removeRuns(b *storage.Batch, in SegmentID, h holding) {
+	m.batch.rows.delete(b, key.SegmentShard(m.group, in.Class, in.Segment, h.shard))
 	for _, first := range h.firsts {
 		m.batch.rows.delete(b, key.ShardSegment(m.group, h.shard, first))
 	}
@@ -155,7 +155,7 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 		return nil, fmt.Errorf("segments of shard %s: %w", s.ID.Name(), err)
 	}
 	for _, r := range rows[:min(limit, len(rows))] {
-		if err := m.purgeRun(b, s, r); err != nil {
+		if err := m.purgeRun(b, s, r, c.Whole); err != nil {
 			return nil, err
 		}
 	}
@@ -175,7 +175,7 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 
 // purgeRun deletes all the shard's blocks in the segment of one of its runs. Those in
 // packs go with the last shard of the stream there.
-func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row) error {
+func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row, whole bool) error {
 	_, _, first, err := key.ParseShardSegment(r.key)
 	if err != nil {
 		return err
@@ -184,8 +184,14 @@ func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row) error {
 	if err != nil {
 		return err
 	}
-	m.batch.rows.delete(b, key.SegmentShard(m.group, x.segment.Class, x.segment.Segment, s.ID))
-	m.batch.rows.delete(b, r.key)
+	h := holding{s.ID, []stream.Position{first}}
+	if whole {
+		if h.firsts, err = m.runsIn(x.segment, s.ID); err != nil {
+			return err
+		}
+		h.firsts = append(h.firsts, first) // which is named no more if a purge before was not whole
+	}
+	m.removeRuns(b, x.segment, h)
 	if isPacked(x.segment.Class) {
 		return m.purgePacks(b, x.segment, s.ID)
 	}
