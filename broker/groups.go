@@ -259,13 +259,17 @@ func (b *Broker) openData(ctx context.Context, id uint32) (err error) {
 	if g.raft, err = b.deps.Host.Open(id, g.machine); err != nil {
 		return err
 	}
+	packing := b.cfg.Packing
+	if b.alone() { // its flushes come between segments (storage.Store.MakeRoom)
+		packing.Large = 0
+	}
 	g.coalescer = coalesce.New(coalesce.Config{
 		Group: coalesce.Raft(g.raft), Machine: g.machine,
 		Clock:      coalesce.NewClock(coalesce.Source{Wall: b.cfg.Now, Elapsed: b.cfg.elapsed}),
 		Writable:   b.deps.Store.CheckWritable,
 		Agrees:     func(ctx context.Context) error { return b.agrees(ctx, g) },
 		QueueBytes: 2 * b.cfg.InFlightBytes, // what the rooms of puts let in
-		Packing:    b.cfg.Packing,
+		Packing:    packing,
 		Version2:   func() bool { return b.meta.Topology().Version >= metadata.VersionPacks },
 		Logger:     b.log.With("group", id),
 	})

@@ -71,13 +71,20 @@ func (c *Coalescer) roll(class uint8, ageMs, stamp int64) {
 }
 
 // Packing says when the blocks of a stream go into packs. They are cheaper to write so, and
-// dearer to read from disk: it is for streams whose rows are worth saving.
+// small ones are dearer to read from disk: it is for streams where much is saved.
+//
+// Many small blocks save rows. Large ones have a row each anyway, but packs come in the order
+// of their keys: where a flush cuts their segment, no compaction merges the halves.
 type Packing struct {
 	Many   int // blocks of the stream in one entry, from which on they count
+	Large  int // bytes of its blocks on average, from which on they count by their size; 0: never
 	Enough int // of those within packedForMs
 }
 
-// DefaultPacking begins where rows take about a hundredth of a core on each replica.
+// countedBytes of large blocks count as much as a small block.
+const countedBytes = 2 << 10
+
+// DefaultPacking begins where packs save about a hundredth of a core on each replica.
 var DefaultPacking = PackingFrom(2000)
 
 // PackingFrom begins at so many blocks a second, and with 0 never.
@@ -85,14 +92,30 @@ func PackingFrom(blocksPerSecond int) Packing {
 	if blocksPerSecond == 0 {
 		return Packing{Many: math.MaxInt}
 	}
-	return Packing{Many: 48, Enough: blocksPerSecond * packedForMs / 1000}
+	return Packing{Many: 48, Large: packBytes / 4, Enough: blocksPerSecond * packedForMs / 1000}
+}
+
+// count tells what the blocks that an entry has of one stream count towards Enough.
+func (p Packing) count(blocks []block) int {
+	if len(blocks) >= p.Many {
+		return len(blocks)
+	}
+	size := 0
+	for i := range blocks {
+		size += blocks[i].size
+	}
+	// The tail cache keeps a sealed block opened for all readers only if it is alone.
+	if p.Large == 0 || size < p.Large*len(blocks) || blocks[0].seal != nil {
+		return 0
+	}
+	return size / countedBytes
 }
 
 // packedForMs is how long blocks are counted, and how long they go into packs after there
 // were enough: each change costs every shard a run.
 const packedForMs = 10_000
 
-// crowd is what a stream has put into entries that had many of its blocks.
+// crowd is what a stream has put into entries that count.
 type crowd struct {
 	blocks  int
 	sinceMs int64
@@ -103,7 +126,8 @@ type crowd struct {
 func (c *Coalescer) packs(blocks []block, stamp int64) bool {
 	id := blocks[0].shard.Stream
 	x, known := c.crowds[id]
-	if len(blocks) < c.cfg.Packing.Many || !c.knowsVersion2() {
+	count := c.cfg.Packing.count(blocks)
+	if count == 0 || !c.knowsVersion2() {
 		return x.untilMs > stamp
 	}
 	if !known {
@@ -112,7 +136,7 @@ func (c *Coalescer) packs(blocks []block, stamp int64) bool {
 	if x.sinceMs+packedForMs <= stamp {
 		x.blocks, x.sinceMs = 0, stamp
 	}
-	if x.blocks += len(blocks); x.blocks >= c.cfg.Packing.Enough {
+	if x.blocks += count; x.blocks >= c.cfg.Packing.Enough {
 		x.blocks, x.sinceMs, x.untilMs = 0, stamp, stamp+packedForMs
 	}
 	c.crowds[id] = x

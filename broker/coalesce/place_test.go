@@ -58,3 +58,20 @@ func TestWhenBlocksArePacked(t *testing.T) {
 		want("few, long after", 0, 2, 20, 20)
 	})
 }
+
+func TestWhenLargeBlocksArePacked(t *testing.T) {
+	packing := Packing{Many: 48, Large: 4000, Enough: 20}
+	bubble(t, Config{Packing: packing, Version2: func() bool { return true }}, func(r *rig) {
+		for range 20 {
+			if packs, _ := r.rowsFor(5000, 2000); packs != 0 {
+				r.Fatal("blocks that are small on average are packed")
+			}
+		}
+		if packs, _ := r.rowsFor(15_000, 15_000); packs != 0 {
+			r.Error("30 KB are enough")
+		}
+		if packs, alone := r.rowsFor(15_000, 15_000); packs != 2 || alone != 0 {
+			r.Errorf("after 60 KB: %d packs and %d other rows", packs, alone)
+		}
+	})
+}
