@@ -3,6 +3,7 @@ package storage
 import (
 	"encoding/binary"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -47,4 +48,30 @@ func BenchmarkThreeGroups(b *testing.B) {
 		batch.Close()
 	}
 	b.ReportMetric(float64(s.Metrics().CompactedBytes)/float64(b.N*shards*blockBytes), "compacted/put")
+}
+
+// TestLogsAreNotWrittenAgainAndAgain: each flush adds to the ends of three logs. A table with all three
+// would have the logs between them merged with it, however long they are: here ten times what was put.
+func TestLogsAreNotWrittenAgainAndAgain(t *testing.T) {
+	s := open(t, Config{Dir: "data", FS: NewCrashableMem()})
+	header, put := make([]byte, 1<<10), 0
+	for index := uint64(1); index <= 2000; index++ {
+		for g := range uint32(3) {
+			set(t, s, false, string(key.Log(g+1, index)), string(header))
+			put += len(header)
+		}
+		if index%50 == 0 {
+			set(t, s, false, string(key.GroupState(1, "applied")), "x") // as there is always something to merge
+			if err := s.Flush(); err != nil {
+				t.Fatal(err)
+			}
+			for s.db.Metrics().Compact.NumInProgress > 0 {
+				time.Sleep(time.Millisecond)
+			}
+		}
+	}
+	if compacted := s.Metrics().CompactedBytes; compacted > uint64(2*put) {
+		t.Errorf("compactions wrote %d bytes for %d that were put", compacted, put)
+	}
+	mustClose(t, s)
 }

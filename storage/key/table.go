@@ -8,8 +8,9 @@ import "bytes"
 // segment that is trimmed drops whole tables, and new segments overlap no table
 // of an old one, which lets them move down the tree without being rewritten.
 // Packs come in the order of their keys within each stream, so a table of them ends with its stream.
+// Logs grow at their ends, too: a table with the ends of two would overlap all of the second.
 func TableLimit(start []byte) []byte {
-	const segmentPrefix = 1 + 4 + 1 + 8
+	const groupPrefix, segmentPrefix = 1 + 4, 1 + 4 + 1 + 8
 	if k, err := ParseBlock(start); err == nil && k.IsPack() {
 		_, hi := BlockBounds(k.Group, k.Class, k.Segment, k.Shard)
 		return hi
@@ -19,6 +20,9 @@ func TableLimit(start []byte) []byte {
 		return nil
 	case start[0] == spaceBlock && len(start) >= segmentPrefix:
 		_, hi := bounds(bytes.Clone(start[:segmentPrefix]))
+		return hi
+	case start[0] == spaceLog && len(start) >= groupPrefix:
+		_, hi := bounds(bytes.Clone(start[:groupPrefix]))
 		return hi
 	default:
 		_, hi := bounds([]byte{start[0]})
