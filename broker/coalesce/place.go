@@ -78,7 +78,7 @@ func (c *Coalescer) roll(class uint8, ageMs, stamp int64) {
 type Packing struct {
 	Many   int // blocks of the stream in one entry, from which on they count
 	Large  int // bytes of its blocks on average, from which on they count by their size; 0: never
-	Enough int // of those within packedForMs
+	Enough int // of those within countedForMs
 }
 
 // countedBytes of large blocks count as much as a small block.
@@ -92,7 +92,7 @@ func PackingFrom(blocksPerSecond int) Packing {
 	if blocksPerSecond == 0 {
 		return Packing{Many: math.MaxInt}
 	}
-	return Packing{Many: 48, Large: packBytes / 4, Enough: blocksPerSecond * packedForMs / 1000}
+	return Packing{Many: 48, Large: packBytes / 4, Enough: blocksPerSecond * countedForMs / 1000}
 }
 
 // count tells what the blocks that an entry has of one stream count towards Enough.
@@ -111,9 +111,12 @@ func (p Packing) count(blocks []block) int {
 	return size / countedBytes
 }
 
-// packedForMs is how long blocks are counted, and how long they go into packs after there
-// were enough: each change costs every shard a run.
-const packedForMs = 10_000
+const (
+	countedForMs = 10_000
+	// packedForMs is how long blocks go into packs after there were enough: each change costs
+	// every shard a run, so a pause between bursts is none.
+	packedForMs = 60_000
+)
 
 // crowd is what a stream has put into entries that count.
 type crowd struct {
@@ -131,9 +134,9 @@ func (c *Coalescer) packs(blocks []block, stamp int64) bool {
 		return x.untilMs > stamp
 	}
 	if !known {
-		maps.DeleteFunc(c.crowds, func(_ stream.StreamID, x crowd) bool { return x.sinceMs+2*packedForMs <= stamp })
+		maps.DeleteFunc(c.crowds, func(_ stream.StreamID, x crowd) bool { return max(x.sinceMs+countedForMs, x.untilMs) <= stamp })
 	}
-	if x.sinceMs+packedForMs <= stamp {
+	if x.sinceMs+countedForMs <= stamp {
 		x.blocks, x.sinceMs = 0, stamp
 	}
 	if x.blocks += count; x.blocks >= c.cfg.Packing.Enough {

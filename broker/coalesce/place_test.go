@@ -49,9 +49,10 @@ func TestWhenBlocksArePacked(t *testing.T) {
 		allowed = true
 		want("few blocks", 0, 2, 20, 20)
 		want("many, once", 0, 3, 20, 20, 20)
-		time.Sleep(packedForMs * time.Millisecond)
+		time.Sleep(countedForMs * time.Millisecond)
 		want("many, long after", 0, 3, 20, 20, 20)
 		want("many again", 1, 0, 20, 20, 20)
+		time.Sleep(2 * countedForMs * time.Millisecond)
 		want("few, soon after", 1, 0, 20)
 		want("a large one between", 3, 0, 20, packBytes, 20)
 		time.Sleep(packedForMs * time.Millisecond)
