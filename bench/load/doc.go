@@ -28,6 +28,8 @@ type Batch struct {
 	// Encoded is what a Putter made of the records, for the next time that they are put:
 	// the source takes it away when it changes them.
 	Encoded any
+	// Stamped records are changed before they are put again.
+	Stamped bool
 }
 
 // NewBatch is a batch of these records.
@@ -44,6 +46,12 @@ type Putter interface {
 	// Put returns when what could be stored is durable. There is a result for every record,
 	// in order, or none and an error that is that of all. Nothing is tried twice.
 	Put(ctx context.Context, b *Batch) ([]client.PutResult, error)
+}
+
+// Preparer is a Putter that can do a part of its work before a put is due.
+type Preparer interface {
+	// Prepare sets b.Encoded.
+	Prepare(b *Batch)
 }
 
 // Source makes what is put.

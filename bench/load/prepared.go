@@ -78,7 +78,7 @@ func (p *Prepared) Next(caller int, due time.Time) *Batch {
 	b := mine[p.next[caller]%len(mine)]
 	p.next[caller]++
 	if p.stamped {
-		b.Encoded = nil
+		b.Encoded, b.Stamped = nil, true
 		for i := range b.Records {
 			stamp(b.Records[i].Data, due)
 		}

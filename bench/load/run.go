@@ -15,7 +15,8 @@ import (
 // Config is a load.
 type Config struct {
 	Putter   Putter
-	Sender   Sender // instead of a Putter
+	Sender   Sender   // instead of a Putter
+	Preparer Preparer // may be nil. With a rate, it gets each batch shortly before that is due
 	Source   Source
 	Recorder Recorder
 
@@ -32,6 +33,9 @@ const (
 	// wakingLate is how late a timer may ring on an idle machine. So much is not held against
 	// the target if the caller was waiting for the time.
 	wakingLate = time.Millisecond
+
+	// preparedAhead is time enough to encode and sign a batch. What takes longer is held against the target.
+	preparedAhead = 5 * time.Millisecond
 
 	// longestPause bounds how long a caller without a rate rests after a call that failed.
 	longestPause = 50 * time.Millisecond
@@ -107,22 +111,32 @@ func (r *run) end(ctx context.Context) (at time.Time, known bool) {
 
 // atRate takes the next call that is due, waits for its time, and puts.
 func (r *run) atRate(ctx context.Context, caller int) {
+	var ahead time.Duration
+	if r.Preparer != nil {
+		ahead = preparedAhead
+	}
 	for {
 		n := r.next.Add(1) - 1
 		due := r.due(n)
-		woken := r.wait(ctx, due)
-		now := time.Now()
-		if end, known := r.end(ctx); known && !now.Before(end) {
+		woken := r.wait(ctx, due.Add(-ahead))
+		if end, known := r.end(ctx); known && !(time.Now().Before(end) && due.Before(end)) {
 			if due.Before(end) {
 				r.Recorder.Missed(end, end.Sub(due), 1, int64(r.Batch))
 			}
 			return
 		}
+		late := time.Since(due)
+		b := r.Source.Next(caller, due)
+		if r.Preparer != nil {
+			r.Preparer.Prepare(b)
+			woken = sleep(context.WithoutCancel(ctx), time.Until(due))
+			late = time.Since(due)
+		}
 		since := due
 		if woken {
-			since = due.Add(min(now.Sub(due), wakingLate))
+			since = due.Add(min(late, wakingLate))
 		}
-		r.put(ctx, caller, due, since)
+		r.put(ctx, caller, b, since)
 	}
 }
 
@@ -183,19 +197,16 @@ func (r *run) atWill(ctx context.Context, caller int) {
 		if end, known := r.end(ctx); known && !now.Before(end) {
 			return
 		}
-		if err := r.put(ctx, caller, now, now); err != nil {
+		b := r.Source.Next(caller, now) // to make it is the caller's own time
+		if err := r.put(ctx, caller, b, time.Now()); err != nil {
 			sleep(ctx, rand.N(longestPause)) // who is refused at once would only ask more often
 		}
 	}
 }
 
-func (r *run) put(ctx context.Context, caller int, due, since time.Time) error {
-	b := r.Source.Next(caller, due)
+func (r *run) put(ctx context.Context, caller int, b *Batch, since time.Time) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Timeout)
 	defer cancel()
-	if r.Pace.Rate == 0 {
-		since = time.Now() // to make the batch is the caller's own time
-	}
 	c := Call{Caller: caller, Batch: b}
 	c.Results, c.Err = r.Putter.Put(ctx, b)
 	return r.ended(&c, since)

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -97,6 +98,26 @@ func TestLatencyCountsFromWhenItWasDue(t *testing.T) {
 			if l.latencies[i] != want[i] {
 				t.Errorf("put %d took %v, want %v", i, l.latencies[i], want[i])
 			}
+		}
+	})
+}
+
+// preparing takes its time for each batch.
+type preparing []time.Duration
+
+func (p *preparing) Prepare(*Batch) {
+	time.Sleep((*p)[0])
+	*p = (*p)[1:]
+}
+
+// To prepare a batch is no part of its latency, unless that goes on when it is due.
+func TestBatchesArePreparedAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := run1(t, t.Context(), func(int) time.Duration { return ms }, Config{
+			Preparer: &preparing{0, 3 * ms, preparedAhead + 2*ms, 3 * ms}, Callers: 1, Pace: Pace{Rate: 50}, Duration: 80 * ms,
+		})
+		if want := []time.Duration{ms, ms, 3 * ms, ms}; !slices.Equal(l.latencies, want) || len(l.missed) != 0 {
+			t.Errorf("%v, %d missed; want %v", l.latencies, len(l.missed), want)
 		}
 	})
 }

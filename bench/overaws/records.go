@@ -19,25 +19,29 @@ type putter struct {
 
 // Prepare encodes and signs a batch.
 func (p putter) Prepare(b *load.Batch) {
-	r := p.request(p.codec.putBody(nil, p.stream, b.Records, b.Bytes))
+	r := p.encode(b)
 	_ = p.sign(context.Background(), r) // the put will tell
 	b.Encoded = r
+}
+
+func (p putter) encode(b *load.Batch) *request {
+	var room []byte
+	if used, ok := p.bodies.Get().(*request); ok {
+		room = used.body
+	}
+	return p.request(p.codec.putBody(room, p.stream, b.Records, b.Bytes))
 }
 
 func (p putter) Put(ctx context.Context, b *load.Batch) ([]client.PutResult, error) {
 	r, prepared := b.Encoded.(*request)
 	if !prepared {
-		var room []byte
-		if used, ok := p.bodies.Get().(*request); ok {
-			room = used.body
-		}
-		r = p.request(p.codec.putBody(room, p.stream, b.Records, b.Bytes))
+		r = p.encode(b)
 	}
 	body, err := p.call(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	if !prepared { // after an error it may still be read
+	if !prepared || b.Stamped { // after an error it may still be read
 		p.bodies.Put(r)
 	}
 	return p.codec.putResults(body, len(b.Records))

@@ -17,7 +17,7 @@ func (r *Run) produce(ctx context.Context) error {
 		if r.cfg.Producer != nil {
 			return r.throughProducer(ctx, source)
 		}
-		if p, ok := r.cfg.Service.Putter(r.stream).(preparer); ok {
+		if p, ok := r.cfg.Service.Putter(r.stream).(load.Preparer); ok {
 			source.Each(p.Prepare)
 		}
 		return r.measure(func() error { return r.puts(ctx, source, putting{r.put}) })
@@ -41,9 +41,6 @@ func (r *Run) throughProducer(ctx context.Context, source load.Source) error {
 	return errors.Join(err, leave(ctx))
 }
 
-// preparer is a Putter that can do a part of its work before the load begins.
-type preparer interface{ Prepare(b *load.Batch) }
-
 func (r *Run) prepare(stamped bool) *load.Prepared {
 	r.say("making records")
 	return load.Prepare(r.cfg.Callers, r.cfg.Batch, r.cfg.Keys, r.cfg.Sizes, stamped, rand.Uint64())
@@ -51,10 +48,14 @@ func (r *Run) prepare(stamped bool) *load.Prepared {
 
 // puts puts until the time is over.
 func (r *Run) puts(ctx context.Context, source load.Source, recorder load.Recorder) error {
-	return load.Run(ctx, load.Config{
+	return load.Run(ctx, r.loadOf(source, recorder))
+}
+
+func (r *Run) loadOf(source load.Source, recorder load.Recorder) load.Config {
+	return load.Config{
 		Putter: r.cfg.Service.Putter(r.stream), Source: source, Recorder: recorder,
 		Callers: r.cfg.Callers, Batch: r.cfg.Batch, Pace: r.cfg.Pace, Duration: r.cfg.Duration,
-	})
+	}
 }
 
 // putting counts puts.
