@@ -109,3 +109,9 @@ func (p Pack) Block(i int) (Block, error) {
 	}
 	return block, err
 }
+
+// CheckedBlock is Block for one that has passed it already: the checksum is not made again.
+func (p Pack) CheckedBlock(i int) (Block, error) {
+	b := p.blocks[p.end(i-1):p.end(i):p.end(i)]
+	return parseBody(b, b[:len(b)-blockSumSize])
+}

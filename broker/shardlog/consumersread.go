@@ -91,9 +91,12 @@ const (
 
 // Lag tells what a shard has from a position on that arrived at or after floorMs.
 func (m *Machine) Lag(id stream.ShardID, next stream.Position, floorMs int64) (Lag, error) {
-	s, _ := m.Shard(id)
 	blocks, after, err := m.readWithin(id, limit{from: next, floorMs: floorMs, records: allRows, bytes: lagBytes, packs: lagPacks})
 	if err != nil || len(blocks) == 0 {
+		return Lag{}, err
+	}
+	s, open, err := m.readable(id)
+	if err != nil {
 		return Lag{}, err
 	}
 	first := max(blocks[0].Header().First, next)
@@ -102,6 +105,10 @@ func (m *Machine) Lag(id stream.ShardID, next stream.Position, floorMs int64) (L
 		lag.Records += uint64(b.Header().Count)
 	}
 	if after > s.LastPosition {
+		return lag, nil
+	}
+	if rest := between(open.packs, after-1, s.LastPosition); len(rest) > 0 && after > open.first {
+		lag.Records += uint64(rest[len(rest)-1].records - rest[0].records)
 		return lag, nil
 	}
 	before, err := m.recordsBefore(id, first, s.LastPosition)

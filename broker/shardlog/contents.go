@@ -77,8 +77,7 @@ func (m *Machine) dropContents(b *storage.Batch, class uint8) {
 // latestRun is the last run of a shard in a segment, as far as contents have told.
 type latestRun struct {
 	run
-	records uint64
-	last    stream.Position
+	last stream.Position
 }
 
 // restoreContents takes up the open runs of a segment. The row of a shard is at least as new
@@ -95,8 +94,7 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 			x = &latestRun{run: run{first: h.First, segment: in, firstArrivalMs: h.ArrivedMs}}
 			latest[s] = x
 		}
-		x.packs = append(x.packs, pack)
-		x.records += uint64(h.Count)
+		x.add(pack, h)
 		x.last = h.First + stream.Position(h.Count) - 1
 		if x.last > s.LastPosition {
 			s.count(h)
@@ -109,8 +107,8 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 	}
 	for s, x := range latest {
 		if x.last == s.LastPosition {
-			x.before = s.Records - x.records
-			s.open = x.run
+			x.before = s.Records - uint64(x.packs[len(x.packs)-1].records)
+			s.open, s.opensAfter = x.run, x.first-1
 		}
 	}
 	return nil

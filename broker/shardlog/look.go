@@ -21,14 +21,22 @@ type Run struct {
 func (m *Machine) Run(id stream.ShardID, first stream.Position, value []byte) (Run, error) {
 	x, err := decodeRun(first, value)
 	if err != nil || !isPacked(x.segment.Class) || x.packs != nil {
-		return Run{first, x.segment, x.packs}, err
+		return x.exported(), err
 	}
 	_, open, err := m.readable(id)
 	if err != nil { // nobody reads it any more
 		return Run{First: first, Segment: x.segment}, nil
 	}
 	x.packs, err = openPacks(x, open)
-	return Run{first, x.segment, x.packs}, err
+	return x.exported(), err
+}
+
+func (x run) exported() Run {
+	r := Run{First: x.first, Segment: x.segment}
+	for _, b := range x.packs {
+		r.Packs = append(r.Packs, b.at)
+	}
+	return r
 }
 
 // EachBlock checks a row of a segment and tells its blocks, each with the key that it has or

@@ -61,6 +61,9 @@ func (m *model) check(t *rapid.T, r *replica) {
 		if wanted := want.from(stream.Position(from), floor); !slices.Equal(all, wanted) {
 			t.Fatalf("shard %v from %d floor %d: read %v, want %v", id, from, floor, all, wanted)
 		}
+		if lag, err := r.m.Lag(id, stream.Position(from), floor); err != nil || lag.Records < uint64(len(all)) || lag.Records > state.Records {
+			t.Fatalf("shard %v from %d floor %d: the lag is %+v with %d records to come: %v", id, from, floor, lag, len(all), err)
+		}
 		p, err := r.m.SeekTime(id, floor)
 		wanted := want.state.LastPosition + 1
 		if all := want.from(0, floor); len(all) > 0 {

@@ -53,6 +53,22 @@ func (t *Tip) Full(class uint8) bool {
 	return seg.Bytes >= fullBytes(class, t.SegmentBytes) || isPacked(class) && seg.Blocks >= maxPackedBlocks
 }
 
+// inPack is a block of a run. The row of a closed run has only at; the rest is 0 then.
+type inPack struct {
+	at      stream.Position // where its pack begins
+	end     uint32          // behind the block's last position, from at on
+	records uint32          // of the run, up to there
+}
+
+// add appends a block of the pack at a position.
+func (x *run) add(pack stream.Position, h stream.BlockHeader) {
+	b := inPack{at: pack, end: uint32(h.First-pack) + h.Count, records: h.Count}
+	if n := len(x.packs); n > 0 {
+		b.records += x.packs[n-1].records
+	}
+	x.packs = append(x.packs, b)
+}
+
 // applyPack takes the blocks of a pack, and tells whether it took any. Those that it
 // refuses stay in it, and no run leads to them.
 func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte) (taken bool, err error) {
@@ -102,9 +118,9 @@ func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stre
 		if err != nil {
 			return false, err
 		}
-		s.open = x
+		s.open, s.opensAfter = x, s.LastPosition
 	}
-	s.open.packs = append(s.open.packs, pack)
+	s.open.add(pack, h)
 	m.count(s, seg, block)
 	m.contents[seg.Class].add(s.ID, h, pack, begins)
 	return begins, nil

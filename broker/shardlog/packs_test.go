@@ -120,6 +120,49 @@ func TestPacksGoWithTheirLastShard(t *testing.T) {
 	}
 }
 
+// TestTailOfAColdShard: its last block has left the tail cache when the next comes. Who has
+// read that one does not get it from the store, to throw it away.
+func TestTailOfAColdShard(t *testing.T) {
+	r, at := newReplica(t, 1<<20), Stamp{1, 1000}
+	r.opened(at, spec(0, 24), spec(1, 24))
+	for round := range 3 {
+		r.putPack(at, id(0), id(1))
+		s, _ := r.m.Shard(id(1))
+		if r.putPack(at, id(0)); round == 2 {
+			r.put(at, id(1), texts("alone", 1)) // the next begins a run
+			s, _ = r.m.Shard(id(1))
+			r.putPack(at, id(0))
+		}
+		r.cache.DropGroup(1)
+		r.putPack(at, id(0), id(1))
+		r.m.store = nil
+		blocks, _, err := r.m.Read(id(1), s.LastPosition+1, 0, 10, 1<<20)
+		if r.m.store = r.store; len(blocks) != 1 || err != nil {
+			t.Fatalf("%d blocks, %v", len(blocks), err)
+		}
+	}
+}
+
+func TestLagInAnOpenRunIsExact(t *testing.T) {
+	r, at := newReplica(t, 0), Stamp{1, 1000}
+	r.opened(at, spec(0, 24), spec(1, 24))
+	r.put(at, id(1), texts("alone", 2))
+	for i := range 20 {
+		r.do(at, Append{}, pack(r.m, at.Ms, texts("p", 1+i%3), id(0), id(1)))
+	}
+	for range 2 {
+		all := r.readAll(id(1), 0, 0, 100)
+		for i := 2; i < len(all); i++ {
+			for _, next := range []stream.Position{all[i].position, all[i-1].position + 1} {
+				if lag, err := r.m.Lag(id(1), next, 0); lag.Records != uint64(len(all)-i) || err != nil {
+					t.Fatalf("%d records are behind position %d: %+v, %v", len(all)-i, next, lag, err)
+				}
+			}
+		}
+		r.start()
+	}
+}
+
 // TestWholePurge leaves no run that leads to blocks that are gone, and tidies up after one that was not whole.
 func TestWholePurge(t *testing.T) {
 	for _, c := range []struct {
@@ -218,7 +261,7 @@ func TestRowsOfPacks(t *testing.T) {
 	var c contents
 	c.add(id(3), stream.BlockHeader{First: 7, ArrivedMs: 9, Count: 2, Bytes: 5}, 7, true)
 	c.add(id(4), stream.BlockHeader{First: 10, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
-	closed := run{first: 7, segment: SegmentID{4, 2}, firstArrivalMs: 9, before: 1, packs: []stream.Position{6, 10, 20}}
+	closed := run{first: 7, segment: SegmentID{4, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{at: 6}, {at: 10}, {at: 20}}}
 	group := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7}, livedMs: 9}
 	for want, got := range map[string][]byte{
 		"010709" + "070301000205" + "070402030106":             c.row,

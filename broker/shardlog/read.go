@@ -62,7 +62,7 @@ func (m *Machine) readable(id stream.ShardID) (state ShardState, open openRun, e
 
 // read asks the tail cache, and then the store, for a shard that has something to give.
 func (m *Machine) read(id stream.ShardID, l limit) (blocks []stream.Block, err error) {
-	if l.open.first > 0 && l.from >= l.open.first {
+	if l.open.first > 0 && l.from > l.open.after {
 		blocks, err = m.readTail(id, l)
 	} else {
 		blocks, _ = m.cache.Read(m.group, id, l.from, l.last, l.floorMs, l.records, l.bytes)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"sort"
 
 	"github.com/runnel-io/runnel/storage"
@@ -59,7 +58,7 @@ func (m *Machine) readPacked(id stream.ShardID, x run, l *limit, blocks []stream
 
 // openPacks are the packs of a run whose row lists none. It is open, so it was the shard's
 // last when open was published.
-func openPacks(x run, open openRun) ([]stream.Position, error) {
+func openPacks(x run, open openRun) ([]inPack, error) {
 	if open.first != x.first {
 		return nil, fmt.Errorf("the run at position %d in %s lists no packs", x.first, x.segment)
 	}
@@ -67,18 +66,15 @@ func openPacks(x run, open openRun) ([]stream.Position, error) {
 }
 
 func (r *packReader) read(l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	firsts := r.run.packs
-	published, _ := slices.BinarySearch(firsts, l.last+1)
-	behind, _ := slices.BinarySearch(firsts[:published], l.from+1) // the one before these may hold from
-	for firsts = firsts[max(behind-1, 0):published]; len(firsts) > 0; {
-		block, err := r.load(firsts[0])
+	for packs := between(r.run.packs, l.from, l.last); len(packs) > 0; {
+		block, err := r.load(packs[0].at)
 		if err != nil {
 			return blocks, false, err
 		}
-		firsts = firsts[1:]
+		packs = packs[1:]
 		switch {
 		case block.Header().ArrivedMs < l.floorMs:
-			if firsts, err = r.skipTo(firsts, l.floorMs); err != nil {
+			if packs, err = r.skipTo(packs, l.floorMs); err != nil {
 				return blocks, false, err
 			}
 		case block.Last() >= l.from:
@@ -92,23 +88,33 @@ func (r *packReader) read(l *limit, blocks []stream.Block) (_ []stream.Block, fu
 	return blocks, false, nil
 }
 
+// between are the blocks that may hold records from one position to another.
+func between(packs []inPack, from, last stream.Position) []inPack {
+	packs = packs[:sort.Search(len(packs), func(i int) bool { return packs[i].at > last })]
+	i := sort.Search(len(packs), func(i int) bool { return packs[i].at > from })
+	if i > 0 && (packs[i-1].end == 0 || from < packs[i-1].at+stream.Position(packs[i-1].end)) {
+		i--
+	}
+	return packs[i:]
+}
+
 // skipTo leaves out the blocks that arrived before ms, by bisection: stamps never decrease.
-func (r *packReader) skipTo(firsts []stream.Position, ms int64) (_ []stream.Position, err error) {
-	i := sort.Search(len(firsts), func(i int) bool {
+func (r *packReader) skipTo(packs []inPack, ms int64) (_ []inPack, err error) {
+	i := sort.Search(len(packs), func(i int) bool {
 		if err != nil {
 			return true
 		}
 		var block stream.Block
-		block, err = r.load(firsts[i])
+		block, err = r.load(packs[i].at)
 		return block.Header().ArrivedMs >= ms
 	})
-	return firsts[i:], err
+	return packs[i:], err
 }
 
 // load gets and checks the shard's block in the pack that begins at a position.
 func (r *packReader) load(first stream.Position) (block stream.Block, err error) {
 	if pack, ok := r.m.cache.Pack(r.m.group, first); ok {
-		block, err = r.unpack(pack, first)
+		block, err = r.unpack(pack, first, stream.Pack.CheckedBlock) // by Apply
 		return block, r.damaged(first, err)
 	}
 	if !r.store {
@@ -121,7 +127,7 @@ func (r *packReader) load(first stream.Position) (block stream.Block, err error)
 	}
 	pack, err := stream.ParsePack(value)
 	if err == nil {
-		block, err = r.unpack(pack, first)
+		block, err = r.unpack(pack, first, stream.Pack.Block)
 	}
 	if err == nil { // the rest of the pack is not kept for it
 		block, err = stream.ParseStoredBlock(bytes.Clone(block.Encoded()))
@@ -152,12 +158,12 @@ func (r *packReader) seek(p stream.Position) (value []byte, err error) {
 	return nil, errTrimmed
 }
 
-func (r *packReader) unpack(pack stream.Pack, first stream.Position) (stream.Block, error) {
+func (r *packReader) unpack(pack stream.Pack, first stream.Position, take func(stream.Pack, int) (stream.Block, error)) (stream.Block, error) {
 	i, ok := pack.Find(r.shard.Index)
 	if !ok {
 		return stream.Block{}, errors.New("its pack does not have it")
 	}
-	block, err := pack.Block(i)
+	block, err := take(pack, i)
 	if at := block.Header().First; err == nil && (at < first || at-first > stream.Position(pack.Size())) { // no record is without a byte
 		err = fmt.Errorf("it begins at position %d", at)
 	}

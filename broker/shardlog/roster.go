@@ -59,7 +59,7 @@ func (r *roster) fetch() {
 		if s != nil {
 			sum += uint64(s.ID.Index) + uint64(s.OpenedMs) + s.Records + s.open.before
 			if n := len(s.open.packs); n > 0 {
-				sum += uint64(s.open.packs[n-1])
+				sum += uint64(s.open.packs[n-1].at)
 			}
 		}
 	}

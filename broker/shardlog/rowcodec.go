@@ -160,8 +160,8 @@ type run struct {
 	segment        SegmentID
 	firstArrivalMs int64
 	before         uint64 // records that the shard had when it began
-	// Where the packs begin that hold its blocks, if they are in packs. The row has them once the run is closed.
-	packs []stream.Position
+	// Its blocks, if they are in packs. The row has them once the run is closed.
+	packs []inPack
 }
 
 func (x run) encode() []byte {
@@ -170,9 +170,9 @@ func (x run) encode() []byte {
 	if x.packs == nil {
 		return dst
 	}
-	dst = putUint(putUint(dst, uint64(x.first-x.packs[0])), len(x.packs)-1)
+	dst = putUint(putUint(dst, uint64(x.first-x.packs[0].at)), len(x.packs)-1)
 	for i := 1; i < len(x.packs); i++ {
-		dst = putUint(dst, uint64(x.packs[i]-x.packs[i-1]))
+		dst = putUint(dst, uint64(x.packs[i].at-x.packs[i-1].at))
 	}
 	return dst
 }
@@ -185,11 +185,11 @@ func decodeRun(first stream.Position, b []byte) (run, error) {
 	x := run{first: first, segment: SegmentID{Class: r.byte(), Segment: r.uint()}, firstArrivalMs: r.int(), before: r.uint()}
 	if isPacked(x.segment.Class) && len(r.b) > 0 {
 		before := r.position()
-		x.packs = make([]stream.Position, 1+r.count(1))
-		x.packs[0], r.bad = first-before, r.bad || before >= first
+		x.packs = make([]inPack, 1+r.count(1))
+		x.packs[0].at, r.bad = first-before, r.bad || before >= first
 		for i := 1; i < len(x.packs); i++ {
-			x.packs[i] = x.packs[i-1] + r.position()
-			r.bad = r.bad || x.packs[i] <= x.packs[i-1]
+			x.packs[i].at = x.packs[i-1].at + r.position()
+			r.bad = r.bad || x.packs[i].at <= x.packs[i-1].at
 		}
 	}
 	return x, r.end("shard-segment row")

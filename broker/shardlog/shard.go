@@ -11,12 +11,13 @@ import (
 
 // shard is one shard: its row as Apply has it, and what readers see of it.
 type shard struct {
-	shardRow        // Apply's
-	open     run    // its last run, while that is in packs and may get more; Apply's, too
-	dirty    bool   // shown when the batch under way is published
-	stale    bool   // its row is written with the entry that is being applied
-	seen     bool   // readers find it
-	movedBy  uint64 // the latest entry that gave it records, as the group counts them
+	shardRow                   // Apply's
+	open       run             // its last run, while that is in packs and may get more; Apply's, too
+	opensAfter stream.Position // it has no record between this position and the open run
+	dirty      bool            // shown when the batch under way is published
+	stale      bool            // its row is written with the entry that is being applied
+	seen       bool            // readers find it
+	movedBy    uint64          // the latest entry that gave it records, as the group counts them
 
 	outRecords, outBytes atomic.Uint64
 
@@ -28,8 +29,8 @@ type shard struct {
 
 // openRun is what readers need of a run that is open; zero if there is none. Apply only appends to packs.
 type openRun struct {
-	first stream.Position
-	packs []stream.Position
+	first, after stream.Position // the shard has no record between them
+	packs        []inPack
 }
 
 func (s *shard) view() ShardState {
@@ -47,7 +48,7 @@ func (s *shard) viewPacked() (ShardState, openRun) {
 
 func (s *shard) publish() {
 	s.dirty = false
-	s.show(&s.ShardState, openRun{s.open.first, s.open.packs})
+	s.show(&s.ShardState, openRun{s.open.first, s.opensAfter, s.open.packs})
 }
 
 // withdraw ends the shard for its readers.
