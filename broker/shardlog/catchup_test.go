@@ -124,6 +124,10 @@ func TestCatchUpOfALeaderThatWas(t *testing.T) {
 				c.elect(n)
 				c.stop(n)
 				c.outrun()
+				// The first entry of this leader may be waiting for n, and would take the block's place.
+				first := c.leader
+				c.must(first.group.Transfer(t.Context(), ""))
+				c.elect(first)
 				c.lose()
 				c.net.Heal()
 				c.start(n, nil)
