@@ -123,7 +123,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Default: "off", Bool: true, Parse: Switch(&d.TrimAfterClockJump),
 	})
 	s.Add(Setting{
-		Name: "pack-from", Usage: "`BLOCKS` a second and group from which a stream of many shards is stored in packs: cheaper to write, slower to replay; 0 is never",
+		Name: "pack-from", Usage: "`BLOCKS` a second and group from which a stream is stored in packs: cheaper to write, small blocks slower to replay. 2 KiB of large ones count as one; 0 is never",
 		Default: "2000", Parse: Int(&d.PackFrom, 0, 1e6),
 	})
 	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), as http://127.0.0.1:4318; without one nothing is traced", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
