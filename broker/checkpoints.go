@@ -141,6 +141,7 @@ type progress struct {
 	shardlog.Checkpoint
 	LagRecords uint64
 	LagMs      int64
+	Closed     bool // the shard, as its data group knows it
 }
 
 // progress tells how far a consumer group has come in shards, in no order.
@@ -173,7 +174,8 @@ func (b Local) progressHere(_ context.Context, c progressCall) ([]progress, erro
 		if err != nil {
 			return nil, stream.Wrap(stream.CodeInternal, err, "read a checkpoint")
 		}
-		out[i].Checkpoint = p
+		s, _ := g.machine.Shard(stream.ShardID{Stream: c.Of.Stream, Index: index})
+		out[i].Checkpoint, out[i].Closed = p, s.Phase == shardlog.Closed
 		if !c.Lag || p.Finished {
 			continue
 		}

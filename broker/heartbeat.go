@@ -173,8 +173,9 @@ func (t *coordination) lease(ctx context.Context, to shardlog.Owner, shards []co
 // groupHere describes a consumer group.
 func (b Local) groupHere(ctx context.Context, c groupCall) (ConsumerGroupState, error) {
 	// A node that has just come back may not know the latest shards, and would call a group
-	// done that has not begun with them. Without a leader of the metadata it tells what it knows.
-	_ = b.freshen(ctx)
+	// done that has not begun with them. Without a leader of the metadata it tells what it knows,
+	// as long as no shard is closed whose children it lacks.
+	stale := b.freshen(ctx)
 	t, err := b.coordinate(ctx, c, nil)
 	if err != nil {
 		return ConsumerGroupState{}, err
@@ -198,6 +199,9 @@ func (b Local) groupHere(ctx context.Context, c groupCall) (ConsumerGroupState, 
 	}
 	slices.SortFunc(known, func(x, y progress) int { return int(x.Shard) - int(y.Shard) })
 	for _, p := range known {
+		if sh, ok := s.Shard(p.Shard); stale != nil && p.Closed && ok && sh.Phase != metadata.Closed {
+			return ConsumerGroupState{}, stale
+		}
 		one := GroupShard{Checkpoint: p.Checkpoint, LagRecords: p.LagRecords, LagMs: p.LagMs}
 		one.Owner, one.Finished = shardlog.Owner{ID: owners[p.Shard]}, p.Finished || done[p.Shard]
 		one.Waiting = !ready[p.Shard] && !one.Finished

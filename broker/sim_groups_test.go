@@ -8,8 +8,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/raftlog/simnet"
+	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -181,4 +186,52 @@ func (r *simRegister) consumed(c *simConsumers, now time.Time) {
 			r.failLocked("record %d was acknowledged at %v, and no member of the group has read it", number, rec.at)
 		}
 	}
+}
+
+// TestGroupIsNotDescribedWithoutChildren: a coordinator that does not reach the leader of the
+// metadata tells what it knows, unless a shard is closed whose children it has not heard of. It
+// would call the group done, though they may have records.
+func TestGroupIsNotDescribedWithoutChildren(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newSimWorld(t, 1, func(fs storage.FS) storage.FS { return fs })
+		defer w.close()
+		w.net.SetWeather(simnet.Weather{MinDelay: time.Millisecond, MaxDelay: time.Millisecond})
+		w.nodes.Store(new(w.ever()[:simVoters]))
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		must(w.form())
+		b, other := w.leading(), w.living()[1].id
+		must(w.newMember(w.rng).turn(w.living()[0].life.Load(), b))
+		must(retry("part the leads", func(ctx context.Context) error {
+			for _, n := range w.living() {
+				at := n.life.Load().broker.Load()
+				if leads, _ := at.metaGroup().Leadership(); leads && n.id != other {
+					return errors.Join(at.metaGroup().Transfer(ctx, other), errNoLeader)
+				}
+				for _, g := range at.groupList() {
+					if leads, _ := g.raft.Leadership(); leads && at != b {
+						return errors.Join(g.raft.Transfer(ctx, b.self()), errNoLeader)
+					}
+				}
+			}
+			return nil
+		}))
+		w.net.Link(b.self(), other, simnet.Refused)
+		w.net.Link(other, b.self(), simnet.Refused)
+		if g, err := b.ConsumerGroup(t.Context(), simConsumed, simGroup); len(g.Shards) != 2 || err != nil {
+			t.Fatalf("while all shards are open: %+v, %v", g, err)
+		}
+		s, _ := b.meta.Stream(simConsumed)
+		sh := s.OpenShards()[0]
+		_, err := b.do(t.Context(), sh.Group, shardlog.CloseShards{Shards: []stream.ShardID{sh.ID}}, false)
+		must(err)
+		c := groupCall{Of: shardlog.ConsumerGroup{Stream: s.ID, Name: simGroup}, Stream: simConsumed}
+		if g, err := b.Local().groupHere(t.Context(), c); !errors.Is(err, errNotFresh) {
+			t.Errorf("with a shard that is closed: %+v, %v", g, err)
+		}
+	})
 }
