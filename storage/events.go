@@ -51,15 +51,18 @@ const (
 	backgroundErrorPause  = 20 * time.Millisecond // times the failures so far
 )
 
-func (e *events) listener() *pebble.EventListener {
+func (e *events) listener(r *rounds) *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: e.backgroundError,
 		DataCorruption:  e.corruption,
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { e.log.Warn("writes wait for the disk", "reason", i.Reason) },
 		WALCreated:      func(pebble.WALCreateInfo) { e.filled.Store(0) }, // with each memtable
 		ManifestCreated: e.store.manifestReplaced,
-		FlushEnd:        func(i pebble.FlushInfo) { e.store.sealManifest(i.Err) },
 		CompactionEnd:   func(i pebble.CompactionInfo) { e.store.sealManifest(i.Err) },
+		FlushEnd: func(i pebble.FlushInfo) {
+			e.store.sealManifest(i.Err)
+			r.flushed(i.InputBytes)
+		},
 	}
 }
 

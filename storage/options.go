@@ -18,6 +18,7 @@ import (
 const reclaimAfter = 30 * time.Second
 
 func (s *Store) options() *pebble.Options {
+	rounds := newRounds(s.cfg.MemtableBytes)
 	o := &pebble.Options{
 		FS:                          s.cfg.FS,
 		Lock:                        s.lock,
@@ -31,12 +32,12 @@ func (s *Store) options() *pebble.Options {
 		L0CompactionThreshold:       4,
 		L0CompactionFileThreshold:   32,
 		L0StopWritesThreshold:       32,
-		LBaseMaxBytes:               1 << 40,
+		LBaseMaxBytes:               s.cfg.MemtableBytes / 4,
 		BytesPerSync:                1 << 20,
 		MaxManifestFileSize:         16 << 20,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		Logger:                      s.events,
-		EventListener:               s.events.listener(),
+		EventListener:               s.events.listener(rounds),
 		DisableAutomaticCompactions: false,
 	}
 	// Blocks come in key order and are hardly ever overwritten, so a table that
@@ -56,6 +57,11 @@ func (s *Store) options() *pebble.Options {
 	o.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, key.TableLimit(start), nil
 	}
+	// Small rows are in no order of time. They stay in the upper levels, where there are few to merge with,
+	// while tables of blocks pass them. Each level costs those a move, so there are few levels.
+	o.Experimental.LevelMultiplier = 100
+	o.Experimental.MultiLevelCompactionHeuristic = pebble.NoMultiLevel{} // it would write what can move
+	o.Experimental.CompactionScheduler = rounds
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	if s.cfg.ReadOnly {
 		o.DisableAutomaticCompactions = true

@@ -131,7 +131,7 @@ func (n *node) metric(ctx context.Context, name string) (float64, error) {
 }
 
 const (
-	drainQuiet    = 5 * time.Second // nothing was written for so long: compactions are done
+	drainQuiet    = 12 * time.Second // nothing was written for so long: compactions, which may wait for 10, are done
 	drainPatience = 10 * time.Minute
 	drainNoise    = 1 << 20 // watermarks and the like
 )
