@@ -16,7 +16,11 @@ type Batch struct {
 }
 
 // NewBatch starts an empty batch. Close it, whether it was committed or not.
-func (s *Store) NewBatch() *Batch { return &Batch{s, s.db.NewBatch()} }
+func (s *Store) NewBatch() *Batch { return &Batch{s, s.db.NewBatch(keepRoom)} }
+
+// keepRoom has the room of a batch used again up to that of a few full entries of a log. Pebble
+// would stop at 1 MiB, which two are just under or over.
+var keepRoom = pebble.WithMaxRetainedSizeBytes(2 << 20)
 
 // The writes below copy key and value. They cannot fail: Pebble returns errors
 // only for indexed batches and for batches that were committed already.
