@@ -19,6 +19,9 @@ const maxUnapplied = 32 << 20
 type backlog struct {
 	*logstore.Log
 	committed, applied func() uint64
+	// fed is up to where the state machine has had entries; nil: nowhere. The library gets these only to send
+	// them, and the transport fills in the data of those that it does send.
+	fed func() uint64
 
 	mu      sync.Mutex
 	entries []stored // in order; those that are applied are dropped when it is asked
@@ -32,6 +35,14 @@ type stored struct {
 }
 
 var _ raft.MonotonicLogStore = (*backlog)(nil)
+
+// GetLog reads an entry, of one that is only sent the outline.
+func (b *backlog) GetLog(index uint64, l *raft.Log) error {
+	if b.fed != nil && index <= b.fed() {
+		return b.Outline(index, l)
+	}
+	return b.Log.GetLog(index, l)
+}
 
 // StoreLog is StoreLogs of one entry.
 func (b *backlog) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Log{l}) }

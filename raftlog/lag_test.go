@@ -2,6 +2,7 @@ package raftlog_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -193,4 +194,50 @@ func transferThatHangs(t *testing.T) {
 	takesOver(ctx, t, a)
 	time.Sleep(10 * time.Second)
 	three.follow(t)
+}
+
+// TestWhoCatchesUpHasEachEntryReadOnce: the library gets 64 entries for each message, of which a few fit into it.
+func TestWhoCatchesUpHasEachEntryReadOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const entries = 100
+		three := startThree(t, 7, raftlog.Truncation{})
+		defer three.close()
+		three.net.Isolate("c", simnet.Refused)
+		put(t, three.groups[0], 0, entries, 1, 300<<10)
+		time.Sleep(time.Minute)
+		store := three.hosts[0].store
+		before := store.Metrics().CacheMisses
+		three.net.Heal()
+		three.follow(t)
+		if read := store.Metrics().CacheMisses - before; read > 4*entries { // a row, and the index of its table
+			t.Errorf("%d blocks were read from tables for %d entries", read, entries)
+		}
+	})
+}
+
+// TestWhoCatchesUpMeetsRowsThatAreGone: it is sent what comes before them, and then a snapshot.
+func TestWhoCatchesUpMeetsRowsThatAreGone(t *testing.T) {
+	for _, gone := range []uint64{0, 1, 20} {
+		t.Run(fmt.Sprint(gone), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				three := startThree(t, 7, raftlog.Truncation{})
+				defer three.close()
+				three.net.Isolate("c", simnet.Refused)
+				put(t, three.groups[0], 0, 1, 0, 0) // the message that waits for it
+				time.Sleep(time.Second)
+				put(t, three.groups[0], 1, 60, 1, 300<<10)
+				b := three.hosts[0].store.NewBatch()
+				b.Delete(rowKey(7, 1+gone, 0))
+				if err := b.Commit(true); err != nil {
+					t.Fatal(err)
+				}
+				b.Close()
+				three.net.Heal()
+				three.follow(t)
+				if _, _, err := three.hosts[2].store.Get(rowKey(7, 1+gone, 0)); !errors.Is(err, storage.ErrNotFound) {
+					t.Errorf("the row that is gone: %v", err)
+				}
+			})
+		})
+	}
 }

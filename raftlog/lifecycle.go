@@ -126,7 +126,7 @@ func (g *Group) shorten() error {
 
 func (g *Group) start() error {
 	var running atomic.Pointer[raft.Raft]
-	g.backlog = &backlog{Log: g.logs, applied: g.settled, committed: func() uint64 {
+	g.backlog = &backlog{Log: g.logs, applied: g.settled, fed: g.fsm.applied, committed: func() uint64 {
 		if r := running.Load(); r != nil {
 			return r.CommitIndex()
 		}
@@ -136,7 +136,7 @@ func (g *Group) start() error {
 	if err != nil {
 		return err
 	}
-	t.leads, t.synced = g.leadsIn, g.logs.Synced
+	t.leads, t.synced, t.fill = g.leadsIn, g.logs.Synced, g.logs.Fill
 	r, err := newRaft(g.raftConfig(), g.fsm, g.backlog, g.snaps, t)
 	if err != nil {
 		if p := g.host.failed.Load(); p != nil {

@@ -20,9 +20,10 @@ type guarded struct {
 	inbox   *inbox
 	closing *sync.Once
 	peers   *progress
-	leads   func(term uint64) bool    // nil: nothing is sent again
-	synced  func(index uint64) uint64 // cuts an index to what is on disk here; nil: all is
-	owed    logstore.Place            // see Host.owed
+	leads   func(term uint64) bool                               // nil: nothing is sent again
+	synced  func(index uint64) uint64                            // cuts an index to what is on disk here; nil: all is
+	fill    func(entries []*raft.Log, mostBytes int) []*raft.Log // see logstore.Log.Fill; nil: all are whole
+	owed    logstore.Place                                       // see Host.owed
 }
 
 var (
@@ -64,11 +65,14 @@ func (g guarded) maySend() error {
 }
 
 // AppendEntries sends as many of the entries as fit into one message, at least
-// one. The library goes on behind the last that is in the request when the call
+// one if it can be read. The library goes on behind the last that is in the request when the call
 // returns, as long as it does not pipeline.
 func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if err := g.maySend(); err != nil {
 		return err
+	}
+	if g.fill != nil {
+		args.Entries = g.fill(args.Entries, maxAppendBytes)
 	}
 	size := 0
 	for i, e := range args.Entries {

@@ -228,7 +228,7 @@ func (f *fileLog) append(logs []*raft.Log) (size int, synced func() error, err e
 	return size, func() error { return nil }, nil
 }
 
-func (f *fileLog) read(index, _ uint64, l *raft.Log, _ bool) error {
+func (f *fileLog) read(index, _ uint64, l *raft.Log, _ int) error {
 	got, err := f.fetch(index)
 	if err != nil {
 		return err

@@ -70,7 +70,7 @@ func boltOutcome(t *testing.T, c Config, where string) error {
 	}
 	for i := l.first; i <= l.last; i++ {
 		var got raft.Log
-		if err := l.back.read(i, 30, &got, false); err != nil {
+		if err := l.back.read(i, 30, &got, whole); err != nil {
 			t.Errorf("%s: entry %d: %v", where, i, err)
 		} else if want := boltEntry(i); got.Term != want.Term || !bytes.Equal(got.Data, want.Data) {
 			t.Errorf("%s: entry %d has changed", where, i)

@@ -88,7 +88,7 @@ func outcome(t *testing.T, fs storage.FS, where string) error {
 	defer l.release()
 	for i := range uint64(damageEntries) {
 		var got raft.Log
-		if err := l.back.read(i+1, 0, &got, false); err != nil {
+		if err := l.back.read(i+1, 0, &got, whole); err != nil {
 			t.Errorf("%s: entry %d is lost: %v", where, i+1, err)
 		} else if want := damageEntry(i + 1); !bytes.Equal(got.Data, want.Data) || got.Term != want.Term {
 			t.Errorf("%s: entry %d has changed", where, i+1)

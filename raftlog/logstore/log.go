@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,7 +63,7 @@ type backend interface {
 	// load tells of every entry, in order, after it has checked it.
 	load(each func(index, term uint64) error) error
 	append(logs []*raft.Log) (bytes int, synced func() error, err error) // durable when synced has returned
-	read(index, applied uint64, l *raft.Log, headerOnly bool) error
+	read(index, applied uint64, l *raft.Log, mostBytes int) error        // a larger entry may come without its data
 	cutPrefix(first, through uint64) error
 	cutSuffix(from, last, applied uint64) error
 	set(name, value []byte, writes uint64) error
@@ -77,6 +76,8 @@ type backend interface {
 type Log struct {
 	cfg  Config
 	back backend
+
+	unfilled atomic.Uint64 // the last entry whose data Fill could not read
 
 	writeMu sync.Mutex // held by everything that writes
 	writes  uint64     // how often term and vote were written
@@ -255,7 +256,7 @@ func (l *Log) Check(applied, term uint64) error {
 	}
 	for index := max(first, applied+1); index <= last && last != 0; index++ {
 		var e raft.Log
-		if err := l.back.read(index, applied, &e, false); err != nil {
+		if err := l.back.read(index, applied, &e, whole); err != nil {
 			return fmt.Errorf("entry that is not applied yet: %w", err)
 		}
 	}
@@ -269,7 +270,7 @@ func (l *Log) agrees(applied, term uint64) error {
 		return nil
 	}
 	var e raft.Log
-	if err := l.back.read(applied, applied, &e, true); err != nil {
+	if err := l.back.read(applied, applied, &e, outline); err != nil {
 		return err
 	}
 	if e.Term != term {
@@ -364,33 +365,6 @@ func (l *Log) FirstIndex() (uint64, error) {
 func (l *Log) LastIndex() (uint64, error) {
 	_, last := l.bounds()
 	return last, nil
-}
-
-// GetLog reads an entry, or returns raft.ErrLogNotFound. Before Run entries
-// come without data, but for configurations: nothing else is asked then.
-func (l *Log) GetLog(index uint64, log *raft.Log) error {
-	first, last := l.bounds()
-	if index < first || last == 0 {
-		return l.before(index, log)
-	}
-	if index > last {
-		return raft.ErrLogNotFound
-	}
-	applied, live := l.cfg.Applied(), l.live.Load()
-	if live && l.recent.get(index, log) {
-		return nil
-	}
-	err := l.back.read(index, applied, log, !live)
-	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
-		return err
-	}
-	if live && errors.Is(err, storage.ErrCorrupt) {
-		l.cfg.OnDamage(err)
-		if index > applied {
-			runtime.Goexit() // see Run
-		}
-	}
-	return err
 }
 
 // StoreLog appends one entry.

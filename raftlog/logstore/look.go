@@ -74,7 +74,7 @@ func (l *Log) pending(applied uint64) int {
 	rows := 0
 	for index := max(l.first, applied+1); index <= l.last && l.last != 0; index++ {
 		var e raft.Log
-		if l.back.read(index, applied, &e, false) != nil || e.Type != raft.LogCommand {
+		if l.back.read(index, applied, &e, whole) != nil || e.Type != raft.LogCommand {
 			continue
 		}
 		if p, err := entry.Parse(e.Data); err == nil {

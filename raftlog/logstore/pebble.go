@@ -95,13 +95,13 @@ func (p *rowLog) append(logs []*raft.Log) (size int, synced func() error, err er
 
 // read puts an entry together. A row may be gone if the entry is applied (it
 // was refused, or trimmed): then the entry is no longer in the log.
-func (p *rowLog) read(index, applied uint64, l *raft.Log, headerOnly bool) error {
+func (p *rowLog) read(index, applied uint64, l *raft.Log, mostBytes int) error {
 	h, err := p.header(index)
 	if err != nil {
 		return err
 	}
 	*l = h.log
-	if !h.rows || headerOnly {
+	if !h.rows || h.size() > mostBytes {
 		return nil
 	}
 	b := entry.NewBuilder(h.size())

@@ -61,7 +61,7 @@ func (l *Log) Ends() (index, term uint64, err error) {
 		return 0, 0, nil
 	}
 	var e raft.Log
-	err = l.back.read(last, last, &e, true)
+	err = l.back.read(last, last, &e, outline)
 	return last, e.Term, err
 }
 
@@ -72,7 +72,7 @@ func (l *Log) TermAt(index uint64) (term uint64, ok bool, err error) {
 		return 0, false, nil
 	}
 	var e raft.Log
-	err = l.back.read(index, index, &e, true)
+	err = l.back.read(index, index, &e, outline)
 	return e.Term, err == nil, err
 }
 
