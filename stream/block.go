@@ -120,12 +120,16 @@ func ParseBlock(b []byte) (Block, error) {
 func ParseStoredBlock(b []byte) (Block, error) {
 	block, err := parse(b)
 	if err == nil && b[1] == formOpened {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes was stored opened", len(b))
+		return Block{}, errStoredOpened(b)
 	}
 	return block, err
 }
 
-func parse(b []byte) (Block, error) {
+func errStoredOpened(b []byte) error {
+	return Errorf(CodeCorrupt, "block of %d bytes was stored opened", len(b))
+}
+
+func parse(b []byte) (block Block, err error) {
 	if len(b) < BlockOverhead {
 		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is cut short", len(b))
 	}
@@ -133,46 +137,51 @@ func parse(b []byte) (Block, error) {
 	if binary.LittleEndian.Uint32(b[len(body):]) != crc32.Checksum(body, castagnoli) {
 		return Block{}, Errorf(CodeCorrupt, "block of %d bytes has a wrong checksum", len(b))
 	}
-	return parseBody(b, body)
+	if err := block.wrap(b); err != nil {
+		return Block{}, err
+	}
+	return block, nil
 }
 
-func parseBody(b, body []byte) (Block, error) {
-	if b[0] != blockVersion || b[1] > formOpened || b[2] != 0 || b[3] != 0 {
-		return Block{}, Errorf(CodeCorrupt, "block of version %d and form %d is unknown", b[0], b[1])
+// wrap checks all of an encoded block but its checksum, and makes b of it. After an error b is of no use.
+func (b *Block) wrap(encoded []byte) error {
+	b.b, b.key = encoded, 0
+	version, form := encoded[0], encoded[1]
+	if version != blockVersion || form > formOpened || encoded[2] != 0 || encoded[3] != 0 {
+		return Errorf(CodeCorrupt, "block of version %d and form %d is unknown", version, form)
 	}
-	h := BlockHeader{
-		Count:     binary.LittleEndian.Uint32(b[4:]),
-		First:     Position(binary.LittleEndian.Uint64(b[8:])),
-		ArrivedMs: int64(binary.LittleEndian.Uint64(b[16:])),
-		Bytes:     binary.LittleEndian.Uint64(b[24:]),
-	}
+	h := &b.header
+	h.Count = binary.LittleEndian.Uint32(encoded[4:])
+	h.First = Position(binary.LittleEndian.Uint64(encoded[8:]))
+	h.ArrivedMs = int64(binary.LittleEndian.Uint64(encoded[16:]))
+	h.Bytes = binary.LittleEndian.Uint64(encoded[24:])
 	if h.First == 0 || h.First >= MaxPosition || uint64(h.Count) > uint64(MaxPosition-h.First) {
-		return Block{}, Errorf(CodeCorrupt, "block of %d records begins at position %d", h.Count, h.First)
+		return Errorf(CodeCorrupt, "block of %d records begins at position %d", h.Count, h.First)
 	}
 	if h.ArrivedMs < 0 {
-		return Block{}, Errorf(CodeCorrupt, "block arrived at %d", h.ArrivedMs)
+		return Errorf(CodeCorrupt, "block arrived at %d", h.ArrivedMs)
 	}
-	if b[1] == formSealed {
-		return parseSealed(b, body, h)
+	if form == formSealed {
+		return b.checkSealed()
 	}
-	return parsePlain(b, body, h)
+	return b.checkPlain()
 }
 
-func parsePlain(b, body []byte, h BlockHeader) (Block, error) {
-	rest := uint64(len(body) - blockHeaderSize)
-	table := uint64(h.Count) * blockEntrySize
+func (b *Block) checkPlain() error {
+	h := &b.header
+	table, rest := uint64(h.Count)*blockEntrySize, uint64(len(b.b)-BlockOverhead)
 	if h.Count == 0 || table > rest || rest-table != h.Bytes {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes says %d records of %d bytes", len(b), h.Count, h.Bytes)
+		return Errorf(CodeCorrupt, "block of %d bytes says %d records of %d bytes", len(b.b), h.Count, h.Bytes)
 	}
 	var sum uint64
 	for i := range int(h.Count) {
-		key, data := entry(b, i)
+		key, data := entry(b.b, i)
 		sum += uint64(key) + uint64(data)
 	}
 	if sum != h.Bytes {
-		return Block{}, Errorf(CodeCorrupt, "block's records have %d bytes, not %d", sum, h.Bytes)
+		return Errorf(CodeCorrupt, "block's records have %d bytes, not %d", sum, h.Bytes)
 	}
-	return Block{header: h, b: b}, nil
+	return nil
 }
 
 func entry(b []byte, i int) (key, data int) {

@@ -93,6 +93,8 @@ func (p Pack) end(i int) uint64 {
 	return uint64(binary.LittleEndian.Uint32(p.table[i*PackBlockOverhead+4:]))
 }
 
+func (p Pack) sum(i int) uint32 { return binary.LittleEndian.Uint32(p.table[i*PackBlockOverhead+8:]) }
+
 // Find tells the place of a shard's block.
 func (p Pack) Find(shard uint32) (i int, ok bool) {
 	i = sort.Search(p.Len(), func(i int) bool { return p.Shard(i) >= shard })
@@ -104,14 +106,40 @@ func (p Pack) Find(shard uint32) (i int, ok bool) {
 func (p Pack) Block(i int) (Block, error) {
 	b := p.blocks[p.end(i-1):p.end(i):p.end(i)]
 	block, err := ParseStoredBlock(b)
-	if err == nil && binary.LittleEndian.Uint32(b[len(b)-blockSumSize:]) != binary.LittleEndian.Uint32(p.table[i*PackBlockOverhead+8:]) {
+	if err == nil && binary.LittleEndian.Uint32(b[len(b)-blockSumSize:]) != p.sum(i) {
 		return Block{}, Errorf(CodeCorrupt, "block of %d bytes has another checksum than its pack says", len(b))
 	}
 	return block, err
 }
 
-// CheckedBlock is Block for one that has passed it already: the checksum is not made again.
-func (p Pack) CheckedBlock(i int) (Block, error) {
-	b := p.blocks[p.end(i-1):p.end(i):p.end(i)]
-	return parseBody(b, b[:len(b)-blockSumSize])
+// Check makes the checksums of all blocks. It goes through memory from one end to the other, which is
+// faster than Block for each.
+func (p Pack) Check() error {
+	for i := range p.Len() {
+		b := p.blocks[p.end(i-1):p.end(i)]
+		body := b[:len(b)-blockSumSize]
+		if crc32.Checksum(body, castagnoli) != p.sum(i) || binary.LittleEndian.Uint32(b[len(body):]) != p.sum(i) {
+			return Errorf(CodeCorrupt, "block %d of a pack has a wrong checksum", i)
+		}
+	}
+	return nil
+}
+
+// CheckedBlock is Block for one that has passed it or Check: the checksum is not made again.
+func (p Pack) CheckedBlock(i int) (block Block, err error) {
+	if err := p.WrapChecked(&block, i); err != nil {
+		return Block{}, err
+	}
+	return block, nil
+}
+
+// WrapChecked is CheckedBlock for who goes through many: to copy a Block costs as much as to make it.
+// After an error it is of no use.
+func (p *Pack) WrapChecked(block *Block, i int) error {
+	end := p.end(i)
+	b := p.blocks[p.end(i-1):end:end]
+	if b[1] == formOpened {
+		return errStoredOpened(b)
+	}
+	return block.wrap(b)
 }

@@ -185,20 +185,23 @@ func (k *DataKey) Open(b Block, shard ShardID) (Block, error) {
 	if err != nil {
 		return Block{}, Errorf(CodeCorrupt, "sealed block at position %d has been changed", b.header.First)
 	}
-	opened, err := parseBody(binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli)), out)
+	var opened Block
+	if err := opened.wrap(binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))); err != nil {
+		return Block{}, err
+	}
 	opened.key = k.number
-	return opened, err
+	return opened, nil
 }
 
-// parseSealed checks what can be checked without a key.
-func parseSealed(b, body []byte, h BlockHeader) (Block, error) {
-	table, rest := uint64(h.Count)*blockEntrySize, uint64(max(len(body)-sealedHeaderSize-tagSize, 0))
+// checkSealed checks what can be checked without a key, and notes its number.
+func (b *Block) checkSealed() error {
+	h := &b.header
+	table, rest := uint64(h.Count)*blockEntrySize, uint64(max(len(b.b)-blockSumSize-sealedHeaderSize-tagSize, 0))
 	if h.Count == 0 || table > rest || rest-table != h.Bytes {
-		return Block{}, Errorf(CodeCorrupt, "sealed block of %d bytes says %d records of %d bytes", len(b), h.Count, h.Bytes)
+		return Errorf(CodeCorrupt, "sealed block of %d bytes says %d records of %d bytes", len(b.b), h.Count, h.Bytes)
 	}
-	number := binary.LittleEndian.Uint32(b[32:])
-	if number == 0 {
-		return Block{}, Errorf(CodeCorrupt, "sealed block names no key")
+	if b.key = binary.LittleEndian.Uint32(b.b[32:]); b.key == 0 {
+		return Errorf(CodeCorrupt, "sealed block names no key")
 	}
-	return Block{header: h, b: b, key: number}, nil
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -13,6 +14,9 @@ import (
 
 // segmentSlack is by how much one entry may overfill a segment.
 const segmentSlack = 12 << 20
+
+// packEnd is about as long as the table of a pack of small blocks, which is read first.
+const packEnd = 256
 
 // appending is an Append that is being applied.
 type appending struct {
@@ -35,6 +39,10 @@ type appending struct {
 func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, once []OncePart, refusal error) (any, error) {
 	a := appending{b: b, at: at, once: once, refusal: refusal}
 	for i, r := range rows {
+		if i+1 < len(rows) {
+			next := rows[i+1].Value
+			prefetch.Slice(next[max(0, len(next)-packEnd):])
+		}
 		k, err := m.parseKey(r.Key)
 		if err != nil {
 			return nil, err
@@ -44,7 +52,7 @@ func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, on
 		}
 		var taken bool
 		if k.IsPack() {
-			taken, err = m.applyPack(&a, k, r.Value)
+			taken, err = m.applyPack(&a, k, r.Value, len(rows)-i)
 		} else {
 			taken, err = m.applyBlock(&a, k, r.Value, len(rows)-i)
 		}
@@ -99,7 +107,7 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 		return false, fmt.Errorf("block of %s at position %d: %w", k.Shard.Name(), k.First, err)
 	}
 	s := m.shards[k.Shard]
-	seg, err := m.admit(a, k, s, block)
+	seg, err := m.admit(a, &k, s, &block)
 	if seg == nil {
 		return false, err
 	}
@@ -111,8 +119,8 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 	if a.tail.Items == nil {
 		a.tail.Items = make([]tailcache.Item, 0, left)
 	}
-	a.tail.Items = append(a.tail.Items, tailcache.Item{Shard: s.ID, Block: block, Before: s.LastPosition})
-	m.count(s, seg, block)
+	a.tail.Items = append(a.tail.Items, tailcache.Item{Shard: k.Shard, Block: block, Before: s.LastPosition})
+	m.count(s, seg, &block)
 	m.move(s)
 	return true, nil
 }
@@ -120,7 +128,7 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 // admit holds the next block of the entry against its key, the command and its shard, which is
 // nil if there is none. It tells the segment that takes it, or notes why none does. The
 // error is for what must halt the group.
-func (m *Machine) admit(a *appending, k key.BlockKey, s *shard, block stream.Block) (*segment, error) {
+func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.Block) (*segment, error) {
 	parts := partsOf(&a.once, a.blocks)
 	if err := m.check(k, block, a.at, parts); err != nil {
 		return nil, err
@@ -148,7 +156,7 @@ func (m *Machine) admit(a *appending, k key.BlockKey, s *shard, block stream.Blo
 }
 
 // check finds what no leader would propose.
-func (m *Machine) check(k key.BlockKey, block stream.Block, at Stamp, parts []OncePart) error {
+func (m *Machine) check(k *key.BlockKey, block *stream.Block, at Stamp, parts []OncePart) error {
 	h := block.Header()
 	switch {
 	case k.First < m.state.next && !planted.On(planted.ReusePosition):
@@ -165,11 +173,15 @@ func (m *Machine) check(k key.BlockKey, block stream.Block, at Stamp, parts []On
 }
 
 // refuses tells why a shard does not take a block, nil if it does.
-func refuses(s *shard, k key.BlockKey, block stream.Block, at Stamp) error {
+func refuses(s *shard, k *key.BlockKey, block *stream.Block, at Stamp) error {
 	if s == nil {
 		return errUnknownShard(k.Shard)
 	}
-	if why := errNotTaken(&s.ShardState, block.KeyNumber()); why != nil {
+	of := blockKind{keyNumber: block.KeyNumber(), class: k.Class, known: true}
+	if s.takes == of {
+		return nil
+	}
+	if why := errNotTaken(&s.ShardLife, of.keyNumber); why != nil {
 		return why
 	}
 	if at.Ms < s.ArrivalFloorMs {
@@ -178,12 +190,13 @@ func refuses(s *shard, k key.BlockKey, block stream.Block, at Stamp) error {
 	if class := s.Class(); k.Class != class && k.Class != Packed(class) {
 		return stream.Errorf(stream.CodeUnavailable, "the retention class of shard %s has changed", s.ID.Name())
 	}
+	s.takes = of
 	return nil
 }
 
 // segmentFor finds the segment that the leader chose: the current one of the
 // class, or the next.
-func (m *Machine) segmentFor(b *storage.Batch, k key.BlockKey) (*segment, error) {
+func (m *Machine) segmentFor(b *storage.Batch, k *key.BlockKey) (*segment, error) {
 	id := SegmentID{Class: k.Class, Segment: k.Segment}
 	current := m.state.current[k.Class]
 	seg := m.filling[k.Class]
@@ -242,14 +255,17 @@ func (m *Machine) writeRuns(b *storage.Batch) {
 	m.batch.runs = m.batch.runs[:0]
 }
 
-func (m *Machine) count(s *shard, seg *segment, block stream.Block) {
+func (m *Machine) count(s *shard, seg *segment, block *stream.Block) {
 	h := block.Header()
-	if s.FirstPosition == 0 {
+	if s.LastPosition == 0 {
 		s.FirstPosition = h.First
 		m.touch(s)
 	}
 	s.count(h)
-	m.show(s)
+	if !s.counted {
+		s.counted = true
+		m.batch.counted = append(m.batch.counted, s)
+	}
 
 	if seg.Blocks == 0 {
 		seg.FirstPosition, seg.FirstArrivalMs = h.First, h.ArrivedMs
@@ -260,7 +276,7 @@ func (m *Machine) count(s *shard, seg *segment, block stream.Block) {
 	m.touchSegment(seg)
 }
 
-func (s *ShardState) count(h stream.BlockHeader) {
+func (s *ShardTally) count(h stream.BlockHeader) {
 	s.LastPosition = h.First + stream.Position(h.Count) - 1
 	s.LastArrivalMs = h.ArrivedMs
 	s.Records += uint64(h.Count)

@@ -68,6 +68,10 @@ var errStale = stream.Errorf(stream.CodeUnavailable, "leadership changed; nothin
 var errTimeWentBack = stream.Errorf(stream.CodeUnavailable, "the leader's time went back; nothing was stored")
 
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
+	switch c.(type) {
+	case CloseShards, SetRetention, SetSealing, DeleteShards:
+		m.batch.commanded = true
+	}
 	switch c := c.(type) {
 	case consumerCommand:
 		return c.apply(m, b)
@@ -123,7 +127,7 @@ func (m *Machine) fold(e raftlog.Committed) {
 func (m *Machine) writeShards(b *storage.Batch) {
 	for _, s := range m.batch.stale {
 		if m.shards[s.ID] == s {
-			b.Set(key.Shard(m.group, s.ID), s.encode())
+			b.Set(key.Shard(m.group, s.ID), s.row().encode())
 		}
 		s.stale = false
 	}
@@ -145,6 +149,7 @@ func (m *Machine) writeState(b *storage.Batch) {
 
 // touch marks a shard whose row is written with the entry.
 func (m *Machine) touch(s *shard) {
+	s.takes = blockKind{}
 	m.show(s)
 	if !s.stale {
 		s.stale = true

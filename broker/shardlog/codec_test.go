@@ -74,11 +74,10 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 }
 
 func sampleRows() map[string][]byte {
-	sh := shardRow{ShardState: ShardState{
+	sh := shardRow{ShardState: ShardState{ShardLife{
 		ShardSpec: ShardSpec{ID: stream.ShardID{Stream: 7, Index: 1}, CreatedSec: 5, ArrivalFloorMs: 6, RetentionHours: 24, Sealing: Sealing{Key: 12}},
-		Phase:     Closed, FloorMs: 1, OpenedMs: 2, ClosedMs: 3, MetaIndex: 4, FirstPosition: 5, LastPosition: 6, EndPosition: 7,
-		LastArrivalMs: 8, Records: 9, Bytes: 10,
-	}, last: SegmentID{Class: 2, Segment: 11}}
+		Phase:     Closed, FloorMs: 1, OpenedMs: 2, ClosedMs: 3, MetaIndex: 4, FirstPosition: 5, EndPosition: 7,
+	}, ShardTally{LastPosition: 6, LastArrivalMs: 8, Records: 9, Bytes: 10}}, last: SegmentID{Class: 2, Segment: 11}}
 	group := groupState{next: 1, timeMs: 2, segmentBytes: 3, hash: 0x0102030405060708, entries: 4, current: [classes]uint64{5, 6, 7}, livedMs: 8}
 	waiting := group
 	waiting.current[ClassRead] = 9
@@ -90,7 +89,7 @@ func sampleRows() map[string][]byte {
 		"group that waits for readers": waiting.encode(), "shard that waits for readers": drains.encode(),
 		"shard-segment": run{segment: SegmentID{Class: 2, Segment: 11}, firstArrivalMs: 12, before: 300}.encode(),
 		"segment-shard": encodeRuns([]stream.Position{1, 300}),
-		"moves":         encodeMoves(nil, 300, 2, []*shard{{shardRow: sh}}),
+		"moves":         encodeMoves(nil, 300, 2, []*shard{{standing: &standing{ShardLife: sh.ShardLife, last: sh.last}, ShardTally: sh.ShardTally}}),
 	}
 }
 

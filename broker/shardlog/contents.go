@@ -74,16 +74,10 @@ func (m *Machine) dropContents(b *storage.Batch, class uint8) {
 	m.contents[class].row = m.contents[class].row[:0]
 }
 
-// latestRun is the last run of a shard in a segment, as far as contents have told.
-type latestRun struct {
-	run
-	last stream.Position
-}
-
 // restoreContents takes up the open runs of a segment. The row of a shard is at least as new
 // as the end of its last closed run: all blocks behind it are of the open one.
 func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
-	latest := map[*shard]*latestRun{}
+	latest := map[*shard]*shard{} // each as if it had only its last run, as far as contents have told
 	add := func(id stream.ShardID, h stream.BlockHeader, pack stream.Position, beginsRun bool) {
 		s := m.shards[id]
 		if s == nil || s.Phase == Deleting || s.FirstPosition == 0 || h.First < s.FirstPosition { // purged since; perhaps prepared again
@@ -91,12 +85,12 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 		}
 		x := latest[s]
 		if beginsRun || x == nil {
-			x = &latestRun{run: run{first: h.First, segment: in, firstArrivalMs: h.ArrivedMs}}
+			x = &shard{standing: &standing{open: run{first: h.First, segment: in, firstArrivalMs: h.ArrivedMs}}}
 			latest[s] = x
 		}
-		x.add(pack, h)
-		x.last = h.First + stream.Position(h.Count) - 1
-		if x.last > s.LastPosition {
+		x.addPack(pack, h)
+		x.count(h)
+		if x.LastPosition > s.LastPosition {
 			s.count(h)
 			s.last = in
 		}
@@ -106,9 +100,10 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 		return err
 	}
 	for s, x := range latest {
-		if x.last == s.LastPosition {
-			x.before = s.Records - uint64(x.packs[len(x.packs)-1].records)
-			s.open, s.opensAfter = x.run, x.first-1
+		if x.LastPosition == s.LastPosition {
+			x.open.before = s.Records - x.Records
+			s.open, s.opensAfter = x.open, x.open.first-1
+			s.packs, s.runRecords, s.runClass = x.packs, x.runRecords, in.Class
 		}
 	}
 	return nil

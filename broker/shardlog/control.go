@@ -28,7 +28,7 @@ func (m *Machine) prepare(c Prepare) Answer {
 	return each(c.Shards, func(spec ShardSpec) ShardAnswer {
 		s := m.shards[spec.ID]
 		if s == nil {
-			s = &shard{shardRow: shardRow{ShardState: ShardState{ShardSpec: spec, Phase: Prepared}}}
+			s = &shard{standing: &standing{ShardLife: ShardLife{ShardSpec: spec, Phase: Prepared}}}
 			m.shards[spec.ID] = s
 			m.roster.outdate()
 			m.touch(s)
@@ -36,7 +36,7 @@ func (m *Machine) prepare(c Prepare) Answer {
 		if s.Phase == Deleting {
 			return ShardAnswer{Err: errUnknownShard(spec.ID)}
 		}
-		return ShardAnswer{State: s.ShardState}
+		return ShardAnswer{State: s.state()}
 	})
 }
 
@@ -52,7 +52,7 @@ func (m *Machine) open(c OpenShards) Answer {
 			s.OpenedMs = max(m.state.timeMs, s.ArrivalFloorMs)
 			m.touch(s)
 		}
-		return ShardAnswer{State: s.ShardState}
+		return ShardAnswer{State: s.state()}
 	})
 }
 
@@ -69,7 +69,7 @@ func (m *Machine) closeShards(c CloseShards) Answer {
 			s.MetaIndex = c.MetaIndex
 			m.touch(s)
 		}
-		return ShardAnswer{State: s.ShardState}
+		return ShardAnswer{State: s.state()}
 	})
 }
 
@@ -87,7 +87,7 @@ func (m *Machine) setRetention(c SetRetention) Answer {
 			m.batch.retention = true
 			m.touch(s)
 		}
-		return ShardAnswer{State: s.ShardState}
+		return ShardAnswer{State: s.state()}
 	})
 }
 
@@ -101,7 +101,7 @@ func (m *Machine) setSealing(c SetSealing) Answer {
 			s.Sealing = c.Sealing
 			m.touch(s)
 		}
-		return ShardAnswer{State: s.ShardState}
+		return ShardAnswer{State: s.state()}
 	})
 }
 
@@ -112,11 +112,12 @@ func (m *Machine) deleteShards(c DeleteShards) Answer {
 			return ShardAnswer{}
 		}
 		if s.Phase != Deleting {
-			s.Phase, s.open = Deleting, run{} // nobody needs its list
+			s.Phase = Deleting
+			s.dropRun() // nobody needs its list
 			m.batch.retention = true
 			m.touch(s)
 		}
-		return ShardAnswer{State: s.ShardState}
+		return ShardAnswer{State: s.state()}
 	})
 }
 

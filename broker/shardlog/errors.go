@@ -36,7 +36,7 @@ var ErrNotSealed = errors.New("not sealed with the data key in use")
 
 // errNotTaken tells why a shard takes no records that are sealed with a data key, or
 // with 0 not, nil if it does.
-func errNotTaken(s *ShardState, keyNumber uint32) error {
+func errNotTaken(s *ShardLife, keyNumber uint32) error {
 	switch s.Phase {
 	case Open:
 		if !s.Sealing.Takes(keyNumber) {

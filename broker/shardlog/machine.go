@@ -55,6 +55,7 @@ type Machine struct {
 	dir    map[SegmentID]SegmentInfo
 	public groupState
 	epoch  uint64 // of retention: see RetentionEpoch
+	rules  uint64 // see Tip
 
 	changed atomic.Pointer[chan struct{}] // nil if nobody waits
 }
@@ -62,6 +63,7 @@ type Machine struct {
 // pending is what the batch under way has changed and not yet published.
 type pending struct {
 	shards    []*shard // to show
+	counted   []*shard // whose tallies are to be shown
 	stale     []*shard // of the entry that is being applied
 	runs      []row    // the same
 	segments  []*segment
@@ -69,6 +71,7 @@ type pending struct {
 	trimmed   []SegmentID
 	rows      overlay
 	retention bool // a shard's retention changed, or a shard was deleted
+	commanded bool // a command was about shards
 	tail      []tailcache.Entry
 }
 
@@ -157,9 +160,9 @@ func (m *Machine) restoreShard(k, v []byte) error {
 	}
 	s := m.seen[id] // somebody may wait for it, and shall not wait for a shard of the past
 	if s == nil {
-		s = &shard{}
+		s = &shard{standing: &standing{}}
 	}
-	s.shardRow, s.open, s.dirty, s.stale, s.movedBy = row, run{}, false, false, 0
+	s.restore(row)
 	m.shards[id] = s
 	return nil
 }
@@ -211,6 +214,7 @@ func (m *Machine) publishAll() {
 	}
 	m.public = m.state
 	m.epoch++
+	m.rules++
 }
 
 // Published shows readers everything up to the last batch, and wakes who waits
@@ -241,12 +245,18 @@ func (m *Machine) Published(uint64) {
 	if p.retention {
 		m.epoch++
 	}
+	if p.commanded {
+		m.rules++
+	}
 	m.mu.Unlock()
 	for _, s := range p.shards {
 		if s.Phase == Deleting {
 			m.cache.DropShard(m.group, s.ID)
 		}
 		s.publish()
+	}
+	for _, s := range p.counted { // after those: a list may have got another place
+		s.publishTally()
 	}
 	for _, s := range p.gone {
 		s.withdraw()
@@ -257,9 +267,13 @@ func (m *Machine) Published(uint64) {
 
 func (p *pending) clear() {
 	clear(p.shards)
+	clear(p.counted)
 	clear(p.gone)
 	clear(p.tail)
-	*p = pending{shards: p.shards[:0], stale: p.stale, runs: p.runs, segments: p.segments[:0], gone: p.gone[:0], trimmed: p.trimmed[:0], tail: p.tail[:0]}
+	*p = pending{
+		shards: p.shards[:0], counted: p.counted[:0], stale: p.stale, runs: p.runs,
+		segments: p.segments[:0], gone: p.gone[:0], trimmed: p.trimmed[:0], tail: p.tail[:0],
+	}
 }
 
 // Shard tells what is known of a shard.
@@ -359,7 +373,7 @@ func (m *Machine) Accepts(id stream.ShardID, keyNumber uint32) (ShardState, erro
 	if !ok {
 		return s, errUnknownShard(id)
 	}
-	return s, errNotTaken(&s, keyNumber)
+	return s, errNotTaken(&s.ShardLife, keyNumber)
 }
 
 // RetentionEpoch changes whenever what Expiry has told may have changed.
@@ -394,6 +408,7 @@ type Tip struct {
 	Next         stream.Position
 	TimeMs       int64
 	SegmentBytes uint64
+	Rules        uint64               // changes whenever a shard may no longer take what Accepts has said
 	Current      [classes]SegmentInfo // the segment of each class that takes blocks; number 0 = none yet
 }
 
@@ -401,7 +416,7 @@ type Tip struct {
 func (m *Machine) Tip() Tip {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	t := Tip{Next: m.public.next, TimeMs: m.public.timeMs, SegmentBytes: m.public.segmentBytes}
+	t := Tip{Next: m.public.next, TimeMs: m.public.timeMs, SegmentBytes: m.public.segmentBytes, Rules: m.rules}
 	for class := range uint8(classes) {
 		id := SegmentID{Class: class, Segment: m.public.current[class]}
 		if info, ok := m.dir[id]; ok {

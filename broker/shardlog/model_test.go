@@ -153,7 +153,7 @@ func (w *world) prepare(t *rapid.T) {
 	s := spec(w.pick(t).Index, rapid.SampledFrom([]uint32{24, 30, 200}).Draw(t, "hours"))
 	w.r.doShards(w.stamp(), Prepare{Shards: []ShardSpec{s}})
 	if w.shards[s.ID] == nil {
-		w.shards[s.ID] = &modelShard{state: ShardState{ShardSpec: s, Phase: Prepared}}
+		w.shards[s.ID] = &modelShard{state: ShardState{ShardLife: ShardLife{ShardSpec: s, Phase: Prepared}}}
 	}
 }
 
@@ -340,7 +340,7 @@ func TestModel(t *testing.T) {
 		w.packs = rapid.IntRange(0, 4).Draw(t, "packs")
 		for i := range rapid.Uint32Range(0, 6).Draw(t, "open at first") {
 			w.r.opened(w.stamp(), spec(i, 24))
-			w.shards[id(i)] = &modelShard{state: ShardState{ShardSpec: spec(i, 24), Phase: Open}}
+			w.shards[id(i)] = &modelShard{state: ShardState{ShardLife: ShardLife{ShardSpec: spec(i, 24), Phase: Open}}}
 		}
 		w.r.do(w.stamp(), Configure{SegmentBytes: rapid.Uint64Range(1, 2000).Draw(t, "segment bytes")})
 		t.Repeat(map[string]func(*rapid.T){

@@ -171,7 +171,7 @@ func TestDirectoriesOfVersion1(t *testing.T) {
 		b.Delete(movesKey(1, i))
 	}
 	for shard, s := range r.m.shards {
-		b.Set(key.Shard(1, shard), s.encode())
+		b.Set(key.Shard(1, shard), s.row().encode())
 	}
 	group := r.m.state.encode()
 	group[0] = 1

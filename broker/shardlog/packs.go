@@ -2,9 +2,11 @@ package shardlog
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -60,41 +62,49 @@ type inPack struct {
 	records uint32          // of the run, up to there
 }
 
-// add appends a block of the pack at a position.
-func (x *run) add(pack stream.Position, h stream.BlockHeader) {
-	b := inPack{at: pack, end: uint32(h.First-pack) + h.Count, records: h.Count}
-	if n := len(x.packs); n > 0 {
-		b.records += x.packs[n-1].records
-	}
-	x.packs = append(x.packs, b)
+// addPack appends a block of the pack at a position to the open run.
+func (s *shard) addPack(pack stream.Position, h stream.BlockHeader) {
+	s.runRecords += h.Count
+	s.packs = append(s.packs, inPack{at: pack, end: uint32(h.First-pack) + h.Count, records: s.runRecords})
 }
 
 // applyPack takes the blocks of a pack, and tells whether it took any. Those that it
-// refuses stay in it, and no run leads to them.
-func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte) (taken bool, err error) {
+// refuses stay in it, and no run leads to them. So many rows are left of the entry.
+func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int) (taken bool, err error) {
 	pack, err := stream.ParsePack(value)
 	if err != nil {
 		return false, fmt.Errorf("pack at position %d: %w", k.First, err)
 	}
-	begun := false
-	for i, s := range m.roster.find(m.shards, k.Shard.Stream, pack) {
-		block, err := pack.Block(i)
-		if err != nil {
+	shards := m.roster.find(m.shards, k.Shard.Stream, pack)
+	for _, s := range shards { // they come while the checksums are made
+		prefetch.Value(s)
+	}
+	if err := pack.Check(); err != nil {
+		return false, fmt.Errorf("pack at position %d: %w", k.First, err)
+	}
+	for _, s := range shards {
+		if s != nil && len(s.packs) < cap(s.packs) {
+			prefetch.Slice(s.packs[len(s.packs) : len(s.packs)+1])
+		}
+	}
+	var block stream.Block
+	own, begun := k, false // the key that the block would have alone
+	for i, s := range shards {
+		if err := pack.WrapChecked(&block, i); err != nil {
 			return false, fmt.Errorf("block %d of the pack at position %d: %w", i, k.First, err)
 		}
-		own := k
 		own.Shard.Index = pack.Shard(i)
 		if i > 0 {
 			own.First = block.Header().First
 		}
-		seg, err := m.admit(a, own, s, block)
+		seg, err := m.admit(a, &own, s, &block)
 		if err != nil {
 			return false, err
 		}
 		if seg == nil {
 			continue
 		}
-		begins, err := m.takePacked(a.b, s, seg, k.First, block)
+		begins, err := m.takePacked(a.b, s, own.Shard, seg, k.First, &block)
 		if err != nil {
 			return false, err
 		}
@@ -104,36 +114,48 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte) (taken b
 		m.batch.rows.set(a.b, key.SegmentShard(m.group, k.Class, k.Segment, k.Shard), encodeRuns(nil))
 	}
 	if taken {
+		if a.tail.Packs == nil {
+			a.tail.Packs = make([]tailcache.Pack, 0, left)
+		}
 		a.tail.Packs = append(a.tail.Packs, tailcache.Pack{First: k.First, Last: m.state.next - 1, Pack: pack})
 	}
 	return taken, nil
 }
 
 // takePacked adds a block of the pack at a position to the shard's open run, and tells whether it had to begin one.
-func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stream.Position, block stream.Block) (begins bool, err error) {
+func (m *Machine) takePacked(b *storage.Batch, s *shard, id stream.ShardID, seg *segment, pack stream.Position, block *stream.Block) (begins bool, err error) {
 	h := block.Header()
-	begins = s.last != seg.SegmentID || len(s.open.packs) == maxRunBlocks
-	if begins {
+	if begins = !s.goesOn(seg); begins {
 		x, err := m.beginRun(b, s, seg, h.First, h.ArrivedMs)
 		if err != nil {
 			return false, err
 		}
-		s.open, s.opensAfter = x, s.LastPosition
+		s.open, s.opensAfter, s.runClass = x, s.LastPosition, seg.Class
 	}
-	s.open.add(pack, h)
+	if n := len(s.packs); n == cap(s.packs) { // most runs are about as long as the one before
+		s.packs = slices.Grow(s.packs, max(n, s.hadPacks+s.hadPacks/4, 8))
+		m.show(s)
+	}
+	s.addPack(pack, h)
 	m.count(s, seg, block)
-	m.contents[seg.Class].add(s.ID, h, pack, begins)
+	m.contents[seg.Class].add(id, h, pack, begins)
 	return begins, nil
+}
+
+// goesOn tells whether the shard's open run takes a block of the current segment of a class.
+func (s *shard) goesOn(seg *segment) bool {
+	return s.runClass == seg.Class && len(s.packs) > 0 && len(s.packs) < maxRunBlocks
 }
 
 // closeRun writes the list of the shard's open run, if it has one, and its row: contents do
 // not tell any more where it stands.
 func (m *Machine) closeRun(s *shard) {
-	if s.open.packs == nil {
+	if s.packs == nil {
 		return
 	}
+	s.open.packs, s.hadPacks = s.packs, len(s.packs)
 	m.putRun(s.ID, s.open)
-	s.open = run{}
+	s.dropRun()
 	m.touch(s)
 }
 

@@ -117,7 +117,7 @@ func (p *producers) check(shard stream.ShardID, parts []OncePart) error {
 var errRepeated = stream.Errorf(stream.CodeUnavailable, "a batch was put a second time; this one was not stored")
 
 // remember notes batches of a block that was taken.
-func (p *producers) remember(b *storage.Batch, k key.BlockKey, parts []OncePart, arrivedMs, livedMs int64) {
+func (p *producers) remember(b *storage.Batch, k *key.BlockKey, parts []OncePart, arrivedMs, livedMs int64) {
 	for _, part := range parts {
 		id := producerID{k.Shard, part.Producer}
 		s := p.states[id]

@@ -89,7 +89,7 @@ func (m *Machine) removeRead(b *storage.Batch, seg *segment, holds []holding, by
 	for _, h := range holds {
 		s := m.shards[h.shard]
 		if s != nil && s.Phase != Deleting {
-			if is, err := by.have(s.ShardState, seg.SegmentInfo); err != nil {
+			if is, err := by.have(s.state(), seg.SegmentInfo); err != nil {
 				return false, err
 			} else if !is {
 				unread = true

@@ -119,11 +119,10 @@ func decodeShard(b []byte) (shardRow, error) {
 	if err := r.version("shard row"); err != nil {
 		return shardRow{}, err
 	}
-	s := shardRow{ShardState: ShardState{
-		Phase: Phase(r.byte()), ShardSpec: r.spec(), FloorMs: r.int(), OpenedMs: r.int(), ClosedMs: r.int(), MetaIndex: r.uint(),
-		FirstPosition: r.position(), LastPosition: r.position(), EndPosition: r.position(),
-		LastArrivalMs: r.int(), Records: r.uint(), Bytes: r.uint(),
-	}}
+	var s shardRow
+	s.Phase, s.ShardSpec, s.FloorMs, s.OpenedMs, s.ClosedMs, s.MetaIndex = Phase(r.byte()), r.spec(), r.int(), r.int(), r.int(), r.uint()
+	s.FirstPosition, s.LastPosition, s.EndPosition = r.position(), r.position(), r.position()
+	s.LastArrivalMs, s.Records, s.Bytes = r.int(), r.uint(), r.uint()
 	s.last = SegmentID{Class: r.byte(), Segment: r.uint()}
 	if s.Phase < Prepared || s.Phase > Deleting {
 		r.bad = true

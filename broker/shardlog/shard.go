@@ -9,60 +9,124 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// shard is one shard: its row as Apply has it, and what readers see of it.
+// shard is one shard: as Apply has it, and as readers see it. Of thousands of shards hardly one is in the
+// processor's cache, so all that a block in a pack needs is here, in two cache lines, and the rest
+// apart.
 type shard struct {
-	shardRow                   // Apply's
-	open       run             // its last run, while that is in packs and may get more; Apply's, too
+	*standing
+
+	// Apply's.
+	ShardTally
+	packs      []inPack  // of its open run; only appended to
+	takes      blockKind // of blocks that it is known to take; touch forgets it
+	runRecords uint32    // of its open run
+	runClass   uint8     // of its open run, which is in the current segment of that
+	counted    bool      // its tally is shown when the batch under way is published
+
+	// Published, under mu.
+	shownPacks uint16 // how many of them
+	shownTally ShardTally
+	wake       chan struct{} // closed when anything changes; nil if nobody waits
+	mu         sync.Mutex
+}
+
+// standing is what of a shard seldom changes, or only with blocks that have rows of their own.
+type standing struct {
+	// Apply's.
+	ShardLife
+	last       SegmentID       // that holds its last block, zero if it never had one
+	open       run             // its last run, while that is in packs and may get more; without the list
 	opensAfter stream.Position // it has no record between this position and the open run
-	dirty      bool            // shown when the batch under way is published
+	hadPacks   int             // in its last run that was closed
+	dirty      bool            // all of it is shown when the batch under way is published
 	stale      bool            // its row is written with the entry that is being applied
 	seen       bool            // readers find it
 	movedBy    uint64          // the latest entry that gave it records, as the group counts them
 
 	outRecords, outBytes atomic.Uint64
 
-	mu     sync.Mutex
-	state  ShardState    // published
-	packed openRun       // with it
-	wake   chan struct{} // closed when state changes; nil if nobody waits
+	// Published, under mu.
+	shownLife ShardLife
+	shownRun  openRun // whose list has room for shownPacks
 }
 
-// openRun is what readers need of a run that is open; zero if there is none. Apply only appends to packs.
+// blockKind is all that a shard looks at when it takes a block or not, but for the stamp, which never
+// goes back. The zero kind is none.
+type blockKind struct {
+	keyNumber uint32
+	class     uint8
+	known     bool
+}
+
+// openRun is what readers need of a run that is open; zero if there is none.
 type openRun struct {
 	first, after stream.Position // the shard has no record between them
 	packs        []inPack
 }
 
+// state is the shard as Apply has it.
+func (s *shard) state() ShardState { return ShardState{s.ShardLife, s.ShardTally} }
+
+func (s *shard) row() shardRow { return shardRow{s.state(), s.last} }
+
+// restore has Apply go on from a row.
+func (s *shard) restore(row shardRow) {
+	s.ShardLife, s.ShardTally, s.last = row.ShardLife, row.ShardTally, row.last
+	s.takes, s.counted, s.dirty, s.stale, s.movedBy = blockKind{}, false, false, false, 0
+	s.dropRun()
+}
+
+func (s *shard) dropRun() { s.open, s.packs, s.runRecords = run{}, nil, 0 }
+
+// view is the shard as it is published.
 func (s *shard) view() ShardState {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.state
+	state, _ := s.viewPacked()
+	return state
 }
 
 // viewPacked is view, and the open run then.
 func (s *shard) viewPacked() (ShardState, openRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.state, s.packed
+	open := s.shownRun
+	open.packs = open.packs[:s.shownPacks]
+	return ShardState{s.shownLife, s.shownTally}, open
 }
 
+// publish shows readers all of the shard.
 func (s *shard) publish() {
 	s.dirty = false
-	s.show(&s.ShardState, openRun{s.open.first, s.opensAfter, s.open.packs})
+	s.mu.Lock()
+	s.shownLife, s.shownRun = s.ShardLife, openRun{s.open.first, s.opensAfter, s.packs}
+	s.showLocked(s.ShardTally, len(s.packs))
+}
+
+// publishTally shows readers the blocks that the shard has taken, if nothing else has changed since it
+// was published; not even the place of its list.
+func (s *shard) publishTally() {
+	s.counted = false
+	s.mu.Lock()
+	s.showLocked(s.ShardTally, len(s.packs))
 }
 
 // withdraw ends the shard for its readers.
-func (s *shard) withdraw() { s.show(&ShardState{ShardSpec: ShardSpec{ID: s.ID}}, openRun{}) }
-
-func (s *shard) show(state *ShardState, packed openRun) {
+func (s *shard) withdraw() {
 	s.mu.Lock()
-	s.state, s.packed = *state, packed
+	s.shownLife, s.shownRun = ShardLife{ShardSpec: ShardSpec{ID: s.ID}}, openRun{}
+	s.showLocked(ShardTally{}, 0)
+}
+
+// showLocked ends a change of what is published: it unlocks, and wakes who waits.
+func (s *shard) showLocked(tally ShardTally, packs int) {
+	s.shownTally, s.shownPacks = tally, uint16(packs)
 	wake := s.wake
+	if wake == nil {
+		s.mu.Unlock()
+		return
+	}
 	s.wake = nil
 	s.mu.Unlock()
-	if wake != nil {
-		close(wake)
-	}
+	close(wake)
 }
 
 // changed returns the published state and a channel that is closed when it is
@@ -73,7 +137,7 @@ func (s *shard) changed() (ShardState, <-chan struct{}) {
 	if s.wake == nil {
 		s.wake = make(chan struct{})
 	}
-	return s.state, s.wake
+	return ShardState{s.shownLife, s.shownTally}, s.wake
 }
 
 // Wait returns when a record at or after from may be read, or when there will

@@ -73,6 +73,12 @@ func (s Sealing) before(t Sealing) bool {
 
 // ShardState is a shard as its group knows it.
 type ShardState struct {
+	ShardLife
+	ShardTally
+}
+
+// ShardLife is what commands and its first record have made of a shard.
+type ShardLife struct {
 	ShardSpec
 	Phase         Phase
 	FloorMs       int64           // records that arrived before it had expired when the retention was changed, and stay hidden
@@ -80,18 +86,22 @@ type ShardState struct {
 	ClosedMs      int64           // stamp of the entry that closed it
 	MetaIndex     uint64          // what Close named: the metadata index to wait for
 	FirstPosition stream.Position // of its first record ever, 0 if it never had one
-	LastPosition  stream.Position // of its last record, 0 if it never had one
 	EndPosition   stream.Position // LastPosition when it was closed
+}
+
+// ShardTally is what each block changes of a shard.
+type ShardTally struct {
+	LastPosition  stream.Position // of its last record, 0 if it never had one
 	LastArrivalMs int64           // stamp of its last record
 	Records       uint64          // ever stored
 	Bytes         uint64          // of data and keys of these records
 }
 
 // RetentionMs is the retention in milliseconds.
-func (s ShardState) RetentionMs() int64 { return int64(s.RetentionHours) * msPerHour }
+func (s ShardLife) RetentionMs() int64 { return int64(s.RetentionHours) * msPerHour }
 
 // HorizonMs is the arrival before which a record is hidden at time nowMs.
-func (s ShardState) HorizonMs(nowMs int64) int64 { return max(nowMs-s.RetentionMs(), s.FloorMs) }
+func (s ShardLife) HorizonMs(nowMs int64) int64 { return max(nowMs-s.RetentionMs(), s.FloorMs) }
 
 const msPerHour = 3_600_000
 

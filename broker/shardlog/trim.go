@@ -102,7 +102,7 @@ func (m *Machine) expired(seg *segment, holds []holding, crowded bool) bool {
 
 // keptMs is how long records of the shard have to be kept, unless they may go when they are
 // read and are.
-func (s ShardState) keptMs(crowded bool) int64 {
+func (s ShardLife) keptMs(crowded bool) int64 {
 	if s.UntilRead && crowded {
 		return min(s.RetentionMs(), unreadMs)
 	}

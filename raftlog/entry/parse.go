@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/prefetch"
 )
 
 // Parsed is an encoded entry taken apart. Command and rows alias the buffer.
@@ -64,11 +66,14 @@ func (p *Parsed) cut(body, table []byte) (keys uint32, err error) {
 		}
 		p.Rows[i] = Row{Key: slices.Clip(body[:kl]), Value: slices.Clip(body[kl : kl+int(vl)])}
 		p.Sums[i] = binary.LittleEndian.Uint32(t[6:])
-		keys = crc32.Update(keys, castagnoli, p.Rows[i].Key)
+		prefetch.Slice(p.Rows[i].Key) // they are far apart
 		body = body[kl+int(vl):]
 	}
 	if len(body) != 0 {
 		return 0, fmt.Errorf("%w: %d bytes belong to no row", ErrMalformed, len(body))
+	}
+	for _, r := range p.Rows {
+		keys = crc32.Update(keys, castagnoli, r.Key)
 	}
 	return keys, nil
 }
