@@ -64,14 +64,9 @@ func (p *put) routeOnce(ctx context.Context, s *metadata.Stream) {
 		p.fail(p.todo, err)
 		return
 	}
-	if len(p.slots) == 0 {
-		p.slots = make([]int32, 1)
-	}
-	batch := &p.batches[p.newBatch(sh, 0)-1]
-	p.slots[0] = 0
+	p.batches = append(p.batches, newBatch(sh, 0))
 	for _, i := range p.todo {
-		batch.which = append(batch.which, i)
-		batch.bytes += len(p.records[i].Data) + len(p.records[i].PartitionKey)
+		p.batches[0].add(i, &p.records[i])
 	}
 }
 

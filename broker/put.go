@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -141,6 +142,8 @@ type put struct {
 	moved   []int32 // of those that met a closed shard
 	again   []int32 // of those whose group had no leader to take them, or that are unsealed
 	slots   []int32 // by place in the map: its batch + 1, 0 for none
+	places  []int32 // by place in todo: that of its shard in the map, then that of its batch
+	which   []int32 // room for those of all batches
 	batches []shardBatch
 	backing []stream.Record
 	sends   []groupSend
@@ -149,9 +152,15 @@ type put struct {
 // shardBatch is the records of one shard.
 type shardBatch struct {
 	shard *metadata.Shard
+	// What is needed of it, so that it is not fetched from memory again.
+	id         stream.ShardID
+	createdSec int64
+	groupID    uint32
+
+	place int32      // in the map
 	group *dataGroup // this node's replica, which leads; nil: node does
 	node  string     // "" if nobody is known to lead
-	place int32      // in the map
+	count int32      // of records that were routed to it
 	which []int32
 	bytes int
 }
@@ -200,9 +209,7 @@ func (b *Broker) releasePut(p *put) {
 }
 
 func (p *put) dropBatches() {
-	for i := range p.batches {
-		p.batches[i].shard = nil
-	}
+	clear(p.batches)
 	p.batches = p.batches[:0]
 	for i := range p.sends {
 		clear(p.sends[i].batches)
@@ -321,38 +328,47 @@ func (p *put) fail(which []int32, err error) {
 func (p *put) route(s *metadata.Stream) {
 	p.dropBatches()
 	open := s.OpenShards()
+	if len(open) == 0 {
+		p.fail(p.todo, p.b.account.NoStream(s.Name)) // being deleted before it ever opened
+		return
+	}
 	if len(p.slots) < len(open) {
 		p.slots = make([]int32, len(open))
 	}
+	s.Expect(p.keys)
+	p.places = p.places[:0]
 	for _, i := range p.todo {
 		place := s.Route(p.keys[i])
-		if place < 0 {
-			p.results[i].Err = p.b.account.NoStream(s.Name) // being deleted before it ever opened
-			continue
-		}
-		slot := p.slots[place]
-		if slot == 0 {
-			slot = p.newBatch(open[place], int32(place))
-		}
-		batch := &p.batches[slot-1]
-		batch.which = append(batch.which, i)
-		batch.bytes += len(p.records[i].Data) + len(p.records[i].PartitionKey)
+		p.places = append(p.places, int32(place))
+		prefetch.Value(&p.slots[place])
 	}
+	for n, place := range p.places {
+		if p.slots[place] == 0 {
+			p.batches = append(p.batches, newBatch(open[place], place))
+			p.slots[place] = int32(len(p.batches))
+		}
+		p.places[n] = p.slots[place] - 1
+		p.batches[p.places[n]].count++
+	}
+	p.which = slices.Grow(p.which[:0], len(p.todo))
+	rest := p.which[:len(p.todo)]
 	for i := range p.batches {
-		p.slots[p.batches[i].place] = 0
+		batch := &p.batches[i]
+		batch.which, rest = rest[:0:batch.count], rest[batch.count:]
+		p.slots[batch.place] = 0
+	}
+	for n, i := range p.todo {
+		p.batches[p.places[n]].add(i, &p.records[i])
 	}
 }
 
-func (p *put) newBatch(sh *metadata.Shard, place int32) int32 {
-	if len(p.batches) < cap(p.batches) {
-		p.batches = p.batches[:len(p.batches)+1] // keeps the room of which
-	} else {
-		p.batches = append(p.batches, shardBatch{})
-	}
-	batch := &p.batches[len(p.batches)-1]
-	batch.shard, batch.place, batch.which, batch.bytes = sh, place, batch.which[:0], 0
-	p.slots[place] = int32(len(p.batches))
-	return p.slots[place]
+func newBatch(sh *metadata.Shard, place int32) shardBatch {
+	return shardBatch{shard: sh, id: sh.ID, groupID: sh.Group, createdSec: sh.CreatedSec, place: place}
+}
+
+func (b *shardBatch) add(i int32, r *PutRecord) {
+	b.which = append(b.which, i)
+	b.bytes += len(r.Data) + len(r.PartitionKey)
 }
 
 // charge takes each shard's quota for its records in order. What was charged
@@ -367,10 +383,10 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 		if batch.group == nil {
 			continue // who leads it charges
 		}
-		rt := p.b.shards.of(batch.shard.ID)
+		rt := p.b.shards.of(batch.id)
 		n := rt.chargeWrite(now, p.b.fresh(batch.shard, batch.group), p.records, batch.which, p.once != nil)
 		if n < len(batch.which) {
-			p.fail(batch.which[n:], p.b.writeThrottled(s.Name, batch.shard.ID.Index))
+			p.fail(batch.which[n:], p.b.writeThrottled(s.Name, batch.id.Index))
 			batch.which = batch.which[:n]
 		}
 	}

@@ -15,32 +15,24 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// find tells for each batch who leads its group.
+// find tells for each batch who leads its group. That may have to be asked for: once, and not
+// for each of the batches.
 func (p *put) find(ctx context.Context) {
+	firsts := make([]*shardBatch, 0, 16) // of each group
 	for i := range p.batches {
 		batch := &p.batches[i]
-		batch.group, batch.node = nil, ""
-		if p.local {
-			batch.group = p.b.group(batch.shard.Group)
+		if at := slices.IndexFunc(firsts, func(b *shardBatch) bool { return b.groupID == batch.groupID }); at >= 0 {
+			batch.group, batch.node = firsts[at].group, firsts[at].node
 			continue
 		}
-		batch.node = p.leader(ctx, i)
-		if batch.node == p.b.self() {
-			batch.group = p.b.group(batch.shard.Group)
+		firsts = append(firsts, batch)
+		if !p.local {
+			batch.node = p.b.leader(ctx, batch.groupID)
+		}
+		if p.local || batch.node == p.b.self() {
+			batch.group = p.b.group(batch.groupID)
 		}
 	}
-}
-
-// leader is who leads the group of a batch. It may have to be asked for: once, and not
-// for each of the batches.
-func (p *put) leader(ctx context.Context, i int) string {
-	group := p.batches[i].shard.Group
-	for j := i - 1; j >= 0; j-- {
-		if p.batches[j].shard.Group == group {
-			return p.batches[j].node
-		}
-	}
-	return p.b.leader(ctx, group)
 }
 
 // send gives every group its batches, all at once, and takes the answers.
@@ -107,14 +99,14 @@ func (p *put) collect() {
 		for _, r := range batch.which {
 			p.backing = append(p.backing, stream.Record{PartitionKey: p.records[r].PartitionKey, Data: p.records[r].Data})
 		}
-		send.batches = append(send.batches, coalesce.Batch{Shard: batch.shard.ID, Records: p.backing[from:len(p.backing):len(p.backing)], Seal: p.seal, Once: p.once})
+		send.batches = append(send.batches, coalesce.Batch{Shard: batch.id, Records: p.backing[from:len(p.backing):len(p.backing)], Seal: p.seal, Once: p.once})
 		send.from = append(send.from, int32(i))
 	}
 }
 
 func (p *put) sendFor(batch *shardBatch) *groupSend {
 	for i := range p.sends {
-		if p.sends[i].id == batch.shard.Group && p.sends[i].group == batch.group {
+		if p.sends[i].id == batch.groupID && p.sends[i].group == batch.group {
 			return &p.sends[i]
 		}
 	}
@@ -124,7 +116,7 @@ func (p *put) sendFor(batch *shardBatch) *groupSend {
 		p.sends = append(p.sends, groupSend{})
 	}
 	send := &p.sends[len(p.sends)-1]
-	send.id = batch.shard.Group
+	send.id = batch.groupID
 	send.group, send.node, send.bytes, send.batches, send.from = batch.group, batch.node, 0, send.batches[:0], send.from[:0]
 	send.which, send.records = send.which[:0], send.records[:0]
 	return send
@@ -211,22 +203,22 @@ func (p *put) take(s *metadata.Stream, g *groupSend) {
 		for _, span := range g.results[i].Spans {
 			which := batch.which[done : done+span.Count]
 			done += span.Count
-			p.takeSpan(s, batch.shard, which, span)
+			p.takeSpan(s, batch, which, span)
 		}
 	}
 	g.results, g.err = nil, nil
 }
 
-func (p *put) takeSpan(s *metadata.Stream, sh *metadata.Shard, which []int32, span coalesce.Span) {
+func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, span coalesce.Span) {
 	switch {
 	case span.Err == nil:
-		seq := stream.Sequence{CreatedSec: sh.CreatedSec, ArrivedSec: span.ArrivedMs / 1000, Shard: sh.ID.Index}
+		seq := stream.Sequence{CreatedSec: batch.createdSec, ArrivedSec: span.ArrivedMs / 1000, Shard: batch.id.Index}
 		for n, i := range which {
 			seq.Position = span.First + stream.Position(n)
-			p.results[i] = PutResult{Shard: sh.ID.Index, Sequence: seq}
+			p.results[i] = PutResult{Shard: batch.id.Index, Sequence: seq}
 		}
 	case p.once != nil && errors.As(span.Err, new(*shardlog.ClosedError)):
-		p.fail(which, errShardClosed(sh))
+		p.fail(which, errShardClosed(batch.shard))
 	case p.once == nil && notInMap(span.Err):
 		p.moved = append(p.moved, which...)
 	case errors.Is(span.Err, shardlog.ErrNotSealed): // also if another node has sent them: it asks nobody else

@@ -177,7 +177,7 @@ func (k *call) take(n int) piece {
 	*spans = append(*spans, Span{Count: n})
 	k.pieces++
 	k.touched = true
-	return piece{call: k, batch: k.batch, span: len(*spans) - 1, count: n}
+	return piece{call: k, batch: int32(k.batch), span: int32(len(*spans) - 1), count: int32(n)}
 }
 
 // refuseBatch answers the next n records, to the end of the batch, with an error.

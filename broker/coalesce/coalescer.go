@@ -31,7 +31,7 @@ type Config struct {
 	Machine *shardlog.Machine
 	Clock   *Clock
 
-	EntryBytes int   // an entry holds at most so much, or one record
+	EntryBytes int   // an entry holds at most so much (about, in packs), or one record
 	QueueBytes int64 // records waiting and in flight; beyond it CodeOverloaded
 	InFlight   int   // entries proposed and not yet answered; at most 2
 	Packing    Packing
@@ -87,13 +87,18 @@ type Coalescer struct {
 	start offset // of the group's time when this node first began to lead it
 
 	// The proposer's own.
-	term    uint64
-	tip     shardlog.Tip
-	filler  filler
-	crowds  map[stream.StreamID]crowd
-	packer  stream.Packer
-	key     []byte
-	scratch []stream.Record
+	term     uint64
+	tip      shardlog.Tip
+	filler   filler
+	placedMs int64 // stamp of the last entry of records
+	takers   takers
+	floor    int64 // the latest arrival floor of all shards that have taken records
+	crowds   map[stream.StreamID]crowd
+	packer   stream.Packer
+	key      []byte
+	scratch  []stream.Record
+	order    []uint64 // of sort, used again
+	unsorted []block  // the same
 
 	stampMu sync.Mutex
 	stamp   int64 // the latest given
@@ -127,6 +132,7 @@ func New(cfg Config) *Coalescer {
 		ready:  make(chan struct{}),
 		once:   map[onceID]struct{}{},
 
+		takers: takers{},
 		crowds: map[stream.StreamID]crowd{},
 	}
 	c.done.Add(2)
@@ -291,7 +297,10 @@ func (c *Coalescer) untilReady(ctx context.Context) error {
 }
 
 func (c *Coalescer) readTip() {
-	c.tip = c.cfg.Machine.Tip()
+	rules := c.tip.Rules
+	if c.tip = c.cfg.Machine.Tip(); c.tip.Rules != rules {
+		clear(c.takers)
+	}
 	c.nextStamp(c.tip.TimeMs)
 }
 

@@ -1,33 +1,38 @@
 package coalesce
 
 import (
+	"iter"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // piece is consecutive records of one batch that went into one block.
 type piece struct {
 	call  *call
-	batch int
-	span  int // place in the batch's result
-	count int
+	batch int32
+	span  int32 // place in the batch's result
+	count int32
+	next  int32        // place in the flight of the next piece of its block, if that has more
 	once  *stream.Once // nil: it may be stored again
 
 	records []stream.Record // until they are encoded
+
+	// Once it is placed.
+	block int32
+	first stream.Position
 }
 
-// block is the block of one shard that is being filled, and then in flight.
+// block is the block of one shard that is being filled.
 type block struct {
-	shard  stream.ShardID
-	class  uint8
-	packed bool // it shares its row, and class is one of packs
-	first  stream.Position
-	pieces []piece
-	count  int          // of records
-	size   int          // encoded
-	seal   *stream.Seal // nil: it is stored plain
+	shard      stream.ShardID
+	class      uint8
+	packed     bool  // it shares its row, and class is one of packs
+	head, tail int32 // places in the flight of its first piece and its last
+	first      stream.Position
+	count      int          // of records
+	size       int          // encoded
+	seal       *stream.Seal // nil: it is stored plain
 }
 
 // flight is an entry from its filling to its answer.
@@ -35,27 +40,41 @@ type flight struct {
 	proposal Proposal
 	began    time.Duration
 	stamp    int64
-	blocks   []block
+	pieces   []piece // in the order of their calls, in which they are answered
 	calls    []*call // whose records are read until the entry is encoded
+	blocks   int
 	records  int
 	bytes    int
-	once     bool // some of them are stored once
+	once     []onceID // whose batches are stored once
 
-	control *call // instead of blocks
+	control *call // instead of pieces
 }
 
-// filler gathers the records of the next entry. Its map is used again.
+// piecesOf yields the pieces of a block in their order.
+func (f *flight) piecesOf(b *block) iter.Seq[*piece] {
+	return func(yield func(*piece) bool) {
+		for at := b.head; yield(&f.pieces[at]) && at != b.tail; at = f.pieces[at].next {
+		}
+	}
+}
+
+// filler gathers the records of the next entry. All but the flight is used again.
 type filler struct {
 	byShard map[stream.ShardID]int
+	blocks  []block
 	size    int
-	floor   int64 // the latest arrival floor of the shards
 	f       *flight
-	firsts  []piece // room for the first piece of each block: small ones have no other
 }
 
-// What an entry holds beside the records of a block: its key and lengths, and what
-// sealing adds.
-const blockOverhead = stream.BlockOverhead + stream.SealOverhead + 64
+// overhead is what an entry holds beside the records of a block: its key and lengths or its share of
+// those of a pack, and what sealing adds. Where that is a good part, to reckon with too much would make
+// more entries.
+func (c *Coalescer) overhead(b *Batch) int {
+	if b.Seal == nil && c.crowds[b.Shard.Stream].untilMs > c.placedMs {
+		return stream.BlockOverhead + stream.PackBlockOverhead + 4
+	}
+	return stream.BlockOverhead + stream.SealOverhead + 64
+}
 
 // fill takes records off the queue until the entry is full. Under the lock. It
 // returns nil if it found only records to refuse.
@@ -83,7 +102,7 @@ func (c *Coalescer) fill() *flight {
 			break
 		}
 	}
-	if len(fl.f.blocks) == 0 {
+	if len(fl.blocks) == 0 {
 		return nil
 	}
 	c.inFlight++
@@ -94,10 +113,13 @@ func (fl *filler) begin() {
 	if fl.byShard == nil {
 		fl.byShard = map[stream.ShardID]int{}
 	}
-	expected := len(fl.byShard) + len(fl.byShard)/8 // blocks: about as many as the last one had
+	expected := 0 // pieces: about as many as the last one had
+	if fl.f != nil {
+		expected = len(fl.f.pieces) + len(fl.f.pieces)/8
+	}
 	clear(fl.byShard)
-	fl.size, fl.floor = 0, 0
-	fl.f, fl.firsts = &flight{blocks: make([]block, 0, expected)}, make([]piece, expected)
+	clear(fl.blocks)
+	fl.size, fl.blocks, fl.f = 0, fl.blocks[:0], &flight{pieces: make([]piece, 0, expected)}
 }
 
 // takeFrom takes as much of a call as fits and tells whether the entry is full.
@@ -109,7 +131,7 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 			k.refuseBatch(len(b.Records)-k.record, why)
 			continue
 		}
-		at, state, why := c.blockOf(b)
+		at, class, why := c.blockOf(b)
 		if b.Once != nil && c.known(k, b, why) {
 			continue
 		}
@@ -117,7 +139,11 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 			k.refuseBatch(len(b.Records)-k.record, why)
 			continue
 		}
-		n, size := fl.room(at, b.Records[k.record:], c.cfg.EntryBytes)
+		overhead := 0
+		if at < 0 {
+			overhead = c.overhead(b)
+		}
+		n, size := fl.room(b.Records[k.record:], c.cfg.EntryBytes-overhead)
 		if b.Once != nil {
 			n, size = c.wholly(b, n, size)
 		}
@@ -125,7 +151,8 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 			return true
 		}
 		if at < 0 {
-			at = fl.newBlock(state)
+			at = fl.newBlock(b.Shard, class)
+			fl.size += overhead
 		}
 		fl.take(k, at, n, size)
 		if k.record += n; k.record < len(b.Records) {
@@ -139,24 +166,28 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 }
 
 // blockOf finds the block of the shard in the entry; without one it returns -1
-// and the shard's state, or why the shard does not take these records. What joins a
+// and the shard's class, or why the shard does not take these records. What joins a
 // block is sealed as that is.
-func (c *Coalescer) blockOf(b *Batch) (int, shardlog.ShardState, error) {
+func (c *Coalescer) blockOf(b *Batch) (at int, class uint8, why error) {
 	if i, ok := c.filler.byShard[b.Shard]; ok {
-		return i, shardlog.ShardState{}, nil
+		return i, 0, nil
+	}
+	if class, ok := c.takers.class(b.Shard, b.Seal.KeyNumber()); ok {
+		return -1, class, nil
 	}
 	state, why := c.cfg.Machine.Accepts(b.Shard, b.Seal.KeyNumber())
-	return -1, state, why
+	if why == nil {
+		c.takers.add(&state, b.Seal.KeyNumber())
+		c.floor = max(c.floor, state.ArrivalFloorMs)
+	}
+	return -1, state.Class(), why
 }
 
 // room tells how many of the records fit into the entry, and how many bytes of
 // a block they are. An empty entry takes any first record, and then nothing else
 // if that is over the bound.
-func (fl *filler) room(at int, records []stream.Record, bound int) (n, bytes int) {
+func (fl *filler) room(records []stream.Record, bound int) (n, bytes int) {
 	free := bound - fl.size
-	if at < 0 {
-		free -= blockOverhead
-	}
 	for n := range records {
 		size := records[n].Size() + stream.BlockRecordOverhead
 		if bytes+size > free && (n > 0 || fl.size > 0) {
@@ -170,11 +201,12 @@ func (fl *filler) room(at int, records []stream.Record, bound int) (n, bytes int
 func (fl *filler) take(k *call, at, n, size int) {
 	p := k.take(n)
 	if p.once = k.batches[k.batch].Once; p.once != nil {
-		fl.f.once = true
+		fl.f.once = append(fl.f.once, onceID{k.batches[k.batch].Shard, p.once.Producer})
 	}
 	p.records = k.batches[k.batch].Records[k.record : k.record+n]
-	b := &fl.f.blocks[at]
-	b.pieces = append(b.pieces, p)
+	b, place := &fl.blocks[at], int32(len(fl.f.pieces))
+	fl.f.pieces = append(fl.f.pieces, p)
+	fl.f.pieces[b.tail].next, b.tail = place, place
 	b.count += n
 	b.size += size
 	fl.size += size
@@ -189,28 +221,22 @@ func (fl *filler) take(k *call, at, n, size int) {
 	}
 }
 
-func (fl *filler) newBlock(state shardlog.ShardState) int {
-	at := len(fl.f.blocks)
-	fl.floor = max(fl.floor, state.ArrivalFloorMs)
-	fl.f.blocks = append(fl.f.blocks, block{
-		shard: state.ID, class: state.Class(), size: stream.BlockOverhead,
-	})
-	if at < len(fl.firsts) {
-		fl.f.blocks[at].pieces = fl.firsts[at : at : at+1]
-	}
-	fl.byShard[state.ID] = at
-	fl.size += blockOverhead
+func (fl *filler) newBlock(shard stream.ShardID, class uint8) int {
+	at, head := len(fl.blocks), int32(len(fl.f.pieces))
+	fl.blocks = append(fl.blocks, block{shard: shard, class: class, head: head, tail: head, size: stream.BlockOverhead})
+	fl.f.blocks++
+	fl.byShard[shard] = at
 	return at
 }
 
 // recordsOf returns the records of a block, good until the next call.
-func (c *Coalescer) recordsOf(b *block) []stream.Record {
-	if len(b.pieces) == 1 {
-		return b.pieces[0].records
+func (c *Coalescer) recordsOf(f *flight, b *block) []stream.Record {
+	if b.head == b.tail {
+		return f.pieces[b.head].records
 	}
 	clear(c.scratch)
 	c.scratch = c.scratch[:0]
-	for _, p := range b.pieces {
+	for p := range f.piecesOf(b) {
 		c.scratch = append(c.scratch, p.records...)
 	}
 	return c.scratch
@@ -219,10 +245,8 @@ func (c *Coalescer) recordsOf(b *block) []stream.Record {
 // release lets go of the callers' records.
 func (c *Coalescer) release(f *flight) {
 	clear(c.scratch)
-	for i := range f.blocks {
-		for j := range f.blocks[i].pieces {
-			f.blocks[i].pieces[j].records = nil
-		}
+	for i := range f.pieces {
+		f.pieces[i].records = nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

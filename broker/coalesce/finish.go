@@ -17,7 +17,7 @@ func (c *Coalescer) finishAll() {
 		}
 		c.finish(f, result, err)
 		if c.cfg.Observe != nil && f.control == nil {
-			c.cfg.Observe(Entry{Records: f.records, Blocks: len(f.blocks), Bytes: f.bytes, Took: c.clock.src.Elapsed() - f.began, Err: err})
+			c.cfg.Observe(Entry{Records: f.records, Blocks: f.blocks, Bytes: f.bytes, Took: c.clock.src.Elapsed() - f.began, Err: err})
 		}
 	}
 }
@@ -61,28 +61,23 @@ func (c *Coalescer) finishAppend(f *flight, result any, err error) {
 	}
 	refused, _ := result.([]error)
 	c.resync = c.resync || err != nil || refused != nil
-	for i := range f.blocks {
-		b := &f.blocks[i]
-		why := err
-		if refused != nil && why == nil {
-			why = refused[i]
+	for _, id := range f.once {
+		delete(c.once, id)
+	}
+	for i := range f.pieces {
+		p := &f.pieces[i]
+		span := Span{Count: int(p.count), Err: err}
+		if refused != nil && err == nil {
+			span.Err = refused[p.block]
 		}
-		at := b.first
-		for _, p := range b.pieces {
-			span := Span{Count: p.count, Err: why}
-			if why == nil {
-				span.First, span.ArrivedMs = at, f.stamp
-			}
-			at += stream.Position(p.count)
-			if p.once != nil {
-				delete(c.once, onceID{b.shard, p.once.Producer})
-			}
-			c.finishPiece(p, span)
+		if span.Err == nil {
+			span.First, span.ArrivedMs = p.first, f.stamp
 		}
+		c.finishPiece(p, span)
 	}
 }
 
-func (c *Coalescer) finishPiece(p piece, span Span) {
+func (c *Coalescer) finishPiece(p *piece, span Span) {
 	k := p.call
 	k.results[p.batch].Spans[p.span] = span
 	if k.pieces--; k.pieces == 0 && !k.queued {

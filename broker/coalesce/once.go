@@ -63,14 +63,14 @@ func (c *Coalescer) wholly(b *Batch, n, size int) (records, bytes int) {
 }
 
 // onceParts tells Apply which records of an entry are stored once.
-func onceParts(f *flight) []shardlog.OncePart {
-	if !f.once {
+func onceParts(f *flight, blocks []block) []shardlog.OncePart {
+	if len(f.once) == 0 {
 		return nil
 	}
 	var parts []shardlog.OncePart
-	for i := range f.blocks {
+	for i := range blocks {
 		from := uint32(0)
-		for _, p := range f.blocks[i].pieces {
+		for p := range f.piecesOf(&blocks[i]) {
 			if p.once != nil {
 				parts = append(parts, shardlog.OncePart{
 					Block: uint32(i), From: from, Count: uint32(p.count),

@@ -15,16 +15,12 @@ import (
 
 // place gives the blocks their positions, stamp and segments. They are in the order of their
 // keys then: the stores of all replicas take them faster so.
-func (c *Coalescer) place(f *flight) {
-	slices.SortFunc(f.blocks, func(a, b block) int {
-		if a.together(&b) {
-			return cmp.Compare(a.shard.Index, b.shard.Index)
-		}
-		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.shard.Stream, b.shard.Stream))
-	})
-	f.stamp = c.nextStamp(c.filler.floor)
+func (c *Coalescer) place(f *flight, all []block) {
+	c.sort(all)
+	f.stamp = c.nextStamp(c.floor)
+	c.placedMs = f.stamp
 	var rolled [len(c.tip.Current)]bool
-	for blocks := range streamsOf(f.blocks) {
+	for blocks := range streamsOf(all) {
 		retention, class := blocks[0].class, blocks[0].class
 		if c.packs(blocks, f.stamp) {
 			class = shardlog.Packed(retention)
@@ -37,6 +33,34 @@ func (c *Coalescer) place(f *flight) {
 			blocks[i].class, blocks[i].packed = class, class != retention
 			c.position(&blocks[i])
 		}
+	}
+	for i := range all {
+		first := all[i].first
+		for p := range f.piecesOf(&all[i]) {
+			p.block, p.first = int32(i), first
+			first += stream.Position(p.count)
+		}
+	}
+}
+
+// sort orders blocks by class, stream and shard.
+func (c *Coalescer) sort(blocks []block) {
+	if slices.ContainsFunc(blocks, func(b block) bool { return !b.together(&blocks[0]) }) {
+		slices.SortFunc(blocks, func(a, b block) int {
+			return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.shard.Stream, b.shard.Stream))
+		})
+	}
+	for same := range streamsOf(blocks) { // these may be hundreds: numbers are sorted faster
+		c.order = c.order[:0]
+		for i := range same {
+			c.order = append(c.order, uint64(same[i].shard.Index)<<32|uint64(i))
+		}
+		slices.Sort(c.order)
+		c.unsorted = append(c.unsorted[:0], same...)
+		for i, from := range c.order {
+			same[i] = c.unsorted[uint32(from)]
+		}
+		clear(c.unsorted)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -32,17 +33,20 @@ func (g raftGroup) Propose(e raftlog.Encoded) Proposal { return g.ProposeEncoded
 // proposeAppend encodes a filled entry and sends it off. The records are read
 // here for the last time.
 func (c *Coalescer) proposeAppend(f *flight) {
-	c.place(f)
+	blocks := c.filler.blocks
+	c.place(f, blocks)
 	at := shardlog.Stamp{Term: c.term, Ms: f.stamp}
-	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f)})
+	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f, blocks)})
 	rows, size := 0, len(command)
-	for row := range rowsOf(f.blocks) {
+	for row := range rowsOf(blocks) {
 		rows, size = rows+1, size+keySize+rowBytes(row)
 	}
 	entry := raftlog.NewEntryBuilder(raftlog.EntrySize(rows, size))
-	for row := range rowsOf(f.blocks) {
+	rest := blocks
+	for row := range rowsOf(blocks) {
 		c.key = c.keyOf(row).Append(c.key[:0])
-		entry.AppendRow(c.key, func(dst []byte) []byte { return c.appendRow(dst, row, f.stamp) })
+		entry.AppendRow(c.key, func(dst []byte) []byte { return c.appendRow(dst, f, rest, len(row)) })
+		rest = rest[len(row):]
 	}
 	encoded := entry.Finish(c.term, command)
 	f.bytes = encoded.Len()
@@ -50,25 +54,40 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	c.send(f, encoded)
 }
 
-// appendRow encodes a block that has a row of its own, or a pack.
-func (c *Coalescer) appendRow(dst []byte, row []block, stamp int64) []byte {
-	if !row[0].packed {
-		return c.appendBlock(dst, &row[0], stamp)
+// appendRow encodes the first n of the blocks that are left: one that has a row of its own, or a pack.
+func (c *Coalescer) appendRow(dst []byte, f *flight, left []block, n int) []byte {
+	if !left[0].packed {
+		return c.appendBlock(dst, f, &left[0])
 	}
-	for i := range row {
+	for i := range n {
+		f.fetch(left[i+1:])
 		begin := len(dst)
-		dst = c.appendBlock(dst, &row[i], stamp)
-		c.packer.Add(row[i].shard.Index, dst[begin:])
+		dst = c.appendBlock(dst, f, &left[i])
+		c.packer.Add(left[i].shard.Index, dst[begin:])
 	}
 	return c.packer.Finish(dst)
 }
 
-func (c *Coalescer) appendBlock(dst []byte, b *block, stamp int64) []byte {
-	h := stream.BlockHeader{First: b.first, ArrivedMs: stamp}
-	if b.seal != nil {
-		return stream.AppendSealedBlock(dst, h, c.recordsOf(b), b.shard, b.seal)
+// fetch asks for the first records of blocks that are encoded soon: they lie all over the memory
+// of their calls. Where the data of one is, is known a few blocks later.
+func (f *flight) fetch(next []block) {
+	const dataAhead, recordAhead, mostBytes = 1, 4, 2 << 10
+	if len(next) > recordAhead {
+		prefetch.Value(&f.pieces[next[recordAhead].head].records[0])
 	}
-	return stream.AppendBlock(dst, h, c.recordsOf(b))
+	if len(next) > dataAhead {
+		r := &f.pieces[next[dataAhead].head].records[0]
+		prefetch.String(r.PartitionKey)
+		prefetch.Slice(r.Data[:min(len(r.Data), mostBytes)])
+	}
+}
+
+func (c *Coalescer) appendBlock(dst []byte, f *flight, b *block) []byte {
+	h := stream.BlockHeader{First: b.first, ArrivedMs: f.stamp}
+	if b.seal != nil {
+		return stream.AppendSealedBlock(dst, h, c.recordsOf(f, b), b.shard, b.seal)
+	}
+	return stream.AppendBlock(dst, h, c.recordsOf(f, b))
 }
 
 // keySize is the length of a block's key, about.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -179,8 +180,8 @@ func (s *Stream) find(index uint32) (int, bool) {
 // Route is the place in OpenShards of the shard that holds k, -1 if no shard is open.
 func (s *Stream) Route(k stream.HashKey) int {
 	// Ranges are mostly even: then this is the one, and no other has to be fetched from memory.
-	if even, _ := bits.Mul64(k.Hi, uint64(len(s.open))); len(s.open) > 0 && s.open[even].Range.Contains(k) {
-		return int(even)
+	if even := s.evenPlace(k); len(s.open) > 0 && s.open[even].Range.Contains(k) {
+		return even
 	}
 	lo, hi := 0, len(s.open)
 	for lo < hi {
@@ -195,6 +196,25 @@ func (s *Stream) Route(k stream.HashKey) int {
 		return -1
 	}
 	return lo
+}
+
+func (s *Stream) evenPlace(k stream.HashKey) int {
+	place, _ := bits.Mul64(k.Hi, uint64(len(s.open)))
+	return int(place)
+}
+
+// Expect has the shards that will hold the keys fetched from memory together, before Route waits for each.
+func (s *Stream) Expect(keys []stream.HashKey) {
+	const cached = 64 // so few are there anyway
+	if len(s.open) <= cached {
+		return
+	}
+	for _, k := range keys {
+		prefetch.Value(&s.open[s.evenPlace(k)])
+	}
+	for _, k := range keys {
+		prefetch.Value(s.open[s.evenPlace(k)])
+	}
 }
 
 // Children are the shards in the map, now or before, that succeeded a closed one.
