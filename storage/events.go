@@ -62,7 +62,9 @@ func (e *events) listener(r *rounds) *pebble.EventListener {
 		FlushEnd: func(i pebble.FlushInfo) {
 			e.store.sealManifest(i.Err)
 			r.flushed(i.InputBytes)
+			e.store.sweeper.tell()
 		},
+		TableStatsLoaded: func(pebble.TableStatsInfo) { e.store.sweeper.tell() }, // after the opening
 	}
 }
 

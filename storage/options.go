@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -12,13 +11,7 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-// reclaimAfter is how long a range delete may stay in memory, where it gives no
-// space back: on a full disk nothing else would flush it, because nothing may be
-// written.
-const reclaimAfter = 30 * time.Second
-
 func (s *Store) options() *pebble.Options {
-	rounds := newRounds(s.cfg.MemtableBytes)
 	o := &pebble.Options{
 		FS:                          s.cfg.FS,
 		Lock:                        s.lock,
@@ -37,7 +30,6 @@ func (s *Store) options() *pebble.Options {
 		MaxManifestFileSize:         16 << 20,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		Logger:                      s.events,
-		EventListener:               s.events.listener(rounds),
 		DisableAutomaticCompactions: false,
 	}
 	// Blocks come in key order and are hardly ever overwritten, so a table that
@@ -61,7 +53,6 @@ func (s *Store) options() *pebble.Options {
 	// while tables of blocks pass them. Each level costs those a move, so there are few levels.
 	o.Experimental.LevelMultiplier = 100
 	o.Experimental.MultiLevelCompactionHeuristic = pebble.NoMultiLevel{} // it would write what can move
-	o.Experimental.CompactionScheduler = rounds
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	if s.cfg.ReadOnly {
 		o.DisableAutomaticCompactions = true

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,18 +25,19 @@ const (
 type rounds struct {
 	fullBytes uint64 // from which on a flush is of a full memtable
 
-	db      pebble.DBForCompaction
-	flushes atomic.Int64 // since the last round began
-	running atomic.Int64
-	word    chan struct{}
-	stop    chan struct{}
-	stopped chan struct{}
+	db       pebble.DBForCompaction
+	flushes  atomic.Int64 // since the last round began
+	running  atomic.Int64
+	word     chan struct{}
+	stop     chan struct{}
+	stopping sync.Once
+	granting sync.WaitGroup
 }
 
 func newRounds(memtableBytes int64) *rounds {
 	return &rounds{
 		fullBytes: uint64(memtableBytes) / 4, //nolint:gosec // a size
-		word:      make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
+		word:      make(chan struct{}, 1), stop: make(chan struct{}),
 	}
 }
 
@@ -58,7 +60,6 @@ func (r *rounds) tell() {
 }
 
 func (r *rounds) run() {
-	defer close(r.stopped)
 	for r.await() {
 		r.flushes.Store(0)
 		for r.grant() {
@@ -112,12 +113,12 @@ func (r *rounds) grant() (busy bool) {
 
 func (r *rounds) Register(_ int, db pebble.DBForCompaction) {
 	r.db = db
-	go r.run()
+	r.granting.Go(r.run)
 }
 
 func (r *rounds) Unregister() {
-	close(r.stop)
-	<-r.stopped
+	r.stopping.Do(func() { close(r.stop) })
+	r.granting.Wait()
 }
 
 func (r *rounds) TrySchedule() (bool, pebble.CompactionGrantHandle) {

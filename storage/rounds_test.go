@@ -1,18 +1,29 @@
 package storage
 
 import (
+	"encoding/binary"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/storage/key"
-	"github.com/runnel-io/runnel/stream"
 )
 
 const (
 	testMemtable = 4 << 20
 	testSegment  = 3 << 20
 )
+
+func blockKey(segment uint64, shard uint32) key.BlockKey {
+	k := key.BlockKey{Group: 1, Segment: segment}
+	k.Shard.Index = shard
+	return k
+}
+
+func runKey(segment uint64, shard uint32) []byte {
+	lo, _ := key.ShardSegmentBounds(1, blockKey(segment, shard).Shard)
+	return binary.BigEndian.AppendUint64(lo, segment)
+}
 
 // writeSegment writes as a data group does: blocks behind all others, and a small row behind those of each
 // shard. The next one does not fit into its memtable.
@@ -23,9 +34,8 @@ func writeSegment(t *testing.T, s *Store, n uint64) {
 	b := s.NewBatch()
 	defer b.Close()
 	for i := range uint32(testSegment >> 16) {
-		shard := stream.ShardID{Index: i}
-		b.Set(key.BlockKey{Group: 1, Segment: n, Shard: shard}.Append(nil), make([]byte, 1<<16))
-		b.Set(key.ShardSegment(1, shard, stream.Position(n)), make([]byte, 100))
+		b.Set(blockKey(n, i).Append(nil), make([]byte, 1<<16))
+		b.Set(runKey(n, i), make([]byte, 100))
 	}
 	if err := b.Commit(false); err != nil {
 		t.Fatal(err)
@@ -39,10 +49,10 @@ func TestWhatIsStoredIsNotWrittenAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable})
 		defer mustClose(t, s)
-		const stored = 1000 // rows of each shard, as large as those of a hundred gigabytes together
+		const stored = 1000 // rows of each shard
 		for i := range uint32(testSegment >> 16) {
-			for n := range stream.Position(stored) {
-				set(t, s, false, string(key.ShardSegment(1, stream.ShardID{Index: i}, n)), string(make([]byte, 500)))
+			for n := range uint64(stored) {
+				set(t, s, false, string(runKey(n, i)), string(make([]byte, 500)))
 			}
 		}
 		write := func(from, to uint64) Metrics {
@@ -55,6 +65,31 @@ func TestWhatIsStoredIsNotWrittenAgain(t *testing.T) {
 		before, after := write(0, 32), write(32, 96)
 		if compacted, put := after.CompactedBytes-before.CompactedBytes, uint64(64*testSegment); compacted > put/10 {
 			t.Errorf("compactions wrote %d bytes for %d that were put", compacted, put)
+		}
+	})
+}
+
+func TestCompactionsWaitForTheirRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable})
+		defer mustClose(t, s)
+		n := uint64(0)
+		compactsIn := func(flushes int, pause time.Duration) bool {
+			before := s.Metrics().Compactions
+			for range flushes {
+				n++
+				writeSegment(t, s, n)
+			}
+			time.Sleep(pause)
+			synctest.Wait()
+			return s.Metrics().Compactions > before
+		}
+		compactsIn(3, time.Minute)
+		if compactsIn(roundFlushes-1, 0) || !compactsIn(1, 0) {
+			t.Error("a round did not begin with its last flush")
+		}
+		if compactsIn(3, roundPatience-time.Second) || !compactsIn(0, time.Second) {
+			t.Error("a round did not begin when it had waited long enough")
 		}
 	})
 }

@@ -123,6 +123,7 @@ type Store struct {
 	reserve reserve
 	events  *events
 	snaps   snapshots
+	sweeper sweeper
 	watched io.Closer // ends the watch over slow operations
 
 	failed  atomic.Pointer[error] // the first fatal error
@@ -143,7 +144,7 @@ func Open(cfg Config) (*Store, error) {
 		}
 	}
 	s := &Store{cfg: cfg, disk: cfg.FS, gone: make(chan struct{})}
-	s.reserve.store = s
+	s.reserve.store, s.sweeper.due = s, make(chan struct{}, 1)
 	s.events = newEvents(s)
 	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(logFS{tightFS{markerFS{withDirectWrites(cfg.FS)}}, s}, slowAfter, nil, s.events.slow)
 	if !cfg.ReadOnly {
@@ -163,6 +164,9 @@ func Open(cfg Config) (*Store, error) {
 		return nil, errors.Join(asDiskFull(err), lock.Close(), s.watched.Close())
 	}
 	s.opened.Store(true)
+	if !cfg.ReadOnly {
+		s.startSweeper()
+	}
 	return s, nil
 }
 
@@ -226,7 +230,12 @@ func (s *Store) openDB() (*pebble.DB, error) {
 	}
 	done := make(chan opened, 1)
 	go func() {
-		db, err := pebble.Open(s.cfg.Dir, s.options())
+		o, rounds := s.options(), newRounds(s.cfg.MemtableBytes)
+		o.EventListener, o.Experimental.CompactionScheduler = s.events.listener(rounds), rounds
+		db, err := pebble.Open(s.cfg.Dir, o)
+		if err != nil {
+			rounds.Unregister() // Pebble does not, and the directory will be another's
+		}
 		done <- opened{db, err}
 	}()
 	select {
@@ -305,6 +314,7 @@ func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return ErrClosed
 	}
+	s.sweeper.stop(s.gone)
 	if err := s.failed.Load(); err != nil {
 		return *err
 	}

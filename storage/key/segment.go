@@ -62,6 +62,9 @@ func SegmentBounds(group uint32, class uint8, segment uint64) (lo, hi []byte) {
 	return bounds(classed(spaceBlock, group, class, segment))
 }
 
+// BlocksOfAllBounds are the limits of the blocks of all groups.
+func BlocksOfAllBounds() (lo, hi []byte) { return bounds([]byte{spaceBlock}) }
+
 // AllBlockBounds are the limits of all blocks of a group.
 func AllBlockBounds(group uint32) (lo, hi []byte) { return bounds(grouped(spaceBlock, group, 0)) }
 
