@@ -3,6 +3,7 @@ package stream
 import (
 	"bytes"
 	"encoding/hex"
+	"fmt"
 	"testing"
 )
 
@@ -45,8 +46,18 @@ func TestPack(t *testing.T) {
 // checkPack reads all of a pack.
 func checkPack(b []byte) error {
 	p, err := ParsePack(b)
+	if err != nil {
+		return err
+	}
+	together := p.Check()
+	for i := 0; together == nil && i < p.Len(); i++ {
+		_, together = p.CheckedBlock(i)
+	}
 	for i := 0; err == nil && i < p.Len(); i++ {
 		_, err = p.Block(i)
+	}
+	if (err == nil) != (together == nil) || CodeOf(err) != CodeOf(together) {
+		panic(fmt.Sprintf("block by block: %v; together: %v", err, together))
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -69,8 +70,8 @@ type filler struct {
 // overhead is what an entry holds beside the records of a block: its key and lengths or its share of
 // those of a pack, and what sealing adds. Where that is a good part, to reckon with too much would make
 // more entries.
-func (c *Coalescer) overhead(b *Batch) int {
-	if b.Seal == nil && c.crowds[b.Shard.Stream].untilMs > c.placedMs {
+func (c *Coalescer) overhead(b *Batch, class uint8) int {
+	if b.Seal == nil && shardlog.Packed(class) != class && c.crowds[b.Shard.Stream].untilMs > c.placedMs {
 		return stream.BlockOverhead + stream.PackBlockOverhead + 4
 	}
 	return stream.BlockOverhead + stream.SealOverhead + 64
@@ -141,7 +142,7 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 		}
 		overhead := 0
 		if at < 0 {
-			overhead = c.overhead(b)
+			overhead = c.overhead(b, class)
 		}
 		n, size := fl.room(b.Records[k.record:], c.cfg.EntryBytes-overhead)
 		if b.Once != nil {

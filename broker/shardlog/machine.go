@@ -245,9 +245,6 @@ func (m *Machine) Published(uint64) {
 	if p.retention {
 		m.epoch++
 	}
-	if p.commanded {
-		m.rules++
-	}
 	m.mu.Unlock()
 	for _, s := range p.shards {
 		if s.Phase == Deleting {
@@ -260,6 +257,11 @@ func (m *Machine) Published(uint64) {
 	}
 	for _, s := range p.gone {
 		s.withdraw()
+	}
+	if p.commanded { // last: who sees it finds the shards changed
+		m.mu.Lock()
+		m.rules++
+		m.mu.Unlock()
 	}
 	p.clear()
 	m.tell()
