@@ -17,14 +17,26 @@ const (
 	// sweepAfter is how long after a flush the tables are looked at. By then Pebble has dropped those that
 	// are deleted whole, and has estimated what else is.
 	sweepAfter = 10 * time.Second
+	// sweepAgain is when deletes are looked at again that a sweep has left.
+	sweepAgain = time.Minute
+	// sweptBytes is what a delete must free for its segment to be written again, unless the disk is crowded:
+	// about a quarter.
+	sweptBytes = 1 << 20
 )
 
 // sweeper gives back the space of blocks that were deleted from tables in which others stay. Pebble
 // would leave the delete in a level above them for as long as that has tables that can move.
 type sweeper struct {
+	store   *Store
+	rounds  *rounds
 	due     chan struct{}
-	cancel  context.CancelFunc
-	stopped chan struct{}
+	ending  chan struct{}
+	stopped chan struct{}   // nil if it never ran
+	damaged map[string]bool // by their first key: deletes whose blocks can not be read
+}
+
+func newSweeper(s *Store) *sweeper {
+	return &sweeper{store: s, due: make(chan struct{}, 1), ending: make(chan struct{}), damaged: map[string]bool{}}
 }
 
 // tell says that there may be new deletes in tables. It does not wait.
@@ -35,60 +47,105 @@ func (w *sweeper) tell() {
 	}
 }
 
-func (s *Store) startSweeper() {
-	ctx, cancel := context.WithCancel(context.Background())
-	s.sweeper.cancel, s.sweeper.stopped = cancel, make(chan struct{})
+func (w *sweeper) start() {
+	w.stopped = make(chan struct{})
 	go func() {
-		defer close(s.sweeper.stopped)
-		for s.sweeper.await(ctx) {
-			if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
-				s.cfg.Logger.Warn("deleted blocks still take space", "error", err)
-				s.sweeper.tell()
+		defer close(w.stopped)
+		for left := false; w.await(left); {
+			var err error
+			if left, err = w.sweep(); err != nil {
+				w.store.cfg.Logger.Warn("deleted blocks still take space", "error", err)
 			}
 		}
 	}()
 }
 
-func (w *sweeper) await(ctx context.Context) bool {
+// await returns when a sweep is due, or with false when the store is closed.
+func (w *sweeper) await(left bool) bool {
+	var again <-chan time.Time
+	if left {
+		again = time.After(sweepAgain)
+	}
 	select {
 	case <-w.due:
-	case <-ctx.Done():
+	case <-again:
+	case <-w.ending:
 		return false
 	}
 	select {
 	case <-time.After(sweepAfter):
 		return true
-	case <-ctx.Done():
+	case <-w.ending:
 		return false
 	}
 }
 
-// stop returns when Pebble is not asked for anything any more, or the store has failed.
-func (w *sweeper) stop(failed <-chan struct{}) {
-	if w.cancel == nil {
-		return
-	}
-	w.cancel()
-	select {
-	case <-w.stopped:
-	case <-failed:
+// stop returns when Pebble is not asked for anything any more, or the store has failed. A segment that
+// is being merged is finished: Pebble panics if a compaction is called off that it has picked.
+func (w *sweeper) stop() {
+	close(w.ending)
+	if w.stopped != nil {
+		select {
+		case <-w.stopped:
+		case <-w.store.gone:
+		}
 	}
 }
 
-// sweep merges each table of blocks that deletes something with what is below it.
-func (s *Store) sweep(ctx context.Context) error {
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(key.BlocksOfAllBounds()))
+// sweep merges tables of blocks that delete something with what is below them, and tells whether it has
+// left any that a later one may want.
+func (w *sweeper) sweep() (left bool, err error) {
+	deletes, err := w.deletes()
+	if err != nil || len(deletes) == 0 {
+		return err != nil, err
+	}
+	crowded := w.store.Crowded()
+	for _, t := range deletes {
+		select {
+		case <-w.ending:
+			return false, nil
+		default:
+		}
+		if !crowded && t.TableStats.RangeDeletionsBytesEstimate < sweptBytes {
+			left = true
+			continue
+		}
+		if w.store.snaps.any() { // all would be copied, and nothing freed
+			return true, nil
+		}
+		if err := w.merge(t); err != nil {
+			return true, err
+		}
+	}
+	return left, nil
+}
+
+// deletes are the tables that delete blocks of one segment. What deletes more drops tables whole.
+func (w *sweeper) deletes() (found []*pebble.SSTableInfo, err error) {
+	levels, err := w.store.db.SSTables(pebble.WithKeyRangeFilter(key.BlocksOfAllBounds()))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, tables := range levels[:len(levels)-1] { // the last level is Pebble's own care
 		for i := range tables {
-			if t := &tables[i]; t.TableStats.RangeDeletionsBytesEstimate > 0 {
-				if err := s.db.Compact(ctx, t.Smallest.UserKey, t.Largest.UserKey, false); err != nil {
-					return err
-				}
+			t := &tables[i]
+			if t.TableStats.RangeDeletionsBytesEstimate > 0 && key.InOneSegment(t.Smallest.UserKey, t.Largest.UserKey) && !w.damaged[string(t.Smallest.UserKey)] {
+				found = append(found, t)
 			}
 		}
 	}
-	return nil
+	return found, nil
+}
+
+func (w *sweeper) merge(t *pebble.SSTableInfo) error {
+	lo, hi := t.Smallest.UserKey, t.Largest.UserKey
+	if bytes, err := w.store.db.EstimateDiskUsage(lo, hi); err == nil && bytes <= t.Size { // dropped since the estimate
+		return nil
+	}
+	defer w.rounds.hurry()()
+	err := w.store.db.Compact(context.Background(), lo, hi, false)
+	if pebble.IsCorruptionError(err) {
+		w.damaged[string(lo)] = true
+	}
+	return err
 }

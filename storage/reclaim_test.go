@@ -3,11 +3,10 @@ package storage
 import (
 	"bytes"
 	"encoding/binary"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/runnel-io/runnel/storage/key"
 )
 
 // A range delete gives the space back although nothing is written after it: a
@@ -43,36 +42,92 @@ func TestDeletedSpaceComesBack(t *testing.T) {
 // Blocks of a shard that is deleted lie between those of others, in tables that have to be written again. Pebble
 // would leave the delete in a level above them, as long as other tables can move.
 func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
-	for _, restart := range []bool{false, true} {
+	const segments, deleting = 48, 12 // the oldest, which have left level 0
+	for name, c := range map[string]struct {
+		shards                            uint32 // that are deleted
+		crowded, restart, snapshot, stays bool
+	}{
+		"much":                      {shards: 20},
+		"much, before a restart":    {shards: 20, restart: true},
+		"much, beside a snapshot":   {shards: 20, snapshot: true},
+		"little":                    {shards: 1, stays: true},
+		"little, of a crowded disk": {shards: 1, crowded: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var crowded atomic.Bool
+				cfg := Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable, FreeBytes: func(string) (free, total uint64, _ error) {
+					if crowded.Load() {
+						return 1 << 30, 10 << 30, nil
+					}
+					return 9 << 30, 10 << 30, nil
+				}}
+				s := open(t, cfg)
+				defer func() { mustClose(t, s) }()
+				for n := range uint64(segments) {
+					writeSegment(t, s, n)
+				}
+				if err := s.Flush(); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Minute)
+				before, compacted := s.Metrics().TableBytes, s.Metrics().CompactedBytes
+				var held *Snapshot
+				if c.snapshot {
+					held = s.NewSnapshot()
+				}
+				deleteShards(t, s, deleting, c.shards)
+				if c.restart {
+					mustClose(t, s)
+					s = open(t, cfg)
+				}
+				time.Sleep(2 * reclaimAfter)
+				if c.snapshot {
+					if copied := s.Metrics().CompactedBytes - compacted; copied > deleting*testSegment/2 { // Pebble merges a few by itself
+						t.Errorf("%d bytes were copied that the snapshot holds", copied)
+					}
+					if err := held.Close(); err != nil {
+						t.Fatal(err)
+					}
+				}
+				crowded.Store(c.crowded)
+				time.Sleep(2 * sweepAgain)
+				deleted := uint64(deleting*c.shards) << 16
+				if after := s.Metrics().TableBytes; (after > before-deleted+1<<16) != c.stays {
+					t.Errorf("%d bytes before, %d after %d were deleted", before, after, deleted)
+				}
+			})
+		})
+	}
+}
+
+// deleteShards deletes the blocks of so many shards in the middle of the first segments.
+func deleteShards(t *testing.T, s *Store, segments uint64, shards uint32) {
+	b := s.NewBatch()
+	defer b.Close()
+	for n := range segments {
+		b.DeleteRange(blockKey(n, 7).Append(nil), blockKey(n, 7+shards).Append(nil))
+	}
+	if err := b.Commit(true); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Close comes at the moment at which a sweep begins, so that it meets it at any step.
+func TestCloseAmidASweep(t *testing.T) {
+	for range 10 {
 		synctest.Test(t, func(t *testing.T) {
-			cfg := Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable}
-			s := open(t, cfg)
-			defer func() { mustClose(t, s) }()
-			for n := range uint64(48) {
+			s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable})
+			for n := range uint64(4) {
 				writeSegment(t, s, n)
 			}
+			time.Sleep(time.Minute)
+			deleteShards(t, s, 3, 20)
 			if err := s.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Minute)
-			before := s.Metrics().TableBytes
-			b := s.NewBatch()
-			const deleted = 40 // blocks
-			for n := range uint64(deleted) {
-				b.DeleteRange(key.BlockBounds(1, 0, n, blockKey(n, 7).Shard))
-			}
-			if err := b.Commit(true); err != nil {
-				t.Fatal(err)
-			}
-			b.Close()
-			if restart {
-				mustClose(t, s)
-				s = open(t, cfg)
-			}
-			time.Sleep(2 * reclaimAfter)
-			if after := s.Metrics().TableBytes; after > before-(deleted-1)<<16 {
-				t.Errorf("restart %v: %d bytes before, %d after %d were deleted", restart, before, after, deleted<<16)
-			}
+			time.Sleep(sweepAfter)
+			mustClose(t, s)
 		})
 	}
 }

@@ -27,6 +27,7 @@ type rounds struct {
 
 	db       pebble.DBForCompaction
 	flushes  atomic.Int64 // since the last round began
+	hurried  atomic.Bool
 	running  atomic.Int64
 	word     chan struct{}
 	stop     chan struct{}
@@ -50,6 +51,13 @@ func (r *rounds) flushed(bytes uint64) {
 		r.flushes.Add(1)
 	}
 	r.tell()
+}
+
+// hurry has compactions begin at once until done is called: somebody waits for them.
+func (r *rounds) hurry() (done func()) {
+	r.hurried.Store(true)
+	r.tell()
+	return func() { r.hurried.Store(false) }
 }
 
 func (r *rounds) tell() {
@@ -83,7 +91,7 @@ func (r *rounds) await() bool {
 		case <-r.stop:
 			return false
 		}
-		if n := r.flushes.Load(); n == 0 || n >= roundFlushes { // with 0 no flush is the reason
+		if n := r.flushes.Load(); n == 0 || n >= roundFlushes || r.hurried.Load() { // with 0 no flush is the reason
 			return true
 		}
 		if late == nil {

@@ -41,6 +41,12 @@ func (s *Store) NewSnapshot() *Snapshot {
 	return n
 }
 
+func (a *snapshots) any() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.open) > 0
+}
+
 // void forbids a span to all snapshots that are open, or are taken before the
 // call of what it returns.
 func (a *snapshots) void(v Span) (done func()) {

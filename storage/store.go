@@ -123,7 +123,7 @@ type Store struct {
 	reserve reserve
 	events  *events
 	snaps   snapshots
-	sweeper sweeper
+	sweeper *sweeper
 	watched io.Closer // ends the watch over slow operations
 
 	failed  atomic.Pointer[error] // the first fatal error
@@ -144,7 +144,7 @@ func Open(cfg Config) (*Store, error) {
 		}
 	}
 	s := &Store{cfg: cfg, disk: cfg.FS, gone: make(chan struct{})}
-	s.reserve.store, s.sweeper.due = s, make(chan struct{}, 1)
+	s.reserve.store, s.sweeper = s, newSweeper(s)
 	s.events = newEvents(s)
 	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(logFS{tightFS{markerFS{withDirectWrites(cfg.FS)}}, s}, slowAfter, nil, s.events.slow)
 	if !cfg.ReadOnly {
@@ -165,7 +165,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s.opened.Store(true)
 	if !cfg.ReadOnly {
-		s.startSweeper()
+		s.sweeper.start()
 	}
 	return s, nil
 }
@@ -229,8 +229,9 @@ func (s *Store) openDB() (*pebble.DB, error) {
 		err error
 	}
 	done := make(chan opened, 1)
+	o, rounds := s.options(), newRounds(s.cfg.MemtableBytes)
+	s.sweeper.rounds = rounds
 	go func() {
-		o, rounds := s.options(), newRounds(s.cfg.MemtableBytes)
 		o.EventListener, o.Experimental.CompactionScheduler = s.events.listener(rounds), rounds
 		db, err := pebble.Open(s.cfg.Dir, o)
 		if err != nil {
@@ -314,7 +315,7 @@ func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return ErrClosed
 	}
-	s.sweeper.stop(s.gone)
+	s.sweeper.stop()
 	if err := s.failed.Load(); err != nil {
 		return *err
 	}

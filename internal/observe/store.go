@@ -16,7 +16,7 @@ func RegisterStore(reg prometheus.Registerer, metrics func() storage.Metrics) {
 			counter("runnel_store_flushed_bytes_total", "Bytes written to tables by flushes.", nil, func(s m) float64 { return float64(s.FlushedBytes) }),
 			counter("runnel_store_compacted_bytes_total", "Bytes written to tables by compactions.", nil, func(s m) float64 { return float64(s.CompactedBytes) }),
 			counter("runnel_store_compactions_total", "Compactions.", nil, func(s m) float64 { return float64(s.Compactions) }),
-			gauge("runnel_store_compaction_debt_bytes", "Estimated bytes that compactions have still to write.", nil, func(s m) float64 { return float64(s.CompactionDebt) }),
+			gauge("runnel_store_compaction_debt_bytes", "Estimated bytes that compactions have still to write or to move.", nil, func(s m) float64 { return float64(s.CompactionDebt) }),
 			gauge("runnel_store_table_bytes", "Bytes of live tables.", nil, func(s m) float64 { return float64(s.TableBytes) }),
 			gauge("runnel_store_memtable_bytes", "Bytes of memtables.", nil, func(s m) float64 { return float64(s.MemtableBytes) }),
 			gauge("runnel_store_spare_bytes", "Free bytes of the disk above the reserve; writes are refused at zero and below.", nil, func(s m) float64 { return float64(s.FreeBytesSpared) }),

@@ -2,6 +2,18 @@ package key
 
 import "bytes"
 
+// How many bytes of a key name its group, and of a block's key its segment.
+const groupPrefix, segmentPrefix = 1 + 4, 1 + 4 + 1 + 8
+
+// InOneSegment tells whether all keys from lo to hi are of the blocks of one segment; hi may be its end.
+func InOneSegment(lo, hi []byte) bool {
+	if len(lo) < segmentPrefix || lo[0] != spaceBlock {
+		return false
+	}
+	_, end := bounds(bytes.Clone(lo[:segmentPrefix]))
+	return bytes.Compare(hi, end) <= 0
+}
+
 // TableLimit tells where a table that begins at start must end at the latest;
 // nil means that there is no limit. Tables never reach over the end of a
 // space, and in the space of blocks never over the end of a segment. So a
@@ -10,7 +22,6 @@ import "bytes"
 // Packs come in the order of their keys within each stream, so a table of them ends with its stream.
 // Logs grow at their ends, too: a table with the ends of two would overlap all of the second.
 func TableLimit(start []byte) []byte {
-	const groupPrefix, segmentPrefix = 1 + 4, 1 + 4 + 1 + 8
 	if k, err := ParseBlock(start); err == nil && k.IsPack() {
 		_, hi := BlockBounds(k.Group, k.Class, k.Segment, k.Shard)
 		return hi
@@ -21,7 +32,7 @@ func TableLimit(start []byte) []byte {
 	case start[0] == spaceBlock && len(start) >= segmentPrefix:
 		_, hi := bounds(bytes.Clone(start[:segmentPrefix]))
 		return hi
-	case start[0] == spaceLog && len(start) >= groupPrefix:
+	case (start[0] == spaceLog || start[0] == spaceBlock) && len(start) >= groupPrefix:
 		_, hi := bounds(bytes.Clone(start[:groupPrefix]))
 		return hi
 	default:
