@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -113,23 +115,24 @@ func (w *sweeper) sweep() (left bool, err error) {
 		if w.store.snaps.any() { // all would be copied, and nothing freed
 			return true, nil
 		}
-		if err := w.merge(t); err != nil {
+		if err := w.merge(t, crowded); err != nil {
 			return true, err
 		}
 	}
 	return left, nil
 }
 
-// deletes are the tables that delete blocks of one segment. What deletes more drops tables whole.
+// deletes are the tables that may delete blocks of one segment. What deletes more drops tables whole.
 func (w *sweeper) deletes() (found []*pebble.SSTableInfo, err error) {
 	levels, err := w.store.db.SSTables(pebble.WithKeyRangeFilter(key.BlocksOfAllBounds()))
 	if err != nil {
 		return nil, err
 	}
-	for _, tables := range levels[:len(levels)-1] { // the last level is Pebble's own care
+	for level, tables := range levels {
 		for i := range tables {
 			t := &tables[i]
-			if t.TableStats.RangeDeletionsBytesEstimate > 0 && key.InOneSegment(t.Smallest.UserKey, t.Largest.UserKey) && !w.damaged[string(t.Smallest.UserKey)] {
+			below := t.TableStats.RangeDeletionsBytesEstimate > 0 && level < len(levels)-1
+			if (below || mixed(t)) && key.InOneSegment(t.Smallest.UserKey, t.Largest.UserKey) && !w.damaged[string(t.Smallest.UserKey)] {
 				found = append(found, t)
 			}
 		}
@@ -137,13 +140,31 @@ func (w *sweeper) deletes() (found []*pebble.SSTableInfo, err error) {
 	return found, nil
 }
 
-func (w *sweeper) merge(t *pebble.SSTableInfo) error {
+// mixed tells whether a table has both blocks and deletes. If it was made beside a snapshot these may be of its
+// own blocks, which no estimate counts unless it was made in the last level.
+func mixed(t *pebble.SSTableInfo) bool {
+	return t.TableStats.NumDeletions > 0 && t.TableStats.NumEntries > t.TableStats.NumDeletions &&
+		!bytes.Equal(t.Smallest.UserKey, t.Largest.UserKey) // one key is no range to merge
+}
+
+func (w *sweeper) merge(t *pebble.SSTableInfo, crowded bool) error {
 	lo, hi := t.Smallest.UserKey, t.Largest.UserKey
-	if bytes, err := w.store.db.EstimateDiskUsage(lo, hi); err == nil && bytes <= t.Size { // dropped since the estimate
-		return nil
+	if crowded && mixed(t) { // by itself it would only move: it is given the delete of a key that no block has to merge with
+		b := w.store.NewBatch()
+		defer b.Close()
+		b.Delete(append(slices.Clone(lo), 0))
+		if err := b.Commit(false); err != nil {
+			return err
+		}
+	} else if used, err := w.store.db.EstimateDiskUsage(lo, hi); err != nil || used <= t.Size { // dropped since the estimate
+		return w.note(lo, err)
 	}
 	defer w.rounds.hurry()()
-	err := w.store.db.Compact(context.Background(), lo, hi, false)
+	return w.note(lo, w.store.db.Compact(context.Background(), lo, hi, false))
+}
+
+// note remembers where damage was met, which no later sweep tries again.
+func (w *sweeper) note(lo []byte, err error) error {
 	if pebble.IsCorruptionError(err) {
 		w.damaged[string(lo)] = true
 	}

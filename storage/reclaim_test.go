@@ -42,16 +42,18 @@ func TestDeletedSpaceComesBack(t *testing.T) {
 // Blocks of a shard that is deleted lie between those of others, in tables that have to be written again. Pebble
 // would leave the delete in a level above them, as long as other tables can move.
 func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
-	const segments, deleting = 48, 12 // the oldest, which have left level 0
+	const segments, old, nearlyAll = 48, 12, 40 // the old ones have left level 0
 	for name, c := range map[string]struct {
 		shards                            uint32 // that are deleted
+		segments                          uint64 // from which
 		crowded, restart, snapshot, stays bool
 	}{
-		"much":                      {shards: 20},
-		"much, before a restart":    {shards: 20, restart: true},
-		"much, beside a snapshot":   {shards: 20, snapshot: true},
-		"little":                    {shards: 1, stays: true},
-		"little, of a crowded disk": {shards: 1, crowded: true},
+		"much":                    {segments: nearlyAll, shards: 20},
+		"much, before a restart":  {segments: nearlyAll, shards: 20, restart: true},
+		"much, beside a snapshot": {segments: old, shards: 20, snapshot: true},
+		"recent, beside a snapshot, of a crowded disk": {segments: nearlyAll, shards: 20, snapshot: true, crowded: true},
+		"little":                    {segments: nearlyAll, shards: 1, stays: true},
+		"little, of a crowded disk": {segments: nearlyAll, shards: 1, crowded: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -76,14 +78,14 @@ func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
 				if c.snapshot {
 					held = s.NewSnapshot()
 				}
-				deleteShards(t, s, deleting, c.shards)
+				deleteShards(t, s, c.segments, c.shards)
 				if c.restart {
 					mustClose(t, s)
 					s = open(t, cfg)
 				}
 				time.Sleep(2 * reclaimAfter)
 				if c.snapshot {
-					if copied := s.Metrics().CompactedBytes - compacted; copied > deleting*testSegment/2 { // Pebble merges a few by itself
+					if copied := s.Metrics().CompactedBytes - compacted; c.segments == old && copied > old*testSegment/2 { // Pebble merges a few by itself, and all in level 0
 						t.Errorf("%d bytes were copied that the snapshot holds", copied)
 					}
 					if err := held.Close(); err != nil {
@@ -92,9 +94,13 @@ func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
 				}
 				crowded.Store(c.crowded)
 				time.Sleep(2 * sweepAgain)
-				deleted := uint64(deleting*c.shards) << 16
+				deleted := c.segments * uint64(c.shards) << 16
 				if after := s.Metrics().TableBytes; (after > before-deleted+1<<16) != c.stays {
 					t.Errorf("%d bytes before, %d after %d were deleted", before, after, deleted)
+				}
+				compactions := s.Metrics().Compactions
+				if time.Sleep(10 * sweepAgain); s.Metrics().Compactions != compactions {
+					t.Error("sweeps do not end")
 				}
 			})
 		})
