@@ -58,7 +58,10 @@ func (e *events) listener(r *rounds) *pebble.EventListener {
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { e.log.Warn("writes wait for the disk", "reason", i.Reason) },
 		WALCreated:      func(pebble.WALCreateInfo) { e.filled.Store(0) }, // with each memtable
 		ManifestCreated: e.store.manifestReplaced,
-		CompactionEnd:   func(i pebble.CompactionInfo) { e.store.sealManifest(i.Err) },
+		CompactionEnd: func(i pebble.CompactionInfo) {
+			e.store.sealManifest(i.Err)
+			e.store.sweeper.tell() // a round may end after the sweep of its last flush
+		},
 		FlushEnd: func(i pebble.FlushInfo) {
 			e.store.sealManifest(i.Err)
 			r.flushed(i.InputBytes)

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -101,19 +102,22 @@ func (w *sweeper) sweep() (left bool, err error) {
 	if err != nil || len(deletes) == 0 {
 		return err != nil, err
 	}
-	crowded := w.store.Crowded()
-	for _, t := range deletes {
+	for i := range deletes {
 		select {
 		case <-w.ending:
 			return false, nil
 		default:
 		}
+		t, crowded := &deletes[i], w.store.Crowded()
 		if !crowded && t.TableStats.RangeDeletionsBytesEstimate < sweptBytes {
 			left = true
 			continue
 		}
 		if w.store.snaps.any() { // all would be copied, and nothing freed
 			return true, nil
+		}
+		if err := w.room(); err != nil {
+			return true, err
 		}
 		if err := w.merge(t, crowded); err != nil {
 			return true, err
@@ -122,8 +126,17 @@ func (w *sweeper) sweep() (left bool, err error) {
 	return left, nil
 }
 
+// room tells whether a new log, a flush and a merge fit on the disk, or the store would stop. They may use the reserve.
+func (w *sweeper) room() error {
+	free, _, err := w.store.cfg.FreeBytes(w.store.cfg.Dir)
+	if need := 3 * uint64(w.store.cfg.MemtableBytes); err == nil && free < need { //nolint:gosec // a size
+		return fmt.Errorf("%w: %d more bytes must be free to merge tables", ErrDiskFull, need-free)
+	}
+	return err
+}
+
 // deletes are the tables that may delete blocks of one segment. What deletes more drops tables whole.
-func (w *sweeper) deletes() (found []*pebble.SSTableInfo, err error) {
+func (w *sweeper) deletes() (found []pebble.SSTableInfo, err error) {
 	levels, err := w.store.db.SSTables(pebble.WithKeyRangeFilter(key.BlocksOfAllBounds()))
 	if err != nil {
 		return nil, err
@@ -133,7 +146,7 @@ func (w *sweeper) deletes() (found []*pebble.SSTableInfo, err error) {
 			t := &tables[i]
 			below := t.TableStats.RangeDeletionsBytesEstimate > 0 && level < len(levels)-1
 			if (below || mixed(t)) && key.InOneSegment(t.Smallest.UserKey, t.Largest.UserKey) && !w.damaged[string(t.Smallest.UserKey)] {
-				found = append(found, t)
+				found = append(found, *t)
 			}
 		}
 	}
@@ -144,6 +157,7 @@ func (w *sweeper) deletes() (found []*pebble.SSTableInfo, err error) {
 // own blocks, which no estimate counts unless it was made in the last level.
 func mixed(t *pebble.SSTableInfo) bool {
 	return t.TableStats.NumDeletions > 0 && t.TableStats.NumEntries > t.TableStats.NumDeletions &&
+		t.SmallestSeqNum < t.LargestSeqNum && // those of a table that was ingested hide none of its own
 		!bytes.Equal(t.Smallest.UserKey, t.Largest.UserKey) // one key is no range to merge
 }
 

@@ -3,10 +3,16 @@ package storage
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/key"
 )
 
 // A range delete gives the space back although nothing is written after it: a
@@ -135,5 +141,92 @@ func TestCloseAmidASweep(t *testing.T) {
 			time.Sleep(sweepAfter)
 			mustClose(t, s)
 		})
+	}
+}
+
+// storeWithSegments has segments in tables, of which the first dozen have left level 0. It is closed.
+func storeWithSegments(t *testing.T) Config {
+	cfg := Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable}
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, cfg)
+		for n := range uint64(48) {
+			writeSegment(t, s, n)
+		}
+		if err := s.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		mustClose(t, s)
+	})
+	return cfg
+}
+
+// A merge needs room before it frees any, and a store whose log or flush finds none stops.
+func TestNoSweepWithoutRoom(t *testing.T) {
+	cfg := storeWithSegments(t)
+	synctest.Test(t, func(t *testing.T) {
+		var free atomic.Uint64
+		cfg.FreeBytes = func(string) (_, total uint64, _ error) { return free.Load(), 10 << 30, nil }
+		s := open(t, cfg)
+		defer mustClose(t, s)
+		before := s.Metrics().TableBytes
+		deleteShards(t, s, 12, 1)
+		time.Sleep(2*reclaimAfter + 2*sweepAgain)
+		if after := s.Metrics().TableBytes; after < before-6<<16 { // Pebble merges a few by itself
+			t.Errorf("%d bytes before, %d after: tables were merged on a full disk", before, after)
+		}
+		free.Store(1 << 30)
+		time.Sleep(2 * sweepAgain)
+		if after := s.Metrics().TableBytes; after > before-11<<16 {
+			t.Errorf("%d bytes before, %d after there was room again", before, after)
+		}
+	})
+}
+
+func TestIngestedTablesHideNothing(t *testing.T) {
+	var table pebble.SSTableInfo
+	table.TableStats.NumEntries, table.TableStats.NumDeletions = 10, 1
+	table.Smallest.UserKey, table.Largest.UserKey = []byte{1}, []byte{2}
+	table.SmallestSeqNum, table.LargestSeqNum = 70, 70
+	if mixed(&table) {
+		t.Error("a table whose rows are all of one moment would be written again")
+	}
+	if table.LargestSeqNum++; !mixed(&table) {
+		t.Error("a delete that is younger than the blocks beside it is passed over")
+	}
+}
+
+// The clock is the real one: the store pauses after a failure while it holds a mutex.
+func TestSweepGoesPastADamagedTable(t *testing.T) {
+	cfg := storeWithSegments(t)
+	var damages atomic.Int64
+	cfg.OnCorruption = func(*CorruptionError) { damages.Add(1) }
+	cfg.FreeBytes = func(string) (free, total uint64, _ error) { return 1 << 30, 10 << 30, nil }
+	s := open(t, cfg)
+	defer mustClose(t, s)
+	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(key.SegmentBounds(1, 0, 5)))
+	tables := slices.Concat(levels[1:]...)
+	if err != nil || len(tables) != 1 {
+		t.Fatalf("%d tables below level 0: %v", len(tables), err)
+	}
+	if err := faultfs.Flip(cfg.FS, "data/"+tables[0].BackingSSTNum.String()+".sst", 1000, 1); err != nil {
+		t.Fatal(err)
+	}
+	before := s.Metrics().TableBytes
+	deleteShards(t, s, 12, 1)
+	if err := s.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	w, failures := newSweeper(s), 0
+	w.rounds = s.sweeper.rounds
+	for patience := time.Now().Add(time.Minute); s.Metrics().TableBytes > before-10<<16 || damages.Load() == 0; time.Sleep(20 * time.Millisecond) {
+		if _, err := w.sweep(); pebble.IsCorruptionError(err) {
+			failures++
+		} else if err != nil || time.Now().After(patience) {
+			t.Fatalf("%d bytes before, %d now, %d damages: %v", before, s.Metrics().TableBytes, damages.Load(), err)
+		}
+	}
+	if _, err := w.sweep(); err != nil || failures != 1 || s.Err() != nil {
+		t.Errorf("%d sweeps have failed; the next: %v; the store: %v", failures, err, s.Err())
 	}
 }
