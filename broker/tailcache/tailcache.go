@@ -5,6 +5,10 @@
 // blocks share one buffer, and only when all are gone is the memory free. What
 // a reader holds on to is its own affair.
 //
+// Most replicas are followers that nobody reads from. A group that has taken in as much as the whole
+// cache holds since anybody read it or waited for it keeps its newest few entries only, for whoever
+// comes, and leaves the room to the others.
+//
 // It is not a cache of what was read: nothing is put in by reading, but for the
 // opened form of blocks that are sealed. Any goroutine may call any method.
 package tailcache
@@ -55,12 +59,24 @@ type Cache struct {
 	max          int64
 	hits, misses atomic.Uint64
 
-	mu    sync.Mutex
-	used  int64
-	fifo  queue[*held]
-	tails map[id]*tail
-	packs map[uint32]*queue[*Pack] // of each group, by position
+	mu     sync.Mutex
+	used   int64
+	added  uint64 // entries ever
+	tails  map[id]*tail
+	groups map[uint32]*share
 }
+
+// share is what the cache has of one group.
+type share struct {
+	group   uint32
+	entries queue[*held]
+	packs   queue[*Pack] // by position
+	used    int64
+	unread  int64 // bytes that were added since it was last read
+}
+
+// unreadShare is the part of the cache that a group keeps which is not read.
+const unreadShare = 16
 
 type id struct {
 	group uint32
@@ -68,10 +84,11 @@ type id struct {
 }
 
 type held struct {
-	group uint32
-	bytes int64
-	items []Item
-	packs int
+	share  *share
+	number uint64 // among all that were added
+	bytes  int64
+	items  []Item
+	packs  int
 }
 
 // tail is the newest blocks of one shard, without a gap between them.
@@ -82,19 +99,30 @@ type tail struct {
 
 // New makes a cache that keeps at most maxBytes, and always the newest entry.
 func New(maxBytes int64) *Cache {
-	return &Cache{max: maxBytes, tails: map[id]*tail{}, packs: map[uint32]*queue[*Pack]{}}
+	return &Cache{max: maxBytes, tails: map[id]*tail{}, groups: map[uint32]*share{}}
 }
 
 // Add puts entries of a group in, oldest first. The items are the cache's from
 // then on.
-func (c *Cache) Add(group uint32, entries []Entry) {
+func (c *Cache) Add(group uint32, entries []Entry) { c.add(group, entries, true) }
+
+// AddUnread is Add for a group in which nobody has shown interest since the last entries.
+func (c *Cache) AddUnread(group uint32, entries []Entry) { c.add(group, entries, false) }
+
+func (c *Cache) add(group uint32, entries []Entry, read bool) {
 	if len(entries) == 0 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	s := c.groups[group]
+	if s == nil {
+		s = &share{group: group}
+		c.groups[group] = s
+	}
 	for _, e := range entries {
-		h := &held{group: group, bytes: e.Bytes, items: e.Items, packs: len(e.Packs)}
+		c.added++
+		h := &held{share: s, number: c.added, bytes: e.Bytes, items: e.Items, packs: len(e.Packs)}
 		for i := range e.Items {
 			it := &e.Items[i]
 			it.entry = h
@@ -109,19 +137,18 @@ func (c *Cache) Add(group uint32, entries []Entry) {
 				h.bytes += int64(e.Packs[i].Size())
 			}
 			h.bytes += itemBytes
-			c.packsOf(group).push(&e.Packs[i])
+			s.packs.push(&e.Packs[i])
 		}
-		c.fifo.push(h)
-		c.used += h.bytes
+		s.entries.push(h)
+		s.used, s.unread, c.used = s.used+h.bytes, s.unread+h.bytes, c.used+h.bytes
+	}
+	if read {
+		s.unread = 0
+	}
+	for s.unread > c.max && s.used > c.max/unreadShare && s.entries.len() > 1 {
+		c.evict(s)
 	}
 	c.shrink()
-}
-
-func (c *Cache) packsOf(group uint32) *queue[*Pack] {
-	if c.packs[group] == nil {
-		c.packs[group] = &queue[*Pack]{}
-	}
-	return c.packs[group]
 }
 
 // Pack finds the pack of a group that holds a position.
@@ -129,10 +156,11 @@ func (c *Cache) Pack(group uint32, p stream.Position) (_ stream.Pack, hit bool) 
 	defer func() { c.count(hit) }()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	q := c.packs[group]
-	if q == nil {
+	s := c.groups[group]
+	if s == nil {
 		return stream.Pack{}, false
 	}
+	q := &s.packs
 	i := sort.Search(q.len(), func(i int) bool { return q.at(i).Last >= p })
 	if i == q.len() || q.at(i).First > p {
 		return stream.Pack{}, false
@@ -149,8 +177,17 @@ func (c *Cache) count(hit bool) {
 }
 
 func (c *Cache) shrink() {
-	for c.used > c.max && c.fifo.len() > 1 {
-		c.evict()
+	for c.used > c.max {
+		var oldest *held
+		for _, s := range c.groups {
+			if s.entries.len() > 0 && (oldest == nil || s.entries.at(0).number < oldest.number) {
+				oldest = s.entries.at(0)
+			}
+		}
+		if oldest.number == c.added {
+			return
+		}
+		c.evict(oldest.share)
 	}
 }
 
@@ -172,6 +209,7 @@ func (c *Cache) Opened(group uint32, shard stream.ShardID, opened stream.Block) 
 	it := t.blocks.at(i)
 	it.Block = opened
 	it.entry.bytes += int64(len(opened.Encoded()))
+	it.entry.share.used += int64(len(opened.Encoded()))
 	c.used += int64(len(opened.Encoded()))
 	c.shrink()
 }
@@ -189,15 +227,16 @@ func (c *Cache) append(k id, it *Item) {
 	t.last = it.Block.Last()
 }
 
-func (c *Cache) evict() {
-	h := c.fifo.pop()
-	c.used -= h.bytes
+// evict lets the oldest entry of a group go.
+func (c *Cache) evict(s *share) {
+	h := s.entries.pop()
+	s.used, c.used = s.used-h.bytes, c.used-h.bytes
 	for range h.packs {
-		c.packs[h.group].pop()
+		s.packs.pop()
 	}
 	for i := range h.items {
 		it := &h.items[i]
-		k := id{h.group, it.Shard}
+		k := id{s.group, it.Shard}
 		t := c.tails[k]
 		if t == nil {
 			continue
@@ -260,21 +299,19 @@ func (c *Cache) DropGroup(group uint32) {
 			delete(c.tails, k)
 		}
 	}
-	delete(c.packs, group)
-	var rest queue[*held]
-	for c.fifo.len() > 0 {
-		if h := c.fifo.pop(); h.group != group {
-			rest.push(h)
-		} else {
-			c.used -= h.bytes
-		}
+	if s := c.groups[group]; s != nil {
+		c.used -= s.used
+		delete(c.groups, group)
 	}
-	c.fifo = rest
 }
 
 // Stats tells the cache's counters.
 func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Stats{Bytes: c.used, Entries: int64(c.fifo.len()), Hits: c.hits.Load(), Misses: c.misses.Load()}
+	all := Stats{Bytes: c.used, Hits: c.hits.Load(), Misses: c.misses.Load()}
+	for _, s := range c.groups {
+		all.Entries += int64(s.entries.len())
+	}
+	return all
 }

@@ -121,6 +121,28 @@ func TestOldEntriesGoOut(t *testing.T) {
 	}
 }
 
+func TestUnreadGroupsLeaveTheirRoom(t *testing.T) {
+	const fit = 2 * unreadShare
+	size := int64(len(newWriter(t).entry(0, 1, 100, 0).Items[0].Block.Encoded()) + itemBytes)
+	read, unread, c := newWriter(t), newWriter(t), New(fit*size)
+	turns := func(addSecond func(uint32, []Entry)) (first, second int) {
+		for range 2 * fit {
+			c.Add(1, []Entry{read.entry(0, 1, 100, 0)})
+			addSecond(2, []Entry{unread.entry(0, 1, 100, 0)})
+		}
+		return c.groups[1].entries.len(), c.groups[2].entries.len()
+	}
+	if first, second := turns(c.AddUnread); first < fit-3 || second != 2 {
+		t.Errorf("%d entries of the group that is read, and %d of the other", first, second)
+	}
+	if blocks, hit := c.Read(2, shard(0), unread.next-2, most, 0, 9, 9999); !hit || len(blocks) != 2 {
+		t.Errorf("a reader who comes finds %d of the newest blocks", len(blocks))
+	}
+	if first, second := turns(c.Add); first != fit/2 || second != fit/2 || c.Stats().Bytes != fit*size {
+		t.Errorf("%d and %d entries of groups that are read alike: %+v", first, second, c.Stats())
+	}
+}
+
 func TestTheNewestEntryStays(t *testing.T) {
 	w, c := newWriter(t), New(10)
 	for range 3 {
@@ -249,7 +271,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		c.Add(1, []Entry{w.entry(0, 1, 1000, uint32(i%3))})
 		w.all = map[stream.ShardID][]stream.Block{}
 	}
-	held := cap(c.fifo.elems)
+	held := cap(c.groups[1].entries.elems)
 	for _, tail := range c.tails {
 		held += cap(tail.blocks.elems)
 	}
@@ -257,8 +279,8 @@ func TestMemoryIsBounded(t *testing.T) {
 		t.Fatalf("%d tails, room for %d", len(c.tails), held)
 	}
 	// What is not reached any more can be collected.
-	for i := range c.fifo.head {
-		if c.fifo.elems[i] != nil {
+	for i := range c.groups[1].entries.head {
+		if c.groups[1].entries.elems[i] != nil {
 			t.Fatal("an entry that went out is held")
 		}
 	}
