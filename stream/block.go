@@ -69,22 +69,34 @@ func AppendBlock(dst []byte, h BlockHeader, records []Record) []byte {
 }
 
 func appendHeader(dst []byte, form byte, h BlockHeader, records []Record) []byte {
-	var bytes uint64
+	h.Count, h.Bytes = uint32(len(records)), 0
 	for i := range records {
-		bytes += uint64(records[i].Size())
+		h.Bytes += uint64(records[i].Size())
 	}
+	return h.appendTo(dst, form)
+}
+
+func (h BlockHeader) appendTo(dst []byte, form byte) []byte {
 	dst = append(dst, blockVersion, form, 0, 0)
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(records)))
+	dst = binary.LittleEndian.AppendUint32(dst, h.Count)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.First))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.ArrivedMs))
-	return binary.LittleEndian.AppendUint64(dst, bytes)
+	return binary.LittleEndian.AppendUint64(dst, h.Bytes)
 }
 
 func appendRecords(dst []byte, records []Record) []byte {
+	return appendKeysAndData(appendTable(dst, records), records)
+}
+
+func appendTable(dst []byte, records []Record) []byte {
 	for i := range records {
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(records[i].PartitionKey)))
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(records[i].Data)))
 	}
+	return dst
+}
+
+func appendKeysAndData(dst []byte, records []Record) []byte {
 	for i := range records {
 		dst = append(dst, records[i].PartitionKey...)
 		dst = append(dst, records[i].Data...)

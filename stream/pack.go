@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"sort"
@@ -43,9 +44,12 @@ func (p *Packer) Finish(dst []byte) []byte {
 }
 
 // Pack is blocks of several shards of a stream that are stored together. Its table has
-// been checked; a block is when it is asked for. It keeps the bytes it was parsed from,
+// been checked; a block is when it is asked for, unless the pack is dense and was checked whole. It keeps the bytes it was parsed from,
 // which must not change. Any number of goroutines may read one Pack.
-type Pack struct{ blocks, table []byte }
+type Pack struct {
+	b, table []byte
+	dense    bool
+}
 
 // ParsePack checks version, structure and checksum of the table of b, which must be one whole
 // pack. It copies nothing. The error's code is CodeCorrupt.
@@ -55,6 +59,9 @@ func ParsePack(b []byte) (Pack, error) {
 	}
 	trailer := len(b) - PackOverhead
 	count, version := binary.LittleEndian.Uint32(b[trailer:]), binary.LittleEndian.Uint32(b[trailer+4:])
+	if version == denseVersion {
+		return parseDense(b)
+	}
 	if count == 0 || uint64(count)*PackBlockOverhead > uint64(trailer) {
 		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes says %d blocks", len(b), count)
 	}
@@ -65,26 +72,36 @@ func ParsePack(b []byte) (Pack, error) {
 	if version != packVersion {
 		return Pack{}, Errorf(CodeCorrupt, "pack of version %d is unknown", version)
 	}
-	p := Pack{blocks: b[:table], table: b[table:trailer]}
-	for i := range p.Len() {
-		if p.end(i) < p.end(i-1)+BlockOverhead || i > 0 && p.Shard(i) <= p.Shard(i-1) {
-			return Pack{}, Errorf(CodeCorrupt, "block %d of a pack does not follow the one before", i)
+	p := Pack{b: b, table: b[table:trailer]}
+	var end, nextShard uint64
+	for row := p.table; len(row) >= PackBlockOverhead; row = row[PackBlockOverhead:] {
+		shard, begin := uint64(binary.LittleEndian.Uint32(row)), end
+		if end = uint64(binary.LittleEndian.Uint32(row[4:])); end < begin+BlockOverhead || shard < nextShard {
+			return Pack{}, Errorf(CodeCorrupt, "block at byte %d of a pack does not follow the one before", begin)
 		}
+		nextShard = shard + 1
 	}
-	if p.end(p.Len()-1) != uint64(table) {
-		return Pack{}, Errorf(CodeCorrupt, "pack's blocks have %d bytes, not %d", p.end(p.Len()-1), table)
+	if end != uint64(table) {
+		return Pack{}, Errorf(CodeCorrupt, "pack's blocks have %d bytes, not %d", end, table)
 	}
 	return p, nil
 }
 
 // Len is the number of blocks.
-func (p Pack) Len() int { return len(p.table) / PackBlockOverhead }
+func (p Pack) Len() int { return len(p.table) / p.rowSize() }
+
+func (p *Pack) rowSize() int {
+	if p.dense {
+		return DenseBlockOverhead
+	}
+	return PackBlockOverhead
+}
 
 // Size is the length of the pack in bytes.
-func (p Pack) Size() int { return len(p.blocks) + len(p.table) + PackOverhead }
+func (p Pack) Size() int { return len(p.b) }
 
 // Shard is the index of the shard whose block is in place i.
-func (p Pack) Shard(i int) uint32 { return binary.LittleEndian.Uint32(p.table[i*PackBlockOverhead:]) }
+func (p Pack) Shard(i int) uint32 { return binary.LittleEndian.Uint32(p.table[i*p.rowSize():]) }
 
 func (p Pack) end(i int) uint64 {
 	if i < 0 {
@@ -102,9 +119,12 @@ func (p Pack) Find(shard uint32) (i int, ok bool) {
 }
 
 // Block checks the block in place i as ParseStoredBlock does, and that it is the one that the
-// table names.
+// table names. That of a dense pack is a copy.
 func (p Pack) Block(i int) (Block, error) {
-	b := p.blocks[p.end(i-1):p.end(i):p.end(i)]
+	if p.dense {
+		return p.denseBlock(i), nil
+	}
+	b := p.b[p.end(i-1):p.end(i):p.end(i)]
 	block, err := ParseStoredBlock(b)
 	if err == nil && binary.LittleEndian.Uint32(b[len(b)-blockSumSize:]) != p.sum(i) {
 		return Block{}, Errorf(CodeCorrupt, "block of %d bytes has another checksum than its pack says", len(b))
@@ -112,34 +132,76 @@ func (p Pack) Block(i int) (Block, error) {
 	return block, err
 }
 
-// Check makes the checksums of all blocks. It goes through memory from one end to the other, which is
-// faster than Block for each.
-func (p Pack) Check() error {
-	for i := range p.Len() {
-		b := p.blocks[p.end(i-1):p.end(i)]
-		body := b[:len(b)-blockSumSize]
-		if crc32.Checksum(body, castagnoli) != p.sum(i) || binary.LittleEndian.Uint32(b[len(body):]) != p.sum(i) {
-			return Errorf(CodeCorrupt, "block %d of a pack has a wrong checksum", i)
-		}
+// Outline is what a block in a pack says of itself.
+type Outline struct {
+	BlockHeader
+	Shard     uint32 // its index
+	KeyNumber uint32 // as Block tells it
+	Size      uint32 // of the block as it is encoded alone
+}
+
+// Check checks all blocks as Block does, and appends their outlines to dst. It goes through memory
+// from one end to the other, which is faster than Block for each.
+func (p Pack) Check(dst []Outline) ([]Outline, error) {
+	if p.dense {
+		return p.denseOutlines(dst), nil
 	}
-	return nil
+	var block Block
+	for begin, row := uint32(0), p.table; len(row) >= PackBlockOverhead; row = row[PackBlockOverhead:] {
+		end, sum := binary.LittleEndian.Uint32(row[4:]), binary.LittleEndian.Uint32(row[8:])
+		b := p.b[begin:end]
+		body := b[:len(b)-blockSumSize]
+		if crc32.Checksum(body, castagnoli) != sum || binary.LittleEndian.Uint32(b[len(body):]) != sum {
+			return nil, Errorf(CodeCorrupt, "block at byte %d of a pack has a wrong checksum", begin)
+		}
+		if err := block.wrapStored(b); err != nil {
+			return nil, err
+		}
+		// Field by field: the processor can not read as one what it has just written in parts.
+		dst = append(dst, Outline{})
+		o, h := &dst[len(dst)-1], &block.header
+		o.First, o.ArrivedMs, o.Count, o.Bytes = h.First, h.ArrivedMs, h.Count, h.Bytes
+		o.Shard, o.KeyNumber, o.Size = binary.LittleEndian.Uint32(row), block.key, end-begin
+		begin = end
+	}
+	return dst, nil
 }
 
 // CheckedBlock is Block for one that has passed it or Check: the checksum is not made again.
 func (p Pack) CheckedBlock(i int) (block Block, err error) {
-	if err := p.WrapChecked(&block, i); err != nil {
+	if p.dense {
+		return p.denseBlock(i), nil
+	}
+	if err := block.wrapStored(p.b[p.end(i-1):p.end(i):p.end(i)]); err != nil {
 		return Block{}, err
 	}
 	return block, nil
 }
 
-// WrapChecked is CheckedBlock for who goes through many: to copy a Block costs as much as to make it.
-// After an error it is of no use.
-func (p *Pack) WrapChecked(block *Block, i int) error {
-	end := p.end(i)
-	b := p.blocks[p.end(i-1):end:end]
-	if b[1] == formOpened {
-		return errStoredOpened(b)
+// KeptBlock is Block for a pack that has passed Check some time ago. What has happened to its memory since
+// is noticed: by whoever checks the block, or here if that gets a new checksum.
+func (p Pack) KeptBlock(i int) (Block, error) {
+	if p.dense {
+		if _, err := parseDense(p.b); err != nil {
+			return Block{}, err
+		}
 	}
-	return block.wrap(b)
+	return p.CheckedBlock(i)
+}
+
+// CopyBlock is Block that keeps nothing of the pack.
+func (p Pack) CopyBlock(i int) (Block, error) {
+	block, err := p.Block(i)
+	if !p.dense {
+		block.b = bytes.Clone(block.b)
+	}
+	return block, err
+}
+
+// wrapStored is wrap of a block as it is stored.
+func (b *Block) wrapStored(encoded []byte) error {
+	if encoded[1] == formOpened {
+		return errStoredOpened(encoded)
+	}
+	return b.wrap(encoded)
 }

@@ -49,12 +49,18 @@ func checkPack(b []byte) error {
 	if err != nil {
 		return err
 	}
-	together := p.Check()
+	outlines, together := p.Check(nil)
 	for i := 0; together == nil && i < p.Len(); i++ {
-		_, together = p.CheckedBlock(i)
+		b, err := p.CheckedBlock(i)
+		if want := (Outline{b.Header(), p.Shard(i), b.KeyNumber(), uint32(len(b.Encoded()))}); err != nil || outlines[i] != want {
+			panic(fmt.Sprintf("block %d is %+v, %v; its outline is %+v", i, want, err, outlines[i]))
+		}
 	}
 	for i := 0; err == nil && i < p.Len(); i++ {
-		_, err = p.Block(i)
+		var b Block
+		if b, err = p.Block(i); err == nil {
+			_, err = ParseStoredBlock(b.Encoded())
+		}
 	}
 	if (err == nil) != (together == nil) || CodeOf(err) != CodeOf(together) {
 		panic(fmt.Sprintf("block by block: %v; together: %v", err, together))
@@ -90,9 +96,12 @@ func TestDamagedPacksAreRefused(t *testing.T) {
 
 func FuzzPack(f *testing.F) {
 	f.Add(examplePack())
+	f.Add(exampleDense())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if err := checkPack(b); err != nil && CodeOf(err) != CodeCorrupt {
-			t.Fatal(err)
+		for _, b := range [][]byte{b, resummed(b)} {
+			if err := checkPack(b); err != nil && CodeOf(err) != CodeCorrupt {
+				t.Fatal(err)
+			}
 		}
 	})
 }

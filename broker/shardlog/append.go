@@ -15,8 +15,9 @@ import (
 // segmentSlack is by how much one entry may overfill a segment.
 const segmentSlack = 12 << 20
 
-// packEnd is about as long as the table of a pack of small blocks, which is read first.
-const packEnd = 256
+// rowAhead is how much of a row is asked for before it is checked: all of a pack of small blocks. A checksum
+// reads in three places at once, which the processor does not foresee.
+const rowAhead = 16 << 10
 
 // appending is an Append that is being applied.
 type appending struct {
@@ -39,10 +40,7 @@ type appending struct {
 func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, once []OncePart, refusal error) (any, error) {
 	a := appending{b: b, at: at, once: once, refusal: refusal}
 	for i, r := range rows {
-		if i+1 < len(rows) {
-			next := rows[i+1].Value
-			prefetch.Slice(next[max(0, len(next)-packEnd):])
-		}
+		prefetch.Slice(r.Value[:min(len(r.Value), rowAhead)])
 		k, err := m.parseKey(r.Key)
 		if err != nil {
 			return nil, err
@@ -112,7 +110,7 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 		return false, err
 	}
 	if s.last != seg.SegmentID {
-		if _, err := m.beginRun(a.b, s, seg, k.First, a.at.Ms); err != nil {
+		if err := m.beginRun(a.b, s, seg, k.First, a.at.Ms); err != nil {
 			return false, err
 		}
 	}
@@ -126,8 +124,8 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 }
 
 // admit holds the next block of the entry against its key, the command and its shard, which is
-// nil if there is none. It tells the segment that takes it, or notes why none does. The
-// error is for what must halt the group.
+// nil if there is none. It tells the segment that takes it, and the shard is up to date then; or it notes
+// why none does. The error is for what must halt the group.
 func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.Block) (*segment, error) {
 	parts := partsOf(&a.once, a.blocks)
 	if err := m.check(k, block, a.at, parts); err != nil {
@@ -151,6 +149,7 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.B
 		a.refused[a.blocks-1] = why
 		return nil, nil
 	}
+	m.recall(s)
 	m.producers.remember(a.b, k, parts, a.at.Ms, m.state.livedMs)
 	return seg, nil
 }
@@ -177,11 +176,7 @@ func refuses(s *shard, k *key.BlockKey, block *stream.Block, at Stamp) error {
 	if s == nil {
 		return errUnknownShard(k.Shard)
 	}
-	of := blockKind{keyNumber: block.KeyNumber(), class: k.Class, known: true}
-	if s.takes == of {
-		return nil
-	}
-	if why := errNotTaken(&s.ShardLife, of.keyNumber); why != nil {
+	if why := errNotTaken(&s.ShardLife, block.KeyNumber()); why != nil {
 		return why
 	}
 	if at.Ms < s.ArrivalFloorMs {
@@ -190,46 +185,47 @@ func refuses(s *shard, k *key.BlockKey, block *stream.Block, at Stamp) error {
 	if class := s.Class(); k.Class != class && k.Class != Packed(class) {
 		return stream.Errorf(stream.CodeUnavailable, "the retention class of shard %s has changed", s.ID.Name())
 	}
-	s.takes = of
 	return nil
 }
 
 // segmentFor finds the segment that the leader chose: the current one of the
 // class, or the next.
 func (m *Machine) segmentFor(b *storage.Batch, k *key.BlockKey) (*segment, error) {
-	id := SegmentID{Class: k.Class, Segment: k.Segment}
-	current := m.state.current[k.Class]
-	seg := m.filling[k.Class]
-	switch {
-	case k.Segment == current && seg != nil && seg.Bytes < fullBytes(k.Class, m.state.segmentBytes)+segmentSlack:
-		return seg, nil
-	case k.Segment == current+1:
-		m.closeSegment(b, k.Class)
-		m.state.current[k.Class] = k.Segment
-		seg = &segment{SegmentInfo: SegmentInfo{SegmentID: id, FirstPosition: k.First}}
-		m.segments[id], m.filling[k.Class] = seg, seg
+	if seg := m.filling[k.Class]; seg != nil && seg.Segment == k.Segment && seg.Bytes < m.mostBytes(k.Class) {
 		return seg, nil
 	}
-	return nil, stream.Errorf(stream.CodeInternal, "%s does not take blocks, segment %d does", id, current)
+	id := SegmentID{Class: k.Class, Segment: k.Segment}
+	if current := m.state.current[k.Class]; k.Segment != current+1 {
+		return nil, stream.Errorf(stream.CodeInternal, "%s does not take blocks, segment %d does", id, current)
+	}
+	m.closeSegment(b, k.Class)
+	m.state.current[k.Class] = k.Segment
+	seg := &segment{SegmentInfo: SegmentInfo{SegmentID: id, FirstPosition: k.First}}
+	m.segments[id], m.filling[k.Class] = seg, seg
+	return seg, nil
+}
+
+// mostBytes is from how many bytes on a segment of a class refuses blocks.
+func (m *Machine) mostBytes(class uint8) uint64 {
+	return fullBytes(class, m.state.segmentBytes) + segmentSlack
 }
 
 // beginRun notes that the shard's blocks are from here on in another run.
-func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first stream.Position, ms int64) (run, error) {
+func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first stream.Position, ms int64) error {
 	var firsts []stream.Position
 	// Within a class segments follow each other: a shard that was in an earlier one last
 	// has not been in this one.
 	if s.last.Segment != 0 && (s.last.Class != seg.Class || s.last == seg.SegmentID) {
 		var err error
 		if firsts, err = m.runsIn(seg.SegmentID, s.ID); err != nil {
-			return run{}, err
+			return err
 		}
 	}
 	m.closeRun(s)
 	m.batch.rows.set(b, key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID), encodeRuns(append(firsts, first)))
-	x := run{first: first, segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records}
-	m.putRun(s.ID, x)
+	m.putRun(s.ID, run{first: first, segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records})
 	s.last = seg.SegmentID
-	return x, nil
+	return nil
 }
 
 // runsIn tells where the runs begin that a shard has in a segment.
@@ -262,18 +258,18 @@ func (m *Machine) count(s *shard, seg *segment, block *stream.Block) {
 		m.touch(s)
 	}
 	s.count(h)
-	if !s.counted {
-		s.counted = true
-		m.batch.counted = append(m.batch.counted, s)
-	}
-
-	if seg.Blocks == 0 {
-		seg.FirstPosition, seg.FirstArrivalMs = h.First, h.ArrivedMs
-	}
-	seg.LastPosition, seg.LastArrivalMs = block.Last(), h.ArrivedMs
-	seg.Bytes += uint64(len(block.Encoded()))
-	seg.Blocks++
+	m.batch.counted = s.among(m.batch.counted)
+	seg.count(&h, len(block.Encoded()))
 	m.touchSegment(seg)
+}
+
+func (s *SegmentInfo) count(h *stream.BlockHeader, encodedBytes int) {
+	if s.Blocks == 0 {
+		s.FirstPosition, s.FirstArrivalMs = h.First, h.ArrivedMs
+	}
+	s.LastPosition, s.LastArrivalMs = h.First+stream.Position(h.Count)-1, h.ArrivedMs
+	s.Bytes += uint64(encodedBytes)
+	s.Blocks++
 }
 
 func (s *ShardTally) count(h stream.BlockHeader) {

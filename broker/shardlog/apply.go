@@ -68,6 +68,7 @@ var errStale = stream.Errorf(stream.CodeUnavailable, "leadership changed; nothin
 var errTimeWentBack = stream.Errorf(stream.CodeUnavailable, "the leader's time went back; nothing was stored")
 
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
+	m.post()
 	switch c.(type) {
 	case CloseShards, SetRetention, SetSealing, DeleteShards:
 		m.batch.commanded = true
@@ -149,7 +150,7 @@ func (m *Machine) writeState(b *storage.Batch) {
 
 // touch marks a shard whose row is written with the entry.
 func (m *Machine) touch(s *shard) {
-	s.takes = blockKind{}
+	m.recall(s)
 	m.show(s)
 	if !s.stale {
 		s.stale = true

@@ -89,7 +89,7 @@ func sampleRows() map[string][]byte {
 		"group that waits for readers": waiting.encode(), "shard that waits for readers": drains.encode(),
 		"shard-segment": run{segment: SegmentID{Class: 2, Segment: 11}, firstArrivalMs: 12, before: 300}.encode(),
 		"segment-shard": encodeRuns([]stream.Position{1, 300}),
-		"moves":         encodeMoves(nil, 300, 2, []*shard{{standing: &standing{ShardLife: sh.ShardLife, last: sh.last}, ShardTally: sh.ShardTally}}),
+		"moves":         encodeMoves(nil, 300, 2, []*shard{{ShardLife: sh.ShardLife, last: sh.last, ShardTally: sh.ShardTally}}),
 	}
 }
 

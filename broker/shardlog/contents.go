@@ -25,7 +25,7 @@ func contentsBounds(group uint32, class uint8) (lo, hi []byte) {
 	return contentsKey(group, class, 0), contentsKey(group, class+1, 0)
 }
 
-func (c *contents) add(id stream.ShardID, h stream.BlockHeader, pack stream.Position, beginsRun bool) {
+func (c *contents) add(id stream.ShardID, h *stream.BlockHeader, pack stream.Position, beginsRun bool) {
 	if len(c.row) == 0 {
 		c.first, c.next = h.First, h.First
 		c.row = putUint(putUint(append(c.row, rowVersion), uint64(h.First)), h.ArrivedMs)
@@ -85,10 +85,10 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 		}
 		x := latest[s]
 		if beginsRun || x == nil {
-			x = &shard{standing: &standing{open: run{first: h.First, segment: in, firstArrivalMs: h.ArrivedMs}}}
+			x = &shard{open: opening{first: h.First, after: h.First - 1, arrivalMs: h.ArrivedMs}}
 			latest[s] = x
 		}
-		x.addPack(pack, h)
+		x.addPack(pack, h.First+stream.Position(h.Count), h.Count)
 		x.count(h)
 		if x.LastPosition > s.LastPosition {
 			s.count(h)
@@ -102,8 +102,7 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 	for s, x := range latest {
 		if x.LastPosition == s.LastPosition {
 			x.open.before = s.Records - x.Records
-			s.open, s.opensAfter = x.open, x.open.first-1
-			s.packs, s.runRecords, s.runClass = x.packs, x.runRecords, in.Class
+			s.open, s.packs, s.runRecords = x.open, x.packs, x.runRecords
 		}
 	}
 	return nil

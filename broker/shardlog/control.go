@@ -28,9 +28,9 @@ func (m *Machine) prepare(c Prepare) Answer {
 	return each(c.Shards, func(spec ShardSpec) ShardAnswer {
 		s := m.shards[spec.ID]
 		if s == nil {
-			s = &shard{standing: &standing{ShardLife: ShardLife{ShardSpec: spec, Phase: Prepared}}}
+			s = &shard{ShardLife: ShardLife{ShardSpec: spec, Phase: Prepared}}
 			m.shards[spec.ID] = s
-			m.roster.outdate()
+			m.outdateRoster()
 			m.touch(s)
 		}
 		if s.Phase == Deleting {

@@ -173,6 +173,23 @@ func packRow(blocks ...raftlog.Row) raftlog.Row {
 	return raftlog.Row{Key: k.Append(nil), Value: p.Finish(value)}
 }
 
+// denseRow is packRow of blocks that follow each other, in the dense form.
+func denseRow(blocks ...raftlog.Row) raftlog.Row {
+	var p stream.DensePacker
+	var value []byte
+	for _, row := range blocks {
+		k, _ := key.ParseBlock(row.Key)
+		block, _ := stream.ParseBlock(row.Value)
+		var records []stream.Record
+		for _, r := range block.All() {
+			records = append(records, r)
+		}
+		value = p.Append(value, k.Shard.Index, records)
+	}
+	first, _ := stream.ParseBlock(blocks[0].Value)
+	return raftlog.Row{Key: packRow(blocks[0]).Key, Value: p.Finish(value, first.Header().First, first.Header().ArrivedMs)}
+}
+
 // put appends records to a shard the way a leader would.
 func (r *replica) put(at Stamp, shard stream.ShardID, records []stream.Record) {
 	r.t.Helper()

@@ -45,11 +45,13 @@ type Machine struct {
 	moves    moves
 	contents [classes]contents // of the entry that is being applied
 	buf      []byte            // of a row, used again
+	outlines []stream.Outline  // of a pack, the same
 	roster   roster
 
 	producers producers
 
 	// What is published.
+	noted  shownLedger
 	mu     sync.RWMutex
 	seen   map[stream.ShardID]*shard
 	dir    map[SegmentID]SegmentInfo
@@ -58,12 +60,14 @@ type Machine struct {
 	rules  uint64 // see Tip
 
 	changed atomic.Pointer[chan struct{}] // nil if nobody waits
+	asked   atomic.Bool                   // for records, since the last blocks came
 }
 
 // pending is what the batch under way has changed and not yet published.
 type pending struct {
 	shards    []*shard // to show
 	counted   []*shard // whose tallies are to be shown
+	noted     ledger
 	stale     []*shard // of the entry that is being applied
 	runs      []row    // the same
 	segments  []*segment
@@ -101,6 +105,7 @@ func New(cfg Config) *Machine {
 }
 
 func (m *Machine) reset() {
+	m.noted.post()
 	m.state = groupState{next: 1, segmentBytes: defaultSegmentBytes}
 	m.shards = map[stream.ShardID]*shard{}
 	m.segments = map[SegmentID]*segment{}
@@ -160,7 +165,7 @@ func (m *Machine) restoreShard(k, v []byte) error {
 	}
 	s := m.seen[id] // somebody may wait for it, and shall not wait for a shard of the past
 	if s == nil {
-		s = &shard{standing: &standing{}}
+		s = &shard{}
 	}
 	s.restore(row)
 	m.shards[id] = s
@@ -222,7 +227,7 @@ func (m *Machine) publishAll() {
 func (m *Machine) Published(uint64) {
 	p := &m.batch
 	m.producers.publish() // first: who sees a shard closed sees what was stored before
-	m.cache.Add(m.group, p.tail)
+	m.cacheTail(p.tail)
 	m.mu.Lock()
 	for _, s := range p.shards {
 		if !s.seen {
@@ -252,9 +257,10 @@ func (m *Machine) Published(uint64) {
 		}
 		s.publish()
 	}
-	for _, s := range p.counted { // after those: a list may have got another place
+	for _, s := range p.counted { // after those: a list may be that of another run
 		s.publishTally()
 	}
+	m.noted.add(&p.noted) // after those: from here on readers may change these shards
 	for _, s := range p.gone {
 		s.withdraw()
 	}
@@ -267,13 +273,23 @@ func (m *Machine) Published(uint64) {
 	m.tell()
 }
 
+func (m *Machine) cacheTail(tail []tailcache.Entry) {
+	switch {
+	case len(tail) == 0:
+	case m.asked.Swap(false) || m.noted.waiters.Load() > 0:
+		m.cache.Add(m.group, tail)
+	default:
+		m.cache.AddUnread(m.group, tail)
+	}
+}
+
 func (p *pending) clear() {
 	clear(p.shards)
 	clear(p.counted)
 	clear(p.gone)
 	clear(p.tail)
 	*p = pending{
-		shards: p.shards[:0], counted: p.counted[:0], stale: p.stale, runs: p.runs,
+		shards: p.shards[:0], counted: p.counted[:0], noted: p.noted, stale: p.stale, runs: p.runs,
 		segments: p.segments[:0], gone: p.gone[:0], trimmed: p.trimmed[:0], tail: p.tail[:0],
 	}
 }
@@ -288,7 +304,9 @@ func (m *Machine) Shard(id stream.ShardID) (ShardState, bool) {
 	return st, st.Phase != 0
 }
 
+// find returns a shard that shows all that is published.
 func (m *Machine) find(id stream.ShardID) *shard {
+	m.noted.post()
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.seen[id]
@@ -296,6 +314,7 @@ func (m *Machine) find(id stream.ShardID) *shard {
 
 // Shards lists all shards of the group in the order of their ids.
 func (m *Machine) Shards() []ShardState {
+	m.noted.post()
 	m.mu.RLock()
 	all := make([]*shard, 0, len(m.seen))
 	for _, s := range m.seen {

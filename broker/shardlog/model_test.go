@@ -282,6 +282,9 @@ func (w *world) put(t *rapid.T) {
 		row := blocks[len(blocks)-1]
 		if isPacked(class) {
 			row = packRow(blocks[len(blocks)-len(ids):]...)
+			if rapid.Bool().Draw(t, "dense") {
+				row = denseRow(blocks[len(blocks)-len(ids):]...)
+			}
 		}
 		seg.Bytes += uint64(len(row.Value))
 		rows = append(rows, row)

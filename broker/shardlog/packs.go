@@ -2,11 +2,9 @@ package shardlog
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -62,41 +60,39 @@ type inPack struct {
 	records uint32          // of the run, up to there
 }
 
-// addPack appends a block of the pack at a position to the open run.
-func (s *shard) addPack(pack stream.Position, h stream.BlockHeader) {
-	s.runRecords += h.Count
-	s.packs = append(s.packs, inPack{at: pack, end: uint32(h.First-pack) + h.Count, records: s.runRecords})
+// addPack appends a block of the pack at a position to the open run. next is the position behind it.
+func (s *shard) addPack(pack, next stream.Position, records uint32) {
+	s.runRecords += records
+	s.packs = append(s.packs, inPack{at: pack, end: uint32(next - pack), records: s.runRecords})
 }
 
 // applyPack takes the blocks of a pack, and tells whether it took any. Those that it
 // refuses stay in it, and no run leads to them. So many rows are left of the entry.
 func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int) (taken bool, err error) {
 	pack, err := stream.ParsePack(value)
+	if err == nil {
+		m.outlines, err = pack.Check(m.outlines[:0])
+	}
 	if err != nil {
 		return false, fmt.Errorf("pack at position %d: %w", k.First, err)
 	}
-	shards := m.roster.find(m.shards, k.Shard.Stream, pack)
-	for _, s := range shards { // they come while the checksums are made
-		prefetch.Value(s)
-	}
-	if err := pack.Check(); err != nil {
-		return false, fmt.Errorf("pack at position %d: %w", k.First, err)
-	}
-	for _, s := range shards {
-		if s != nil && len(s.packs) < cap(s.packs) {
-			prefetch.Slice(s.packs[len(s.packs) : len(s.packs)+1])
+	of := m.roster.stream(m.shards, k.Shard.Stream)
+	begun := false
+	for i := 0; i < len(m.outlines); i++ {
+		own := k // the key that the block would have alone
+		if i > 0 {
+			own.First = m.outlines[i].First
 		}
-	}
-	var block stream.Block
-	own, begun := k, false // the key that the block would have alone
-	for i, s := range shards {
-		if err := pack.WrapChecked(&block, i); err != nil {
+		if passed := m.takePassing(a, of, own, k.First, m.outlines[i:]); passed > 0 {
+			taken, i = true, i+passed-1
+			continue
+		}
+		block, err := pack.CheckedBlock(i)
+		if err != nil {
 			return false, fmt.Errorf("block %d of the pack at position %d: %w", i, k.First, err)
 		}
 		own.Shard.Index = pack.Shard(i)
-		if i > 0 {
-			own.First = block.Header().First
-		}
+		s := m.shards[own.Shard]
 		seg, err := m.admit(a, &own, s, &block)
 		if err != nil {
 			return false, err
@@ -104,10 +100,11 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 		if seg == nil {
 			continue
 		}
-		begins, err := m.takePacked(a.b, s, own.Shard, seg, k.First, &block)
+		begins, err := m.takePacked(a.b, s, seg, k.First, &block)
 		if err != nil {
 			return false, err
 		}
+		m.grant(of, s, blockKind{block.KeyNumber(), k.Class})
 		taken, begun = true, begun || begins
 	}
 	if begun {
@@ -122,29 +119,56 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 	return taken, nil
 }
 
+// takePassing takes blocks of the pack at a position for as long as their shards have passes for them, and
+// tells how many. k is that of the first. It does what admit and takePacked would, and leaves to those whatever
+// is in doubt.
+func (m *Machine) takePassing(a *appending, of *streamRoster, k key.BlockKey, pack stream.Position, blocks []stream.Outline) (n int) {
+	seg := m.filling[k.Class]
+	if a.refusal != nil || len(a.once) > 0 || k.First != m.state.next || of.takes.class != k.Class || seg == nil || seg.Segment != k.Segment {
+		return 0
+	}
+	noted, contents, most := &m.batch.noted, &m.contents[k.Class], m.mostBytes(k.Class)
+	for ; n < len(blocks); n++ {
+		b := &blocks[n]
+		place, ok := of.place(b.Shard)
+		if !ok || of.passes[place] <= spentPass || b.KeyNumber != of.takes.keyNumber ||
+			b.First != m.state.next || b.ArrivedMs != a.at.Ms || seg.Bytes >= most {
+			break
+		}
+		of.passes[place]--
+		m.state.next += stream.Position(b.Count)
+		seg.count(&b.BlockHeader, int(b.Size))
+		contents.add(stream.ShardID{Stream: k.Shard.Stream, Index: b.Shard}, &b.BlockHeader, pack, false)
+		noted.blocks = append(noted.blocks, notedBlock{place: place, count: b.Count, bytes: uint32(b.Bytes)})
+	}
+	if n > 0 {
+		a.blocks += n
+		m.touchSegment(seg)
+		noted.packs = append(noted.packs, notedPack{of: of, at: pack, first: k.First, arrivedMs: a.at.Ms, blocks: n})
+	}
+	return n
+}
+
 // takePacked adds a block of the pack at a position to the shard's open run, and tells whether it had to begin one.
-func (m *Machine) takePacked(b *storage.Batch, s *shard, id stream.ShardID, seg *segment, pack stream.Position, block *stream.Block) (begins bool, err error) {
+func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stream.Position, block *stream.Block) (begins bool, err error) {
 	h := block.Header()
 	if begins = !s.goesOn(seg); begins {
-		x, err := m.beginRun(b, s, seg, h.First, h.ArrivedMs)
-		if err != nil {
+		if err := m.beginRun(b, s, seg, h.First, h.ArrivedMs); err != nil {
 			return false, err
 		}
-		s.open, s.opensAfter, s.runClass = x, s.LastPosition, seg.Class
-	}
-	if n := len(s.packs); n == cap(s.packs) { // most runs are about as long as the one before
-		s.packs = slices.Grow(s.packs, max(n, s.hadPacks+s.hadPacks/4, 8))
+		s.open = opening{first: h.First, after: s.LastPosition, arrivalMs: h.ArrivedMs, before: s.Records}
+		s.packs = make([]inPack, 0, max(s.hadPacks+s.hadPacks/4, 8)) // most runs are about as long as the one before
 		m.show(s)
 	}
-	s.addPack(pack, h)
+	s.addPack(pack, block.Last()+1, h.Count)
 	m.count(s, seg, block)
-	m.contents[seg.Class].add(id, h, pack, begins)
+	m.contents[seg.Class].add(s.ID, &h, pack, begins)
 	return begins, nil
 }
 
 // goesOn tells whether the shard's open run takes a block of the current segment of a class.
 func (s *shard) goesOn(seg *segment) bool {
-	return s.runClass == seg.Class && len(s.packs) > 0 && len(s.packs) < maxRunBlocks
+	return s.packs != nil && s.last == seg.SegmentID && len(s.packs) < maxRunBlocks
 }
 
 // closeRun writes the list of the shard's open run, if it has one, and its row: contents do
@@ -153,8 +177,8 @@ func (m *Machine) closeRun(s *shard) {
 	if s.packs == nil {
 		return
 	}
-	s.open.packs, s.hadPacks = s.packs, len(s.packs)
-	m.putRun(s.ID, s.open)
+	s.hadPacks = len(s.packs)
+	m.putRun(s.ID, run{first: s.open.first, segment: s.last, firstArrivalMs: s.open.arrivalMs, before: s.open.before, packs: s.packs})
 	s.dropRun()
 	m.touch(s)
 }
@@ -166,8 +190,9 @@ func (m *Machine) closeSegment(b *storage.Batch, class uint8) {
 	if seg == nil || !isPacked(class) {
 		return
 	}
+	m.post()
 	for _, s := range m.roster.all(m.shards) {
-		if s.open.segment == seg.SegmentID {
+		if s.last == seg.SegmentID {
 			m.closeRun(s)
 		}
 	}

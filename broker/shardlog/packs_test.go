@@ -229,6 +229,22 @@ func TestDamagedPackIsNotServed(t *testing.T) {
 	}
 }
 
+// A block out of a dense pack gets a new checksum, so its reader could not tell.
+func TestDamageInTheTailCacheIsNotServed(t *testing.T) {
+	r := newReplica(t, 1<<20)
+	r.opened(Stamp{1, 1000}, spec(0, 24), spec(1, 24))
+	class := Packed(ClassDay)
+	row := denseRow(blockRow(class, 1, id(0), 1, 1000, texts("p", 1)), blockRow(class, 1, id(1), 2, 1000, texts("p", 1)))
+	r.do(Stamp{1, 1000}, Append{}, row)
+	if got := r.readAll(id(0), 0, 0, 10); len(got) != 1 {
+		t.Fatalf("%v", got)
+	}
+	row.Value[0] ^= 1
+	if blocks, _, err := r.m.Read(id(0), 0, 0, 10, 1<<20); stream.CodeOf(err) != stream.CodeCorrupt {
+		t.Errorf("%d blocks, %v", len(blocks), err)
+	}
+}
+
 func flipped(b []byte, at int) []byte {
 	b = bytes.Clone(b)
 	b[at] ^= 1
@@ -259,8 +275,8 @@ func TestPacksThatHaltTheGroup(t *testing.T) {
 // TestRowsOfPacks holds the bytes against docs/format/shardlog.md.
 func TestRowsOfPacks(t *testing.T) {
 	var c contents
-	c.add(id(3), stream.BlockHeader{First: 7, ArrivedMs: 9, Count: 2, Bytes: 5}, 7, true)
-	c.add(id(4), stream.BlockHeader{First: 10, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
+	c.add(id(3), &stream.BlockHeader{First: 7, ArrivedMs: 9, Count: 2, Bytes: 5}, 7, true)
+	c.add(id(4), &stream.BlockHeader{First: 10, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
 	closed := run{first: 7, segment: SegmentID{4, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{at: 6}, {at: 10}, {at: 20}}}
 	group := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7}, livedMs: 9}
 	for want, got := range map[string][]byte{

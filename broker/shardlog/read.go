@@ -29,6 +29,9 @@ func (m *Machine) Read(id stream.ShardID, from stream.Position, floorMs int64, m
 const readPacks = 640
 
 func (m *Machine) readWithin(id stream.ShardID, l limit) (blocks []stream.Block, next stream.Position, err error) {
+	if !m.asked.Load() {
+		m.asked.Store(true)
+	}
 	s, open, err := m.readable(id)
 	if err != nil {
 		return nil, l.from, err

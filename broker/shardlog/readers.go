@@ -12,11 +12,11 @@ import (
 // first asked for. They belong to one goroutine.
 type Readers struct {
 	m    *Machine
-	over overlay
+	over *overlay
 	done map[stream.ShardID]stream.Position
 }
 
-func (m *Machine) readers(over overlay) *Readers {
+func (m *Machine) readers(over *overlay) *Readers {
 	return &Readers{m: m, over: over, done: map[stream.ShardID]stream.Position{}}
 }
 

@@ -114,7 +114,7 @@ func (r *packReader) skipTo(packs []inPack, ms int64) (_ []inPack, err error) {
 // load gets and checks the shard's block in the pack that begins at a position.
 func (r *packReader) load(first stream.Position) (block stream.Block, err error) {
 	if pack, ok := r.m.cache.Pack(r.m.group, first); ok {
-		block, err = r.unpack(pack, first, stream.Pack.CheckedBlock) // by Apply
+		block, err = r.unpack(pack, first, stream.Pack.KeptBlock) // Apply has checked it
 		return block, r.damaged(first, err)
 	}
 	if !r.store {
@@ -127,10 +127,7 @@ func (r *packReader) load(first stream.Position) (block stream.Block, err error)
 	}
 	pack, err := stream.ParsePack(value)
 	if err == nil {
-		block, err = r.unpack(pack, first, stream.Pack.Block)
-	}
-	if err == nil { // the rest of the pack is not kept for it
-		block, err = stream.ParseStoredBlock(bytes.Clone(block.Encoded()))
+		block, err = r.unpack(pack, first, stream.Pack.CopyBlock)
 	}
 	return block, r.damaged(first, err)
 }

@@ -2,72 +2,127 @@ package shardlog
 
 import (
 	"maps"
+	"math"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// roster is the shards of the group in the order of their ids, which is that of the blocks in
-// packs: it is walked, where a map would have the processor wait for memory block by block. It is
-// made when it is needed; the zero roster is outdated.
+// roster is the shards of the group in order, for streams whose blocks come in packs. Its parts are made
+// when they are needed; the zero roster has none.
 type roster struct {
 	shards  []*shard
-	streams map[stream.StreamID]streamRoster
-	found   []*shard
-	at      int // where the last walk has ended
+	streams map[stream.StreamID]*streamRoster
 }
 
-// nearIndexes is up to how far a walk is shorter than a search.
-const nearIndexes = 256
-
-// streamRoster is the part of one stream.
+// streamRoster is the shards of one stream by their indexes, and their passes. A pass says that the shard
+// takes so many more blocks of a kind into its open run, whatever else they hold. Passes save looking at
+// shards and decide nothing: replicas need not have the same.
 type streamRoster struct {
-	indexes []uint32
-	shards  []*shard
+	first  uint32   // the index of place 0
+	shards []*shard // nil for those of other groups; never changed
+	passes []pass
+	takes  blockKind
 }
 
-// outdate is called when a shard comes or goes.
-func (r *roster) outdate() { r.shards, r.streams = nil, nil }
+// pass is one more than the blocks that it is good for. A shard with none has no blocks in a ledger.
+type pass uint8
 
+const (
+	noPass    pass = 0
+	spentPass pass = 1
+)
+
+// blockKind is all that a shard looks at when it takes a block or not, but for the stamp, which never
+// goes back.
+type blockKind struct {
+	keyNumber uint32
+	class     uint8
+}
+
+// placesPerShard bounds the roster of a stream whose indexes lie far apart. Its oldest shards get no passes then.
+const placesPerShard = 256
+
+// all lists the shards in the order of their ids.
 func (r *roster) all(of map[stream.ShardID]*shard) []*shard {
-	if r.streams != nil {
-		return r.shards
-	}
-	r.shards, r.streams = make([]*shard, len(of)), map[stream.StreamID]streamRoster{}
-	for i, id := range slices.SortedFunc(maps.Keys(of), compareShards) {
-		r.shards[i] = of[id]
-		part := r.streams[id.Stream]
-		r.streams[id.Stream] = streamRoster{append(part.indexes, id.Index), r.shards[i-len(part.shards) : i+1]}
+	if r.shards == nil {
+		r.shards = make([]*shard, 0, len(of))
+		for _, id := range slices.SortedFunc(maps.Keys(of), compareShards) {
+			r.shards = append(r.shards, of[id])
+		}
 	}
 	return r.shards
 }
 
-// find tells the shards of a pack's blocks, nil for those that are unknown; good until the next call.
-func (r *roster) find(of map[stream.ShardID]*shard, in stream.StreamID, pack stream.Pack) []*shard {
-	r.all(of)
-	part := r.streams[in]
-	r.found = r.found[:0]
-	at := r.at
-	if at >= len(part.indexes) || part.indexes[at] > pack.Shard(0) || pack.Shard(0)-part.indexes[at] > nearIndexes {
-		at, _ = slices.BinarySearch(part.indexes, pack.Shard(0))
+func (r *roster) stream(of map[stream.ShardID]*shard, id stream.StreamID) *streamRoster {
+	if part := r.streams[id]; part != nil {
+		return part
 	}
-	from := at
-	for i := range pack.Len() {
-		index := pack.Shard(i)
-		for at < len(part.indexes) && part.indexes[at] < index {
-			at++
-		}
-		var s *shard
-		if at < len(part.indexes) && part.indexes[at] == index {
-			s = part.shards[at]
-		}
-		r.found = append(r.found, s)
+	all := r.all(of)
+	from, _ := slices.BinarySearchFunc(all, stream.ShardID{Stream: id}, func(s *shard, id stream.ShardID) int { return compareShards(s.ID, id) })
+	to := from
+	for to < len(all) && all[to].ID.Stream == id {
+		to++
 	}
-	// The next pack goes on from here, about as far.
-	ahead := min(at+at-from+1, len(part.indexes))
-	prefetch.Slice(part.indexes[at:ahead])
-	prefetch.Slice(part.shards[at:ahead])
-	r.at = at
-	return r.found
+	part := newStreamRoster(all[from:to])
+	if r.streams == nil {
+		r.streams = map[stream.StreamID]*streamRoster{}
+	}
+	r.streams[id] = part
+	return part
+}
+
+func newStreamRoster(sorted []*shard) *streamRoster {
+	if len(sorted) == 0 {
+		return &streamRoster{}
+	}
+	last := sorted[len(sorted)-1].ID.Index
+	for uint64(last-sorted[0].ID.Index) >= uint64(len(sorted))*placesPerShard {
+		sorted = sorted[1:]
+	}
+	r := &streamRoster{first: sorted[0].ID.Index}
+	r.shards = make([]*shard, int(last-r.first)+1)
+	r.passes = make([]pass, len(r.shards))
+	for _, s := range sorted {
+		r.shards[s.ID.Index-r.first] = s
+	}
+	return r
+}
+
+// place tells where a shard's pass is, if it may have one.
+func (r *streamRoster) place(index uint32) (place uint32, ok bool) {
+	place = index - r.first
+	return place, uint64(place) < uint64(len(r.passes))
+}
+
+// revoke tells whether the shard had a pass. The roster may be nil.
+func (r *streamRoster) revoke(index uint32) (had bool) {
+	if r == nil {
+		return false
+	}
+	place, ok := r.place(index)
+	if had = ok && r.passes[place] != noPass; had {
+		r.passes[place] = noPass
+	}
+	return had
+}
+
+// grant gives a pass to a shard that has just taken a block of a kind into its open run.
+func (m *Machine) grant(r *streamRoster, s *shard, kind blockKind) {
+	place, ok := r.place(s.ID.Index)
+	if !ok || s.stale || s.movedBy == m.state.entries { // a row of this entry is still to tell where it stands
+		return
+	}
+	if r.takes != kind {
+		m.post()
+		clear(r.passes)
+		r.takes = kind
+	}
+	r.passes[place] = pass(min(maxRunBlocks-len(s.packs)+int(spentPass), math.MaxUint8))
+}
+
+// outdateRoster is called when a shard comes or goes.
+func (m *Machine) outdateRoster() {
+	m.post()
+	m.roster = roster{}
 }

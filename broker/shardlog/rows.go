@@ -39,27 +39,39 @@ func scan(r storage.Reader, lo, hi []byte, f func(k, v []byte) error) (err error
 // overlay holds the small rows that the batch under way has set (or, as nil,
 // deleted): Apply must see its own effects, whatever entries happen to share a
 // batch, or replicas would differ.
-type overlay map[string][]byte
+type overlay struct {
+	latest map[string][]byte
+	recent []row // that are not in latest yet: most batches never look
+}
 
+// set and delete keep key and value, which must not change.
 func (o *overlay) set(b *storage.Batch, k, v []byte) {
-	o.note(k, v)
+	o.recent = append(o.recent, row{k, v})
 	b.Set(k, v)
 }
 
 func (o *overlay) delete(b *storage.Batch, k []byte) {
-	o.note(k, nil)
+	o.recent = append(o.recent, row{k, nil})
 	b.Delete(k)
 }
 
-func (o *overlay) note(k, v []byte) {
-	if *o == nil {
-		*o = overlay{}
+// rows tells all by their keys. A nil overlay has none.
+func (o *overlay) rows() map[string][]byte {
+	if o == nil {
+		return nil
 	}
-	(*o)[string(k)] = v
+	if o.latest == nil && len(o.recent) > 0 {
+		o.latest = map[string][]byte{}
+	}
+	for _, r := range o.recent {
+		o.latest[string(r.key)] = r.value
+	}
+	o.recent = o.recent[:0]
+	return o.latest
 }
 
-func (o overlay) get(r storage.Reader, k []byte) ([]byte, bool, error) {
-	if v, ok := o[string(k)]; ok {
+func (o *overlay) get(r storage.Reader, k []byte) ([]byte, bool, error) {
+	if v, ok := o.rows()[string(k)]; ok {
 		return v, v != nil, nil
 	}
 	return get(r, k)
@@ -69,11 +81,11 @@ type row struct{ key, value []byte }
 
 // first returns at most limit rows of [lo, hi) in order, as they will be after
 // the batch.
-func (o overlay) first(r storage.Reader, lo, hi []byte, limit int) ([]row, error) {
+func (o *overlay) first(r storage.Reader, lo, hi []byte, limit int) ([]row, error) {
 	var rows []row
-	stored := 0
+	over, stored := o.rows(), 0
 	err := scan(r, lo, hi, func(k, v []byte) error {
-		if _, hidden := o[string(k)]; hidden {
+		if _, hidden := over[string(k)]; hidden {
 			return nil
 		}
 		rows = append(rows, row{slices.Clone(k), slices.Clone(v)})
@@ -85,7 +97,7 @@ func (o overlay) first(r storage.Reader, lo, hi []byte, limit int) ([]row, error
 	if err != nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}
-	for k, v := range o { // sorted below
+	for k, v := range over { // sorted below
 		if v != nil && k >= string(lo) && k < string(hi) {
 			rows = append(rows, row{[]byte(k), v})
 		}

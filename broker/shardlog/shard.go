@@ -9,59 +9,46 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// shard is one shard: as Apply has it, and as readers see it. Of thousands of shards hardly one is in the
-// processor's cache, so all that a block in a pack needs is here, in two cache lines, and the rest
-// apart.
+// shard is one shard: as Apply has it, and as readers see it. It has an odd number of cache lines, or the
+// first ones of all shards would compete for a few places in the cache.
 type shard struct {
-	*standing
-
-	// Apply's.
+	// Apply's, or of who posts a ledger. All that a block in a pack changes is in one cache line.
+	packs []inPack // of its open run; only appended to
 	ShardTally
-	packs      []inPack  // of its open run; only appended to
-	takes      blockKind // of blocks that it is known to take; touch forgets it
-	runRecords uint32    // of its open run
-	runClass   uint8     // of its open run, which is in the current segment of that
-	counted    bool      // its tally is shown when the batch under way is published
+	runRecords uint32 // of its open run
+	counted    bool   // its tally is yet to be shown
 
 	// Published, under mu.
-	shownPacks uint16 // how many of them
-	shownTally ShardTally
-	wake       chan struct{} // closed when anything changes; nil if nobody waits
 	mu         sync.Mutex
-}
+	shownTally ShardTally
+	shownRun   openRun
+	wake       chan struct{} // closed when anything changes; nil if nobody waits
 
-// standing is what of a shard seldom changes, or only with blocks that have rows of their own.
-type standing struct {
 	// Apply's.
+	open     opening   // of its last run, while that is in packs and may get more
+	hadPacks int       // in its last run that was closed
+	last     SegmentID // that holds its last block, zero if it never had one
+	movedBy  uint64    // the latest entry that gave it records, as the group counts them
+	dirty    bool      // all of it is shown when the batch under way is published
+	stale    bool      // its row is written with the entry that is being applied
+	seen     bool      // readers find it
 	ShardLife
-	last       SegmentID       // that holds its last block, zero if it never had one
-	open       run             // its last run, while that is in packs and may get more; without the list
-	opensAfter stream.Position // it has no record between this position and the open run
-	hadPacks   int             // in its last run that was closed
-	dirty      bool            // all of it is shown when the batch under way is published
-	stale      bool            // its row is written with the entry that is being applied
-	seen       bool            // readers find it
-	movedBy    uint64          // the latest entry that gave it records, as the group counts them
 
+	shownLife            ShardLife // under mu
 	outRecords, outBytes atomic.Uint64
-
-	// Published, under mu.
-	shownLife ShardLife
-	shownRun  openRun // whose list has room for shownPacks
 }
 
-// blockKind is all that a shard looks at when it takes a block or not, but for the stamp, which never
-// goes back. The zero kind is none.
-type blockKind struct {
-	keyNumber uint32
-	class     uint8
-	known     bool
+// opening is how a run began.
+type opening struct {
+	first, after stream.Position // the shard has no record between them
+	arrivalMs    int64
+	before       uint64 // records that the shard had
 }
 
 // openRun is what readers need of a run that is open; zero if there is none.
 type openRun struct {
-	first, after stream.Position // the shard has no record between them
 	packs        []inPack
+	first, after stream.Position // the shard has no record between them
 }
 
 // state is the shard as Apply has it.
@@ -72,11 +59,20 @@ func (s *shard) row() shardRow { return shardRow{s.state(), s.last} }
 // restore has Apply go on from a row.
 func (s *shard) restore(row shardRow) {
 	s.ShardLife, s.ShardTally, s.last = row.ShardLife, row.ShardTally, row.last
-	s.takes, s.counted, s.dirty, s.stale, s.movedBy = blockKind{}, false, false, false, 0
+	s.counted, s.dirty, s.stale, s.movedBy = false, false, false, 0
 	s.dropRun()
 }
 
-func (s *shard) dropRun() { s.open, s.packs, s.runRecords = run{}, nil, 0 }
+func (s *shard) dropRun() { s.open, s.packs, s.runRecords = opening{}, nil, 0 }
+
+// among adds the shard to those whose tallies are to be shown, unless it is there.
+func (s *shard) among(counted []*shard) []*shard {
+	if s.counted {
+		return counted
+	}
+	s.counted = true
+	return append(counted, s)
+}
 
 // view is the shard as it is published.
 func (s *shard) view() ShardState {
@@ -88,37 +84,35 @@ func (s *shard) view() ShardState {
 func (s *shard) viewPacked() (ShardState, openRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	open := s.shownRun
-	open.packs = open.packs[:s.shownPacks]
-	return ShardState{s.shownLife, s.shownTally}, open
+	return ShardState{s.shownLife, s.shownTally}, s.shownRun
 }
 
 // publish shows readers all of the shard.
 func (s *shard) publish() {
 	s.dirty = false
 	s.mu.Lock()
-	s.shownLife, s.shownRun = s.ShardLife, openRun{s.open.first, s.opensAfter, s.packs}
-	s.showLocked(s.ShardTally, len(s.packs))
+	s.shownLife, s.shownRun = s.ShardLife, openRun{first: s.open.first, after: s.open.after}
+	s.showLocked(s.ShardTally, s.packs)
 }
 
 // publishTally shows readers the blocks that the shard has taken, if nothing else has changed since it
-// was published; not even the place of its list.
+// was published.
 func (s *shard) publishTally() {
 	s.counted = false
 	s.mu.Lock()
-	s.showLocked(s.ShardTally, len(s.packs))
+	s.showLocked(s.ShardTally, s.packs)
 }
 
 // withdraw ends the shard for its readers.
 func (s *shard) withdraw() {
 	s.mu.Lock()
 	s.shownLife, s.shownRun = ShardLife{ShardSpec: ShardSpec{ID: s.ID}}, openRun{}
-	s.showLocked(ShardTally{}, 0)
+	s.showLocked(ShardTally{}, nil)
 }
 
 // showLocked ends a change of what is published: it unlocks, and wakes who waits.
-func (s *shard) showLocked(tally ShardTally, packs int) {
-	s.shownTally, s.shownPacks = tally, uint16(packs)
+func (s *shard) showLocked(tally ShardTally, packs []inPack) {
+	s.shownTally, s.shownRun.packs = tally, packs
 	wake := s.wake
 	if wake == nil {
 		s.mu.Unlock()
@@ -144,6 +138,8 @@ func (s *shard) changed() (ShardState, <-chan struct{}) {
 // never be one because the shard is closed. It costs no polling. The error is
 // the context's, or CodeNotFound if the shard is unknown or being deleted.
 func (m *Machine) Wait(ctx context.Context, id stream.ShardID, from stream.Position) error {
+	m.noted.waiters.Add(1)
+	defer m.noted.waiters.Add(-1)
 	for {
 		s := m.find(id)
 		if s == nil {
@@ -183,6 +179,7 @@ func (m *Machine) Served(id stream.ShardID, records int, bytes int) {
 
 // Stats lists the counters of all shards, in no order.
 func (m *Machine) Stats() []ShardStats {
+	m.noted.post()
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	out := make([]ShardStats, 0, len(m.seen))

@@ -19,7 +19,7 @@ const (
 // trim removes the segments of the command that may go.
 func (m *Machine) trim(b *storage.Batch, c Trim) (any, error) {
 	var a Answer
-	budget, done := maxTrimShards, m.readers(m.batch.rows)
+	budget, done := maxTrimShards, m.readers(&m.batch.rows)
 	for _, id := range c.Segments {
 		seg := m.segments[id]
 		if seg == nil {
@@ -29,7 +29,7 @@ func (m *Machine) trim(b *storage.Batch, c Trim) (any, error) {
 			a.More = true
 			break
 		}
-		holds, err := m.holders(id, m.batch.rows)
+		holds, err := m.holders(id, &m.batch.rows)
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +59,7 @@ type holding struct {
 }
 
 // holders reads which shards the segment holds, under the rows of a batch.
-func (m *Machine) holders(id SegmentID, over overlay) ([]holding, error) {
+func (m *Machine) holders(id SegmentID, over *overlay) ([]holding, error) {
 	lo, hi := key.SegmentShardBounds(m.group, id.Class, id.Segment)
 	rows, err := over.first(m.store, lo, hi, allRows)
 	if err != nil {
@@ -168,7 +168,7 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 	}
 	b.Delete(key.Shard(m.group, s.ID))
 	delete(m.shards, s.ID)
-	m.roster.outdate()
+	m.outdateRoster()
 	m.batch.gone = append(m.batch.gone, s)
 	return Answer{Trimmed: len(rows)}, nil
 }

@@ -10,6 +10,9 @@ import "unsafe"
 // Value asks for what p points to. It may be nil.
 func Value[T any](p *T) { span(unsafe.Pointer(p), unsafe.Sizeof(*p)) }
 
+// Line asks for the beginning of what p points to. It may be nil.
+func Line[T any](p *T) { span(unsafe.Pointer(p), 1) }
+
 // Slice asks for the elements of s.
 func Slice[T any](s []T) {
 	if len(s) > 0 {

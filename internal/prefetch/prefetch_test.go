@@ -9,6 +9,7 @@ func TestAnythingMayBeAskedFor(t *testing.T) {
 		Value((*[1 << 10]byte)(nil))
 		Value(&struct{}{})
 		Value(&local)
+		Line((*[1 << 10]byte)(nil))
 		Slice([]byte(nil))
 		Slice(make([]struct{}, 5))
 		for i := range b {

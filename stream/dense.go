@@ -1,0 +1,141 @@
+package stream
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+)
+
+// A dense pack says once what its blocks have in common, and has one checksum: a block costs 8 bytes
+// there, not 48. Who wants one has it made anew. The layout is drawn in docs/format/block.md.
+const (
+	denseVersion = 2
+
+	// DenseBlockOverhead is what a block costs in a dense pack beside its records and their
+	// BlockRecordOverhead, and DenseOverhead what the pack costs beside its blocks.
+	DenseBlockOverhead = 8
+	DenseOverhead      = 28
+	// MaxDenseBytes is the most that a dense pack may have.
+	MaxDenseBytes = math.MaxUint16
+)
+
+// DensePacker makes dense packs, one after the other. The zero DensePacker is ready; it belongs
+// to one goroutine.
+type DensePacker struct {
+	records, table []byte
+	bytes          int // of the records so far
+}
+
+// Append appends the records of a plain block, at least one, to dst, which ends with those of the block
+// before. Shards are as for Packer.Add. The caller keeps the pack within MaxDenseBytes.
+func (p *DensePacker) Append(dst []byte, shard uint32, records []Record) []byte {
+	p.bytes -= len(dst)
+	p.records, dst = appendTable(p.records, records), appendKeysAndData(dst, records)
+	p.bytes += len(dst)
+	p.table = binary.LittleEndian.AppendUint32(p.table, shard)
+	p.table = binary.LittleEndian.AppendUint16(p.table, uint16(len(p.records)/blockEntrySize))
+	p.table = binary.LittleEndian.AppendUint16(p.table, uint16(p.bytes))
+	return dst
+}
+
+// Finish appends to dst, which ends with the records, what makes a pack of them. Their positions
+// follow each other from first on.
+func (p *DensePacker) Finish(dst []byte, first Position, arrivedMs int64) []byte {
+	begin := len(dst) - p.bytes
+	dst = append(append(dst, p.records...), p.table...)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(first))
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(arrivedMs))
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(p.table)/DenseBlockOverhead))
+	dst = binary.LittleEndian.AppendUint32(dst, denseVersion)
+	p.records, p.table, p.bytes = p.records[:0], p.table[:0], 0
+	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[begin:], castagnoli))
+}
+
+// parseDense checks all of a pack that says it is dense.
+func parseDense(b []byte) (Pack, error) {
+	trailer := len(b) - DenseOverhead
+	if trailer < 0 || len(b) > MaxDenseBytes {
+		return Pack{}, Errorf(CodeCorrupt, "no dense pack has %d bytes", len(b))
+	}
+	if body := b[:len(b)-blockSumSize]; binary.LittleEndian.Uint32(b[len(body):]) != crc32.Checksum(body, castagnoli) {
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes has a wrong checksum", len(b))
+	}
+	count := binary.LittleEndian.Uint32(b[len(b)-PackOverhead:])
+	if count == 0 || uint64(count)*DenseBlockOverhead > uint64(trailer) {
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes says %d blocks", len(b), count)
+	}
+	table := trailer - int(count)*DenseBlockOverhead
+	p := Pack{b: b, table: b[table:trailer], dense: true}
+	records, bytes := p.denseEnd(int(count) - 1)
+	if bytes+records*blockEntrySize != table {
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes says %d records of %d bytes", len(b), records, bytes)
+	}
+	if first, arrivedMs := p.denseBegin(); first == 0 || first > MaxPosition-Position(max(records, 1)) || arrivedMs < 0 {
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d records begins at position %d and time %d", records, first, arrivedMs)
+	}
+	if err := checkDenseTables(p.table, b[bytes:table]); err != nil {
+		return Pack{}, err
+	}
+	return p, nil
+}
+
+// checkDenseTables holds the table of blocks against that of records.
+func checkDenseTables(blocks, records []byte) error {
+	var at int
+	var bytes, nextShard uint64
+	for ; len(blocks) >= DenseBlockOverhead; blocks = blocks[DenseBlockOverhead:] {
+		shard, end := uint64(binary.LittleEndian.Uint32(blocks)), int(binary.LittleEndian.Uint16(blocks[4:]))*blockEntrySize
+		if shard < nextShard || end <= at || end > len(records) {
+			return Errorf(CodeCorrupt, "block of shard %d in a pack does not follow the one before", shard)
+		}
+		for ; at < end; at += blockEntrySize {
+			bytes += uint64(binary.LittleEndian.Uint16(records[at:])) + uint64(binary.LittleEndian.Uint32(records[at+2:]))
+		}
+		if bytes != uint64(binary.LittleEndian.Uint16(blocks[6:])) {
+			return Errorf(CodeCorrupt, "records of shard %d in a pack do not end where their block does", shard)
+		}
+		nextShard = shard + 1
+	}
+	return nil
+}
+
+func (p *Pack) denseBegin() (first Position, arrivedMs int64) {
+	trailer := p.b[len(p.b)-DenseOverhead:]
+	return Position(binary.LittleEndian.Uint64(trailer)), int64(binary.LittleEndian.Uint64(trailer[8:]))
+}
+
+// denseEnd is how many records and bytes the blocks have up to place i.
+func (p *Pack) denseEnd(i int) (records, bytes int) {
+	if i < 0 {
+		return 0, 0
+	}
+	row := p.table[i*DenseBlockOverhead:]
+	return int(binary.LittleEndian.Uint16(row[4:])), int(binary.LittleEndian.Uint16(row[6:]))
+}
+
+func (p *Pack) denseOutlines(dst []Outline) []Outline {
+	first, arrivedMs := p.denseBegin()
+	var before, begin uint32
+	for row := p.table; len(row) >= DenseBlockOverhead; row = row[DenseBlockOverhead:] {
+		records, end := uint32(binary.LittleEndian.Uint16(row[4:])), uint32(binary.LittleEndian.Uint16(row[6:]))
+		dst = append(dst, Outline{})
+		o := &dst[len(dst)-1]
+		o.First, o.ArrivedMs, o.Count, o.Bytes = first+Position(before), arrivedMs, records-before, uint64(end-begin)
+		o.Shard, o.Size = binary.LittleEndian.Uint32(row), BlockOverhead+(records-before)*blockEntrySize+end-begin
+		before, begin = records, end
+	}
+	return dst
+}
+
+// denseBlock makes the block in place i, as AppendBlock would have.
+func (p *Pack) denseBlock(i int) Block {
+	first, arrivedMs := p.denseBegin()
+	before, begin := p.denseEnd(i - 1)
+	records, end := p.denseEnd(i)
+	_, tableAt := p.denseEnd(p.Len() - 1)
+	table := p.b[tableAt:][before*blockEntrySize : records*blockEntrySize]
+	h := BlockHeader{First: first + Position(before), ArrivedMs: arrivedMs, Count: uint32(records - before), Bytes: uint64(end - begin)}
+	b := h.appendTo(make([]byte, 0, BlockOverhead+len(table)+end-begin), formPlain)
+	b = append(append(b, table...), p.b[begin:end]...)
+	return Block{header: h, b: binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))}
+}
