@@ -271,6 +271,7 @@ func (b *Broker) openData(ctx context.Context, id uint32) (err error) {
 		QueueBytes: 2 * b.cfg.InFlightBytes, // what the rooms of puts let in
 		Packing:    packing,
 		Version2:   func() bool { return b.meta.Topology().Version >= metadata.VersionPacks },
+		Version3:   func() bool { return b.meta.Topology().Version >= metadata.VersionDense },
 		Logger:     b.log.With("group", id),
 	})
 	g.trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{

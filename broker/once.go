@@ -64,7 +64,8 @@ func (p *put) routeOnce(ctx context.Context, s *metadata.Stream) {
 		p.fail(p.todo, err)
 		return
 	}
-	p.batches = append(p.batches, newBatch(sh, 0))
+	to := sh.Signpost()
+	p.onceTo, p.batches = sh, append(p.batches, newBatch(s.ID, &to))
 	for _, i := range p.todo {
 		p.batches[0].add(i, &p.records[i])
 	}
@@ -97,6 +98,6 @@ func (b *Broker) shardOnce(ctx context.Context, s *metadata.Stream, index uint32
 	return nil, stream.Errorf(stream.CodeNotFound, "there is no shard %s", stream.ShardName(index))
 }
 
-func errShardClosed(sh *metadata.Shard) error {
-	return stream.Errorf(stream.CodeShardClosed, "shard %s is closed; nothing was stored, and its children take the records", sh.ID.Name())
+func errShardClosed(id stream.ShardID) error {
+	return stream.Errorf(stream.CodeShardClosed, "shard %s is closed; nothing was stored, and its children take the records", id.Name())
 }

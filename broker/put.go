@@ -9,7 +9,6 @@ import (
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/internal/prefetch"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -129,10 +128,11 @@ type put struct {
 	b       *Broker
 	records []PutRecord
 	results []PutResult
-	local   bool         // no other node is asked
-	room    *putRoom     // that records need on their way
-	seal    *stream.Seal // of the stream, nil if it is not encrypted
-	once    *stream.Once // the records are one batch for one shard; nil: they are not
+	local   bool            // no other node is asked
+	room    *putRoom        // that records need on their way
+	seal    *stream.Seal    // of the stream, nil if it is not encrypted
+	once    *stream.Once    // the records are one batch for one shard; nil: they are not
+	onceTo  *metadata.Shard // that shard, which the stream of the call may not know yet
 
 	scattered bool // records go to any shard
 	unsealed  bool // records were refused because the encryption has changed
@@ -141,8 +141,7 @@ type put struct {
 	todo    []int32 // places of records still to be stored, in order
 	moved   []int32 // of those that met a closed shard
 	again   []int32 // of those whose group had no leader to take them, or that are unsealed
-	slots   []int32 // by place in the map: its batch + 1, 0 for none
-	places  []int32 // by place in todo: that of its shard in the map, then that of its batch
+	places  []int32 // by place in todo: that of its batch
 	which   []int32 // room for those of all batches
 	batches []shardBatch
 	backing []stream.Record
@@ -151,13 +150,10 @@ type put struct {
 
 // shardBatch is the records of one shard.
 type shardBatch struct {
-	shard *metadata.Shard
-	// What is needed of it, so that it is not fetched from memory again.
 	id         stream.ShardID
 	createdSec int64
 	groupID    uint32
 
-	place int32      // in the map
 	group *dataGroup // this node's replica, which leads; nil: node does
 	node  string     // "" if nobody is known to lead
 	count int32      // of records that were routed to it
@@ -202,7 +198,7 @@ func (b *Broker) newPut(records []PutRecord) *put {
 }
 
 func (b *Broker) releasePut(p *put) {
-	p.records, p.results, p.seal, p.once = nil, nil, nil, nil
+	p.records, p.results, p.seal, p.once, p.onceTo = nil, nil, nil, nil, nil
 	clear(p.backing)
 	p.dropBatches()
 	b.puts.Put(p)
@@ -327,43 +323,40 @@ func (p *put) fail(which []int32, err error) {
 // route sorts the records into batches by the open shard that holds their key.
 func (p *put) route(s *metadata.Stream) {
 	p.dropBatches()
-	open := s.OpenShards()
-	if len(open) == 0 {
+	signposts := s.Signposts()
+	if len(signposts) == 0 {
 		p.fail(p.todo, p.b.account.NoStream(s.Name)) // being deleted before it ever opened
 		return
 	}
-	if len(p.slots) < len(open) {
-		p.slots = make([]int32, len(open))
-	}
 	s.Expect(p.keys)
+	var batchOf [2 * stream.MaxPutRecords]uint16 // plus one; by the place of its shard in the map, or behind that
 	p.places = p.places[:0]
 	for _, i := range p.todo {
 		place := s.Route(p.keys[i])
-		p.places = append(p.places, int32(place))
-		prefetch.Value(&p.slots[place])
-	}
-	for n, place := range p.places {
-		if p.slots[place] == 0 {
-			p.batches = append(p.batches, newBatch(open[place], place))
-			p.slots[place] = int32(len(p.batches))
+		to, at := &signposts[place], place%len(batchOf)
+		for batchOf[at] != 0 && p.batches[batchOf[at]-1].id.Index != to.Index {
+			at = (at + 1) % len(batchOf)
 		}
-		p.places[n] = p.slots[place] - 1
-		p.batches[p.places[n]].count++
+		if batchOf[at] == 0 {
+			p.batches = append(p.batches, newBatch(s.ID, to))
+			batchOf[at] = uint16(len(p.batches))
+		}
+		p.places = append(p.places, int32(batchOf[at]-1))
+		p.batches[batchOf[at]-1].count++
 	}
 	p.which = slices.Grow(p.which[:0], len(p.todo))
 	rest := p.which[:len(p.todo)]
 	for i := range p.batches {
 		batch := &p.batches[i]
 		batch.which, rest = rest[:0:batch.count], rest[batch.count:]
-		p.slots[batch.place] = 0
 	}
 	for n, i := range p.todo {
 		p.batches[p.places[n]].add(i, &p.records[i])
 	}
 }
 
-func newBatch(sh *metadata.Shard, place int32) shardBatch {
-	return shardBatch{shard: sh, id: sh.ID, groupID: sh.Group, createdSec: sh.CreatedSec, place: place}
+func newBatch(of stream.StreamID, to *metadata.Signpost) shardBatch {
+	return shardBatch{id: stream.ShardID{Stream: of, Index: to.Index}, groupID: to.Group, createdSec: to.CreatedSec}
 }
 
 func (b *shardBatch) add(i int32, r *PutRecord) {
@@ -383,8 +376,12 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 		if batch.group == nil {
 			continue // who leads it charges
 		}
+		sh := p.onceTo
+		if sh == nil {
+			sh, _ = s.Shard(batch.id.Index)
+		}
 		rt := p.b.shards.of(batch.id)
-		n := rt.chargeWrite(now, p.b.fresh(batch.shard, batch.group), p.records, batch.which, p.once != nil)
+		n := rt.chargeWrite(now, p.b.fresh(sh, batch.group), p.records, batch.which, p.once != nil)
 		if n < len(batch.which) {
 			p.fail(batch.which[n:], p.b.writeThrottled(s.Name, batch.id.Index))
 			batch.which = batch.which[:n]

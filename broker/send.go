@@ -218,7 +218,7 @@ func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, spa
 			p.results[i] = PutResult{Shard: batch.id.Index, Sequence: seq}
 		}
 	case p.once != nil && errors.As(span.Err, new(*shardlog.ClosedError)):
-		p.fail(which, errShardClosed(batch.shard))
+		p.fail(which, errShardClosed(batch.id))
 	case p.once == nil && notInMap(span.Err):
 		p.moved = append(p.moved, which...)
 	case errors.Is(span.Err, shardlog.ErrNotSealed): // also if another node has sent them: it asks nobody else

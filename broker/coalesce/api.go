@@ -25,4 +25,7 @@ type Span struct {
 }
 
 // Result is what became of a batch: its spans cover all its records in order.
-type Result struct{ Spans []Span }
+type Result struct {
+	Spans []Span
+	one   [1]Span // room for them: most have no more
+}

@@ -42,9 +42,8 @@ func (k *call) taken() bool { return k.batch == len(k.batches) }
 // their order within the call, and so do calls made one after the other.
 func (c *Coalescer) Append(ctx context.Context, batches []Batch) ([]Result, error) {
 	k := &call{batches: batches, results: make([]Result, len(batches)), done: make(chan struct{})}
-	spans := make([]Span, len(batches)) // most have one
 	for n, b := range batches {
-		k.results[n].Spans = spans[n : n : n+1]
+		k.results[n].Spans = k.results[n].one[:0]
 		for i := range b.Records {
 			if b.Records[i].Size() > stream.MaxRecordBytes || len(b.Records[i].PartitionKey) >= 1<<16 {
 				return nil, stream.Errorf(stream.CodeInvalidArgument, "a record of %d bytes is too large", b.Records[i].Size())

@@ -25,7 +25,7 @@ const (
 )
 
 // Config is what a Coalescer needs. Zero numbers stand for the defaults;
-// Clock, Version2, Writable, Observe and Logger may be nil.
+// Clock, Version2, Version3, Writable, Observe and Logger may be nil.
 type Config struct {
 	Group   Group
 	Machine *shardlog.Machine
@@ -36,6 +36,7 @@ type Config struct {
 	InFlight   int   // entries proposed and not yet answered; at most 2
 	Packing    Packing
 	Version2   func() bool // tells whether all replicas know the formats of version 2, packs and whole purges; nil: they do not
+	Version3   func() bool // the same of dense packs
 
 	// Agrees tells whether the clock may be used to lead: whether it is right, as
 	// others see it. nil: it is.
@@ -95,9 +96,12 @@ type Coalescer struct {
 	floor    int64 // the latest arrival floor of all shards that have taken records
 	crowds   map[stream.StreamID]crowd
 	packer   stream.Packer
+	dense    stream.DensePacker
+	rows     []row // of the entry, used again
 	key      []byte
 	scratch  []stream.Record
 	order    []uint64 // of sort, used again
+	ordering []uint64 // the same
 	unsorted []block  // the same
 
 	stampMu sync.Mutex

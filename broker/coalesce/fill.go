@@ -61,10 +61,11 @@ func (f *flight) piecesOf(b *block) iter.Seq[*piece] {
 
 // filler gathers the records of the next entry. All but the flight is used again.
 type filler struct {
-	byShard map[stream.ShardID]int
+	byShard blockIndex
 	blocks  []block
 	size    int
 	f       *flight
+	spare   [][]piece // under the lock
 }
 
 // overhead is what an entry holds beside the records of a block: its key and lengths or its share of
@@ -104,6 +105,7 @@ func (c *Coalescer) fill() *flight {
 		}
 	}
 	if len(fl.blocks) == 0 {
+		fl.reuse(fl.f)
 		return nil
 	}
 	c.inFlight++
@@ -111,16 +113,18 @@ func (c *Coalescer) fill() *flight {
 }
 
 func (fl *filler) begin() {
-	if fl.byShard == nil {
-		fl.byShard = map[stream.ShardID]int{}
-	}
-	expected := 0 // pieces: about as many as the last one had
-	if fl.f != nil {
-		expected = len(fl.f.pieces) + len(fl.f.pieces)/8
-	}
-	clear(fl.byShard)
+	fl.byShard.reset(len(fl.blocks)) // about as many as the last one had
 	clear(fl.blocks)
-	fl.size, fl.blocks, fl.f = 0, fl.blocks[:0], &flight{pieces: make([]piece, 0, expected)}
+	fl.size, fl.blocks, fl.f = 0, fl.blocks[:0], &flight{}
+	if n := len(fl.spare) - 1; n >= 0 {
+		fl.f.pieces, fl.spare = fl.spare[n], fl.spare[:n]
+	}
+}
+
+// reuse takes the pieces of a flight that is answered. Under the lock.
+func (fl *filler) reuse(f *flight) {
+	clear(f.pieces)
+	fl.spare, f.pieces = append(fl.spare, f.pieces[:0]), nil
 }
 
 // takeFrom takes as much of a call as fits and tells whether the entry is full.
@@ -170,7 +174,7 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 // and the shard's class, or why the shard does not take these records. What joins a
 // block is sealed as that is.
 func (c *Coalescer) blockOf(b *Batch) (at int, class uint8, why error) {
-	if i, ok := c.filler.byShard[b.Shard]; ok {
+	if i, ok := c.filler.byShard.find(c.filler.blocks, b.Shard); ok {
 		return i, 0, nil
 	}
 	if class, ok := c.takers.class(b.Shard, b.Seal.KeyNumber()); ok {
@@ -226,7 +230,7 @@ func (fl *filler) newBlock(shard stream.ShardID, class uint8) int {
 	at, head := len(fl.blocks), int32(len(fl.f.pieces))
 	fl.blocks = append(fl.blocks, block{shard: shard, class: class, head: head, tail: head, size: stream.BlockOverhead})
 	fl.f.blocks++
-	fl.byShard[shard] = at
+	fl.byShard.addLast(fl.blocks)
 	return at
 }
 

@@ -75,6 +75,7 @@ func (c *Coalescer) finishAppend(f *flight, result any, err error) {
 		}
 		c.finishPiece(p, span)
 	}
+	c.filler.reuse(f)
 }
 
 func (c *Coalescer) finishPiece(p *piece, span Span) {

@@ -55,7 +55,7 @@ func (c *Coalescer) sort(blocks []block) {
 		for i := range same {
 			c.order = append(c.order, uint64(same[i].shard.Index)<<32|uint64(i))
 		}
-		slices.Sort(c.order)
+		c.order, c.ordering = sortByUpperHalf(c.order, c.ordering)
 		c.unsorted = append(c.unsorted[:0], same...)
 		for i, from := range c.order {
 			same[i] = c.unsorted[uint32(from)]
@@ -196,38 +196,41 @@ func (b *block) together(with *block) bool {
 	return b.class == with.class && b.shard.Stream == with.shard.Stream
 }
 
-// rowsOf yields the blocks of each row of an entry that is placed.
-func rowsOf(blocks []block) iter.Seq[[]block] {
-	return func(yield func([]block) bool) {
-		for rest := blocks; len(rest) > 0; {
-			n, size := 1, rowBytes(rest[:1])
-			for ; n < len(rest) && rest[0].packed && rest[n].together(&rest[0]); n++ {
-				if size += rest[n].size + stream.PackBlockOverhead; size > packBytes {
-					break
-				}
-			}
-			if !yield(rest[:n]) {
-				return
-			}
-			rest = rest[n:]
+// row is blocks of an entry that are stored together: one alone, or a pack.
+type row struct {
+	blocks int
+	bytes  int // of its value
+	dense  bool
+}
+
+// denseBytes is up to what average size the blocks of a pack are dense. Larger ones would gain a hundredth at
+// most, and each reader would copy them.
+const denseBytes = 4 << 10
+
+// firstRow is that with which blocks begin that are placed.
+func firstRow(blocks []block, mayBeDense bool) row {
+	if !blocks[0].packed {
+		return row{blocks: 1, bytes: blocks[0].size}
+	}
+	var r row
+	size := 0 // of the blocks
+	for i := 0; i < len(blocks) && blocks[i].together(&blocks[0]); i++ {
+		n := i + 1
+		size, mayBeDense = size+blocks[i].size, mayBeDense && blocks[i].seal == nil
+		with := row{blocks: n, bytes: stream.PackOverhead + size + n*stream.PackBlockOverhead}
+		if mayBeDense && n > 1 && size <= n*denseBytes {
+			with.bytes, with.dense = stream.DenseOverhead+size+n*(stream.DenseBlockOverhead-stream.BlockOverhead), true
 		}
+		if n > 1 && with.bytes > packBytes {
+			break
+		}
+		r = with
 	}
+	return r
 }
 
-// rowBytes is the length of a row's value.
-func rowBytes(row []block) int {
-	if !row[0].packed {
-		return row[0].size
-	}
-	size := stream.PackOverhead
-	for i := range row {
-		size += row[i].size + stream.PackBlockOverhead
-	}
-	return size
-}
-
-func (c *Coalescer) keyOf(row []block) key.BlockKey {
-	b := &row[0]
+// keyOf is the key of the row that begins with a block.
+func (c *Coalescer) keyOf(b *block) key.BlockKey {
 	k := key.BlockKey{Group: c.cfg.Machine.Group(), Class: b.class, Segment: c.tip.Current[b.class].Segment, Shard: b.shard, First: b.first}
 	if b.packed {
 		k.Shard = key.Packs(b.shard.Stream)

@@ -1,6 +1,7 @@
 package coalesce
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -57,6 +58,45 @@ func TestWhenBlocksArePacked(t *testing.T) {
 		want("a large one between", 3, 0, 20, packBytes, 20)
 		time.Sleep(packedForMs * time.Millisecond)
 		want("few, long after", 0, 2, 20, 20)
+	})
+}
+
+func TestWhichPacksAreDense(t *testing.T) {
+	plain := func(size int) block { return block{packed: true, size: size} }
+	sealed := plain(100)
+	sealed.seal = &stream.Seal{}
+	for name, c := range map[string]struct {
+		blocks []block
+		want   row
+	}{
+		"one":            {[]block{plain(100)}, row{1, 124, false}},
+		"two":            {[]block{plain(100), plain(100)}, row{2, 172, true}},
+		"large ones":     {[]block{plain(5000), plain(5000)}, row{2, 10_036, false}},
+		"one is sealed":  {[]block{plain(100), sealed, plain(100)}, row{3, 348, false}},
+		"before a large": {[]block{plain(100), plain(100), plain(packBytes)}, row{2, 172, true}},
+		"too many":       {slices.Repeat([]block{plain(1028)}, 20), row{16, 16_028, true}},
+	} {
+		if got := firstRow(c.blocks, true); got != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestPacksAreDenseFromVersion3On(t *testing.T) {
+	version3 := false
+	cfg := Config{Packing: Packing{Many: 1, Enough: 1}, Version2: func() bool { return true }, Version3: func() bool { return version3 }}
+	bubble(t, cfg, func(r *rig) {
+		for _, want := range []byte{1, 2} {
+			results, err := r.c.Append(r.Context(), []Batch{batch(2, "a", 2, 20), batch(0, "a", 1, 20)})
+			if err != nil {
+				r.Fatal(err)
+			}
+			r.check("a", []uint32{2, 0}, results)
+			if rows := r.log()[0].rows; len(rows) != 1 || rows[0].Value[len(rows[0].Value)-8] != want {
+				r.Errorf("want one pack of version %d: %x", want, rows)
+			}
+			version3 = true
+		}
 	})
 }
 

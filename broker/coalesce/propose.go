@@ -37,16 +37,17 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	c.place(f, blocks)
 	at := shardlog.Stamp{Term: c.term, Ms: f.stamp}
 	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f, blocks)})
-	rows, size := 0, len(command)
-	for row := range rowsOf(blocks) {
-		rows, size = rows+1, size+keySize+rowBytes(row)
+	size, dense := len(command), c.cfg.Version3 != nil && c.cfg.Version3()
+	c.rows = c.rows[:0]
+	for rest := blocks; len(rest) > 0; {
+		r := firstRow(rest, dense)
+		c.rows, size, rest = append(c.rows, r), size+keySize+r.bytes, rest[r.blocks:]
 	}
-	entry := raftlog.NewEntryBuilder(raftlog.EntrySize(rows, size))
-	rest := blocks
-	for row := range rowsOf(blocks) {
-		c.key = c.keyOf(row).Append(c.key[:0])
-		entry.AppendRow(c.key, func(dst []byte) []byte { return c.appendRow(dst, f, rest, len(row)) })
-		rest = rest[len(row):]
+	entry := raftlog.NewEntryBuilder(raftlog.EntrySize(len(c.rows), size))
+	for _, r := range c.rows {
+		c.key = c.keyOf(&blocks[0]).Append(c.key[:0])
+		entry.AppendRow(c.key, func(dst []byte) []byte { return c.appendRow(dst, f, blocks, r) })
+		blocks = blocks[r.blocks:]
 	}
 	encoded := entry.Finish(c.term, command)
 	f.bytes = encoded.Len()
@@ -54,12 +55,19 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	c.send(f, encoded)
 }
 
-// appendRow encodes the first n of the blocks that are left: one that has a row of its own, or a pack.
-func (c *Coalescer) appendRow(dst []byte, f *flight, left []block, n int) []byte {
+// appendRow encodes the first row of the blocks that are left.
+func (c *Coalescer) appendRow(dst []byte, f *flight, left []block, r row) []byte {
 	if !left[0].packed {
 		return c.appendBlock(dst, f, &left[0])
 	}
-	for i := range n {
+	if r.dense {
+		for i := range r.blocks {
+			f.fetch(left[i+1:])
+			dst = c.dense.Append(dst, left[i].shard.Index, c.recordsOf(f, &left[i]))
+		}
+		return c.dense.Finish(dst, left[0].first, f.stamp)
+	}
+	for i := range r.blocks {
 		f.fetch(left[i+1:])
 		begin := len(dst)
 		dst = c.appendBlock(dst, f, &left[i])

@@ -163,7 +163,7 @@ func (x *random) verify() {
 func TestWhateverHappensWhatIsAcknowledgedIsStored(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			bubble(t, Config{EntryBytes: 1000, QueueBytes: 20_000, Packing: Packing{Many: 2, Enough: 10}, Version2: func() bool { return seed%2 == 1 }}, func(r *rig) {
+			bubble(t, Config{EntryBytes: 1000, QueueBytes: 20_000, Packing: Packing{Many: 2, Enough: 10}, Version2: func() bool { return seed%2 == 1 }, Version3: func() bool { return seed%4 == 1 }}, func(r *rig) {
 				x := &random{rig: r, rnd: rand.New(rand.NewPCG(seed, 1)), term: 1}
 				for range 150 {
 					x.step()

@@ -94,7 +94,7 @@ func Restored(k, v []byte, cluster [16]byte, tokens [32]byte) ([]byte, error) {
 		if err := t.decode(v); err != nil {
 			return nil, err
 		}
-		return (&Topology{Version: t.Version}).encode(), nil
+		return (&Topology{Version: t.Version}).encode(), t.Readable()
 	}
 	return v, nil
 }

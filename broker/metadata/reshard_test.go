@@ -173,8 +173,9 @@ func TestRouteFindsTheOneShard(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &Stream{}
 		for i, r := range stream.EvenRanges(rapid.IntRange(1, 50).Draw(t, "n")) {
-			s.open = append(s.open, &Shard{ID: stream.ShardID{Index: uint32(i)}, Range: r})
+			s.shards = append(s.shards, &Shard{ID: stream.ShardID{Index: uint32(i)}, Range: r, Phase: Open})
 		}
+		s.remap()
 		edge := s.open[rapid.IntRange(0, len(s.open)-1).Draw(t, "i")].Range
 		k := rapid.SampledFrom([]stream.HashKey{edge.Start, edge.End, {Hi: rapid.Uint64().Draw(t, "hi"), Lo: rapid.Uint64().Draw(t, "lo")}}).Draw(t, "k")
 		if i := s.Route(k); !s.open[i].Range.Contains(k) {

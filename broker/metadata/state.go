@@ -124,6 +124,18 @@ type Shard struct {
 	Adjacent   int64 // index of a merge's second parent, -1 for none
 }
 
+// Signpost is what a put needs of a shard. Those of a stream lie side by side, two in a cache line.
+type Signpost struct {
+	Index, Group   uint32
+	CreatedSec     int64
+	startHi, endHi uint64 // the upper halves of its range
+}
+
+// Signpost makes that of the shard.
+func (sh *Shard) Signpost() Signpost {
+	return Signpost{Index: sh.ID.Index, Group: sh.Group, CreatedSec: sh.CreatedSec, startHi: sh.Range.Start.Hi, endHi: sh.Range.End.Hi}
+}
+
 // Stream is a stream at one metadata index. It is immutable: a change makes a
 // new one and closes the channel of Superseded.
 type Stream struct {
@@ -142,6 +154,7 @@ type Stream struct {
 	consumers  []*Consumer // by name
 	shards     []*Shard    // by index; forgotten ones are absent
 	open       []*Shard    // those in the map, by hash range
+	signposts  []Signpost  // to those
 	superseded chan struct{}
 }
 
@@ -157,6 +170,9 @@ func (s *Stream) Shards() []*Shard { return s.shards }
 
 // OpenShards are the shards in the map by hash range. The caller must not modify it.
 func (s *Stream) OpenShards() []*Shard { return s.open }
+
+// Signposts are those of OpenShards. The caller must not modify it.
+func (s *Stream) Signposts() []Signpost { return s.signposts }
 
 // Shard finds a shard by index.
 func (s *Stream) Shard(index uint32) (*Shard, bool) {
@@ -180,7 +196,7 @@ func (s *Stream) find(index uint32) (int, bool) {
 // Route is the place in OpenShards of the shard that holds k, -1 if no shard is open.
 func (s *Stream) Route(k stream.HashKey) int {
 	// Ranges are mostly even: then this is the one, and no other has to be fetched from memory.
-	if even := s.evenPlace(k); len(s.open) > 0 && s.open[even].Range.Contains(k) {
+	if even := s.evenPlace(k); len(s.open) > 0 && s.signposts[even].startHi < k.Hi && k.Hi < s.signposts[even].endHi {
 		return even
 	}
 	lo, hi := 0, len(s.open)
@@ -203,17 +219,14 @@ func (s *Stream) evenPlace(k stream.HashKey) int {
 	return int(place)
 }
 
-// Expect has the shards that will hold the keys fetched from memory together, before Route waits for each.
+// Expect has the signposts for the keys fetched from memory together, before Route waits for each.
 func (s *Stream) Expect(keys []stream.HashKey) {
 	const cached = 64 // so few are there anyway
 	if len(s.open) <= cached {
 		return
 	}
 	for _, k := range keys {
-		prefetch.Value(&s.open[s.evenPlace(k)])
-	}
-	for _, k := range keys {
-		prefetch.Value(s.open[s.evenPlace(k)])
+		prefetch.Value(&s.signposts[s.evenPlace(k)])
 	}
 }
 
@@ -270,7 +283,10 @@ func (s *Stream) remap() {
 		}
 	}
 	sort.Slice(open, func(i, j int) bool { return open[i].Range.Start.Compare(open[j].Range.Start) < 0 })
-	s.open = open
+	s.open, s.signposts = open, make([]Signpost, len(open))
+	for i, sh := range open {
+		s.signposts[i] = sh.Signpost()
+	}
 }
 
 // charged is how many shards of the account's limit the stream takes: those it

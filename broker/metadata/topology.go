@@ -15,10 +15,21 @@ import (
 // ProgramVersion is the newest version of entries, wire and disk formats that
 // this program can use. What is used is the cluster's, which is raised when every
 // member supports it and an operator has said so.
-const ProgramVersion = VersionPacks + nextVersion
+const ProgramVersion = VersionDense + nextVersion
 
-// VersionPacks is the first version in which blocks of several shards may share a row.
-const VersionPacks = 2
+// What came with which version.
+const (
+	VersionPacks = 2 // blocks of several shards may share a row
+	VersionDense = 3 // and their headers
+)
+
+// Readable tells whether this program knows the formats that are in use. If not, sound data may look damaged.
+func (t *Topology) Readable() error {
+	if t.Version > ProgramVersion {
+		return fmt.Errorf("formats of version %d are in use, and this program knows version %d: run a newer one", t.Version, ProgramVersion)
+	}
+	return nil
+}
 
 // NodeState is where a node is in its life as a member.
 type NodeState uint8

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -216,6 +217,15 @@ func TestEnough(t *testing.T) {
 		}
 		if got := top.Enough(); got != c.want {
 			t.Errorf("%+v: %d voters are enough", c, got)
+		}
+	}
+}
+
+func TestNewerFormatsAreNotRestored(t *testing.T) {
+	for _, version := range []uint32{1, ProgramVersion, ProgramVersion + 1} {
+		_, err := Restored(key.MetaState(clusterRow), (&Topology{Version: version}).encode(), [16]byte{}, [32]byte{})
+		if (err != nil) != (version > ProgramVersion) {
+			t.Errorf("a backup of version %d: %v", version, err)
 		}
 	}
 }

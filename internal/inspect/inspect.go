@@ -41,10 +41,14 @@ func Run(ctx context.Context, cfg Config) (report *Report, err error) {
 		names: map[stream.StreamID]string{}, groups: map[uint32]*group{},
 	}
 	in.identity()
-	in.metadata()
+	if err := in.metadata(); err != nil {
+		return nil, err
+	}
 	if err := in.scan(ctx); err != nil {
 		return nil, err
 	}
+	in.total = 0 // segments count the blocks of dense packs as larger than they are stored
+	in.progress()
 	in.conclude()
 	return in.report, nil
 }
@@ -117,11 +121,14 @@ func groupName(id uint32) string {
 }
 
 // metadata reads the names of streams and which groups there are.
-func (in *inspection) metadata() {
+func (in *inspection) metadata() error {
 	in.report.Metadata = logOf(in.log(raftlog.MetadataGroup))
 	m := metadata.New(metadata.Config{Logger: in.cfg.Logger})
 	if err := m.Restore(in.store); err != nil {
 		in.report.find(BadState, "metadata", "%v", err)
+	}
+	if err := m.Topology().Readable(); err != nil {
+		return err
 	}
 	streams, _ := m.List(stream.Realm{}, "", 1<<30)
 	for _, s := range streams {
@@ -133,6 +140,7 @@ func (in *inspection) metadata() {
 	for id := uint32(1); id <= m.Founded(); id++ {
 		in.open(id)
 	}
+	return nil
 }
 
 // open reads log and small state of a data group.

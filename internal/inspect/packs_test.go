@@ -3,10 +3,12 @@ package inspect
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -57,6 +59,23 @@ func changePack(t *testing.T, dir string, change func(b *storage.Batch, k, v []b
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// Rows of a newer version would be taken for damage.
+func TestNewerFormatsAreNotJudged(t *testing.T) {
+	dir := t.TempDir()
+	n, err := node.Start(t.Context(), node.Config{DataDir: dir, Broker: broker.Config{Supports: metadata.ProgramVersion + 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	create(t, n)
+	stop(t, n)
+	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), "run a newer one") {
+		t.Errorf("%+v, %v", r, err)
 	}
 }
 
