@@ -49,3 +49,13 @@ func threadTime() (time.Duration, error) {
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), nil
 }
+
+// timeOf is the processor time that a process has used, in user and in kernel mode.
+func timeOf(pid int) (time.Duration, error) {
+	const scheduled = 2 // the clock that clock_getcpuclockid(3) gives
+	var t unix.Timespec
+	if err := unix.ClockGettime(^int32(pid)<<3|scheduled, &t); err != nil {
+		return 0, fmt.Errorf("processor time of process %d: %w", pid, err)
+	}
+	return time.Duration(t.Nano()), nil
+}

@@ -17,3 +17,5 @@ func freeBytes(string) (int64, error) { return 0, errLinuxOnly }
 func datasync(*os.File) error { return errLinuxOnly }
 
 func threadTime() (time.Duration, error) { return 0, errLinuxOnly }
+
+func timeOf(int) (time.Duration, error) { return 0, errLinuxOnly }

@@ -89,7 +89,7 @@ func run(ctx context.Context, args []string) (err error) {
 		b.larger, err = counts(list)
 		return err
 	})
-	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of times that scaling tries each size; the median counts")
+	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of times that scaling tries each size, in both orders; the mean counts")
 	only := flags.String("only", "", "`NAMES` of the scenarios to run, separated by commas: "+names())
 	parent := flags.String("dir", "bin", "`DIR` on the disk to measure; data is put below it and removed at the end, 30 GB for cold")
 	markdown := flags.String("markdown", "", "`FILE` to which the table is written too")

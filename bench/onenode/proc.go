@@ -173,32 +173,8 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// ticksPerSecond is the unit of /proc/PID/stat on Linux.
-const ticksPerSecond = 100
-
 // ownTime is the processor time that the node's process has used.
 func (n *node) ownTime() (time.Duration, error) { return timeOf(n.pid()) }
-
-func timeOf(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(procFile(pid, "stat"))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, ok := strings.Cut(string(b), ") ") // the name may hold anything
-	fields := strings.Fields(rest)
-	if !ok || len(fields) < 13 {
-		return 0, fmt.Errorf("%s has an unknown form", procFile(pid, "stat"))
-	}
-	var ticks int64
-	for _, f := range fields[11:13] { // of the process, in user and in kernel mode
-		v, err := strconv.ParseInt(f, 10, 64)
-		if err != nil {
-			return 0, err
-		}
-		ticks += v
-	}
-	return time.Duration(ticks) * time.Second / ticksPerSecond, nil
-}
 
 // processorTime is that of all nodes of the cluster.
 func (n *node) processorTime() (all time.Duration, err error) {

@@ -1,21 +1,17 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/runnel-io/runnel/client"
 )
 
 const (
-	scalingRecords = 1_000_000
-	warmBytes      = 200e6 // for each node: by then it has the memory and the log files that it goes on with
 	idleShards     = 1000
 	idleSeconds    = 30
 	goalIdleCPU    = 5.0 // % of one core, each node
@@ -38,85 +34,93 @@ func counts(list string) (all []int, err error) {
 // setting is a size of cluster and stream.
 type setting struct{ nodes, shards int }
 
-// tries are CPU seconds of all nodes per million records, and records/s, of each round.
-type tries struct{ first, steady, rates []float64 }
+func (s setting) String() string { return fmt.Sprintf("scaling-%d-%d", s.nodes, s.shards) }
+
+// tries is what the rounds have found of a setting.
+type tries struct {
+	ratios []float64 // of its cost to that of the first setting in the same seconds, in each round
+	rates  []float64 // records/s
+}
 
 // runScaling puts the same records into streams of ever more shards, on ever more nodes, each on a
-// cluster of its own, and counts the processor time of all nodes. Sizes take turns, because
-// the speed of a machine drifts.
+// cluster of its own, and counts the processor time of all nodes. The speed of a machine drifts by more
+// than the goal allows, so each setting is held against the first one in turns of about a second. If there is
+// no other, the first is held against itself, which shows what can be told.
 func runScaling(ctx context.Context, b *bench) error {
 	clusters := append([]int{b.nodes}, b.larger...)
+	var settings []setting
 	found := map[setting]*tries{}
-	for range b.rounds {
-		for _, shards := range b.shards {
-			for _, nodes := range clusters {
-				s := setting{nodes, shards}
-				found[s] = cmp.Or(found[s], &tries{})
-				if err := b.costOf(ctx, s, found[s]); err != nil {
-					return err
-				}
-			}
+	for _, shards := range b.shards {
+		for _, nodes := range clusters {
+			s := setting{nodes, shards}
+			settings, found[s] = append(settings, s), &tries{}
 		}
 	}
+	first := settings[0]
+	found[first].ratios = []float64{1}
+	var units []float64
+	for range b.rounds {
+		for _, s := range settings[min(1, len(settings)-1):] {
+			var ratios []float64
+			for _, otherFirst := range []bool{false, true} { // the cluster that is started first is dearer by some hundredths
+				one, other := &contender{setting: first, name: first.String()}, &contender{setting: s, name: s.String() + "-beside"}
+				if err := b.contest(ctx, one, other, otherFirst); err != nil {
+					return err
+				}
+				units, ratios = append(units, one.cost()), append(ratios, other.cost()/one.cost())
+				found[first].rates = append(found[first].rates, one.put.rate())
+				found[s].rates = append(found[s].rates, other.put.rate())
+				b.sayf("  %s: %s s per million, %.3f times the %s s of %s; %.3f times with all heartbeats",
+					s, plain(other.cost()), other.cost()/one.cost(), plain(one.cost()), first, other.grossCost()/one.grossCost())
+			}
+			found[s].ratios = append(found[s].ratios, mean(ratios))
+		}
+	}
+	unit := mean(units)
 	for _, nodes := range clusters {
-		b.flat(fmt.Sprintf("%d nodes", nodes), "shards", b.shards, func(shards int) *tries { return found[setting{nodes, shards}] })
+		b.flat(fmt.Sprintf("%d nodes", nodes), "shards", b.shards, unit, func(shards int) *tries { return found[setting{nodes, shards}] })
 	}
 	for _, shards := range b.shards {
-		b.flat(grouped(float64(shards))+" shards", "nodes", clusters, func(nodes int) *tries { return found[setting{nodes, shards}] })
+		b.flat(grouped(float64(shards))+" shards", "nodes", clusters, unit, func(nodes int) *tries { return found[setting{nodes, shards}] })
 	}
 	return nil
 }
 
-// flat reports how the cost changes with one size, if that was tried in several.
-func (b *bench) flat(with, what string, sizes []int, of func(size int) *tries) {
+// flat reports how the cost changes with one size, if that was tried in several. unit is the cost of the first setting.
+func (b *bench) flat(with, what string, sizes []int, unit float64, of func(size int) *tries) {
 	if len(sizes) < 2 {
 		return
 	}
 	g := &growth{scenario: "scaling, " + with, what: what, columns: []column{
 		{name: "CPU seconds per million records", text: plain, plot: true},
-		{name: "least", text: plain},
-		{name: "most", text: plain},
-		{name: "while the nodes warm up", text: plain},
+		{name: "times the first", text: fine},
+		{name: "least of a round", text: fine},
+		{name: "most", text: fine},
 		{name: "records/s", text: grouped},
 	}}
 	for _, size := range sizes {
 		c := of(size)
-		g.add(grouped(float64(size)), median(c.steady), slices.Min(c.steady), slices.Max(c.steady), median(c.first), median(c.rates))
+		g.add(grouped(float64(size)), unit*mean(c.ratios), mean(c.ratios), slices.Min(c.ratios), slices.Max(c.ratios), mean(c.rates))
 	}
 	b.report.growths = append(b.report.growths, g)
-	medians := g.columns[0].values
+	costs := g.columns[0].values
 	figure := fmt.Sprintf("CPU seconds per million records, %s: the most of all numbers of %s to the least", with, what)
-	b.report.atMost("scaling", figure, goalFlat, slices.Max(medians)/slices.Min(medians), ratio)
+	if b.scale < 1 { // see groupRecords
+		b.report.note("scaling", figure+" (too short to count)", fine(slices.Max(costs)/slices.Min(costs)))
+		return
+	}
+	b.report.atMost("scaling", figure, goalFlat, slices.Max(costs)/slices.Min(costs), fine)
 }
 
-func median(of []float64) float64 {
-	sorted := slices.Sorted(slices.Values(of))
-	return (sorted[(len(of)-1)/2] + sorted[len(of)/2]) / 2
-}
+func fine(ratio float64) string { return fmt.Sprintf("%.3f", ratio) }
 
-// costOf measures one round. A new process gets each page of its memory from the kernel, and makes
-// its log files: that is no cost of records, and is told apart.
-func (b *bench) costOf(ctx context.Context, s setting, into *tries) error {
-	defer func(nodes int) { b.nodes = nodes }(b.nodes)
-	workers := batchWorkers * s.nodes / b.nodes // more nodes are for more load
-	b.nodes = s.nodes
-	name := fmt.Sprintf("scaling-%d-%d", s.nodes, s.shards)
-	return b.withStream(ctx, name, s.shards, func(n *node, c *client.Client) error {
-		first, spent, err := b.spendOn(ctx, n, c, name+"-first", &puts{workers: workers, records: batchRecords, bytes: int64(s.nodes) * warmBytes})
-		if err != nil {
-			return err
-		}
-		into.first = append(into.first, perMillion(spent, first.records))
-		put, spent, err := b.spendOn(ctx, n, c, name, &puts{
-			workers: workers, records: batchRecords, first: uint64(first.records), bytes: int64(float64(scalingRecords*recordBytes) * b.scale),
-		})
-		if err != nil {
-			return err
-		}
-		into.steady, into.rates = append(into.steady, perMillion(spent, put.records)), append(into.rates, put.rate())
-		b.sayf("  %s: %s s per million", name, plain(perMillion(spent, put.records)))
-		return nil
-	})
+// mean is the geometric one.
+func mean(of []float64) float64 {
+	var sum float64
+	for _, v := range of {
+		sum += math.Log(v)
+	}
+	return math.Exp(sum / float64(len(of)))
 }
 
 // runIdle leaves a cluster alone that has many shards.
