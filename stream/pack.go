@@ -52,7 +52,7 @@ type Pack struct {
 }
 
 // ParsePack checks version, structure and checksum of the table of b, which must be one whole
-// pack. It copies nothing. The error's code is CodeCorrupt.
+// pack, and all of a dense one. It copies nothing. The error's code is CodeCorrupt.
 func ParsePack(b []byte) (Pack, error) {
 	if len(b) < PackOverhead {
 		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes is cut short", len(b))
@@ -167,26 +167,19 @@ func (p Pack) Check(dst []Outline) ([]Outline, error) {
 	return dst, nil
 }
 
-// CheckedBlock is Block for one that has passed it or Check: the checksum is not made again.
-func (p Pack) CheckedBlock(i int) (block Block, err error) {
+// KeptBlock is Block for a pack that has passed Check some time ago. What has happened to its memory since
+// is noticed: by whoever checks the block, or here if that gets a new checksum.
+func (p Pack) KeptBlock(i int) (block Block, err error) {
 	if p.dense {
+		if _, err := parseDense(p.b); err != nil {
+			return Block{}, err
+		}
 		return p.denseBlock(i), nil
 	}
 	if err := block.wrapStored(p.b[p.end(i-1):p.end(i):p.end(i)]); err != nil {
 		return Block{}, err
 	}
 	return block, nil
-}
-
-// KeptBlock is Block for a pack that has passed Check some time ago. What has happened to its memory since
-// is noticed: by whoever checks the block, or here if that gets a new checksum.
-func (p Pack) KeptBlock(i int) (Block, error) {
-	if p.dense {
-		if _, err := parseDense(p.b); err != nil {
-			return Block{}, err
-		}
-	}
-	return p.CheckedBlock(i)
 }
 
 // CopyBlock is Block that keeps nothing of the pack.

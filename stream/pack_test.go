@@ -51,7 +51,7 @@ func checkPack(b []byte) error {
 	}
 	outlines, together := p.Check(nil)
 	for i := 0; together == nil && i < p.Len(); i++ {
-		b, err := p.CheckedBlock(i)
+		b, err := p.KeptBlock(i)
 		if want := (Outline{b.Header(), p.Shard(i), b.KeyNumber(), uint32(len(b.Encoded()))}); err != nil || outlines[i] != want {
 			panic(fmt.Sprintf("block %d is %+v, %v; its outline is %+v", i, want, err, outlines[i]))
 		}

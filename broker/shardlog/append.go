@@ -105,7 +105,8 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 		return false, fmt.Errorf("block of %s at position %d: %w", k.Shard.Name(), k.First, err)
 	}
 	s := m.shards[k.Shard]
-	seg, err := m.admit(a, &k, s, &block)
+	outline := stream.Outline{BlockHeader: block.Header(), Shard: k.Shard.Index, KeyNumber: block.KeyNumber(), Size: uint32(len(value))}
+	seg, err := m.admit(a, &k, s, &outline)
 	if seg == nil {
 		return false, err
 	}
@@ -118,7 +119,7 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 		a.tail.Items = make([]tailcache.Item, 0, left)
 	}
 	a.tail.Items = append(a.tail.Items, tailcache.Item{Shard: k.Shard, Block: block, Before: s.LastPosition})
-	m.count(s, seg, &block)
+	m.count(s, seg, &outline)
 	m.move(s)
 	return true, nil
 }
@@ -126,12 +127,12 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 // admit holds the next block of the entry against its key, the command and its shard, which is
 // nil if there is none. It tells the segment that takes it, and the shard is up to date then; or it notes
 // why none does. The error is for what must halt the group.
-func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.Block) (*segment, error) {
+func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.Outline) (*segment, error) {
 	parts := partsOf(&a.once, a.blocks)
 	if err := m.check(k, block, a.at, parts); err != nil {
 		return nil, err
 	}
-	m.state.next = block.Last() + 1
+	m.state.next = block.First + stream.Position(block.Count)
 	a.blocks++
 	if a.refusal != nil {
 		return nil, nil
@@ -155,12 +156,12 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.B
 }
 
 // check finds what no leader would propose.
-func (m *Machine) check(k *key.BlockKey, block *stream.Block, at Stamp, parts []OncePart) error {
-	h := block.Header()
+func (m *Machine) check(k *key.BlockKey, block *stream.Outline, at Stamp, parts []OncePart) error {
+	h := block.BlockHeader
 	switch {
 	case k.First < m.state.next && !planted.On(planted.ReusePosition):
 		return fmt.Errorf("position %d is given a second time, next is %d", k.First, m.state.next)
-	case h.First != k.First || h.ArrivedMs != at.Ms || h.Count == 0 || block.Last() > stream.MaxPosition-1:
+	case h.First != k.First || h.ArrivedMs != at.Ms || h.Count == 0 || h.First+stream.Position(h.Count) > stream.MaxPosition:
 		return fmt.Errorf("block at position %d says position %d, count %d, stamp %d under stamp %d", k.First, h.First, h.Count, h.ArrivedMs, at.Ms)
 	}
 	for _, p := range parts {
@@ -172,11 +173,11 @@ func (m *Machine) check(k *key.BlockKey, block *stream.Block, at Stamp, parts []
 }
 
 // refuses tells why a shard does not take a block, nil if it does.
-func refuses(s *shard, k *key.BlockKey, block *stream.Block, at Stamp) error {
+func refuses(s *shard, k *key.BlockKey, block *stream.Outline, at Stamp) error {
 	if s == nil {
 		return errUnknownShard(k.Shard)
 	}
-	if why := errNotTaken(&s.ShardLife, block.KeyNumber()); why != nil {
+	if why := errNotTaken(&s.ShardLife, block.KeyNumber); why != nil {
 		return why
 	}
 	if at.Ms < s.ArrivalFloorMs {
@@ -251,15 +252,15 @@ func (m *Machine) writeRuns(b *storage.Batch) {
 	m.batch.runs = m.batch.runs[:0]
 }
 
-func (m *Machine) count(s *shard, seg *segment, block *stream.Block) {
-	h := block.Header()
+func (m *Machine) count(s *shard, seg *segment, block *stream.Outline) {
+	h := block.BlockHeader
 	if s.LastPosition == 0 {
 		s.FirstPosition = h.First
 		m.touch(s)
 	}
 	s.count(h)
 	m.batch.counted = s.among(m.batch.counted)
-	seg.count(&h, len(block.Encoded()))
+	seg.count(&h, int(block.Size))
 	m.touchSegment(seg)
 }
 

@@ -87,24 +87,21 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 			taken, i = true, i+passed-1
 			continue
 		}
-		block, err := pack.CheckedBlock(i)
-		if err != nil {
-			return false, fmt.Errorf("block %d of the pack at position %d: %w", i, k.First, err)
-		}
-		own.Shard.Index = pack.Shard(i)
+		block := &m.outlines[i]
+		own.Shard.Index = block.Shard
 		s := m.shards[own.Shard]
-		seg, err := m.admit(a, &own, s, &block)
+		seg, err := m.admit(a, &own, s, block)
 		if err != nil {
 			return false, err
 		}
 		if seg == nil {
 			continue
 		}
-		begins, err := m.takePacked(a.b, s, seg, k.First, &block)
+		begins, err := m.takePacked(a.b, s, seg, k.First, block)
 		if err != nil {
 			return false, err
 		}
-		m.grant(of, s, blockKind{block.KeyNumber(), k.Class})
+		m.grant(of, s, blockKind{block.KeyNumber, k.Class})
 		taken, begun = true, begun || begins
 	}
 	if begun {
@@ -150,8 +147,8 @@ func (m *Machine) takePassing(a *appending, of *streamRoster, k key.BlockKey, pa
 }
 
 // takePacked adds a block of the pack at a position to the shard's open run, and tells whether it had to begin one.
-func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stream.Position, block *stream.Block) (begins bool, err error) {
-	h := block.Header()
+func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stream.Position, block *stream.Outline) (begins bool, err error) {
+	h := block.BlockHeader
 	if begins = !s.goesOn(seg); begins {
 		if err := m.beginRun(b, s, seg, h.First, h.ArrivedMs); err != nil {
 			return false, err
@@ -160,7 +157,7 @@ func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stre
 		s.packs = make([]inPack, 0, max(s.hadPacks+s.hadPacks/4, 8)) // most runs are about as long as the one before
 		m.show(s)
 	}
-	s.addPack(pack, block.Last()+1, h.Count)
+	s.addPack(pack, h.First+stream.Position(h.Count), h.Count)
 	m.count(s, seg, block)
 	m.contents[seg.Class].add(s.ID, &h, pack, begins)
 	return begins, nil
