@@ -75,6 +75,7 @@ func (s *session) send(puts runnelv1.RecordService_PutStreamClient) {
 			if !errors.Is(err, io.EOF) { // with EOF the receiver hears the reason
 				s.cancel(err)
 			}
+			_ = puts.CloseSend() // or gRPC has opened the stream anew, for the receiver alone
 			return
 		}
 	}

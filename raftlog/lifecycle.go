@@ -136,7 +136,7 @@ func (g *Group) start() error {
 	if err != nil {
 		return err
 	}
-	t.leads, t.synced, t.fill = g.leadsIn, g.logs.Synced, g.logs.Fill
+	t.leads, t.synced, t.fill, t.log = g.leadsIn, g.logs.Synced, g.logs.Fill, g.log
 	r, err := newRaft(g.raftConfig(), g.fsm, g.backlog, g.snaps, t)
 	if err != nil {
 		if p := g.host.failed.Load(); p != nil {

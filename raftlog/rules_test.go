@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"reflect"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -204,6 +205,11 @@ func TestEntriesAreSentUntilThereIsAnAnswer(t *testing.T) {
 		begun := time.Now()
 		if err := send(3); err != nil || time.Since(begun) != 50*sendAgainAfter {
 			t.Errorf("%v after %v", err, time.Since(begun))
+		}
+		var said strings.Builder
+		g.log, f.left = slog.New(slog.NewTextHandler(&said, nil)), int(2*complainAfter/sendAgainAfter)+10
+		if err := send(3); err != nil || strings.Count(said.String(), "takes no entries") != 2 {
+			t.Errorf("%v, and of two minutes was said:\n%s", err, &said)
 		}
 		f.left = 50
 		if err := send(2); err == nil || f.left != 49 {

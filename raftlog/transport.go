@@ -3,6 +3,7 @@ package raftlog
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ type guarded struct {
 	synced  func(index uint64) uint64                            // cuts an index to what is on disk here; nil: all is
 	fill    func(entries []*raft.Log, mostBytes int) []*raft.Log // see logstore.Log.Fill; nil: all are whole
 	owed    logstore.Place                                       // see Host.owed
+	log     *slog.Logger
 }
 
 var (
@@ -39,7 +41,10 @@ func guard(t raft.Transport, stuck func() time.Duration, full func() bool, owed 
 	if !ok {
 		return guarded{}, errors.New("transport can not ask for pre-votes")
 	}
-	return guarded{Transport: t, preVote: p, stuck: stuck, inbox: newInbox(t.Consumer(), full, owed), closing: &sync.Once{}, peers: &progress{}, owed: owed}, nil
+	return guarded{
+		Transport: t, preVote: p, stuck: stuck, inbox: newInbox(t.Consumer(), full, owed), closing: &sync.Once{}, peers: &progress{}, owed: owed,
+		log: slog.New(slog.DiscardHandler),
+	}, nil
 }
 
 // Consumer is where the library takes what comes in.
@@ -100,13 +105,18 @@ func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 	return nil
 }
 
-// sendAgainAfter is when entries are sent again to a node that does not answer.
-const sendAgainAfter = 100 * time.Millisecond
+const (
+	// sendAgainAfter is when entries are sent again to a node that does not answer.
+	sendAgainAfter = 100 * time.Millisecond
+	// complainAfter is how often that is logged: the library does not learn of it.
+	complainAfter = time.Minute
+)
 
 // insist sends again until there is an answer, as long as this node leads in the
 // term of the message. The library would wait longer after each failure, at last
 // ten seconds, and a node that comes back is needed at once.
 func (g guarded) insist(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, heartbeat bool) error {
+	var since time.Time // of the first failure, or the last complaint
 	for {
 		err := g.Transport.AppendEntries(id, to, args, resp)
 		if err != nil && planted.On(planted.EarlyAnswer) {
@@ -115,6 +125,12 @@ func (g guarded) insist(id raft.ServerID, to raft.ServerAddress, args *raft.Appe
 		}
 		if err == nil || heartbeat || g.leads == nil {
 			return err
+		}
+		if since.IsZero() {
+			since = time.Now()
+		} else if time.Since(since) >= complainAfter {
+			since = time.Now()
+			g.log.Warn("a follower takes no entries", "node", id, "next", args.PrevLogEntry+1, "error", err)
 		}
 		wait := time.NewTimer(sendAgainAfter)
 		select {

@@ -192,6 +192,8 @@ func (s *session) open() (frames, error) {
 	return c.Data(s.ctx, grpc.ForceCodecV2(clientCodec))
 }
 
+// write sends until the stream takes no more; read learns why. If the stream was opened
+// on a dying connection gRPC opens it anew, but for read alone: the other node must end it.
 func (s *session) write(stream frames) {
 	for {
 		f := s.next()
@@ -204,7 +206,8 @@ func (s *session) write(stream frames) {
 			}
 		}
 		if err := stream.SendMsg(f); err != nil {
-			return // read learns why
+			_ = stream.CloseSend() // it has no errors
+			return
 		}
 	}
 }
