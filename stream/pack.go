@@ -97,6 +97,9 @@ func (p *Pack) rowSize() int {
 	return PackBlockOverhead
 }
 
+// Dense tells whether the blocks share one header and checksum.
+func (p Pack) Dense() bool { return p.dense }
+
 // Size is the length of the pack in bytes.
 func (p Pack) Size() int { return len(p.b) }
 

@@ -12,8 +12,23 @@ import (
 // contents is the row that tells which blocks an entry has added to the current segment of a
 // packed class. From these rows a start finds the open runs, and where their shards stand.
 type contents struct {
+	row   []byte // empty if there is none
+	terse bool   // it is of terseVersion
+
 	first, next stream.Position // of the first block, and behind the last
-	row         []byte          // empty if there is none
+	pack        stream.Position // of the last block
+	shard       stream.ShardID  // the same
+}
+
+// terseVersion is that of contents that leave out what a block has in common with the one before, which
+// is more than half. It came with dense packs: who follows a log with those knows it.
+const terseVersion = 2
+
+// expect is told of each pack before its blocks.
+func (c *contents) expect(pack stream.Pack) {
+	if len(c.row) == 0 {
+		c.terse = pack.Dense()
+	}
 }
 
 // contentsKey sorts behind the group's row, as movesKey does.
@@ -27,35 +42,97 @@ func contentsBounds(group uint32, class uint8) (lo, hi []byte) {
 
 func (c *contents) add(id stream.ShardID, h *stream.BlockHeader, pack stream.Position, beginsRun bool) {
 	if len(c.row) == 0 {
-		c.first, c.next = h.First, h.First
-		c.row = putUint(putUint(append(c.row, rowVersion), uint64(h.First)), h.ArrivedMs)
+		c.begin(h)
+	}
+	if c.terse && pack == c.pack && h.First == c.next && id.Index > c.shard.Index && !beginsRun {
+		c.addStep(id.Index-c.shard.Index, h)
+	} else {
+		c.addWhole(id, h, pack, beginsRun)
+	}
+	c.shard, c.pack, c.next = id, pack, h.First+stream.Position(h.Count)
+}
+
+func (c *contents) begin(h *stream.BlockHeader) {
+	version := byte(rowVersion)
+	if c.terse {
+		version = terseVersion
+	}
+	c.row = putUint(putUint(append(c.row, version), uint64(h.First)), h.ArrivedMs)
+	c.first, c.next, c.pack = h.First, h.First, 0
+}
+
+// addStep adds a block that follows the one before in its pack.
+func (c *contents) addStep(shards uint32, h *stream.BlockHeader) {
+	if h.Count == 1 {
+		c.row = putUint(putUint(c.row, shards), h.Bytes<<1)
+		return
+	}
+	c.row = putUint(putUint(putUint(c.row, shards), h.Bytes<<1|1), h.Count)
+}
+
+func (c *contents) addWhole(id stream.ShardID, h *stream.BlockHeader, pack stream.Position, beginsRun bool) {
+	if c.terse {
+		c.row = append(c.row, 0) // no step
 	}
 	gap := uint64(h.First-c.next) << 1
 	if beginsRun {
 		gap |= 1
 	}
 	c.row = putUint(putUint(putUint(putUint(putShard(c.row, id), gap), uint64(h.First-pack)), h.Count), h.Bytes)
-	c.next = h.First + stream.Position(h.Count)
+}
+
+// content is a block as a row of contents tells it.
+type content struct {
+	stream.BlockHeader
+	shard     stream.ShardID
+	pack      stream.Position
+	beginsRun bool
 }
 
 // eachContent tells the blocks of a row.
-func eachContent(row []byte, each func(id stream.ShardID, h stream.BlockHeader, pack stream.Position, beginsRun bool)) error {
+func eachContent(row []byte, each func(content)) error {
 	const what = "contents row"
 	r := &reader{b: row}
-	if err := r.version(what); err != nil {
-		return err
+	version := r.byte()
+	if version != rowVersion && version != terseVersion {
+		return fmt.Errorf("%s: version %d is unknown", what, version)
 	}
-	next, ms := r.position(), r.int()
+	var c content
+	c.First, c.ArrivedMs = r.position(), r.int()
 	for len(r.b) > 0 {
-		id, gap, within := r.shard(), r.uint(), r.position()
-		h := stream.BlockHeader{First: next + stream.Position(gap>>1), ArrivedMs: ms, Count: r.uint32(), Bytes: r.uint()}
-		if r.bad || h.Count == 0 || within >= h.First {
+		c.First += stream.Position(c.Count)
+		var step uint32
+		if version == terseVersion {
+			step = r.uint32()
+		}
+		if step > 0 {
+			c.readStep(r, step)
+		} else {
+			c.readWhole(r)
+		}
+		if r.bad || c.Count == 0 || c.pack == 0 || c.pack > c.First {
 			return fmt.Errorf("%s: %w", what, errMalformed)
 		}
-		each(id, h, h.First-within, gap&1 == 1)
-		next = h.First + stream.Position(h.Count)
+		each(c)
 	}
 	return r.end(what)
+}
+
+func (c *content) readStep(r *reader, shards uint32) {
+	bytes := r.uint()
+	c.shard.Index += shards
+	c.Count, c.Bytes, c.beginsRun = 1, bytes>>1, false
+	if bytes&1 == 1 {
+		c.Count = r.uint32()
+	}
+	r.bad = r.bad || c.shard.Index < shards
+}
+
+func (c *content) readWhole(r *reader) {
+	shard, gap, within := r.shard(), r.uint(), r.position()
+	c.First += stream.Position(gap >> 1)
+	c.shard, c.pack, c.beginsRun = shard, c.First-within, gap&1 == 1
+	c.Count, c.Bytes = r.uint32(), r.uint()
 }
 
 // writeContents puts the rows of the entry that was applied into the batch.
@@ -78,17 +155,17 @@ func (m *Machine) dropContents(b *storage.Batch, class uint8) {
 // as the end of its last closed run: all blocks behind it are of the open one.
 func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 	latest := map[*shard]*shard{} // each as if it had only its last run, as far as contents have told
-	add := func(id stream.ShardID, h stream.BlockHeader, pack stream.Position, beginsRun bool) {
-		s := m.shards[id]
+	add := func(c content) {
+		s, h := m.shards[c.shard], c.BlockHeader
 		if s == nil || s.Phase == Deleting || s.FirstPosition == 0 || h.First < s.FirstPosition { // purged since; perhaps prepared again
 			return
 		}
 		x := latest[s]
-		if beginsRun || x == nil {
+		if c.beginsRun || x == nil {
 			x = &shard{open: opening{first: h.First, after: h.First - 1, arrivalMs: h.ArrivedMs}}
 			latest[s] = x
 		}
-		x.addPack(pack, h.First+stream.Position(h.Count), h.Count)
+		x.addPack(c.pack, h.First+stream.Position(h.Count), h.Count)
 		x.count(h)
 		if x.LastPosition > s.LastPosition {
 			s.count(h)

@@ -76,6 +76,7 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 	if err != nil {
 		return false, fmt.Errorf("pack at position %d: %w", k.First, err)
 	}
+	m.contents[k.Class].expect(pack)
 	of := m.roster.stream(m.shards, k.Shard.Stream)
 	begun := false
 	for i := 0; i < len(m.outlines); i++ {

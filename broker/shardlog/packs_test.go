@@ -274,15 +274,20 @@ func TestPacksThatHaltTheGroup(t *testing.T) {
 
 // TestRowsOfPacks holds the bytes against docs/format/shardlog.md.
 func TestRowsOfPacks(t *testing.T) {
-	var c contents
-	c.add(id(3), &stream.BlockHeader{First: 7, ArrivedMs: 9, Count: 2, Bytes: 5}, 7, true)
-	c.add(id(4), &stream.BlockHeader{First: 10, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
+	c, terse := contents{}, contents{terse: true}
+	for _, c := range []*contents{&c, &terse} {
+		c.add(id(3), &stream.BlockHeader{First: 7, ArrivedMs: 9, Count: 2, Bytes: 5}, 7, true)
+		c.add(id(4), &stream.BlockHeader{First: 10, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
+	}
+	terse.add(id(6), &stream.BlockHeader{First: 11, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
+	terse.add(id(7), &stream.BlockHeader{First: 12, ArrivedMs: 9, Count: 3, Bytes: 6}, 7, false)
 	closed := run{first: 7, segment: SegmentID{4, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{at: 6}, {at: 10}, {at: 20}}}
 	group := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7}, livedMs: 9}
 	for want, got := range map[string][]byte{
-		"010709" + "070301000205" + "070402030106":             c.row,
-		"0104020901" + "0102040a":                              closed.encode(),
-		"04010000" + "0000000000000000" + "000102030904050607": group.encode(),
+		"010709" + "070301000205" + "070402030106":                         c.row,
+		"020709" + "00070301000205" + "00070402030106" + "020c" + "010d03": terse.row,
+		"0104020901" + "0102040a":                                          closed.encode(),
+		"04010000" + "0000000000000000" + "000102030904050607":             group.encode(),
 	} {
 		if hex.EncodeToString(got) != want {
 			t.Errorf("%x, want %s", got, want)
