@@ -101,7 +101,9 @@ type Deps struct {
 	Ended func(ctx context.Context, node string) bool
 	// OnCorrupt is told of every block that was not served because it is damaged.
 	// Any goroutine may call it. nil: nobody is told.
-	OnCorrupt func(error)
+	OnCorrupt func(group uint32, err error)
+	// OnErased is told that this node's replica of a group is gone, and its damage with it. It may be nil.
+	OnErased func(group uint32)
 }
 
 // WithClock is the configuration with another clock, for tests that move it: elapsed

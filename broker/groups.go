@@ -294,7 +294,7 @@ func (b *Broker) openData(ctx context.Context, id uint32) (err error) {
 // corrupt tells of damage in a group, whose other replicas take over.
 func (b *Broker) corrupt(id uint32, err error) {
 	if b.deps.OnCorrupt != nil {
-		b.deps.OnCorrupt(err)
+		b.deps.OnCorrupt(id, err)
 	}
 	b.Quarantine(id, err)
 }

@@ -149,6 +149,9 @@ func (b *Broker) erase(ctx context.Context, id uint32) (err error) {
 		return stream.Wrap(stream.CodeInternal, err, "remove the group's data")
 	}
 	b.cache.DropGroup(id)
+	if b.deps.OnErased != nil {
+		b.deps.OnErased(id)
+	}
 	return nil
 }
 

@@ -69,9 +69,9 @@ func (n *simNode) start(ctx context.Context) error {
 	v.host, err = raftlog.NewHost(raftlog.Config{
 		NodeID: n.id, Store: v.store, FS: fs, Transport: v.net, OnFatal: v.broken, Truncation: n.w.truncation,
 		Logger:       n.w.logger.With("node", n.id[15:]),
-		OnQuarantine: func(_ raftlog.GroupID, reason error) { v.broken(reason) },
+		OnQuarantine: v.brokenIn,
 		// All replicas are sound: none may find that what it has does not fit.
-		Observe: raftlog.Observe{Unfit: func(_ raftlog.GroupID, reason error) { v.broken(reason) }},
+		Observe: raftlog.Observe{Unfit: v.brokenIn},
 	})
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (n *simNode) start(ctx context.Context) error {
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
 		trimEvery: time.Second, tidyEvery: 5 * time.Second,
 		TailCacheBytes: 1 << 20, Packing: simPacking[int(n.id[15])%len(simPacking)],
-	}, Deps{Store: v.store, Host: v.host, Peers: simPeers{v}, OnCorrupt: v.broken, Logger: n.w.logger.With("node", n.id[15:])})
+	}, Deps{Store: v.store, Host: v.host, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
 	if err != nil {
 		return err
 	}
@@ -115,6 +115,8 @@ func (v *simLife) broken(reason error) {
 		v.node.w.register.fail("%s is broken: %v", v.node.id, reason)
 	}
 }
+
+func (v *simLife) brokenIn(_ raftlog.GroupID, reason error) { v.broken(reason) }
 
 // operate is called before each operation of the disk.
 func (v *simLife) operate() {

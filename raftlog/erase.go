@@ -43,6 +43,7 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 	if err != nil {
 		owed = logstore.Place{} // it is erased because it is damaged
 	}
+	suspect := snapshot.Suspect(h.cfg.Store, id)
 	err = logstore.Forget(h.cfg.Store, id, func(b *storage.Batch, end logstore.Place) {
 		if owed.Before(end) {
 			owed = end
@@ -53,6 +54,11 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 		snapshot.Forget(b, id)
 		snapshot.PutErased(b, id, snapshot.State{Index: owed.Index, Term: owed.Term})
 	})
+	if err == nil && suspect {
+		var blocks storage.Span
+		blocks.Lo, blocks.Hi = key.AllBlockBounds(id)
+		err = h.cfg.Store.Excise(blocks)
+	}
 	if err != nil {
 		return fmt.Errorf("erase group %d: %w", id, err)
 	}

@@ -28,6 +28,7 @@ type rounds struct {
 	db       pebble.DBForCompaction
 	flushes  atomic.Int64 // since the last round began
 	hurried  atomic.Bool
+	held     atomic.Int64 // by so many
 	running  atomic.Int64
 	word     chan struct{}
 	stop     chan struct{}
@@ -58,6 +59,15 @@ func (r *rounds) hurry() (done func()) {
 	r.hurried.Store(true)
 	r.tell()
 	return func() { r.hurried.Store(false) }
+}
+
+// hold lets no compaction begin until done is called.
+func (r *rounds) hold() (done func()) {
+	r.held.Add(1)
+	return func() {
+		r.held.Add(-1)
+		r.tell()
+	}
 }
 
 func (r *rounds) tell() {
@@ -105,7 +115,7 @@ func (r *rounds) await() bool {
 func (r *rounds) grant() (busy bool) {
 	for {
 		running := r.running.Load() // first: one that ends meanwhile may call for the next
-		if running >= int64(r.db.GetAllowedWithoutPermission()) && running > 0 {
+		if r.held.Load() > 0 || running >= int64(r.db.GetAllowedWithoutPermission()) && running > 0 {
 			return true
 		}
 		if waits, _ := r.db.GetWaitingCompaction(); !waits {

@@ -33,7 +33,6 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/transport"
 	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/storage/key"
 )
 
 // Config is what a node is made of. DataDir is needed, the rest is not.
@@ -123,8 +122,8 @@ type Node struct {
 	failOnce sync.Once
 	failed   chan struct{} // closed when the node cannot go on
 	failure  error
-	ready    atomic.Bool           // it has served
-	damage   atomic.Pointer[error] // the first that was found in what is stored
+	ready    atomic.Bool // it has served
+	damages  damages
 	closing  sync.Once
 	closeErr error
 }
@@ -191,7 +190,10 @@ func (n *Node) openHost(context.Context) error {
 func (n *Node) openBroker(ctx context.Context) error {
 	cfg := n.cfg.Broker
 	cfg.TailCacheBytes, cfg.InFlightBytes = cmp.Or(cfg.TailCacheBytes, n.budget.TailCache), cmp.Or(cfg.InFlightBytes, n.budget.InFlight)
-	deps := broker.Deps{Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), OnCorrupt: n.damaged, Keys: n.cfg.Keys}
+	deps := broker.Deps{
+		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
+		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
+	}
 	if n.peers != nil {
 		var err error
 		cfg.NodeID, cfg.Start, cfg.Found, cfg.Expect = n.id, n.start, n.known().founder, n.cfg.Expect
@@ -237,28 +239,13 @@ func (n *Node) quarantined(id raftlog.GroupID, reason error) {
 	}
 }
 
-// damaged hears of damage in what is stored. What is sound is served on; whoever
-// watches the node is told to look.
-func (n *Node) damaged(err error) { n.damage.CompareAndSwap(nil, &err) }
-
-// corrupted hears of damage in a file. If it concerns one group only, others take
-// over what this node has of it.
-func (n *Node) corrupted(err *storage.CorruptionError) {
-	n.damaged(err)
-	group, ok := key.GroupOf(err.Start)
-	last, same := key.GroupOf(err.End)
-	if b := n.open.Load(); b != nil && ok && same && group == last {
-		go b.Quarantine(group, err) // the store must not be called back
-	}
-}
-
 // healthy returns nil if the node takes records, has caught up since its start and has met no damage, or why not.
 func (n *Node) healthy(ctx context.Context) error {
 	if n.open.Load() == nil {
 		return errors.New("the node has not found its cluster yet")
 	}
-	if damage := n.damage.Load(); damage != nil {
-		return fmt.Errorf("%w: %w", storage.ErrCorrupt, *damage)
+	if damage := n.damages.first(); damage != nil {
+		return fmt.Errorf("%w: %w", storage.ErrCorrupt, damage)
 	}
 	if err := n.broker.Ready(ctx); err != nil {
 		return err

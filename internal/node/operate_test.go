@@ -141,31 +141,14 @@ func TestDamagedReplicaIsRebuilt(t *testing.T) {
 	}
 	put()
 	victim := c.nodes[2]
-	state := func() broker.GroupReport {
-		s, err := c.nodes[0].Broker().ClusterStatus(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, n := range s.Nodes {
-			if g, ok := n.Status.Group(2); ok && n.ID == victim.ID() {
-				return g
-			}
-		}
-		return broker.GroupReport{}
-	}
 	victim.Broker().Quarantine(2, errors.New("a block fails its checksum"))
-	until(ctx, t, "it is out of service", func() bool { return state().Quarantined != "" })
+	until(ctx, t, "it is out of service", func() bool { return c.replica(ctx, victim, 2).Quarantined != "" })
 	until(ctx, t, "another leads", func() bool { // an election may last longer than a put waits
 		s, err := c.nodes[0].Broker().ClusterStatus(ctx)
 		return err == nil && s.Groups[2].Leader != "" && s.Groups[2].Leader != victim.ID()
 	})
 	put()
-	rebuild := broker.Change{Op: broker.ChangeRebuild, Group: 2, Node: victim.ID()}
-	until(ctx, t, "it is being rebuilt", func() bool { return c.nodes[1].Broker().Change(ctx, rebuild) == nil })
-	until(ctx, t, "it follows again", func() bool {
-		g := state()
-		return g.Quarantined == "" && g.Applied > 0 && (g.State == "follower" || g.State == "leader")
-	})
+	c.rebuild(ctx, victim, 2)
 	put()
 	if got := c.read(ctx, 2, "s"); got["data"] != 90 {
 		t.Errorf("%d records of 90", got["data"])

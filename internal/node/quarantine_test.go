@@ -1,0 +1,174 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+)
+
+// A replica that meets a flipped bit serves none of it and leaves its work to the others. One command
+// mends it, and its node is ready again.
+func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
+	c, l := startTrio(t, nil), newLedger()
+	ctx := testTime(t)
+	c.create(ctx, "s", 1)
+	c.putNoted(ctx, l, 300, strings.Repeat("-", 4<<10))
+	c.restart(2) // it has caught up then
+	c.restart(2) // and written its log to tables
+	c.close(2)
+	flipData(t, c.disks[2])
+	if err := c.start(2, c.listen(2)); err != nil {
+		t.Fatal(err)
+	}
+	victim, group := c.nodes[2], c.groupWithShards(ctx)
+	read := func(n *Node) bool {
+		err := l.check(ctx, n.Broker(), "s")
+		if isViolation(err) {
+			t.Fatal(err)
+		}
+		return err == nil
+	}
+	until(ctx, t, "it is out of service", func() bool {
+		c.leads(ctx, victim, group)
+		read(victim)
+		return c.replica(ctx, victim, group).Quarantined != ""
+	})
+	if err := health(ctx, victim); !errors.Is(err, storage.ErrCorrupt) {
+		t.Errorf("the node says of itself: %v", err)
+	}
+	for _, n := range c.nodes {
+		until(ctx, t, "the others serve everything", func() bool { return read(n) })
+	}
+	c.putNoted(ctx, l, 10, "")
+
+	c.rebuild(ctx, victim, group)
+	if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
+		t.Fatal(err)
+	}
+	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && read(victim) })
+	if err := victim.healthy(ctx); err != nil {
+		t.Errorf("after the rebuild the node says of itself: %v", err)
+	}
+}
+
+// A replica that has applied something else than the others is found without being read.
+func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
+	if testing.Short() {
+		t.Skip("replicas are compared after 10,000 entries")
+	}
+	c, l := startTrio(t, nil), newLedger()
+	ctx := testTime(t)
+	c.create(ctx, "s", 1)
+	c.putNoted(ctx, l, 10, "")
+	group := c.groupWithShards(ctx)
+	c.restart(2) // it has caught up then
+	c.close(2)
+	forgeHash(t, c.disks[2], group)
+	if err := c.start(2, c.listen(2)); err != nil {
+		t.Fatal(err)
+	}
+	c.putNoted(ctx, l, 10_000, "")
+	victim := c.nodes[2]
+	until(ctx, t, "it is out of service", func() bool { return strings.Contains(c.replica(ctx, victim, group).Quarantined, "differs") })
+	for _, n := range c.nodes[:2] {
+		if why := c.replica(ctx, n, group).Quarantined; why != "" {
+			t.Errorf("a sound replica is out of service: %s", why)
+		}
+	}
+	c.rebuild(ctx, victim, group)
+	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
+}
+
+// forgeHash changes the running hash of a group (docs/format/shardlog.md) on the disk of a node that does not run.
+func forgeHash(t *testing.T, disk storage.FS, group uint32) {
+	t.Helper()
+	store, err := storage.Open(storage.Config{Dir: StoreDir("data"), FS: disk, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k := key.GroupState(group, "shardlog")
+	v, closer, err := store.Get(k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	row, at := slices.Clone(v), 1
+	for range 3 {
+		_, n := binary.Uvarint(row[at:])
+		at += n
+	}
+	row[at]++
+	b := store.NewBatch()
+	b.Set(k, row)
+	err = errors.Join(closer.Close(), b.Commit(true))
+	b.Close()
+	if err := errors.Join(err, store.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// putNoted puts one record after the other into stream s, until so many are acknowledged.
+func (c *trio) putNoted(ctx context.Context, l *ledger, records int, data string) {
+	c.t.Helper()
+	for range records {
+		until(ctx, c.t, "a record is stored", func() bool {
+			name := fmt.Sprint("w", len(l.sent)) // none follows another: it may be of unknown outcome
+			text := l.note(name, data)
+			r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: name, Data: []byte(text)}})
+			if err != nil || r[0].Err != nil {
+				return false
+			}
+			l.ack(text, r[0].Sequence)
+			return true
+		})
+	}
+}
+
+func (c *trio) status(ctx context.Context) (s broker.ClusterStatus) {
+	c.t.Helper()
+	until(ctx, c.t, "the status is told", func() bool {
+		var err error
+		s, err = c.nodes[0].Broker().ClusterStatus(ctx)
+		return err == nil && !s.Stale
+	})
+	return s
+}
+
+func (c *trio) groupWithShards(ctx context.Context) uint32 {
+	groups := c.status(ctx).Groups
+	return groups[slices.IndexFunc(groups, func(g broker.PlacementStatus) bool { return g.Shards > 0 })].ID
+}
+
+// replica is what a node tells of a group, zero if nothing.
+func (c *trio) replica(ctx context.Context, of *Node, group uint32) broker.GroupReport {
+	for _, n := range c.status(ctx).Nodes {
+		if g, ok := n.Status.Group(group); ok && n.ID == of.ID() {
+			return g
+		}
+	}
+	return broker.GroupReport{}
+}
+
+// leads asks that a node lead a group, and tells whether it does.
+func (c *trio) leads(ctx context.Context, n *Node, group uint32) bool {
+	_ = c.nodes[0].Broker().Change(ctx, broker.Change{Op: broker.ChangeTransfer, Group: group, Node: n.ID()}) // it may be declined
+	return c.replica(ctx, n, group).State == "leader"
+}
+
+func (c *trio) rebuild(ctx context.Context, n *Node, group uint32) {
+	c.t.Helper()
+	change := broker.Change{Op: broker.ChangeRebuild, Group: group, Node: n.ID()}
+	until(ctx, c.t, "it is being rebuilt", func() bool { return c.nodes[1].Broker().Change(ctx, change) == nil })
+	until(ctx, c.t, "it follows again", func() bool {
+		g := c.replica(ctx, n, group)
+		return g.Quarantined == "" && g.Applied > 0 && (g.State == "follower" || g.State == "leader")
+	})
+}
