@@ -61,15 +61,16 @@ func (c *crashCluster) putMuch() {
 }
 
 // crashInElections hands the lead of a group over: the one that is to get it votes
-// for itself, another one for it.
+// for itself, another one for it, and so does the leader.
 func crashInElections(t *testing.T) {
 	c := newCrashCluster(t, nil)
 	for _, at := range []fault.Point{fault.TermBegun, fault.TermSynced, fault.VoteBegun, fault.VoteSynced} {
-		for _, voter := range []int{0, 1} {
+		for role := range 3 {
 			leads, others := c.leader(1)
 			heirs := []string{others[0].life.node.ID(), leads.life.node.ID()}
-			life := others[voter].life
-			c.crashAt(others[voter], at, 1, func(*crashNode) { // the lead may be declined, or won without this vote
+			voter := append(others, leads)[role]
+			life := voter.life
+			c.crashAt(voter, at, 1, func(*crashNode) { // the lead may be declined, or won without this vote
 				for i := 0; c.ctx.Err() == nil && life.heard(); i++ {
 					c.ask(broker.Change{Op: broker.ChangeTransfer, Group: 1, Node: heirs[i%2]})
 					c.pause(100 * time.Millisecond)
