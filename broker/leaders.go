@@ -160,9 +160,10 @@ func (b *Broker) mayBeStale(group uint32) bool {
 	return b.leaders.missing(group, time.Now()) >= staleAfter
 }
 
-// longLeaderless tells at once what mayBeStale would after leaderPatience.
+// longLeaderless tells at once what mayBeStale would after leaderPatience. A replica that does not count
+// would not hear of a leader: its node has to ask.
 func (b *Broker) longLeaderless(group uint32) bool {
-	return !b.alone() && b.group(group) != nil && b.leaderNow(group) == "" && b.mayBeStale(group)
+	return !b.alone() && b.leaderNow(group) == "" && b.counts(group) && b.mayBeStale(group)
 }
 
 // patiently repeats something that was refused for want of a leader, for a while.

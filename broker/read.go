@@ -121,10 +121,13 @@ func (b *Broker) read(ctx context.Context, r reader, req ReadRequest) (p Part, e
 // readStale asks one replica after the other.
 func (b *Broker) readStale(ctx context.Context, r reader, req ReadRequest, err error) (Part, error) {
 	req.Stale = true
-	if b.group(r.shard.Group) != nil {
+	if g := b.group(r.shard.Group); g != nil && g.raft.Status().Quarantined == nil {
 		return b.Local().Read(ctx, req)
 	}
 	for _, node := range b.meta.Topology().Replicas(r.shard.Group) {
+		if node == b.self() {
+			continue
+		}
 		if p, perr := b.deps.Peers.Peer(node).Read(ctx, req); perr == nil {
 			return p, nil
 		}

@@ -55,9 +55,10 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 		snapshot.PutErased(b, id, snapshot.State{Index: owed.Index, Term: owed.Term})
 	})
 	if err == nil && suspect {
-		var blocks storage.Span
+		var log, blocks storage.Span // which have tables of their own
+		log.Lo, log.Hi = key.LogBounds(id)
 		blocks.Lo, blocks.Hi = key.AllBlockBounds(id)
-		err = h.cfg.Store.Excise(blocks)
+		err = h.cfg.Store.Excise(log, blocks)
 	}
 	if err != nil {
 		return fmt.Errorf("erase group %d: %w", id, err)

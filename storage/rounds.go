@@ -14,6 +14,8 @@ const (
 	roundPatience = 10 * time.Second
 )
 
+const holdPatience = 5 * time.Second
+
 // rounds has Pebble compact in rounds. Left to itself it merges the small rows of each flush with
 // all that are there, because it is always behind with moving tables of blocks down and takes
 // what overlaps first; in a round it does that once for several flushes
@@ -61,12 +63,18 @@ func (r *rounds) hurry() (done func()) {
 	return func() { r.hurried.Store(false) }
 }
 
-// hold lets no compaction begin until done is called.
+// hold lets no compaction begin until done is called, but for no longer than holdPatience: if level 0 is
+// full, whoever holds may be waiting for one.
 func (r *rounds) hold() (done func()) {
 	r.held.Add(1)
-	return func() {
+	release := sync.OnceFunc(func() {
 		r.held.Add(-1)
 		r.tell()
+	})
+	late := time.AfterFunc(holdPatience, release)
+	return func() {
+		late.Stop()
+		release()
 	}
 }
 

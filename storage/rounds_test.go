@@ -93,3 +93,19 @@ func TestCompactionsWaitForTheirRound(t *testing.T) {
 		}
 	})
 }
+
+// Who holds the rounds may wait for a flush, and that for a compaction.
+func TestRoundsAreNotHeldForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRounds(1 << 20)
+		done := r.hold()
+		time.Sleep(holdPatience)
+		synctest.Wait()
+		if r.held.Load() != 0 || len(r.word) == 0 {
+			t.Error("they are still held, or nobody is told")
+		}
+		if done(); r.held.Load() != 0 {
+			t.Errorf("they are held by %d", r.held.Load())
+		}
+	})
+}

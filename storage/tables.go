@@ -245,17 +245,21 @@ func (s *Store) ingest(t *Tables, empty Span) error {
 	return err
 }
 
-// Excise removes a span that may be damaged, and returns when that is on disk. Its tables go without being
+// Excise removes spans that may be damaged, and returns when that is on disk. Their tables go without being
 // read: after a range delete they might still be merged, which would fail until the store does. As with Ingest
-// nobody may write there meanwhile, and snapshots that are open can not read it any more.
-func (s *Store) Excise(span Span) error {
+// nobody may write there meanwhile, and snapshots that are open can not read them any more.
+func (s *Store) Excise(spans ...Span) error {
 	defer s.sweeper.rounds.hold()() // or the flush would have them merged at once
 	if err := s.Flush(); err != nil {
 		return fmt.Errorf("excise: %w", asDiskFull(err))
 	}
-	defer s.snaps.void(span)()
-	if err := s.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi}); err != nil {
-		return fmt.Errorf("excise: %w", asKnown(err))
+	for _, span := range spans {
+		done := s.snaps.void(span)
+		err := s.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi})
+		done()
+		if err != nil {
+			return fmt.Errorf("excise: %w", asKnown(err))
+		}
 	}
 	if err := s.sealWhole(); err != nil { // only the next check is weaker
 		s.cfg.Logger.Error("could not seal the list of tables", "error", err)

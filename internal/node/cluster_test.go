@@ -54,7 +54,7 @@ func (c *trio) start(i int, l net.Listener) error {
 	ctx, cancel := context.WithTimeout(context.Background(), clusterPatience)
 	defer cancel()
 	cfg := Config{
-		DataDir: "data", FS: c.disks[i], Peer: l, Join: c.addrs[:], Expect: 3,
+		DataDir: "data", FS: c.disks[i], Peer: l, Join: slices.Clone(c.addrs[:]), Expect: 3,
 		Broker: broker.Config{Advertised: broker.Addresses{Peer: c.addrs[i]}, DataGroups: 3},
 	}
 	if c.edit != nil {

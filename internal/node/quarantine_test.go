@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // A replica that meets a flipped bit serves none of it and leaves its work to the others. One command
@@ -66,7 +68,8 @@ func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
 		t.Skip("replicas are compared after 10,000 entries")
 	}
 	c, l := startTrio(t, nil), newLedger()
-	ctx := testTime(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer cancel()
 	c.create(ctx, "s", 1)
 	c.putNoted(ctx, l, 10, "")
 	group := c.groupWithShards(ctx)
@@ -86,6 +89,35 @@ func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
 	}
 	c.rebuild(ctx, victim, group)
 	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
+}
+
+// A replica that is out of service hears of no leader. Once the group had had none for a while, its node
+// refused readers and asked nobody, however many elections there were.
+func TestQuarantinedReplicaLooksForTheLeaderAgain(t *testing.T) {
+	c := startTrio(t, nil)
+	ctx := testTime(t)
+	c.create(ctx, "s", 1)
+	c.putNoted(ctx, newLedger(), 1, "")
+	group, b := c.groupWithShards(ctx), c.nodes[2].Broker()
+	var token string
+	until(ctx, t, "there is an iterator", func() bool {
+		var err error
+		token, err = b.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
+		return err == nil
+	})
+	reads := func(stale bool) func() bool {
+		return func() bool {
+			read, err := b.Read(ctx, token, 1)
+			return err == nil && read.Stale == stale
+		}
+	}
+	b.Quarantine(group, errors.New("a block fails its checksum"))
+	c.close(1)
+	until(ctx, t, "another replica serves what it has", reads(true))
+	if err := c.start(1, c.listen(1)); err != nil {
+		t.Fatal(err)
+	}
+	until(ctx, t, "the leader serves", reads(false))
 }
 
 // forgeHash changes the running hash of a group (docs/format/shardlog.md) on the disk of a node that does not run.

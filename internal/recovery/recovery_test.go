@@ -86,8 +86,9 @@ func survivor(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []s
 		t.Fatal(err)
 	}
 	for range 5 {
-		given = append(given, put(ctx, t, b))
+		put(ctx, t, b)
 	}
+	given = positions(ctx, t, b)
 	// After a start it is ready when it has what the others have.
 	if err := nodes[2].Close(ctx); err != nil {
 		t.Fatal(err)
@@ -121,21 +122,29 @@ func goesOn(ctx context.Context, t *testing.T, disk storage.FS, given []stream.P
 	if next < 1<<50 {
 		t.Errorf("it goes on at position %d", next)
 	}
-	token, err := b.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
-	if err != nil {
-		t.Fatal(err)
-	}
-	read, err := b.Read(ctx, token, 100)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got []stream.Position
-	for stamp := range read.Records() {
-		got = append(got, stamp.Sequence.Position)
-	}
-	if want := append(slices.Clone(given), next); !slices.Equal(got, want) {
+	if got, want := positions(ctx, t, b), append(slices.Clone(given), next); !slices.Equal(got, want) {
 		t.Errorf("it has %v, want %v", got, want)
 	}
+}
+
+// positions are those of all records, as a leader tells them.
+func positions(ctx context.Context, t *testing.T, b *broker.Broker) (all []stream.Position) {
+	t.Helper()
+	var read broker.ReadResult
+	insist(ctx, t, func() error {
+		token, err := b.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
+		if err == nil {
+			read, err = b.Read(ctx, token, 100)
+		}
+		if err == nil && read.Stale {
+			err = errors.New("there is no leader")
+		}
+		return err
+	})
+	for stamp := range read.Records() {
+		all = append(all, stamp.Sequence.Position)
+	}
+	return all
 }
 
 func listen(t *testing.T) net.Listener {
@@ -158,18 +167,24 @@ func start(ctx context.Context, disk storage.FS, l net.Listener, join []string) 
 	return n, n.Ready(ctx)
 }
 
-// put stores a record, as soon as the stream takes one.
-func put(ctx context.Context, t *testing.T, b *broker.Broker) stream.Position {
+// put stores a record, perhaps more than once.
+func put(ctx context.Context, t *testing.T, b *broker.Broker) (at stream.Position) {
 	t.Helper()
-	for {
+	insist(ctx, t, func() error {
 		r, err := b.Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: []byte("data")}})
-		if err == nil {
-			err = r[0].Err
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			return r[0].Sequence.Position
-		}
-		if code := stream.CodeOf(err); ctx.Err() != nil || code != stream.CodeNotFound && code != stream.CodeUnavailable {
+		at = r[0].Sequence.Position
+		return r[0].Err
+	})
+	return at
+}
+
+func insist(ctx context.Context, t *testing.T, do func() error) {
+	t.Helper()
+	for err := do(); err != nil; err = do() {
+		if ctx.Err() != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Millisecond)
