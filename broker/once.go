@@ -36,7 +36,34 @@ func (b *Broker) putOnce(ctx context.Context, name string, once stream.Once, rec
 	if bytes > stream.MaxOnceBytes && len(records) > 1 {
 		return nil, stream.Errorf(stream.CodeValidation, "a batch that is stored once has at most %d bytes or one record, not %d bytes", stream.MaxOnceBytes, bytes)
 	}
-	return b.put(ctx, name, &once, records, local)
+	results, err := b.put(ctx, name, &once, records, local)
+	if err == nil && results[0].Err != nil && stream.CodeOf(results[0].Err) == stream.CodeNotFound {
+		why := b.whyGone(ctx, name, once.Shard, results[0].Err)
+		for i := range results {
+			results[i].Err = why
+		}
+	}
+	return results, err
+}
+
+// whyGone tells a shard that has expired from one whose stream was deleted: its group knows neither, and
+// the map has it a little longer.
+func (b *Broker) whyGone(ctx context.Context, name string, index uint32, notFound error) error {
+	if err := b.freshen(ctx); err != nil {
+		return err
+	}
+	s, ok := b.meta.Stream(name)
+	if !ok || s.Status == metadata.Deleting || index >= s.NextShard {
+		return notFound
+	}
+	if sh, ok := s.Shard(index); ok && sh.Phase != metadata.Closed { // of another stream of that name
+		return notFound
+	}
+	return errExpired(index)
+}
+
+func errExpired(index uint32) error {
+	return stream.Errorf(stream.CodeForgotten, "shard %s has expired; the batch may have been stored", stream.ShardName(index))
 }
 
 // forward puts records at another node.
@@ -93,7 +120,7 @@ func (b *Broker) shardOnce(ctx context.Context, s *metadata.Stream, index uint32
 	case sh != nil:
 		return nil, stream.Errorf(stream.CodeUnavailable, "shard %s is not open yet", stream.ShardName(index))
 	case index < s.NextShard:
-		return nil, stream.Errorf(stream.CodeForgotten, "shard %s has expired; the batch may have been stored", stream.ShardName(index))
+		return nil, errExpired(index)
 	}
 	return nil, stream.Errorf(stream.CodeNotFound, "there is no shard %s", stream.ShardName(index))
 }

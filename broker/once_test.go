@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -73,5 +74,25 @@ func TestPutOnceKeepsToItsShard(t *testing.T) {
 	again("after a split and a restart")
 	if got := texts(n.readStream("s")); got != "123" {
 		t.Errorf("stored is %q", got)
+	}
+}
+
+// A shard that expires leaves its group before it leaves the map. In between producers were told
+// that their stream was gone.
+func TestPutOnceIntoAShardThatIsExpiring(t *testing.T) {
+	n := startNode(t, storage.NewCrashableMem(), Config{})
+	ctx := testContext(t)
+	n.create("s", 1)
+	if err := n.SplitShard(ctx, "s", "0", stream.HashKey{Hi: 1 << 63}); err != nil {
+		t.Fatal(err)
+	}
+	n.active("s")
+	s, _ := n.meta.Stream("s")
+	parent, _ := s.Shard(0)
+	if err := n.dropShards(ctx, []*metadata.Shard{parent}, false); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n.once("s", 0, 1, 0, "1"); stream.CodeOf(err) != stream.CodeForgotten {
+		t.Errorf("%v (%v)", err, stream.CodeOf(err))
 	}
 }
