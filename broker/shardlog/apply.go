@@ -108,16 +108,16 @@ var hashTable = crc64.MakeTable(crc64.ECMA)
 // fold takes an entry into the running hash: its command and, for each block,
 // the key and the checksum that ends it.
 func (m *Machine) fold(e raftlog.Committed) {
-	b := m.buf[:0] // in one piece: for short ones the checksum takes a byte at a time
-	for _, n := range [...]uint64{m.state.hash, e.Index, e.Term} {
-		b = binary.BigEndian.AppendUint64(b, n)
-	}
-	b = append(b, e.Command...)
+	var head [24]byte
+	binary.BigEndian.PutUint64(head[0:], m.state.hash)
+	binary.BigEndian.PutUint64(head[8:], e.Index)
+	binary.BigEndian.PutUint64(head[16:], e.Term)
+	h := crc64.Update(0, hashTable, head[:])
+	h = crc64.Update(h, hashTable, e.Command)
 	for _, r := range e.Rows {
-		b = append(append(b, r.Key...), r.Value[max(0, len(r.Value)-4):]...)
+		h = crc64.Update(h, hashTable, r.Key)
+		h = crc64.Update(h, hashTable, r.Value[max(0, len(r.Value)-4):])
 	}
-	h := crc64.Checksum(b, hashTable)
-	m.buf = b
 	m.state.hash = h
 	if m.state.entries%markEvery == 0 {
 		m.state.mark = Mark{m.state.entries, h}
