@@ -177,9 +177,7 @@ func readAll(ctx context.Context, b *broker.Broker, name, shard string, each fun
 		if res.MillisBehind == 0 {
 			return nil
 		}
-		if still++; still > emptyReads && res.Stale { // it can not know that there is no more
-			return fmt.Errorf("%s has no leader", shard)
-		} else if still > emptyReads {
+		if still++; still > emptyReads {
 			return violated("%s: %d reads one after the other bring nothing, but there is to be more %d ms later", shard, still, res.MillisBehind)
 		}
 	}

@@ -40,9 +40,13 @@ func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 		return err == nil
 	}
 	until(ctx, t, "it is out of service", func() bool {
-		c.leads(ctx, victim, group)
-		read(victim)
+		if c.leads(ctx, victim, group) {
+			read(victim)
+		}
 		return c.replica(ctx, victim, group).Quarantined != ""
+	})
+	until(ctx, t, "another leads", func() bool {
+		return slices.ContainsFunc(c.nodes[:2], func(n *Node) bool { return c.replica(ctx, n, group).State == "leader" })
 	})
 	if err := health(ctx, victim); !errors.Is(err, storage.ErrCorrupt) {
 		t.Errorf("the node says of itself: %v", err)
