@@ -4,7 +4,6 @@ package goconsumers
 
 import (
 	"context"
-	"errors"
 	"os"
 	"slices"
 	"strconv"
@@ -130,7 +129,8 @@ func TestKinesisConsumer(t *testing.T) {
 		t.Fatal("it ended early:", err)
 	}
 	stop()
-	if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
+	// Of a GetRecords that stop has interrupted the library keeps the text, not the error.
+	if err := <-ended; err != nil && !strings.HasSuffix(err.Error(), context.Canceled.Error()) {
 		t.Fatal(err)
 	}
 	got.check(t)
