@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -64,6 +65,71 @@ func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 	if err := victim.healthy(ctx); err != nil {
 		t.Errorf("after the rebuild the node says of itself: %v", err)
 	}
+}
+
+// The same command mends a log, although it can not read where that ended.
+func TestFlippedLogIsQuarantinedAndRebuilt(t *testing.T) {
+	c, l := startTrio(t, nil), newLedger()
+	ctx := testTime(t)
+	c.create(ctx, "s", 1)
+	c.putNoted(ctx, l, 20, "")
+	group := c.groupWithShards(ctx)
+	c.restart(2) // it has caught up then
+	c.close(2)
+	flipLog(t, c.disks[2], group)
+	if err := c.start(2, c.listen(2)); !errors.Is(err, storage.ErrCorrupt) || c.nodes[2] == nil {
+		t.Fatalf("it is to run, and not be ready: %v", err)
+	}
+	victim := c.nodes[2]
+	until(ctx, t, "it is out of service", func() bool { return c.replica(ctx, victim, group).Quarantined != "" })
+	c.putNoted(ctx, l, 10, "")
+	c.rebuild(ctx, victim, group)
+	if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
+		t.Fatal(err)
+	}
+	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
+	if err := victim.healthy(ctx); err != nil {
+		t.Errorf("after the rebuild the node says of itself: %v", err)
+	}
+}
+
+// flipLog flips a bit in the table that has the end of a group's log, on the disk of a node that does not run.
+func flipLog(t *testing.T, disk storage.FS, group uint32) {
+	t.Helper()
+	cfg := storage.Config{Dir: StoreDir("data"), FS: disk, Logger: slog.New(slog.DiscardHandler)}
+	readEnd := func() error {
+		store, err := storage.Open(cfg)
+		if err != nil {
+			return err
+		}
+		defer store.Close()
+		it, err := store.NewIter(key.LogBounds(group))
+		if err != nil {
+			return err
+		}
+		it.Last()
+		return it.Close()
+	}
+	if err := readEnd(); err != nil { // a start writes to tables what was only in the store's log
+		t.Fatal(err)
+	}
+	cfg.ReadOnly = true
+	names, err := disk.List(cfg.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".sst") }) {
+		flip := func() {
+			if err := faultfs.Flip(disk, disk.PathJoin(cfg.Dir, name), 10, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if flip(); readEnd() != nil {
+			return
+		}
+		flip()
+	}
+	t.Fatal("no table has the log")
 }
 
 // A replica that has applied something else than the others is found without being read.

@@ -29,8 +29,11 @@ func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end 
 	rows := &rowLog{store: store, group: group}
 	l.back = rows
 	lost := l.loadStable() != nil
-	end, err := rows.end(max(l.term.Load(), l.at.term))
-	if err != nil {
+	term := max(l.term.Load(), l.at.term)
+	end, err := rows.end(term)
+	if errors.Is(err, storage.ErrCorrupt) { // which is why it goes: it went at least as far as was vouched for
+		end = Place{Index: l.at.index, Term: term}
+	} else if err != nil {
 		return err
 	}
 	if lost {
