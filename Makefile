@@ -15,6 +15,7 @@ MINUTES    ?= 15
 
 SIM_PARTITIONS ?= 2000
 SIM_POWER_CUTS ?= 1000
+SIM_PACKAGE    ?= broker
 
 FUSE_CUTS  ?= 100
 FLIPS      ?= 300
@@ -89,9 +90,10 @@ delivery-java: ## delivery to Kafka and OpenSearch, and files of ORC in Apache's
 	test/delivery/java/install.sh
 	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/delivery/java
 
-simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump
-	RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) \
-		$(GO) test -count=1 -timeout 60m -v -run '^TestSimulation$$' ./broker
+simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
+	$(GO) run ./internal/seeded/overlay bin/seeded
+	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) \
+		$(GO) test -tags seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout 6h -v -run '^TestSimulation$$' ./$(SIM_PACKAGE)
 
 torture: build ## the same at full size
 	RUNNEL_KILLS=$(KILLS) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) RUNNEL_FLIPS=$(FLIPS) RUNNEL_FULL_DISKS=$(FULL_DISKS) \
@@ -101,7 +103,7 @@ torture: build ## the same at full size
 	$(GO) test -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./internal/node
 	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -count=1 -timeout 60m -v -run PowerCut ./internal/node/...
 	$(MAKE) simulation SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS)))
-	RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) $(GO) test -count=1 -timeout 60m -v -run '^TestSimulation$$' ./raftlog
+	$(MAKE) simulation SIM_PACKAGE=raftlog
 
 planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a third
 	GO="$(GO)" .ci/planted

@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/seeded"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -35,48 +36,25 @@ const (
 // TestSimulation runs whole brokers of three nodes through partitions, power cuts
 // and jumps of their clocks, in simulated time, while records are put and read,
 // streams resharded, and segments expire. RUNNEL_SIM_PARTITIONS and
-// RUNNEL_SIM_POWER_CUTS say how many at least. RUNNEL_SIM_SEED repeats what was chosen
-// for one cluster, but not the order of goroutines, nor the library's election timeouts:
-// what one run has found may take several to come again.
+// RUNNEL_SIM_POWER_CUTS say how many at least. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
 	partitions, cuts := number(t, "RUNNEL_SIM_PARTITIONS", 30), number(t, "RUNNEL_SIM_POWER_CUTS", 0)
 	partitions = max(partitions, simPartitions*cuts/simCuts)
-	first, worlds := uint64(time.Now().UnixNano()), (partitions+simPartitions-1)/simPartitions
-	if seed := number(t, "RUNNEL_SIM_SEED", 0); seed != 0 {
-		first, worlds = uint64(seed), 1
-	}
-	var mu sync.Mutex
 	var total simTally
-	var faults []error // told at the end, where they are found
-	t.Run("worlds", func(t *testing.T) {
-		for i := range worlds {
-			seed := first + uint64(i)
-			t.Run(fmt.Sprint(seed), func(t *testing.T) {
-				t.Parallel()
-				var got simTally
-				var history *simHistory
-				var err error
-				synctest.Test(t, func(t *testing.T) {
-					got, history, err = runSimWorld(t, seed, func(fs storage.FS) storage.FS { return fs })
-				})
-				ordered, disorder := history.check()
-				got.Asked, got.Histories, got.Ordered = history.asked(), len(history.done), ordered
-				err = errors.Join(err, disorder)
-				mu.Lock()
-				defer mu.Unlock()
-				total.add(got)
-				if err != nil {
-					faults = append(faults, fmt.Errorf("seed %d: %w", seed, err))
-					t.Fail()
-				}
-			})
-		}
-	})
-	t.Logf("%+v", total)
-	for _, err := range faults {
-		t.Error(err)
+	for _, y := range seeded.Run(t, (partitions+simPartitions-1)/simPartitions, judgedSimWorld) {
+		total.add(y)
 	}
+	t.Logf("%+v", total)
 	total.check(t)
+}
+
+func judgedSimWorld(t *testing.T, seed uint64) func() (simTally, error) {
+	got, history, err := runSimWorld(t, seed, func(fs storage.FS) storage.FS { return fs })
+	return func() (simTally, error) {
+		ordered, disorder := history.check()
+		got.Asked, got.Histories, got.Ordered = history.asked(), len(history.done), ordered
+		return got, errors.Join(err, disorder)
+	}
 }
 
 // TestSimulationNoticesALie proves that TestSimulation would notice a sync that was
@@ -174,8 +152,8 @@ func (y *simTally) check(t *testing.T) {
 	if y.Near < cuts/10 {
 		t.Errorf("only %d times a replica served a subscriber amid %d faults", y.Near, faults)
 	}
-	if y.Replaced < y.Partitions/50 {
-		t.Errorf("only %d disks were lost amid %d partitions", y.Replaced, y.Partitions)
+	if y.Replaced < y.Partitions/50 || y.Moved+few < y.Partitions/20 {
+		t.Errorf("only %d disks were lost, and %d nodes drained or replicas rebuilt, amid %d partitions", y.Replaced, y.Moved, y.Partitions)
 	}
 	if y.Once < 10*cuts || y.Doubted < y.Once/10 {
 		t.Errorf("only %d batches were stored once, %d of them in doubt, amid %d faults", y.Once, y.Doubted, faults)

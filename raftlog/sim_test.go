@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/seeded"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -33,8 +34,7 @@ const (
 
 // TestSimulation runs clusters of three nodes through partitions, power cuts and
 // restarts of groups, in simulated time. RUNNEL_SIM_PARTITIONS says how many
-// partitions. RUNNEL_SIM_SEED repeats what was chosen for one cluster, but not the order
-// of goroutines, nor the library's election timeouts.
+// partitions. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
 	partitions := 60
 	if testing.Short() {
@@ -47,36 +47,17 @@ func TestSimulation(t *testing.T) {
 		}
 		partitions = n
 	}
-	first, worlds := uint64(time.Now().UnixNano()), (partitions+partitionsPerWorld-1)/partitionsPerWorld
-	if s := os.Getenv("RUNNEL_SIM_SEED"); s != "" {
-		n, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		first, worlds = n, 1
-	}
-	var mu sync.Mutex
 	var total tally
-	t.Run("worlds", func(t *testing.T) {
-		for i := range worlds {
-			seed := first + uint64(i)
-			t.Run(fmt.Sprint(seed), func(t *testing.T) {
-				t.Parallel()
-				var got tally
-				synctest.Test(t, func(t *testing.T) {
-					var err error
-					if got, err = runWorld(t, seed, func(fs storage.FS) storage.FS { return fs }); err != nil {
-						t.Errorf("seed %d: %v", seed, err)
-					}
-				})
-				mu.Lock()
-				defer mu.Unlock()
-				total.add(got)
-			})
-		}
-	})
+	for _, y := range seeded.Run(t, (partitions+partitionsPerWorld-1)/partitionsPerWorld, judgedWorld) {
+		total.add(y)
+	}
 	t.Logf("%+v", total)
 	total.check(t)
+}
+
+func judgedWorld(t *testing.T, seed uint64) func() (tally, error) {
+	got, err := runWorld(t, seed, func(fs storage.FS) storage.FS { return fs })
+	return func() (tally, error) { return got, err }
 }
 
 // TestSimulationNoticesALie proves that TestSimulation would notice a sync that

@@ -1,0 +1,8 @@
+//go:build seeded
+
+package seeded
+
+import "runtime"
+
+// seedRuntime needs the overlay.
+var seedRuntime = runtime.Seed
