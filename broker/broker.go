@@ -62,7 +62,7 @@ type Broker struct {
 
 	ctx    context.Context // ends when the broker closes
 	cancel context.CancelFunc
-	tasks  sync.WaitGroup
+	tasks  tasks
 }
 
 // Open starts the groups of the node, founds the cluster if the store is empty,
