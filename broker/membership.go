@@ -189,7 +189,7 @@ type Change struct {
 	Node    string // its id, or the beginning of it that is no other's
 	With    string // ChangeReplace: the node that takes over, "" for whichever
 	Group   uint32 // ChangeTransfer, ChangeRebuild
-	Version uint32 // ChangeFinalize: 0 for the newest that all support
+	Version uint32 // ChangeFinalize: 0 for the newest that a member knows
 }
 
 // What can be asked for. All may be repeated.
@@ -427,21 +427,26 @@ func dispensable(s scene, lead GroupReport, node string) error {
 	return nil
 }
 
+// finalize takes version 0 for the newest that any member knows: an upgrade that has missed a node is refused, not
+// answered as done.
 func (b Local) finalize(ctx context.Context, version uint32) error {
-	_, err := b.propose(ctx, &metadata.Finalize{Version: cmp.Or(version, b.supported())})
+	if err := b.freshen(ctx); err != nil {
+		return err
+	}
+	_, err := b.propose(ctx, &metadata.Finalize{Version: cmp.Or(version, slices.Max(b.supported()))})
 	b.pass(fault.Finalized)
 	return err
 }
 
-// supported is the newest version of formats that all members can use.
-func (b *Broker) supported() uint32 {
-	version := b.cfg.Supports
+// supported has the newest version of formats that each member can use.
+func (b *Broker) supported() []uint32 {
+	versions := []uint32{b.cfg.Supports}
 	for _, n := range b.meta.Topology().Nodes {
 		if n.State != metadata.NodeRemoved {
-			version = min(version, n.Supports)
+			versions = append(versions, n.Supports)
 		}
 	}
-	return version
+	return versions
 }
 
 // useNewest lets a new cluster begin with the newest formats: it has no program to go back to. One
@@ -450,6 +455,6 @@ func (b *Broker) useNewest(ctx context.Context) error {
 	if !b.meta.Unused() {
 		return nil
 	}
-	_, err := b.propose(ctx, &metadata.Finalize{Version: b.supported()})
+	_, err := b.propose(ctx, &metadata.Finalize{Version: slices.Min(b.supported())})
 	return err
 }

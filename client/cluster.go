@@ -226,7 +226,7 @@ func (c *Client) Rebuild(ctx context.Context, group uint32, node string) error {
 	})
 }
 
-// Finalize uses newer formats, 0 for the newest that every node supports. There
+// Finalize uses newer formats, 0 for the newest that a node knows, if all do. There
 // is no way back to older programs.
 func (c *Client) Finalize(ctx context.Context, version uint32) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{

@@ -185,13 +185,13 @@ func newClusterFinalize(std stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	var version int
 	r.settings.Add(config.Setting{
-		Name: "format-version", Usage: "`NUMBER` of the version to use; 0 is the newest that every node supports", Default: "0", Parse: config.Int(&version, 0, 1<<20),
+		Name: "format-version", Usage: "`NUMBER` of the version to use; 0 is the newest that a node knows", Default: "0", Parse: config.Int(&version, 0, 1<<20),
 	})
 	cmd := &cobra.Command{
 		Use:   "finalize",
 		Short: "Use the newest formats, after an upgrade of all nodes",
-		Long: `Use formats of entries, wire and disk that every node's program supports now. Until then a node may be taken back to the older
-program; afterwards there is no way back.`,
+		Long: `Use the formats of entries, wire and disk that an upgrade has brought. It is refused while a node runs an older program. Until
+then a node may be taken back to the older program; afterwards there is no way back.`,
 		Example: "  runnel cluster finalize",
 		Args:    cobra.NoArgs,
 	}

@@ -1451,7 +1451,7 @@ func (x *RebuildReplica) GetNode() string {
 // FinalizeVersion uses newer formats. There is no way back to older programs.
 type FinalizeVersion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0: the newest that every node supports.
+	// 0: the newest that a node knows. It is refused unless all do.
 	Version       uint32 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
