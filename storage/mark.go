@@ -54,6 +54,14 @@ func (s *Store) OpenMark(name string) (*Mark, []byte, error) {
 	return &Mark{s: s, f: f, name: name, seq: seq}, value, nil
 }
 
+// RemoveMark removes a mark that can not be opened, so that it can be made anew.
+func (s *Store) RemoveMark(name string) error {
+	if s.cfg.ReadOnly {
+		return ErrReadOnly
+	}
+	return s.disk.Remove(s.disk.PathJoin(s.cfg.Dir, name))
+}
+
 func readMark(fs FS, path string) (value []byte, seq uint64, err error) {
 	b, err := readAll(fs, path)
 	if err != nil {

@@ -21,8 +21,7 @@ func (p Place) Before(o Place) bool { return p.Term < o.Term || p.Term == o.Term
 // must not be given again. It may be repeated.
 func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end Place)) (err error) {
 	l := newLog(Config{Group: group, Store: store})
-	_, err = l.openMark()
-	if err != nil && !errors.Is(err, storage.ErrCorrupt) {
+	if err := l.openAnyMark(); err != nil {
 		return errors.Join(err, l.release())
 	}
 	defer func() { err = errors.Join(err, l.release()) }()
@@ -52,6 +51,33 @@ func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end 
 	}
 	more(b, end)
 	return b.Commit(true)
+}
+
+// Unvouch takes back all that the watermark of a group that is not open says, before another log
+// is put in its place.
+func Unvouch(store *storage.Store, group uint32) error {
+	l := newLog(Config{Group: group, Store: store})
+	err := l.openAnyMark()
+	if err == nil {
+		err = l.vouch(watermark{}, true)
+	}
+	return errors.Join(err, l.release())
+}
+
+// openAnyMark opens the mark of a log that is to go. One that is damaged says nothing.
+func (l *Log) openAnyMark() error {
+	_, err := l.openMark()
+	if !errors.Is(err, storage.ErrCorrupt) {
+		return err
+	}
+	if l.mark != nil { // it is a mark, but no watermark
+		return nil
+	}
+	if err := l.cfg.Store.RemoveMark(MarkName(l.cfg.Group)); err != nil {
+		return err
+	}
+	_, err = l.openMark()
+	return err
 }
 
 // end is where the log ends. The term of an entry that can not be read is taken to be
