@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -57,13 +58,18 @@ func (b *Broker) make(ctx context.Context, id uint32) error {
 			return stream.Wrap(stream.CodeInternal, err, "remove a group that was made in vain")
 		}
 	}
-	batch := b.deps.Store.NewBatch()
-	defer batch.Close()
-	batch.Delete(madeKey(id))
-	if err := batch.Commit(true); err != nil || !void {
+	if err := Made(b.deps.Store, id); err != nil || !void {
 		return err
 	}
 	return stream.Errorf(stream.CodeUnavailable, "group %d was made by another node", id) // is it to be here at all?
+}
+
+// Made notes in a store that what it has of a group is nothing that was made in vain.
+func Made(store *storage.Store, group uint32) error {
+	batch := store.NewBatch()
+	defer batch.Close()
+	batch.Delete(madeKey(group))
+	return batch.Commit(true)
 }
 
 func (b *Broker) note(k []byte) error {

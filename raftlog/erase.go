@@ -55,16 +55,21 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 		snapshot.PutErased(b, id, snapshot.State{Index: owed.Index, Term: owed.Term})
 	})
 	if err == nil && suspect {
-		var log, blocks storage.Span // which have tables of their own
-		log.Lo, log.Hi = key.LogBounds(id)
-		blocks.Lo, blocks.Hi = key.AllBlockBounds(id)
-		err = h.cfg.Store.Excise(log, blocks)
+		err = excise(h.cfg.Store, id)
 	}
 	if err != nil {
 		return fmt.Errorf("erase group %d: %w", id, err)
 	}
 	h.cfg.Store.Pass(fault.Erased, id)
 	return nil
+}
+
+// excise removes what of a group has tables of its own, without reading them.
+func excise(store *storage.Store, id GroupID) error {
+	var log, blocks storage.Span
+	log.Lo, log.Hi = key.LogBounds(id)
+	blocks.Lo, blocks.Hi = key.AllBlockBounds(id)
+	return store.Excise(log, blocks)
 }
 
 // owed is up to where the log of this node's replica once went, and goes no more

@@ -11,7 +11,9 @@ import (
 
 // LogState is what a group of a stopped node has on disk.
 type LogState struct {
-	First, Last uint64 // indexes of the log; 0 if it is empty
+	First, Last uint64         // indexes of the log; 0 if it is empty
+	Replicated  logstore.Place // where it ends, but for what Recover has appended
+	Suspect     bool           // the replica was out of service, and not made anew since
 	Term        uint64
 	VoteTerm    uint64 // in which the last vote was given
 	VotedFor    string
@@ -38,7 +40,7 @@ func Inspect(cfg Config, id GroupID) (LogState, []error) {
 		Applied: func() uint64 { return latest.Index },
 	}, latest.Index, latest.Term)
 	s := LogState{
-		First: l.First, Last: l.Last, Term: l.Term, VoteTerm: l.VoteTerm, VotedFor: l.VotedFor,
+		First: l.First, Last: l.Last, Replicated: l.Replicated, Suspect: snapshot.Suspect(cfg.Store, id), Term: l.Term, VoteTerm: l.VoteTerm, VotedFor: l.VotedFor,
 		Applied: applied.Index, AppliedTerm: applied.Term, Watermark: l.Watermark, Pending: l.Pending,
 	}
 	for _, v := range latest.Configuration.Servers {

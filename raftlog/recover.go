@@ -64,6 +64,9 @@ func recoverGroup(cfg Config, id GroupID, node string, commands func(term uint64
 	if err != nil {
 		return err
 	}
+	if last == 0 { // a snapshot may have replaced the log
+		last, lastTerm = latest.Index, latest.Term
+	}
 	if last == 0 {
 		return ErrNotHere
 	}

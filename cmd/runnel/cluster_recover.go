@@ -22,6 +22,13 @@ func newClusterRecover(std stdio) *cobra.Command {
 	s.Add(config.Setting{
 		Name: "data-dir", Usage: "`DIRECTORY` of the stopped node that is to go on", Default: config.DefaultDataDir("server"), Parse: config.Text(&r.dir),
 	})
+	s.Add(config.Setting{
+		Name: "survivors", Usage: "data `DIRECTORIES` of other stopped nodes, or copies, separated by commas; each group is taken from the node that has most of it",
+		Parse: func(text string) error {
+			r.survivors = strings.FieldsFunc(text, func(c rune) bool { return c == ',' })
+			return nil
+		},
+	})
 	for _, b := range []struct {
 		name, usage string
 		to          *bool
@@ -40,8 +47,8 @@ removed for ever, and new nodes join it afterwards. What the others had and this
 While a majority can be brought back, bring it back; a backup may have more.
 
 Without --unsafe it changes nothing and shows what the node has. Look at every node that is left, and go on with the one that has
-the highest terms, and among these the highest last entries. Then start it as before, and new nodes with empty data directories
-and --join with its address. It may be repeated if it was interrupted.
+most of the metadata. Name the others with --survivors: with more than three nodes none has all groups. Then start it as before,
+and new nodes with empty data directories and --join with its address. It may be repeated if it was interrupted.
 
 No sequence number that the lost nodes may have given is given again to another record.`,
 		Example: `  runnel cluster recover --data-dir /var/lib/runnel            # what would be kept
@@ -61,11 +68,13 @@ No sequence number that the lost nodes may have given is given again to another 
 type recoverCmd struct {
 	std         stdio
 	dir, output string
+	survivors   []string
 	unsafe, yes bool
 }
 
 func (r *recoverCmd) run() error {
-	cfg := recovery.Config{Dir: r.dir, Random: rand.Reader, Now: time.Now}
+	cfg := recovery.Config{Dir: r.dir, Survivors: r.survivors, Random: rand.Reader, Now: time.Now}
+	cfg.Copying = func(g recovery.Group) { fmt.Fprintf(r.std.err, "copying group %d from %s\n", g.ID, home(g.From)) }
 	plan, err := recovery.Look(cfg)
 	if err != nil {
 		return r.failure(err)
@@ -114,6 +123,8 @@ func (r *recoverCmd) confirm(node string) error {
 
 func (r *recoverCmd) failure(err error) error {
 	switch {
+	case errors.Is(err, recovery.ErrSurvivor):
+		return &failure{exitFailed, err, "--survivors takes the data directories of other nodes of this cluster, which are stopped. One that is damaged can be left out."}
 	case errors.Is(err, storage.ErrLocked):
 		return &failure{exitLocked, fmt.Errorf("a process uses %s", r.dir), "Stop the node first."}
 	case errors.Is(err, storage.ErrCorrupt):
@@ -121,7 +132,7 @@ func (r *recoverCmd) failure(err error) error {
 	case errors.Is(err, storage.ErrNotFound):
 		return &failure{exitNotFound, fmt.Errorf("%s holds no data of a node", r.dir), "Name the --data-dir that \"runnel server\" was started with."}
 	case errors.Is(err, recovery.ErrIncomplete):
-		return &failure{exitInUse, err, "Recover a node that has them all, or restore a backup."}
+		return &failure{exitInUse, err, "Name the data directories of other nodes that are left with --survivors, or restore a backup."}
 	case errors.Is(err, recovery.ErrNoMember), errors.Is(err, recovery.ErrAlone):
 		return &failure{exitInUse, err, "Start it as it is."}
 	}
@@ -130,18 +141,18 @@ func (r *recoverCmd) failure(err error) error {
 
 func (r *recoverCmd) show(p *recovery.Plan) error {
 	fmt.Fprintf(r.std.out, "node %s of cluster %s in %s\n\n", p.Node, p.Cluster, home(r.dir))
-	t := newTable(r.std.out, "GROUP", "TERM", "LAST ENTRY", "NOT APPLIED", "NEXT POSITION", "NEWEST", "SHARDS", "OTHER REPLICAS")
+	t := newTable(r.std.out, "GROUP", "TERM", "LAST ENTRY", "NOT APPLIED", "NEXT POSITION", "NEWEST", "SHARDS", "OTHER REPLICAS", "TAKEN FROM")
 	for _, g := range p.Groups {
 		others := slices.DeleteFunc(slices.Clone(g.Members), func(n string) bool { return n == p.Node })
 		if !g.Here {
-			t.row(groupName(g.ID), "-", "NOT HERE", "-", "-", "-", g.Shards, strings.Join(others, ", "))
+			t.row(groupName(g.ID), "-", "NOT HERE", "-", "-", "-", g.Shards, strings.Join(others, ", "), "-")
 			continue
 		}
 		next := "-"
 		if g.ID != 0 {
 			next = number(uint64(g.Next))
 		}
-		t.row(groupName(g.ID), g.Term, g.Last, g.Last-g.Applied, next, stamp(g.TimeMs), g.Shards, strings.Join(others, ", "))
+		t.row(groupName(g.ID), g.Term, g.Last, g.Last-g.Applied, next, stamp(g.TimeMs), g.Shards, strings.Join(others, ", "), dash(g.From))
 	}
 	if err := t.flush(); err != nil {
 		return err
@@ -166,6 +177,7 @@ type planView struct {
 type planGroupView struct {
 	ID      uint32   `json:"id"`
 	Here    bool     `json:"here"`
+	From    string   `json:"from,omitempty"`
 	Term    uint64   `json:"term"`
 	Last    uint64   `json:"last"`
 	Applied uint64   `json:"applied"`
@@ -182,7 +194,7 @@ func viewOfPlan(p *recovery.Plan, cluster string) planView {
 	}
 	for _, g := range p.Groups {
 		v.Groups = append(v.Groups, planGroupView{
-			ID: g.ID, Here: g.Here, Term: g.Term, Last: g.Last, Applied: g.Applied, Members: append([]string{}, g.Members...),
+			ID: g.ID, Here: g.Here, From: g.From, Term: g.Term, Last: g.Last, Applied: g.Applied, Members: append([]string{}, g.Members...),
 			Next: uint64(g.Next), Newest: stamp(g.TimeMs), Shards: g.Shards,
 		})
 	}

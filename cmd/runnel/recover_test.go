@@ -6,7 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -154,6 +158,110 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 		t.Errorf("%d records of %d are there", len(texts), len(all)+6)
 	}
 	restoreBehind(t, backups, seqs)
+}
+
+// Of four nodes none has all groups. Two are lost, and the one with the newest metadata goes on with what both
+// that are left have.
+func TestClusterGoesOnWithWhatSurvivorsHave(t *testing.T) {
+	isolate(t)
+	nodes, peers := startServers(t)
+	peers = append(peers, freeAddr(t))
+	nodes = append(nodes, serverOf(t, t.TempDir(), peers[3], peers[0]))
+	if addr := <-nodes[3].ready; addr == "" {
+		t.Fatalf("the fourth node did not get ready: %+v", nodes[3].stop())
+	}
+	must(t, "", "cluster", "balance")
+	must(t, "", "stream", "create", "s", "--shards", "24")
+	text, all := lines(600)
+	must(t, text, "put", "s", "--random-key")
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		v := clusterNow(t)
+		if even(&v) {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the cluster does not become even: %+v", v)
+		}
+	}
+	nodes[3].stop()
+	must(t, "", "stream", "create", "newer", "--shards", "1")
+	for _, n := range slices.Backward(nodes[:3]) {
+		n.stop()
+	}
+
+	recoverWith := func(dir string, more ...string) outcome {
+		return call(t, "", append([]string{"cluster", "recover", "--unsafe", "--yes", "--data-dir", dir}, more...)...)
+	}
+	if o := recoverWith(nodes[0].dir); o.code != exitInUse || !strings.Contains(o.err, "--survivors") {
+		t.Fatalf("without the other: %+v", o)
+	}
+	if o := recoverWith(nodes[3].dir, "--survivors", nodes[0].dir); o.code != exitFailed || !strings.Contains(o.err, "newer metadata") {
+		t.Fatalf("the other way round: %+v", o)
+	}
+	stranger := t.TempDir()
+	startDev(t, stranger).stop()
+	if o := recoverWith(nodes[0].dir, "--survivors", stranger); o.code != exitFailed || !strings.Contains(o.err, "does not belong") {
+		t.Fatalf("with a stranger: %+v", o)
+	}
+	for _, copies := range []bool{true, false} { // it may be repeated
+		if o := recoverWith(nodes[0].dir, "--survivors", nodes[3].dir); o.code != exitOK || strings.Contains(o.err, "copying group") != copies {
+			t.Fatalf("with the other: %+v", o)
+		}
+	}
+	again := serverOf(t, nodes[0].dir, peers[0], peers[0])
+	if again.addr = <-again.ready; again.addr == "" {
+		t.Fatalf("the node did not come back: %+v", again.stop())
+	}
+	t.Setenv("RUNNEL_ENDPOINT", again.addr)
+	must(t, text, "put", "s", "--random-key")
+	if _, texts := sequences(t, "s"); !slices.Equal(slices.Sorted(slices.Values(texts)), slices.Sorted(slices.Values(append(all, all...)))) {
+		t.Errorf("%d records of %d are there", len(texts), 2*len(all))
+	}
+}
+
+// even tells whether every node lacks a group, has all of the others, which have shards, and leads as many as any.
+func even(v *clusterView) bool {
+	leads := map[string]int{}
+	for _, g := range v.Groups[1:] {
+		leads[g.Leader]++
+	}
+	return !slices.ContainsFunc(v.Nodes, func(n nodeView) bool {
+		lacks := func(r replicaView) bool {
+			g := v.Groups[r.Group]
+			return g.Leader == "" || r.Last < g.Last || r.Group > 0 && g.Shards == 0
+		}
+		return !n.Reached || len(n.Replicas) == len(v.Groups) || slices.ContainsFunc(n.Replicas, lacks) || leads[n.ID] != (len(v.Groups)-1)/len(v.Nodes)
+	})
+}
+
+// A cluster is backed up to a server of S3 that nobody here wrote, twice, and restored from there.
+func TestBackupToAnObjectStore(t *testing.T) {
+	endpoint := deliverytest.SeaweedFS(t)
+	isolate(t)
+	t.Setenv("AWS_ACCESS_KEY_ID", deliverytest.BucketKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", deliverytest.BucketSecret)
+	for begun := time.Now(); ; time.Sleep(100 * time.Millisecond) { // it serves S3 before it can store
+		_, err := deliverytest.ClientOf(endpoint).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("backups")})
+		if err == nil {
+			break
+		}
+		if time.Since(begun) > time.Minute {
+			t.Fatal(err)
+		}
+	}
+	place := "s3://backups/runnel?region=us-east-1&endpoint=" + endpoint
+	startServers(t)
+	must(t, "", "stream", "create", "s", "--shards", "3")
+	text, all := lines(300)
+	for range 2 {
+		must(t, text, "put", "s", "--random-key")
+		must(t, "", "backup", place)
+	}
+	given, _ := sequences(t, "s")
+	restoreBehind(t, place, given)
+	if _, texts := sequences(t, "s"); len(texts) != 2*len(all)+1 {
+		t.Errorf("%d records of %d are there", len(texts), 2*len(all)+1)
+	}
 }
 
 func TestNothingToRecover(t *testing.T) {

@@ -1,6 +1,6 @@
 // Package recovery makes a cluster of one node whose majority is lost for good out
-// of what the node has on disk, while it does not run. What a majority had and this
-// node has not is lost; Look tells what can be known of that.
+// of what the node, and others that are left, have on disk, while they do not run. What
+// a majority had and these have not is lost; Look tells what can be known of that.
 //
 // Everything happens in the logs (raftlog.Recover): the node goes on as after a
 // restart, alone, under a new identity of the cluster, so that no lost node that

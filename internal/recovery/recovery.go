@@ -15,13 +15,20 @@ import (
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Config says what to recover.
 type Config struct {
-	Dir    string     // the node's data directory
+	Dir string // the node's data directory
+	// Survivors are the data directories of other stopped nodes, or copies of them. They are only read. Each data
+	// group is taken from the node that has most of it, but not from one on which it was out of service
+	// while another has it.
+	Survivors []string
+	Copying   func(Group) // if not nil, is told before a group is copied from one
+
 	FS     storage.FS // nil: the machine's
 	Random io.Reader  // of the new identity
 	Now    func() time.Time
@@ -34,8 +41,8 @@ var (
 	ErrNoMember = errors.New("the node is no member of a cluster")
 	// ErrAlone: the node has a majority by itself.
 	ErrAlone = errors.New("the node is the only member of every group: nothing is to be recovered")
-	// ErrIncomplete: only other nodes have replicas of a group.
-	ErrIncomplete = errors.New("the node does not have a replica of every group")
+	// ErrIncomplete: neither the node nor a survivor has a replica of a group.
+	ErrIncomplete = errors.New("there is not a replica of every group")
 )
 
 // Plan is what a recovery begins with.
@@ -49,10 +56,11 @@ type Plan struct {
 // Node is a member that will be removed.
 type Node struct{ ID, Zone, Peer string }
 
-// Group is what the node has of a group. What others had behind Last is lost.
+// Group is what the node, or a survivor, has of a group. What others had behind Last is lost.
 type Group struct {
 	ID      uint32 // 0 is that of the metadata
-	Here    bool   // the node has a replica
+	Here    bool   // there is a replica
+	From    string // the survivor that has it; "" is the node itself
 	Term    uint64
 	Last    uint64 // entry of the log
 	Applied uint64
@@ -60,6 +68,11 @@ type Group struct {
 	Next    stream.Position // 0 for the metadata
 	TimeMs  int64           // stamp of what was applied last; 0 for the metadata
 	Shards  int
+
+	end         logstore.Place // of what was replicated
+	suspect     bool           // it was out of service
+	damage      error          // why it can not be read
+	overSuspect bool           // it takes the place of one of the node's own that is either
 }
 
 // Look tells what the node has. It changes nothing. Errors to tell apart:
@@ -108,7 +121,7 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	}
 	alone := true
 	for g := range meta.Founded() + 1 {
-		one, err := c.group(store, g)
+		one, err := c.replica(store, g)
 		if err != nil {
 			return Plan{}, err
 		}
@@ -119,7 +132,26 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	if alone {
 		return p, ErrAlone
 	}
+	for _, dir := range c.Survivors {
+		if err := c.borrow(&p, meta, dir); err != nil {
+			return Plan{}, fmt.Errorf("%w: %s: %w", ErrSurvivor, dir, err)
+		}
+	}
+	for _, g := range p.Groups {
+		if g.damage != nil {
+			return Plan{}, g.damage
+		}
+	}
 	return p, nil
+}
+
+// replica is what a store has of a group. A damaged one is no error yet: another node may have the group.
+func (c *Config) replica(store *storage.Store, id uint32) (Group, error) {
+	g, err := c.group(store, id)
+	if errors.Is(err, storage.ErrCorrupt) {
+		return Group{ID: id, damage: err}, nil
+	}
+	return g, err
 }
 
 func (c *Config) group(store *storage.Store, id uint32) (Group, error) {
@@ -128,16 +160,21 @@ func (c *Config) group(store *storage.Store, id uint32) (Group, error) {
 		return Group{}, fmt.Errorf("group %d: %w", id, err)
 	}
 	g := Group{ID: id, Here: max(s.Last, s.Applied) > 0, Term: s.Term, Last: max(s.Last, s.Applied), Applied: s.Applied, Members: s.Members}
+	g.end, g.suspect = s.Replicated, s.Suspect
 	if id == raftlog.MetadataGroup {
 		return g, nil
 	}
-	m := shardlog.New(shardlog.Config{Group: id, Store: store, Cache: tailcache.New(0), Logger: c.Logger})
+	m := c.machine(store, id)
 	if err := m.Restore(store); err != nil {
 		return Group{}, fmt.Errorf("%w: group %d: %w", storage.ErrCorrupt, id, err)
 	}
 	tip := m.Tip()
 	g.Next, g.TimeMs = tip.Next, tip.TimeMs
 	return g, nil
+}
+
+func (c *Config) machine(store *storage.Store, id uint32) *shardlog.Machine {
+	return shardlog.New(shardlog.Config{Group: id, Store: store, Cache: tailcache.New(0), Logger: c.Logger})
 }
 
 // Run recovers, and returns what it began with and the new identity. After an error
@@ -175,6 +212,9 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 		return [][]byte{shardlog.Encode(nil, shardlog.Stamp{Term: term}, shardlog.Raise{To: next})}
 	}
 	for _, g := range plan.Groups[1:] {
+		if err := cfg.adopt(store, g); err != nil {
+			return plan, "", err
+		}
 		if err := raftlog.Recover(cfg.logs(store), g.ID, plan.Node, raise); err != nil {
 			return plan, "", err
 		}

@@ -15,16 +15,24 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // The power is cut before each operation of the disk in turn, and the recovery repeated on what is left.
+// The node lacks the records; they come from a survivor.
 func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	disk, given := survivor(ctx, t)
+	disk, given := survivors(ctx, t)
+	change(t, disk, erase)
+	if _, _, err := Run(Config{Dir: "0", FS: disk}); !errors.Is(err, ErrIncomplete) {
+		t.Fatalf("without a survivor: %v", err)
+	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -55,27 +63,80 @@ func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 	all.Wait()
 }
 
+// The node's own replica gives way to a survivor's that is better, whatever was done before.
+func TestBetterReplicaIsTaken(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	before, given := survivors(ctx, t)
+	write := func(store *storage.Store, do func(*storage.Batch)) error {
+		b := store.NewBatch()
+		defer b.Close()
+		do(b)
+		return b.Commit(true)
+	}
+	for name, harm := range map[string]func(*testing.T, storage.FS){
+		"out of service": func(t *testing.T, disk storage.FS) {
+			change(t, disk, func(_ *Config, store *storage.Store, group uint32) error {
+				return write(store, func(b *storage.Batch) {
+					b.DeleteRange(key.AllBlockBounds(group))
+					snapshot.PutSuspect(b, group)
+				})
+			})
+		},
+		"damaged": func(t *testing.T, disk storage.FS) {
+			change(t, disk, func(_ *Config, store *storage.Store, group uint32) error {
+				return write(store, func(b *storage.Batch) { b.Set(key.GroupState(group, "shardlog"), []byte{0xff}) })
+			})
+			if _, err := Look(Config{Dir: "0", FS: disk}); !errors.Is(err, storage.ErrCorrupt) {
+				t.Errorf("without a survivor: %v", err)
+			}
+		},
+		"far behind, and recovered without the survivor": func(t *testing.T, disk storage.FS) {
+			change(t, disk, func(cfg *Config, store *storage.Store, group uint32) error {
+				from, err := cfg.at("2").open(true)
+				if err != nil {
+					return err
+				}
+				return errors.Join(raftlog.Adopt(store, from, group, cfg.machine(store, group), false), from.Close())
+			})
+			for range 3 { // each has a later term
+				if _, _, err := Run(Config{Dir: "0", FS: disk, Random: crand.Reader, Now: time.Now}); err != nil {
+					t.Fatal(err)
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := before.CrashClone(storage.CrashCloneCfg{})
+			harm(t, disk)
+			recoverOn(t, disk)
+			goesOn(ctx, t, disk, given)
+		})
+	}
+}
+
 func recoverOn(t *testing.T, disk storage.FS) {
 	t.Helper()
-	if _, _, err := Run(Config{Dir: "data", FS: disk, Random: crand.Reader, Now: time.Now}); err != nil {
+	if _, _, err := Run(Config{Dir: "0", Survivors: []string{"1"}, FS: disk, Random: crand.Reader, Now: time.Now}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// survivor is the disk of one of three nodes, which has the records of a stream of one shard.
-func survivor(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []stream.Position) {
+// survivors is a disk with the directories of three nodes. 0 has the newest metadata, 1 the records of a stream of one shard, and 2
+// at most the first.
+func survivors(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []stream.Position) {
+	disk = storage.NewCrashableMem()
 	var listeners [3]net.Listener
-	var disks [3]*storage.MemFS
 	var nodes [3]*node.Node
 	var errs [3]error
 	var join []string
 	for i := range listeners {
-		listeners[i], disks[i] = listen(t), storage.NewCrashableMem()
+		listeners[i] = listen(t)
 		join = append(join, listeners[i].Addr().String())
 	}
 	var all sync.WaitGroup
 	for i := range nodes {
-		all.Go(func() { nodes[i], errs[i] = start(ctx, disks[i], listeners[i], join) })
+		all.Go(func() { nodes[i], errs[i] = start(ctx, disk, fmt.Sprint(i), listeners[i], join) })
 	}
 	all.Wait()
 	if err := errors.Join(errs[:]...); err != nil {
@@ -85,30 +146,61 @@ func survivor(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []s
 	if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); err != nil {
 		t.Fatal(err)
 	}
+	put(ctx, t, b)
+	if err := nodes[2].Close(ctx); err != nil {
+		t.Fatal(err)
+	}
 	for range 5 {
 		put(ctx, t, b)
 	}
 	given = positions(ctx, t, b)
-	// After a start it is ready when it has what the others have.
-	if err := nodes[2].Close(ctx); err != nil {
-		t.Fatal(err)
-	}
-	var err error
-	if nodes[2], err = start(ctx, disks[2], listen(t), join); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range slices.Backward(nodes[:]) {
+	insist(ctx, t, func() error {
+		if b.MetadataLeader() == nodes[0].ID() {
+			return nil
+		}
+		return errors.Join(errors.New("another leads the metadata"), b.Change(ctx, broker.Change{Op: broker.ChangeTransfer, Node: nodes[0].ID()}))
+	})
+	for _, n := range slices.Backward(nodes[:2]) {
 		if err := n.Close(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return disks[2], given
+	return disk, given
+}
+
+// change does something to the group that has shards, in the store of node 0.
+func change(t *testing.T, disk storage.FS, do func(cfg *Config, store *storage.Store, group uint32) error) {
+	t.Helper()
+	cfg := Config{Dir: "0", FS: disk}
+	plan, err := Look(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	store, err := cfg.open(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	group := plan.Groups[slices.IndexFunc(plan.Groups, func(g Group) bool { return g.Shards > 0 })].ID
+	if err := errors.Join(do(&cfg, store, group), store.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// erase takes a group from a node, as if it had been placed elsewhere.
+func erase(cfg *Config, store *storage.Store, group uint32) error {
+	logs := cfg.logs(store)
+	logs.NodeID, logs.OnFatal = "any", func(error) {}
+	host, err := raftlog.NewHost(logs)
+	if err != nil {
+		return err
+	}
+	return errors.Join(host.Erase(group, cfg.machine(store, group)), host.Close(context.Background()))
 }
 
 // goesOn starts a node that was recovered. It has the records, and gives no position that the lost ones may have given.
 func goesOn(ctx context.Context, t *testing.T, disk storage.FS, given []stream.Position) {
 	l := listen(t)
-	n, err := start(ctx, disk, l, []string{l.Addr().String()})
+	n, err := start(ctx, disk, "0", l, []string{l.Addr().String()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,9 +248,9 @@ func listen(t *testing.T) net.Listener {
 	return l
 }
 
-func start(ctx context.Context, disk storage.FS, l net.Listener, join []string) (*node.Node, error) {
+func start(ctx context.Context, disk storage.FS, dir string, l net.Listener, join []string) (*node.Node, error) {
 	n, err := node.Start(ctx, node.Config{
-		DataDir: "data", FS: disk, Peer: l, Join: join, Expect: 3,
+		DataDir: dir, FS: disk, Peer: l, Join: join, Expect: 3,
 		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}, DataGroups: 3},
 	})
 	if err != nil {

@@ -237,7 +237,7 @@ func TestTornCut(t *testing.T) {
 func TestLookChangesNothing(t *testing.T) {
 	c, content := boltFile(t)
 	s, errs := Look(c, 30, 2)
-	want := State{First: 11, Last: 51, Term: 4, VotedFor: "somebody", Watermark: 51}
+	want := State{First: 11, Last: 51, Replicated: Place{51, 3}, Term: 4, VotedFor: "somebody", Watermark: 51}
 	if len(errs) > 0 || s != want {
 		t.Errorf("%+v, %v, want %+v", s, errs, want)
 	}

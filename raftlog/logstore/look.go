@@ -14,6 +14,7 @@ import (
 // State is what the log of a group holds. First and Last are 0 if it is empty.
 type State struct {
 	First, Last uint64
+	Replicated  Place // where it ends without what a recovery has appended and is not applied
 	Term        uint64
 	VoteTerm    uint64 // in which the last vote was given
 	VotedFor    string
@@ -30,7 +31,7 @@ func Look(cfg Config, applied, term uint64) (State, []error) {
 	s := State{First: l.first, Last: l.last, Term: l.term.Load(), Watermark: l.at.index}
 	if l.back != nil {
 		errs = append(errs, l.lookAtVote(&s))
-		s.Pending = l.pending(applied)
+		s.Pending, s.Replicated = l.pending(applied), l.replicated(Place{applied, term})
 	}
 	errs = append(errs, l.release())
 	return s, slices.DeleteFunc(errs, func(err error) bool { return err == nil })
@@ -66,6 +67,25 @@ func (l *Log) lookAtVote(s *State) error {
 	}
 	s.VotedFor = string(vote)
 	return nil
+}
+
+// replicated passes over terms that begin with a configuration: a leader begins its own with an empty entry, so
+// they are a recovery's. What can not be read was told already.
+func (l *Log) replicated(applied Place) Place {
+	end, recovery := applied, uint64(0)
+	for index, term := max(l.first, applied.Index+1), applied.Term; index <= l.last; index++ {
+		var e raft.Log
+		if l.back.read(index, applied.Index, &e, outline) != nil {
+			break
+		}
+		if e.Term > term && e.Type == raft.LogConfiguration && index > 1 {
+			recovery = e.Term
+		}
+		if term = e.Term; term != recovery {
+			end = Place{index, term}
+		}
+	}
+	return end
 }
 
 // pending counts the rows of entries that are still to be applied. What can not
