@@ -80,6 +80,7 @@ func s3Client(ctx context.Context, place string, q url.Values) (*awss3.Client, e
 		return nil, fmt.Errorf("configuration of AWS: %w", err)
 	}
 	return awss3.NewFromConfig(cfg, func(o *awss3.Options) {
+		o.DisableLogOutputChecksumValidationSkipped = true // a line on the terminal for each object that has none
 		if endpoint := q.Get("endpoint"); endpoint != "" {
 			o.BaseEndpoint, o.UsePathStyle = aws.String(endpoint), true
 			o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired // not every other store knows them

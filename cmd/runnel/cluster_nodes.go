@@ -187,17 +187,23 @@ is replaced likewise, and may be stopped at the end. With --wait=off the node is
 		Args:    oneNode,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		_, n, err := lookUp(ctx, c, args[0])
+		s, n, err := lookUp(ctx, c, args[0])
 		if err != nil {
 			return err
 		}
-		if err := c.ReplaceNode(ctx, n.ID, with); err != nil {
+		var heir client.NodeStatus
+		if with != "" {
+			if heir, err = nodeOf(&s, with); err != nil {
+				return err
+			}
+		}
+		if err := c.ReplaceNode(ctx, n.ID, heir.ID); err != nil {
 			return err
 		}
 		if !r.wait.wait {
 			return r.done(nil, "what node %s holds is going to others; then remove it with \"runnel cluster remove %s\"", n.ID, n.ID)
 		}
-		s, err := r.empty(ctx, c, "replacing "+n.ID, n.ID)
+		s, err = r.empty(ctx, c, "replacing "+n.ID, n.ID)
 		if err == nil {
 			err = c.RemoveNode(ctx, n.ID)
 		}

@@ -110,10 +110,13 @@ func TestClusterReplacesANode(t *testing.T) {
 		t.Errorf("drain says %q", out)
 	}
 	must(t, "", "cluster", "undrain", leaves)
+	if out := must(t, "", "cluster", "replace", leaves, "--with", addr, "--wait=off"); !strings.Contains(out, "is going to others") {
+		t.Errorf("replace without waiting says %q", out)
+	}
 	must(t, "", "cluster", "replace", leaves)
 	must(t, "", "cluster", "remove", leaves)
-	for _, again := range []string{"drain", "remove"} {
-		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "is no member any more") {
+	for _, again := range []string{"drain", "remove", "replace"} {
+		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "no member any more") {
 			t.Errorf("%s of a node that was removed, by its address: %q", again, out)
 		}
 	}
