@@ -34,6 +34,8 @@ type crashCluster struct {
 	config func(*Config)
 	nodes  []*crashNode
 
+	otherRole bool // it is not who passes a point that crashes
+
 	mu            sync.Mutex
 	lines         map[*line]bool
 	stop, endLoad context.CancelFunc
@@ -64,10 +66,11 @@ type crashLife struct {
 
 // trap is a point at which a node is to crash.
 type trap struct {
-	at    fault.Point
-	group int // -1: any
-	hit   chan struct{}
-	by    *crashNode // who has passed it, after hit; it is for the first of several
+	at      fault.Point
+	group   int // -1: any
+	hit     chan struct{}
+	instead *crashNode // crashes; nil: who passes it
+	by      *crashNode // who has crashed, after hit; it is for the first of several
 }
 
 // line is a connection of a life with another.
@@ -217,8 +220,13 @@ func (v *crashLife) pass(at fault.Point, group uint32) {
 	if t == nil || t.by != nil || t.at != at || t.group >= 0 && t.group != int(group) {
 		return
 	}
+	if t.instead != nil {
+		v = t.instead.life
+		inBothRoles.note(at)
+	} else {
+		passed.note(at)
+	}
 	c.crash(v)
-	passed.note(at)
 	t.by = v.on
 	close(t.hit)
 }
@@ -234,9 +242,9 @@ func (c *crashCluster) crash(v *crashLife) {
 
 // arm has a node crash when it passes a point.
 func (c *crashCluster) arm(n *crashNode, at fault.Point, group int) *trap {
+	t := &trap{at: at, group: group, hit: make(chan struct{}), instead: c.insteadOf(n)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := &trap{at: at, group: group, hit: make(chan struct{})}
 	n.life.trap = t
 	return t
 }

@@ -77,6 +77,7 @@ func crashInElections(t *testing.T) {
 				}
 			})
 		}
+		inBothRoles.note(at)
 	}
 	c.same()
 }
@@ -94,16 +95,31 @@ func (c *crashCluster) ask(change broker.Change) bool {
 func crashInSuffixes(t *testing.T) {
 	c := newCrashCluster(t, nil)
 	for _, at := range []fault.Point{fault.SuffixLowered, fault.SuffixCut, fault.SuffixLowered, fault.SuffixCut} {
-		old, _ := c.leader(1)
-		trap := c.arm(old, at, 1)
-		c.isolate(old.life)
-		c.putInVain(old)
-		c.leader(1)
+		old := c.deposed()
 		c.pause(300 * time.Millisecond) // in which the others go on
+		trap := c.arm(old, at, 1)
 		c.heal(old.life)
-		c.survive(old, trap)
+		c.survive(trap)
 	}
 	c.same()
+}
+
+// deposed is a node that was cut off as the leader of group 1, has written since, and has an heir.
+func (c *crashCluster) deposed() *crashNode {
+	for {
+		old, _ := c.leader(1)
+		c.isolate(old.life)
+		had := old.life.node.lastOf(1)
+		c.putInVain(old)
+		if old.life.node.lastOf(1) > had {
+			for heir := old; heir == old; heir, _ = c.leader(1) {
+				c.pause(20 * time.Millisecond)
+			}
+			return old
+		}
+		c.heal(old.life) // it had just handed the lead over, or a put did not get as far in time
+		c.settle()
+	}
 }
 
 // putInVain puts records at a node that hears nobody. Nobody ever learns of them. They are
@@ -121,8 +137,9 @@ func (c *crashCluster) putInVain(n *crashNode) {
 }
 
 // crashInTransfers sends the state of a group to a node that was away for too long.
-func crashInTransfers(t *testing.T) {
+func crashInTransfers(t *testing.T, otherRole bool) {
 	c := newCrashCluster(t, shortLogs)
+	c.otherRole = otherRole
 	for _, at := range []fault.Point{
 		fault.SpoolBegun, fault.SpoolWritten, fault.InstallLowered, fault.InstallIngested, fault.InstallFlushed, fault.InstallRestored,
 	} {
@@ -132,7 +149,7 @@ func crashInTransfers(t *testing.T) {
 		c.beyond(away, 1)
 		trap := c.arm(away, at, 1)
 		c.heal(away.life)
-		c.survive(away, trap)
+		c.survive(trap)
 	}
 	c.same()
 }
@@ -177,8 +194,9 @@ func (n *Node) lastOf(group uint32) uint64 {
 }
 
 // crashInRebuilds removes replicas and has them come again.
-func crashInRebuilds(t *testing.T) {
+func crashInRebuilds(t *testing.T, otherRole bool) {
 	c := newCrashCluster(t, shortLogs)
+	c.otherRole = otherRole
 	// rebuild has any follower come again, but for one.
 	rebuild := func(not *crashNode) {
 		for c.ctx.Err() == nil {
@@ -211,8 +229,9 @@ func crashInRebuilds(t *testing.T) {
 }
 
 // crashInDrains moves everything off a node, which a fourth takes over.
-func crashInDrains(t *testing.T) {
+func crashInDrains(t *testing.T, otherRole bool) {
 	c := newWires(t, nil)
+	c.otherRole = otherRole
 	for range 4 {
 		c.add()
 	}
@@ -338,12 +357,13 @@ func (c *crashCluster) one() {
 	}
 }
 
-func crashInOperations(t *testing.T) {
+func crashInOperations(t *testing.T, otherRole bool) {
 	ring := &keyring.Ring{}
 	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	c := newCrashCluster(t, func(cfg *Config) { cfg.Broker.LifecycleDelay, cfg.Keys = time.Second, ring })
+	c.otherRole = otherRole
 	number := 0
 	for _, o := range []struct {
 		points  []fault.Point

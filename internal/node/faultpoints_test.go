@@ -20,7 +20,8 @@ type points struct {
 	all map[fault.Point]int
 }
 
-var passed = points{all: map[fault.Point]int{}}
+// passed counts crashes of who passes a point; inBothRoles, at which a leader and a follower were crashed.
+var passed, inBothRoles = points{all: map[fault.Point]int{}}, points{all: map[fault.Point]int{}}
 
 func (p *points) note(at fault.Point) {
 	p.mu.Lock()
@@ -58,26 +59,20 @@ var elsewhere = map[fault.Point]string{
 }
 
 // TestFaultPoints crashes nodes of a cluster under load at every fault point, as
-// leader and as follower of the group that the point concerns, where it can be
-// passed as either. What is left of the disk starts again, and then everything that
-// was acknowledged is there, in order, once, and the same on all replicas.
+// leader and as follower of the group that the point concerns. Where only one role
+// passes a point, a node of the other role is crashed in that same moment. What is left of
+// the disk starts again, and then everything that was acknowledged is there, in
+// order, once, and the same on all replicas.
 func TestFaultPoints(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes more than a minute")
 	}
 	all := declared(t)
-	if len(all) < 40 {
-		t.Errorf("there are only %d points", len(all))
-	}
 	scenes := map[string]func(*testing.T){
 		"log and state": crashInLog,
 		"truncation":    crashInTruncation,
 		"elections":     crashInElections,
 		"suffixes":      crashInSuffixes,
-		"transfers":     crashInTransfers,
-		"rebuilds":      crashInRebuilds,
-		"drains":        crashInDrains,
-		"operations":    crashInOperations,
 		"identities": func(t *testing.T) {
 			crashInFoundings(t, fault.IdentityBegun, fault.IdentityKept, fault.MembershipBegun, fault.MembershipKept,
 				fault.BootstrapBegun, fault.BootstrapTerm, fault.Bootstrapped, fault.BootstrapChecked)
@@ -86,6 +81,12 @@ func TestFaultPoints(t *testing.T) {
 			crashInFoundings(t, fault.FoundingBegun, fault.FoundingJoined, fault.FoundingPlaced, fault.FoundingFinished,
 				fault.GroupBegun, fault.GroupReady, fault.GroupCompleted, fault.NodeJoined, fault.ClusterFormed, fault.ClusterGrown)
 		},
+	}
+	for name, scene := range map[string]func(*testing.T, bool){
+		"transfers": crashInTransfers, "rebuilds": crashInRebuilds, "drains": crashInDrains, "operations": crashInOperations,
+	} {
+		scenes[name] = func(t *testing.T) { scene(t, false) }
+		scenes[name+" in the other role"] = func(t *testing.T) { scene(t, true) }
 	}
 	var running sync.WaitGroup
 	var ran atomic.Int32 // -run may leave some out
@@ -98,12 +99,17 @@ func TestFaultPoints(t *testing.T) {
 		})
 	}
 	running.Wait()
+	whole := !t.Failed() && int(ran.Load()) == len(scenes)
+	t.Logf("%d points of %d in both roles", len(inBothRoles.all), len(all))
+	if whole && len(inBothRoles.all) < 40 {
+		t.Error("that is less than 40")
+	}
 	for _, at := range all {
 		passed.mu.Lock()
 		n := passed.all[at]
 		passed.mu.Unlock()
 		t.Logf("%-32s %d crashes %s", at, n, elsewhere[at])
-		if n == 0 && elsewhere[at] == "" && !t.Failed() && int(ran.Load()) == len(scenes) {
+		if n == 0 && elsewhere[at] == "" && whole {
 			t.Errorf("no node was crashed at %s", at)
 		}
 	}
@@ -119,35 +125,45 @@ func (c *crashCluster) crashAt(n *crashNode, at fault.Point, group int, do func(
 		defer close(done)
 		do(n)
 	}()
-	c.survive(n, trap)
+	c.survive(trap)
 	<-done
 }
 
 // armAll has the node crash that passes a point first.
-func (c *crashCluster) armAll(at fault.Point, group int, do func()) (*crashNode, *trap) {
+func (c *crashCluster) armAll(at fault.Point, group int, do func()) *trap {
 	c.t.Helper()
-	first := &trap{at: at, group: group, hit: make(chan struct{})}
+	first := &trap{at: at, group: group, hit: make(chan struct{}), instead: c.insteadOf(nil)}
 	c.mu.Lock()
 	for _, n := range c.nodes {
 		n.life.trap = first
 	}
 	c.mu.Unlock()
 	go do()
-	if err := c.hit(first); err != nil {
-		c.t.Fatal(err)
+	return first
+}
+
+// insteadOf is who crashes when a node passes a point, nil if that is the node itself. In the other role
+// it is the leader of group 1 for a follower, and for the leader of that or the metadata a follower.
+func (c *crashCluster) insteadOf(n *crashNode) *crashNode {
+	if !c.otherRole {
+		return nil
 	}
-	return first.by, first
+	leader, followers := c.leader(1)
+	if leader == n {
+		return followers[0]
+	}
+	return leader
 }
 
 // survive waits for the crash of a node, has it start again, and checks what has
 // become of the cluster.
-func (c *crashCluster) survive(n *crashNode, trap *trap) {
+func (c *crashCluster) survive(trap *trap) {
 	c.t.Helper()
 	begun := time.Now()
 	if err := c.hit(trap); err != nil {
 		c.t.Fatal(err)
 	}
-	crashed := time.Now()
+	n, crashed := trap.by, time.Now()
 	c.again(n)
 	c.settle()
 	c.verify(n)
@@ -161,4 +177,5 @@ func (c *crashCluster) inRoles(at fault.Point, group uint32, do func(*crashNode)
 	c.crashAt(leader, at, int(group), do)
 	_, followers := c.leader(group)
 	c.crashAt(followers[c.rng.IntN(len(followers))], at, int(group), do)
+	inBothRoles.note(at)
 }
