@@ -29,8 +29,13 @@ func (l lobby) Hello(ctx context.Context, req *nodev1.HelloRequest) (*nodev1.Hel
 	if b := l.n.open.Load(); b != nil {
 		resp.From.Leader = b.MetadataLeader()
 	}
-	if c := l.n.known().cluster; c != "" && c == req.GetFrom().GetCluster() {
+	switch own, other := l.n.known().cluster, req.GetFrom(); {
+	case own == "" || other.GetCluster() == "":
+	case own == other.GetCluster():
 		resp.Known = l.n.peers.Known()
+	default: // the answer tells it so
+		l.n.log.Warn("a node of another cluster greets: its --join is wrong, or its data directory",
+			"node", other.GetNode(), "address", other.GetAddress(), "its_cluster", other.GetCluster(), "cluster", own)
 	}
 	return resp, nil
 }

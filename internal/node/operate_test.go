@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -40,7 +42,7 @@ func TestFormatsAreRaisedByAllTogether(t *testing.T) {
 		c.restart(i)
 	}
 	finalize := func() error {
-		return c.nodes[1].Broker().Change(ctx, broker.Change{Op: broker.ChangeFinalize, Version: next})
+		return c.nodes[1].Broker().Change(ctx, broker.Change{Op: broker.ChangeFinalize})
 	}
 	until(ctx, t, "the new programs are known", func() bool {
 		s, err := c.nodes[0].Broker().ClusterStatus(ctx)
@@ -218,9 +220,10 @@ func TestDrainedNodeLeaves(t *testing.T) {
 	}
 }
 
-// A node that belongs to another cluster says so and changes nothing.
+// A node that belongs to another cluster says so, as they do, and changes nothing.
 func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
-	c := startTrio(t, nil)
+	var log lines
+	c := startTrio(t, func(_ int, cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -246,6 +249,9 @@ func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
 	_, err = Start(ctx, cfg)
 	if !errors.Is(err, ErrOtherCluster) {
 		t.Fatalf("it starts: %v", err)
+	}
+	if !log.have("a node of another cluster") {
+		t.Error("the cluster's logs do not tell")
 	}
 	if after := len(c.nodes[0].Broker().Topology().Nodes); after != before {
 		t.Errorf("%d nodes, %d before", after, before)
@@ -351,6 +357,43 @@ func TestMetadataIsRestarted(t *testing.T) {
 		}
 	}
 	c.create(ctx, "last", 2)
+}
+
+// The cure for a replica of a data group that stands still: it is closed and opened, and has everything.
+func TestDataGroupIsRestarted(t *testing.T) {
+	c, l := startTrio(t, nil), newLedger()
+	ctx := testTime(t)
+	c.create(ctx, "s", 1)
+	group := c.groupWithShards(ctx)
+	for _, n := range c.nodes {
+		c.putNoted(ctx, l, 10, "")
+		if _, err := n.Broker().Local().Call(ctx, "group.restart", fmt.Append(nil, group)); err != nil {
+			t.Fatal(err)
+		}
+		c.putNoted(ctx, l, 10, "")
+		until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, n, group) && l.check(ctx, n.Broker(), "s") == nil })
+	}
+}
+
+// A node that stops hands over what it leads before it is gone: it has seen the term of its heir.
+func TestStopHandsTheLeadOver(t *testing.T) {
+	c := startTrio(t, nil)
+	ctx := testTime(t)
+	var led broker.GroupReport
+	until(ctx, t, "it leads", func() bool {
+		c.leads(ctx, c.nodes[2], 1)
+		led = c.replica(ctx, c.nodes[2], 1)
+		return led.State == "leader"
+	})
+	c.close(2)
+	store, err := storage.Open(storage.Config{Dir: StoreDir("data"), FS: c.disks[2], ReadOnly: true, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	if left, errs := raftlog.Inspect(raftlog.Config{Store: store}, 1); left.Term <= led.Term || len(errs) > 0 {
+		t.Errorf("it led in term %d, and ended in term %d: %v", led.Term, left.Term, errs)
+	}
 }
 
 // caughtUpAll tells whether every replica of every group has applied what its
