@@ -197,12 +197,16 @@ func (n *Node) lastOf(group uint32) uint64 {
 func crashInRebuilds(t *testing.T, otherRole bool) {
 	c := newCrashCluster(t, shortLogs)
 	c.otherRole = otherRole
+	ids := map[*crashNode]string{} // a node that starts again does not tell
+	for _, n := range c.nodes {
+		ids[n] = n.life.node.ID()
+	}
 	// rebuild has any follower come again, but for one.
 	rebuild := func(not *crashNode) {
 		for c.ctx.Err() == nil {
 			_, others := c.leader(1)
 			for _, n := range others {
-				if n != not && c.ask(broker.Change{Op: broker.ChangeRebuild, Group: 1, Node: n.life.node.ID()}) {
+				if n != not && c.ask(broker.Change{Op: broker.ChangeRebuild, Group: 1, Node: ids[n]}) {
 					return
 				}
 			}

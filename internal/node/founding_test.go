@@ -40,6 +40,7 @@ func TestFoundersThatDoNotFit(t *testing.T) {
 	for says, expect := range map[string][]int{"the same --bootstrap-expect": {3, 3, 5}, "3 nodes are here to found a cluster of 2": {2, 2, 2}} {
 		t.Run(says, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(testTime(t))
+			defer cancel()
 			configs := newcomers(t, expect...)
 			errs := make([]error, len(configs))
 			var all sync.WaitGroup
