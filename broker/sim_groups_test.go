@@ -156,8 +156,14 @@ func (m *simMember) work(ctx context.Context, v *simLife, b *Broker, shard strin
 func (w *simWorld) consumeAll() error {
 	v := w.living()[0].life.Load()
 	b, m := v.broker.Load(), w.newMember(w.rng)
+	waited := map[string]bool{}
 	err := retry("read all as a group", func(ctx context.Context) error {
 		if err := m.turn(v, b); err != nil {
+			// Readers lose an expired shard a margin before the group takes it for finished; its children wait so long.
+			if stream.CodeOf(err) == stream.CodeNotFound && !waited[err.Error()] {
+				waited[err.Error()] = true
+				w.doze(expiryMargin)
+			}
 			return err
 		}
 		g, err := b.ConsumerGroup(ctx, simConsumed, simGroup)
