@@ -30,10 +30,11 @@ func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end 
 	lost := l.loadStable() != nil
 	term := max(l.term.Load(), l.at.term)
 	end, err := rows.end(term)
-	if errors.Is(err, storage.ErrCorrupt) { // which is why it goes: it went at least as far as was vouched for
-		end = Place{Index: l.at.index, Term: term}
-	} else if err != nil {
+	if err != nil && !errors.Is(err, storage.ErrCorrupt) {
 		return err
+	}
+	if err != nil || end.Index < l.at.index { // its end is damaged or lost: it went as far as was vouched for
+		end = Place{Index: l.at.index, Term: term}
 	}
 	if lost {
 		l.at = watermark{}
