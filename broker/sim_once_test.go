@@ -17,7 +17,8 @@ type simProducer struct {
 	rng       *rand.Rand
 	id        stream.ProducerID
 	sequences map[simShard]uint64
-	open      time.Time // when the shard that is put into was open, as far as is known
+	slept     int64 // by the world, when shards were last listed
+	stale     bool  // by a node that may not have heard of their end
 }
 
 // simExpiry is how long any shard is there after it was closed, at least.
@@ -57,7 +58,7 @@ func (p *simProducer) put(name string, records []simOnce, floors map[simShard]st
 		p.w.pause(100 * time.Millisecond)
 		return records
 	}
-	listed := p.w.now()
+	p.slept = p.w.slept.Load()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	shards, _, err := b.ListShards(ctx, name, ShardFilter{Kind: FilterAtLatest}, -1, 20_000)
 	cancel()
@@ -66,9 +67,7 @@ func (p *simProducer) put(name string, records []simOnce, floors map[simShard]st
 		return records
 	}
 	for _, sh := range shards {
-		if p.open = listed; sh.Stale { // by a node that may not have heard of its end
-			p.open = time.UnixMilli(sh.OpenedMs)
-		}
+		p.stale = sh.Stale
 		var batch []simOnce
 		for _, r := range records {
 			if sh.Range.Contains(stream.HashOf(r.record.PartitionKey)) {
@@ -121,8 +120,10 @@ func (p *simProducer) settle(at simShard, batch []simOnce, floors map[simShard]s
 			return false
 		case code == stream.CodeForgotten && o.Age > 50*time.Minute:
 			return true // it was in doubt while segments expired
-		case code == stream.CodeForgotten && p.w.now().Sub(p.open) > simExpiry:
-			return true // the shard was closed since, and has expired
+		case code == stream.CodeForgotten && time.Duration(p.w.slept.Load()-p.slept) > simExpiry:
+			return true // the shard was closed after it was listed, and has expired
+		case p.stale && p.w.now().Sub(p.w.begun) > simExpiry && err.Error() == errExpired(at.index).Error():
+			return true // or before
 		case !code.Retryable():
 			p.w.register.fail("batch %+v of %s: %v", o, at.stream, err)
 			return true
