@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -45,9 +46,10 @@ type crashCluster struct {
 
 // crashNode is a node with its disk; crashLife is a process that runs on it.
 type crashNode struct {
-	addr string
-	disk *storage.MemFS
-	life *crashLife
+	addr  string
+	links sync.Mutex // held while its disk links or is cloned
+	disk  *storage.MemFS
+	life  *crashLife
 }
 
 type crashLife struct {
@@ -120,7 +122,7 @@ func (c *crashCluster) beginArmed(n *crashNode, t *trap) *crashLife {
 	ctx, cancel := context.WithCancel(c.ctx)
 	v.cancel = cancel
 	cfg := Config{
-		DataDir: "data", FS: n.disk, Peer: v.entry, Expect: 3, Dial: v.dial, Fault: v.pass,
+		DataDir: "data", FS: faultfs.LinkUnder(n.disk, &n.links), Peer: v.entry, Expect: 3, Dial: v.dial, Fault: v.pass,
 		Broker: broker.Config{Replication: 3, DataGroups: 3, Advertised: broker.Addresses{Peer: n.addr}},
 	}
 	for _, other := range c.nodes {
@@ -237,6 +239,8 @@ func (c *crashCluster) crash(v *crashLife) {
 	v.dead = true
 	c.cut(v)
 	rng := rand.New(rand.NewPCG(c.rng.Uint64(), 1))
+	v.on.links.Lock()
+	defer v.on.links.Unlock()
 	v.on.disk = v.on.disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
 }
 
@@ -409,7 +413,7 @@ func (c *crashCluster) leader(group uint32) (leads *crashNode, others []*crashNo
 		}
 		leads, others = nil, nil
 		for _, n := range c.nodes {
-			if l := n.life; l.node != nil && l.node.ID() == s.Groups[group].Leader {
+			if c.at(n.addr).id() == s.Groups[group].Leader {
 				leads = n
 			} else {
 				others = append(others, n)
@@ -421,6 +425,18 @@ func (c *crashCluster) leader(group uint32) (leads *crashNode, others []*crashNo
 		c.t.Fatalf("group %d has no leader: %v", group, err)
 	}
 	return leads, others
+}
+
+// id is that of the node, or none of a node's while it starts.
+func (v *crashLife) id() string {
+	select {
+	case <-v.started:
+		if v.node != nil {
+			return v.node.ID()
+		}
+	default:
+	}
+	return "starting"
 }
 
 // verify holds the cluster against the ledger, as it is seen at a node.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -214,7 +215,11 @@ func crashInRebuilds(t *testing.T, otherRole bool) {
 		}
 	}
 	for _, at := range []fault.Point{fault.EraseLowered, fault.Erased} {
-		c.survive(c.armAll(at, 1, func() { rebuild(nil) }))
+		trap := c.armAll(at, 1)
+		var asking sync.WaitGroup
+		asking.Go(func() { rebuild(nil) })
+		c.survive(trap)
+		asking.Wait()
 		c.leader(1)
 	}
 	for _, at := range []fault.Point{fault.MemberAdded, fault.MemberPromoted} {

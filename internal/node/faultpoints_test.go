@@ -101,8 +101,8 @@ func TestFaultPoints(t *testing.T) {
 	running.Wait()
 	whole := !t.Failed() && int(ran.Load()) == len(scenes)
 	t.Logf("%d points of %d in both roles", len(inBothRoles.all), len(all))
-	if whole && len(inBothRoles.all) < 40 {
-		t.Error("that is less than 40")
+	if whole && len(inBothRoles.all) < 49 {
+		t.Error("there were 49")
 	}
 	for _, at := range all {
 		passed.mu.Lock()
@@ -130,7 +130,7 @@ func (c *crashCluster) crashAt(n *crashNode, at fault.Point, group int, do func(
 }
 
 // armAll has the node crash that passes a point first.
-func (c *crashCluster) armAll(at fault.Point, group int, do func()) *trap {
+func (c *crashCluster) armAll(at fault.Point, group int) *trap {
 	c.t.Helper()
 	first := &trap{at: at, group: group, hit: make(chan struct{}), instead: c.insteadOf(nil)}
 	c.mu.Lock()
@@ -138,7 +138,6 @@ func (c *crashCluster) armAll(at fault.Point, group int, do func()) *trap {
 		n.life.trap = first
 	}
 	c.mu.Unlock()
-	go do()
 	return first
 }
 
