@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/raftlog/logstore"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -36,15 +37,27 @@ func adopt(store, from *storage.Store, id GroupID, sm StateMachine, suspect bool
 	if err := tables.Finish(); err != nil {
 		return err
 	}
-	if err := logstore.Unvouch(store, id); err != nil {
-		return err
-	}
 	if suspect {
-		if err := excise(store, id); err != nil {
+		if err := condemn(store, id); err != nil {
 			return err
 		}
 	}
+	if err := logstore.Unvouch(store, id); err != nil {
+		return err
+	}
 	return store.Ingest(tables, storage.Span{})
+}
+
+// condemn removes the tables of a replica. It is marked first, until the ingest: without log and
+// watermark it would look like one that has just got a snapshot.
+func condemn(store *storage.Store, id GroupID) error {
+	b := store.NewBatch()
+	defer b.Close()
+	snapshot.PutSuspect(b, id)
+	if err := b.Commit(true); err != nil {
+		return err
+	}
+	return excise(store, id)
 }
 
 func copySpan(to *storage.Tables, from *storage.Store, span storage.Span) (err error) {

@@ -47,7 +47,7 @@ removed for ever, and new nodes join it afterwards. What the others had and this
 While a majority can be brought back, bring it back; a backup may have more.
 
 Without --unsafe it changes nothing and shows what the node has. Look at every node that is left, and go on with the one that has
-most of the metadata. Name the others with --survivors: with more than three nodes none has all groups. Then start it as before,
+most of the metadata. Name the others with --survivors: with more nodes than replicas none has all groups. Then start it as before,
 and new nodes with empty data directories and --join with its address. It may be repeated if it was interrupted.
 
 No sequence number that the lost nodes may have given is given again to another record.`,
@@ -157,6 +157,9 @@ func (r *recoverCmd) show(p *recovery.Plan) error {
 	if err := t.flush(); err != nil {
 		return err
 	}
+	for _, replica := range p.PassedOver {
+		fmt.Fprintln(r.std.out, "not taken:", replica)
+	}
 	fmt.Fprintln(r.std.out, "\nThese nodes are removed for ever, and what they have behind the entries above is lost:")
 	t = newTable(r.std.out)
 	for _, n := range p.Lost {
@@ -172,6 +175,7 @@ type planView struct {
 	NewCluster string          `json:"newCluster,omitempty"`
 	Lost       []string        `json:"lost"`
 	Groups     []planGroupView `json:"groups"`
+	PassedOver []string        `json:"passedOver,omitempty"`
 }
 
 type planGroupView struct {
@@ -188,7 +192,7 @@ type planGroupView struct {
 }
 
 func viewOfPlan(p *recovery.Plan, cluster string) planView {
-	v := planView{Node: p.Node, Cluster: p.Cluster, NewCluster: cluster, Lost: []string{}, Groups: []planGroupView{}}
+	v := planView{Node: p.Node, Cluster: p.Cluster, NewCluster: cluster, Lost: []string{}, Groups: []planGroupView{}, PassedOver: p.PassedOver}
 	for _, n := range p.Lost {
 		v.Lost = append(v.Lost, n.ID)
 	}

@@ -51,6 +51,8 @@ type Plan struct {
 	Node    string // that goes on
 	Lost    []Node // all others that are members
 	Groups  []Group
+	// PassedOver tells of replicas that may have more, and are not taken because they are not sound.
+	PassedOver []string
 }
 
 // Node is a member that will be removed.
@@ -109,9 +111,9 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	if cluster == "" {
 		return Plan{}, ErrNoMember
 	}
-	meta := metadata.New(metadata.Config{Logger: c.Logger})
-	if err := meta.Restore(store); err != nil {
-		return Plan{}, fmt.Errorf("%w: metadata: %w", storage.ErrCorrupt, err)
+	meta, err := c.metadata(store)
+	if err != nil {
+		return Plan{}, err
 	}
 	p := Plan{Cluster: cluster, Node: id}
 	for _, n := range meta.Topology().Nodes {
@@ -143,6 +145,14 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 		}
 	}
 	return p, nil
+}
+
+func (c *Config) metadata(store *storage.Store) (*metadata.Machine, error) {
+	meta := metadata.New(metadata.Config{Logger: c.Logger})
+	if err := meta.Restore(store); err != nil {
+		return nil, fmt.Errorf("%w: metadata: %w", storage.ErrCorrupt, err)
+	}
+	return meta, nil
 }
 
 // replica is what a store has of a group. A damaged one is no error yet: another node may have the group.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
@@ -24,22 +26,34 @@ import (
 )
 
 // The power is cut before each operation of the disk in turn, and the recovery repeated on what is left.
-// The node lacks the records; they come from a survivor.
+// The node lacks the records, or can not read them; they come from a survivor.
 func TestInterruptedRecoveryIsRepeated(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	disk, given := survivors(ctx, t)
-	change(t, disk, erase)
-	if _, _, err := Run(Config{Dir: "0", FS: disk}); !errors.Is(err, ErrIncomplete) {
-		t.Fatalf("without a survivor: %v", err)
+	before, given := survivors(ctx, t)
+	for want, harm := range map[error]func(*Config, *storage.Store, uint32) error{
+		ErrIncomplete: erase,
+		storage.ErrCorrupt: func(_ *Config, store *storage.Store, group uint32) error {
+			return store.WriteFile(logstore.MarkName(group), []byte("no watermark"))
+		},
+	} {
+		disk := before.CrashClone(storage.CrashCloneCfg{})
+		change(t, disk, harm)
+		if _, _, err := Run(Config{Dir: "0", FS: disk}); !errors.Is(err, want) {
+			t.Fatalf("without a survivor: %v", err)
+		}
+		interrupt(ctx, t, disk, given)
 	}
+}
+
+func interrupt(ctx context.Context, t *testing.T, disk *storage.MemFS, given []stream.Position) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 
 	var mu sync.Mutex
 	var cuts []*storage.MemFS
-	recoverOn(t, faultfs.Hook(disk, func(string) error {
+	recoverOn(t, faultfs.Hook(faultfs.LinkUnder(disk, &mu), func(string) error {
 		mu.Lock()
 		defer mu.Unlock()
 		cuts = append(cuts, disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng}))
@@ -55,12 +69,36 @@ func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 			places <- struct{}{}
 			defer func() { <-places }()
 			t.Run(fmt.Sprint(i), func(t *testing.T) {
+				soundIsWhole(t, left)
 				recoverOn(t, left)
 				goesOn(ctx, t, left, given)
 			})
 		})
 	}
 	all.Wait()
+}
+
+// soundIsWhole fails if node 0 has a replica that passes for sound, and has shards but no records.
+func soundIsWhole(t *testing.T, disk storage.FS) {
+	cfg := Config{Dir: "0", FS: disk}
+	store, err := cfg.open(true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	plan, _ := cfg.plan(store) // none if it is damaged
+	for _, g := range plan.Groups {
+		blocks, err := store.NewIter(key.AllBlockBounds(g.ID))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if g.Shards > 0 && g.Here && !g.suspect && !blocks.First() {
+			t.Errorf("group %d has lost its records, and nothing tells", g.ID)
+		}
+		if err := blocks.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // The node's own replica gives way to a survivor's that is better, whatever was done before.
@@ -109,6 +147,10 @@ func TestBetterReplicaIsTaken(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := before.CrashClone(storage.CrashCloneCfg{})
 			harm(t, disk)
+			plan, err := Look(Config{Dir: "0", Survivors: []string{"1"}, FS: disk})
+			if err != nil || (len(plan.PassedOver) == 0) != strings.HasPrefix(name, "far behind") {
+				t.Errorf("passed over are %q: %v", plan.PassedOver, err)
+			}
 			recoverOn(t, disk)
 			goesOn(ctx, t, disk, given)
 		})

@@ -1,13 +1,12 @@
 package recovery
 
 import (
-	"encoding/hex"
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -23,28 +22,41 @@ func (c *Config) borrow(p *Plan, meta *metadata.Machine, dir string) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	_, cluster, err := node.Known(store)
+	theirs, err := other.metadata(store)
 	if err != nil {
 		return err
 	}
-	// The node's own identity may be new already; its metadata have the old one until it runs.
-	if want := meta.Cluster(); cluster != hex.EncodeToString(want[:]) {
-		return fmt.Errorf("it does not belong to cluster %x", want)
+	// An attempt gives a node a new identity; its metadata have the old one until it runs.
+	if theirs.Cluster() != meta.Cluster() {
+		return fmt.Errorf("it does not belong to cluster %x", meta.Cluster())
 	}
 	for i, own := range p.Groups {
 		g, err := other.replica(store, own.ID)
 		switch {
 		case err != nil:
 			return err
+		case g.Here && g.end.Index <= 1: // it was never replicated, and may have been made in vain
 		case !g.better(own):
+			p.passOver(g, dir)
 		case g.ID == raftlog.MetadataGroup:
 			return errors.New("it has newer metadata: go on with that node, and name this one as a survivor")
 		default:
+			p.passOver(own, cmp.Or(own.From, c.Dir))
 			g.From, g.Shards, g.overSuspect = dir, own.Shards, own.overSuspect || own.From == "" && (own.suspect || own.damage != nil)
 			p.Groups[i] = g
 		}
 	}
 	return nil
+}
+
+// passOver notes a replica that is not taken, if it may have more than the one that is.
+func (p *Plan) passOver(g Group, dir string) {
+	switch {
+	case g.damage != nil:
+		p.PassedOver = append(p.PassedOver, fmt.Sprintf("%s has a replica that can not be read: %v", dir, g.damage))
+	case g.suspect:
+		p.PassedOver = append(p.PassedOver, fmt.Sprintf("%s has a replica of group %d up to entry %d, which was out of service", dir, g.ID, g.Last))
+	}
 }
 
 // better prefers a sound replica, and of two equally sound ones that which would win an election.
