@@ -93,7 +93,7 @@ delivery-java: ## delivery to Kafka and OpenSearch, and files of ORC in Apache's
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
 	$(GO) run ./internal/seeded/overlay bin/seeded
 	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) \
-		$(GO) test -tags seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout 6h -v -run '^TestSimulation$$' ./$(SIM_PACKAGE)
+		$(GO) test -tags seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout 60m -v -run '^TestSimulation$$' ./$(SIM_PACKAGE)
 
 torture: build ## the same at full size
 	RUNNEL_KILLS=$(KILLS) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) RUNNEL_FLIPS=$(FLIPS) RUNNEL_FULL_DISKS=$(FULL_DISKS) \

@@ -156,13 +156,15 @@ func (m *simMember) work(ctx context.Context, v *simLife, b *Broker, shard strin
 func (w *simWorld) consumeAll() error {
 	v := w.living()[0].life.Load()
 	b, m := v.broker.Load(), w.newMember(w.rng)
-	waited := map[string]bool{}
+	waited := map[uint32]bool{}
 	err := retry("read all as a group", func(ctx context.Context) error {
 		if err := m.turn(v, b); err != nil {
 			// Readers lose an expired shard a margin before the group takes it for finished; its children wait so long.
-			if stream.CodeOf(err) == stream.CodeNotFound && !waited[err.Error()] {
-				waited[err.Error()] = true
-				w.doze(expiryMargin)
+			for _, shard := range slices.Sorted(maps.Keys(m.held)) {
+				if at := (simShard{simConsumed, m.held[shard].Shard}); stream.CodeOf(err) == stream.CodeNotFound && !waited[at.index] && w.closedLongAgo(at) {
+					waited[at.index] = true
+					w.doze(expiryMargin)
+				}
 			}
 			return err
 		}

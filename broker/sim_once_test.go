@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -122,7 +123,7 @@ func (p *simProducer) settle(at simShard, batch []simOnce, floors map[simShard]s
 			return true // it was in doubt while segments expired
 		case code == stream.CodeForgotten && time.Duration(p.w.slept.Load()-p.slept) > simExpiry:
 			return true // the shard was closed after it was listed, and has expired
-		case p.stale && p.w.now().Sub(p.w.begun) > simExpiry && err.Error() == errExpired(at.index).Error():
+		case p.stale && err.Error() == errExpired(at.index).Error() && p.w.closedLongAgo(at):
 			return true // or before
 		case !code.Retryable():
 			p.w.register.fail("batch %+v of %s: %v", o, at.stream, err)
@@ -138,6 +139,35 @@ func (p *simProducer) settle(at simShard, batch []simOnce, floors map[simShard]s
 		}
 	}
 	return true
+}
+
+// closedLongAgo tells whether a shard may have expired, by a clock that is right and the node that has applied most of the
+// metadata. Of one that is gone from there, its children tell when it was closed, or are gone as well.
+func (w *simWorld) closedLongAgo(at simShard) bool {
+	var newest *Broker
+	for _, n := range w.living() {
+		v := n.life.Load()
+		if v == nil {
+			continue
+		}
+		if b := v.broker.Load(); b != nil && (newest == nil || b.metaGroup().Applied() > newest.metaGroup().Applied()) {
+			newest = b
+		}
+	}
+	if newest == nil {
+		return false
+	}
+	s, ok := newest.meta.Stream(at.stream)
+	if !ok {
+		return false
+	}
+	latest := w.now().Add(-simExpiry).UnixMilli()
+	if sh, ok := s.Shard(at.index); ok {
+		return sh.Phase == metadata.Closed && sh.ClosedMs < latest
+	}
+	return at.index < s.NextShard && !slices.ContainsFunc(s.Shards(), func(child *metadata.Shard) bool {
+		return (child.Parent == int64(at.index) || child.Adjacent == int64(at.index)) && child.OpenedMs >= latest
+	})
 }
 
 func samePlace(a, b PutResult) bool { return a.Sequence == b.Sequence }

@@ -115,8 +115,11 @@ func TestClusterReplacesANode(t *testing.T) {
 	}
 	must(t, "", "cluster", "replace", leaves)
 	must(t, "", "cluster", "remove", leaves)
-	for _, again := range []string{"drain", "remove", "replace"} {
-		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "no member any more") {
+	if out := must(t, "", "cluster", "replace", gone.Peer); !strings.Contains(out, "is replaced and no member any more") {
+		t.Errorf("replace of a node that was removed: %q", out)
+	}
+	for _, again := range []string{"drain", "remove"} {
+		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "is no member any more") {
 			t.Errorf("%s of a node that was removed, by its address: %q", again, out)
 		}
 	}

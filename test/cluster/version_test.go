@@ -3,12 +3,15 @@
 package cluster
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	formats "github.com/runnel-io/runnel/broker/metadata"
 )
 
 // nextProgram is a program that supports the next version of formats.
@@ -34,9 +37,9 @@ func (c *cluster) replace(l *load, n int, program string) {
 	l.back(1, 2, 3)
 }
 
-// finalize asks for the newest formats.
-func (c *cluster) finalize() (told string, err error) {
-	out, err := c.net.inside(1, program(c.t), "cluster", "finalize", "--endpoint", addr(1, grpcPort)).CombinedOutput()
+// finalize asks for the newest formats, unless flags name a version.
+func (c *cluster) finalize(flags ...string) (told string, err error) {
+	out, err := c.net.inside(1, program(c.t), append([]string{"cluster", "finalize", "--endpoint", addr(1, grpcPort)}, flags...)...).CombinedOutput()
 	return string(out), err
 }
 
@@ -55,7 +58,10 @@ func TestOldAndNewPrograms(t *testing.T) {
 			if n == founders {
 				return
 			}
-			// Until the cluster has heard of the newer program there is nothing to finalize.
+			if told, err := c.finalize("--format-version", fmt.Sprint(formats.ProgramVersion+1)); err == nil || !strings.Contains(told, "run a newer program") {
+				t.Errorf("with an old program among them: %v\n%s", err, told)
+			}
+			// Without a version, until the cluster has heard of the newer program, there is nothing to finalize.
 			eventually(t, 30*time.Second, "an old program among them is in the way", func() bool {
 				told, err := c.finalize()
 				return err != nil && strings.Contains(told, "run a newer program")

@@ -1,4 +1,4 @@
-// Overlay writes the files with which `go test -overlay` builds a runtime that leaves nothing to
+// Command overlay writes the files with which `go test -overlay` builds a runtime that leaves nothing to
 // chance, for package seeded. The installed Go is read, never changed.
 //
 //	go run ./internal/seeded/overlay DIRECTORY
