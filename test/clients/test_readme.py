@@ -120,7 +120,7 @@ def test_function(tmp_path, monkeypatch):
     """The README's commands, with the files and the record of the page that it points to."""
     monkeypatch.chdir(tmp_path)
     start, create = block("sh", "--functions").splitlines()
-    install, *prepare, put, show = block("sh", "cat >capitals.json", "docs/delivery.md").splitlines()
+    install, *prepare, put, show = block("sh", "cat >capitals.json", "docs/delivery/processing.md").splitlines()
     assert install.endswith("venv/bin/pip install awslambdaric")
     (tmp_path / "venv").symlink_to(sys.prefix)  # which has it, pinned
     run("bash", "-ec", "\n".join(line for line in prepare if not line.startswith("runnel ")))
