@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/runnel-io/runnel/delivery/convert/hive"
 )
@@ -74,6 +75,30 @@ func TestColumnsKeepTheirOrder(t *testing.T) {
 	}
 	if want := []string{"z", "name", "price", "big", "day", "at", "ok", "f", "d", "tags", "deep", "m", "inner"}; !reflect.DeepEqual(names, want) {
 		t.Errorf("columns %q", names)
+	}
+}
+
+// Values are PLAIN and levels RLE, at every depth: some readers support little else. Pages of
+// version 2 appear only on request.
+func TestPortableEncodings(t *testing.T) {
+	for v2, page := range map[bool]format.PageType{false: format.DataPage, true: format.DataPageV2} {
+		cfg := small
+		cfg.V2 = v2
+		file := written(t, cfg, 1)
+		f, err := parquet.OpenFile(bytes.NewReader(file), int64(len(file)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range f.Metadata().RowGroups[0].Columns {
+			for _, e := range c.MetaData.Encoding {
+				if e != format.Plain && e != format.RLE {
+					t.Errorf("column %v uses %v", c.MetaData.PathInSchema, e)
+				}
+			}
+			if s := c.MetaData.EncodingStats; len(s) != 1 || s[0].PageType != page || s[0].Encoding != format.Plain {
+				t.Errorf("column %v has the pages %v", c.MetaData.PathInSchema, s)
+			}
+		}
 	}
 }
 

@@ -63,6 +63,9 @@ func (f *Format) Open(w io.Writer) *Writer {
 	return &Writer{format: f, row: make([]parquet.Row, 1), columns: make([][]parquet.Value, leaves(f.cfg.Columns)), file: parquet.NewGenericWriter[any](w, f.schema,
 		parquet.Compression(codecs[f.cfg.Compression]), parquet.PageBufferSize(f.cfg.PageBytes), parquet.DataPageVersion(version),
 		parquet.DataPageStatistics(false), // whole values, however long; the index of a column has their beginnings
+		// The library's default for strings is DELTA_LENGTH_BYTE_ARRAY, which Iceberg's vectorized
+		// reader for Spark rejects. Every reader supports PLAIN.
+		parquet.DefaultEncoding(&parquet.Plain),
 		parquet.CreatedBy("runnel", "1", ""),
 	)}
 }
