@@ -21,39 +21,9 @@ func (in *inspection) row(k, v []byte) {
 		in.run(id, shard, first, v)
 		return
 	}
-	if !known(k) {
+	if key.KindOf(k) == "" {
 		in.report.find(BadRow, fmt.Sprintf("row %x", k), "no row has such a key")
 	}
-}
-
-func known(k []byte) bool {
-	for _, parse := range []func([]byte) error{
-		func(k []byte) error { _, _, err := key.ParseLog(k); return err },
-		func(k []byte) error { _, _, err := key.ParseStable(k); return err },
-		func(k []byte) error { _, _, err := key.ParseGroupState(k); return err },
-		func(k []byte) error { _, _, err := key.ParseShard(k); return err },
-		func(k []byte) error { _, _, _, err := key.ParseSegment(k); return err },
-		func(k []byte) error { _, _, _, _, err := key.ParseSegmentShard(k); return err },
-		func(k []byte) error { _, _, _, err := key.ParseProducer(k); return err },
-		func(k []byte) error { _, _, _, err := key.ParseConsumerGroup(k); return err },
-		func(k []byte) error { _, _, _, err := key.ParseCheckpoint(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaState(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaName(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaStream(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaShard(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaNode(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaGroup(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaSettings(k); return err },
-		func(k []byte) error { _, _, err := key.ParseMetaConsumer(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaAccessKey(k); return err },
-		func(k []byte) error { _, err := key.ParseMetaDelivery(k); return err },
-		func(k []byte) error { _, err := key.ParseNode(k); return err },
-	} {
-		if parse(k) == nil {
-			return true
-		}
-	}
-	return false
 }
 
 // run notes where the index says that blocks of a shard lie. These rows come
