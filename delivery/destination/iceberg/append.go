@@ -24,6 +24,8 @@ const (
 	mostConflict = 20
 	pageBytes    = 1 << 20
 	groupBytes   = 32 << 20
+	// reusedReaderBytes is the size of the largest record after which its reader is used again.
+	reusedReaderBytes = 16 << 10
 )
 
 // rows are those of a batch for one table.
@@ -34,9 +36,8 @@ type rows struct {
 	there   bool // the table has them
 	reader  *hive.Table
 	format  *parquet.Format
-	one     *single // of a table without partitions
-	split   *split  // of a table with partitions
-	data    []file  // that are stored
+	split   split
+	data    []file // that are stored
 	count   int64
 	records []destination.ID
 
@@ -48,12 +49,12 @@ type rows struct {
 func (d *Destination) begin(ctx context.Context, at destination.Table, b *destination.Batch) *rows {
 	// Other clusters may append to the table, too, and have batches of the same id.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %s", b.ID, b.Arrived.UnixMilli(), d.source))
-	w := &rows{at: at, batch: hex.EncodeToString(sum[:16])}
-	w.err = w.open(ctx, d.catalog, 2*b.Bytes+d.kept)
+	w := &rows{at: at, batch: hex.EncodeToString(sum[:16]), split: split{parts: map[string]*part{}}}
+	w.err = w.open(ctx, d.catalog)
 	return w
 }
 
-func (w *rows) open(ctx context.Context, c catalog, mostKept int64) error {
+func (w *rows) open(ctx context.Context, c catalog) error {
 	m, err := c.load(ctx, w.at)
 	if err != nil {
 		return err
@@ -62,19 +63,30 @@ func (w *rows) open(ctx context.Context, c catalog, mostKept int64) error {
 		return err
 	}
 	w.there = m.has(w.batch)
-	if w.reader, err = hive.NewTable(w.table.columns, hive.Reading{CaseSensitive: true, Base64: true}); err != nil {
-		return err
-	}
 	w.format, err = parquet.New(parquet.Config{Columns: w.table.columns, Compression: compression(m), PageBytes: pageBytes, GroupBytes: groupBytes})
+	return err
+}
+
+// parse returns the row of a record.
+func (w *rows) parse(data []byte) (_ []any, err error) {
+	reader := w.reader
+	if reader == nil {
+		if reader, err = hive.NewTable(w.table.columns, hive.Reading{CaseSensitive: true, Base64: true}); err != nil {
+			return nil, err
+		}
+	}
+	// A reader keeps the buffers of its largest record, and each table of a batch has a reader.
+	if w.reader = reader; len(data) > reusedReaderBytes {
+		w.reader = nil
+	}
+	all, err := reader.Rows(data)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(w.table.spec) > 0 {
-		w.split = newSplit(mostKept)
-	} else {
-		w.one = newSingle(w.format, mostKept)
+	if len(all) != 1 {
+		return nil, fmt.Errorf("it has %d JSON objects, not one", len(all))
 	}
-	return nil
+	return all[0], nil
 }
 
 // compression is what the table asks for, if it is known here.
@@ -93,27 +105,18 @@ func (w *rows) add(r *destination.Record) *destination.Failure {
 		w.records = append(w.records, r.ID)
 		return nil
 	}
-	all, err := w.reader.Rows(r.Data)
-	if err == nil && len(all) != 1 {
-		err = fmt.Errorf("it has %d JSON objects, not one", len(all))
-	}
+	row, err := w.parse(r.Data)
 	if err != nil {
 		return &destination.Failure{Record: r.ID, Code: codeRecord, Message: err.Error()}
 	}
-	var to *part
-	if w.split != nil {
-		if to, err = w.split.of(&w.table.partitioning, all[0]); err != nil {
-			return &destination.Failure{Record: r.ID, Code: codePartition, Message: err.Error()}
-		}
+	to, err := w.split.of(&w.table.partitioning, row)
+	if err != nil {
+		return &destination.Failure{Record: r.ID, Code: codePartition, Message: err.Error()}
 	}
 	w.records = append(w.records, r.ID)
 	w.count++
-	switch {
-	case w.there:
-	case to != nil:
-		w.split.add(to, r.Data)
-	default:
-		w.err = w.one.add(all[0], len(r.Data))
+	if !w.there {
+		to.records = append(to.records, r.Data)
 	}
 	return nil
 }
@@ -131,8 +134,8 @@ func (d *Destination) append(ctx context.Context, w *rows) error {
 	if err != nil {
 		return err
 	}
-	manifest, err := d.files.put(ctx, directoryOf(m, "write.metadata.path", "metadata"), w.batch, "-m0.avro", text)
-	if err != nil {
+	manifest := fileOf(directoryOf(m, "write.metadata.path", "metadata"), w.batch, "-m0.avro", text)
+	if err := d.files.write(ctx, manifest.location, text); err != nil {
 		return err
 	}
 	manifest.rows = w.count
@@ -232,7 +235,7 @@ func (d *Destination) snapshot(ctx context.Context, m *metadata, w *rows, manife
 		size += f.bytes
 	}
 	numbers(s.Summary, before, map[string]int64{"records": w.count, "data-files": files, "files-size": size})
-	list, err := listOf(list, s, w.table.meta.SpecID, manifest, files)
+	list, err := listOf(list, s, w.table, manifest, w.data)
 	if err != nil {
 		return nil, fmt.Errorf("the manifests of the last snapshot: %w", err)
 	}

@@ -9,14 +9,15 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/big"
 	"slices"
 
-	"github.com/klauspost/compress/zstd"
+	"github.com/twmb/avro/ocf"
 )
 
 // record has the values of an Avro record by the ids that Iceberg gives to fields, so that
 // it can be written by the schema of whoever began a file. Values are int64, string (of bytes,
-// too), float64, bool, []any, record and nil.
+// too), *big.Int (of a decimal), float64, bool, []any, record and nil.
 type record map[int]any
 
 // appendValue writes a value by a schema, as it is in JSON.
@@ -37,11 +38,12 @@ func appendValue(b []byte, schema, v any) ([]byte, error) {
 		case "array":
 			return appendArray(b, s, v)
 		case "fixed":
-			text, ok := v.(string)
-			if !ok || float64(len(text)) != s["size"] {
-				return nil, fmt.Errorf("a %T is not of type fixed", v)
+			n, ok := v.(*big.Int)
+			size, _ := s["size"].(float64)
+			if !ok || minimalBytes(n) > int(size) {
+				return nil, fmt.Errorf("a %T is not a decimal of %v bytes", v, size)
 			}
-			return append(b, text...), nil
+			return append(b, twosComplement(n, int(size))...), nil
 		}
 		return appendValue(b, s["type"], v)
 	}
@@ -56,7 +58,7 @@ func appendPrimitive(b []byte, kind string, v any) ([]byte, error) {
 		}
 	case bool:
 		if kind == "boolean" {
-			return append(b, map[bool]byte{true: 1}[v]), nil
+			return append(b, bit(v)), nil
 		}
 	case float64:
 		switch kind {
@@ -117,6 +119,7 @@ type container struct {
 	meta   map[string]string
 	sync   [16]byte
 	blocks []byte
+	schema any // parsed from meta by the first add
 }
 
 const magic = "Obj\x01"
@@ -172,15 +175,22 @@ func parseContainer(file []byte) (*container, error) {
 
 // add adds a record, as a block of its own, by the schema of the file.
 func (c *container) add(r record) error {
-	var schema any
-	if err := json.Unmarshal([]byte(c.meta["avro.schema"]), &schema); err != nil {
-		return fmt.Errorf("the schema of an Avro file: %w", err)
+	if c.schema == nil {
+		if err := json.Unmarshal([]byte(c.meta["avro.schema"]), &c.schema); err != nil {
+			return fmt.Errorf("the schema of an Avro file: %w", err)
+		}
 	}
-	data, err := appendValue(nil, schema, r)
+	data, err := appendValue(nil, c.schema, r)
 	if err != nil {
 		return err
 	}
-	if data, err = compressed(c.meta["avro.codec"], data); err != nil {
+	return c.addEncoded(data)
+}
+
+// addEncoded adds a record that is already encoded by the schema of the file.
+func (c *container) addEncoded(data []byte) error {
+	data, err := compressed(c.meta["avro.codec"], data)
+	if err != nil {
 		return err
 	}
 	c.blocks = binary.AppendVarint(c.blocks, 1)
@@ -189,28 +199,24 @@ func (c *container) add(r record) error {
 	return nil
 }
 
-func compressed(codec string, data []byte) ([]byte, error) {
-	var b bytes.Buffer
-	switch codec {
+func compressed(name string, data []byte) (_ []byte, err error) {
+	var codec ocf.Codec
+	switch name {
 	case "", "null":
 		return data, nil
 	case "deflate":
-		w, err := flate.NewWriter(&b, flate.DefaultCompression)
-		if err == nil {
-			_, err = w.Write(data)
-		}
-		if err == nil {
-			err = w.Close()
-		}
-		return b.Bytes(), err
+		codec = ocf.DeflateCodec(flate.DefaultCompression)
+	case "snappy":
+		codec = ocf.SnappyCodec()
 	case "zstandard":
-		w, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
-		if err != nil {
+		if codec, err = ocf.ZstdCodec(nil, nil); err != nil {
 			return nil, err
 		}
-		return w.EncodeAll(data, nil), w.Close()
+	default:
+		return nil, fmt.Errorf("the Avro codec %.50q is not supported: use null, deflate, snappy or zstandard", name)
 	}
-	return nil, fmt.Errorf("its codec %.50q is not known; there are null, deflate and zstandard", codec)
+	data, err = codec.Compress(data)
+	return data, errors.Join(err, codec.Close())
 }
 
 // bytes is the file.

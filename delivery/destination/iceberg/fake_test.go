@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/twmb/avro"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
@@ -240,6 +241,9 @@ func records(t *testing.T, file []byte) (all []record) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := avro.Parse(c.meta["avro.schema"]); err != nil {
+		t.Fatalf("an independent Avro library rejects the schema: %v", err)
+	}
 	var schema any
 	if err := json.Unmarshal([]byte(c.meta["avro.schema"]), &schema); err != nil {
 		t.Fatal(err)
@@ -264,6 +268,12 @@ func (r *reader) number() int64 {
 	return v
 }
 
+func (r *reader) take(n int64) string {
+	text := string(r.rest[:n])
+	r.rest = r.rest[n:]
+	return text
+}
+
 func (r *reader) value(schema any) any {
 	switch s := schema.(type) {
 	case string:
@@ -272,16 +282,31 @@ func (r *reader) value(schema any) any {
 			return nil
 		case "int", "long":
 			return r.number()
+		case "boolean":
+			return r.take(1) == "\x01"
+		case "float":
+			return r.take(4)
+		case "double":
+			return r.take(8)
 		}
-		n := r.number()
-		text := string(r.rest[:n])
-		r.rest = r.rest[n:]
-		return text
+		return r.take(r.number())
 	case []any:
 		return r.value(s[r.number()])
 	}
-	if kind := schema.(map[string]any)["type"]; kind != "record" {
-		return r.value(kind)
+	switch s := schema.(map[string]any); s["type"] {
+	case "record":
+	case "fixed":
+		return r.take(int64(s["size"].(float64)))
+	case "array":
+		all := []any{}
+		for n := r.number(); n > 0; n = r.number() {
+			for range n {
+				all = append(all, r.value(s["items"]))
+			}
+		}
+		return all
+	default:
+		return r.value(s["type"])
 	}
 	out := record{}
 	for _, f := range schema.(map[string]any)["fields"].([]any) {

@@ -12,10 +12,9 @@ import (
 // files finds where the file of an URL is, and what it is called there.
 type files func(url string) (Store, string, error)
 
-// put stores a file under a name that tells its content.
-func (in files) put(ctx context.Context, dir, batch, end string, content []byte) (file, error) {
-	f := file{location: fmt.Sprintf("%s/%s-%.8x%s", dir, batch, sha256.Sum256(content), end), bytes: int64(len(content))}
-	return f, in.write(ctx, f.location, content)
+// fileOf names a file after its content.
+func fileOf(dir, batch, end string, content []byte) file {
+	return file{location: fmt.Sprintf("%s/%s-%.8x%s", dir, batch, sha256.Sum256(content), end), bytes: int64(len(content))}
 }
 
 func (in files) write(ctx context.Context, url string, content []byte) error {

@@ -112,6 +112,7 @@ func New(to *definition.Iceberg, source string, c *Catalog) *Destination {
 func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) (failed []destination.Failure, err error) {
 	all := map[destination.Table]*rows{}
 	var order []*rows
+	var buffered int64 // bytes of records, in all tables
 	for r, err := range b.Records {
 		if err != nil {
 			return nil, err
@@ -133,16 +134,23 @@ func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) (failed
 		}
 		if fault := to.add(&r); fault != nil {
 			failed = append(failed, *fault)
+			continue
 		}
-		if to.err == nil && to.full() {
-			to.err = d.store(ctx, to)
+		// Processors can make a batch much larger than b.Bytes.
+		if buffered += int64(len(r.Data)) + bytesToKeep; buffered > 2*b.Bytes+d.kept {
+			buffered = 0
+			for _, to := range order {
+				if to.err == nil {
+					to.err = d.store(ctx, to)
+				}
+			}
 		}
 	}
 	for _, to := range order {
 		if to.err == nil {
 			to.err = d.append(ctx, to)
 		}
-		to.one, to.split = nil, nil // the next ones need memory, too
+		to.split, to.data = split{}, nil // the next ones need memory, too
 		failed = append(failed, to.failures()...)
 	}
 	return failed, nil

@@ -104,7 +104,7 @@ func TestLargeBatchIsStoredInParts(t *testing.T) {
 	f, c := newFake(t)
 	f.tables["db t"].Properties = map[string]string{"write.parquet.compression-codec": "uncompressed"}
 	var texts []string
-	for i := range 5 { // four of them are a row group
+	for i := range 5 { // two of them fill the buffer
 		texts = append(texts, fmt.Sprintf(`{"n":%d,"text":%q}`, i, strings.Repeat("x", groupBytes/4)))
 	}
 	b := deliverytest.Batch(texts)
@@ -112,7 +112,7 @@ func TestLargeBatchIsStoredInParts(t *testing.T) {
 	if failed, err := toTable(c).Deliver(t.Context(), b); err != nil || len(failed) > 0 {
 		t.Fatal(err, failed)
 	}
-	if got := f.Arrived(t); !slices.Equal(got, texts) || f.commits != 1 || f.tables["db t"].current().Summary["added-data-files"] != "2" {
+	if got := f.Arrived(t); !slices.Equal(got, texts) || f.commits != 1 || f.tables["db t"].current().Summary["added-data-files"] != "3" {
 		t.Errorf("%d rows in %d commits, %v", len(got), f.commits, f.tables["db t"].current().Summary)
 	}
 }

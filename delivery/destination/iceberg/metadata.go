@@ -21,6 +21,8 @@ type metadata struct {
 	Schemas    []json.RawMessage `json:"schemas"`
 	SpecID     int               `json:"default-spec-id"`
 	Specs      []spec            `json:"partition-specs"`
+	OrderID    int               `json:"default-sort-order-id"`
+	Orders     []sortOrder       `json:"sort-orders"`
 	Properties map[string]string `json:"properties"`
 	Current    *int64            `json:"current-snapshot-id"`
 	Snapshots  []snapshot        `json:"snapshots"`
@@ -31,6 +33,26 @@ type metadata struct {
 type spec struct {
 	ID     int               `json:"spec-id"`
 	Fields []json.RawMessage `json:"fields"`
+}
+
+type sortOrder struct {
+	ID     int `json:"order-id"`
+	Fields []struct {
+		Source    int    `json:"source-id"`
+		Transform string `json:"transform"`
+	} `json:"fields"`
+}
+
+// sortedBy reports whether the table's sort order has a column with an order-preserving transform.
+func (m *metadata) sortedBy(column int) bool {
+	for _, order := range m.Orders {
+		for _, f := range order.Fields {
+			if order.ID == m.OrderID && f.Source == column && f.Transform != "void" && !strings.HasPrefix(f.Transform, "bucket") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 type snapshot struct {
@@ -84,6 +106,10 @@ type table struct {
 
 	spec         []json.RawMessage
 	partitioning partitioning
+	measured     []measuredColumn
+
+	entryText   string // the Avro schema of its manifests
+	entrySchema any    // entryText, parsed
 }
 
 // open finds out whether a table is one that can be appended to.
@@ -115,9 +141,16 @@ func open(m *metadata) (*table, error) {
 		if len(columns.Fields) == 0 {
 			return nil, errors.New("the table has no columns")
 		}
-		t.schema, t.columns = s, columns
-		t.partitioning, err = partitioningOf(t.spec, columns)
-		return t, err
+		t.schema, t.columns, t.measured = s, columns, measuredColumns(m, columns)
+		if t.partitioning, err = partitioningOf(t.spec, columns); err != nil {
+			return nil, err
+		}
+		partition, err := json.Marshal(t.partitioning.schema)
+		if err != nil {
+			return nil, err
+		}
+		t.entryText = fmt.Sprintf(manifestSchema, partition)
+		return t, json.Unmarshal([]byte(t.entryText), &t.entrySchema)
 	}
 	return nil, fmt.Errorf("the table has no schema %d", m.SchemaID)
 }

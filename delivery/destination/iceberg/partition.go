@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"regexp"
 	"strconv"
@@ -24,13 +25,15 @@ type partitioning struct {
 type partitionField struct {
 	id   int
 	path []int // to its column: which field of each struct
-	of   func(v any) any
+	// of transforms a value that is not null. It returns errTruncated if the result does not fit typ.
+	of  func(v any) any
+	typ *hive.Type // of the result
 }
 
 // partitioningOf reads a partition spec.
 func partitioningOf(spec []json.RawMessage, columns *hive.Type) (partitioning, error) {
 	var p partitioning
-	schema := []any{}
+	schema, names := []any{}, map[string]bool{}
 	for i, text := range spec {
 		var said struct {
 			Source    int    `json:"source-id"`
@@ -42,18 +45,25 @@ func partitioningOf(spec []json.RawMessage, columns *hive.Type) (partitioning, e
 			return p, fmt.Errorf("the partitions of the table: %w", err)
 		}
 		path, column := find(columns, said.Source)
+		if column == nil && said.Transform == "void" { // a removed partition field whose column was dropped
+			column = &hive.Type{Kind: hive.Int}
+		}
 		if column == nil {
 			return p, fmt.Errorf("the table has partitions by the column %d, which can not be found", said.Source)
 		}
-		of, kind, err := transform(said.Transform, column)
+		of, typ, err := transform(said.Transform, column)
 		if err != nil {
 			return p, fmt.Errorf("the table has partitions by %.50s, which %w", said.Transform, err)
 		}
-		p.fields = append(p.fields, partitionField{said.ID, path, of})
+		p.fields = append(p.fields, partitionField{said.ID, path, of, typ})
 		if !avroName.MatchString(said.Name) { // who reads the file goes by the id
 			said.Name = "p" + strconv.Itoa(i)
 		}
-		schema = append(schema, map[string]any{"name": said.Name, "type": []any{"null", kind}, "default": nil, "field-id": float64(said.ID)})
+		for names[said.Name] {
+			said.Name += "_"
+		}
+		names[said.Name] = true
+		schema = append(schema, map[string]any{"name": said.Name, "type": []any{"null", avroOf(typ, said.ID)}, "default": nil, "field-id": float64(said.ID)})
 	}
 	p.schema = map[string]any{"type": "record", "name": "r102", "fields": schema}
 	return p, nil
@@ -78,15 +88,12 @@ func find(in *hive.Type, id int) ([]int, *hive.Type) {
 func (p *partitioning) values(row []any) (values record, key string, err error) {
 	values = record{}
 	for _, f := range p.fields {
-		var v any = row
-		for _, i := range f.path {
-			fields, _ := v.([]any)
-			if v = nil; fields != nil {
-				v = fields[i]
-			}
-		}
+		v := valueAt(row, f.path)
 		if v != nil {
 			v = f.of(v)
+		}
+		if err, failed := v.(error); failed {
+			return nil, "", err
 		}
 		values[f.id] = v
 	}
@@ -94,29 +101,52 @@ func (p *partitioning) values(row []any) (values record, key string, err error) 
 	return values, string(b), err
 }
 
+// summaryWidth is the width to which strings and binary values are truncated in partition summaries.
+// Every commit copies the manifest list, so a long value must not end up in it.
+const summaryWidth = 256
+
+// summaries returns the field_summary records of a manifest with the given data files. It returns
+// nil if a field has no upper bound, because readers take a missing bound to mean "only nulls".
+func (p *partitioning) summaries(data []file) any {
+	all := []any{}
+	for _, f := range p.fields {
+		var r valueRange
+		for i := range data {
+			r.add(data[i].partition[f.id])
+		}
+		lower, upper := r.bounds(f.typ, summaryWidth)
+		if lower != nil && upper == nil {
+			return nil
+		}
+		all = append(all, record{509: r.nulls > 0, 518: r.nans > 0, 510: lower, 511: upper})
+	}
+	return all
+}
+
 var (
+	errTruncated = errors.New("the truncated value is below the range of the column's type")
 	errTransform = errors.New("is not known here")
 	errColumn    = errors.New("is not for such a column")
 	avroName     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	withNumber   = regexp.MustCompile(`^(bucket|truncate)\[([0-9]{1,10})\]$`)
 )
 
-// transform is what makes the value of a partition of that of a column, and its type in Avro.
-func transform(name string, column *hive.Type) (of func(v any) any, kind any, err error) {
+// transform is what makes the value of a partition of that of a column, and its type.
+func transform(name string, column *hive.Type) (of func(v any) any, result *hive.Type, err error) {
 	if column.Kind >= hive.Array {
 		return nil, nil, errColumn
 	}
 	switch name {
 	case "identity":
-		return identity(column), avroOf(column), nil
+		return func(v any) any { return v }, column, nil
 	case "void":
-		return func(any) any { return nil }, avroOf(column), nil
+		return func(any) any { return nil }, column, nil
 	case "year", "month", "day", "hour":
 		of, err := period(name, column)
 		if name == "day" {
-			return of, map[string]any{"type": "int", "logicalType": "date"}, err
+			return of, &hive.Type{Kind: hive.Date}, err
 		}
-		return of, "int", err
+		return of, &hive.Type{Kind: hive.Int}, err
 	}
 	parts := withNumber.FindStringSubmatch(name)
 	if parts == nil {
@@ -128,14 +158,15 @@ func transform(name string, column *hive.Type) (of func(v any) any, kind any, er
 	}
 	if parts[1] == "bucket" {
 		of, err := bucket(n, column)
-		return of, "int", err
+		return of, &hive.Type{Kind: hive.Int}, err
 	}
 	of, err = truncate(n, column)
-	return of, avroOf(column), err
+	return of, column, err
 }
 
-// avroOf is the type of a column in Avro, as Iceberg has it.
-func avroOf(t *hive.Type) any {
+// avroOf returns the Avro type of a partition field. A schema may define a name only once, and not
+// every reader resolves references, so the name of a decimal type includes the field's ID.
+func avroOf(t *hive.Type, field int) any {
 	switch t.Kind {
 	case hive.Boolean:
 		return "boolean"
@@ -153,7 +184,7 @@ func avroOf(t *hive.Type) any {
 		return map[string]any{"type": "long", "logicalType": "timestamp-micros", "adjust-to-utc": !t.Zoneless}
 	case hive.Decimal:
 		return map[string]any{
-			"type": "fixed", "name": fmt.Sprintf("decimal_%d_%d", t.Precision, t.Scale), "size": float64(decimalBytes(t)),
+			"type": "fixed", "name": fmt.Sprintf("decimal_%d_%d_%d", t.Precision, t.Scale, field), "size": float64(decimalBytes(t)),
 			"logicalType": "decimal", "precision": t.Precision, "scale": t.Scale,
 		}
 	case hive.String:
@@ -162,27 +193,13 @@ func avroOf(t *hive.Type) any {
 	return "int"
 }
 
-func identity(column *hive.Type) func(v any) any {
-	if column.Kind == hive.Decimal {
-		size := decimalBytes(column)
-		return func(v any) any { return twos(v.(*big.Int), size) }
-	}
-	return func(v any) any { return v }
+// decimalLimit returns the smallest unscaled value that is too large for a decimal type.
+func decimalLimit(t *hive.Type) *big.Int {
+	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(t.Precision)), nil)
 }
 
 // decimalBytes is how many bytes any decimal of a type fits in.
-func decimalBytes(t *hive.Type) int {
-	most := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(t.Precision)), nil)
-	return most.BitLen()/8 + 1
-}
-
-// twos has a number in so many bytes, the highest first, as processors have it.
-func twos(v *big.Int, size int) string {
-	if v.Sign() < 0 {
-		v = new(big.Int).Add(v, new(big.Int).Lsh(big.NewInt(1), uint(8*size)))
-	}
-	return string(v.FillBytes(make([]byte, size)))
-}
+func decimalBytes(t *hive.Type) int { return minimalBytes(decimalLimit(t)) }
 
 // period counts years, months, days or hours since 1970.
 func period(name string, column *hive.Type) (func(v any) any, error) {
@@ -227,11 +244,7 @@ func bucket(n int64, column *hive.Type) (func(v any) any, error) {
 				b = append(b, byte(v>>(8*i)))
 			}
 		case *big.Int:
-			least := v
-			if v.Sign() < 0 {
-				least = new(big.Int).Not(v)
-			}
-			b = []byte(twos(v, least.BitLen()/8+1))
+			b = twosComplement(v, minimalBytes(v))
 		case string:
 			b = []byte(v)
 		}
@@ -244,26 +257,28 @@ func bucket(n int64, column *hive.Type) (func(v any) any, error) {
 func truncate(n int64, column *hive.Type) (func(v any) any, error) {
 	switch column.Kind {
 	case hive.Int, hive.BigInt:
-		return func(v any) any { return v.(int64) - (v.(int64)%n+n)%n }, nil
-	case hive.Decimal:
-		size := decimalBytes(column)
+		least := int64(math.MinInt64)
+		if column.Kind == hive.Int {
+			least = math.MinInt32
+		}
 		return func(v any) any {
-			rest := new(big.Int).Mod(v.(*big.Int), big.NewInt(n))
-			return twos(rest.Sub(v.(*big.Int), rest), size)
-		}, nil
-	case hive.Binary:
-		return func(v any) any { return v.(string)[:min(int64(len(v.(string))), n)] }, nil
-	case hive.String:
-		return func(v any) any {
-			left := n
-			for i := range v.(string) {
-				if left == 0 {
-					return v.(string)[:i]
-				}
-				left--
+			rest := (v.(int64)%n + n) % n
+			if v.(int64) < least+rest {
+				return errTruncated
 			}
-			return v
+			return v.(int64) - rest
 		}, nil
+	case hive.Decimal:
+		limit := decimalLimit(column)
+		return func(v any) any {
+			result := new(big.Int).Mod(v.(*big.Int), big.NewInt(n))
+			if result.Sub(v.(*big.Int), result).CmpAbs(limit) >= 0 {
+				return errTruncated
+			}
+			return result
+		}, nil
+	case hive.String, hive.Binary:
+		return func(v any) any { return prefix(column, v.(string), int(n)) }, nil
 	}
 	return nil, errColumn
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -34,14 +35,14 @@ func TestTransforms(t *testing.T) {
 		{"bucket[16]", &hive.Type{Kind: hive.String}, "iceberg", int64(1210000089 % 16)},
 		{"truncate[10]", &hive.Type{Kind: hive.Int}, int64(1), int64(0)},
 		{"truncate[10]", &hive.Type{Kind: hive.BigInt}, int64(-1), int64(-10)},
-		{"truncate[50]", price, big.NewInt(1065), "\x00\x00\x04\x1a"},
-		{"truncate[50]", price, big.NewInt(-1), "\xff\xff\xff\xce"},
+		{"truncate[50]", price, big.NewInt(1065), big.NewInt(1050)},
+		{"truncate[50]", price, big.NewInt(-1), big.NewInt(-50)},
 		{"truncate[3]", &hive.Type{Kind: hive.String}, "iceberg", "ice"},
 		{"truncate[3]", &hive.Type{Kind: hive.String}, "漢字", "漢字"},
 		{"truncate[1]", &hive.Type{Kind: hive.String}, "漢字", "漢"},
 		{"truncate[3]", &hive.Type{Kind: hive.Binary}, "漢字", "漢"},
 		{"identity", &hive.Type{Kind: hive.Float}, 1.5, 1.5},
-		{"identity", price, big.NewInt(-1), "\xff\xff\xff\xff"},
+		{"identity", price, big.NewInt(-1), big.NewInt(-1)},
 		{"void", &hive.Type{Kind: hive.Double}, 1.5, nil},
 		{"year", &hive.Type{Kind: hive.Date}, int64(17486), int64(47)},
 		{"year", &hive.Type{Kind: hive.Date}, int64(-1), int64(-1)},
@@ -59,11 +60,11 @@ func TestTransforms(t *testing.T) {
 			continue
 		}
 		got := of(c.value)
-		if got != c.want {
+		if !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s of %v is %v, want %v", c.transform, c.value, got, c.want)
 		}
 		var schema any // as it is after JSON
-		text, _ := json.Marshal([]any{"null", kind})
+		text, _ := json.Marshal([]any{"null", avroOf(kind, 1000)})
 		if err := json.Unmarshal(text, &schema); err != nil {
 			t.Fatal(err)
 		}

@@ -12,29 +12,30 @@ import (
 const (
 	// mostPartitions are those that the rows of a batch may be in, as in buckets.
 	mostPartitions = 500
-	// atOnce is how many files are stored at a time.
-	atOnce = 8
+	// atOnce is how many files are stored at a time. A file of more than smallFileBytes is stored
+	// before the next one is encoded.
+	atOnce         = 8
+	smallFileBytes = 2 << 20
+	// targetFileBytes is the size at which a file ends, after its current row group.
+	targetFileBytes = 32 << 20
 	// leastKept is what the records of a batch may become by processors before they are stored,
 	// in bytes with those of keeping a record.
 	leastKept   = 16 << 20
 	bytesToKeep = 24
 )
 
-// split has the records of a table by partition until they are stored. They are kept as they
-// came, and read again then: that is smaller than their rows.
+// split holds the records of a table by partition until they are stored. An unpartitioned table has
+// one partition. Records are kept as JSON and parsed again when they are stored, so a batch has only
+// one Parquet writer open, however many tables and partitions it has.
 type split struct {
-	parts       map[string]*part
-	order       []*part // so that files have the same names when a batch comes again
-	bytes, most int64
-	files       int // that were begun
+	parts map[string]*part
+	order []*part // so that files have the same names when a batch comes again
 }
 
 type part struct {
 	values  record
 	records [][]byte
 }
-
-func newSplit(most int64) *split { return &split{parts: map[string]*part{}, most: most} }
 
 var errPartitions = errors.New("there are 500 partitions in the batch before this one")
 
@@ -56,69 +57,59 @@ func (s *split) of(by *partitioning, row []any) (*part, error) {
 	return p, nil
 }
 
-func (s *split) add(to *part, data []byte) {
-	to.records = append(to.records, data)
-	s.bytes += int64(len(data)) + bytesToKeep
-}
-
-func (s *split) full() bool { return s.bytes > s.most }
-
-// full tells whether rows are to be stored before there are more.
-func (w *rows) full() bool {
-	return w.split != nil && w.split.full() || w.one != nil && w.one.full()
-}
-
-// store stores what rows are not in files yet: one file for the table, or for each partition.
+// store writes the buffered records of a table to data files, at least one for each partition.
 func (d *Destination) store(ctx context.Context, w *rows) error {
-	dir := directoryOf(w.table.meta, "write.data.path", "data")
-	if w.split == nil {
-		return d.storeSingle(ctx, w, dir)
-	}
-	stored := make([]file, len(w.split.order))
 	group, storing := errgroup.WithContext(ctx)
 	group.SetLimit(atOnce)
-	for i, p := range w.split.order {
-		if len(p.records) == 0 || storing.Err() != nil {
-			continue
-		}
-		content, err := w.encoded(p.records)
-		if err != nil {
-			return errors.Join(err, group.Wait())
-		}
-		rows, name := int64(len(p.records)), fmt.Sprintf("%s-%d", w.batch, w.split.files)
-		w.split.files++
-		p.records = nil
-		group.Go(func() (err error) {
-			stored[i], err = d.files.put(storing, dir, name, ".parquet", content)
-			stored[i].rows, stored[i].partition = rows, p.values
-			return err
-		})
-	}
-	if err := errors.Join(group.Wait(), ctx.Err()); err != nil {
-		return err
-	}
-	for _, f := range stored {
-		if f.rows > 0 {
+	var err error
+	for _, p := range w.split.order {
+		records := p.records
+		p.records = nil // also after an error: the records are then delivered again
+		for len(records) > 0 && err == nil {
+			var content []byte
+			var metrics *fileMetrics
+			if content, metrics, err = w.encode(storing, records); err != nil {
+				break
+			}
+			records = records[metrics.rows:]
+			f := fileOf(directoryOf(w.table.meta, "write.data.path", "data"), fmt.Sprintf("%s-%d", w.batch, len(w.data)), ".parquet", content)
+			f.partition = p.values
+			if f.entry, err = w.table.entryOf(f, metrics); err != nil {
+				break
+			}
 			w.data = append(w.data, f)
+			if len(content) > smallFileBytes {
+				err = d.files.write(storing, f.location, content)
+			} else {
+				group.Go(func() error { return d.files.write(storing, f.location, content) })
+			}
 		}
 	}
-	w.split.bytes = 0
-	return nil
+	if failed := group.Wait(); failed != nil {
+		return failed // the cause, if err is only the cancellation
+	}
+	return err
 }
 
-// encoded is a file of records that the table takes.
-func (w *rows) encoded(records [][]byte) ([]byte, error) {
+// encode returns a Parquet file of as many of the records as fit in one, and its metrics.
+func (w *rows) encode(ctx context.Context, records [][]byte) ([]byte, *fileMetrics, error) {
 	var content bytes.Buffer
-	f := w.format.Open(&content)
+	f, metrics := w.format.Open(&content), newFileMetrics(w.table.measured)
 	for _, data := range records {
-		all, err := w.reader.Rows(data)
-		if err != nil {
-			return nil, err
+		if err := ctx.Err(); err != nil {
+			return nil, nil, err
 		}
-		if err := f.Write(all[0], len(data)); err != nil {
-			return nil, err
+		row, err := w.parse(data)
+		if err != nil {
+			return nil, nil, err
+		}
+		if err := f.Write(row, len(data)); err != nil {
+			return nil, nil, err
+		}
+		if metrics.add(row); content.Len() >= targetFileBytes {
+			break
 		}
 	}
 	err := f.Close()
-	return content.Bytes(), err
+	return content.Bytes(), metrics, err
 }
