@@ -13,7 +13,7 @@ import (
 type Compatibility string
 
 // The modes: who reads by the new version understands older records (BACKWARD), who reads by an
-// older one new records (FORWARD), or both (FULL). With _ALL every version before counts, else the last.
+// older one new records (FORWARD), or both (FULL). With _ALL every version from the checkpoint on counts, else the last.
 const (
 	AnyVersion Compatibility = "NONE"
 	OneVersion Compatibility = "DISABLED"
@@ -56,7 +56,7 @@ func (c *Catalog) follows(ctx context.Context, of stream.Realm, s *Schema, defin
 		if err := compatible(mode, before, next); err != nil {
 			return stream.Errorf(stream.CodeInvalidArgument, "The definition is not compatible (%s) with version %d: %.2000v", s.Compatibility, i+1, err)
 		}
-		if !all {
+		if !all || i < s.Checkpoint {
 			break
 		}
 	}

@@ -9,6 +9,14 @@ import (
 
 // CreateDatabase makes a database.
 func (c *Catalog) CreateDatabase(ctx context.Context, of stream.Realm, in DatabaseInput) error {
+	return c.CreateTaggedDatabase(ctx, of, in, nil)
+}
+
+// CreateTaggedDatabase creates a database that has tags.
+func (c *Catalog) CreateTaggedDatabase(ctx context.Context, of stream.Realm, in DatabaseInput, tags map[string]string) error {
+	if err := checkTags(tags); err != nil {
+		return err
+	}
 	if in.Name == "" {
 		return stream.Errorf(stream.CodeValidation, "a database needs a name")
 	}
@@ -17,7 +25,21 @@ func (c *Catalog) CreateDatabase(ctx context.Context, of stream.Realm, in Databa
 		if now.Database != nil {
 			return stream.Errorf(stream.CodeInUse, "Database already exists.")
 		}
-		now.Database = &Database{DatabaseInput: in, CreateTime: c.cfg.Now().UnixMilli()}
+		now.Database = &Database{DatabaseInput: in, CreateTime: c.cfg.Now().UnixMilli(), Tags: tags}
+		return nil
+	})
+}
+
+// UpdateDatabase replaces the settings of a database. Its name, tags and tables stay.
+func (c *Catalog) UpdateDatabase(ctx context.Context, of stream.Realm, name string, in DatabaseInput) error {
+	if in.Name = strings.ToLower(in.Name); in.Name != strings.ToLower(name) {
+		return stream.Errorf(stream.CodeInvalidArgument, "Database %.300s cannot be renamed to %.300s: DatabaseInput.Name must equal Name.", name, in.Name)
+	}
+	return c.change(ctx, place(databases, of, name), func(now *content) error {
+		if now.Database == nil {
+			return noDatabase(name)
+		}
+		now.Database.DatabaseInput = in
 		return nil
 	})
 }

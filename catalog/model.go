@@ -8,6 +8,15 @@ type DatabaseInput struct {
 	Description string            `json:",omitempty"`
 	LocationUri string            `json:",omitempty"` //nolint:revive,stylecheck // Glue's name
 	Parameters  map[string]string `json:",omitempty"`
+
+	// CreateTableDefaultPermissions are stored and returned. Only policies decide access.
+	CreateTableDefaultPermissions []PrincipalPermissions `json:",omitempty"`
+}
+
+// PrincipalPermissions are permissions of AWS Lake Formation.
+type PrincipalPermissions struct {
+	Principal   *struct{ DataLakePrincipalIdentifier string } `json:",omitempty"`
+	Permissions []string                                      `json:",omitempty"`
 }
 
 // Database holds tables.
@@ -15,6 +24,7 @@ type Database struct {
 	DatabaseInput
 
 	CreateTime int64
+	Tags       map[string]string `json:",omitempty"`
 }
 
 // Column is one of a table. Its type is one of Hive: bigint, array<string>, struct<a:int>.

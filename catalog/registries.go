@@ -13,6 +13,7 @@ type Registry struct {
 	Description string            `json:",omitempty"`
 	Tags        map[string]string `json:",omitempty"`
 	CreateTime  int64
+	UpdateTime  int64 `json:",omitempty"` // 0 until the first update
 }
 
 // DefaultRegistry is that of schemas for which none is named. It is made with the first.
@@ -35,6 +36,9 @@ func SchemaARN(of stream.Realm, registry, schema string) string {
 func (c *Catalog) CreateRegistry(ctx context.Context, of stream.Realm, r Registry) error {
 	if r.Name == "" {
 		return stream.Errorf(stream.CodeValidation, "a registry needs a name")
+	}
+	if err := checkTags(r.Tags); err != nil {
+		return err
 	}
 	all, err := c.cfg.Store.Documents(ctx, exactly(registries, of)+"/")
 	if err != nil {
@@ -60,9 +64,24 @@ func (c *Catalog) Registry(ctx context.Context, of stream.Realm, name string) (R
 		return Registry{}, err
 	}
 	if found.Registry == nil {
-		return Registry{}, stream.Errorf(stream.CodeNotFound, "Registry is not found. RegistryName: %.300s", name)
+		return Registry{}, noRegistry(name)
 	}
 	return *found.Registry, nil
+}
+
+func noRegistry(name string) error {
+	return stream.Errorf(stream.CodeNotFound, "Registry is not found. RegistryName: %.300s", name)
+}
+
+// UpdateRegistry replaces the description of a registry.
+func (c *Catalog) UpdateRegistry(ctx context.Context, of stream.Realm, name, description string) error {
+	return c.change(ctx, exactly(registries, of, name), func(now *content) error {
+		if now.Registry == nil {
+			return noRegistry(name)
+		}
+		now.Registry.Description, now.Registry.UpdateTime = description, c.cfg.Now().UnixMilli()
+		return nil
+	})
 }
 
 // Registries are all of a realm, by name.

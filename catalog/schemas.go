@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -24,6 +25,8 @@ type Schema struct {
 	CreateTime    int64
 	UpdateTime    int64
 	Versions      []SchemaVersion // from number 1 on
+	// Checkpoint is the oldest version that the _ALL modes compare a new version with; 0 means 1.
+	Checkpoint int `json:",omitempty"`
 }
 
 // SchemaVersion is a version of a schema.
@@ -61,6 +64,9 @@ func (c *Catalog) CreateSchema(ctx context.Context, of stream.Realm, s Schema, d
 	case !s.Compatibility.known():
 		return s, stream.Errorf(stream.CodeInvalidArgument, "Compatibility %.20s is not known.", s.Compatibility)
 	}
+	if err := checkTags(s.Tags); err != nil {
+		return s, err
+	}
 	if definition != "" {
 		if _, err := parse(s.Format, definition); err != nil {
 			return s, err
@@ -91,6 +97,40 @@ func (c *Catalog) CreateSchema(ctx context.Context, of stream.Realm, s Schema, d
 		return s, err
 	}
 	return c.Schema(ctx, of, s.Registry, s.Name)
+}
+
+// SchemaUpdate is a change of a schema's settings. A field with its zero value changes nothing.
+type SchemaUpdate struct {
+	Description   *string
+	Compatibility Compatibility
+	Checkpoint    *int // the number of a version, or LatestVersion
+}
+
+// UpdateSchema changes the settings of a schema. A new mode of compatibility applies to later
+// versions only.
+func (c *Catalog) UpdateSchema(ctx context.Context, of stream.Realm, registry, name string, u SchemaUpdate) error {
+	if u.Compatibility != "" && !u.Compatibility.known() {
+		return stream.Errorf(stream.CodeInvalidArgument, "Compatibility %.20s is not known.", u.Compatibility)
+	}
+	return c.change(ctx, exactly(schemas, of, registry, name), func(now *content) error {
+		s := now.Schema
+		switch {
+		case s == nil:
+			return noSchema(of, registry, name)
+		case u.Checkpoint == nil:
+		case *u.Checkpoint == LatestVersion:
+			s.Checkpoint = len(s.Versions)
+		case *u.Checkpoint < 1 || *u.Checkpoint > len(s.Versions):
+			return noVersion("SchemaArn: " + SchemaARN(of, registry, name))
+		default:
+			s.Checkpoint = *u.Checkpoint
+		}
+		if u.Description != nil {
+			s.Description = *u.Description
+		}
+		s.Compatibility, s.UpdateTime = cmp.Or(u.Compatibility, s.Compatibility), c.cfg.Now().UnixMilli()
+		return nil
+	})
 }
 
 func (c *Catalog) makeDefault(ctx context.Context, of stream.Realm) error {

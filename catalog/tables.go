@@ -24,7 +24,8 @@ const (
 type history struct {
 	ID         string // tells tables apart that had the same name
 	CreateTime int64
-	Versions   []edition // the latest is the last
+	Versions   []edition        // the latest is the last
+	Indexes    []PartitionIndex `json:",omitempty"`
 }
 
 type edition struct {
@@ -79,7 +80,15 @@ func checkTable(in *TableInput) error {
 
 // CreateTable makes a table in a database that is there.
 func (c *Catalog) CreateTable(ctx context.Context, of stream.Realm, database string, in TableInput) error {
+	return c.CreateIndexedTable(ctx, of, database, in, nil)
+}
+
+// CreateIndexedTable creates a table that has partition indexes.
+func (c *Catalog) CreateIndexedTable(ctx context.Context, of stream.Realm, database string, in TableInput, indexes []PartitionIndex) error {
 	if err := checkTable(&in); err != nil {
+		return err
+	}
+	if err := checkIndexes(indexes, in.PartitionKeys); err != nil {
 		return err
 	}
 	if _, err := c.Database(ctx, of, database); err != nil {
@@ -90,7 +99,7 @@ func (c *Catalog) CreateTable(ctx context.Context, of stream.Realm, database str
 			return stream.Errorf(stream.CodeInUse, "Table already exists.")
 		}
 		ms := c.cfg.Now().UnixMilli()
-		now.Table = &history{ID: c.cfg.NewID(), CreateTime: ms, Versions: []edition{{UpdateTime: ms, TableInput: in}}}
+		now.Table = &history{ID: c.cfg.NewID(), CreateTime: ms, Versions: []edition{{UpdateTime: ms, TableInput: in}}, Indexes: indexes}
 		return nil
 	})
 }
@@ -120,6 +129,9 @@ func (c *Catalog) UpdateTable(ctx context.Context, of stream.Realm, database str
 			if err := c.unpartitioned(ctx, of, database, in.Name, t.ID); err != nil {
 				return err
 			}
+		}
+		if err := checkIndexes(t.Indexes, in.PartitionKeys); err != nil {
+			return err
 		}
 		next := edition{Number: last.Number + 1, UpdateTime: c.cfg.Now().UnixMilli(), TableInput: in}
 		if how.Forget {

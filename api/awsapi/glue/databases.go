@@ -8,18 +8,32 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 )
 
+var databaseInput = input("DatabaseInput",
+	required("Name", name, "of the database; it is kept in lower case"),
+	optional("Description", text, "for people"),
+	optional("LocationUri", &shape.Shape{Kind: shape.String, Name: "URI", Bounds: shape.Between(1, 1024)}, "kept and told"),
+	optional("Parameters", parameters, "kept and told"),
+	optional("CreateTableDefaultPermissions", list("PrincipalPermissionsList", input("PrincipalPermissions",
+		optional("Principal", input("DataLakePrincipal", optional("DataLakePrincipalIdentifier", name, "its name or ARN")), "a principal"),
+		optional("Permissions", list("PermissionList", name, 100), "its permissions"),
+	), 100), "stored and returned; only policies decide access"),
+	missing("TargetDatabase", shape.Structure), missing("FederatedDatabase", shape.Structure),
+)
+
+// describeDatabase returns a database as responses have it: with its catalog and without its tags.
+func describeDatabase(r *awsapi.Request, d *catalog.Database) any {
+	return struct {
+		catalog.DatabaseInput
+		CreateTime int64
+		CatalogID  string `json:"CatalogId"`
+	}{d.DatabaseInput, d.CreateTime, r.Caller.Account}
+}
+
 func (s service) createDatabase() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateDatabase", Doc: "Makes a database, which holds tables.",
 		Input: input("CreateDatabaseRequest",
-			required("DatabaseInput", input("DatabaseInput",
-				required("Name", name, "of the database; it is kept in lower case"),
-				optional("Description", text, "for people"),
-				optional("LocationUri", &shape.Shape{Kind: shape.String, Name: "URI", Bounds: shape.Between(1, 1024)}, "kept and told"),
-				optional("Parameters", parameters, "kept and told"),
-				missing("TargetDatabase", shape.Structure), missing("FederatedDatabase", shape.Structure),
-			), "the database"),
-			missing("Tags", shape.Map),
+			required("DatabaseInput", databaseInput, "the database"), optional("Tags", tagMap, "tags of the database"),
 		),
 		Errors: []string{codeAlreadyExists, codeNumberLimitExceeded},
 		Resource: func(r *awsapi.Request) (string, error) {
@@ -30,9 +44,27 @@ func (s service) createDatabase() awsapi.Operation {
 			if err := take(r, "DatabaseInput", &in); err != nil {
 				return nil, err
 			}
-			return nothing(s.catalog.CreateDatabase(ctx, r.Caller.Realm, in))
+			var tags map[string]string
+			if err := takeTags(r, &tags); err != nil {
+				return nil, err
+			}
+			return nothing(s.catalog.CreateTaggedDatabase(ctx, r.Caller.Realm, in, tags))
 		},
-		Notes: []string{"CreateTableDefaultPermissions is ignored: access is what policies say."},
+	}
+}
+
+func (s service) updateDatabase() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "UpdateDatabase", Doc: "Replaces the settings of a database. Its tags and tables stay.",
+		Input:  input("UpdateDatabaseRequest", required("Name", name, "the database"), required("DatabaseInput", databaseInput, "all its settings; the name cannot change")),
+		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded}, Resource: databaseARN("Name"),
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			var in catalog.DatabaseInput
+			if err := take(r, "DatabaseInput", &in); err != nil {
+				return nil, err
+			}
+			return nothing(s.catalog.UpdateDatabase(ctx, r.Caller.Realm, r.Text("Name"), in))
+		},
 	}
 }
 
@@ -46,7 +78,7 @@ func (s service) getDatabase() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return reply(map[string]any{"Database": d})
+			return reply(map[string]any{"Database": describeDatabase(r, &d)})
 		},
 	}
 }
@@ -62,11 +94,7 @@ func (s service) getDatabases() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			page, next, err := paged(r, all, most, func(d *catalog.Database) string { return d.Name }, after)
-			if err != nil {
-				return nil, err
-			}
-			return answerPage("DatabaseList", page, next)
+			return listed(r, "DatabaseList", all, most, func(d *catalog.Database) string { return d.Name }, describeDatabase)
 		},
 	}
 }

@@ -63,7 +63,9 @@ type client struct {
 }
 
 func serviceOn(s *shelf) awsapi.Service {
-	return Service(catalog.New(catalog.Config{Store: s, Now: func() time.Time { return time.UnixMilli(1500) }, NewID: func() string { return "id" }}))
+	id := "i"
+	newID := func() string { id += "d"; return id }
+	return Service(catalog.New(catalog.Config{Store: s, Now: func() time.Time { return time.UnixMilli(1500) }, NewID: newID}))
 }
 
 func newClient(t *testing.T) *client {
@@ -134,7 +136,7 @@ func TestTable(t *testing.T) {
 	c.do("CreateDatabase", `{"DatabaseInput": {"Name": "web"}}`)
 	c.refused("CreateDatabase", `{"DatabaseInput": {"Name": "web"}}`, "AlreadyExistsException", "")
 	c.do("CreateTable", `{"CatalogId": "000000000000", "DatabaseName": "web", `+input1+`}`)
-	want := `{"Table":{"CreateTime":1.5,"DatabaseName":"web","LastAccessTime":12,"Name":"clicks","Parameters":{"classification":"parquet"},` +
+	want := `{"Table":{"CatalogId":"000000000000","CreateTime":1.5,"DatabaseName":"web","LastAccessTime":12,"Name":"clicks","Parameters":{"classification":"parquet"},` +
 		`"PartitionKeys":[{"Name":"year","Type":"int"},{"Name":"month","Type":"string"}],"Retention":0,` +
 		`"StorageDescriptor":{"Columns":[{"Comment":"of the user","Name":"id","Type":"bigint"}],"Compressed":false,"Location":"s3://lake/","NumberOfBuckets":0,` +
 		`"SerdeInfo":{"SerializationLibrary":"parquet"},"SortColumns":[{"Column":"id","SortOrder":1}],"StoredAsSubDirectories":false},` +
@@ -234,7 +236,6 @@ func TestNotAvailable(t *testing.T) {
 		`"TableInput": {"Name": "a", "TargetTable": {}}`:                                                         "TableInput.TargetTable",
 		`"TableInput": {"Name": "a", "StorageDescriptor": {"SchemaReference": {"SchemaId": {}}}}`:                "StorageDescriptor.SchemaReference",
 		`"TableInput": {"Name": "a", "PartitionKeys": [{"Name": "b", "Parameters": {"c": "d"}}]}`:                "Column.Parameters",
-		`"TableInput": {"Name": "a"}, "PartitionIndexes": [{"Keys": ["a"], "IndexName": "i"}]`:                   "CreateTableRequest.PartitionIndexes",
 		`"TableInput": {"Name": "a"}, "OpenTableFormatInput": {"IcebergInput": {"MetadataOperation": "CREATE"}}`: "CreateTableRequest.OpenTableFormatInput",
 	} {
 		c.refused("CreateTable", `{"DatabaseName": "web", `+rest+`}`, "InvalidInputException", words+" is not available")
@@ -315,10 +316,10 @@ func TestLists(t *testing.T) {
 		c.do("CreateDatabase", `{"DatabaseInput": {"Name": "`+name+`"}}`)
 		c.do("CreateTable", `{"DatabaseName": "a", "TableInput": {"Name": "t_`+name+`"}}`)
 	}
-	if got := c.do("GetDatabases", `{"MaxResults": 2}`); !strings.HasPrefix(got, `{"DatabaseList":[{"CreateTime":1.5,"Name":"a"},{"CreateTime":1.5,"Name":"b"}],"NextToken":"Yg"`) {
+	if got := c.do("GetDatabases", `{"MaxResults": 2}`); !strings.HasPrefix(got, `{"DatabaseList":[{"CatalogId":"000000000000","CreateTime":1.5,"Name":"a"},{"CatalogId":"000000000000","CreateTime":1.5,"Name":"b"}],"NextToken":"Yg"`) {
 		t.Errorf("databases %s", got)
 	}
-	if got := c.do("GetDatabases", `{"NextToken": "Yg"}`); got != `{"DatabaseList":[{"CreateTime":1.5,"Name":"c"}]}` {
+	if got := c.do("GetDatabases", `{"NextToken": "Yg"}`); got != `{"DatabaseList":[{"CatalogId":"000000000000","CreateTime":1.5,"Name":"c"}]}` {
 		t.Errorf("the rest %s", got)
 	}
 	for expression, want := range map[string]int{"t_[ab]|b": 2, "t_*": 3, "*_*": 3, "*b": 1, "t_.*": 3, "t": 0, "(t|_)*c": 1} {

@@ -47,10 +47,9 @@ func (s service) createRegistry() awsapi.Operation {
 }
 
 func describeRegistry(r *awsapi.Request, one *catalog.Registry) map[string]any {
-	at := timeOf(one.CreateTime)
 	return map[string]any{
 		"RegistryName": one.Name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, one.Name), "Description": said(one.Description), "Status": available,
-		"CreatedTime": at, "UpdatedTime": at,
+		"CreatedTime": timeOf(one.CreateTime), "UpdatedTime": timeOf(max(one.CreateTime, one.UpdateTime)),
 	}
 }
 
@@ -69,6 +68,24 @@ func (s service) getRegistry() awsapi.Operation {
 				return nil, err
 			}
 			return reply(describeRegistry(r, &found))
+		},
+	}
+}
+
+func (s service) updateRegistry() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "UpdateRegistry", Doc: "Replaces the description of a registry.",
+		Input:  input("UpdateRegistryInput", required("RegistryId", registryID, "the registry"), required("Description", text, "the new description")),
+		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
+			if err == nil {
+				err = s.catalog.UpdateRegistry(ctx, r.Caller.Realm, name, r.Text("Description"))
+			}
+			if err != nil {
+				return nil, err
+			}
+			return reply(map[string]any{"RegistryName": name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, name)})
 		},
 	}
 }
@@ -107,7 +124,7 @@ func (s service) deleteRegistry() awsapi.Operation {
 }
 
 // listed answers with a page of what there is, which is in the order of its keys.
-func listed[T any](r *awsapi.Request, member string, all []T, most int64, key func(*T) string, describe func(*awsapi.Request, *T) map[string]any) (shape.Reply, error) {
+func listed[T, D any](r *awsapi.Request, member string, all []T, most int64, key func(*T) string, describe func(*awsapi.Request, *T) D) (shape.Reply, error) {
 	page, next, err := paged(r, all, most, key, after)
 	if err != nil {
 		return nil, err

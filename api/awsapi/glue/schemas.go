@@ -73,7 +73,7 @@ func describeSchema(r *awsapi.Request, one *catalog.Schema) map[string]any {
 	answer := summary(r, one)
 	answer["RegistryArn"] = catalog.RegistryARN(r.Caller.Realm, one.Registry)
 	answer["DataFormat"], answer["Compatibility"] = one.Format, one.Compatibility
-	answer["SchemaCheckpoint"], answer["NextSchemaVersion"] = 1, len(one.Versions)+1
+	answer["SchemaCheckpoint"], answer["NextSchemaVersion"] = max(one.Checkpoint, 1), len(one.Versions)+1
 	if len(one.Versions) > 0 {
 		answer["LatestSchemaVersion"] = len(one.Versions)
 	}
@@ -102,6 +102,39 @@ func (s service) getSchema() awsapi.Operation {
 				return nil, err
 			}
 			return reply(describeSchema(r, &found))
+		},
+	}
+}
+
+func (s service) updateSchema() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "UpdateSchema", Doc: "Changes the description, the compatibility or the checkpoint of a schema.",
+		Input: input("UpdateSchemaInput", required("SchemaId", schemaID, "the schema"),
+			optional("SchemaVersionNumber", versionNumber, "the new checkpoint: the oldest version that the _ALL modes compare a new version with"),
+			optional("Compatibility", mode, "for later versions; existing versions are not checked"),
+			optional("Description", text, "the new description"),
+		),
+		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			if err != nil {
+				return nil, err
+			}
+			u := catalog.SchemaUpdate{Compatibility: catalog.Compatibility(r.Text("Compatibility"))}
+			if description := r.Text("Description"); r.Has("Description") {
+				u.Description = &description
+			}
+			if r.Has("SchemaVersionNumber") {
+				number, err := numberOf(r)
+				if err != nil {
+					return nil, err
+				}
+				u.Checkpoint = &number
+			}
+			if err := s.catalog.UpdateSchema(ctx, r.Caller.Realm, registry, name, u); err != nil {
+				return nil, err
+			}
+			return reply(map[string]any{"RegistryName": registry, "SchemaName": name, "SchemaArn": catalog.SchemaARN(r.Caller.Realm, registry, name)})
 		},
 	}
 }

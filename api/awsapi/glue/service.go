@@ -41,18 +41,19 @@ func Service(c *catalog.Catalog) awsapi.Service {
 	all := awsapi.Service{
 		Target: "AWSGlue", Namespace: "com.amazonaws.glue.webapi",
 		Operations: []awsapi.Operation{
-			s.createDatabase(), s.getDatabase(), s.getDatabases(), s.deleteDatabase(),
+			s.createDatabase(), s.updateDatabase(), s.getDatabase(), s.getDatabases(), s.deleteDatabase(),
 			s.createTable(), s.updateTable(), s.getTable(), s.getTables(), s.getTableVersions(), s.deleteTable(),
-			s.createPartition(), s.batchCreatePartition(), s.getPartitions(), s.deletePartition(), s.batchDeletePartition(),
+			s.createPartition(), s.batchCreatePartition(), s.getPartitions(), s.deletePartition(), s.batchDeletePartition(), s.getPartitionIndexes(),
 		},
 	}
 	for i := range all.Operations {
 		ofCatalog(&all.Operations[i])
 	}
 	all.Operations = append(all.Operations,
-		s.createRegistry(), s.getRegistry(), s.listRegistries(), s.deleteRegistry(),
-		s.createSchema(), s.getSchema(), s.listSchemas(), s.deleteSchema(),
+		s.createRegistry(), s.updateRegistry(), s.getRegistry(), s.listRegistries(), s.deleteRegistry(),
+		s.createSchema(), s.updateSchema(), s.getSchema(), s.listSchemas(), s.deleteSchema(),
 		s.registerVersion(), s.getVersion(), s.getByDefinition(), s.listVersions(), s.checkSchema(),
+		s.getTags(), s.tagResource(), s.untagResource(),
 	)
 	for i := range all.Operations {
 		finish(&all.Operations[i])
@@ -65,7 +66,7 @@ type service struct{ catalog *catalog.Catalog }
 // ofCatalog gives an operation what those of the Data Catalog have: a catalogue that is the
 // caller's own.
 func ofCatalog(op *awsapi.Operation) {
-	op.Input.Members = append([]shape.Member{optional("CatalogId", catalogID, "the caller's account, and no other")}, op.Input.Members...)
+	op.Input.Members = append([]shape.Member{optional("CatalogId", catalogID, "the caller's account, or empty")}, op.Input.Members...)
 	handle := op.Handle
 	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 		if id := r.Text("CatalogId"); id != "" && id != r.Caller.Account {

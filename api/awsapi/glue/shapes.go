@@ -16,7 +16,9 @@ var (
 	name      = &shape.Shape{Kind: shape.String, Name: "NameString", Bounds: shape.Between(1, 255), Pattern: line}
 	comment   = &shape.Shape{Kind: shape.String, Name: "CommentString", Bounds: shape.Between(0, 255), Pattern: line}
 	hiveType  = &shape.Shape{Kind: shape.String, Name: "ColumnTypeString", Bounds: shape.Between(0, 131_072), Pattern: line}
-	catalogID = &shape.Shape{Kind: shape.String, Name: "CatalogIdString", Bounds: shape.Between(1, 255), Pattern: line}
+	catalogID = &shape.Shape{Kind: shape.String, Name: "CatalogIdString", Bounds: shape.Between(0, 255), Pattern: line} // Terraform sends "" if it knows no account
+	format    = &shape.Shape{Kind: shape.String, Name: "FormatString", Bounds: shape.Between(0, 255), Pattern: line}
+	tableType = &shape.Shape{Kind: shape.String, Name: "TableTypeString", Bounds: shape.Between(0, 255), Pattern: line}
 	text      = &shape.Shape{Kind: shape.String, Name: "DescriptionString", Bounds: shape.Between(0, 2048)}
 	location  = &shape.Shape{Kind: shape.String, Name: "LocationString", Bounds: shape.Between(0, 2056), Pattern: line}
 	viewText  = &shape.Shape{Kind: shape.String, Name: "ViewTextString", Bounds: shape.Between(0, 409_600)}
@@ -43,8 +45,8 @@ var (
 		optional("Columns", columns, "without the partition keys"),
 		optional("Location", location, "where the files are"),
 		optional("AdditionalLocations", list("LocationStringList", location, 999), "where others are"),
-		optional("InputFormat", name, "a class of Hadoop"),
-		optional("OutputFormat", name, "a class of Hadoop"),
+		optional("InputFormat", format, "a class of Hadoop"),
+		optional("OutputFormat", format, "a class of Hadoop"),
 		optional("Compressed", boolean, "kept and told"),
 		optional("NumberOfBuckets", integer, "kept and told"),
 		optional("SerdeInfo", input("SerDeInfo",
@@ -77,7 +79,7 @@ var (
 		optional("PartitionKeys", columns, "columns whose values are in the names of files"),
 		optional("ViewOriginalText", viewText, "kept and told"),
 		optional("ViewExpandedText", viewText, "kept and told"),
-		optional("TableType", name, "such as EXTERNAL_TABLE"),
+		optional("TableType", tableType, "such as EXTERNAL_TABLE"),
 		optional("Parameters", parameters, "kept and told"),
 		missing("TargetTable", shape.Structure), missing("ViewDefinition", shape.Structure),
 	)
@@ -111,14 +113,11 @@ func optional(name string, s *shape.Shape, doc string) shape.Member {
 }
 
 // missing is a member that asks for something that is not there. A request that has it is
-// refused, unless it is an empty map or list.
+// refused, unless it is an empty map.
 func missing(name string, kind shape.Kind) shape.Member {
 	s := &shape.Shape{Kind: kind, Name: unavailable}
-	switch kind {
-	case shape.Map:
+	if kind == shape.Map {
 		s.Key, s.Element, s.Bounds = token, token, shape.Between(0, 50)
-	case shape.List:
-		s.Element, s.Bounds = input(unavailable), shape.Between(0, 3)
 	}
 	return optional(name, s, "not available: a request with it is refused")
 }

@@ -25,18 +25,30 @@ func tableARN(member string) func(*awsapi.Request) (string, error) {
 	return func(r *awsapi.Request) (string, error) { return about(r, r.Text(member)) }
 }
 
+// describeTable returns a table as responses have it: with its catalog.
+func describeTable(r *awsapi.Request, t *catalog.Table) any {
+	return struct {
+		*catalog.Table
+		CatalogID string `json:"CatalogId"`
+	}{t, r.Caller.Account}
+}
+
 func (s service) createTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateTable", Doc: "Makes a table.",
 		Input: input("CreateTableRequest", database, required("TableInput", tableInput, "the table; its name is kept in lower case"),
-			missing("PartitionIndexes", shape.List), missing("OpenTableFormatInput", shape.Structure)),
+			optional("PartitionIndexes", partitionIndexes, "stored and returned by GetPartitionIndexes"), missing("OpenTableFormatInput", shape.Structure)),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded}, Resource: inputARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in catalog.TableInput
 			if err := take(r, "TableInput", &in); err != nil {
 				return nil, err
 			}
-			return nothing(s.catalog.CreateTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in))
+			var indexes []catalog.PartitionIndex
+			if err := take(r, "PartitionIndexes", &indexes); err != nil {
+				return nil, err
+			}
+			return nothing(s.catalog.CreateIndexedTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, indexes))
 		},
 		Notes: []string{"A table has up to 999 columns, and about 300 KiB with the versions before."},
 	}
@@ -73,7 +85,7 @@ func (s service) getTable() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return reply(map[string]any{"Table": t})
+			return reply(map[string]any{"Table": describeTable(r, &t)})
 		},
 	}
 }
@@ -112,11 +124,7 @@ func (s service) getTables() awsapi.Operation {
 				}
 				all = slices.DeleteFunc(all, func(t catalog.Table) bool { return !fits.MatchString(t.Name) })
 			}
-			page, next, err := paged(r, all, most, func(t *catalog.Table) string { return t.Name }, after)
-			if err != nil {
-				return nil, err
-			}
-			return answerPage("TableList", page, next)
+			return listed(r, "TableList", all, most, func(t *catalog.Table) string { return t.Name }, describeTable)
 		},
 	}
 }
@@ -143,7 +151,7 @@ func (s service) getTableVersions() awsapi.Operation {
 			}
 			versions := make([]any, len(page))
 			for i := range page {
-				versions[i] = map[string]any{"Table": page[i], "VersionId": page[i].VersionId}
+				versions[i] = map[string]any{"Table": describeTable(r, &page[i]), "VersionId": page[i].VersionId}
 			}
 			return answerPage("TableVersions", versions, next)
 		},

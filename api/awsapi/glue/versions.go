@@ -48,11 +48,20 @@ func (s service) version(ctx context.Context, r *awsapi.Request) (catalog.Defini
 	if err != nil {
 		return catalog.Definition{}, err
 	}
+	number, err := numberOf(r)
+	if err != nil {
+		return catalog.Definition{}, err
+	}
+	return s.catalog.DefinitionOf(ctx, r.Caller.Realm, registry, name, number)
+}
+
+// numberOf returns the version that a request's SchemaVersionNumber names.
+func numberOf(r *awsapi.Request) (int, error) {
 	which := r.Inner("SchemaVersionNumber")
 	if which.Has("VersionNumber") == which.Bool("LatestVersion") {
-		return catalog.Definition{}, invalidInput("SchemaVersionNumber must have either VersionNumber or LatestVersion.")
+		return 0, invalidInput("SchemaVersionNumber must have either VersionNumber or LatestVersion.")
 	}
-	return s.catalog.DefinitionOf(ctx, r.Caller.Realm, registry, name, int(which.Int("VersionNumber", catalog.LatestVersion)))
+	return int(which.Int("VersionNumber", catalog.LatestVersion)), nil
 }
 
 func (s service) getVersion() awsapi.Operation {

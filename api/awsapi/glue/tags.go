@@ -1,0 +1,97 @@
+package glue
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/catalog"
+)
+
+var (
+	resourceMember = required("ResourceArn", glueARN, "a database, a registry or a schema; an empty account means the caller's")
+
+	// Terraform builds a database's ARN itself, without an account if it has skip_requesting_account_id.
+	taggablePattern = regexp.MustCompile(`^arn:[a-z-]+:glue:([a-z0-9-]+):(\d{12})?:(?:database/(.+)|registry/([^/]+)|schema/([^/]+)/([^/]+))$`)
+)
+
+// resourceOf returns the resource that a request's ResourceArn names.
+func resourceOf(r *awsapi.Request) (catalog.Resource, error) {
+	arn := r.Text("ResourceArn")
+	parts := taggablePattern.FindStringSubmatch(arn)
+	if parts == nil {
+		return catalog.Resource{}, invalidInput("ResourceArn must name a database, a registry or a schema: " + arn)
+	}
+	if region, account := parts[1], parts[2]; region != r.Caller.Region || account != "" && account != r.Caller.Account {
+		return catalog.Resource{}, &awsapi.Error{Code: codeEntityNotFound, Message: "ResourceArn is in another account or region than the caller: " + arn}
+	}
+	return catalog.Resource{Database: parts[3], Registry: parts[4] + parts[5], Schema: parts[6]}, nil
+}
+
+// resourceARN returns the canonical ARN, so that no other spelling escapes a policy that denies it.
+func resourceARN(r *awsapi.Request) (string, error) {
+	resource, err := resourceOf(r)
+	return resource.ARN(r.Caller.Realm), err
+}
+
+func (s service) getTags() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "GetTags", Doc: "Returns the tags of a database, a registry or a schema.",
+		Input:  input("GetTagsRequest", resourceMember),
+		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			resource, err := resourceOf(r)
+			if err != nil {
+				return nil, err
+			}
+			tags, err := s.catalog.Tags(ctx, r.Caller.Realm, resource)
+			if err != nil {
+				return nil, err
+			}
+			if tags == nil {
+				tags = map[string]string{}
+			}
+			return reply(map[string]any{"Tags": tags})
+		},
+	}
+}
+
+func (s service) tagResource() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "TagResource", Doc: "Adds tags to a resource, or replaces their values.",
+		Input:  input("TagResourceRequest", resourceMember, required("TagsToAdd", tagMap, "the tags")),
+		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			var set map[string]string
+			if err := take(r, "TagsToAdd", &set); err != nil {
+				return nil, err
+			}
+			return s.changeTags(ctx, r, set, nil)
+		},
+		Notes: []string{"A resource has up to 50 tags. Keys and values must not contain control characters."},
+	}
+}
+
+func (s service) untagResource() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "UntagResource", Doc: "Removes tags from a resource.",
+		Input:  input("UntagResourceRequest", resourceMember, required("TagsToRemove", list("TagKeysList", tagMap.Key, 50), "their keys; unknown keys are ignored")),
+		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			var remove []string
+			if err := take(r, "TagsToRemove", &remove); err != nil {
+				return nil, err
+			}
+			return s.changeTags(ctx, r, nil, remove)
+		},
+	}
+}
+
+func (s service) changeTags(ctx context.Context, r *awsapi.Request, set map[string]string, remove []string) (shape.Reply, error) {
+	resource, err := resourceOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return nothing(s.catalog.Tag(ctx, r.Caller.Realm, resource, set, remove))
+}
