@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/md5"
 	"errors"
-	"slices"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -88,8 +87,13 @@ func Join(records []client.Record) []byte {
 // Amazon and Runnel put into one. Each takes memory, though it may have only two bytes.
 const mostPacked = 1 << 20
 
-// Split takes a container apart. What is none, or damaged, is not one: ok is false, and the
-// data is a record's own. The records' data aliases it.
+// maxKeyBytes is the size of the longest partition key, 256 characters. A container stores a key
+// once, but readers repeat it for each record.
+const maxKeyBytes = 256 * utf8.UTFMax
+
+// Split returns the records of a container; their data aliases it. ok is false if data is not a
+// container, is corrupt, has more than 1,048,576 records or keys, or has a key of more than
+// 1,024 bytes. The caller then treats data as one ordinary record.
 func Split(data []byte) (records []stream.Record, ok bool) {
 	if len(data) < ContainerOverhead || !bytes.HasPrefix(data, magic) {
 		return nil, false
@@ -98,38 +102,60 @@ func Split(data []byte) (records []stream.Record, ok bool) {
 	if own := md5.Sum(message); !bytes.Equal(own[:], sum) {
 		return nil, false
 	}
-	var keys []string
-	var inner [][]byte
+	keyCount, recordCount, ok := measure(message)
+	if !ok {
+		return nil, false
+	}
+	keys := make([]string, 0, keyCount)
+	_ = fields(message, func(num protowire.Number, _ uint64, b []byte) { // measure has checked it
+		if num == keyTable {
+			keys = append(keys, string(b))
+		}
+	})
+	records = make([]stream.Record, 0, recordCount)
+	_ = fields(message, func(num protowire.Number, _ uint64, b []byte) {
+		if num == recordList && ok {
+			var r stream.Record
+			r, ok = decodeRecord(b, keys)
+			records = append(records, r)
+		}
+	})
+	if !ok {
+		return nil, false
+	}
+	return records, true
+}
+
+// measure counts the keys and records of a message, and checks the limits before anything is allocated.
+func measure(message []byte) (keys, records int, ok bool) {
+	ok = true
 	err := fields(message, func(num protowire.Number, _ uint64, b []byte) {
 		switch num {
 		case keyTable:
-			keys = append(keys, string(b))
+			keys++
+			ok = ok && len(b) <= maxKeyBytes && utf8.Valid(b)
 		case recordList:
-			if len(inner) <= mostPacked {
-				inner = append(inner, b)
-			}
+			records++
 		}
 	})
-	if err != nil || len(inner) == 0 || len(inner) > mostPacked || slices.ContainsFunc(keys, func(k string) bool { return !utf8.ValidString(k) }) {
-		return nil, false
-	}
-	records = make([]stream.Record, len(inner))
-	for i, b := range inner {
-		place := uint64(0)
-		err := fields(b, func(num protowire.Number, v uint64, b []byte) {
-			switch num {
-			case keyIndex:
-				place = v
-			case recordData:
-				records[i].Data = b
-			}
-		})
-		if err != nil || place >= uint64(len(keys)) {
-			return nil, false
+	return keys, records, ok && err == nil && records > 0 && max(keys, records) <= mostPacked
+}
+
+func decodeRecord(message []byte, keys []string) (r stream.Record, ok bool) {
+	place := uint64(0)
+	err := fields(message, func(num protowire.Number, v uint64, b []byte) {
+		switch num {
+		case keyIndex:
+			place = v
+		case recordData:
+			r.Data = b
 		}
-		records[i].PartitionKey = keys[place]
+	})
+	if err != nil || place >= uint64(len(keys)) {
+		return r, false
 	}
-	return records, true
+	r.PartitionKey = keys[place]
+	return r, true
 }
 
 var errMalformed = errors.New("malformed message")

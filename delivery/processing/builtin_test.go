@@ -96,7 +96,7 @@ func TestSettingsAreChecked(t *testing.T) {
 	for _, bad := range []Config{
 		of("Decompression", "CompressionFormat", "ZIP"), of("CloudWatchLogProcessing"), of("RecordDeAggregation"),
 		of("RecordDeAggregation", "SubRecordType", "DELIMITED"), of("RecordDeAggregation", "SubRecordType", "DELIMITED", "Delimiter", "|"),
-		of("RecordDeAggregation", "SubRecordType", "JSON", "Delimiter", "fA=="), of("MetadataExtraction"), of("MetadataExtraction", "MetadataExtractionQuery", "[range(1e9)]"),
+		of("CloudWatchLogProcessing", "DataMessageExtraction", "yes"), of("MetadataExtraction"), of("MetadataExtraction", "MetadataExtractionQuery", "{a: input}"),
 		of("MetadataExtraction", "MetadataExtractionQuery", "{}", "JsonParsingEngine", "JQ-1.7"),
 		of("Lambda"), of("Lambda", "LambdaArn", "f"), of("Lambda", "LambdaArn", arn+"../f"), of("Lambda", "LambdaArn", arn+"a/b"), of("Lambda", "LambdaArn", arn),
 		of("Lambda", "LambdaArn", arn+"f", "BufferSizeInMBs", "NaN"), of("Lambda", "LambdaArn", arn+"f", "BufferSizeInMBs", "4"),

@@ -6,24 +6,21 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-
-	"github.com/runnel-io/runnel/delivery/destination"
+	"strings"
 )
 
-// deaggregate makes a record of each JSON value in one, or of each text between delimiters.
-func deaggregate(c *Config, _ *Surroundings) (destination.Stage, error) {
-	switch kind := c.value("SubRecordType", ""); kind {
+// separator returns the function that splits a record into its JSON values, or into the texts
+// between delimiters.
+func separator(c *Config) (func(data []byte) ([][]byte, error), error) {
+	switch kind := c.keyword("SubRecordType", ""); kind {
 	case "JSON":
-		if c.value("Delimiter", "") != "" {
-			return nil, invalid("Delimiter of processor %s is for SubRecordType DELIMITED", c.Type)
-		}
-		return split("RecordDeAggregation.Failed", values), nil
+		return values, nil
 	case "DELIMITED":
-		delimiter, err := base64.StdEncoding.DecodeString(c.value("Delimiter", ""))
+		delimiter, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimSpace(c.value("Delimiter", "")), "="))
 		if err != nil || len(delimiter) == 0 {
-			return nil, invalid("Delimiter of processor %s must be given, in base64", c.Type)
+			return nil, invalid("Delimiter of processor %s must be given in base64, such as Cg== for a line feed", c.Type)
 		}
-		return split("RecordDeAggregation.Failed", func(data []byte) (parts [][]byte, err error) {
+		return func(data []byte) (parts [][]byte, err error) {
 			for part := range bytes.SplitSeq(data, delimiter) {
 				if len(part) > 0 {
 					parts = append(parts, part)
@@ -33,7 +30,7 @@ func deaggregate(c *Config, _ *Surroundings) (destination.Stage, error) {
 				}
 			}
 			return parts, nil
-		}), nil
+		}, nil
 	default:
 		return nil, invalid("SubRecordType of processor %s is JSON or DELIMITED, not %.50q", c.Type, kind)
 	}

@@ -1,6 +1,7 @@
 package processing
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -30,7 +31,7 @@ type eventRecord struct {
 
 type kinesisMetadata struct {
 	Sequence     string `json:"sequenceNumber"`
-	Sub          string `json:"subsequenceNumber"`
+	Sub          int    `json:"subsequenceNumber"`
 	PartitionKey string `json:"partitionKey"`
 	Shard        string `json:"shardId"`
 	ArrivedMs    int64  `json:"approximateArrivalTimestamp"`
@@ -46,7 +47,7 @@ type answerRecord struct {
 	Result   string  `json:"result"`
 	Data     *string `json:"data"`
 	Metadata struct {
-		Keys  map[string]any `json:"partitionKeys"`
+		Keys  map[string]json.RawMessage `json:"partitionKeys"`
 		Table *struct {
 			Database  string `json:"destinationDatabaseName"`
 			Name      string `json:"destinationTableName"`
@@ -82,18 +83,37 @@ func (t *transformer) event(records []destination.Record) ([]byte, error) {
 		}
 		if t.Source != "" {
 			e.Records[i].Kinesis = &kinesisMetadata{
-				Sequence: r.Sequence.String(), Sub: fmt.Sprint(r.Sub), PartitionKey: r.PartitionKey, Shard: stream.ShardName(r.Sequence.Shard), ArrivedMs: r.ArrivedMs,
+				Sequence: r.Sequence.String(), Sub: r.Sub, PartitionKey: r.PartitionKey, Shard: stream.ShardName(r.Sequence.Shard), ArrivedMs: r.ArrivedMs,
 			}
 		}
 	}
 	return json.Marshal(&e)
 }
 
+func decode(body []byte, a *answer) error {
+	if err := checkValues(body, maxResponseValues); err != nil {
+		return err
+	}
+	return json.Unmarshal(body, a)
+}
+
+// keyText returns the text of a partition key. An integer keeps all its digits.
+func keyText(raw json.RawMessage) (text string, ok bool) {
+	if len(bytes.TrimLeft(raw, "-0123456789")) == 0 {
+		return string(raw), true
+	}
+	var v any
+	if json.Unmarshal(raw, &v) != nil {
+		return "", false
+	}
+	return jq.Text(v)
+}
+
 // read finds out from the answer of a function what has become of the records.
 func (t *transformer) read(records []destination.Record, body []byte, attempts int) (o outcome) {
 	var a answer
-	if err := json.Unmarshal(body, &a); err != nil {
-		return t.failAll(records, &FunctionError{codeUnreadable, fmt.Errorf("the answer of the function is not what it should be: %w", err)}, attempts)
+	if err := decode(body, &a); err != nil {
+		return t.failAll(records, &FunctionError{codeUnreadable, fmt.Errorf("cannot decode the function's response: %w", err)}, attempts)
 	}
 	found := make(map[string]*answerRecord, len(a.Records))
 	twice := map[string]bool{}
@@ -139,7 +159,7 @@ func (a *answerRecord) apply(r *destination.Record) (passes bool, err error) {
 	}
 	keys := make(map[string]string, len(a.Metadata.Keys))
 	for name, v := range a.Metadata.Keys {
-		if text, ok := jq.Text(v); ok {
+		if text, ok := keyText(v); ok {
 			keys[name] = text
 		}
 	}

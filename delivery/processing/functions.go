@@ -52,7 +52,7 @@ const (
 // MostBytes is how large an event and an answer may be.
 const MostBytes = 6 << 20
 
-var functionARN = regexp.MustCompile(`^arn:[a-z-]+:lambda:[a-z0-9-]+:\d{12}:function:([a-zA-Z0-9_-]{1,64})(?::([a-zA-Z0-9$_-]{1,128}))?$`)
+var functionARN = regexp.MustCompile(`^arn:[a-z-]+:lambda:[a-z0-9-]+:\d{12}:function:([a-zA-Z0-9_-]{1,64})(?::([a-zA-Z0-9$_-]{1,128}|\$LATEST\.PUBLISHED))?$`)
 
 func parseFunction(arn string) (Function, error) {
 	m := functionARN.FindStringSubmatch(arn)

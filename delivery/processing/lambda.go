@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
@@ -18,8 +18,6 @@ const (
 	// LongestCall is how long a function may take.
 	LongestCall  = 5 * time.Minute
 	longestPause = 30 * time.Second // between two attempts
-
-	lambda = "Lambda"
 )
 
 // transformer has records changed by a function.
@@ -44,20 +42,21 @@ func transform(c *Config, s *Surroundings) (destination.Stage, error) {
 func newTransformer(c *Config, s *Surroundings) (*transformer, error) {
 	t := &transformer{Surroundings: s}
 	var err error
-	if t.function, err = parseFunction(c.value("LambdaArn", "")); err != nil {
+	if t.function, err = parseFunction(strings.TrimSpace(c.value("LambdaArn", ""))); err != nil {
 		return nil, err
 	}
-	if t.retries, err = strconv.Atoi(c.value("NumberOfRetries", "3")); err != nil || t.retries < 0 || t.retries > 300 {
-		return nil, invalid("NumberOfRetries of processor %s is from 0 to 300", c.Type)
+	retries, err := c.number("NumberOfRetries", "3", 0, 300)
+	if err != nil {
+		return nil, err
 	}
-	mib, err := strconv.ParseFloat(c.value("BufferSizeInMBs", "1"), 64)
-	if err != nil || !(mib >= 0.2 && mib <= 3) {
-		return nil, invalid("BufferSizeInMBs of processor %s is from 0.2 to 3", c.Type)
+	mib, err := c.number("BufferSizeInMBs", "1", 0.2, 3)
+	if err != nil {
+		return nil, err
 	}
-	t.bytes = int(mib * (1 << 20))
-	if sec, err := strconv.Atoi(c.value("BufferIntervalInSeconds", "60")); err != nil || sec < 0 || sec > 900 {
-		return nil, invalid("BufferIntervalInSeconds of processor %s is from 0 to 900", c.Type)
+	if _, err := c.number("BufferIntervalInSeconds", "60", 0, 900); err != nil {
+		return nil, err
 	}
+	t.retries, t.bytes = int(retries), int(mib*(1<<20))
 	return t, nil
 }
 

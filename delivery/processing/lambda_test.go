@@ -102,7 +102,7 @@ func TestEventOfLambda(t *testing.T) {
 	record := seen["records"].([]any)[0].(map[string]any)
 	sequence := record["kinesisRecordMetadata"].(map[string]any)["sequenceNumber"].(string)
 	want := `{"deliveryStreamArn":"arn:d","records":[{"approximateArrivalTimestamp":0,"data":"YQ==","kinesisRecordMetadata":{"approximateArrivalTimestamp":0,` +
-		`"partitionKey":"","sequenceNumber":"` + sequence + `","shardId":"shardId-000000000000","subsequenceNumber":"0"},"recordId":"` + sequence + `000000"}],` +
+		`"partitionKey":"","sequenceNumber":"` + sequence + `","shardId":"shardId-000000000000","subsequenceNumber":0},"recordId":"` + sequence + `000000"}],` +
 		`"region":"eu-west-1","sourceKinesisStreamArn":"arn:s"}`
 	if err != nil || string(text) != want || len(id) != 36 || len(sequence) != len(number) {
 		t.Errorf("event %s\nwant  %s, %v", text, want, err)

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	"github.com/runnel-io/runnel/delivery/destination"
 )
 
 // logEnvelope is how CloudWatch Logs sends events to who has subscribed.
@@ -18,15 +16,11 @@ type logEnvelope struct {
 	} `json:"logEvents"`
 }
 
-// extractMessages makes a record of each message in the envelopes of CloudWatch Logs.
-func extractMessages(c *Config, _ *Surroundings) (destination.Stage, error) {
-	if c.value("DataMessageExtraction", "") != "true" {
-		return nil, invalid("DataMessageExtraction of processor %s must be true", c.Type)
+// messages returns the messages of the envelopes in data, each followed by lineEnd.
+func messages(data []byte, lineEnd string) (all [][]byte, err error) {
+	if err := checkValues(data, maxEnvelopeValues); err != nil {
+		return nil, fmt.Errorf("the record is too large for an envelope of CloudWatch Logs: %w", err)
 	}
-	return split("CloudWatchLogProcessing.Failed", messages), nil
-}
-
-func messages(data []byte) (all [][]byte, err error) {
 	for envelopes := json.NewDecoder(bytes.NewReader(data)); ; {
 		var e logEnvelope
 		err := envelopes.Decode(&e)
@@ -42,7 +36,7 @@ func messages(data []byte) (all [][]byte, err error) {
 				return nil, errParts
 			}
 			for _, event := range e.LogEvents {
-				all = append(all, []byte(event.Message))
+				all = append(all, []byte(event.Message+lineEnd))
 			}
 		case "CONTROL_MESSAGE": // tells that the subscription works
 		default:

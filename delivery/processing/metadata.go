@@ -17,7 +17,7 @@ const (
 
 // extractMetadata finds out by a query which partition or table a record is for.
 func extractMetadata(c *Config, _ *Surroundings) (destination.Stage, error) {
-	if engine := c.value("JsonParsingEngine", "JQ-1.6"); engine != "JQ-1.6" {
+	if engine := c.keyword("JsonParsingEngine", "JQ-1.6"); engine != "JQ-1.6" {
 		return nil, invalid("JsonParsingEngine of processor %s can be JQ-1.6, not %.50q", c.Type, engine)
 	}
 	q, err := jq.Compile(c.value("MetadataExtractionQuery", ""))

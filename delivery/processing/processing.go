@@ -8,6 +8,8 @@ package processing
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/stream"
@@ -43,73 +45,104 @@ type Surroundings struct {
 	Region    string
 }
 
-// kind is a type of processors.
-type kind struct {
-	name       string
-	parameters []string
-	make       func(c *Config, s *Surroundings) (destination.Stage, error)
-}
+// Processor types.
+const (
+	decompression = "Decompression"
+	logProcessing = "CloudWatchLogProcessing"
+	deaggregation = "RecordDeAggregation"
+	lambda        = "Lambda"
+	metadata      = "MetadataExtraction"
+	delimiting    = "AppendDelimiterToRecord"
+)
 
-// kinds are all types, in the order in which they run.
-var kinds = []kind{
-	{"Decompression", []string{"CompressionFormat"}, decompress},
-	{"CloudWatchLogProcessing", []string{"DataMessageExtraction"}, extractMessages},
-	{"RecordDeAggregation", []string{"SubRecordType", "Delimiter"}, deaggregate},
-	{lambda, []string{"LambdaArn", "NumberOfRetries", "RoleArn", "BufferSizeInMBs", "BufferIntervalInSeconds"}, transform},
-	{"MetadataExtraction", []string{"MetadataExtractionQuery", "JsonParsingEngine"}, extractMetadata},
-	{"AppendDelimiterToRecord", []string{"Delimiter"}, appendDelimiter},
-}
-
-// Types are the names of all processors.
+// Types returns the names of all processors, in the order in which they run.
 func Types() (names []string) {
-	for _, k := range kinds {
-		names = append(names, k.name)
-	}
-	return names
+	return []string{decompression, logProcessing, deaggregation, lambda, metadata, delimiting}
+}
+
+// parameterNames are those of the Firehose API. A processor ignores the ones that it has no use
+// for: templates written for AWS give RoleArn or NumberOfRetries to any of them.
+var parameterNames = []string{
+	"LambdaArn", "NumberOfRetries", "RoleArn", "BufferSizeInMBs", "BufferIntervalInSeconds", "MetadataExtractionQuery", "JsonParsingEngine",
+	"SubRecordType", "Delimiter", "CompressionFormat", "DataMessageExtraction",
 }
 
 func invalid(format string, args ...any) error {
 	return stream.Errorf(stream.CodeInvalidArgument, format, args...)
 }
 
-// New makes the stages of processors. What is wrong with them is a stream.CodeInvalidArgument.
+// New returns the stages that run the processors. An invalid configuration is a
+// stream.CodeInvalidArgument.
 func New(all []Config, s *Surroundings) ([]destination.Stage, error) {
-	var stages []destination.Stage
-	for _, k := range kinds {
-		found := false
-		for i := range all {
-			c := &all[i]
-			if c.Type != k.name {
-				continue
-			}
-			if found {
-				return nil, invalid("There can be one processor of type %s", k.name)
-			}
-			found = true
-			if err := k.check(c); err != nil {
-				return nil, err
-			}
-			stage, err := k.make(c, s)
-			if err != nil {
-				return nil, err
-			}
-			stages = append(stages, stage)
-		}
+	configs, err := byType(all)
+	if err != nil {
+		return nil, err
 	}
-	if len(stages) < len(all) {
-		i := slices.IndexFunc(all, func(c Config) bool { return !slices.Contains(Types(), c.Type) })
-		return nil, invalid("Processor %s is not available on this server", all[i].Type)
+	split, err := newSplitter(configs)
+	if err != nil {
+		return nil, err
+	}
+	var stages []destination.Stage
+	if split.decompress || split.splits() {
+		stages = append(stages, split.stage)
+	}
+	for _, next := range []struct {
+		config *Config
+		build  func(*Config, *Surroundings) (destination.Stage, error)
+	}{{configs[lambda], transform}, {configs[metadata], extractMetadata}, {configs[delimiting], appendDelimiter}} {
+		if next.config == nil {
+			continue
+		}
+		stage, err := next.build(next.config, s)
+		if err != nil {
+			return nil, err
+		}
+		stages = append(stages, stage)
 	}
 	return stages, nil
 }
 
-func (k *kind) check(c *Config) error {
-	given := map[string]bool{}
-	for _, p := range c.Parameters {
-		if given[p.Name] || !slices.Contains(k.parameters, p.Name) {
-			return invalid("%s is no parameter of processor %s, or is there twice", p.Name, k.name)
+// byType checks the names of processors and parameters. As on AWS, a processor other than Lambda
+// may be repeated, and runs once.
+func byType(all []Config) (map[string]*Config, error) {
+	configs := make(map[string]*Config, len(all))
+	for i := range all {
+		c := &all[i]
+		if !slices.Contains(Types(), c.Type) {
+			return nil, invalid("Processor %s is not available on this server", c.Type)
 		}
-		given[p.Name] = true
+		if first := configs[c.Type]; first != nil && (c.Type == lambda || !first.includes(c) || !c.includes(first)) {
+			return nil, invalid("There can be one processor of type %s; remove the others", c.Type)
+		}
+		configs[c.Type] = c
+		for _, p := range c.Parameters {
+			if !slices.Contains(parameterNames, p.Name) {
+				return nil, invalid("Processor %s has the unknown parameter %.100q; the parameters are %s", c.Type, p.Name, strings.Join(parameterNames, ", "))
+			}
+			if p.Value != c.value(p.Name, "") {
+				return nil, invalid("Processor %s has two values for parameter %s; remove one", c.Type, p.Name)
+			}
+		}
 	}
-	return nil
+	return configs, nil
+}
+
+// includes reports whether c has every parameter of other, with the same value.
+func (c *Config) includes(other *Config) bool {
+	return !slices.ContainsFunc(other.Parameters, func(p Parameter) bool { return !slices.Contains(c.Parameters, p) })
+}
+
+// keyword returns a parameter that is one of a few words, in upper case.
+func (c *Config) keyword(name, otherwise string) string {
+	return strings.ToUpper(strings.TrimSpace(c.value(name, otherwise)))
+}
+
+// number returns a numeric parameter. Template languages write whole numbers as "3.0", too.
+func (c *Config) number(name, otherwise string, least, most float64) (float64, error) {
+	text := c.value(name, otherwise)
+	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	if err != nil || !(n >= least && n <= most) {
+		return 0, invalid("%s of processor %s must be a number from %v to %v, not %.50q", name, c.Type, least, most, text)
+	}
+	return n, nil
 }

@@ -59,7 +59,7 @@ func textsOf(records []destination.Record) (texts []string) {
 }
 
 func TestAppendDelimiter(t *testing.T) {
-	for delimiter, want := range map[string]string{"": "\n", `\n`: "\n", `\\n`: `\n`, "|": "|"} {
+	for delimiter, want := range map[string]string{"": "\n", `\n`: "\n", `\\n`: "\n", "Cg==": "\n", `\\t`: `\t`, "|": "|"} {
 		c := Config{Type: "AppendDelimiterToRecord"}
 		if delimiter != "" {
 			c.Parameters = []Parameter{{"Delimiter", delimiter}}
@@ -74,8 +74,9 @@ func TestRefused(t *testing.T) {
 	one := Config{Type: "AppendDelimiterToRecord"}
 	for name, all := range map[string][]Config{
 		"unknown":         {{Type: "Sort"}},
-		"twice":           {one, one},
-		"parameter":       {{Type: one.Type, Parameters: []Parameter{{"LambdaArn", "x"}}}},
+		"twice":           {one, of(one.Type, "Delimiter", "|")},
+		"two functions":   {of(lambda, "LambdaArn", theFunction), of(lambda, "LambdaArn", theFunction)},
+		"parameter":       {{Type: one.Type, Parameters: []Parameter{{"Separator", "x"}}}},
 		"parameter twice": {{Type: one.Type, Parameters: []Parameter{{"Delimiter", "x"}, {"Delimiter", "y"}}}},
 	} {
 		if _, err := New(all, &Surroundings{}); stream.CodeOf(err) != stream.CodeInvalidArgument {

@@ -61,6 +61,9 @@ func (r *Reader) Stage(ctx context.Context, in destination.Records, fail func(de
 		p := pass{reader: r}
 		for one, err := range in {
 			if err == nil {
+				err = ctx.Err() // validating one record can take a second
+			}
+			if err == nil {
 				var fault *destination.Failure
 				if fault, err = p.read(ctx, &one); fault != nil {
 					fail(*fault)
@@ -78,6 +81,7 @@ func (r *Reader) Stage(ctx context.Context, in destination.Records, fail func(de
 // the registry is asked once.
 type pass struct {
 	reader *Reader
+	growth growth
 	latest schema.Schema   // nil until a record names no version
 	there  map[string]bool // versions that the schema has; nil until a record names one that is not known
 }
@@ -85,6 +89,9 @@ type pass struct {
 // read replaces the data of a record by a JSON object, or tells why it is unfit.
 func (p *pass) read(ctx context.Context, one *destination.Record) (fault *destination.Failure, err error) {
 	data := one.Data
+	if err := p.growth.admit(len(data)); err != nil {
+		return unfit(one, codeSchema, err.Error()), nil
+	}
 	id, packed, named := cutHeader(data)
 	by, err := p.version(ctx, id)
 	if err != nil {
@@ -101,6 +108,7 @@ func (p *pass) read(ctx context.Context, one *destination.Record) (fault *destin
 	if data, err = by.Row(data); err != nil {
 		return unfit(one, codeSchema, err.Error()), nil
 	}
+	p.growth.bytes += int64(len(data))
 	one.Data = data
 	return nil, nil
 }

@@ -81,11 +81,26 @@ func (o *Output) Remove(ctx context.Context, name string) error {
 	return a.Remove(ctx, name)
 }
 
-// Read gives the records of an object that Put has written, as they were then.
+// Limits on an object that is read. Anyone who can write to the bucket can put one there.
+const (
+	maxDocumentBytes = 32 << 20 // the largest record or part has 16 MiB, before base64
+	maxDocuments     = 5_000_000
+)
+
+var (
+	errDocumentBytes = fmt.Errorf("it is longer than %d MiB", maxDocumentBytes>>20)
+	errDocuments     = fmt.Errorf("the object has more than %d records; split it", maxDocuments)
+)
+
+// Read returns the records of an object that Put has written, as they were then.
 func Read(in io.Reader) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
-		documents := json.NewDecoder(in)
-		for n := 1; ; n++ {
+		limited := &io.LimitedReader{R: in}
+		documents := json.NewDecoder(limited)
+		for n, read := 1, int64(0); ; n++ {
+			// The decoder reads ahead, and what it holds already counts toward this document.
+			allowed := documents.InputOffset() + maxDocumentBytes - read
+			limited.N = allowed
 			var d struct {
 				Data      []byte `json:"rawData"`
 				ID        string `json:"recordId"`
@@ -93,15 +108,21 @@ func Read(in io.Reader) destination.Records {
 				ArrivedMs int64  `json:"arrivalTimestamp"`
 			}
 			err := documents.Decode(&d)
-			if errors.Is(err, io.EOF) {
+			read += allowed - limited.N
+			switch {
+			case err != nil && limited.N <= 0:
+				err = errDocumentBytes
+			case errors.Is(err, io.EOF):
 				return
+			case n > maxDocuments:
+				err = errDocuments
 			}
 			r := destination.Record{Data: d.Data, PartitionKey: d.Key, ArrivedMs: d.ArrivedMs}
 			if err == nil {
 				r.ID, err = parseID(d.ID)
 			}
 			if err != nil {
-				err = fmt.Errorf("line %d is no record that was set aside: %w", n, err)
+				err = fmt.Errorf("cannot read line %d as a dead-lettered record: %w", n, err)
 			}
 			if !yield(r, err) || err != nil {
 				return
@@ -110,10 +131,18 @@ func Read(in io.Reader) destination.Records {
 	}
 }
 
+// parseID is the inverse of destination.ID.String.
 func parseID(text string) (id destination.ID, err error) {
-	sequence, sub, _ := strings.Cut(text, ".")
+	sequence, rest, _ := strings.Cut(text, ".")
+	sub, part, isPart := strings.Cut(rest, ".")
 	if id.Sequence, err = stream.ParseSequence(sequence); err == nil {
 		id.Sub, err = strconv.Atoi(sub)
+	}
+	if err == nil && isPart {
+		id.Part, err = strconv.Atoi(part)
+	}
+	if err == nil && (id.Sub < 0 || id.Part < 0) {
+		err = fmt.Errorf("recordId %.100q has a negative number", text)
 	}
 	return id, err
 }

@@ -3,7 +3,7 @@
 // document on a line of its own.
 //
 // A document has the record as its user put it, before any processor, so that it can be
-// delivered again.
+// delivered again. If only some parts of a split record failed, each of those has a document.
 package setaside
 
 import (
@@ -44,9 +44,9 @@ type Try struct {
 	Ended    time.Time
 }
 
-// Put stores what failed of a batch, whose records are those that its users put. It returns
-// when all is stored. The name of an object follows from the records that it has: one that
-// other failures have left there stays.
+// Put stores the records of b that failed, and returns when all are stored. The failure of a
+// part stands for its whole record, unless b has the part as a record of its own. An object's
+// name follows from the failures in it, so an object written for other failures stays.
 func (o *Output) Put(ctx context.Context, b *destination.Batch, failed []destination.Failure, t Try) error {
 	kinds := map[string]map[destination.ID]*destination.Failure{}
 	for i := range failed {
@@ -54,15 +54,15 @@ func (o *Output) Put(ctx context.Context, b *destination.Batch, failed []destina
 		if kinds[f.Kind] == nil {
 			kinds[f.Kind] = map[destination.ID]*destination.Failure{}
 		}
-		id := f.Record
-		id.Part = 0
-		if kinds[f.Kind][id] == nil {
-			kinds[f.Kind][id] = f
+		for _, id := range []destination.ID{f.Record, {Sequence: f.Record.Sequence, Sub: f.Record.Sub}} {
+			if kinds[f.Kind][id] == nil {
+				kinds[f.Kind][id] = f
+			}
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 		if err := o.put(ctx, b, kind, kinds[kind], t); err != nil {
-			return fmt.Errorf("set %d records aside: %w", len(kinds[kind]), err)
+			return fmt.Errorf("write the error output for %s: %w", kind, err)
 		}
 	}
 	return nil
@@ -96,7 +96,7 @@ func idOf(b *destination.Batch, failed map[destination.ID]*destination.Failure) 
 	h := sha256.New()
 	h.Write(b.ID[:])
 	byPlace := func(a, b destination.ID) int {
-		return cmp.Or(a.Sequence.Compare(b.Sequence), cmp.Compare(a.Sub, b.Sub))
+		return cmp.Or(a.Sequence.Compare(b.Sequence), cmp.Compare(a.Sub, b.Sub), cmp.Compare(a.Part, b.Part))
 	}
 	for _, r := range slices.SortedFunc(maps.Keys(failed), byPlace) {
 		fmt.Fprintln(h, r)
@@ -117,7 +117,7 @@ const (
 func (o *Output) document(r *destination.Record, kind string, f *destination.Failure, t Try) map[string]any {
 	d := map[string]any{
 		"attemptsMade": t.Attempts, arrival: r.ArrivedMs, "attemptEndingTimestamp": t.Ended.UnixMilli(), rawData: r.Data,
-		recordID: destination.ID{Sequence: r.Sequence, Sub: r.Sub}.String(),
+		recordID: r.ID.String(),
 	}
 	if r.PartitionKey != "" {
 		d[partition] = r.PartitionKey
