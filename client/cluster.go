@@ -51,6 +51,10 @@ type ClusterStatus struct {
 	Nodes    []NodeStatus
 	Groups   []GroupStatus // 0 is that of the metadata
 	Todo     []string      // what is going to be done, or can not be done and why
+
+	Replication int  // how many replicas each group should have; 0 if the node does not report it
+	StrictAuth  bool // the responding node runs with --auth strict
+	PeerTLS     bool // the responding node requires certificates from other nodes
 }
 
 // Node finds a node, or one that was.

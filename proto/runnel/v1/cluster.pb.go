@@ -435,7 +435,13 @@ type GetClusterStatusResponse struct {
 	// Group 0 is that of the metadata.
 	Groups []*GroupStatus `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
 	// What is going to be done, or can not be done and why.
-	Todo          []string `protobuf:"bytes,10,rep,name=todo,proto3" json:"todo,omitempty"`
+	Todo []string `protobuf:"bytes,10,rep,name=todo,proto3" json:"todo,omitempty"`
+	// How many replicas each group should have; 0 if the node does not report it.
+	Replication uint32 `protobuf:"varint,11,opt,name=replication,proto3" json:"replication,omitempty"`
+	// The responding node runs with --auth strict.
+	StrictAuth bool `protobuf:"varint,12,opt,name=strict_auth,json=strictAuth,proto3" json:"strict_auth,omitempty"`
+	// The responding node requires certificates from other nodes.
+	PeerTls       bool `protobuf:"varint,13,opt,name=peer_tls,json=peerTls,proto3" json:"peer_tls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -538,6 +544,27 @@ func (x *GetClusterStatusResponse) GetTodo() []string {
 		return x.Todo
 	}
 	return nil
+}
+
+func (x *GetClusterStatusResponse) GetReplication() uint32 {
+	if x != nil {
+		return x.Replication
+	}
+	return 0
+}
+
+func (x *GetClusterStatusResponse) GetStrictAuth() bool {
+	if x != nil {
+		return x.StrictAuth
+	}
+	return false
+}
+
+func (x *GetClusterStatusResponse) GetPeerTls() bool {
+	if x != nil {
+		return x.PeerTls
+	}
+	return false
 }
 
 // NodeStatus is a member and what it tells of itself.
@@ -1568,7 +1595,7 @@ const file_runnel_v1_cluster_proto_rawDesc = "" +
 	"\tstarts_lo\x18\x03 \x03(\x06R\bstartsLo\x12\x18\n" +
 	"\aleaders\x18\x04 \x03(\rR\aleaders\x12\x16\n" +
 	"\x06shards\x18\x05 \x03(\rR\x06shards\"\x19\n" +
-	"\x17GetClusterStatusRequest\"\xca\x02\n" +
+	"\x17GetClusterStatusRequest\"\xa8\x03\n" +
 	"\x18GetClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -1581,7 +1608,11 @@ const file_runnel_v1_cluster_proto_rawDesc = "" +
 	"\x05nodes\x18\b \x03(\v2\x15.runnel.v1.NodeStatusR\x05nodes\x12.\n" +
 	"\x06groups\x18\t \x03(\v2\x16.runnel.v1.GroupStatusR\x06groups\x12\x12\n" +
 	"\x04todo\x18\n" +
-	" \x03(\tR\x04todo\"\x88\x02\n" +
+	" \x03(\tR\x04todo\x12 \n" +
+	"\vreplication\x18\v \x01(\rR\vreplication\x12\x1f\n" +
+	"\vstrict_auth\x18\f \x01(\bR\n" +
+	"strictAuth\x12\x19\n" +
+	"\bpeer_tls\x18\r \x01(\bR\apeerTls\"\x88\x02\n" +
 	"\n" +
 	"NodeStatus\x12*\n" +
 	"\x04node\x18\x01 \x01(\v2\x16.runnel.v1.ClusterNodeR\x04node\x12\x18\n" +
