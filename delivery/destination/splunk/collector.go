@@ -131,38 +131,56 @@ func (d *Destination) ask(ctx context.Context, path string, r *request, body []b
 
 // refusal says why a server has not taken a request, by the codes of its documentation.
 func (d *Destination) refusal(status int, said *answer, text []byte) *fault {
-	f := &fault{code: codeServer, message: fmt.Sprintf("the server answers %d: %.1000s", status, text), event: -1}
+	f := &fault{code: codeServer, message: fmt.Sprintf("the server answers %d: %.1000s", status, text)}
 	switch {
 	case status == http.StatusRequestEntityTooLarge:
 		f.code, f.data = codeData, true
 	case status == http.StatusNotFound || status == http.StatusMethodNotAllowed:
 		f.code = codeEndpoint
 	case status == http.StatusBadRequest:
-		f.code, f.data = dataCode(said.Code)
-		f.data = f.data && d.to.Events // raw data is as good as any other
+		d.badRequest(f, said)
 	case said.Code == 1:
 		f.code = codeTokenDisabled
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		f.code = codeToken
 	}
 	f.refused = status/100 == 4 && said.Event == nil // else what came before that event is stored
-	if f.data && said.Event != nil {
-		f.event = *said.Event
-	}
 	return f
 }
 
-// dataCode tells the meaning of a bad request, and whether its records are at fault.
-func dataCode(code int) (text string, data bool) {
-	switch code {
-	case 5, 6, 12, 13, 15: // nothing, no events, an event without a content, with fields that are none
-		return codeData, true
-	case 7:
-		return codeIndex, true
-	case 14:
-		return codeAckDisabled, false
+// badRequest fills in what a response with status 400 means. Splunk indexes the events of a
+// request in order and stops at the first bad one.
+func (d *Destination) badRequest(f *fault, said *answer) {
+	number := -1
+	if said.Event != nil {
+		number = max(*said.Event, -1)
 	}
-	return codeServer, false
+	switch said.Code {
+	case 6: // invalid data format
+		f.code, f.data = codeData, true
+		if number == 0 {
+			// Splunk Cloud also rejects a request that is too large this way. Nothing is indexed,
+			// so it is safe to split the request instead of blaming its first record.
+			return
+		}
+	case 5, 12, 13, 15: // no data, no event, blank event, bad indexed fields
+		f.code, f.data = codeData, true
+	case 7: // incorrect index: the number is that of the event after the bad one
+		f.code, f.data = codeIndex, true
+		number--
+	case 14:
+		f.code = codeAckDisabled
+	default:
+		if number >= 0 && d.to.Events {
+			// An unknown code may count either way, so the event before the named one is sent again.
+			f.code, f.data, f.indexed = codeData, true, max(number-1, 0)
+		}
+		return
+	}
+	f.data = f.data && d.to.Events // raw data is as good as any other
+	if f.data && number >= 0 {
+		f.indexed, f.nextIsBad = number, true
+	}
 }
 
 func codeOf(err error) string {
@@ -179,22 +197,4 @@ func codeOf(err error) string {
 		return codeTimeout
 	}
 	return codeClosed
-}
-
-// countEvents is how many events a record has, 0 if it has anything else.
-func countEvents(data []byte) (n int) {
-	all := json.NewDecoder(bytes.NewReader(data))
-	for {
-		var one struct {
-			Event json.RawMessage `json:"event"`
-		}
-		err := all.Decode(&one)
-		if err == io.EOF {
-			return n
-		}
-		if content := string(one.Event); err != nil || content == "" || content == "null" || content == `""` {
-			return 0
-		}
-		n++
-	}
 }

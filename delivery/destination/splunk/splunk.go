@@ -106,10 +106,10 @@ type fault struct {
 	refused bool // nothing is stored
 	code    string
 	message string
-	// data tells that the request was refused for what is in it; event is the place of the
-	// first event at fault, -1 if that is not known.
-	data  bool
-	event int
+
+	data      bool // the request was rejected for its content
+	indexed   int  // the number of leading events that Splunk indexed nevertheless
+	nextIsBad bool // the event after those caused the rejection
 }
 
 func (a *attempt) fail(f *fault, records ...destination.ID) {
@@ -120,16 +120,18 @@ func (a *attempt) fail(f *fault, records ...destination.ID) {
 	}
 }
 
-// fit leaves out what no server takes: it would refuse all that comes with it.
+// fit fails the records that would make Splunk reject or drop the rest of their request.
 func (a *attempt) fit(in destination.Records) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
 		for r, err := range in {
 			if err == nil && len(r.Data) == 0 && !a.to.Events {
 				continue // as nothing, it is there already
 			}
-			if err == nil && a.to.Events && countEvents(r.Data) == 0 {
-				a.fail(&fault{code: codeData, message: `the record is not JSON objects with a member "event"`}, r.ID)
-				continue
+			if err == nil && a.to.Events {
+				if _, err := countEvents(r.Data); err != nil {
+					a.fail(&fault{code: codeData, message: err.Error()}, r.ID)
+					continue
+				}
 			}
 			if !yield(r, err) {
 				return
@@ -138,8 +140,9 @@ func (a *attempt) fit(in destination.Records) destination.Records {
 	}
 }
 
-// send has a server take records. Those that it refuses for what is in them are set aside, and
-// the others sent without them: in halves, so that it does not take forever if all are bad.
+// send posts records. If Splunk rejects one for its content, that record fails, the records
+// before it are already indexed, and those after it are sent again. They go in halves, so that
+// a request of nothing but bad records does not take quadratic time.
 func (a *attempt) send(ctx context.Context, group []destination.Record) {
 	if len(group) == 0 {
 		return
@@ -158,31 +161,29 @@ func (a *attempt) send(ctx context.Context, group []destination.Record) {
 		a.fail(f, ids(group)...)
 		return
 	}
-	rest := group
-	if bad := f.record(group); bad >= 0 {
-		a.fail(f, group[bad].ID)
-		a.send(ctx, group[:bad])
-		rest = group[bad+1:]
+	rest, firstIsBad := f.unindexed(group)
+	if firstIsBad || len(group) == 1 {
+		a.fail(f, rest[0].ID)
+		rest = rest[1:]
 	}
 	a.send(ctx, rest[:len(rest)/2])
 	a.send(ctx, rest[len(rest)/2:])
 }
 
-// record is the place of the record at fault, -1 if it is not known.
-func (f *fault) record(group []destination.Record) int {
-	if len(group) == 1 {
-		return 0
-	}
-	if f.event < 0 {
-		return -1
+// unindexed returns the records of a rejected request from the first that is not fully indexed,
+// and reports whether that one caused the rejection. It returns at least one record.
+func (f *fault) unindexed(group []destination.Record) (rest []destination.Record, firstIsBad bool) {
+	if f.indexed == 0 {
+		return group, f.nextIsBad
 	}
 	events := 0
 	for i := range group {
-		if events += countEvents(group[i].Data); events > f.event {
-			return i
+		n, _ := countEvents(group[i].Data) // fit has checked the record
+		if events += n; events > f.indexed {
+			return group[i:], f.nextIsBad
 		}
 	}
-	return -1
+	return group, false // the response names an event that the request did not have
 }
 
 // channel is another one for other records. Numbers begin anew when a server does, so that in

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,16 +27,19 @@ type collector struct {
 	t      *testing.T
 	events bool
 
-	mu      sync.Mutex
-	mood    deliverytest.Mood
-	arrived []string
-	next    map[string]int64 // numbers, by channel
-	asked   map[string]int
-	bad     string // the content of events that it refuses
-	answer  func(w http.ResponseWriter)
-	ack     func(w http.ResponseWriter) // likewise to questions
-	never   map[int]bool                // requests that are not indexed, by their place
-	taken   map[string]int
+	mu       sync.Mutex
+	mood     deliverytest.Mood
+	arrived  []string
+	next     map[string]int64 // numbers, by channel
+	asked    map[string]int
+	bad      string // the content of events that it refuses
+	badCode  int    // the code that it rejects them with
+	limit    int    // the largest body that it accepts; 0 for any
+	tooLarge func(w http.ResponseWriter)
+	answer   func(w http.ResponseWriter)
+	ack      func(w http.ResponseWriter) // likewise to questions
+	never    map[int]bool                // requests that are not indexed, by their place
+	taken    map[string]int
 }
 
 func (c *collector) Arrived(*testing.T) []string {
@@ -77,6 +81,8 @@ func (c *collector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, 404, `{"text":"The requested URL was not found on this server.","code":404}`)
 	case c.answer != nil:
 		c.answer(w)
+	case c.limit > 0 && len(body) > c.limit:
+		c.tooLarge(w)
 	default:
 		c.take(w, channel, body)
 	}
@@ -87,7 +93,8 @@ func refuse(w http.ResponseWriter, status int, text string) {
 	fmt.Fprint(w, text)
 }
 
-// take stores what comes before a bad event, as Splunk does, and refuses the rest.
+// take indexes events up to the first bad one. It follows what the probes of the project
+// ross/logit (tools/splunk-interop) recorded from Splunk Enterprise 10.4 and Splunk Cloud 10.5.
 func (c *collector) take(w http.ResponseWriter, channel string, body []byte) {
 	all := json.NewDecoder(strings.NewReader(string(body)))
 	for i := 0; ; i++ {
@@ -97,16 +104,29 @@ func (c *collector) take(w http.ResponseWriter, channel string, body []byte) {
 			break
 		}
 		text := string(one)
+		var event map[string]json.RawMessage
 		if c.events {
-			var event struct{ Event json.RawMessage }
 			err = errors.Join(err, json.Unmarshal(one, &event))
-			text = string(event.Event)
+			text = string(event["event"])
+			for _, key := range []string{"event", "time", "host", "source", "sourcetype", "index", "fields"} {
+				delete(event, key)
+			}
+		}
+		if len(event) > 0 && i == 0 {
+			refuse(w, 400, `{"text":"No data","code":5}`)
+			return
+		}
+		if len(event) > 0 { // an unknown key ends the request without an error
+			break
 		}
 		if err != nil || text == "" {
 			c.t.Errorf("event %d of %.100q: %v", i, body, err)
 		}
 		if text == c.bad {
-			refuse(w, 400, fmt.Sprintf(`{"text":"Incorrect index","code":7,"invalid-event-number":%d}`, i))
+			if c.badCode == 7 {
+				i++
+			}
+			refuse(w, 400, fmt.Sprintf(`{"text":"Bad event","code":%d,"invalid-event-number":%d}`, c.badCode, i))
 			return
 		}
 		c.arrived = append(c.arrived, text)
@@ -133,7 +153,7 @@ func (c *collector) acknowledge(w http.ResponseWriter, r *http.Request, channel 
 }
 
 func open(t *testing.T, events bool) (*Destination, *collector) {
-	c := &collector{t: t, events: events, next: map[string]int64{}, asked: map[string]int{}, taken: map[string]int{}}
+	c := &collector{t: t, events: events, badCode: 7, next: map[string]int64{}, asked: map[string]int{}, taken: map[string]int{}}
 	at := httptest.NewServer(c)
 	t.Cleanup(at.Close)
 	d, err := New(&definition.Splunk{URL: at.URL, Events: events, Token: "token", AckSec: 180}, at.Client(), nil)
@@ -194,29 +214,74 @@ func TestDestination(t *testing.T) {
 	}
 }
 
-// Events that only the server finds fault with are set aside, and all others arrive.
+// Events that only Splunk can find fault with fail alone, and all others are indexed once.
 func TestRefusedEvents(t *testing.T) {
-	for _, every := range []int{1, 2, 7, 100} {
-		d, c := open(t, true)
-		c.bad = `"bad"`
-		texts := deliverytest.Records(0, 100)
-		want := map[string]bool{}
-		for i := range texts {
-			if i%every == 0 {
-				texts[i] = c.bad
-			} else {
-				want[texts[i]] = true
+	for code, wantCode := range map[int]string{6: codeData, 7: codeIndex, 12: codeData, 13: codeData, 15: codeData} {
+		for _, every := range []int{1, 2, 7, 39} {
+			d, c := open(t, true)
+			c.bad, c.badCode = `"bad"`, code
+			texts := deliverytest.Records(0, 40)
+			var want []string
+			for i := range texts {
+				if i%every == 0 {
+					texts[i] = c.bad
+				} else {
+					want = append(want, texts[i])
+				}
+			}
+			failed, err := wrapped{d}.Deliver(t.Context(), deliverytest.Batch(texts))
+			if err != nil || len(failed) != len(texts)-len(want) || !slices.Equal(c.Arrived(t), want) {
+				t.Errorf("code %d, every %d: %v, %d failed, %d indexed, want %d", code, every, err, len(failed), len(c.Arrived(t)), len(want))
+			}
+			for _, f := range failed {
+				if texts[f.Record.Sequence.Position-1] != c.bad || f.Again || f.Code != wantCode || f.Details["EventId"] != f.Record.String() {
+					t.Errorf("code %d, every %d: %+v", code, every, f)
+				}
 			}
 		}
-		failed, err := wrapped{d}.Deliver(t.Context(), deliverytest.Batch(texts))
-		if err != nil || len(failed) != 100-len(want) || failed[0].Again || failed[0].Code != codeIndex || failed[0].Details["EventId"] != failed[0].Record.String() {
-			t.Errorf("every %d.: %v, %d failed, %+v", every, err, len(failed), failed[0])
+	}
+}
+
+func TestRecordsWithSeveralEvents(t *testing.T) {
+	for name, c := range map[string]struct {
+		code    int
+		second  string
+		indexed string
+		message string
+	}{
+		"unknown key":     {7, `{"event":3,"level":"info"}`, "1 2 5", `"level"`},
+		"key in capitals": {7, `{"event":3}{"Event":4}`, "1 2 5", `event 2 of the record has the top-level key "Event"`},
+		"first is bad":    {7, `{"event":"bad"}{"event":4}`, "1 2 5", `"code":7`},
+		"last is bad":     {7, `{"event":3}{"event":"bad"}`, "1 2 3 5", `"code":7`},
+		"unknown code":    {99, `{"event":"bad"}`, "1 2 1 2 5", `"code":99`},
+	} {
+		d, server := open(t, true)
+		server.bad, server.badCode = `"bad"`, c.code
+		failed, err := d.Deliver(t.Context(), deliverytest.Batch([]string{`{"event":1} {"event":2}`, c.second, `{"event":5}`}))
+		if err != nil || len(failed) != 1 || failed[0].Record.Sequence.Position != 2 || failed[0].Again || !strings.Contains(failed[0].Message, c.message) {
+			t.Errorf("%s: %v, %+v", name, err, failed)
 		}
-		for _, text := range c.Arrived(t) {
-			delete(want, text)
+		if got := strings.Join(server.Arrived(t), " "); got != c.indexed {
+			t.Errorf("%s: indexed %s, want %s", name, got, c.indexed)
 		}
-		if len(want) > 0 {
-			t.Errorf("every %d.: %d have not arrived", every, len(want))
+	}
+}
+
+func TestRequestTooLarge(t *testing.T) {
+	for status, text := range map[int]string{413: "<html>", 400: `{"text":"Invalid data format","code":6,"invalid-event-number":0}`} {
+		for _, events := range []bool{false, true} {
+			d, c := open(t, events)
+			c.limit, c.tooLarge = 200, func(w http.ResponseWriter) { refuse(w, status, text) }
+			texts := deliverytest.Records(0, 20)
+			texts[7] = `"` + strings.Repeat("x", c.limit) + `"`
+			var to destination.Destination = d
+			if events {
+				to = wrapped{d}
+			}
+			failed, err := to.Deliver(t.Context(), deliverytest.Batch(texts))
+			if err != nil || len(failed) != 1 || failed[0].Again || !slices.Equal(c.Arrived(t), slices.Delete(texts, 7, 8)) {
+				t.Errorf("status %d, events %t: %v, %d failed, %d indexed", status, events, err, len(failed), len(c.Arrived(t)))
+			}
 		}
 	}
 }
@@ -271,9 +336,12 @@ func TestBusyWhileIndexing(t *testing.T) {
 func TestCountEvents(t *testing.T) {
 	for text, want := range map[string]int{
 		`{"event":"a"}`: 1, "{\"event\":{}}\n{\"event\":7}": 2, ``: 0, `{}`: 0, `7`: 0, `{"event":"a"} x`: 0, `{"event":""}`: 0, `[{"event":"a"}]`: 0,
+		`null`: 0, `{"event":1,"time":1,"host":"h","source":"s","sourcetype":"t","index":"i","fields":{"a":["b"]}}`: 1,
+		`{"event":1,"fields":{"a":{"b":1}}}`: 0, `{"fields":{"a":"b"}}`: 0,
+		`{"fields":{"metric_name:cpu":1}}`: 1, `{"fields":{"metric_name":"cpu","_value":1}}`: 1,
 	} {
-		if got := countEvents([]byte(text)); got != want {
-			t.Errorf("%s has %d events, want %d", text, got, want)
+		if got, err := countEvents([]byte(text)); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%s has %d events, want %d: %v", text, got, want, err)
 		}
 	}
 }
