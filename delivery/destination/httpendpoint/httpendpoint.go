@@ -4,6 +4,7 @@ package httpendpoint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -27,11 +28,15 @@ import (
 // Limits of the specification.
 const (
 	maxRecords     = 10_000
-	maxBytes       = 47 << 20 // of data, which base64 makes 64 MiB of
+	maxBodyBytes   = 64 << 20 // before compression
 	maxAnswerBytes = 1 << 20
 	// Patience is how long a server may think.
 	Patience = 3 * time.Minute
 )
+
+// maxQuotedBytes is how much of a response goes into an error message, which the error output
+// repeats for every record of the request.
+const maxQuotedBytes = 2 << 10
 
 // Kind is the category of records that a server does not take.
 const Kind = "http-endpoint-failed"
@@ -75,37 +80,77 @@ func New(to *definition.HTTP, source string, client *http.Client, kept *secrets.
 	return d, nil
 }
 
-// Deliver implements destination.Destination. A server takes all records of a request or
-// none. After one that it does not take the others wait for the next attempt.
-func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) (failed []destination.Failure, err error) {
-	var fault *failure
-	for group, err := range destination.Groups(b.Records, maxRecords, maxBytes) {
+// Deliver implements destination.Destination. An endpoint accepts all records of a request or
+// none. After a request fails with an error that is retried, the rest waits for the next attempt.
+func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) ([]destination.Failure, error) {
+	// The lengths of the JSON that body writes around all records, and around each.
+	const (
+		envelopeBytes = len(`{"requestId":"00000000-0000-0000-0000-000000000000","timestamp":1700000000000,"records":[]}`)
+		recordBytes   = len(`{"data":""},`)
+	)
+	limit := min(cmp.Or(d.to.BufferMiB<<20, maxBodyBytes), maxBodyBytes)
+	a := attempt{Destination: d, batch: b}
+	var group []destination.Record
+	size := envelopeBytes
+	for r, err := range b.Records {
 		if err != nil {
 			return nil, err
 		}
-		if fault == nil || !fault.again {
-			fault = d.send(ctx, b, group)
+		encoded := recordBytes + base64.StdEncoding.EncodedLen(len(r.Data))
+		if len(group) == maxRecords || size+encoded > limit {
+			a.deliver(ctx, group)
+			group, size = nil, envelopeBytes
 		}
-		if fault != nil {
-			failed = append(failed, fault.of(group)...)
-		}
+		group, size = append(group, r), size+encoded
 	}
-	return failed, nil
+	a.deliver(ctx, group)
+	return a.failed, nil
+}
+
+// attempt is one call of Deliver.
+type attempt struct {
+	*Destination
+
+	batch  *destination.Batch
+	failed []destination.Failure
+	down   *failure // why no more requests are sent
+}
+
+// deliver sends records in one request, or in halves if the endpoint finds that too large.
+func (a *attempt) deliver(ctx context.Context, group []destination.Record) {
+	if len(group) == 0 {
+		return
+	}
+	f := a.down
+	if f == nil {
+		f = a.send(ctx, a.batch, group)
+	}
+	switch {
+	case f == nil:
+	case f.tooLarge && len(group) > 1:
+		a.deliver(ctx, group[:len(group)/2])
+		a.deliver(ctx, group[len(group)/2:])
+	default:
+		if !f.tooLarge {
+			a.down = f
+		}
+		a.failed = append(a.failed, f.of(group)...)
+	}
 }
 
 // failure is why a request came to nothing.
 type failure struct {
-	again   bool
-	refused bool // surely nothing is stored
-	code    string
-	message string
+	tooLarge bool // status 413, the only failure that is not retried
+	refused  bool // surely nothing is stored
+	code     string
+	message  string
 }
 
 func (f *failure) of(group []destination.Record) []destination.Failure {
 	failed := make([]destination.Failure, len(group))
 	for i := range group {
 		failed[i] = destination.Failure{
-			Record: group[i].ID, Again: f.again, Refused: f.refused, Code: f.code, Message: f.message,
+			Record: group[i].ID, Again: !f.tooLarge, Refused: f.refused, Code: f.code, Message: f.message,
 			Details: map[string]any{"dataId": group[i].ID.String(), "subsequenceNumber": group[i].Sub},
 		}
 	}
@@ -120,7 +165,7 @@ func (d *Destination) send(ctx context.Context, b *destination.Batch, group []de
 	defer cancel()
 	r, err := d.request(ctx, id, group)
 	if err != nil {
-		return &failure{again: true, refused: true, code: codeConnect, message: destination.Cause(err).Error()}
+		return &failure{refused: true, code: codeConnect, message: destination.Cause(err).Error()}
 	}
 	answer, err := d.client.Do(r)
 	if err != nil {
@@ -128,28 +173,26 @@ func (d *Destination) send(ctx context.Context, b *destination.Batch, group []de
 		if errors.Is(err, context.DeadlineExceeded) {
 			code = codeTimeout
 		}
-		return &failure{again: true, refused: reach.Unsent(err), code: code, message: destination.Cause(err).Error()}
+		return &failure{refused: reach.Unsent(err), code: code, message: destination.Cause(err).Error()}
 	}
 	defer answer.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswerBytes+1))
 	switch {
+	case answer.StatusCode != http.StatusOK:
+		return &failure{
+			tooLarge: answer.StatusCode == http.StatusRequestEntityTooLarge, refused: answer.StatusCode/100 == 4, code: codeRefused,
+			message: answerMessage + strconv.Itoa(answer.StatusCode) + ": " + string(text[:min(len(text), maxQuotedBytes)]),
+		}
 	case err != nil:
-		return &failure{again: true, code: codeConnect, message: err.Error()}
+		return &failure{code: codeConnect, message: err.Error()}
 	case len(text) > maxAnswerBytes:
-		return &failure{again: true, code: codeTooLarge, message: "the answer is longer than 1 MiB"}
+		return &failure{code: codeTooLarge, message: "the answer is longer than 1 MiB"}
 	}
 	return judge(answer, text, id)
 }
 
-// judge tells whether an answer says that the records have arrived.
+// judge returns nil if a response with status 200 confirms the request.
 func judge(answer *http.Response, text []byte, id string) *failure {
-	switch answer.StatusCode {
-	case http.StatusOK:
-	case http.StatusRequestEntityTooLarge:
-		return &failure{refused: true, code: codeRefused, message: answerMessage + strconv.Itoa(answer.StatusCode) + ": " + string(text)}
-	default:
-		return &failure{again: true, refused: answer.StatusCode/100 == 4, code: codeRefused, message: answerMessage + strconv.Itoa(answer.StatusCode) + ": " + string(text)}
-	}
 	var said struct {
 		RequestID string `json:"requestId"`
 		Timestamp int64  `json:"timestamp"`
@@ -158,14 +201,14 @@ func judge(answer *http.Response, text []byte, id string) *failure {
 	err := json.Unmarshal(text, &said)
 	switch {
 	case media != "application/json":
-		err = fmt.Errorf("the answer is %q, not application/json", media)
+		err = fmt.Errorf("the answer is %.100q, not application/json", media)
 	case err == nil && said.RequestID != id:
-		err = fmt.Errorf("the answer is for request %q, not %q", said.RequestID, id)
+		err = fmt.Errorf("the answer is for request %.100q, not %q", said.RequestID, id)
 	case err == nil && said.Timestamp == 0:
 		err = errors.New("the answer has no timestamp")
 	}
 	if err != nil {
-		return &failure{again: true, code: codeAnswer, message: err.Error()}
+		return &failure{code: codeAnswer, message: fmt.Sprintf("%.*s", maxQuotedBytes, err)}
 	}
 	return nil
 }

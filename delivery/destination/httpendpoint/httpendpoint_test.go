@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -22,12 +23,14 @@ import (
 
 // endpoint is a server that holds its clients to the specification.
 type endpoint struct {
-	t    *testing.T
-	want definition.HTTP
+	t     *testing.T
+	want  definition.HTTP
+	limit int64 // the largest body that it accepts; 0 for any
 
 	mu      sync.Mutex
 	mood    deliverytest.Mood
 	arrived []string
+	sizes   []int64                                // of all bodies
 	seen    map[string]bool                        // requests that were taken
 	answer  func(w http.ResponseWriter, id string) // in place of the right one; may be nil
 }
@@ -55,6 +58,12 @@ type request struct {
 func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	in := e.read(r)
 	e.mu.Lock()
+	e.sizes = append(e.sizes, r.ContentLength)
+	if e.limit > 0 && r.ContentLength > e.limit {
+		e.mu.Unlock()
+		http.Error(w, "too large", http.StatusRequestEntityTooLarge)
+		return
+	}
 	mood, answer := e.mood, e.answer
 	if mood == deliverytest.Well || mood == deliverytest.Lost {
 		for i := range in.Records {
@@ -173,13 +182,42 @@ func TestAnswers(t *testing.T) {
 		"created":      {plain(201, "application/json", right), codeRefused, true},
 		"throttled":    {plain(429, "application/json", right), codeRefused, true},
 		"too large":    {plain(413, "application/json", right), codeRefused, false},
+		"long error":   {plain(500, "text/html", strings.Repeat("x", maxAnswerBytes)), codeRefused, true},
+		"long id":      {plain(200, "application/json", `{"requestId":"`+strings.Repeat("x", 100_000)+`"}`), codeAnswer, true},
 		"long":         {plain(200, "application/json", right+strings.Repeat(" ", maxAnswerBytes)), codeTooLarge, true},
 	} {
 		d, e := open(t, false)
 		e.answer = c.answer
 		failed, err := d.Deliver(t.Context(), deliverytest.Batch(deliverytest.Records(0, 2)))
-		if err != nil || len(failed) != 2 || failed[1].Code != c.code || failed[1].Again != c.again {
-			t.Errorf("%s: %v, %+v", name, err, failed)
+		if err != nil || len(failed) != 2 || failed[1].Code != c.code || failed[1].Again != c.again || len(failed[1].Message) > 2*maxQuotedBytes {
+			t.Errorf("%s: %v, %.500s", name, err, fmt.Sprint(failed))
 		}
+	}
+}
+
+func TestSizeBoundsEncodedBody(t *testing.T) {
+	for _, size := range []int{120, 1000, 340_000} {
+		d, e := open(t, false)
+		d.to.BufferMiB = 1
+		texts := slices.Repeat([]string{strings.Repeat("x", size)}, 1<<20/size)
+		failed, err := d.Deliver(t.Context(), deliverytest.Batch(texts))
+		if err != nil || len(failed) > 0 || len(e.Arrived(t)) != len(texts) || len(e.sizes) != 2 || slices.Max(e.sizes) > 1<<20 {
+			t.Errorf("records of %d bytes: %v, %d failed, bodies of %d bytes", size, err, len(failed), e.sizes)
+		}
+	}
+}
+
+// Only a record that is too large by itself fails.
+func TestSplitOn413(t *testing.T) {
+	d, e := open(t, false)
+	d.to.BufferMiB, e.limit = 1, 500
+	texts := deliverytest.Records(0, 50)
+	texts[20] = strings.Repeat("x", 900_000) // encoded, it also exceeds SizeInMBs
+	failed, err := d.Deliver(t.Context(), deliverytest.Batch(texts))
+	if err != nil || len(failed) != 1 || failed[0].Again || failed[0].Record.Sequence.Position != 21 {
+		t.Errorf("%v, %d failed", err, len(failed))
+	}
+	if got := e.Arrived(t); !slices.Equal(got, slices.Delete(texts, 20, 21)) {
+		t.Errorf("arrived: %q", got)
 	}
 }
