@@ -2,8 +2,10 @@ package search
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,11 +15,18 @@ import (
 	"github.com/runnel-io/runnel/delivery/reach"
 )
 
-// send has documents stored by one request. What a server says of each comes in their order.
-func (d *Destination) send(ctx context.Context, documents []document) ([]item, *refusal) {
+// maxReasonBytes is how much of a server's error is kept for each document.
+const maxReasonBytes = 4 << 10
+
+// createOnly is part of the error for any action but create on a data stream.
+const createOnly = "only write ops with an op_type of create are allowed"
+
+// send stores documents with one request. It returns a result for each document, nil if it is
+// stored, or else why the whole request failed.
+func (d *Destination) send(ctx context.Context, documents []document, create bool) ([]*refusal, *refusal) {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
-	body, err := d.body(documents)
+	body, err := d.body(documents, create)
 	if err != nil {
 		return nil, &refusal{reason: err.Error()}
 	}
@@ -38,23 +47,52 @@ func (d *Destination) send(ctx context.Context, documents []document) ([]item, *
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		const longest = 4 << 10
-		text, _ := io.ReadAll(io.LimitReader(answer.Body, longest)) // the status is enough
-		return nil, &refusal{status: answer.StatusCode, reason: fmt.Sprintf("the server answers %s: %s", answer.Status, text)}
+		text, _ := io.ReadAll(io.LimitReader(answer.Body, maxReasonBytes)) // the status is enough
+		return nil, &refusal{
+			status: answer.StatusCode, reason: fmt.Sprintf("the server answers %.100s: %s", answer.Status, text),
+			needsCreate: answer.StatusCode == http.StatusBadRequest && bytes.Contains(text, []byte(createOnly)),
+		}
 	}
-	var said struct {
-		Items []item `json:"items"`
+	results, err := readResults(io.LimitReader(answer.Body, maxAnswerBytes), len(documents), create)
+	if err != nil {
+		return nil, &refusal{reason: fmt.Sprintf("cannot read the response: %.1000s", err)}
 	}
-	if err := json.NewDecoder(io.LimitReader(answer.Body, maxAnswerBytes)).Decode(&said); err != nil {
-		return nil, &refusal{reason: fmt.Sprintf("the answer cannot be read: %v", err)}
-	}
-	if len(said.Items) != len(documents) {
-		return nil, &refusal{reason: fmt.Sprintf("the answer tells of %d documents, not of %d", len(said.Items), len(documents))}
-	}
-	return said.Items, nil
+	return results, nil
 }
 
-func (d *Destination) body(documents []document) ([]byte, error) {
+// readResults reads the items of a response to n documents.
+func readResults(r io.Reader, n int, create bool) ([]*refusal, error) {
+	// The items are decoded one by one, because a slice of millions of empty items would take many
+	// times the size of the response.
+	var response struct {
+		Items json.RawMessage `json:"items"`
+	}
+	if err := json.NewDecoder(r).Decode(&response); err != nil {
+		return nil, err
+	}
+	items := json.NewDecoder(bytes.NewReader(response.Items))
+	if first, _ := items.Token(); first != json.Delim('[') {
+		return nil, errors.New("it has no list of items")
+	}
+	results := make([]*refusal, 0, n)
+	for items.More() && len(results) < n {
+		var item struct{ Index, Create *outcome }
+		if err := items.Decode(&item); err != nil {
+			return nil, err
+		}
+		results = append(results, cmp.Or(item.Index, item.Create).refusal(create))
+	}
+	if items.More() || len(results) < n {
+		return nil, fmt.Errorf("it does not have one item for each of the %d documents", n)
+	}
+	return results, nil
+}
+
+func (d *Destination) body(documents []document, create bool) ([]byte, error) {
+	action := "index"
+	if create {
+		action = "create"
+	}
 	type target struct {
 		Index string `json:"_index"`
 		Type  string `json:"_type,omitempty"`
@@ -64,7 +102,7 @@ func (d *Destination) body(documents []document) ([]byte, error) {
 	actions := json.NewEncoder(&b)
 	for i := range documents {
 		one := &documents[i]
-		if err := actions.Encode(map[string]target{"index": {one.index, d.to.Type, one.id}}); err != nil {
+		if err := actions.Encode(map[string]target{action: {one.index, d.to.Type, one.id}}); err != nil {
 			return nil, err
 		}
 		b.Write(one.line)
@@ -73,42 +111,46 @@ func (d *Destination) body(documents []document) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// item is what a server says of a document, by the name of what it did.
-type item map[string]struct {
+// outcome is what a server reports about one document.
+type outcome struct {
 	Status int             `json:"status"`
 	Error  json.RawMessage `json:"error"` // an object, before Elasticsearch 2 a text
 }
 
-// about tells whether a server speaks of itself or of the index, and not of the document:
-// somebody can correct that.
-func about(kind, reason string) bool {
-	switch kind {
-	case "cluster_block_exception", "security_exception", "index_not_found_exception", "index_closed_exception":
-		return true
+// refusal returns nil for a document that is stored.
+func (o *outcome) refusal(create bool) *refusal {
+	switch {
+	case o == nil || o.Status == 0:
+		return &refusal{again: true, reason: "the response has no status for the document"}
+	case o.Status/100 == 2, create && o.Status == http.StatusConflict: // an earlier attempt has stored it
+		return nil
 	}
-	return strings.Contains(reason, "maximum normal shards open") || strings.Contains(reason, "maximum shards open")
+	var cause struct{ Type, Reason string }
+	_ = json.Unmarshal(o.Error, &cause) // a text has no type
+	return &refusal{
+		status:      o.Status,
+		reason:      cmp.Or(string(o.Error[:min(len(o.Error), maxReasonBytes)]), fmt.Sprintf("the document has status %d", o.Status)),
+		again:       o.Status == http.StatusTooManyRequests || o.Status >= http.StatusInternalServerError || correctable(cause.Type, cause.Reason),
+		needsCreate: strings.HasPrefix(cause.Reason, createOnly),
+	}
 }
 
-// refusal is nil for a document that is stored.
-func (i item) refusal() *refusal {
-	for _, done := range i {
-		if done.Status == 0 {
-			break
+// correctable reports whether an error is about the cluster or the index rather than the
+// document, so that a retry succeeds once an operator has corrected it.
+func correctable(kind, reason string) bool {
+	switch kind {
+	case "cluster_block_exception", "index_create_block_exception", "security_exception", "index_not_found_exception", "index_closed_exception":
+		return true
+	case "illegal_argument_exception", "illegal_state_exception", "validation_exception":
+		// Other kinds of error quote the document, which may contain any of these texts.
+		for _, text := range []string{
+			"no write index is defined for alias", "has more than one index associated with it", "has more than one indices associated with it",
+			"pipeline with id [", "non-existent pipeline", "no ingest nodes in this cluster", "shards open",
+		} {
+			if strings.Contains(reason, text) {
+				return true
+			}
 		}
-		if done.Status/100 == 2 {
-			return nil
-		}
-		var known struct {
-			Type string `json:"type"`
-		}
-		_ = json.Unmarshal(done.Error, &known) // a text has no type
-		f := &refusal{status: done.Status, reason: string(done.Error)}
-		// A block is put on indexes when a disk is full, and taken off.
-		f.again = done.Status == http.StatusTooManyRequests || done.Status >= http.StatusInternalServerError || about(known.Type, f.reason)
-		if f.reason == "" {
-			f.reason = fmt.Sprintf("the document has status %d", done.Status)
-		}
-		return f
 	}
-	return &refusal{again: true, reason: "the answer does not tell what became of the document"}
+	return false
 }

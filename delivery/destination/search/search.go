@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -41,6 +42,10 @@ type Destination struct {
 	source string // what ids of documents begin with
 	client *http.Client
 	signer *signer // nil for servers that are not of AWS
+	// create is set once the server has reported that the target is a data stream, which accepts
+	// only that action. It is not the default: behind an ingest pipeline that sets _id it would
+	// drop updates, and old versions of Elasticsearch reject it without an id.
+	create atomic.Bool
 }
 
 var _ destination.Destination = (*Destination)(nil)
@@ -95,14 +100,23 @@ func (a *attempt) index(ctx context.Context, documents []document) {
 		a.fail(a.down, documents...)
 		return
 	}
-	items, fault := a.send(ctx, documents)
+	create := a.create.Load()
+	results, fault := a.send(ctx, documents, create)
 	switch {
 	case fault == nil:
-		for i := range items {
-			if f := items[i].refusal(); f != nil {
+		var again []document
+		for i, f := range results {
+			if f != nil && f.needsCreate && !create {
+				a.create.Store(true)
+				again = append(again, documents[i])
+			} else if f != nil {
 				a.fail(f, documents[i])
 			}
 		}
+		a.index(ctx, again)
+	case fault.needsCreate && !create:
+		a.create.Store(true)
+		a.index(ctx, documents)
 	case fault.status != http.StatusRequestEntityTooLarge:
 		fault.again = true
 		a.down = fault
@@ -122,6 +136,8 @@ type refusal struct {
 	unsent bool
 	status int // 0 if there was no answer
 	reason string
+
+	needsCreate bool // the target is a data stream
 }
 
 func (a *attempt) fail(f *refusal, documents ...document) {

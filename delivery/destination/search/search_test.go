@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -163,6 +164,10 @@ func TestItems(t *testing.T) {
 		"shard away":       {`{"index":{"status":503,"error":{"type":"unavailable_shards_exception"}}}`, "503", true},
 		"disk full":        {`{"index":{"status":403,"error":` + full + `}}`, "403", true},
 		"closed":           {`{"index":{"status":400,"error":{"type":"index_closed_exception","reason":"closed"}}}`, "400", true},
+		"no write index":   {`{"index":{"status":400,"error":{"type":"illegal_argument_exception","reason":"no write index is defined for alias [i]."}}}`, "400", true},
+		"no pipeline":      {`{"index":{"status":400,"error":{"type":"illegal_argument_exception","reason":"pipeline with id [p] does not exist"}}}`, "400", true},
+		"quoted value":     {`{"index":{"status":400,"error":{"type":"mapper_parsing_exception","reason":"value: 'maximum shards open'"}}}`, "400", false},
+		"long error":       {`{"index":{"status":400,"error":"` + strings.Repeat("x", 100_000) + `"}}`, "400", false},
 		"mapping":          {`{"index":{"status":400,"error":{"type":"mapper_parsing_exception"}}}`, "400", false},
 		"text, as of old":  {`{"index":{"status":400,"error":"MapperParsingException[failed to parse]"}}`, "400", false},
 		"without an error": {`{"create":{"status":409}}`, "409", false},
@@ -173,8 +178,8 @@ func TestItems(t *testing.T) {
 		texts := deliverytest.Records(0, 3)
 		s.refuses[texts[1]] = c.item
 		failed, err := d.Deliver(t.Context(), deliverytest.Batch(texts))
-		if err != nil || len(failed) != 1 || failed[0].Record.Sequence.Position != 2 || failed[0].Again != c.again || failed[0].Message == "" {
-			t.Errorf("%s: %v, %+v", name, err, failed)
+		if err != nil || len(failed) != 1 || failed[0].Record.Sequence.Position != 2 || failed[0].Again != c.again || failed[0].Message == "" || len(failed[0].Message) > maxReasonBytes {
+			t.Errorf("%s: %v, %.500s", name, err, fmt.Sprint(failed))
 			continue
 		}
 		if id, _ := failed[0].Details["esDocumentId"].(string); c.code != "0" && failed[0].Code != c.code || !strings.HasSuffix(id, failed[0].Record.String()) || failed[0].Details["esIndexName"] != "i" {
@@ -207,6 +212,48 @@ func TestAnswersThatSayNothing(t *testing.T) {
 			t.Errorf("%q: %v, %+v", text, err, failed)
 		}
 		at.Close()
+	}
+}
+
+// Some versions reject the action index on a data stream for each item, and some for the request.
+func TestDataStream(t *testing.T) {
+	const cause = `{"type":"illegal_argument_exception","reason":"only write ops with an op_type of create are allowed in data streams"}`
+	for status, rejection := range map[int]string{
+		200: `{"items":[{"index":{"status":400,"error":` + cause + `}},{"index":{"status":400,"error":` + cause + `}}]}`,
+		400: `{"error":` + cause + `,"status":400}`,
+	} {
+		rejected := 0
+		at := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if body, _ := io.ReadAll(r.Body); strings.Count(string(body), `{"create":`) == 2 {
+				fmt.Fprint(w, `{"items":[{"create":{"status":201}},{"create":{"status":409}}]}`)
+				return
+			}
+			rejected++
+			http.Error(w, rejection, status)
+		}))
+		d, err := New(&definition.Search{URL: at.URL, Index: "i"}, "arn", at.Client(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			if failed, err := d.Deliver(t.Context(), deliverytest.Batch(deliverytest.Records(0, 2))); err != nil || len(failed) > 0 {
+				t.Errorf("status %d: %v, %+v", status, err, failed)
+			}
+		}
+		if at.Close(); rejected != 1 {
+			t.Errorf("status %d: %d requests were rejected, want only the first", status, rejected)
+		}
+	}
+}
+
+func TestResponseDoesNotExpand(t *testing.T) {
+	text := `{"items":[{}` + strings.Repeat(",{}", 1<<20) + `]}`
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := readResults(strings.NewReader(text), 2, false)
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; err == nil || used > 6*uint64(len(text)) {
+		t.Errorf("a response of %d bytes takes %d: %v", len(text), used, err)
 	}
 }
 

@@ -36,7 +36,7 @@ func startSearch(t *testing.T) *searchServer {
 	s.direct = deliverytest.Program(t, "java", "a JDK", func(port string) []string {
 		return with(t, "opensearch", absolute(t, "opensearch/Server.java"),
 			"path.home="+home, "node.name=test", "discovery.type=single-node", "network.host=127.0.0.1", "http.port="+port, "transport.port="+transportPort,
-			"cluster.routing.allocation.disk.threshold_enabled=false", "monitor.fs.health.enabled=false")
+			"cluster.routing.allocation.disk.threshold_enabled=false", "monitor.fs.health.enabled=false", "http.max_content_length=1mb")
 	})
 	go s.serve(s.direct)
 	eventually(t, func(ctx context.Context) error {
@@ -136,6 +136,9 @@ func TestOpenSearch(t *testing.T) {
 	t.Run("rotation", s.rotation)
 	t.Run("odd documents", s.oddDocuments)
 	t.Run("hindrances", s.hindrances)
+	t.Run("data stream", s.dataStream)
+	t.Run("alias without write index", s.aliasWithoutWriteIndex)
+	t.Run("too large", s.tooLarge)
 }
 
 func (s *searchServer) rotation(t *testing.T) {
@@ -172,7 +175,10 @@ func (s *searchServer) hindrances(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ begin, end call }{
 		"read only": {block("write", true), block("write", false)},
-		"closed":    {call{http.MethodPost, "/_close", ""}, call{http.MethodPost, "/_open?wait_for_active_shards=1", ""}},
+		"no pipeline": {
+			call{http.MethodPut, "/_settings", `{"index.default_pipeline": "missing"}`}, call{http.MethodPut, "/_settings", `{"index.default_pipeline": null}`},
+		},
+		"closed": {call{http.MethodPost, "/_close", ""}, call{http.MethodPost, "/_open?wait_for_active_shards=1", ""}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			to, texts := s.index(t), deliverytest.Records(0, 3)
@@ -187,4 +193,50 @@ func (s *searchServer) hindrances(t *testing.T) {
 			mustHave(t, to, texts)
 		})
 	}
+}
+
+func (s *searchServer) dataStream(t *testing.T) {
+	s.must(t, http.MethodPut, "_index_template/logs", `{"index_patterns": ["logs-*"], "data_stream": {}}`, nil)
+	texts := []string{`{"n":1,"@timestamp":"2026-03-04T05:06:07Z"}`, `{"n":2,"@timestamp":"2026-03-04T05:06:08Z"}`}
+	to := &index{s, "logs-ids"}
+	for range 2 { // the second time, as after a restart, the documents exist
+		mustTake(t, to.open(t, definition.Search{}), texts)
+	}
+	failed, err := to.open(t, definition.Search{}).Deliver(patient(t), deliverytest.Batch([]string{`{"n":3}`}))
+	if err != nil || len(failed) != 1 || failed[0].Again || !strings.Contains(failed[0].Message, "@timestamp") {
+		t.Errorf("a document without a timestamp: %v, %+v", err, failed)
+	}
+	mustHave(t, to, texts)
+
+	to = &index{s, "logs-no-ids"}
+	mustTake(t, to.open(t, definition.Search{NoIDs: true}), texts)
+	mustHave(t, to, texts)
+}
+
+func (s *searchServer) aliasWithoutWriteIndex(t *testing.T) {
+	to, texts := s.index(t), deliverytest.Records(0, 3)
+	d := (&index{s, "current"}).open(t, definition.Search{})
+	s.must(t, http.MethodPut, to.name+"/_alias/current", `{"is_write_index": false}`, nil)
+	failed, err := d.Deliver(patient(t), deliverytest.Batch(texts))
+	if err != nil || len(failed) != len(texts) || !failed[0].Again {
+		t.Errorf("%v, %+v", err, failed)
+	}
+	s.must(t, http.MethodPut, to.name+"/_alias/current", `{"is_write_index": true}`, nil)
+	mustTake(t, d, texts)
+	mustHave(t, to, texts)
+}
+
+// A request over http.max_content_length is split.
+func (s *searchServer) tooLarge(t *testing.T) {
+	to := s.index(t)
+	var texts []string
+	for n := range 4 {
+		texts = append(texts, fmt.Sprintf(`{"n":%d,"text":"%s"}`, n, strings.Repeat(" ", 300_000)))
+	}
+	d, err := search.New(&definition.Search{URL: "http://" + s.direct, Index: to.name}, "arn", &http.Client{Transport: &http.Transport{}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustTake(t, d, texts)
+	mustHave(t, to, texts)
 }
