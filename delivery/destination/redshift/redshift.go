@@ -108,7 +108,7 @@ func (d *Destination) load(ctx context.Context, manifest string) error {
 	}
 	defer postgres.Close(ctx, c)
 	statement := fmt.Sprintf("COPY %s FROM '%s' IAM_ROLE '%s' MANIFEST%s", d.cfg.Command.Target(), manifest, d.cfg.Role, d.cfg.Command.Options())
-	if _, err := c.Exec(ctx, statement).ReadAll(); err != nil {
+	if err := c.Exec(ctx, statement).Close(); err != nil { // Close discards rows instead of collecting them
 		return &destination.Error{Code: postgres.CodeOf(err), Refused: errors.As(err, new(*pgconn.PgError)), Err: err}
 	}
 	return nil
@@ -127,7 +127,7 @@ func (a *Aside) Put(ctx context.Context, b *destination.Batch, failed []destinat
 		switch {
 		case failed[i].Kind != Kind:
 			rest = append(rest, failed[i])
-		case !strings.HasPrefix(failed[i].Code, "Redshift."):
+		case !fromDatabase(failed[i].Code):
 			return fmt.Errorf("the bucket does not have what Redshift is to load: %s", failed[i].Message)
 		}
 	}
@@ -141,4 +141,10 @@ func (a *Aside) Put(ctx context.Context, b *destination.Batch, failed []destinat
 	}
 	_, err := a.To.manifest(ctx, b, "errors/manifests/")
 	return err
+}
+
+// fromDatabase reports whether an error code comes from postgres.CodeOf, and so from the step after
+// the object was stored. InternalError is its code for an unknown SQLSTATE.
+func fromDatabase(code string) bool {
+	return strings.HasPrefix(code, "Redshift.") || code == "InternalError"
 }

@@ -181,12 +181,18 @@ func TestDestination(t *testing.T) {
 
 // What is given up stays in the bucket, with a manifest by which it can be loaded later.
 func TestGivenUp(t *testing.T) {
+	for state, code := range map[string]string{"42P01": "Redshift.TableNotFound", "0A000": "InternalError", "53300": "InternalError"} {
+		t.Run(state, func(t *testing.T) { givenUp(t, state, code) })
+	}
+}
+
+func givenUp(t *testing.T, state, code string) {
 	d, c := open(t)
-	c.refusal = "42P01"
+	c.refusal = state
 	b := deliverytest.Batch(deliverytest.Records(0, 3))
 	_, err := d.Deliver(t.Context(), b)
 	said := new(destination.Error)
-	if !errors.As(err, &said) || said.Code != "Redshift.TableNotFound" || !said.Refused {
+	if !errors.As(err, &said) || said.Code != code || !said.Refused {
 		t.Fatalf("%+v", err)
 	}
 	aside := &Aside{To: d, Rest: setaside.New(d.cfg.Store, d.cfg.Names)}
