@@ -44,7 +44,13 @@ var compressions = map[string]kgo.CompressionCodec{
 
 // New makes a Destination, which connects when it has something to deliver. Close ends it.
 func New(to *definition.Kafka, dial *net.Dialer) (*Destination, error) {
+	return NewWithTLS(to, dial, &tls.Config{MinVersion: tls.VersionTLS12})
+}
+
+// NewWithTLS is like New, but uses config for brokers that the definition reaches by TLS.
+func NewWithTLS(to *definition.Kafka, dial *net.Dialer, config *tls.Config) (*Destination, error) {
 	const (
+		response = 2 << 20 // enough for the metadata of a topic with 40,000 partitions
 		buffered = 64 << 20
 		batch    = 1<<20 + 12       // what a topic takes unless it is told otherwise, and more than any record of Firehose
 		patience = 10 * time.Second // for one request
@@ -54,9 +60,10 @@ func New(to *definition.Kafka, dial *net.Dialer) (*Destination, error) {
 		kgo.SeedBrokers(to.Servers...), kgo.DefaultProduceTopic(to.Topic), kgo.ClientID("runnel"),
 		kgo.ProducerBatchCompression(compressions[to.Compression]), kgo.MaxBufferedBytes(buffered), kgo.ProducerBatchMaxBytes(batch), kgo.RecordRetries(retries), kgo.ProduceRequestTimeout(patience),
 		kgo.UnknownTopicRetries(0),
+		kgo.BrokerMaxReadBytes(response), kgo.FetchMaxBytes(response), // nothing is fetched, but the client compares the two
 		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			if to.TLS {
-				return (&tls.Dialer{NetDialer: dial, Config: &tls.Config{MinVersion: tls.VersionTLS12}}).DialContext(ctx, network, address)
+				return (&tls.Dialer{NetDialer: dial, Config: config}).DialContext(ctx, network, address)
 			}
 			return dial.DialContext(ctx, network, address)
 		}),

@@ -2,7 +2,10 @@ package kafka
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"net"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -121,5 +124,34 @@ func TestLargeRecord(t *testing.T) {
 	}
 	if got := c.Arrived(t); len(got) != 2 {
 		t.Errorf("%d records have arrived", len(got))
+	}
+}
+
+func TestPrivateCA(t *testing.T) {
+	issuer := httptest.NewTLSServer(nil) // for its certificate, which is valid for 127.0.0.1
+	issuer.Close()
+	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "events"), kfake.TLS(&tls.Config{Certificates: issuer.TLS.Certificates}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	for _, trusted := range []bool{false, true} {
+		roots := x509.NewCertPool()
+		if trusted {
+			roots.AddCert(issuer.Certificate())
+		}
+		d, err := NewWithTLS(&definition.Kafka{Servers: k.ListenAddrs(), Topic: "events", TLS: true}, &net.Dialer{}, &tls.Config{RootCAs: roots})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := d.client.Ping(t.Context()); (err == nil) != trusted {
+			t.Errorf("trusted %t: %v", trusted, err)
+		}
+		if trusted {
+			if failed, err := d.Deliver(t.Context(), deliverytest.Batch([]string{"1"})); err != nil || len(failed) > 0 {
+				t.Errorf("%v, %+v", err, failed)
+			}
+		}
+		d.Close()
 	}
 }
