@@ -124,7 +124,8 @@ var ambiguous = regexp.MustCompile(`(^|[^\\])(\\\\)*\\'`)
 const wordLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 
 func tokens(text string) (all []token, err error) {
-	for rest := strings.TrimSpace(text); rest != ""; rest = strings.TrimSpace(rest) {
+	// A final semicolon is dropped. It cannot be part of a quoted text, which would end in a quote.
+	for rest := strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(text), ";")); rest != ""; rest = strings.TrimSpace(rest) {
 		if rest[0] == '\'' {
 			end := 1
 			for ; end < len(rest) && (rest[end] != '\'' || strings.HasPrefix(rest[end:], "''")); end++ {
@@ -144,7 +145,7 @@ func tokens(text string) (all []token, err error) {
 		}
 		end := len(rest) - len(strings.TrimLeft(rest, wordLetters))
 		if end == 0 {
-			return nil, fmt.Errorf("there are words and texts in single quotes, not %.100q", rest)
+			return nil, fmt.Errorf("expected a word or a text in single quotes at %.100q", rest)
 		}
 		all = append(all, token{rest[:end], false})
 		rest = rest[end:]

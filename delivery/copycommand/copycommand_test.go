@@ -10,6 +10,8 @@ func TestNamesAreQuoted(t *testing.T) {
 		{"public.clicks", "id, Text", "", `"public"."clicks" ("id", "text")`},
 		{`"My ""own"".table"`, `"A,b",c`, "", `"My ""own"".table" ("A,b", "c")`},
 		{`x; DROP TABLE y`, `a) FROM '/etc/passwd`, "", `"x; drop table y" ("a) from '/etc/passwd")`},
+		{"t", "", "json 'auto' ; ", `"t" json 'auto'`},
+		{"t", "", "delimiter ';';", `"t" delimiter ';'`},
 		{"t", "", `delimiter '\\'`, `"t" delimiter '\\'`},
 		{"t", "", "csv null as 'it''s' GZIP", `"t" csv null as 'it''s' GZIP`},
 	} {
@@ -29,6 +31,8 @@ func TestNamesAreQuoted(t *testing.T) {
 		{"a", "b,,c", ""},
 		{"a", "", "csv; DROP TABLE x"},
 		{"a", "", "null 'x"},
+		{"a", "", "null 'x;"},
+		{"a", "", "csv; csv;"},
 		{"a", "", "csv -- x"},
 		{"a", "", "null 'x''"},
 		{"a", "", "/* */"},
@@ -55,8 +59,27 @@ func TestRows(t *testing.T) {
 		{`delimiter '\t' null 'none' gzip`, "1\tnone", "1\t\\N\n"},
 		{"csv", "\xff", ""},
 		{"csv", "a\x00", ""},
-		{"json 'auto'", `{"a":1.50,"b":"x\ty","C":3} {"b":{"k":[true]}}`, "1.50\tx\\ty\t\\N\n\\N\t{\"k\":[true]}\t\\N\n"},
+		{"json 'auto'", `{"a":1.50,"b":"x\ty","C":3} {"b":{"k":[true]}}`, "1.50\tx\\ty\t3\n\\N\t{\"k\":[true]}\t\\N\n"},
 		{"format as json 'auto ignorecase'", `{"A":null,"B":false,"c":""}`, "\\N\tfalse\t\n"},
+		{"quote '%' csv", `1,%a,b%,"`, "1\ta,b\t\"\n"},
+		{"csv", `1, "a,b" , c`, "1\ta,b\t c\n"},
+		{"csv", "\ufeff1,2,3\r4,5,6\n\n\r\n", "1\t2\t3\n4\t5\t6\n"},
+		{"csv", "\xff\xfe1\x00,\x00\xe9\x00", "1\té\n"},
+		{"csv encoding as utf16be", "\x001\x00,\x00\xe9", "1\té\n"},
+		{"csv encoding utf16", "1\x00", ""},
+		{"csv encoding iso88591", "1,\xe9", "1\té\n"},
+		{"csv acceptinvchars", "1,\xe9é\x00", "1\t?é?\n"},
+		{"csv fillrecord", "1", "1\t\\N\t\\N\n"},
+		{`csv null '\0'`, "1,\x00", "1\t\\N\n"},
+		{`delimiter '\001'`, "1\x012", "1\t2\n"},
+		{"removequotes escape", `'a|b'|"c\"d"|it's`, "a|b\tc\"d\tit's\n"},
+		{"csv ignoreheader 1", "x,y,z\n1,2,3\n", "1\t2\t3\n"},
+		{"csv ignoreheader as 2", "Title\nx,y,z\n1,2,3", "1\t2\t3\n"},
+		{"csv ignoreheader 1", "1,2,3\n", "1\t2\t3\n"},
+		{"json", `{"A":1,"a":2,"B":3}`, "2\t3\t\\N\n"},
+		{"json 'auto'", "{\"a\":\"\xe9\"}", ""},
+		{"json 'auto' acceptinvchars as '^'", "{\"a\":\"\xe9\"}", "^\t\\N\t\\N\n"},
+		{"JSON 'auto' GZIP REGION 'us-west-2' MAXERROR AS 10 COMPUPDATE OFF STATUPDATE FALSE ROUNDEC;", `{"c":1}`, "\\N\t\\N\t1\n"},
 		{"json 'auto'", `[1]`, ""},
 		{"json 'auto'", `null`, ""},
 		{"json 'auto'", ``, ""},
@@ -75,7 +98,11 @@ func TestRows(t *testing.T) {
 			t.Errorf("%s: %q becomes %q, %v; want %q", c.options, c.record, got, err, c.want)
 		}
 	}
-	for _, bad := range []string{"parquet", "delimiter 'ab'", "delimiter", "delimiter csv", "json 's3://b/paths'", "csv quote ''", "null", "region"} {
+	for _, bad := range []string{
+		"parquet", "delimiter 'ab'", "delimiter", "delimiter csv", "json 's3://b'", "json 's3://../k'", "json 'paths'", "csv quote ''", "null", "region", "'csv'",
+		"ignoreheader", "ignoreheader x", "json 'auto' ignoreheader 1", "encoding ebcdic", "noload", `delimiter '\\000'`, `acceptinvchars '"'`,
+		"timeformat 'YYYY-MM-DD HH:MM:SS'", "timeformat 'YYYY-MM-DD HH12:MI'", "dateformat 'MM/DD'", "dateformat 'YYYY-DDD'", "dateformat ''",
+	} {
 		command, err := Parse("t", "a", bad)
 		if err != nil {
 			t.Fatal(err)

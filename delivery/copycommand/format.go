@@ -3,102 +3,222 @@ package copycommand
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"strconv"
+	"strings"
 )
 
-// Format is what records look like.
+// Format describes how records are turned into rows for PostgreSQL.
 type Format struct {
-	JSON       bool
-	IgnoreCase bool // of the names of members
+	JSON bool
+	// IgnoreCase is set by json 'auto ignorecase'. It has no effect: a key matches a column in any
+	// case whenever no key matches exactly.
+	IgnoreCase bool
+	// PathsBucket and PathsKey name the JSONPaths file. They are empty if there is none.
+	PathsBucket, PathsKey string
 
-	// What follows is of text with delimiters.
+	// These fields apply to delimited text.
 
 	Delimiter byte
 	Quote     byte   // 0 for none
-	Escape    bool   // a backslash takes the next character as it is
-	Null      string // beside nothing at all
+	Escape    bool   // a backslash makes the next character literal
+	Null      string // an unquoted field that is loaded as NULL, as an empty one is
+
+	noShred          bool // each JSON document is one value
+	removeQuotes     bool
+	fillRecord       bool
+	ignoreBlankLines bool
+	headerLines      int
+	encoding         string // in lower case; "" is UTF-8
+
+	emptyAsNull     bool
+	blanksAsNull    bool
+	trimBlanks      bool
+	truncateColumns bool
+	acceptAnyDate   bool
+	replacement     byte // for bytes that are not UTF-8; 0 rejects them
+	dates, times    timeFormat
 }
 
-// idle are options that say how Redshift reads objects, and nothing about rows: with each how
-// many texts follow it.
-var idle = map[string]int{
-	"gzip": 0, "emptyasnull": 0, "region": 1, "compupdate": 0, "statupdate": 0, "on": 0, "off": 0, "format": 0, "as": 0,
+// Format parses the options for PostgreSQL, which supports a subset of Redshift's.
+func (c *Command) Format() (Format, error) {
+	p := optionParser{rest: c.options, Format: Format{Null: `\N`}}
+	for len(p.rest) > 0 && p.err == nil {
+		p.option()
+	}
+	if p.JSON && p.headerLines > 0 {
+		p.fail(errors.New("IGNOREHEADER would drop JSON records; remove it"))
+	}
+	if p.csv && p.Quote == 0 {
+		p.Quote = '"'
+	}
+	if p.Delimiter == 0 {
+		if p.Delimiter = '|'; p.csv {
+			p.Delimiter = ','
+		}
+	}
+	if p.err != nil {
+		return p.Format, fmt.Errorf("CopyOptions: %w", p.err)
+	}
+	return p.Format, nil
 }
 
-// Format reads the options as far as they say what records look like. There are fewer than
-// Redshift has: others are refused.
-func (c *Command) Format() (f Format, err error) {
-	f = Format{Delimiter: '|', Null: `\N`}
-	rest := c.options
-	delimited := false
-	// text takes the text that belongs to an option.
-	text := func(name string) (value string) {
-		if len(rest) > 0 && rest[0].is("as") {
-			rest = rest[1:]
-		}
-		if len(rest) == 0 || !rest[0].quoted {
-			err = errors.Join(err, fmt.Errorf("%s needs a text in single quotes", name))
-			return ""
-		}
-		value, rest = rest[0].text, rest[1:]
-		return value
+// optionParser consumes tokens and keeps the first error.
+type optionParser struct {
+	Format
+
+	csv  bool
+	rest []token
+	err  error
+}
+
+func (p *optionParser) fail(err error) {
+	if p.err == nil {
+		p.err = err
 	}
-	for len(rest) > 0 && err == nil {
-		word := rest[0]
-		rest = rest[1:]
-		switch {
-		case word.is("csv"):
-			f.Quote = '"'
-			if !delimited {
-				f.Delimiter = ','
-			}
-		case word.is("delimiter"):
-			f.Delimiter, err = character("delimiter", text("delimiter"), err)
-			delimited = true
-		case word.is("quote"):
-			f.Quote, err = character("quote", text("quote"), err)
-		case word.is("null"):
-			f.Null = text("null")
-		case word.is("escape"):
-			f.Escape = true
-		case word.is("json"):
-			how := text("json")
-			f.JSON, f.IgnoreCase = true, how == "auto ignorecase"
-			if how != "auto" && !f.IgnoreCase {
-				err = errors.Join(err, fmt.Errorf("json is 'auto' or 'auto ignorecase', not %.100q", how))
-			}
-		default:
-			unknown := skip(word, text)
-			err = errors.Join(err, unknown)
+}
+
+// option consumes one option with its argument.
+func (p *optionParser) option() {
+	first := p.rest[0]
+	p.rest = p.rest[1:]
+	name := strings.ToUpper(first.text)
+	if first.quoted {
+		p.fail(fmt.Errorf("expected an option before %.100s", Literal(first.text)))
+		return
+	}
+	if flag := p.flag(name); flag != nil {
+		*flag = true
+		return
+	}
+	switch name {
+	case "JSON":
+		p.json(p.optionalText("auto"))
+	case "DELIMITER":
+		p.Delimiter = p.character(name, p.text(name))
+	case "QUOTE":
+		p.Quote = p.character(name, p.text(name))
+	case "NULL":
+		p.Null = p.text(name)
+	case "IGNOREHEADER":
+		p.headerLines = p.number(name)
+	case "ACCEPTINVCHARS":
+		if p.replacement = p.character(name, p.optionalText("?")); p.replacement < ' ' || p.replacement == '"' {
+			p.fail(errors.New("ACCEPTINVCHARS needs a printable character other than a double quote"))
 		}
+	case "ENCODING":
+		p.setEncoding()
+	case "DATEFORMAT":
+		p.dates = p.timeFormat(name)
+	case "TIMEFORMAT":
+		p.times = p.timeFormat(name)
+
+	// The remaining options control how Redshift reads objects or maintains tables, or ask for what
+	// PostgreSQL does anyway. MAXERROR is not needed, because each bad record fails by itself.
+	case "REGION":
+		p.text(name)
+	case "MAXERROR", "COMPROWS":
+		p.number(name)
+	case "FORMAT", "AS", "GZIP", "BZIP2", "LZOP", "ZSTD", "MANIFEST", "ROUNDEC", "EXPLICIT_IDS",
+		"COMPUPDATE", "STATUPDATE", "ON", "OFF", "TRUE", "FALSE", "PRESET":
+	default:
+		p.fail(fmt.Errorf("the option %.100q is not supported for PostgreSQL; docs/delivery/postgresql.md lists those that are", first.text))
 	}
-	if err == nil && f.JSON && len(c.Columns) == 0 {
-		err = errors.New("json needs DataTableColumns: the members that are loaded")
+}
+
+// flag returns the field that an option without an argument sets, or nil.
+func (p *optionParser) flag(name string) *bool {
+	return map[string]*bool{
+		"CSV": &p.csv, "ESCAPE": &p.Escape, "REMOVEQUOTES": &p.removeQuotes, "FILLRECORD": &p.fillRecord, "IGNOREBLANKLINES": &p.ignoreBlankLines,
+		"EMPTYASNULL": &p.emptyAsNull, "BLANKSASNULL": &p.blanksAsNull, "TRIMBLANKS": &p.trimBlanks, "TRUNCATECOLUMNS": &p.truncateColumns,
+		"ACCEPTANYDATE": &p.acceptAnyDate,
+	}[name]
+}
+
+// argument consumes an optional AS, and then the next token unless only a quoted one is wanted
+// and it is not.
+func (p *optionParser) argument(onlyQuoted bool) (text string, ok bool) {
+	if len(p.rest) > 0 && p.rest[0].is("as") {
+		p.rest = p.rest[1:]
 	}
+	if len(p.rest) == 0 || onlyQuoted && !p.rest[0].quoted {
+		return "", false
+	}
+	text, p.rest = p.rest[0].text, p.rest[1:]
+	return text, true
+}
+
+func (p *optionParser) text(option string) string {
+	text, ok := p.argument(true)
+	if !ok {
+		p.fail(fmt.Errorf("%s needs a text in single quotes", option))
+	}
+	return text
+}
+
+func (p *optionParser) optionalText(otherwise string) string {
+	if text, ok := p.argument(true); ok {
+		return text
+	}
+	return otherwise
+}
+
+func (p *optionParser) number(option string) int {
+	text, _ := p.argument(false)
+	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return f, fmt.Errorf("CopyOptions: %w", err)
+		p.fail(fmt.Errorf("%s needs a number, not %.100q", option, text))
 	}
-	return f, nil
+	return int(n)
 }
 
-func skip(word token, text func(string) string) error {
-	for name, texts := range idle {
-		if word.is(name) {
-			if texts > 0 {
-				text(name)
-			}
-			return nil
+// character parses one ASCII character, which may be written as \t or in octal as \ddd.
+func (p *optionParser) character(option, text string) byte {
+	c := text
+	if escape := strings.TrimLeft(text, `\`); escape != text { // templates often double the backslash
+		if n, err := strconv.ParseUint(escape, 8, 7); err == nil {
+			c = string(rune(n))
+		} else if escape == "t" {
+			c = "\t"
 		}
 	}
-	return fmt.Errorf("PostgreSQL is given rows by csv, delimiter, quote, null, escape and json, not by %.100q", word.text)
+	if len(c) != 1 || strings.Contains("\x00\n\r\\", c) {
+		p.fail(fmt.Errorf("%s needs one ASCII character, not %.100q", option, text))
+		return 0
+	}
+	return c[0]
 }
 
-func character(option, text string, before error) (byte, error) {
-	if text == `\t` {
-		text = "\t"
+func (p *optionParser) json(mapping string) {
+	p.JSON = true
+	switch strings.ToLower(mapping) {
+	case "auto":
+	case "auto ignorecase":
+		p.IgnoreCase = true
+	case "noshred":
+		p.noShred = true
+	default:
+		location, ok := strings.CutPrefix(mapping, "s3://")
+		p.PathsBucket, p.PathsKey, _ = strings.Cut(location, "/")
+		if !ok || !bucketName.MatchString(p.PathsBucket) || p.PathsKey == "" {
+			p.fail(fmt.Errorf("JSON needs 'auto', 'auto ignorecase', 'noshred' or 's3://BUCKET/KEY' of a JSONPaths file, not %.100q", mapping))
+		}
 	}
-	if before != nil || len(text) != 1 || slices.Contains([]byte("\n\r\\"), text[0]) || text[0] >= 0x80 {
-		return 0, errors.Join(before, fmt.Errorf("%s is one character, not %.100q", option, text))
+}
+
+func (p *optionParser) setEncoding() {
+	text, _ := p.argument(false)
+	switch p.encoding = strings.ToLower(text); p.encoding {
+	case "utf8", "utf16", "utf16le", "utf16be", "iso88591":
+	default:
+		p.fail(fmt.Errorf("ENCODING needs UTF8, UTF16, UTF16LE, UTF16BE or ISO88591, not %.100q", text))
 	}
-	return text[0], nil
+}
+
+func (p *optionParser) timeFormat(option string) timeFormat {
+	text := p.text(option)
+	f, err := parseTimeFormat(text)
+	if err != nil {
+		p.fail(fmt.Errorf("%s %.100q: %w", option, text, err))
+	}
+	return f
 }

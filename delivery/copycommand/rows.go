@@ -2,134 +2,184 @@ package copycommand
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// Rows appends the rows of a record in the text format of PostgreSQL's COPY, in which nothing
-// of one record can reach into another. A record may have several rows, as lines or as JSON
-// objects one after the other.
-func (c *Command) Rows(out []byte, f *Format, record []byte) ([]byte, error) {
-	if f.JSON {
-		return c.objects(out, f, record)
-	}
-	for rest := record; ; {
-		var err error
-		if out, rest, err = f.line(out, rest); err != nil {
-			return nil, err
-		}
-		if len(rest) == 0 {
-			return out, nil
-		}
-	}
+// Column describes a column of a PostgreSQL table.
+type Column struct {
+	Name       string
+	Type       string // the name of its base type in pg_type, such as "int8"; "" if unknown
+	Length     int    // the n of varchar(n) or char(n); 0 for no limit
+	HasDefault bool
 }
 
-// line appends the row of one line, and gives what comes behind it.
-func (f *Format) line(out, data []byte) (_, rest []byte, err error) {
-	var text []byte
-	quoted, open := false, false
-	next := func(i int, c byte) bool { return i+1 < len(data) && data[i+1] == c }
-	end := func(after byte) {
-		if !quoted && (len(text) == 0 || string(text) == f.Null) {
-			out = append(out, `\N`...)
-		} else if err == nil {
-			out, err = value(out, text)
-		}
-		out = append(out, after)
-		text, quoted = text[:0], false
-	}
-	for i := 0; i < len(data) && err == nil; i++ {
-		b := data[i]
-		switch {
-		case open && b == f.Quote && next(i, f.Quote):
-			text = append(text, b)
-			i++
-		case open && b == f.Quote:
-			open = false
-		case open:
-			text = append(text, b)
-		case f.Quote != 0 && b == f.Quote && len(text) == 0 && !quoted:
-			open, quoted = true, true
-		case f.Escape && b == '\\' && i+1 < len(data) && !next(i, 'N'):
-			i++
-			text = append(text, data[i])
-		case b == f.Delimiter:
-			end('\t')
-		case b == '\n':
-			end('\n')
-			return out, data[i+1:], err
-		case b == '\r' && (next(i, '\n') || i+1 == len(data)):
-		default:
-			text = append(text, b)
-		}
-	}
-	if open {
-		return nil, nil, errors.New("a quote is not closed")
-	}
-	end('\n')
-	return out, nil, err
+// Run is one or more rows for the same columns, in the text format of PostgreSQL's COPY. In that
+// format no value can reach into another row.
+type Run struct {
+	// Omitted identifies the columns that are left to their defaults. Pass it to Encoder.Target.
+	Omitted string
+	Text    []byte
 }
 
-// objects appends a row for each JSON object.
-func (c *Command) objects(out []byte, f *Format, record []byte) ([]byte, error) {
-	all := json.NewDecoder(bytes.NewReader(record))
-	for some := false; ; some = true {
-		var members map[string]json.RawMessage
-		err := all.Decode(&members)
-		switch {
-		case err == io.EOF && some:
-			return out, nil
-		case err == nil && members == nil:
-			err = errors.New("null is no object")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("the record is no JSON object: %w", err)
-		}
-		if f.IgnoreCase {
-			lower := make(map[string]json.RawMessage, len(members))
-			for name, v := range members {
-				lower[strings.ToLower(name)] = v
-			}
-			members = lower
-		}
-		for i, column := range c.Columns {
-			if i > 0 {
-				out = append(out, '\t')
-			}
-			if f.IgnoreCase {
-				column = strings.ToLower(column)
-			}
-			if out, err = member(out, members[column]); err != nil {
-				return nil, err
-			}
-		}
-		out = append(out, '\n')
-	}
+// Encoder turns records into rows of one table. It is not safe for concurrent use.
+type Encoder struct {
+	table   []string
+	format  *Format
+	columns []Column // that are loaded, in order
+	// useDefaults is set if the command has no column list. A column whose key is missing from an
+	// object then gets its default instead of NULL.
+	useDefaults bool
+	byLowerName map[string][]int // indexes of columns
+	paths       []jsonPath       // one for each column; nil without a JSONPaths file
+
+	// The state of the record being encoded.
+	runs      []Run
+	remaining int // bytes that its rows may still take
 }
 
-// member appends a value of an object: texts as they are, objects and arrays as JSON.
-func member(out []byte, v json.RawMessage) ([]byte, error) {
+// Encoder returns an Encoder for a table with the given columns. jsonPaths is the content of the
+// file that f names, if any; only that file or 'noshred' can cause an error.
+func (c *Command) Encoder(f *Format, table []Column, jsonPaths []byte) (*Encoder, error) {
+	e := &Encoder{table: c.Table, format: f, columns: table, useDefaults: len(c.Columns) == 0, byLowerName: map[string][]int{}}
+	if !e.useDefaults {
+		e.columns = make([]Column, len(c.Columns))
+		for i, name := range c.Columns {
+			e.columns[i] = findColumn(table, name)
+		}
+	}
+	for i := range e.columns {
+		lower := strings.ToLower(e.columns[i].Name)
+		e.byLowerName[lower] = append(e.byLowerName[lower], i)
+	}
 	switch {
-	case len(v) == 0 || string(v) == "null":
-		return append(out, `\N`...), nil
-	case v[0] != '"':
-		return value(out, v)
+	case f.noShred && len(e.columns) != 1:
+		return nil, fmt.Errorf("JSON 'noshred' loads one column, not %d; name it in DataTableColumns", len(e.columns))
+	case f.noShred:
+		e.paths = []jsonPath{nil}
+	case f.PathsKey != "":
+		var err error
+		if e.paths, err = parseJSONPaths(jsonPaths, len(e.columns)); err != nil {
+			return nil, fmt.Errorf("the JSONPaths file s3://%s/%s: %w", f.PathsBucket, f.PathsKey, err)
+		}
 	}
-	var text string
-	if err := json.Unmarshal(v, &text); err != nil {
+	return e, nil
+}
+
+// findColumn prefers an exact match to one that differs in case. If there is neither, the column
+// has no type and COPY will report that it does not exist.
+func findColumn(table []Column, name string) Column {
+	var similar []Column
+	for _, column := range table {
+		if column.Name == name {
+			return column
+		}
+		if strings.EqualFold(column.Name, name) {
+			similar = append(similar, column)
+		}
+	}
+	if len(similar) == 1 {
+		return similar[0]
+	}
+	return Column{Name: name}
+}
+
+// Target returns the quoted table and column list for the rows of a Run.
+func (e *Encoder) Target(omitted string) string {
+	c := Command{Table: e.table}
+	for i := range e.columns {
+		if omitted == "" || omitted[i] == 0 {
+			c.Columns = append(c.Columns, e.columns[i].Name)
+		}
+	}
+	return c.Target()
+}
+
+// The rows of a record may take maxRowsBytes, or maxGrowth times its size if that is more. Without
+// a limit, a megabyte of "{}" would become gigabytes of NULLs for a wide table.
+const (
+	maxRowsBytes = 16 << 20
+	maxGrowth    = 4
+)
+
+// Encode returns the rows of a record, which holds any number of lines or one or more JSON values.
+// An error means that the record cannot be loaded.
+func (e *Encoder) Encode(record []byte) ([]Run, error) {
+	e.runs, e.remaining = nil, max(maxRowsBytes, maxGrowth*len(record))
+	text, err := toUTF8(record, e.format.encoding)
+	if err == nil && e.format.JSON {
+		err = e.documents(text)
+	} else if err == nil {
+		err = e.lines(text)
+	}
+	if err != nil {
 		return nil, err
 	}
-	return value(out, []byte(text))
+	return e.runs, nil
 }
 
-func value(out, text []byte) ([]byte, error) {
-	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("a value is not text in UTF-8, or has a character 0")
+// Rows appends the rows of a record to out, for the columns that the command lists. It does not
+// know their types, so it converts no values; an Encoder does.
+func (c *Command) Rows(out []byte, f *Format, record []byte) ([]byte, error) {
+	e, err := c.Encoder(f, nil, nil)
+	if err != nil {
+		return nil, err
 	}
+	runs, err := e.Encode(record)
+	if err != nil {
+		return nil, err
+	}
+	for _, run := range runs {
+		out = append(out, run.Text...)
+	}
+	return out, nil
+}
+
+func (e *Encoder) beginRow(omitted string) {
+	e.remaining -= len(omitted)
+	if len(e.runs) == 0 || e.runs[len(e.runs)-1].Omitted != omitted {
+		const runBytes = 64 // a Run and its allocations
+		e.runs, e.remaining = append(e.runs, Run{Omitted: omitted}), e.remaining-runBytes
+	}
+}
+
+// field adds a value for the column at index i to the current row. nil is NULL.
+func (e *Encoder) field(i int, v *value) (err error) {
+	var text []byte
+	if v != nil {
+		column := &Column{Name: "beyond the last"} // COPY reports surplus fields
+		if i < len(e.columns) {
+			column = &e.columns[i]
+		}
+		if text, err = e.format.convert(column, v); err != nil {
+			return fmt.Errorf("column %s: %w", column.Name, err)
+		}
+	}
+	run := &e.runs[len(e.runs)-1]
+	before := len(run.Text)
+	run.Text = append(appendEscaped(run.Text, text), '\t')
+	if e.remaining -= len(run.Text) - before; e.remaining < 0 {
+		return fmt.Errorf("the rows of the record take more than %d MiB; put fewer rows into each record", maxRowsBytes>>20)
+	}
+	return nil
+}
+
+// endRow ends a row that has at least one field.
+func (e *Encoder) endRow() {
+	text := e.runs[len(e.runs)-1].Text
+	text[len(text)-1] = '\n'
+}
+
+func appendEscaped(out, text []byte) []byte {
+	if text == nil {
+		return append(out, `\N`...)
+	}
+	out = slices.Grow(out, len(text)+1)
 	for _, b := range text {
 		switch b {
 		case '\\':
@@ -144,5 +194,36 @@ func value(out, text []byte) ([]byte, error) {
 			out = append(out, b)
 		}
 	}
-	return out, nil
+	return out
+}
+
+// toUTF8 decodes a record by its byte-order mark, or else by the ENCODING option.
+func toUTF8(record []byte, encoding string) (text []byte, err error) {
+	if encoding == "iso88591" {
+		for _, b := range record {
+			text = utf8.AppendRune(text, rune(b))
+		}
+		return text, nil
+	}
+	var order binary.ByteOrder
+	switch {
+	case bytes.HasPrefix(record, []byte{0xff, 0xfe}) || encoding == "utf16le":
+		order = binary.LittleEndian
+	case bytes.HasPrefix(record, []byte{0xfe, 0xff}) || encoding == "utf16be":
+		order = binary.BigEndian
+	case encoding == "utf16":
+		return nil, errors.New("the record has no byte-order mark; use ENCODING UTF16LE or UTF16BE")
+	}
+	text = record
+	if order != nil {
+		if len(record)%2 != 0 {
+			return nil, errors.New("the record is not UTF-16: it has an odd number of bytes")
+		}
+		units := make([]uint16, len(record)/2)
+		for i := range units {
+			units[i] = order.Uint16(record[2*i:])
+		}
+		text = []byte(string(utf16.Decode(units)))
+	}
+	return bytes.TrimPrefix(text, []byte("\ufeff")), nil
 }

@@ -1,11 +1,15 @@
 package routes
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"io"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/postgres"
 	"github.com/runnel-io/runnel/delivery/destination/redshift"
 )
@@ -34,8 +38,15 @@ func (p *Places) database(r *delivery.Route, s *delivery.Stream, version int, to
 	r.Retry = to.Retry()
 	if !at.Redshift {
 		r.Kind, r.Patience = postgres.Kind, 5*time.Minute
-		r.To, err = postgres.New(server, p.Home.DeliveryARN(s.Name), command)
-		return err
+		d, err := postgres.New(server, p.Home.DeliveryARN(s.Name), command)
+		if err != nil {
+			return err
+		}
+		d.OpenObject = func(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
+			return p.openObject(ctx, s, bucket, key)
+		}
+		r.To = d
+		return nil
 	}
 	store, err := p.staging(to.Bucket)
 	if err != nil {
@@ -49,6 +60,22 @@ func (p *Places) database(r *delivery.Route, s *delivery.Stream, version int, to
 	d := redshift.New(redshift.Config{Server: server, Store: store, Names: names, Format: to.Bucket.Compression, Command: command, Role: to.Role})
 	r.Kind, r.Patience, r.To = redshift.Kind, 15*time.Minute, d
 	return nil
+}
+
+// openObject opens an object for a delivery stream. The buckets belong to the nodes' account.
+func (p *Places) openObject(ctx context.Context, s *delivery.Stream, bucket, key string) (io.ReadCloser, error) {
+	if realm, _ := p.Home.Split(s.Name); realm.Account != p.Home.Account {
+		return nil, fmt.Errorf("only delivery streams of account %s can read from buckets", p.Home.Account)
+	}
+	store, err := p.Buckets(bucket, "")
+	if err != nil {
+		return nil, err
+	}
+	archive, ok := store.(destination.Archive)
+	if !ok {
+		return nil, errors.New("the buckets of this node cannot be read")
+	}
+	return archive.Open(ctx, key)
 }
 
 // staging is a bucket that Redshift can read.

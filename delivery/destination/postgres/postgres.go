@@ -6,13 +6,12 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -25,6 +24,9 @@ const Kind = "redshift-failed"
 
 // Destination is a destination.Destination.
 type Destination struct {
+	// OpenObject opens the JSONPaths file, if the options name one. Set it before the first Deliver.
+	OpenObject func(ctx context.Context, bucket, key string) (io.ReadCloser, error)
+
 	server  *Server
 	source  string // ARN of the delivery stream
 	command *copycommand.Command
@@ -40,35 +42,70 @@ func New(server *Server, source string, command *copycommand.Command) (*Destinat
 	if err != nil {
 		return nil, err
 	}
-	return &Destination{server, source, command, f, command.Beside("runnel_deliveries")}, nil
+	return &Destination{server: server, source: source, command: command, format: f, notes: command.Beside("runnel_deliveries")}, nil
 }
 
 // Deliver implements destination.Destination.
 func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) ([]destination.Failure, error) {
-	l := &load{copy: "COPY " + d.command.Target() + " FROM STDIN", data: make([]byte, 0, b.Bytes)}
-	if err := l.read(b.Records, d.command, &d.format); err != nil {
+	// Records are read before the transaction begins, so that it does not idle while processors
+	// run. Only a batch that they have expanded beyond readAhead is loaded in several steps.
+	readAhead := 2*b.Bytes + 4*chunkBytes
+	l := &load{to: d, batch: b}
+	defer l.close(ctx)
+	var pending []record
+	var size int64
+	for r, err := range b.Records {
+		if err != nil {
+			return nil, err
+		}
+		const recordBytes = 100 // a record without its data
+		pending, size = append(pending, record{r.ID, r.Data}), size+recordBytes+int64(len(r.Data))
+		if size > readAhead {
+			if err := l.add(ctx, pending, true); err != nil {
+				return nil, err
+			}
+			pending, size = nil, 0
+		}
+	}
+	if l.records == 0 && len(pending) == 0 {
+		return nil, nil
+	}
+	if err := l.add(ctx, pending, false); err != nil {
 		return nil, err
 	}
-	if len(l.ids) == 0 {
-		return l.failed, nil
+	if l.stored {
+		failed, err := d.earlierFailures(ctx, l.conn, b, l.records)
+		if err != nil { // not Refused: the batch must not be begun again under another id
+			return nil, &destination.Error{Code: CodeOf(err), Err: err}
+		}
+		return failed, nil
 	}
-	c, err := d.server.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer Close(ctx, c)
-	l.conn = c
-	before, err := d.begin(ctx, c, b)
-	if err != nil || before != nil {
-		return before, errorOf(err, true)
-	}
-	if err := l.rows(ctx, 0, len(l.ids)); err != nil {
-		return nil, errorOf(err, true)
-	}
-	if err := d.end(ctx, c, b, l.failed); err != nil {
+	if err := d.end(ctx, l.conn, b, l.failed); err != nil {
 		return nil, errorOf(err, false)
 	}
 	return l.failed, nil
+}
+
+// readJSONPaths returns the JSONPaths file, or nil if the options name none. As in Redshift, it is
+// read for each batch.
+func (d *Destination) readJSONPaths(ctx context.Context) (file []byte, err error) {
+	const maxBytes = 1 << 20
+	f := &d.format
+	if f.PathsKey == "" {
+		return nil, nil
+	}
+	if d.OpenObject == nil {
+		return nil, errors.New("cannot read the JSONPaths file: Destination.OpenObject is not set")
+	}
+	r, err := d.OpenObject(ctx, f.PathsBucket, f.PathsKey)
+	if err == nil {
+		defer r.Close()
+		file, err = destination.ReadUpTo(r, maxBytes)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the JSONPaths file s3://%s/%s: %w", f.PathsBucket, f.PathsKey, err)
+	}
+	return file, nil
 }
 
 // errorOf says what is known after an error: before the commit is asked for nothing is stored,
@@ -80,38 +117,24 @@ func errorOf(err error, before bool) error {
 	return &destination.Error{Code: CodeOf(err), Refused: before || errors.As(err, new(*pgconn.PgError)), Err: err}
 }
 
-// begin opens the transaction of a batch. If there has been one, it gives the records that were
-// refused then, which are not nil.
-func (d *Destination) begin(ctx context.Context, c *pgconn.PgConn, b *destination.Batch) (before []destination.Failure, err error) {
+// begin opens the transaction of a batch, and reports whether the batch is not yet stored.
+func (d *Destination) begin(ctx context.Context, c *pgconn.PgConn, b *destination.Batch) (isNew bool, err error) {
 	// A client that is lost must not keep others from the batch for long.
 	const begin = "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '1min'; SET LOCAL tcp_keepalives_idle = 30; " +
 		"SET LOCAL tcp_keepalives_interval = 10; SET LOCAL tcp_keepalives_count = 3; SET CONSTRAINTS ALL IMMEDIATE"
 	note := "INSERT INTO " + d.notes + " (source, batch) VALUES ($1, $2) ON CONFLICT DO NOTHING"
-	var done *pgconn.Result
 	for made := false; ; made = true {
 		if err := run(ctx, c, begin); err != nil {
-			return nil, err
+			return false, err
 		}
-		done = c.ExecParams(ctx, note, d.key(b), nil, nil, nil).Read()
-		if said := new(pgconn.PgError); made || !errors.As(done.Err, &said) || said.Code != "42P01" {
-			break
+		done, err := exec(ctx, c, note, d.key(b))
+		if said := new(pgconn.PgError); made || !errors.As(err, &said) || said.Code != "42P01" {
+			return done.RowsAffected() > 0, err
 		}
 		if err := d.make(ctx, c); err != nil {
-			return nil, err
+			return false, err
 		}
 	}
-	if done.Err != nil || done.CommandTag.RowsAffected() > 0 {
-		return nil, done.Err
-	}
-	found := c.ExecParams(ctx, "SELECT failed FROM "+d.notes+" WHERE source = $1 AND batch = $2", d.key(b), nil, nil, nil).Read()
-	if found.Err != nil || len(found.Rows) != 1 {
-		return nil, errors.Join(found.Err, errors.New("the note of a batch is gone"))
-	}
-	before = []destination.Failure{}
-	if text := found.Rows[0][0]; text != nil {
-		err = json.Unmarshal(text, &before)
-	}
-	return before, err
 }
 
 // make makes the table of notes. Others may do so at the same time: whoever comes second fails,
@@ -135,17 +158,17 @@ func (d *Destination) make(ctx context.Context, c *pgconn.PgConn) error {
 // commits.
 func (d *Destination) end(ctx context.Context, c *pgconn.PgConn, b *destination.Batch, failed []destination.Failure) error {
 	if len(failed) > 0 {
-		text, err := json.Marshal(failed)
+		text, err := encodeFailures(failed)
 		if err != nil {
 			return err
 		}
 		update := "UPDATE " + d.notes + " SET failed = $3 WHERE source = $1 AND batch = $2"
-		if err := c.ExecParams(ctx, update, append(d.key(b), text), nil, nil, nil).Read().Err; err != nil {
+		if _, err := exec(ctx, c, update, append(d.key(b), text)); err != nil {
 			return err
 		}
 	}
 	old := "DELETE FROM " + d.notes + " WHERE source = $1 AND batch <> $2 AND delivered < now() - interval '1 day'"
-	if err := c.ExecParams(ctx, old, d.key(b), nil, nil, nil).Read().Err; err != nil {
+	if _, err := exec(ctx, c, old, d.key(b)); err != nil {
 		return err
 	}
 	return run(ctx, c, "COMMIT")
@@ -158,83 +181,12 @@ func (d *Destination) key(b *destination.Batch) [][]byte {
 	return [][]byte{[]byte(d.source + " " + b.Shard), []byte(hex.EncodeToString(sum[:16]))}
 }
 
+// run executes statements and discards their results.
 func run(ctx context.Context, c *pgconn.PgConn, statements string) error {
-	_, err := c.Exec(ctx, statements).ReadAll()
-	return err
+	return c.Exec(ctx, statements).Close()
 }
 
-// load copies the records of a batch.
-type load struct {
-	conn   *pgconn.PgConn
-	copy   string
-	ids    []destination.ID
-	data   []byte // their rows
-	ends   []int  // in data
-	failed []destination.Failure
-
-	some    bool // of them are copied
-	refused int  // by the database
-}
-
-// mostRefused is how many records may be refused before the first is taken: when there are
-// more, not they are wrong but the table, and the batch comes again.
-const mostRefused = 1000
-
-func (l *load) read(records destination.Records, command *copycommand.Command, f *copycommand.Format) error {
-	for r, err := range records {
-		if err != nil {
-			return err
-		}
-		rows, err := command.Rows(l.data, f, r.Data)
-		if err != nil {
-			l.refuse(r.ID, codeLoad, err)
-			continue
-		}
-		l.data, l.ids, l.ends = rows, append(l.ids, r.ID), append(l.ends, len(rows))
-	}
-	return nil
-}
-
-func (l *load) refuse(id destination.ID, code string, err error) {
-	l.failed = append(l.failed, destination.Failure{Record: id, Code: code, Message: err.Error()})
-}
-
-// rows copies the records from one to another. Those that are refused it finds by halves.
-func (l *load) rows(ctx context.Context, from, to int) error {
-	err := l.attempt(ctx, from, to)
-	switch {
-	case err == nil:
-		l.some = true
-		return nil
-	case !ofRow(err):
-		return err
-	case to-from == 1:
-		l.refuse(l.ids[from], CodeOf(err), err)
-		if l.refused++; !l.some && l.refused > mostRefused {
-			return fmt.Errorf("none of the first %d records is taken: %w", mostRefused, err)
-		}
-		return nil
-	}
-	middle := (from + to) / 2
-	if err := l.rows(ctx, from, middle); err != nil {
-		return err
-	}
-	return l.rows(ctx, middle, to)
-}
-
-func (l *load) attempt(ctx context.Context, from, to int) error {
-	if err := run(ctx, l.conn, "SAVEPOINT records"); err != nil {
-		return err
-	}
-	begin := 0
-	if from > 0 {
-		begin = l.ends[from-1]
-	}
-	if _, err := l.conn.CopyFrom(ctx, bytes.NewReader(l.data[begin:l.ends[to-1]]), l.copy); err != nil {
-		if ofRow(err) {
-			err = errors.Join(err, run(ctx, l.conn, "ROLLBACK TO records; RELEASE records"))
-		}
-		return err
-	}
-	return run(ctx, l.conn, "RELEASE records")
+// exec executes a statement with parameters and discards its rows.
+func exec(ctx context.Context, c *pgconn.PgConn, statement string, parameters [][]byte) (pgconn.CommandTag, error) {
+	return c.ExecParams(ctx, statement, parameters, nil, nil, nil).Close()
 }

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/url"
@@ -24,11 +25,15 @@ type Server struct {
 	At    definition.Database
 	Login Login
 	Dial  Dial
+	// RootCAs are trusted under sslmode verify-ca and verify-full. nil means the system's.
+	RootCAs *x509.CertPool
 }
 
 const (
 	connectPatience = 15 * time.Second
 	closePatience   = 2 * time.Second
+	// maxResponseBytes bounds one message from the server. An error may quote a whole value.
+	maxResponseBytes = 32 << 20
 )
 
 // Connect opens a connection, for one batch: there are few of them in a second. What fails is a
@@ -47,6 +52,11 @@ func (s *Server) Connect(ctx context.Context) (*pgconn.PgConn, error) {
 		return nil, &destination.Error{Code: codeConnect, Refused: true, Err: errors.New("the URL of the database is not understood")} // its own error has the URL
 	}
 	cfg.DialFunc = pgconn.DialFunc(s.Dial)
+	cfg.MaxProtocolMessageBodyLen = maxResponseBytes
+	cfg.RuntimeParams["client_encoding"] = "UTF8"             // the default is the encoding of the database
+	if cfg.TLSConfig != nil && cfg.TLSConfig.RootCAs == nil { // else PGSSLROOTCERT has set them
+		cfg.TLSConfig.RootCAs = s.RootCAs
+	}
 	ctx, cancel := context.WithTimeout(ctx, connectPatience)
 	defer cancel()
 	c, err := pgconn.ConnectConfig(ctx, cfg)
@@ -65,10 +75,11 @@ func Close(ctx context.Context, c *pgconn.PgConn) {
 
 // Codes of errors, in the words of Firehose.
 const (
-	codeLogin   = "Redshift.AuthenticationFailed"
-	codeConnect = "Redshift.ConnectionFailed"
-	codeLoad    = "Redshift.DataLoadFailed"
-	codeUnknown = "InternalError"
+	codeLogin     = "Redshift.AuthenticationFailed"
+	codeConnect   = "Redshift.ConnectionFailed"
+	codeLoad      = "Redshift.DataLoadFailed"
+	codeJSONPaths = "Redshift.IncorrectJsonPathsFile"
+	codeUnknown   = "InternalError"
 )
 
 // codes are those of SQLSTATEs, or of their classes.

@@ -35,12 +35,17 @@ func testServer(dial Dial) *Server {
 }
 
 // ask runs statements and gives the rows of the last, with bars between fields.
-func ask(t *testing.T, statements string) (rows []string) {
+func ask(t *testing.T, statements string) []string {
+	t.Helper()
+	return askServer(t, testServer((&net.Dialer{}).DialContext), statements)
+}
+
+func askServer(t *testing.T, s *Server, statements string) (rows []string) {
 	t.Helper()
 	if at == "" {
 		t.Skip("there is no PostgreSQL on this machine: Debian's package postgresql has it")
 	}
-	c, err := testServer((&net.Dialer{}).DialContext).Connect(t.Context())
+	c, err := s.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
