@@ -58,7 +58,7 @@ func (p toParquet) route(names *objectname.Namer) (*Route, error) {
 
 func (toParquet) venoms() []venom {
 	return []venom{
-		{`{"n":"no. %d"}`, destination.KindConversion, "DataFormatConversion.InvalidSchema", "no. "},
+		{`{"n":"no. %d"}`, destination.KindConversion, "DataFormatConversion.MalformedData", "no. "},
 		{`{"m":%d}`, destination.KindProcessing, "DynamicPartitioning.MetadataExtractionFailed", `"n"`},
 		{"\xff\x00%d\n", destination.KindProcessing, "DynamicPartitioning.MetadataExtractionFailed", "JSON"},
 	}

@@ -139,10 +139,27 @@ type rows struct {
 	all  [][]any
 }
 
-// Bytes is about how much memory they take.
-func (r *rows) Bytes() int {
-	const value, column = 16, 32 // an interface, and most often what it points to
-	return len(r.all) * len(r.form.columns.Fields) * (value + column)
+// Bytes estimates the memory that the rows take. Dynamic partitioning holds rows until their sum
+// reaches a limit, so nested values must count too.
+func (r *rows) Bytes() (n int) {
+	for _, row := range r.all {
+		n += valueBytes(row)
+	}
+	return n
+}
+
+func valueBytes(values []any) int {
+	const value = 48 // an interface and, as a rule, what it points to
+	n := value * len(values)
+	for _, v := range values {
+		switch v := v.(type) {
+		case []any:
+			n += valueBytes(v)
+		case string:
+			n += len(v)
+		}
+	}
+	return n
 }
 
 // Stage gives records their rows. Those that are none of the table fail.
@@ -174,8 +191,12 @@ func (c *Converter) Stage(ctx context.Context, in destination.Records, fail func
 }
 
 func (c *Converter) failure(r *destination.Record, f *form, err error) destination.Failure {
+	code := "DataFormatConversion.MalformedData"
+	if errors.Is(err, hive.ErrSyntax) {
+		code = "DataFormatConversion.ParseError"
+	}
 	return destination.Failure{
-		Record: r.ID, Kind: destination.KindConversion, Code: "DataFormatConversion.InvalidSchema", Message: err.Error(),
+		Record: r.ID, Kind: destination.KindConversion, Code: code, Message: err.Error(),
 		Details: map[string]any{
 			"sequenceNumber": r.Sequence.String(), "subSequenceNumber": strconv.Itoa(r.Sub),
 			"dataCatalogTable": map[string]string{

@@ -92,12 +92,47 @@ func TestConvert(t *testing.T) {
 	if len(failed) != 2 || failed[0].Kind != destination.KindConversion || failed[0].Again || !strings.Contains(failed[0].Message, "many") || failed[1].Details["sequenceNumber"] == "" {
 		t.Errorf("failed: %+v", failed)
 	}
+	for record, want := range map[string]string{
+		`{"n":"many"}`: "MalformedData", `[1]`: "MalformedData", ` `: "MalformedData", `no JSON`: "ParseError", `{"n":1`: "ParseError", "\xff": "ParseError",
+	} {
+		if _, failed := deliver(t, c, record); len(failed) != 1 || failed[0].Code != "DataFormatConversion."+want {
+			t.Errorf("%q failed with %+v, want %s", record, failed, want)
+		}
+	}
 	if got, failed := deliver(t, c, `nothing`); len(got) != 0 || len(failed) != 1 {
 		t.Errorf("a batch without a row is %q, %d failed", got, len(failed))
 	}
 	s.columns, s.version = append(s.columns, Column{"new", "array<int>"}), 2
 	if got, _ := deliver(t, c, `{"n":1,"new":[5]}`); !slices.Equal(got, []string{"map[n:1 new:[5] text:<nil>]"}) {
 		t.Errorf("after the table has changed the object has %q", got)
+	}
+}
+
+// Only OpenXJsonSerDe coerces.
+func TestDeserializers(t *testing.T) {
+	for hive, want := range map[bool][]string{false: {"map[tags:[sale]]"}, true: nil} {
+		s := &tables{columns: []Column{{"tags", "array<string>"}}}
+		c := New(Config{Database: "db", Table: "events", Input: Input{Hive: hive}, Output: Output{Format: Parquet, Compression: "SNAPPY", PageBytes: 1 << 20, BlockBytes: 64 << 20}}, s)
+		if got, _ := deliver(t, c, `{"tags":"sale"}`); !slices.Equal(got, want) {
+			t.Errorf("with Hive %v the object has %q", hive, got)
+		}
+	}
+}
+
+// Dynamic partitioning relies on Bytes to bound the rows that it holds.
+func TestBytesCountNestedValues(t *testing.T) {
+	s := &tables{columns: []Column{{"a", "array<struct<x:int,y:int,z:int>>"}}}
+	c := New(Config{Database: "db", Table: "events", Output: Output{Format: Parquet, Compression: "SNAPPY"}}, s)
+	b := deliverytest.Batch([]string{`{"a":[` + strings.Repeat("{},", 999) + `{}]}`})
+	bytes := 0
+	for r, err := range c.Stage(t.Context(), b.Records, func(f destination.Failure) { t.Errorf("%+v", f) }) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		bytes += r.Row.(interface{ Bytes() int }).Bytes()
+	}
+	if least := 1000 * (3*16 + 24); bytes < least {
+		t.Errorf("1,000 structs of 3 fields count as %d bytes, and take at least %d", bytes, least)
 	}
 }
 

@@ -51,6 +51,9 @@ func TestValues(t *testing.T) {
 		{"bigint", `9223372036854775807`, "9223372036854775807"},
 		{"bigint", `9223372036854775808`, "error"},
 		{"bigint", `1e400`, "error"},
+		{"bigint", `9007199254740993.0`, "9007199254740993"},
+		{"int", `-2147483648.0`, "-2147483648"},
+		{"decimal(5,2)", `"0x1p-9999999"`, "error"},
 		{"double", `1.5`, "1.5"},
 		{"double", `"x"`, "error"},
 		{"double", `true`, "error"},
@@ -103,6 +106,9 @@ func TestRows(t *testing.T) {
 	if err != nil || fmt.Sprint(rows) != "[[1 <nil>] [<nil> 2] [<nil> <nil>]]" {
 		t.Errorf("%v, %v", rows, err)
 	}
+	if _, err := tableOf(t, "int", Reading{}).Rows([]byte("\uFEFF{}")); err != nil {
+		t.Errorf("after a byte-order mark: %v", err)
+	}
 	for _, bad := range []string{"", " ", "[]", `{"c":1}x`, `{"c":1`, "\xff", `"text"`} {
 		if rows, err := tableOf(t, "int", Reading{}).Rows([]byte(bad)); err == nil {
 			t.Errorf("%q is %v", bad, rows)
@@ -130,7 +136,7 @@ func TestReading(t *testing.T) {
 			t.Errorf("%s as %s: %v, %v", text, format, rows, err)
 		}
 	}
-	for _, bad := range []string{"yyyy QQ", "'open"} {
+	for _, bad := range []string{"yyyy QQ", "yyyy zzzz"} {
 		if _, err := NewTable(&Type{Kind: Struct}, Reading{TimeFormats: []string{bad}}); err == nil {
 			t.Errorf("the format %q is taken", bad)
 		}
@@ -143,7 +149,7 @@ func FuzzRows(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	table, err := NewTable(&Type{Kind: Struct, Fields: []Field{{Name: "c", Type: column}}}, Reading{LooseStringify: true})
+	table, err := NewTable(&Type{Kind: Struct, Fields: []Field{{Name: "c", Type: column}}}, Reading{LooseStringify: true, OpenX: true, TimeFormats: []string{"yyyyMMddZZZ", "millis"}})
 	if err != nil {
 		f.Fatal(err)
 	}

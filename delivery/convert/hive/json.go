@@ -1,6 +1,7 @@
 package hive
 
 import (
+	"bytes"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -9,152 +10,19 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/valyala/fastjson"
 )
 
-// Reading is how JSON is read. The names are those of the Glue API.
-type Reading struct {
-	CaseSensitive  bool
-	DotsInKeys     bool              // as underscores
-	Keys           map[string]string // of columns, where they are not their names
-	TimeFormats    []string          // patterns of times beside the usual ones
-	LooseStringify bool              // lists and objects may become text
-	Base64         bool              // is what binary values are in
-}
+var (
+	errNull  = errors.New("it must have a value")
+	errRange = errors.New("the number is out of range")
+)
 
-// Table makes rows. One goroutine uses it.
-type Table struct {
-	reading Reading
-	row     *object
-	parser  fastjson.Scanner
-	times   []timeFormat
-}
-
-// object is a Struct with the places of its fields by their keys.
-type object struct {
-	t     *Type
-	place map[string]int
-	inner map[*Type]*object // of all structs below
-}
-
-// NewTable makes a Table of a Struct, whose fields are the columns.
-func NewTable(columns *Type, how Reading) (*Table, error) {
-	t := &Table{reading: how}
-	for _, pattern := range how.TimeFormats {
-		f, err := parseTimeFormat(pattern)
-		if err != nil {
-			return nil, err
-		}
-		t.times = append(t.times, f)
-	}
-	t.row = &object{inner: map[*Type]*object{}}
-	t.add(t.row.inner, columns)
-	t.row.t, t.row.place = columns, t.row.inner[columns].place
-	for i, f := range columns.Fields {
-		if k, ok := how.Keys[f.Name]; ok {
-			delete(t.row.place, t.key(f.Name))
-			t.row.place[t.key(k)] = i
-		}
-	}
-	return t, nil
-}
-
-func (t *Table) add(all map[*Type]*object, of *Type) {
-	if of == nil {
-		return
-	}
-	if of.Kind == Struct {
-		o := &object{t: of, place: make(map[string]int, len(of.Fields))}
-		for i, f := range of.Fields {
-			o.place[t.key(f.Name)] = i
-			t.add(all, f.Type)
-		}
-		all[of] = o
-	}
-	t.add(all, of.Key)
-	t.add(all, of.Element)
-}
-
-// key is a name as it is looked up.
-func (t *Table) key(name string) string {
-	if !t.reading.CaseSensitive {
-		name = strings.ToLower(name)
-	}
-	if t.reading.DotsInKeys {
-		name = strings.ReplaceAll(name, ".", "_")
-	}
-	return name
-}
-
-// maxRows is how many rows a record may have: two bytes are a row, which takes far more.
-const maxRows = 10_000
-
-// Rows reads the JSON objects of a record, one after the other, each a row: a value for
-// every column, nil for those that the object does not have.
-func (t *Table) Rows(data []byte) (rows [][]any, err error) {
-	if !utf8.Valid(data) {
-		return nil, errors.New("it is not UTF-8")
-	}
-	t.parser.InitBytes(data)
-	for t.parser.Next() {
-		v := t.parser.Value()
-		if v.Type() != fastjson.TypeObject {
-			return nil, fmt.Errorf("it is a JSON %s, not an object", v.Type())
-		}
-		row, err := t.fields(t.row, v)
-		if err != nil {
-			return nil, err
-		}
-		if rows = append(rows, row); len(rows) > maxRows {
-			return nil, fmt.Errorf("it has more than %d JSON objects", maxRows)
-		}
-	}
-	if err := t.parser.Error(); err != nil {
-		return nil, fmt.Errorf("it is not JSON: %.200s", err.Error())
-	}
-	if len(rows) == 0 {
-		return nil, errors.New("it has no JSON object")
-	}
-	return rows, nil
-}
-
-func (t *Table) fields(o *object, v *fastjson.Value) (row []any, err error) {
-	members, err := v.Object()
-	if err != nil {
-		return nil, err
-	}
-	row = make([]any, len(o.t.Fields))
-	members.Visit(func(name []byte, v *fastjson.Value) {
-		i, ok := o.place[string(name)]
-		if !ok && err == nil {
-			i, ok = o.place[t.key(string(name))]
-		}
-		if !ok || err != nil {
-			return
-		}
-		if row[i], err = t.value(o.t.Fields[i].Type, v); err != nil {
-			err = fmt.Errorf("%s: %w", o.t.Fields[i].Name, err)
-		}
-	})
-	for i := range o.t.Fields {
-		if err == nil && row[i] == nil && o.t.Fields[i].Required {
-			err = fmt.Errorf("%s: %w", o.t.Fields[i].Name, errNull)
-		}
-	}
-	return row, err
-}
-
-var errNull = errors.New("it must have a value")
-
-var errRange = errors.New("the number is out of range")
-
-// value is nil for null.
-func (t *Table) value(of *Type, v *fastjson.Value) (any, error) {
-	if v.Type() == fastjson.TypeNull {
+// value converts v, and returns nil for NULL. The caller has already spent n.leaves for it.
+func (t *Table) value(n *node, v raw) (any, error) {
+	if v.isNull() {
 		return nil, nil
 	}
-	switch of.Kind {
+	switch n.Kind {
 	case Boolean:
 		return boolean(v)
 	case TinyInt:
@@ -166,89 +34,80 @@ func (t *Table) value(of *Type, v *fastjson.Value) (any, error) {
 	case BigInt:
 		return whole(v, 64)
 	case Float, Double:
-		f, err := strconv.ParseFloat(scalar(v), 64)
-		if err != nil || v.Type() == fastjson.TypeTrue || v.Type() == fastjson.TypeFalse {
+		f, err := strconv.ParseFloat(v.text(), 64)
+		if err != nil {
 			return nil, unlike(v, "a number")
 		}
-		if of.Kind == Float && math.Abs(f) > math.MaxFloat32 && !math.IsInf(f, 0) {
+		if n.Kind == Float && math.Abs(f) > math.MaxFloat32 && !math.IsInf(f, 0) {
 			return nil, errRange
 		}
 		return f, nil
 	case Decimal:
-		return decimal(of, v)
+		return decimal(n.Type, v)
 	case Date:
-		return date(scalar(v))
+		return t.date(v)
 	case Timestamp:
 		return t.timestamp(v)
-	case Binary:
-		if t.reading.Base64 {
-			return unpacked(v)
-		}
-	case Array:
-		return t.list(of, v)
-	case Map:
-		return t.mapping(of, v)
-	case Struct:
-		if v.Type() != fastjson.TypeObject {
-			return nil, unlike(v, "an object")
-		}
-		return t.fields(t.row.inner[of], v)
+	case Array, Map, Struct:
+		return t.container(n, v)
 	}
-	return t.text(of, v)
-}
-
-func unlike(v *fastjson.Value, want string) error {
-	return fmt.Errorf("%.100s is not %s", v.String(), want)
-}
-
-// scalar is the text of a string or a number.
-func scalar(v *fastjson.Value) string {
-	if b, err := v.StringBytes(); err == nil {
-		return string(b)
+	if err := t.spend(len(v) / bytesPerValue); err != nil {
+		return nil, err
 	}
-	return v.String()
+	if n.Kind == Binary && t.reading.Base64 {
+		return unpacked(v)
+	}
+	return t.text(n.Type, v)
 }
 
-func boolean(v *fastjson.Value) (any, error) {
-	switch text := scalar(v); {
+func unlike(v raw, want string) error {
+	return fmt.Errorf("%.100s is not %s", v, want)
+}
+
+func boolean(v raw) (any, error) {
+	switch text := v.text(); {
 	case strings.EqualFold(text, "true"):
 		return true, nil
 	case strings.EqualFold(text, "false"):
 		return false, nil
 	}
-	return nil, unlike(v, "a boolean")
+	return nil, unlike(v, "true or false")
 }
 
-func whole(v *fastjson.Value, bits int) (any, error) {
-	text := scalar(v)
-	n, err := strconv.ParseInt(text, 10, bits)
+func whole(v raw, bits int) (any, error) {
+	n, err := strconv.ParseInt(v.text(), 10, bits)
 	if err == nil {
 		return n, nil
 	}
-	if errors.Is(err, strconv.ErrRange) {
-		return nil, errRange
-	}
-	f, err := strconv.ParseFloat(text, 64) // 1e3 and 2.0 are whole, too
-	if err != nil || f != math.Trunc(f) {
+	r, ok := rational(v.text()) // 1e3 and 2.0 are whole, too
+	if !ok || !r.IsInt() {
 		return nil, unlike(v, "a whole number")
 	}
-	if math.Abs(f) >= math.Ldexp(1, bits-1) {
+	if n, err = strconv.ParseInt(r.Num().String(), 10, bits); err != nil {
 		return nil, errRange
 	}
-	return int64(f), nil
+	return n, nil
 }
 
-func decimal(of *Type, v *fastjson.Value) (any, error) {
-	const longest = 100 // digits, against exponents that ask for gigabytes
-	text := scalar(v)
-	if _, exponent, ok := strings.Cut(strings.ToLower(text), "e"); ok {
-		if n, err := strconv.Atoi(exponent); err != nil || n > longest || n < -longest {
-			return nil, errRange
+// rational parses a decimal number exactly. It limits the digits and the exponent first, because
+// a few bytes such as 1e999999 would take seconds and megabytes.
+func rational(text string) (*big.Rat, bool) {
+	const longest = 100
+	if len(text) > longest || strings.Trim(text, "0123456789+-.eE") != "" {
+		return nil, false
+	}
+	if at := strings.IndexAny(text, "eE"); at >= 0 {
+		if n, err := strconv.Atoi(text[at+1:]); err != nil || n > longest || n < -longest {
+			return nil, false
 		}
 	}
-	r, ok := new(big.Rat).SetString(text)
-	if !ok || len(text) > longest || strings.Contains(text, "/") {
-		return nil, unlike(v, "a decimal number")
+	return new(big.Rat).SetString(text)
+}
+
+func decimal(of *Type, v raw) (any, error) {
+	r, ok := rational(v.text())
+	if !ok {
+		return nil, unlike(v, "a decimal number of up to 100 digits")
 	}
 	scale := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(of.Scale)), nil)
 	r.Mul(r, new(big.Rat).SetInt(scale))
@@ -259,64 +118,126 @@ func decimal(of *Type, v *fastjson.Value) (any, error) {
 	return n, nil
 }
 
-func unpacked(v *fastjson.Value) (any, error) {
-	b, err := base64.StdEncoding.DecodeString(scalar(v))
-	if err != nil || v.Type() != fastjson.TypeString {
-		return nil, unlike(v, "a text in base64")
+func unpacked(v raw) (any, error) {
+	b, err := base64.StdEncoding.DecodeString(v.text())
+	if err != nil || !v.isString() {
+		return nil, unlike(v, "a string in base64")
 	}
 	return string(b), nil
 }
 
-func (t *Table) text(of *Type, v *fastjson.Value) (any, error) {
-	if kind := v.Type(); (kind == fastjson.TypeObject || kind == fastjson.TypeArray) && !t.reading.LooseStringify {
-		return nil, unlike(v, "a text")
+func (t *Table) text(of *Type, v raw) (any, error) {
+	var text string
+	switch {
+	case !v.isObject() && !v.isArray():
+		text = v.text()
+	case t.reading.LooseStringify:
+		text = v.compact()
+	default:
+		return nil, unlike(v, "a string")
 	}
-	text := scalar(v)
 	if of.Length > 0 && len(text) > of.Length && utf8.RuneCountInString(text) > of.Length {
-		text = string([]rune(text)[:of.Length])
+		text = string([]rune(text[:min(len(text), utf8.UTFMax*of.Length)])[:of.Length])
 	}
 	return text, nil
 }
 
-func (t *Table) list(of *Type, v *fastjson.Value) (any, error) {
-	elements, err := v.Array()
-	if err != nil {
-		return nil, unlike(v, "a list")
+func (t *Table) container(n *node, v raw) (any, error) {
+	openX := t.reading.OpenX
+	if openX && v.isString() {
+		// OpenX takes white space for an empty struct or map, but for an element of a list.
+		if s := v.bytes(); len(s) == 0 || n.Kind != Array && len(bytes.TrimSpace(s)) == 0 {
+			return nil, nil
+		}
 	}
-	out := make([]any, len(elements))
-	for i, e := range elements {
-		if out[i], err = t.value(of.Element, e); err == nil && out[i] == nil && of.ElementRequired {
+	if err := t.spend(1); err != nil {
+		return nil, err
+	}
+	switch {
+	case n.Kind == Array && v.isArray():
+		return t.list(n, v)
+	case n.Kind == Array && openX:
+		e, err := t.element(n, v, 0)
+		return []any{e}, err
+	case n.Kind == Array:
+		return nil, unlike(v, "a list")
+	case n.Kind == Map && v.isObject():
+		return t.mapping(n, v)
+	case n.Kind == Struct && (v.isObject() || openX && v.isArray()):
+		return t.fields(n, v)
+	}
+	return nil, unlike(v, "an object")
+}
+
+func (t *Table) fields(n *node, v raw) (row []any, err error) {
+	m := n.matcher
+	defer clear(m.picks)
+	m.match(v)
+	row = make([]any, len(n.fields))
+	for i := range row {
+		if p := &m.picks[i]; p.fit != noFit {
+			if err = m.check(p); err == nil {
+				row[i], err = t.value(n.fields[i], p.value)
+			}
+		}
+		if err == nil && row[i] == nil && n.Fields[i].Required {
 			err = errNull
 		}
 		if err != nil {
-			return nil, fmt.Errorf("element %d: %w", i, err)
+			return nil, fmt.Errorf("%s: %w", n.Fields[i].Name, err)
 		}
+	}
+	return row, nil
+}
+
+// element converts the value at an index of a list or map.
+func (t *Table) element(n *node, v raw, index int) (any, error) {
+	if index > 0 { // the first takes the place of the NULLs that an empty list has
+		if err := t.spend(n.leaves); err != nil {
+			return nil, err
+		}
+	}
+	e, err := t.value(n.element, v)
+	if err == nil && e == nil && n.ElementRequired {
+		err = errNull
+	}
+	return e, err
+}
+
+func (t *Table) list(n *node, v raw) (any, error) {
+	out := []any{}
+	for _, item := range v.items() {
+		e, err := t.element(n, item, len(out))
+		if err != nil {
+			return nil, fmt.Errorf("element %d: %w", len(out), err)
+		}
+		out = append(out, e)
 	}
 	return out, nil
 }
 
-func (t *Table) mapping(of *Type, v *fastjson.Value) (any, error) {
-	members, err := v.Object()
-	if err != nil {
-		return nil, unlike(v, "an object")
+// mapping rejects a key that occurs twice, as OpenX does: DuckDB and others cannot read such a map.
+func (t *Table) mapping(n *node, v raw) (any, error) {
+	out, seen := []any{}, map[any]bool{}
+	for name, item := range v.items() {
+		k, err := t.value(n.key, name)
+		if s, ok := k.(string); ok && t.reading.OpenX && !t.reading.CaseSensitive {
+			k = strings.ToLower(s)
+		}
+		identity := k
+		if number, ok := k.(*big.Int); ok {
+			identity = number.String()
+		}
+		var e any
+		if err == nil && seen[identity] {
+			err = fmt.Errorf("the map already has the key %.50q", fmt.Sprint(identity))
+		} else if err == nil {
+			e, err = t.element(n, item, len(out))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("member %.50s: %w", name, err)
+		}
+		out, seen[identity] = append(out, k, e), true
 	}
-	out := make([]any, 0, 2*members.Len())
-	var arena fastjson.Arena
-	members.Visit(func(name []byte, v *fastjson.Value) {
-		if err != nil {
-			return
-		}
-		var k, e any
-		if k, err = t.value(of.Key, arena.NewStringBytes(name)); err == nil {
-			e, err = t.value(of.Element, v)
-		}
-		if err == nil && e == nil && of.ElementRequired {
-			err = errNull
-		}
-		if err != nil {
-			err = fmt.Errorf("member %.50q: %w", name, err)
-		}
-		out = append(out, k, e)
-	})
-	return out, err
+	return out, nil
 }

@@ -2,111 +2,208 @@ package hive
 
 import (
 	"fmt"
-	"math"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/valyala/fastjson"
+	"github.com/runnel-io/runnel/delivery/convert/joda"
 )
 
-// usual are the times that are always known, by the layouts of package time. A fraction of
-// a second may follow the seconds of each.
-var usual = []string{"2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05", "2006-1-2 15:04:05", "2006-01-02T15:04:05Z0700", "2006-1-2"}
+// timeFormat parses one entry of TimestampFormats.
+type timeFormat func(text string) (time.Time, bool)
 
-// timeFormat is a layout of package time, or times as numbers.
-type timeFormat struct {
-	layout string
-	millis bool
-}
-
-// letters are the parts of Joda's patterns, which Hive names times by.
-var letters = map[string]string{
-	"yyyy": "2006", "yy": "06", "MM": "01", "M": "1", "MMM": "Jan", "MMMM": "January", "dd": "02", "d": "2", "HH": "15", "hh": "03", "h": "3",
-	"mm": "04", "m": "4", "ss": "05", "s": "5", "a": "PM", "E": "Mon", "EEE": "Mon", "EEEE": "Monday", "Z": "-0700", "ZZ": "-07:00", "z": "MST",
-	"S": "0", "SS": "00", "SSS": "000", "SSSS": "0000", "SSSSS": "00000", "SSSSSS": "000000", "SSSSSSS": "0000000", "SSSSSSSS": "00000000", "SSSSSSSSS": "000000000",
-}
-
-func parseTimeFormat(pattern string) (timeFormat, error) {
-	if pattern == "millis" {
-		return timeFormat{millis: true}, nil
-	}
-	var layout strings.Builder
-	for i := 0; i < len(pattern); {
-		c := pattern[i]
-		if c == '\'' {
-			end := strings.IndexByte(pattern[i+1:], '\'')
-			if end < 0 {
-				return timeFormat{}, fmt.Errorf("the format %.100q of times has a quote without an end", pattern)
-			}
-			layout.WriteString(pattern[i+1 : i+1+end])
-			i += end + 2
-			continue
-		}
-		n := 1
-		for i+n < len(pattern) && pattern[i+n] == c {
-			n++
-		}
-		part, known := letters[pattern[i:i+n]]
+func timeFormats(patterns []string) (formats []timeFormat, err error) {
+	for _, pattern := range patterns {
 		switch {
-		case known:
-			layout.WriteString(part)
-		case c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':
-			return timeFormat{}, fmt.Errorf("the format %.100q of times has %q, which is not known", pattern, pattern[i:i+n])
+		case strings.Trim(pattern, "'") == "": // matches no time, and stored configurations may have it
+		case strings.EqualFold(pattern, "millis"):
+			formats = append(formats, func(text string) (time.Time, bool) {
+				n, ok := parseEpoch(text)
+				if !ok {
+					return time.Time{}, false
+				}
+				return n.in(time.Millisecond)
+			})
 		default:
-			layout.WriteString(pattern[i : i+n])
+			p, err := joda.Compile(pattern)
+			if err != nil {
+				return nil, fmt.Errorf("timestamp format %.100q: %w", pattern, err)
+			}
+			formats = append(formats, p.Parse)
 		}
-		i += n
 	}
-	return timeFormat{layout: layout.String()}, nil
+	return formats, nil
 }
 
-// timestamp reads a text, or a number: of seconds, or of milliseconds or microseconds if it is
-// that large.
-func (t *Table) timestamp(v *fastjson.Value) (any, error) {
-	text := scalar(v)
-	if f, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(f) {
-		const firstMillis, firstMicros = 1e11, 1e14 // both in the year 5138, if they were of the unit before
-		switch {
-		case math.Abs(f) > 1e18:
-			return nil, errRange
-		case math.Abs(f) >= firstMicros && !t.inMillis():
-			return int64(f), nil
-		case math.Abs(f) >= firstMillis || t.inMillis():
-			f /= 1000
-		}
-		if math.Abs(f) > 1e12 {
-			return nil, errRange
-		}
-		seconds := math.Floor(f)
-		return int64(seconds)*1e6 + int64(math.Round((f-seconds)*1e6)), nil
-	}
-	for _, f := range t.times {
-		if at, err := time.Parse(f.layout, text); err == nil && !f.millis {
-			return at.UnixMicro(), nil
+const timeRemedy = "send ISO 8601, such as 2026-03-04T05:06:07Z, or give HiveJsonSerDe the pattern in TimestampFormats"
+
+// written parses text with the configured formats in order, and then with the usual forms.
+func (t *Table) written(text string) (time.Time, bool) {
+	for _, parse := range t.times {
+		if at, ok := parse(text); ok && inRange(at) {
+			return at, true
 		}
 	}
-	for _, layout := range usual {
+	return usualTime(strings.TrimSpace(text))
+}
+
+// inRange reports whether a time has a year that ISO 8601 writes with four digits. Many readers
+// fail on others.
+func inRange(at time.Time) bool { return at.Year() >= 0 && at.Year() <= 9999 }
+
+func (t *Table) timestamp(v raw) (any, error) {
+	text := v.text()
+	if at, ok := t.written(text); ok {
+		return at.UnixMicro(), nil
+	}
+	n, ok := parseEpoch(text)
+	if !ok {
+		return nil, unlike(v, "a timestamp in a known form; "+timeRemedy)
+	}
+	unit, doubt := n.unit(v.isString())
+	if doubt != "" {
+		return nil, fmt.Errorf("%.100s is ambiguous: %s; %s", v, doubt, timeRemedy)
+	}
+	at, ok := n.in(unit)
+	if !ok {
+		return nil, errRange
+	}
+	return at.UnixMicro(), nil
+}
+
+// date returns the day as it is written, whatever time and zone follow it.
+func (t *Table) date(v raw) (any, error) {
+	text := v.text()
+	at, ok := t.written(text)
+	if !ok {
+		if _, number := parseEpoch(text); number {
+			return nil, fmt.Errorf("%.100s is ambiguous: it could be a date without separators or a count since 1970; %s", v, timeRemedy)
+		}
+		return nil, unlike(v, "a date in a known form; "+timeRemedy)
+	}
+	return time.Date(at.Year(), at.Month(), at.Day(), 0, 0, 0, 0, time.UTC).Unix() / 86400, nil
+}
+
+// The usual forms start with the year and have separators, so that each has only one reading.
+// A zone abbreviation or name may follow an offset. Alone only UTC and GMT are accepted, because
+// CST, IST and others mean several zones.
+const (
+	usualFraction = `(?:[.,](\d+))?`
+	usualZone     = ` ?(?:[Zz]|UTC|GMT|(?:UTC|GMT)?([+-])(\d\d)(?::?(\d\d))?(?: [A-Z+-][A-Za-z\d]{2,4})?)?(\[[\w/:+-]+\])?`
+)
+
+var usualForms = []*regexp.Regexp{
+	regexp.MustCompile(`^(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[Tt ](\d\d?):(\d\d)(?::(\d\d)` + usualFraction + `)?` + usualZone + `)?$`),
+	regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)[Tt](\d\d)(\d\d)(\d\d)` + usualFraction + usualZone + `$`),
+}
+
+func usualTime(text string) (time.Time, bool) {
+	if !strings.ContainsAny(text, "-/Tt:") {
+		return time.Time{}, false // a number
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} { // far faster than the expressions
 		if at, err := time.Parse(layout, text); err == nil {
-			return at.UnixMicro(), nil
+			return at, true
 		}
 	}
-	return nil, unlike(v, "a time")
-}
-
-func (t *Table) inMillis() bool {
-	for _, f := range t.times {
-		if f.millis {
-			return true
+	for _, form := range usualForms {
+		if m := form.FindStringSubmatch(text); m != nil {
+			return assemble(m)
 		}
 	}
-	return false
+	for _, layout := range []string{"Mon, 2 Jan 2006 15:04:05 GMT", "Mon, 2 Jan 2006 15:04:05 -0700"} { // HTTP and mail
+		if at, err := time.Parse(layout, text); err == nil {
+			return at, true
+		}
+	}
+	return time.Time{}, false
 }
 
-func date(text string) (any, error) {
-	at, err := time.Parse("2006-1-2", text)
-	if err != nil {
-		return nil, fmt.Errorf("%.100q is not a date", text)
+// assemble builds a time from a match of usualForms.
+func assemble(m []string) (time.Time, bool) {
+	number := func(s string) int {
+		n, _ := strconv.Atoi(s) // an absent part is 0
+		return n
 	}
-	return at.Unix() / 86400, nil // whole days: the remainder is 0, before 1970, too
+	fraction, sign, hours, minutes, region := m[7], m[8], number(m[9]), number(m[10]), m[11]
+	if region != "" && sign == "" && !strings.Contains(m[0], "Z[") {
+		return time.Time{}, false // a region without its offset
+	}
+	offset := hours*3600 + minutes*60
+	if sign == "-" {
+		offset = -offset
+	}
+	var n [6]int
+	for i := range n {
+		n[i] = number(m[i+1])
+	}
+	at := time.Date(n[0], time.Month(n[1]), n[2], n[3], n[4], n[5], number((fraction + "000000000")[:9]), time.FixedZone("", offset))
+	exists := n == [6]int{at.Year(), int(at.Month()), at.Day(), at.Hour(), at.Minute(), at.Second()}
+	return at, exists && hours < 24 && minutes < 60
+}
+
+// epoch is a count since 1970 whose unit is not known yet.
+type epoch struct {
+	negative        bool
+	whole, fraction string // digits
+}
+
+func parseEpoch(text string) (n epoch, ok bool) {
+	if strings.ContainsAny(text, "eE") { // as Java prints a double: 1.7726007671E9
+		r, ok := rational(text)
+		if !ok {
+			return n, false
+		}
+		text = strings.TrimSuffix(r.FloatString(9), ".000000000")
+	}
+	text, n.negative = strings.CutPrefix(strings.TrimPrefix(text, "+"), "-")
+	n.whole, n.fraction, _ = strings.Cut(text, ".")
+	return n, n.whole != "" && strings.Trim(n.whole+n.fraction, "0123456789") == ""
+}
+
+// unit infers the unit from the number of digits, or returns why it cannot. A string is more
+// likely than a JSON number to be a date without separators, so more strings are in doubt.
+func (n epoch) unit(quoted bool) (unit time.Duration, doubt string) {
+	layouts := []string{"20060102", "200601021504", "20060102150405"}
+	if quoted {
+		layouts = append(layouts, "2006010215", "060102150405")
+	}
+	looksLikeDate := slices.ContainsFunc(layouts, func(layout string) bool {
+		if len(layout) != len(n.whole) {
+			return false
+		}
+		at, err := time.Parse(layout, n.whole)
+		return err == nil && at.Year() >= 1900 && at.Year() < 2200
+	})
+	switch digits := len(n.whole); {
+	case !n.negative && (looksLikeDate || quoted && n.whole != "0" && (digits < 9 || n.whole[0] == '0')):
+		return 0, "it could be a date without separators or a count since 1970"
+	case digits <= 10:
+		return time.Second, ""
+	case digits == 12 || digits == 13:
+		return time.Millisecond, ""
+	case digits == 16:
+		return time.Microsecond, ""
+	case digits == 19:
+		return time.Nanosecond, ""
+	}
+	return 0, fmt.Sprintf("%d digits are not a recent time in seconds, milliseconds, microseconds or nanoseconds since 1970", len(n.whole))
+}
+
+// in returns the time that n denotes in a unit, rounded to microseconds if n has a fraction.
+func (n epoch) in(unit time.Duration) (time.Time, bool) {
+	whole, err := strconv.ParseInt(n.whole, 10, 64)
+	perSecond := int64(time.Second / unit)
+	billionths, _ := strconv.ParseInt((n.fraction + "000000000")[:9], 10, 64)
+	seconds, nanos := whole/perSecond, whole%perSecond*int64(unit)+billionths/perSecond
+	if n.negative {
+		seconds, nanos = -seconds, -nanos
+	}
+	at := time.Unix(seconds, nanos).UTC()
+	if n.fraction != "" {
+		at = at.Round(time.Microsecond)
+	}
+	return at, err == nil && inRange(at)
 }

@@ -58,6 +58,8 @@ type Field struct {
 	Type     *Type
 	ID       int  // that files have, 0 for none
 	Required bool // it is not null
+
+	spelling string // of Name in the text that Parse read; Name is in lower case, as in Hive
 }
 
 // Limits of types, against those that nobody means.
@@ -68,10 +70,11 @@ const (
 )
 
 // Parse reads a type as Hive writes it, array<struct<a:int,b:decimal(10,2)>> for example.
+// A field name may contain spaces, and in backquotes any character.
 func Parse(text string) (*Type, error) {
-	p := &parser{rest: strings.ToLower(strings.ReplaceAll(text, " ", ""))}
+	p := &parser{rest: text}
 	t, err := p.parse(0)
-	if err == nil && p.rest != "" {
+	if err == nil && strings.TrimSpace(p.rest) != "" {
 		err = fmt.Errorf("%.50q is left over", p.rest)
 	}
 	if err != nil {
@@ -82,7 +85,38 @@ func Parse(text string) (*Type, error) {
 
 type parser struct{ rest string }
 
+// word returns a type name or a number, in lower case and without white space.
 func (p *parser) word() string {
+	return strings.ToLower(strings.Join(strings.Fields(p.untilSign()), ""))
+}
+
+// name returns the name of a field as it is spelled.
+func (p *parser) name() string {
+	if name, rest, ok := cutQuoted(strings.TrimSpace(p.rest)); ok {
+		p.rest = rest
+		return name
+	}
+	return strings.TrimSpace(p.untilSign())
+}
+
+// cutQuoted splits a name in backquotes or double quotes off text. Inside, a doubled quote stands
+// for one.
+func cutQuoted(text string) (name, rest string, ok bool) {
+	if text == "" || text[0] != '`' && text[0] != '"' {
+		return "", "", false
+	}
+	quote := text[:1]
+	for rest = text[1:]; ; rest = rest[1:] {
+		if _, rest, ok = strings.Cut(rest, quote); !ok {
+			return "", "", false
+		}
+		if !strings.HasPrefix(rest, quote) {
+			return strings.ReplaceAll(text[1:len(text)-len(rest)-1], quote+quote, quote), rest, true
+		}
+	}
+}
+
+func (p *parser) untilSign() string {
 	end := strings.IndexFunc(p.rest, func(r rune) bool { return strings.ContainsRune("<>(),:", r) })
 	if end < 0 {
 		end = len(p.rest)
@@ -93,7 +127,7 @@ func (p *parser) word() string {
 }
 
 func (p *parser) take(sign string) bool {
-	rest, found := strings.CutPrefix(p.rest, sign)
+	rest, found := strings.CutPrefix(strings.TrimSpace(p.rest), sign)
 	p.rest = rest
 	return found
 }
@@ -110,7 +144,7 @@ func (p *parser) parse(depth int) (*Type, error) {
 	t := &Type{Kind: words[word]}
 	switch {
 	case t.Kind == 0:
-		return nil, fmt.Errorf("there is no type %.50q", word)
+		return nil, fmt.Errorf("unknown type %.50q", word)
 	case depth > maxDepth:
 		return nil, fmt.Errorf("it is deeper than %d", maxDepth)
 	}
@@ -150,7 +184,7 @@ func (p *parser) number(least, most int) (int, error) {
 	word := p.word()
 	n, err := strconv.Atoi(word)
 	if err != nil || n < least || n > most {
-		return 0, fmt.Errorf("%.20q is no number from %d to %d", word, least, most)
+		return 0, fmt.Errorf("%.20q is not a number from %d to %d", word, least, most)
 	}
 	return n, nil
 }
@@ -164,14 +198,15 @@ func (p *parser) inside(t *Type, depth int) (err error) {
 			return err
 		}
 		if t.Key.Kind >= Array {
-			return fmt.Errorf("keys of a map are no lists, maps or structs")
+			return fmt.Errorf("the key of a map cannot be a list, map or struct")
 		}
 		if err = p.expect(","); err == nil {
 			t.Element, err = p.parse(depth)
 		}
 	case Struct:
 		for more := true; more && err == nil; more = p.take(",") {
-			f := Field{Name: p.word()}
+			name := p.name()
+			f := Field{Name: strings.ToLower(name), spelling: name}
 			if f.Name == "" {
 				return fmt.Errorf("a field of a struct has no name")
 			}

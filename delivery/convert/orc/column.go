@@ -193,6 +193,15 @@ func (c *column) each(give func(column uint64, kind uint64, data []byte) error) 
 	return nil
 }
 
+// buffered returns the size of the streams of this column and of those below it.
+func (c *column) buffered() int {
+	n := len(c.present.bytes.out) + len(c.flags.bytes.out) + len(c.small.out) + len(c.whole.out) + len(c.raw) + len(c.second.out)
+	for _, child := range c.children {
+		n += child.buffered()
+	}
+	return n
+}
+
 // all calls do with this column and with those below it, by id.
 func (c *column) all(do func(*column)) {
 	do(c)

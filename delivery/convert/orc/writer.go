@@ -47,6 +47,7 @@ type Writer struct {
 	bytes       int
 	stripes     []byte // what the footer says of them
 	packed      bytes.Buffer
+	deflater    *flate.Writer // reused, because each takes about 1 MiB
 }
 
 const magic = "ORC"
@@ -57,13 +58,14 @@ func (f *Format) Open(w io.Writer) *Writer {
 	return &Writer{cfg: &f.cfg, w: w, root: newColumn(f.cfg.Columns, &next)}
 }
 
-// Write writes a row of hive.Table, which came from so many bytes.
+// Write writes a row of hive.Table that came from the given number of bytes of input. The stripe
+// ends when either the input or the encoded streams reach StripeBytes.
 func (w *Writer) Write(row []any, bytes int) error {
 	if err := w.root.add(row); err != nil {
 		return err
 	}
 	w.rows++
-	if w.bytes += bytes; w.bytes < w.cfg.StripeBytes {
+	if w.bytes += bytes; max(w.bytes, w.root.buffered()) < w.cfg.StripeBytes {
 		return nil
 	}
 	return w.flush()
@@ -221,13 +223,16 @@ func (w *Writer) compress(block []byte) ([]byte, error) {
 		return s2.EncodeSnappy(nil, block), nil
 	}
 	w.packed.Reset()
-	z, err := flate.NewWriter(&w.packed, flate.BestSpeed)
-	if err != nil {
+	if w.deflater == nil {
+		var err error
+		if w.deflater, err = flate.NewWriter(nil, flate.BestSpeed); err != nil {
+			return nil, err
+		}
+	}
+	w.deflater.Reset(&w.packed)
+	if _, err := w.deflater.Write(block); err != nil {
 		return nil, err
 	}
-	if _, err := z.Write(block); err != nil {
-		return nil, err
-	}
-	err = z.Close()
+	err := w.deflater.Close()
 	return w.packed.Bytes(), err
 }

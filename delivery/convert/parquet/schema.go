@@ -4,6 +4,7 @@ package parquet
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -23,7 +24,7 @@ func groupOf(names []string, nodes parquet.Group) parquet.Node {
 	sorted := nodes.Fields()
 	g := group{Group: nodes}
 	for _, name := range names {
-		i := slices.IndexFunc(sorted, func(f parquet.Field) bool { return f.Name() == name })
+		i, _ := slices.BinarySearchFunc(sorted, name, func(f parquet.Field, name string) int { return strings.Compare(f.Name(), name) })
 		g.fields = append(g.fields, sorted[i])
 	}
 	return g

@@ -44,15 +44,23 @@ func New(cfg Config) (*Format, error) {
 	return &Format{cfg, parquet.NewSchema("runnel", root)}, nil
 }
 
-// Writer writes one file. One goroutine uses it.
+// Writer writes one file. It is not safe for concurrent use.
+//
+// It holds one row group in memory: the finished pages, which GroupBytes limits, and an open page
+// for each leaf column, which together stay within GroupBytes too.
 type Writer struct {
-	format *Format
-	file   *parquet.GenericWriter[any]
-	// One row, and its values by leaf, used again and again.
-	row     []parquet.Row
-	columns [][]parquet.Value
-	bytes   int // in the row group
+	format  *Format
+	file    *parquet.GenericWriter[any]
+	columns [][]parquet.Value // one row by leaf, reused
+
+	// The library keeps each column's buffers at their largest size, so every row group gets new ones.
+	group   *parquet.ConcurrentRowGroupWriter
+	bytes   int   // estimated size of the group
+	longest []int // by leaf, the most values that one row of the group had, without nulls
 }
+
+// pageBuffers hold finished pages. Each leaf column takes at least one chunk, so chunks are small.
+var pageBuffers = parquet.NewChunkBufferPool(4 << 10)
 
 // Open begins a file.
 func (f *Format) Open(w io.Writer) *Writer {
@@ -60,8 +68,11 @@ func (f *Format) Open(w io.Writer) *Writer {
 	if f.cfg.V2 {
 		version = 2
 	}
-	return &Writer{format: f, row: make([]parquet.Row, 1), columns: make([][]parquet.Value, leaves(f.cfg.Columns)), file: parquet.NewGenericWriter[any](w, f.schema,
-		parquet.Compression(codecs[f.cfg.Compression]), parquet.PageBufferSize(f.cfg.PageBytes), parquet.DataPageVersion(version),
+	n := leaves(f.cfg.Columns)
+	pageBytes := min(f.cfg.PageBytes, max(f.cfg.GroupBytes/max(n, 1), 1<<10))
+	return &Writer{format: f, columns: make([][]parquet.Value, n), longest: make([]int, n), file: parquet.NewGenericWriter[any](w, f.schema,
+		parquet.Compression(codecs[f.cfg.Compression]), parquet.PageBufferSize(pageBytes), parquet.DataPageVersion(version),
+		parquet.ColumnPageBuffers(pageBuffers),
 		parquet.DataPageStatistics(false), // whole values, however long; the index of a column has their beginnings
 		// The library's default for strings is DELTA_LENGTH_BYTE_ARRAY, which Iceberg's vectorized
 		// reader for Spark rejects. Every reader supports PLAIN.
@@ -70,32 +81,84 @@ func (f *Format) Open(w io.Writer) *Writer {
 	)}
 }
 
-// Write writes a row of hive.Table, which came from so many bytes.
+// Write writes a row of hive.Table that came from the given number of bytes of input. The row
+// counts toward its row group with that size, or with what it expands to if that is more.
 func (w *Writer) Write(row []any, bytes int) error {
-	for i := range w.columns {
-		w.columns[i] = w.columns[i][:0]
-	}
+	defer w.resetColumns()
 	s := shredder{columns: w.columns}
 	s.group(w.format.cfg.Columns, row, place{})
 	if s.err != nil {
 		return s.err
 	}
-	w.row[0] = w.row[0][:0]
-	for _, c := range w.columns {
-		w.row[0] = append(w.row[0], c...)
+	if w.group == nil {
+		w.group = w.file.BeginRowGroup()
 	}
-	if _, err := w.file.WriteRows(w.row); err != nil {
-		return err
+	for i, c := range w.group.ColumnWriters() {
+		if _, err := c.WriteRowValues(w.columns[i]); err != nil {
+			return err
+		}
 	}
-	if w.bytes += bytes; w.bytes < w.format.cfg.GroupBytes {
+	if w.bytes += max(bytes, w.measure()); w.bytes < w.format.cfg.GroupBytes {
 		return nil
 	}
-	w.bytes = 0
-	return w.file.Flush()
+	return w.flush()
 }
 
-// Close ends the file, and leaves what it is written to open.
-func (w *Writer) Close() error { return w.file.Close() }
+// measure estimates how much memory the row in w.columns adds to the row group.
+func (w *Writer) measure() (bytes int) {
+	const scratchBytes = 32 // for each value of a row, in a buffer that the library keeps per column
+	levels := 0
+	for i, values := range w.columns {
+		present := 0
+		for _, v := range values {
+			switch {
+			case v.IsNull():
+				continue
+			case v.Kind() == parquet.ByteArray || v.Kind() == parquet.FixedLenByteArray:
+				bytes += 4 + len(v.ByteArray())
+			default:
+				bytes += 8
+			}
+			present++
+		}
+		if present > w.longest[i] {
+			bytes += scratchBytes * (present - w.longest[i])
+			w.longest[i] = present
+		}
+		levels += len(values)
+	}
+	return bytes + levels/8 // run-length encoded
+}
+
+// resetColumns empties w.columns, and frees their buffers after a large row.
+func (w *Writer) resetColumns() {
+	kept := 0
+	for i, values := range w.columns {
+		kept += cap(values)
+		w.columns[i] = values[:0]
+	}
+	if kept > 1<<16+len(w.columns) {
+		clear(w.columns)
+	}
+}
+
+func (w *Writer) flush() error {
+	if w.group == nil {
+		return nil
+	}
+	_, err := w.group.Commit()
+	w.group, w.bytes = nil, 0
+	clear(w.longest)
+	return err
+}
+
+// Close ends the file. It does not close the underlying writer.
+func (w *Writer) Close() error {
+	if err := w.flush(); err != nil {
+		return err
+	}
+	return w.file.Close()
+}
 
 // shredder takes a row apart into the values of its leaves, each with the levels that say
 // where in the row it was: how many optional and repeated nodes above it are there, and at

@@ -1,0 +1,158 @@
+package hive
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// matcher assigns the members of a JSON object to the fields of one struct.
+type matcher struct {
+	reading *Reading
+	byKey   map[string][]candidate // by folded key; several fields can read one key
+	picks   []pick                 // by field, reused for every object
+}
+
+// candidate is a key that a field reads.
+type candidate struct {
+	field int
+	key   string
+	best  fit // the fit of a key that is spelled exactly so
+}
+
+// fit is how well a key matches a field. Each field takes the member that fits best.
+type fit uint8
+
+const (
+	noFit      fit = iota
+	wrongCase      // differs in case, although case matters
+	loose          // differs in case or dots, which the options allow
+	equivalent     // another spelling of the field's name
+	exact
+)
+
+type pick struct {
+	key, value raw
+	fit        fit
+}
+
+func newMatcher(fields []Field, how *Reading, top bool) *matcher {
+	m := &matcher{reading: how, byKey: map[string][]candidate{}, picks: make([]pick, len(fields))}
+	mappings := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(how.Keys)) {
+		mappings[strings.ToLower(bare(name))] = how.Keys[name]
+	}
+	for i, f := range fields {
+		name := cmp.Or(f.spelling, f.Name)
+		lower := strings.ToLower(bare(name))
+		key, mapped := how.Keys[name]
+		if !mapped {
+			key, mapped = mappings[lower]
+		}
+		if !mapped {
+			m.add(candidate{i, name, exact}, candidate{i, bare(name), equivalent})
+			if how.OpenX {
+				m.add(candidate{i, lower, equivalent}) // the name as AWS Glue stores it
+			}
+			continue
+		}
+		// OpenX applies a mapping at every depth. A nested field may share its name with the
+		// mapped column by chance, so it reads its own name too.
+		m.add(candidate{i, key, exact})
+		if !top {
+			m.add(candidate{i, name, equivalent})
+		}
+	}
+	return m
+}
+
+// bare removes the white space and the quotes that DDL leaves around a name.
+func bare(name string) string {
+	name = strings.TrimSpace(name)
+	if inner, rest, ok := cutQuoted(name); ok && rest == "" {
+		return inner
+	}
+	return name
+}
+
+func (m *matcher) add(candidates ...candidate) {
+	for _, c := range candidates {
+		folded := m.undot(strings.ToLower(c.key))
+		if !slices.ContainsFunc(m.byKey[folded], func(o candidate) bool { return o.field == c.field && o.key == c.key }) {
+			m.byKey[folded] = append(m.byKey[folded], c)
+		}
+	}
+}
+
+func (m *matcher) undot(key string) string {
+	if m.reading.DotsInKeys {
+		return strings.ReplaceAll(key, ".", "_")
+	}
+	return key
+}
+
+func (m *matcher) fit(c candidate, key []byte) fit {
+	switch {
+	case string(key) == c.key:
+		return c.best
+	case !m.reading.CaseSensitive || m.undot(string(key)) == m.undot(c.key):
+		return loose
+	}
+	return wrongCase
+}
+
+// match fills m.picks from an object, or by position from an array. The caller clears them.
+func (m *matcher) match(v raw) {
+	i := 0
+	for key, value := range v.items() {
+		if key != nil {
+			m.offer(key, value)
+		} else if i < len(m.picks) {
+			m.picks[i] = pick{value: value, fit: exact}
+			i++
+		}
+	}
+}
+
+func (m *matcher) offer(key, value raw) {
+	name := key.bytes()
+	candidates, ok := m.byKey[string(name)]
+	if !ok {
+		candidates = m.byKey[m.undot(strings.ToLower(string(name)))]
+	}
+	best := noFit
+	for _, c := range candidates {
+		best = max(best, m.fit(c, name))
+	}
+	for _, c := range candidates {
+		next, old := pick{key, value, m.fit(c, name)}, &m.picks[c.field]
+		// Where case matters, a key that is spelled for one field is not offered to its namesakes.
+		if m.reading.CaseSensitive && next.fit < best && (next.fit == wrongCase || next.fit == equivalent) {
+			continue
+		}
+		if next.beats(old) {
+			*old = next
+		}
+	}
+}
+
+// beats reports whether p replaces old. Of two keys that fit equally the later wins, but a null
+// does not hide a value under another accepted spelling.
+func (p *pick) beats(old *pick) bool {
+	if p.fit > wrongCase && old.fit > wrongCase && string(p.key) != string(old.key) && p.value.isNull() != old.value.isNull() {
+		return old.value.isNull()
+	}
+	return p.fit >= old.fit
+}
+
+// check rejects a value that only a key in the wrong case supplies, if the user has asked OpenX
+// to distinguish case. The key may or may not mean this field, so both the value and NULL could
+// be wrong. Without OpenX, as for Iceberg, case only decides between keys, and the value is used.
+func (m *matcher) check(p *pick) error {
+	if p.fit == wrongCase && m.reading.OpenX && !p.value.isNull() {
+		return fmt.Errorf("the key %.100s differs in case and CaseInsensitive is false; spell the name as the key, or map it in ColumnToJsonKeyMappings", p.key)
+	}
+	return nil
+}
