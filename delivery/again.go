@@ -61,21 +61,24 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	if look {
 		return out, nil
 	}
-	failed, err := e.again(ctx, route, &b)
+	failed, err := e.again(ctx, route, &b, out.Records)
 	if err != nil {
 		return Again{}, stream.Errorf(stream.CodeUnavailable, "the records of %s do not arrive: %s", object, short(err.Error()))
 	}
-	out.Failed = len(recordsOf(failed))
-	if out.Failed > 0 {
-		out.Reason = short(failed[len(failed)-1].Message)
+	if len(failed) == 0 {
+		return out, route.Failures.Remove(ctx, object)
 	}
-	if out.Failed == out.Records && out.Records > 0 {
+	out.Reason = short(failed[len(failed)-1].Message)
+	left, err := route.deadLetters(&b, failed)
+	if err != nil {
+		return Again{}, err
+	}
+	out.Failed = left.whole + left.partly
+	if left.whole == out.Records { // nothing has arrived, so the object is still right
 		return out, nil
 	}
-	if out.Failed > 0 {
-		if err := route.Aside.Put(ctx, &b, failed, setaside.Try{Attempts: 1, Ended: time.Now()}); err != nil {
-			return Again{}, err
-		}
+	if err := route.Aside.Put(ctx, &left.batch, left.failed, setaside.Try{Attempts: 1, Ended: time.Now()}); err != nil {
+		return Again{}, err
 	}
 	return out, route.Failures.Remove(ctx, object)
 }
@@ -128,11 +131,11 @@ const triesAgain = 3
 
 // again delivers a batch. Its memory and place are those of destinations that fail, which its own
 // has done.
-func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch) (failed []destination.Failure, err error) {
+func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch, records int) (failed []destination.Failure, err error) {
 	memory := e.failing.memory.hold()
 	memory.leave()
 	defer memory.release()
-	if err := memory.wait(ctx, 2*b.Bytes); err != nil {
+	if err := memory.wait(ctx, 2*b.Bytes+int64(records)*recordCost); err != nil {
 		return nil, err
 	}
 	if err := e.failing.places.Acquire(ctx, 1); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
@@ -17,6 +18,7 @@ type progress struct {
 	attempts int
 	backedUp bool
 	arrived  map[destination.ID]bool // nil if that is not known of any
+	unfit    []destination.Failure   // that an earlier attempt has dead-lettered
 	failed   time.Time               // when the destination first did not take all; zero: never
 }
 
@@ -143,7 +145,7 @@ func (a *attempt) processed(ctx context.Context) destination.Records {
 			yield(destination.Record{}, err)
 			return
 		}
-		a.whole = true
+		a.whole, a.progress.unfit = true, a.unfit
 	}
 }
 
@@ -178,9 +180,13 @@ func (a *attempt) rest(reason error) (failed []destination.Failure) {
 		return failed
 	}
 	a.unfit = nil
+	done := maps.Collect(maps.All(a.progress.arrived))
+	for i := range a.progress.unfit {
+		done[a.progress.unfit[i].Record] = true
+	}
 	for r := range a.batch.Records {
-		if !a.progress.arrived[r.ID] {
-			failed = append(failed, destination.Failure{Record: r.ID, Code: code, Message: reason.Error()})
+		for _, id := range a.route.missing(r, done) {
+			failed = append(failed, destination.Failure{Record: id, Code: code, Message: reason.Error()})
 		}
 	}
 	return failed
@@ -200,7 +206,7 @@ func (a *attempt) setAside(ctx context.Context, failed []destination.Failure) er
 			failed[i].Kind = a.route.Kind
 		}
 	}
-	if err := a.route.Aside.Put(ctx, &a.batch, failed, setaside.Try{Attempts: a.progress.attempts, Ended: time.Now()}); err != nil {
+	if err := a.route.setAside(ctx, &a.batch, failed, setaside.Try{Attempts: a.progress.attempts, Ended: time.Now()}); err != nil {
 		// Others of the batch may have arrived: it can not be told that nothing is stored.
 		return fmt.Errorf("set aside %d records: %s", len(failed), err.Error())
 	}

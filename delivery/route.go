@@ -17,7 +17,9 @@ type Route struct {
 	// Backup gets the records as they came, before anything else happens; nil for none.
 	Backup destination.Destination
 	Stages []destination.Stage
-	To     destination.Destination
+	// Parts splits a record as Stages do, with the same IDs; nil if they split nothing.
+	Parts func(destination.Record) []destination.Record
+	To    destination.Destination
 	// Kind is the category of what the destination does not take, http-endpoint-failed for
 	// example.
 	Kind string

@@ -145,6 +145,7 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 		return nil, err
 	}
 	if len(r.Stages) > 0 {
+		r.Parts = processing.Parts(d.Processing.Processors)
 		bytes, _ := d.To().Buffering()
 		r.Patience = cmp.Or(r.Patience, time.Minute) + processing.Patience(d.Processing.Processors, bytes)
 	}
