@@ -27,6 +27,7 @@ func (h *Handler) authenticate(req *Request, r *http.Request, body auth.Payload,
 
 // authorize tells whether the caller may do what he asks for.
 func (h *Handler) authorize(req *Request, op *operation) error {
+	req.guard = h.guard
 	if !h.guard.Decides() && !h.audit.Wants(op.action) {
 		return nil // nobody asks what it is about
 	}

@@ -55,8 +55,9 @@ type Right struct{ Action, Resource string }
 type Request struct {
 	shape.Struct
 	Caller   auth.Caller
-	known    bool   // the caller is who he says he is, as far as anybody asks
-	resource string // an ARN, once it is known
+	known    bool        // the caller is who he says he is, as far as anybody asks
+	resource string      // an ARN, once it is known
+	guard    *auth.Guard // for Authorize
 	held     bool
 	sent     []func()
 }

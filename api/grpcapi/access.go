@@ -57,10 +57,11 @@ func newGate(cfg Access) *gate { return &gate{cfg, newArrivals()} }
 // call is a unary call that was let in, or is to be.
 type call struct {
 	caller   auth.Caller
-	known    bool   // he has shown that he is the caller
-	operates bool   // and runs the cluster, whatever keys he has
-	about    string // an ARN; handlers may say it better
-	decided  bool   // policies did
+	known    bool        // he has shown that he is the caller
+	operates bool        // and runs the cluster, whatever keys he has
+	about    string      // an ARN; handlers may say it better
+	decided  bool        // policies did
+	guard    *auth.Guard // whose policies, if decided
 }
 
 type callKey struct{}
@@ -138,7 +139,7 @@ func (g *gate) admit(ctx context.Context, c *call, r *rule, req any) (err error)
 	case r.to == everybody:
 		return refusal(g.cfg.Guard.Good(&c.caller)) // the key may have been locked out since
 	}
-	c.decided = true
+	c.decided, c.guard = true, g.cfg.Guard
 	if c.about, err = r.about(ctx, g, req); err != nil {
 		return err
 	}

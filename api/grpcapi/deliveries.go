@@ -113,10 +113,11 @@ func (s *deliveryService) CreateDelivery(ctx context.Context, req *runnelv1.Crea
 		if err := stream.CheckFullName(source); err != nil {
 			return nil, wire.Status(err)
 		}
-		if _, err := s.broker.Latest(ctx, source); err != nil {
+		info, err := s.broker.Latest(ctx, source)
+		if err != nil {
 			return nil, wire.Status(err)
 		}
-		d.Source.StreamARN = s.broker.StreamARN(source)
+		d.Source.StreamARN, d.Source.CreatedMs = s.broker.StreamARN(source), info.CreatedMs
 	}
 	if source != "" && req.GetKey() != "" {
 		return nil, wire.Status(stream.Errorf(stream.CodeInvalidArgument, "the records are encrypted if those of %s are, and need no key", source))
@@ -162,6 +163,14 @@ func (s *deliveryService) UpdateDelivery(ctx context.Context, req *runnelv1.Upda
 	if err := s.apply(d, req.GetBucket(), req.GetDestination(), true); err != nil {
 		return nil, wire.Status(err)
 	}
+	if !old.OwnSource { // looked up first: the rights checked must not be those of an earlier stream
+		if source, err := s.broker.Latest(ctx, old.Source); err == nil {
+			d.Source.CreatedMs = source.CreatedMs
+		}
+	}
+	if err := s.caller(ctx).Update(&old, d); err != nil {
+		return nil, wire.Status(err)
+	}
 	b, err := s.encode(req.GetName(), d)
 	if err == nil {
 		err = s.broker.UpdateDelivery(ctx, req.GetName(), int(req.GetVersion()), b)
@@ -200,6 +209,9 @@ func (s *deliveryService) DescribeDelivery(ctx context.Context, req *runnelv1.De
 			resp.Node.Failures = append(resp.Node.Failures, &runnelv1.DeliveryFailure{
 				AtMs: millis(f.At), Record: f.Record, Code: f.Code, Message: f.Message, Data: f.Data,
 			})
+		}
+		if s.caller(ctx).SeeRecords(&d) != nil {
+			hideRecords(resp.Node, d.OwnSource)
 		}
 	}
 	resp.Delivery.Key = d.KeyID // while it is made
@@ -253,6 +265,9 @@ func (s *deliveryService) PutDelivery(ctx context.Context, req *runnelv1.PutDeli
 func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.RetryDeliveryRequest) (*runnelv1.RetryDeliveryResponse, error) {
 	d, err := s.broker.DescribeDelivery(ctx, req.GetName())
 	if err != nil {
+		return nil, wire.Status(err)
+	}
+	if err := s.caller(ctx).ReadSource(&d); err != nil {
 		return nil, wire.Status(err)
 	}
 	which := setaside.Which{Kind: req.GetKind(), Since: time.UnixMilli(req.GetSinceMs()), After: req.GetAfter()}

@@ -57,7 +57,7 @@ type kept struct {
 }
 
 func (k *kept) DescribeDelivery(context.Context, string) (broker.Delivery, error) {
-	return broker.Delivery{Name: "d", Definition: k.definition, Version: 1}, nil
+	return broker.Delivery{Name: "d", Definition: k.definition, Version: 1, OwnSource: true}, nil
 }
 
 func (k *kept) UpdateDelivery(_ context.Context, _ string, _ int, definition []byte) error {
@@ -74,7 +74,7 @@ func TestUpdateKeepsWhatItHasNoWordsFor(t *testing.T) {
 		Conversion: &convert.Config{
 			Database: "web", Table: "clicks", Input: convert.Input{Hive: true}, Output: convert.Output{Format: convert.Parquet, Compression: "GZIP", BlockBytes: 64 << 20, PageBytes: 1 << 20},
 		},
-		Logging: definition.Logging{Enabled: true, Group: "g", Stream: "s"},
+		Logging: definition.Logging{Enabled: true, Group: "g", Stream: "s"}, Disabled: definition.Disabled{Partitions: &definition.Partitions{RetrySec: 1}},
 	}
 	v := reflect.ValueOf(full)
 	for i := range v.NumField() {

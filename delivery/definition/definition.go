@@ -55,6 +55,9 @@ type Source struct {
 	StreamARN     string `json:"streamARN,omitempty"` // "" for records that are put
 	Role          string `json:"role,omitempty"`      // told, not used
 	ThroughputMiB int    `json:"throughputMiB,omitempty"`
+	// CreatedMs identifies the stream that the last caller who created or updated the delivery stream
+	// was allowed to read, among streams of that name. 0 means any of them.
+	CreatedMs int64 `json:"createdMs,omitempty"`
 }
 
 // S3 is a bucket, of S3 or of the directory that stands for it.
@@ -73,6 +76,14 @@ type S3 struct {
 	Conversion *convert.Config `json:"conversion,omitempty"`
 	Logging    Logging         `json:"logging,omitzero"`
 	Partitions *Partitions     `json:"partitions,omitempty"` // nil: the prefix has no keys of records
+	Disabled   Disabled        `json:"disabled,omitzero"`
+}
+
+// Disabled are settings of a bucket that were given with Enabled set to false. They are described,
+// not used.
+type Disabled struct {
+	Conversion *convert.Config `json:"conversion,omitempty"`
+	Partitions *Partitions     `json:"partitions,omitempty"`
 }
 
 // Partitions are set for a bucket whose objects have the records of one partition each.

@@ -17,6 +17,7 @@ type Search struct {
 	Type     string `json:"type,omitempty"`     // of documents, for Elasticsearch before 7
 	Rotation string `json:"rotation,omitempty"` // "" is none
 	NoIDs    bool   `json:"noIDs,omitempty"`    // the server makes ids of documents
+	IDsGiven bool   `json:"idsGiven,omitempty"` // NoIDs was set by a request, not by default
 	User     string `json:"user,omitempty"`
 	Password Secret `json:"password,omitempty"`
 }

@@ -39,7 +39,7 @@ func (n *Node) deliver(context.Context) error {
 	to := n.places()
 	to.Called = observe.NewFunctions(n.registry, n.delivers).Called
 	e := delivery.New(delivery.Config{
-		Streams: &deliveries{n: n}, Source: directBeats{delivery.FromClient(c, n.broker), n.broker}, Open: to.Open, Node: n.id,
+		Streams: &deliveries{n: n}, Source: n.deliverySource(c), Open: to.Open, Node: n.id,
 		Incarnation: n.broker.Incarnation, Memory: n.budget.Delivery, Trace: n.cfg.Trace, Logger: n.log.With("part", "delivery"),
 	})
 	observe.RegisterDelivery(n.registry, e.Status, n.broker.GroupLags)

@@ -14,7 +14,7 @@ var (
 	retryOptions = input("RetryOptions", optional("DurationInSeconds", integer("RetryDurationInSeconds", 0, 7200), "how long to try"))
 	processors   = input("ProcessingConfiguration",
 		optional("Enabled", boolean, "run them"),
-		optional("Processors", &shape.Shape{Kind: shape.List, Name: "ProcessorList", Element: processor}, "each type once; they run in the order of Firehose"),
+		optional("Processors", &shape.Shape{Kind: shape.List, Name: "ProcessorList", Element: processor}, "a repeated type runs once; they run in the order of Firehose"),
 	)
 	processor = input("Processor",
 		required("Type", &shape.Shape{Kind: shape.String, Name: "ProcessorType", Enum: processorTypes}, "what it does"),

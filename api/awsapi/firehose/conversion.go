@@ -1,13 +1,14 @@
 package firehose
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/delivery/convert"
 	"github.com/runnel-io/runnel/delivery/definition"
 )
@@ -79,11 +80,8 @@ func schemaRights(r *awsapi.Request, end string) []awsapi.Right {
 	if table.Text("TableName") == "" || said.Has("Enabled") && !said.Bool("Enabled") {
 		return nil
 	}
-	action := "glue:GetTable"
-	if version := table.Text("VersionId"); version != "" && version != catalog.Latest {
-		action = "glue:GetTableVersions"
-	}
-	return []awsapi.Right{{Action: action, Resource: catalog.ARN(r.Caller.Realm, table.Text("DatabaseName"), table.Text("TableName"))}}
+	action, resource := rights.Table(r.Caller.Realm, table.Text("DatabaseName"), table.Text("TableName"), table.Text("VersionId"))
+	return []awsapi.Right{{Action: action, Resource: resource}}
 }
 
 // applyConversion changes how records are converted.
@@ -92,17 +90,31 @@ func applyConversion(to *definition.S3, r shape.Struct) error {
 		return nil
 	}
 	said := r.Inner("DataFormatConversionConfiguration")
+	c := cmp.Or(to.Conversion, to.Disabled.Conversion, &convert.Config{})
 	if said.Has("Enabled") && !said.Bool("Enabled") {
-		to.Conversion = nil
-		return nil
+		// Enabled alone removes the settings: that is what Terraform sends when their block is removed.
+		to.Conversion, to.Disabled.Conversion = nil, nil
+		if !said.Has("SchemaConfiguration") && !said.Has("InputFormatConfiguration") && !said.Has("OutputFormatConfiguration") {
+			return nil
+		}
+		to.Disabled.Conversion = c
+		return applyFormats(c, said)
 	}
 	if !r.Has("BufferingHints") && to.Conversion == nil {
 		to.BufferMiB = defaultConvertedMiB
 	}
-	if to.Conversion == nil {
-		to.Conversion = &convert.Config{}
+	to.Conversion, to.Disabled.Conversion = c, nil
+	if err := applyFormats(c, said); err != nil {
+		return err
 	}
-	c := to.Conversion
+	if c.Output.Format == "" {
+		return awsapi.InvalidArgument("OutputFormatConfiguration must be provided when data format conversion is enabled.")
+	}
+	return nil
+}
+
+// applyFormats changes the table and the formats of a conversion.
+func applyFormats(c *convert.Config, said shape.Struct) error {
 	if s := said.Inner("SchemaConfiguration"); said.Has("SchemaConfiguration") {
 		c.Database, c.Table, c.Version = s.Text("DatabaseName"), s.Text("TableName"), s.Text("VersionId")
 		c.Region, c.CatalogID, c.Role = s.Text("Region"), s.Text("CatalogId"), s.Text("RoleARN")
@@ -142,9 +154,6 @@ func applyInput(to *convert.Input, r shape.Struct) error {
 
 func applyOutput(to *convert.Output, r shape.Struct) error {
 	if !r.Has("Serializer") {
-		if to.Format == "" {
-			return awsapi.InvalidArgument("OutputFormatConfiguration must be provided when data format conversion is enabled.")
-		}
 		return nil
 	}
 	s := r.Inner("Serializer")
@@ -216,12 +225,13 @@ func describeKept(o shape.Out, options map[string]string) {
 	}
 }
 
-func describeConversion(o shape.Out, c *convert.Config) {
+func describeConversion(o shape.Out, b *definition.S3) {
+	c := cmp.Or(b.Conversion, b.Disabled.Conversion)
 	if c == nil {
 		return
 	}
 	o.Struct("DataFormatConversionConfiguration", func(o shape.Out) {
-		o.Bool("Enabled", true)
+		o.Bool("Enabled", b.Conversion != nil)
 		o.Struct("SchemaConfiguration", func(o shape.Out) {
 			for _, m := range []struct{ name, value string }{
 				{"RoleARN", c.Role}, {"CatalogId", c.CatalogID}, {"DatabaseName", c.Database}, {"TableName", c.Table}, {"Region", c.Region}, {"VersionId", c.Version},
@@ -232,7 +242,9 @@ func describeConversion(o shape.Out, c *convert.Config) {
 			}
 		})
 		o.Struct("InputFormatConfiguration", func(o shape.Out) { o.Struct("Deserializer", func(o shape.Out) { describeInput(o, &c.Input) }) })
-		o.Struct("OutputFormatConfiguration", func(o shape.Out) { o.Struct("Serializer", func(o shape.Out) { describeOutput(o, &c.Output) }) })
+		if c.Output.Format != "" {
+			o.Struct("OutputFormatConfiguration", func(o shape.Out) { o.Struct("Serializer", func(o shape.Out) { describeOutput(o, &c.Output) }) })
+		}
 	})
 }
 

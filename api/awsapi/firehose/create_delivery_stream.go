@@ -107,9 +107,11 @@ func (s service) sourceOf(r *awsapi.Request, to *definition.Source) (full string
 	if of != r.Caller.Realm {
 		return "", awsapi.InvalidArgument(fmt.Sprintf("Kinesis stream %s is of another account or region.", to.StreamARN))
 	}
-	if _, err := s.broker.Lookup(full); err != nil {
+	info, err := s.broker.Lookup(full)
+	if err != nil {
 		return "", awsapi.InvalidArgument("KinesisStreamARN: " + awsapi.ErrorOf(err).Message)
 	}
+	to.CreatedMs = info.CreatedMs
 	return full, nil
 }
 

@@ -58,10 +58,26 @@ func (s service) description(o shape.Out, d *broker.Delivery, def *definition.De
 	o.List("Destinations", func(o shape.Out) {
 		o.Item(func(o shape.Out) {
 			o.Text("DestinationId", theDestination)
-			describeDestination(o, def)
+			describeAsSet(o, def)
 		})
 	})
 	o.Bool("HasMoreDestinations", false)
+}
+
+// describeAsSet is describeDestination with the HEC token and the query of an HTTP endpoint's URL.
+// AWS returns both, and Terraform compares them with its configuration. All other outputs mask them.
+func describeAsSet(o shape.Out, d *definition.Definition) {
+	switch {
+	case d.HTTP != nil:
+		o.Struct("HttpEndpoint"+descriptionEnd, func(o shape.Out) { describeEndpoint(o, d, d.HTTP.URL) })
+	case d.Splunk != nil && d.Splunk.Token != definition.Missing:
+		o.Struct("Splunk"+descriptionEnd, func(o shape.Out) {
+			describeSplunk(o, d)
+			describeTexts(o, "HECToken", string(d.Splunk.Token))
+		})
+	default:
+		describeDestination(o, d)
+	}
 }
 
 func typeOf(d *broker.Delivery) string {

@@ -175,7 +175,7 @@ func TestRefusedConfigurations(t *testing.T) {
 		t.Helper()
 		create(`"ExtendedS3DestinationConfiguration": {`+bucket+`, `+rest+`}`, words)
 	}
-	extended(`"ProcessingConfiguration": {"Enabled": true, "Processors": [{"Type": "AppendDelimiterToRecord"}, {"Type": "AppendDelimiterToRecord"}]}`, "one processor")
+	extended(`"ProcessingConfiguration": {"Enabled": true, "Processors": [{"Type": "AppendDelimiterToRecord"}, {"Type": "AppendDelimiterToRecord", "Parameters": [{"ParameterName": "Delimiter", "ParameterValue": "|"}]}]}`, "one processor")
 	extended(`"S3BackupMode": "Enabled"`, "the bucket of the backup")
 	extended(`"BufferingHints": {"SizeInMBs": 5}`, "together")
 	extended(`"Prefix": "!{timestamp:yyyy}/"`, "ErrorOutputPrefix cannot be null or empty when Prefix contains expressions")

@@ -30,7 +30,7 @@ func isHTTP(d *definition.Definition) bool { return d.HTTP != nil }
 func httpMembers(update bool) []shape.Member {
 	return append([]shape.Member{
 		demand(update)("EndpointConfiguration", input("HttpEndpointConfiguration",
-			required("Url", endpointURL, "where to send; AWS takes https only. Its query is never told"),
+			required("Url", endpointURL, "where to send; AWS takes https only. The CLI and gRPC describe it without its query"),
 			optional("Name", text("HttpEndpointName", 1, 256), "kept and told"),
 			optional("AccessKey", text("HttpEndpointAccessKey", 0, 4096), "that comes with every request; never told"),
 		), "the server"),
@@ -68,10 +68,13 @@ func shown(text string) string {
 	return text
 }
 
-func describeHTTP(o shape.Out, d *definition.Definition) {
+func describeHTTP(o shape.Out, d *definition.Definition) { describeEndpoint(o, d, shown(d.HTTP.URL)) }
+
+// describeEndpoint writes the description of an HTTP endpoint with the given URL.
+func describeEndpoint(o shape.Out, d *definition.Definition, url string) {
 	to := d.HTTP
 	o.Struct("EndpointConfiguration", func(o shape.Out) {
-		o.Text("Url", shown(to.URL))
+		o.Text("Url", url)
 		if to.Name != "" {
 			o.Text("Name", to.Name)
 		}

@@ -1,8 +1,10 @@
 package firehose
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
 )
@@ -27,15 +29,18 @@ func applyKafka(d *definition.Definition, r shape.Struct) error {
 	if d.Kafka == nil {
 		d.Kafka = &definition.Kafka{Common: definition.Common{BufferMiB: 1, BufferSec: 1, RetrySec: 300}}
 	}
-	to := d.Kafka
+	to, old := d.Kafka, *d.Kafka
 	if r.Has("BootstrapServers") {
 		to.Servers = strings.Split(strings.ReplaceAll(r.Text("BootstrapServers"), " ", ""), ",")
 	}
 	if r.Has("TLS") {
 		to.TLS = r.Bool("TLS")
 	}
+	newServer := slices.ContainsFunc(to.Servers, func(s string) bool { return !slices.Contains(old.Servers, s) })
 	if r.Has("Password") {
 		to.Password = definition.Secret(r.Text("Password"))
+	} else if to.Password != "" && (newServer || old.TLS && !to.TLS) {
+		return awsapi.InvalidArgument("Password must be provided again when BootstrapServers names another server or TLS is turned off.")
 	}
 	applyTexts(r, map[string]*string{"TopicName": &to.Topic, "CompressionType": &to.Compression, "SASLMechanism": &to.Mechanism, "Username": &to.User})
 	return applyCommon(d, &to.Common, r, allData)
@@ -82,14 +87,16 @@ func applyStream(d *definition.Definition, r shape.Struct) error {
 	if d.Stream == nil {
 		d.Stream = &definition.Stream{Common: definition.Common{BufferMiB: 1, BufferSec: 1, RetrySec: 300}}
 	}
-	to := d.Stream
+	to, old := d.Stream, *d.Stream
 	if r.Has("TLS") {
 		to.TLS = r.Bool("TLS")
 	}
+	applyTexts(r, map[string]*string{"Endpoint": &to.Endpoint, "StreamName": &to.Name, "AccessKeyId": &to.KeyID})
 	if r.Has("SecretAccessKey") {
 		to.Key = definition.Secret(r.Text("SecretAccessKey"))
+	} else if to.Key != "" && (to.Endpoint != old.Endpoint || old.TLS && !to.TLS) { // a server can replay the signatures that it gets
+		return awsapi.InvalidArgument("SecretAccessKey must be provided again when Endpoint names another server or TLS is turned off.")
 	}
-	applyTexts(r, map[string]*string{"Endpoint": &to.Endpoint, "StreamName": &to.Name, "AccessKeyId": &to.KeyID})
 	return applyCommon(d, &to.Common, r, allData)
 }
 

@@ -14,7 +14,7 @@ var (
 	copyCommand = input("CopyCommand",
 		required("DataTableName", text("DataTableName", 1, 512), "the table, perhaps with its schema"),
 		optional("DataTableColumns", text("DataTableColumns", 0, 10240), "a list with commas; by default all"),
-		optional("CopyOptions", text("CopyOptions", 0, 10240), "what records look like; PostgreSQL knows csv, delimiter, quote, null, escape and json"),
+		optional("CopyOptions", text("CopyOptions", 0, 10240), "the options of COPY; docs/delivery/postgresql.md lists those that PostgreSQL supports"),
 	)
 )
 
@@ -75,6 +75,9 @@ func applyRedshift(d *definition.Definition, r shape.Struct) error {
 		}
 	}
 	applySecret(&to.Kept, r)
+	if r.Inner("SecretsManagerConfiguration").Bool("Enabled") && !r.Has("Username") && !r.Has("Password") {
+		to.User, to.Password = "", "" // the secret replaces them
+	}
 	applyLogging(&to.Logging, r)
 	applyProcessing(d, r)
 	d.BackupAll = d.BackupAll || r.Text("S3BackupMode") == enabled

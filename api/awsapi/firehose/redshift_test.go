@@ -29,7 +29,7 @@ func TestRedshift(t *testing.T) {
 		`"RoleARN":"arn:aws:iam::000000000000:role/r","S3BackupMode":"Disabled","S3DestinationDescription":{"BucketARN":"arn:aws:s3:::b",` +
 		`"BufferingHints":{"IntervalInSeconds":0,"SizeInMBs":1},"CloudWatchLoggingOptions":{"Enabled":false},"CompressionFormat":"UNCOMPRESSED",` +
 		`"EncryptionConfiguration":{"NoEncryptionConfig":"NoEncryption"},"RoleARN":"arn:aws:iam::000000000000:role/r"},` +
-		`"SecretsManagerConfiguration":{"Enabled":true,"SecretARN":"arn:aws:secretsmanager:us-east-1:000000000000:secret:db-AbCdEf"},"Username":"ann"}`
+		`"SecretsManagerConfiguration":{"Enabled":true,"SecretARN":"arn:aws:secretsmanager:us-east-1:000000000000:secret:db-AbCdEf"}}`
 	if err != nil || string(got) != want {
 		t.Errorf("destination %s\nwant %s", got, want)
 	}

@@ -1,6 +1,7 @@
 package firehose
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -10,7 +11,10 @@ import (
 	"github.com/runnel-io/runnel/delivery/pack"
 )
 
-const s3Prefix = "arn:aws:s3:::"
+const (
+	s3Prefix                 = "arn:aws:s3:::"
+	defaultPartitionRetrySec = 300
+)
 
 // unavailable refuses what is not built.
 func unavailable(what string) error {
@@ -96,7 +100,7 @@ func applyPartitions(to *definition.S3, r shape.Struct, made bool) error {
 	}
 	said := r.Inner("DynamicPartitioningConfiguration")
 	if made && said.Bool("Enabled") {
-		to.Partitions = &definition.Partitions{RetrySec: 300}
+		to.Partitions = &definition.Partitions{RetrySec: defaultPartitionRetrySec}
 		if !r.Has("BufferingHints") {
 			to.BufferMiB = 64
 		}
@@ -104,10 +108,12 @@ func applyPartitions(to *definition.S3, r shape.Struct, made bool) error {
 	if said.Has("Enabled") && said.Bool("Enabled") != (to.Partitions != nil) {
 		return awsapi.InvalidArgument("Dynamic Partitioning can only be enabled when a delivery stream is created, and cannot be disabled.")
 	}
-	if to.Partitions != nil && said.Has("RetryOptions") {
-		changed := *to.Partitions
-		changed.RetrySec = int(said.Inner("RetryOptions").Int("DurationInSeconds", int64(changed.RetrySec)))
+	changed := *cmp.Or(to.Partitions, to.Disabled.Partitions, &definition.Partitions{RetrySec: defaultPartitionRetrySec})
+	changed.RetrySec = int(said.Inner("RetryOptions").Int("DurationInSeconds", int64(changed.RetrySec)))
+	if to.Partitions != nil {
 		to.Partitions = &changed
+	} else {
+		to.Disabled.Partitions = &changed
 	}
 	return nil
 }
@@ -148,10 +154,10 @@ func describeExtended(o shape.Out, d *definition.Definition) {
 	if d.Backup != nil {
 		o.Struct("S3BackupDescription", func(o shape.Out) { describeBucket(o, d.Backup) })
 	}
-	describeConversion(o, d.S3.Conversion)
-	if p := d.S3.Partitions; p != nil {
+	describeConversion(o, d.S3)
+	if p := cmp.Or(d.S3.Partitions, d.S3.Disabled.Partitions); p != nil {
 		o.Struct("DynamicPartitioningConfiguration", func(o shape.Out) {
-			o.Bool("Enabled", true)
+			o.Bool("Enabled", d.S3.Partitions != nil)
 			o.Struct("RetryOptions", func(o shape.Out) { o.Int("DurationInSeconds", int64(p.RetrySec)) })
 		})
 	}

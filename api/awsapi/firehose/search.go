@@ -142,6 +142,7 @@ func applyDomain(to *definition.Search, r shape.Struct) error {
 	}
 	if r.Has("DocumentIdOptions") {
 		to.NoIDs = r.Inner("DocumentIdOptions").Text("DefaultDocumentIdFormat") == noIDs
+		to.IDsGiven = true
 	}
 	return nil
 }
@@ -162,7 +163,9 @@ func describeSearch(o shape.Out, d *definition.Definition) {
 			ids = noIDs
 		}
 		o.Text("IndexRotationPeriod", rotation)
-		o.Struct("DocumentIdOptions", func(o shape.Out) { o.Text("DefaultDocumentIdFormat", ids) })
+		if to.IDsGiven || to.NoIDs { // AWS omits the default unless it was asked for
+			o.Struct("DocumentIdOptions", func(o shape.Out) { o.Text("DefaultDocumentIdFormat", ids) })
+		}
 	}
 	describeCommon(o, d, &to.Common, failedDocuments, allDocuments)
 }

@@ -87,7 +87,7 @@ func TestSplunk(t *testing.T) {
 	const configuration = `{"HECEndpoint": "https://example.com:8088", "HECEndpointType": "Event", "HECToken": "hidden", "S3Configuration": {` + bucket + `}}`
 	c, got := created(t, "Splunk", configuration, `{"HECAcknowledgmentTimeoutInSeconds": 200, "S3BackupMode": "AllEvents"}`)
 	want := `{"BufferingHints":{"IntervalInSeconds":60,"SizeInMBs":5},"CloudWatchLoggingOptions":{"Enabled":false},"HECAcknowledgmentTimeoutInSeconds":200,` +
-		`"HECEndpoint":"https://example.com:8088","HECEndpointType":"Event","RetryOptions":{"DurationInSeconds":300},"S3BackupMode":"AllEvents",` + rest + `}`
+		`"HECEndpoint":"https://example.com:8088","HECEndpointType":"Event","HECToken":"hidden","RetryOptions":{"DurationInSeconds":300},"S3BackupMode":"AllEvents",` + rest + `}`
 	if got != want {
 		t.Errorf("destination %s\nwant %s", got, want)
 	}

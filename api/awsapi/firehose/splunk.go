@@ -19,7 +19,7 @@ func splunkMembers(update bool) []shape.Member {
 	return append([]shape.Member{
 		demand(update)("HECEndpoint", text("HECEndpoint", 0, 2048), "the server, as https://host:8088"),
 		demand(update)("HECEndpointType", enum("HECEndpointType", rawEndpoint, eventsOnly), "what records are: any data, or events in the JSON of Splunk"),
-		optional("HECToken", text("HECToken", 0, 2048), "needed without a stored secret; its indexer acknowledgement must be enabled. Never told"),
+		optional("HECToken", text("HECToken", 0, 2048), "needed without a stored secret; its indexer acknowledgement must be enabled. DescribeDeliveryStream returns it, the CLI and gRPC do not"),
 		optional("HECAcknowledgmentTimeoutInSeconds", integer("HECAcknowledgmentTimeoutInSeconds", 180, 600), "how long to wait until records are indexed; 180 by default"),
 		optional("SecretsManagerConfiguration", storedSecret, "a secret with hec_token, in place of HECToken"),
 	}, commonMembers(update, 5, 60, failedEvents, allEvents)...)
@@ -30,6 +30,10 @@ func applySplunk(d *definition.Definition, r shape.Struct) error {
 		d.Splunk = &definition.Splunk{AckSec: 180, Common: definition.Common{BufferMiB: 5, BufferSec: 60, RetrySec: 300}}
 	}
 	to := d.Splunk
+	applySecret(&to.Kept, r)
+	if r.Inner("SecretsManagerConfiguration").Bool("Enabled") && !r.Has("HECToken") {
+		to.Token = "" // the secret replaces it
+	}
 	if r.Has("HECEndpoint") {
 		if to.Token != "" && !r.Has("HECToken") && !sameServer(to.URL, r.Text("HECEndpoint")) {
 			return awsapi.InvalidArgument("HECToken must be provided again when HECEndpoint names another server.")
@@ -42,7 +46,6 @@ func applySplunk(d *definition.Definition, r shape.Struct) error {
 	if r.Has("HECToken") {
 		to.Token = definition.Secret(r.Text("HECToken"))
 	}
-	applySecret(&to.Kept, r)
 	to.AckSec = int(r.Int("HECAcknowledgmentTimeoutInSeconds", int64(to.AckSec)))
 	return applyCommon(d, &to.Common, r, allEvents)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/delivery/definition"
 )
 
@@ -16,6 +17,10 @@ func (s service) update() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateDestination",
 		Doc:  "Changes the destination of an ACTIVE delivery stream. Members that are not given stay as they are.",
+		Notes: []string{
+			"The caller also needs kinesis:GetRecords on the source stream, and glue:GetTable on the table that records are converted by. " +
+				"Sending a secret of SecretsManagerConfiguration to another address, or naming another secret, needs firehose:CreateDeliveryStream.",
+		},
 		Input: named("UpdateDestinationInput", append([]shape.Member{
 			required("CurrentDeliveryStreamVersionId", version, "the version that is changed"),
 			required("DestinationId", destinationID, "the destination"),
@@ -38,6 +43,13 @@ func (s service) update() awsapi.Operation {
 				return nil, awsapi.InvalidArgument("Destination Id " + r.Text("DestinationId") + " not found")
 			}
 			if err := change(d, r); err != nil {
+				return nil, err
+			}
+			// The source is looked up first: the rights checked must not be those of an earlier stream.
+			if source, err := s.broker.Lookup(old.Source); err == nil && !old.OwnSource {
+				d.Source.CreatedMs = source.CreatedMs
+			}
+			if err := (rights.Caller{Home: s.home, Authorize: r.Authorize}).Update(&old, d); err != nil {
 				return nil, err
 			}
 			b, err := s.encode(r, d)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -46,6 +47,9 @@ func (s service) reviseChannel(ctx context.Context, r *awsapi.Request, name stri
 	}
 	c, err := describedAs(d)
 	if err != nil {
+		return err
+	}
+	if err := (rights.Caller{Home: s.home, Authorize: r.Authorize}).Update(&d, c.asked); err != nil {
 		return err
 	}
 	to, place, own, other := c.asked.Channel, "bucket", "S3DestinationConfiguration", "S3TablesDestinationConfiguration"
