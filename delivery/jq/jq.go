@@ -1,117 +1,114 @@
-// Package jq finds values in records by queries that users write, in the language of jq.
+// Package jq runs the jq queries that find partition keys in records.
 //
-// Queries run inside the node. So there is a part of the language only: one without loops,
-// variables and functions of one's own, in which no query takes long or makes much of a
-// small record. That is enough to name the values of a record, which is what it is for.
+// Results are those of jq 1.6, which Firehose uses: numbers are doubles, objects keep the order
+// of their keys, and regular expressions backtrack. Queries run inside the node, so every
+// operation is metered (see machine.go), and none can reach the environment, files or input.
+//
+// The parser is gojq's. docs/decisions/0053-jq-evaluator.md says why its evaluator is not used.
 package jq
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"regexp"
-	"slices"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/itchyny/gojq"
 )
 
-// Query finds an object. Any goroutine may use it.
-type Query struct {
-	code *gojq.Code
-	// Some words take time with the square of what they get. gojq does not look whether it is to
-	// stop before they are done.
-	lists  bool // - or contains, of two lists
-	digits bool // tonumber or fromjson, of a long number
-}
+// Query is a compiled query. It is safe for concurrent use.
+type Query struct{ run filter }
 
-const (
-	mostElements = 2000 // of a list in a record, for such a query
-	mostDigits   = 1000 // in a row
-)
+const maxQueryBytes = 64 << 10
 
-// Compile reads a query, and refuses what is not of the part of the language.
+// Compile parses a query and resolves its functions and variables.
 func Compile(text string) (*Query, error) {
+	if len(text) > maxQueryBytes {
+		return nil, fmt.Errorf("the query is longer than %d bytes", maxQueryBytes)
+	}
 	q, err := gojq.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%.200q is no jq: %w", text, err)
+		return nil, fmt.Errorf("%.200q is not valid jq: %w", text, err)
 	}
-	switch n, err := growth(q); {
-	case err != nil:
-		return nil, err
-	case n > mostGrowth:
-		return nil, fmt.Errorf("the query %.200q uses the same data too often", text)
+	c := &compiler{}
+	run := c.query(q, prelude())
+	if c.err != nil {
+		return nil, fmt.Errorf("cannot compile %.200q: %w", text, c.err)
 	}
-	code, err := gojq.Compile(q)
-	if err != nil {
-		return nil, fmt.Errorf("%.200q is no jq: %w", text, err)
-	}
-	has := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(text, w) })
-	}
-	return &Query{code: code, lists: has("-", "contains"), digits: has("tonumber", "fromjson")}, nil
+	return &Query{run}, nil
 }
 
-// Object is the one that the query makes of a JSON value.
+// Object runs the query on one JSON value and returns its first result, which must be an object.
+// Numbers in it are float64.
 func (q *Query) Object(ctx context.Context, data []byte) (map[string]any, error) {
-	in := json.NewDecoder(bytes.NewReader(data))
-	in.UseNumber()
-	var v any
-	if err := in.Decode(&v); err != nil {
-		return nil, fmt.Errorf("the record is not JSON: %w", err)
-	}
-	if _, err := in.Token(); err != io.EOF {
-		return nil, errors.New("the record has more than one JSON value; processor RecordDeAggregation takes them apart")
-	}
-	if q.digits && longNumber.Match(data) || q.lists && long(v) {
-		return nil, errors.New("the record has a list or a number that is too long for this query")
-	}
-	found, ok := q.code.RunWithContext(ctx, v).Next()
-	if err, failed := found.(error); failed {
-		return nil, err
-	}
-	object, isObject := found.(map[string]any)
-	if !ok || !isObject {
-		return nil, errors.New("the query finds no object in the record")
-	}
-	return object, nil
+	return q.Batch().Object(ctx, data, time.Now())
 }
 
-var longNumber = regexp.MustCompile(`[0-9]{` + strconv.Itoa(mostDigits) + `}`)
+// Batch runs a query on a series of records that share a budget of steps, so that many slow
+// records cannot add up to an unbounded time. It is not safe for concurrent use.
+type Batch struct {
+	query    *Query
+	reserve  int64 // steps that records may use beyond their own allowance
+	left     int64 // steps until the batch has used all it may
+	patterns map[patternKey]*pattern
+}
 
-// long tells whether there is a long list in a value.
-func long(v any) bool {
-	switch v := v.(type) {
-	case []any:
-		return len(v) > mostElements || slices.ContainsFunc(v, long)
-	case map[string]any:
-		for _, one := range v {
-			if long(one) {
-				return true
-			}
+// Batch returns a Batch with a full budget.
+func (q *Query) Batch() *Batch {
+	return &Batch{query: q, reserve: reserveSteps, left: maxBatchSteps}
+}
+
+// errFound stops the query at its first result.
+var errFound = errors.New("found")
+
+// Object is Query.Object within the batch's budget. The builtin now returns the given time.
+func (b *Batch) Object(ctx context.Context, data []byte, now time.Time) (map[string]any, error) {
+	b.reserve += max(minRecordSteps, stepsPerByte*int64(len(data)))
+	m := &machine{ctx: ctx, batch: b, now: now, maxSteps: min(maxSteps, b.reserve, b.left)}
+	var result map[string]any
+	err := m.run(func() error {
+		m.alloc(len(data))
+		in, err := m.decode(string(data))
+		switch {
+		case errors.Is(err, errExtraValues):
+			return errors.New("the record has more than one JSON value; add the processor RecordDeAggregation to split it")
+		case err != nil:
+			return fmt.Errorf("the record is not JSON: %w", err)
 		}
-	}
-	return false
+		err = b.query.run(m, nil, item{v: in}, func(found item) error {
+			if o, ok := found.v.(*object); ok {
+				result, _ = m.export(o).(map[string]any)
+			}
+			return errFound
+		})
+		if thrown, ok := errors.AsType[*exception](err); ok {
+			return errors.New(m.report(thrown))
+		}
+		if result == nil {
+			return errors.New("the query finds no object in the record")
+		}
+		return nil
+	})
+	used := min(m.steps, m.maxSteps)
+	b.reserve, b.left = b.reserve-used, b.left-used
+	return result, err
 }
 
-// Text is a value as a name has it: that of a string, a number or a truth value. Others have none.
+// Text returns a non-empty string, a number or a boolean as jq -r prints it. ok is false for
+// other values, which cannot be partition keys.
 func Text(v any) (text string, ok bool) {
 	switch v := v.(type) {
 	case string:
 		return v, v != ""
-	case json.Number:
-		return v.String(), true
 	case int:
 		return strconv.Itoa(v), true
 	case float64:
-		return strconv.FormatFloat(v, 'f', -1, 64), true
+		text = formatNumber(v)
+		return text, text != "null" // NaN
 	case bool:
 		return strconv.FormatBool(v), true
-	case fmt.Stringer: // a large number
+	case fmt.Stringer: // json.Number, *big.Int
 		return v.String(), true
 	}
 	return "", false

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
+	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/jq"
@@ -15,6 +17,12 @@ const (
 	fromLambda = "partitionKeyFromLambda:"
 )
 
+// Keys stay in memory with their record, and a query can make large ones from a small record.
+const (
+	maxKeyBytes = 16 << 10
+	keyOverhead = 64
+)
+
 // extractMetadata finds out by a query which partition or table a record is for.
 func extractMetadata(c *Config, _ *Surroundings) (destination.Stage, error) {
 	if engine := c.keyword("JsonParsingEngine", "JQ-1.6"); engine != "JQ-1.6" {
@@ -24,23 +32,38 @@ func extractMetadata(c *Config, _ *Surroundings) (destination.Stage, error) {
 	if err != nil {
 		return nil, invalid("MetadataExtractionQuery: %v", err)
 	}
-	return change("DynamicPartitioning.MetadataExtractionFailed", func(ctx context.Context, r *destination.Record) error {
-		found, err := q.Object(ctx, r.Data)
-		if err != nil {
-			return err
+	return func(ctx context.Context, in destination.Records, fail func(destination.Failure)) destination.Records {
+		return func(yield func(destination.Record, error) bool) {
+			batch := q.Batch() // each pass over the records starts with a full budget
+			change("DynamicPartitioning.MetadataExtractionFailed", func(ctx context.Context, r *destination.Record) error {
+				return addMetadata(ctx, batch, r)
+			})(ctx, in, fail)(yield)
 		}
-		texts := make(map[string]string, len(found))
-		for name, v := range found {
-			text, ok := jq.Text(v)
-			if !ok {
-				return fmt.Errorf("the query finds no text or number for %.100q", name)
-			}
-			texts[name] = text
+	}, nil
+}
+
+func addMetadata(ctx context.Context, batch *jq.Batch, r *destination.Record) error {
+	// With the clock as now, an attempt after a crash could write a record to a second partition.
+	found, err := batch.Object(ctx, r.Data, time.UnixMilli(r.ArrivedMs))
+	if err != nil {
+		return err
+	}
+	texts := make(map[string]string, len(found))
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		text, ok := jq.Text(found[name])
+		if !ok {
+			return fmt.Errorf("the query finds no text or number for %.100q", name)
 		}
-		addKeys(r, fromQuery, texts)
-		r.Table = complete(r.Table, texts)
-		return nil
-	}), nil
+		texts[name] = text
+		size += keyOverhead + len(name) + len(text)
+	}
+	if size > maxKeyBytes {
+		return fmt.Errorf("the keys that the query finds take more than %d KiB; make it return fewer or shorter ones", maxKeyBytes>>10)
+	}
+	addKeys(r, fromQuery, texts)
+	r.Table = complete(r.Table, texts)
+	return nil
 }
 
 // addKeys adds what a processor has found to what others have. Maps of records may be shared.
