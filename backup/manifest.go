@@ -196,7 +196,9 @@ func Load(ctx context.Context, from Place, id string) (*Manifest, error) {
 	return m, err
 }
 
-// Verify reads every piece of a backup and returns everything that is wrong.
+// Verify reads every piece of a backup and returns an error for each one that is
+// missing or fails its checksum. It does not look at what the rows mean;
+// restore.Verify does.
 func Verify(ctx context.Context, from Place, m *Manifest, progress func(done, total int64)) error {
 	var pieces []Piece
 	m.each(func(p Piece) { pieces = append(pieces, p) })

@@ -57,8 +57,8 @@ func (b *building) group(ctx context.Context, g backup.Group) error {
 	if err := b.ingest(t); err != nil {
 		return err
 	}
-	logs := raftlog.Config{Store: b.store, MetaLogDir: b.metaDir, Logger: b.Logger}
-	if err := raftlog.SeedLog(logs, g.Group, g.Index); err != nil || len(g.Segments) == 0 {
+	logs := raftlog.Config{Store: b.store, FS: b.fs, MetaLogDir: b.metaDir, Logger: b.Logger}
+	if err := raftlog.SeedLog(logs, g.Group, g.Index); err != nil || len(g.Segments) == 0 || b.dryRun {
 		return err
 	}
 	blocks, err := b.store.NewTables(fmt.Sprintf("restore-%d-blocks", g.Group))
@@ -66,20 +66,34 @@ func (b *building) group(ctx context.Context, g backup.Group) error {
 		return err
 	}
 	defer func() { _ = blocks.Discard() }()
+	if err := b.blocks(ctx, b.store, g, blocks.Set); err != nil {
+		return err
+	}
+	return b.ingest(blocks)
+}
+
+// blocks checks the block rows of a group and passes on those that a restore
+// keeps. store must hold the group's small rows.
+func (b *building) blocks(ctx context.Context, store storage.Reader, g backup.Group, each func(k, v []byte) error) error {
+	var last []byte
 	for _, s := range g.Segments {
-		filter := blockFilter{store: b.store, group: g.Group, segment: shardlog.SegmentID{Class: s.Class, Segment: s.Segment}}
+		filter := blockFilter{store: store, group: g.Group, segment: shardlog.SegmentID{Class: s.Class, Segment: s.Segment}}
 		err := b.pieces(ctx, s.Pieces, func(k, v []byte) error {
 			taken, err := filter.takes(k, v)
 			if err != nil || !taken {
 				return err
 			}
-			return blocks.Set(k, v)
+			if bytes.Compare(k, last) <= 0 {
+				return fmt.Errorf("%w: block row %x is repeated or out of order", backup.ErrDamaged, k)
+			}
+			last = append(last[:0], k...)
+			return each(k, v)
 		})
 		if err != nil {
 			return fmt.Errorf("segment %d of class %d: %w", s.Segment, s.Class, err)
 		}
 	}
-	return b.ingest(blocks)
+	return nil
 }
 
 // rows brings the small rows, and that of the group's next position even if there was none.
@@ -154,7 +168,7 @@ func errForeign(k []byte) error {
 // blockFilter leaves out blocks of shards that were deleted after their segment
 // was written, and checks the others.
 type blockFilter struct {
-	store   *storage.Store
+	store   storage.Reader
 	group   uint32
 	segment shardlog.SegmentID
 

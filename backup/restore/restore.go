@@ -65,10 +65,8 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return Result{}, err
 	}
 	stage := filepath.Join(cfg.Dir, stageDir)
-	res, err := build(ctx, cfg, stage)
-	if err == nil {
-		err = check(ctx, cfg, stage, &res)
-	}
+	b := &building{Config: cfg, dir: stage, metaDir: node.MetaDir(stage)}
+	res, err := b.run(ctx)
 	if err == nil {
 		err = move(stage, cfg.Dir)
 	}
@@ -118,9 +116,21 @@ func move(stage, dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
+// run builds the store and checks it. Run and Verify share it, so that a backup
+// that passes Verify also restores.
+func (b *building) run(ctx context.Context) (Result, error) {
+	res, err := b.build(ctx)
+	if err != nil {
+		return res, err
+	}
+	err = b.check(ctx, &res)
+	return res, err
+}
+
 // build makes the store.
-func build(ctx context.Context, cfg Config, dir string) (res Result, err error) {
-	b := &building{Config: cfg, metaDir: node.MetaDir(dir), total: cfg.Manifest.Bytes()}
+func (b *building) build(ctx context.Context) (res Result, err error) {
+	cfg := b.Config
+	b.total = cfg.Manifest.Bytes()
 	for _, secret := range [][]byte{b.cluster[:], b.tokens[:]} {
 		if _, err := io.ReadFull(cfg.Random, secret); err != nil {
 			return res, err
@@ -133,7 +143,7 @@ func build(ctx context.Context, cfg Config, dir string) (res Result, err error) 
 	if b.next, err = shardlog.RaiseTo(most, cfg.Now()); err != nil {
 		return res, err
 	}
-	b.store, err = storage.Open(storage.Config{Dir: node.StoreDir(dir), Logger: cfg.Logger})
+	b.store, err = storage.Open(storage.Config{Dir: node.StoreDir(b.dir), FS: b.fs, Logger: cfg.Logger})
 	if err != nil {
 		return res, err
 	}
@@ -153,10 +163,14 @@ func build(ctx context.Context, cfg Config, dir string) (res Result, err error) 
 }
 
 // check reads everything that was built, as "runnel inspect" does.
-func check(ctx context.Context, cfg Config, dir string, res *Result) error {
-	report, err := inspect.Run(ctx, inspect.Config{Dir: dir, Logger: cfg.Logger, Progress: func(done, total int64) {
-		tell(cfg, "checking", done, total)
-	}})
+func (b *building) check(ctx context.Context, res *Result) error {
+	cfg := inspect.Config{Dir: b.dir, FS: b.fs, Logger: b.Logger}
+	if b.dryRun {
+		cfg.Blocks = func(store storage.Reader, each func(k, v []byte) error) error { return b.allBlocks(ctx, store, each) }
+	} else {
+		cfg.Progress = func(done, total int64) { tell(b.Config, "checking", done, total) }
+	}
+	report, err := inspect.Run(ctx, cfg)
 	if err != nil {
 		return fmt.Errorf("check what was restored: %w", err)
 	}
@@ -185,8 +199,12 @@ func tell(cfg Config, doing string, done, total int64) {
 type building struct {
 	Config
 
+	dir     string
+	fs      storage.FS // nil: the machine's
+	metaDir string     // "" if fs is in memory
+	dryRun  bool       // blocks are not stored; check reads them from the backup
+
 	store   *storage.Store
-	metaDir string
 	cluster [16]byte
 	tokens  [32]byte
 	node    string

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/config"
 )
@@ -220,8 +221,8 @@ func newBackupVerify(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify DEST",
 		Short: "Read a whole backup and check it",
-		Long: `Read every file that a backup needs and check it. Exit code 7 tells that damage was found; each damaged file is
-named.`,
+		Long: `Check that a backup can be restored. This runs a restore with all of its checks, but writes nothing to disk. Exit code 7
+means that the backup is corrupt; the error names each corrupt file.`,
 		Example: "  runnel backup verify /mnt/backups",
 		Args:    oneArg("name where the backups are: a directory, or s3://BUCKET/PREFIX"),
 	}
@@ -232,7 +233,10 @@ named.`,
 		}
 		bar := newProgress(std.err, m.Bytes(), "checking", true)
 		defer bar.finish()
-		err = backup.Verify(ctx, from, m, func(done, _ int64) { bar.set(done) })
+		_, err = restore.Verify(ctx, restore.Config{
+			From: from, Manifest: m, Random: rand.Reader, Now: time.Now,
+			Progress: func(_ string, done, _ int64) { bar.set(done) },
+		})
 		bar.finish()
 		if err == nil {
 			fmt.Fprintf(std.out, "backup %s: %s, no damage found\n", m.ID, size(m.Bytes()))

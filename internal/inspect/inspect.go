@@ -24,6 +24,10 @@ type Config struct {
 	Logger *slog.Logger
 	// Progress is told how many bytes are checked and about how many there are; may be nil.
 	Progress func(done, total int64)
+	// Blocks, if not nil, supplies block rows that the store does not hold, in key
+	// order. They are checked as if it did. This lets a backup be verified without
+	// disk space for its records. An error from Blocks ends the inspection.
+	Blocks func(store storage.Reader, each func(k, v []byte) error) error
 }
 
 // Run inspects a directory. Damage is in the report's findings; the error tells
@@ -46,6 +50,11 @@ func Run(ctx context.Context, cfg Config) (report *Report, err error) {
 	}
 	if err := in.scan(ctx); err != nil {
 		return nil, err
+	}
+	if cfg.Blocks != nil {
+		if err := cfg.Blocks(store, func(k, v []byte) error { in.row(k, v); return nil }); err != nil {
+			return nil, err
+		}
 	}
 	in.total = 0 // segments count the blocks of dense packs as larger than they are stored
 	in.progress()

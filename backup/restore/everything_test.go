@@ -1,0 +1,261 @@
+package restore_test
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/delivery/destination/directory"
+	"github.com/runnel-io/runnel/internal/inspect"
+	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/internal/recovery"
+	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// TestEveryKindOfStateSurvives creates every kind of row through the public APIs
+// of a three-node cluster. It then inspects a node, backs up, verifies, restores
+// and recovers, and compares both the rows and what the APIs return.
+//
+// It fails when the source code has a kind of row that it does not create. To
+// cover a new kind, create it in populate, read it in describe and list it in fates.
+func TestEveryKindOfStateSurvives(t *testing.T) {
+	ring := &keyring.Ring{}
+	now := time.Now()
+	if _, err := ring.Create(keyring.DefaultAlias, now); err != nil {
+		t.Fatal(err)
+	}
+	buckets, err := directory.Open(t.TempDir())
+	check(t, err)
+	t.Cleanup(func() { check(t, buckets.Close()) })
+	configure := func(cfg *node.Config) {
+		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(buckets, bucket), nil }
+		cfg.HTTP, cfg.Keys = listen(t), ring
+		cfg.Broker.Packing = coalesce.Packing{Many: 4, Enough: 4}
+		// The name of a deleted stream has a row only until the next second.
+		cfg.Broker.Now = func() time.Time { return now }
+	}
+	dir, place := t.TempDir(), backup.Dir(t.TempDir())
+	original := start(t, 3, dir, configure)
+	populate(t, original)
+	want := describe(t, original)
+	m := original.backup(t, place)
+	// A backup in progress has a row too.
+	if _, err := (backup.Cluster{Calls: original.client.Backups()}).Freeze(t.Context(), backup.Token{1}, time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	awaitApplied(t, original)
+	original.stop(t)
+
+	report, err := inspect.Run(t.Context(), inspect.Config{Dir: dir})
+	if err != nil || len(report.Findings) > 0 {
+		t.Fatalf("inspect of a healthy node: %v, %+v", err, report)
+	}
+	verified, err := verify(t, place, m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	restoredDir, res := restored(t, place, m)
+	if verified.Streams != res.Streams || verified.Records != res.Records {
+		t.Errorf("verify counted %+v, restore %+v", verified, res)
+	}
+	compareRows(t, rowsIn(t, dir), rowsIn(t, restoredDir))
+
+	if _, _, err := recovery.Run(recovery.Config{Dir: dir, Random: rand.Reader, Now: time.Now}); err != nil {
+		t.Fatal(err)
+	}
+	for _, after := range []struct {
+		name, dir  string
+		accessKeys int
+	}{{"restore", restoredDir, 0}, {"recover", dir, 1}} {
+		c := start(t, 1, after.dir, configure)
+		got := describe(t, c)
+		for _, call := range slices.Sorted(maps.Keys(want)) {
+			if got[call] != want[call] {
+				t.Errorf("after %s, %s returns\n%s\nwant\n%s", after.name, call, got[call], want[call])
+			}
+		}
+		if keys, err := c.client.Keys(t.Context()); err != nil || len(keys) != after.accessKeys {
+			t.Errorf("after %s there are %d access keys, want %d: %v", after.name, len(keys), after.accessKeys, err)
+		}
+		c.stop(t)
+	}
+}
+
+const (
+	kinesis  = "kinesis Kinesis_20131202"
+	firehose = "firehose Firehose_20150804"
+	glue     = "glue AWSGlue"
+
+	home, abroad = "us-east-1", "eu-west-1"
+	ordersARN    = `"arn:aws:kinesis:us-east-1:000000000000:stream/orders"`
+)
+
+// awsCall is a request of the AWS protocol.
+type awsCall struct{ region, service, operation, body string }
+
+func (a awsCall) send(t *testing.T, c *cluster) string {
+	t.Helper()
+	name, prefix, _ := strings.Cut(a.service, " ")
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+c.nodes[0].Addr().HTTP, strings.NewReader(a.body))
+	check(t, err)
+	req.Close = true
+	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
+	req.Header.Set("X-Amz-Target", prefix+"."+a.operation)
+	dummy := aws.Credentials{AccessKeyID: "dummy", SecretAccessKey: "dummy"}
+	check(t, v4.NewSigner().SignHTTP(t.Context(), dummy, req, fmt.Sprintf("%x", sha256.Sum256([]byte(a.body))), name, a.region, time.Now()))
+	resp, err := http.DefaultClient.Do(req)
+	check(t, err)
+	defer func() { check(t, resp.Body.Close()) }()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %s %s, %v", a.operation, resp.Status, body, err)
+	}
+	return string(body)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func populate(t *testing.T, c *cluster) {
+	t.Helper()
+	ctx := t.Context()
+	c.create(t, "orders", 1)
+	c.create(t, "packed", 16)
+	check(t, c.put(ctx, newLedger(), "packed", "packed", 100, 10))
+	check(t, c.put(ctx, newLedger(), "orders", "plain", 5, 10))
+	for _, call := range []awsCall{
+		{home, kinesis, "AddTagsToStream", `{"StreamName":"orders","Tags":{"team":"shop"}}`},
+		{home, kinesis, "IncreaseStreamRetentionPeriod", `{"StreamName":"orders","RetentionPeriodHours":48}`},
+		{home, kinesis, "StartStreamEncryption", `{"StreamName":"orders","EncryptionType":"KMS","KeyId":"alias/aws/kinesis"}`},
+		{home, kinesis, "RegisterStreamConsumer", `{"StreamARN":` + ordersARN + `,"ConsumerName":"audit"}`},
+		{home, kinesis, "PutResourcePolicy", `{"ResourceARN":` + ordersARN + `,"Policy":` + fmt.Sprintf("%q", `{"Version":"2012-10-17","Statement":[{"Effect":"Allow",`+
+			`"Principal":{"AWS":"arn:aws:iam::111111111111:root"},"Action":"kinesis:GetRecords","Resource":`+ordersARN+`}]}`) + `}`},
+		{home, kinesis, "UpdateAccountSettings", `{"MinimumThroughputBillingCommitment":{"Status":"ENABLED"}}`},
+		{home, firehose, "CreateDeliveryStream", `{"DeliveryStreamName":"lake","Tags":[{"Key":"team","Value":"data"}],` +
+			`"ExtendedS3DestinationConfiguration":{"RoleARN":"arn:aws:iam::000000000000:role/any","BucketARN":"arn:aws:s3:::lake"}}`},
+		{home, glue, "CreateDatabase", `{"DatabaseInput":{"Name":"web"}}`},
+		{home, glue, "CreateTable", `{"DatabaseName":"web","TableInput":{"Name":"clicks","PartitionKeys":[{"Name":"year","Type":"int"}],` +
+			`"StorageDescriptor":{"Columns":[{"Name":"id","Type":"bigint"}]}}}`},
+		{home, glue, "CreatePartition", `{"DatabaseName":"web","TableName":"clicks","PartitionInput":{"Values":["2026"]}}`},
+		{home, glue, "CreateRegistry", `{"RegistryName":"shop"}`},
+		{home, glue, "CreateSchema", `{"RegistryId":{"RegistryName":"shop"},"SchemaName":"order","DataFormat":"JSON","SchemaDefinition":"{\"type\":\"object\"}"}`},
+		{abroad, glue, "CreateDatabase", `{"DatabaseInput":{"Name":"abroad"}}`},
+		{abroad, kinesis, "CreateStream", `{"StreamName":"abroad","ShardCount":1}`},
+	} {
+		call.send(t, c)
+		_, err := c.client.WaitActive(ctx, "orders")
+		check(t, err)
+	}
+	once := stream.Once{Producer: stream.ProducerID{1}, Epoch: 1, Sequence: 1}
+	_, err := c.client.PutOnce(ctx, "orders", once, []client.Record{{PartitionKey: "k", Data: []byte("encrypted, with a producer ID")}})
+	check(t, err)
+
+	var leases client.Leases
+	eventually(t, "a lease", func() bool {
+		leases, err = c.client.Heartbeat(ctx, "orders", client.Heartbeat{Group: "billing", Member: "one", Start: client.Horizon()})
+		return err == nil && len(leases.Leases) == 1
+	})
+	errs, err := c.client.Checkpoint(ctx, "orders", "billing", "one", []client.ShardCheckpoint{{HeldLease: leases.Leases[0].HeldLease, Next: 3, Note: []byte("note")}})
+	if err != nil || errs[0] != nil {
+		t.Fatal(err, errs)
+	}
+	_, err = c.client.Heartbeat(ctx, "orders", client.Heartbeat{Group: "billing", Member: "one", Leave: true})
+	check(t, err)
+
+	_, err = c.client.UpdateShardCount(ctx, "orders", 2)
+	check(t, err)
+	_, err = c.client.WaitActive(ctx, "orders")
+	check(t, err)
+	_, err = c.client.CreateKey(ctx, client.KeySpec{User: "ann"})
+	check(t, err)
+	c.create(t, "deleted", 1)
+	check(t, c.client.DeleteStream(ctx, "deleted"))
+	check(t, c.client.WaitDeleted(ctx, "deleted"))
+	eventually(t, "the start of delivery", func() bool {
+		d, err := c.client.DescribeDelivery(ctx, "lake")
+		return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node == "" })
+	})
+	awsCall{home, firehose, "PutRecord", `{"DeliveryStreamName":"lake","Record":{"Data":"dW5kZWxpdmVyZWQ="}}`}.send(t, c)
+	eventually(t, "the end of all changes", func() bool {
+		return !strings.Contains(fmt.Sprint(describe(t, c)), "CREATING")
+	})
+}
+
+// describe returns what the APIs say about the state that populate creates.
+func describe(t *testing.T, c *cluster) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, call := range []awsCall{
+		{home, kinesis, "ListStreams", `{}`},
+		{home, kinesis, "DescribeStream", `{"StreamName":"orders"}`},
+		{home, kinesis, "ListTagsForStream", `{"StreamName":"orders"}`},
+		{home, kinesis, "ListStreamConsumers", `{"StreamARN":` + ordersARN + `}`},
+		{home, kinesis, "GetResourcePolicy", `{"ResourceARN":` + ordersARN + `}`},
+		{home, kinesis, "DescribeAccountSettings", `{}`},
+		{home, firehose, "DescribeDeliveryStream", `{"DeliveryStreamName":"lake"}`},
+		{home, firehose, "ListTagsForDeliveryStream", `{"DeliveryStreamName":"lake"}`},
+		{home, glue, "GetDatabases", `{}`},
+		{home, glue, "GetTable", `{"DatabaseName":"web","Name":"clicks"}`},
+		{home, glue, "GetPartitions", `{"DatabaseName":"web","TableName":"clicks"}`},
+		{home, glue, "GetRegistry", `{"RegistryId":{"RegistryName":"shop"}}`},
+		{home, glue, "GetSchemaVersion", `{"SchemaId":{"RegistryName":"shop","SchemaName":"order"},"SchemaVersionNumber":{"LatestVersion":true}}`},
+		{abroad, glue, "GetDatabases", `{}`},
+		{abroad, kinesis, "ListStreams", `{}`},
+	} {
+		all[call.operation+" in "+call.region] = call.send(t, c)
+	}
+	for _, name := range []string{"orders", "packed"} {
+		all["reading "+name] = fmt.Sprint(c.read(t, name))
+	}
+	group, err := c.client.DescribeGroup(t.Context(), "orders", "billing")
+	check(t, err)
+	var positions bytes.Buffer
+	for _, s := range group.Shards {
+		s.Lag = 0 // grows with the clock
+		fmt.Fprintf(&positions, "%+v\n", s)
+	}
+	all["DescribeGroup"] = positions.String()
+	return all
+}
+
+// awaitApplied waits until the first node has applied all that the leaders have.
+func awaitApplied(t *testing.T, c *cluster) {
+	t.Helper()
+	eventually(t, "the first node to catch up", func() bool {
+		s, err := c.client.ClusterStatus(t.Context())
+		n, _ := s.Node(c.nodes[0].ID())
+		return err == nil && !slices.ContainsFunc(s.Groups, func(g client.GroupStatus) bool {
+			r, _ := n.Replica(g.ID)
+			return g.Leader == "" || r.Applied < g.Last
+		})
+	})
+}
+
+func eventually(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !done(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package restore_test
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/restore"
+	"github.com/runnel-io/runnel/storage/key"
+)
+
+func verify(t *testing.T, from backup.Place, m *backup.Manifest) (restore.Result, error) {
+	t.Helper()
+	return restore.Verify(t.Context(), restore.Config{From: from, Manifest: m, Random: rand.Reader, Now: time.Now})
+}
+
+// piece writes a file with one row and a valid checksum.
+func piece(t *testing.T, to backup.Place, k, v []byte) backup.Piece {
+	t.Helper()
+	file := backup.AppendRow([]byte("RNLB\x01"), k, v)
+	p := backup.Piece{SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Bytes: int64(len(file)), Rows: 1}
+	if err := to.Put(t.Context(), "data/"+p.SHA256[:2]+"/"+p.SHA256, file); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// Every file of these backups passes its checksum, so only the checks of a
+// restore can find the fault.
+func TestVerifyRejectsWhatRestoreRejects(t *testing.T) {
+	_, l, dir, good := small(t)
+	from := backup.Dir(dir)
+	if res, err := verify(t, from, good); err != nil || res.Streams != 1 || res.Records != uint64(len(l.seen)) {
+		t.Fatalf("an intact backup: %+v, %v", res, err)
+	}
+	full := slices.IndexFunc(good.Groups, func(g backup.Group) bool { return len(g.Segments) > 0 })
+	appendMetadata := func(k []byte) func(*backup.Manifest) {
+		return func(m *backup.Manifest) {
+			m.Groups[0].State = append(m.Groups[0].State, piece(t, from, k, []byte("?")))
+		}
+	}
+	for _, c := range []struct {
+		want   string
+		change func(*backup.Manifest)
+	}{
+		{"bad-row", appendMetadata([]byte("\x09z"))},
+		{"bad-state", appendMetadata(key.MetaStream(1 << 40))},
+		{"does not belong to the group", appendMetadata(key.Log(1, 1))},
+		{"missing-records", func(m *backup.Manifest) { m.Groups[full].Segments = nil }},
+		{"out of order", func(m *backup.Manifest) {
+			m.Groups[full].Segments = slices.Repeat(m.Groups[full].Segments, 2)
+		}},
+		{"in the place of group", func(m *backup.Manifest) { m.Groups = m.Groups[1:] }},
+	} {
+		m, err := backup.Load(t.Context(), from, good.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.change(m)
+		if err := backup.Verify(t.Context(), from, m, nil); err != nil {
+			t.Fatalf("%s: a checksum fails: %v", c.want, err)
+		}
+		_, verifyErr := verify(t, from, m)
+		for name, err := range map[string]error{"verify": verifyErr, "restore": run(t.Context(), from, m, t.TempDir())} {
+			if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%s returned %v, want %q", name, err, c.want)
+			}
+		}
+	}
+}
+
+func TestVerifyNamesEveryCorruptFile(t *testing.T) {
+	_, _, dir, m := small(t)
+	files, err := filepath.Glob(filepath.Join(dir, "data/*/*"))
+	if err != nil || len(files) < 2 {
+		t.Fatalf("%v, %v", files, err)
+	}
+	for _, file := range files {
+		if err := os.WriteFile(file, []byte("corrupt"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err = verify(t, backup.Dir(dir), m)
+	for _, file := range files {
+		if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(file)) {
+			t.Errorf("%s is not named in %v", file, err)
+		}
+	}
+}
