@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,7 @@ files that they name, and against this machine: its limits, the disk of the data
 it as the user that the node runs as.
 
 The cluster is that of --endpoint: whether every node answers, its clocks, quorums, replicas, versions, disks and certificates.
+It warns about a group with fewer replicas than the replication factor, and about --auth strict without peer certificates.
 
 The exit code is 1 if something fails. Warnings do not change it.`,
 		Example: `  runnel doctor --config /etc/runnel/runnel.conf
@@ -58,7 +60,11 @@ The exit code is 1 if something fails. Warnings do not change it.`,
 			}
 		}
 		if look != "configuration" {
-			all = append(all, doctor.Cluster(ctx, c, node.Admin, time.Now)...)
+			for _, f := range doctor.Cluster(ctx, c, node.Admin, time.Now) {
+				if !slices.Contains(all, f) { // the configuration may show the same fault
+					all = append(all, f)
+				}
+			}
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -47,6 +47,9 @@ func Cluster(ctx context.Context, c Status, alone string, now func() time.Time) 
 	f.clocks(&s)
 	f.groups(&s)
 	f.versions(&s)
+	if n, _ := s.Node(s.ToldBy); s.StrictAuth && !s.PeerTLS {
+		f.strictWithoutPeerTLS(n.Peer)
+	}
 	var names, addrs []string
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Reached {
@@ -112,8 +115,19 @@ func (f *findings) groups(s *client.ClusterStatus) {
 		if g.ID == 0 {
 			name = "the metadata group"
 		}
+		before := len(*f)
 		f.quorum(s, g, name)
+		if len(*f) == before {
+			f.replicaCount(s, g, name)
+		}
 		f.replicas(s, g, name)
+	}
+	if s.Replication == 0 { // an older node reports the factor only in these notes
+		for _, note := range s.Todo {
+			if strings.HasSuffix(note, "replicas: no more active nodes") {
+				f.add("replicas", Warn, note, addNodes)
+			}
+		}
 	}
 	f.sound(since, "replicas", "%d groups have all of theirs, and a leader each", len(s.Groups))
 }
@@ -138,18 +152,40 @@ func (f *findings) quorum(s *client.ClusterStatus, g *client.GroupStatus, name s
 	}
 }
 
-// replicas tells of copies that are missing, damaged or late.
-func (f *findings) replicas(s *client.ClusterStatus, g *client.GroupStatus, name string) {
-	var missing []string
-	for _, id := range g.Wanted {
-		if _, ok := g.Member(id); !ok && g.Leader != "" {
-			missing = append(missing, id)
+const addNodes = `start more nodes, each with an empty data directory and --join`
+
+// replicaCount warns if a group has fewer replicas than the replication factor, or
+// than are planned for it. A replica counts only if it votes, its node responds,
+// and it is open and not quarantined.
+func (f *findings) replicaCount(s *client.ClusterStatus, g *client.GroupStatus, name string) {
+	usable, active := 0, 0
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		m, _ := g.Member(n.ID)
+		if r, open := n.Replica(g.ID); m.Voter && n.Reached && open && r.Quarantined == "" {
+			usable++
+		}
+		if n.State == client.NodeActive {
+			active++
 		}
 	}
-	if len(missing) > 0 {
-		f.add("replicas", Warn, fmt.Sprintf("%s has %d of %d replicas: %s to come", name, len(g.Wanted)-len(missing), len(g.Wanted), strings.Join(missing, ", ")),
-			`they are made by themselves; "runnel cluster status" says what holds them up`)
+	want := max(s.Replication, len(g.Wanted))
+	if usable >= want {
+		return
 	}
+	seen := fmt.Sprintf("%s has %d of %d replicas", name, usable, want)
+	if usable == 1 {
+		seen += ": the loss of one disk loses data"
+	}
+	if active < want {
+		f.add("replicas", Warn, seen, fmt.Sprintf("%s: the cluster needs %d active nodes and has %d", addNodes, want, active))
+		return
+	}
+	f.add("replicas", Warn, seen, `"runnel cluster status" shows which replicas are missing or still being copied, and why`)
+}
+
+// replicas reports replicas that are quarantined or far behind.
+func (f *findings) replicas(s *client.ClusterStatus, g *client.GroupStatus, name string) {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		r, here := n.Replica(g.ID)

@@ -124,11 +124,23 @@ func (f *findings) cluster(cfg *config.Server) {
 	f.sound(since, "settings", "they fit each other")
 }
 
+const setPeerTLS = `set --peer-ca, --peer-cert and --peer-key on every node; "runnel cert cluster" creates the files`
+
+// strictWithoutPeerTLS warns even for a loopback address: access keys and policies
+// do not apply to the peer port, so any process that reaches it bypasses them.
+func (f *findings) strictWithoutPeerTLS(peer string) {
+	f.add("access", Warn, "--auth strict without peer certificates: any client that reaches "+peer+" can act as a node and read or change all data", setPeerTLS)
+}
+
 // access is the checklist of a node that strangers may reach.
 func (f *findings) access(cfg *config.Server) {
 	since := len(*f)
-	if !local(cfg.Peer) && cfg.PeerCA == "" {
-		f.add("access", Warn, "nodes talk in the clear, and whoever reaches "+cfg.Peer+" may become one", "set --peer-ca, --peer-cert and --peer-key; \"runnel cert cluster\" makes them")
+	switch {
+	case cfg.PeerCA != "":
+	case cfg.Auth == "strict":
+		f.strictWithoutPeerTLS(cfg.Peer)
+	case !local(cfg.Peer):
+		f.add("access", Warn, "nodes talk in the clear, and whoever reaches "+cfg.Peer+" may become one", setPeerTLS)
 	}
 	if !local(cfg.GRPC) && cfg.GRPCCert == "" {
 		f.add("access", Warn, "gRPC is served in the clear at "+cfg.GRPC, "set --grpc-tls-cert and --grpc-tls-key")

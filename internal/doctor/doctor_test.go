@@ -84,7 +84,7 @@ func TestSettings(t *testing.T) {
 		{"open to all", map[string]string{"peer": "10.0.0.1:7072", "grpc": "10.0.0.1:7070", "http": "10.0.0.1:4567", "admin": "10.0.0.1:7071", "pprof": "on"}, []string{
 			"warn access: nodes talk in the clear", "warn access: gRPC is served in the clear", "warn access: the AWS protocol", "warn access: --auth form", "warn access: --pprof",
 		}},
-		{"strict", map[string]string{"auth": "strict"}, []string{"warn access: --auth strict, and nothing keeps"}},
+		{"strict", map[string]string{"auth": "strict"}, []string{"warn access: --auth strict without peer certificates", "warn access: --auth strict, and nothing keeps"}},
 		{"a file for a directory", map[string]string{"data-dir": "/dev/null"}, []string{"fail data directory: /dev/null is no directory"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -198,7 +198,7 @@ func admin(t *testing.T, text string) string {
 
 // three is a cluster of three nodes without fault.
 func three(at string) client.ClusterStatus {
-	s := client.ClusterStatus{Formed: true, Version: 4, Leader: "a"}
+	s := client.ClusterStatus{Formed: true, Version: 4, Leader: "a", ToldBy: "a", Replication: 3}
 	for _, id := range []string{"a", "b", "c"} {
 		s.Nodes = append(s.Nodes, client.NodeStatus{
 			ClusterNode: client.ClusterNode{ID: id, State: client.NodeActive, Peer: id + ":7072", Admin: at, Supports: 4}, Reached: true,
@@ -211,6 +211,15 @@ func three(at string) client.ClusterStatus {
 		{ID: 1, Leader: "b", Members: members, Last: 100_000, Wanted: []string{"a", "b", "c"}},
 	}
 	return s
+}
+
+// onlyFirstNode leaves the cluster as it is after a restore or a recovery.
+func onlyFirstNode(s *client.ClusterStatus) {
+	s.Nodes = s.Nodes[:1]
+	for i := range s.Groups {
+		s.Groups[i].Leader, s.Groups[i].Members = "a", s.Groups[i].Members[:1]
+	}
+	s.Groups[1].Wanted = []string{"a"}
 }
 
 func TestCluster(t *testing.T) {
@@ -232,7 +241,24 @@ func TestCluster(t *testing.T) {
 			s.Groups[1].Members = s.Groups[1].Members[:2]
 			s.Nodes[0].Replicas[1].Quarantined = "damage"
 			s.Nodes[1].Replicas[1].Last, s.Nodes[1].Replicas[1].Applied = 50, 50
-		}, []string{"warn replicas: group 1 has 2 of 3 replicas: c to come", "fail replicas: group 1 on node a is out of service: damage", "warn replicas: group 1 on node b is 99950 entries behind"}},
+		}, []string{"warn replicas: group 1 has 1 of 3 replicas", "fail replicas: group 1 on node a is out of service: damage", "warn replicas: group 1 on node b is 99950 entries behind"}},
+		{"one node of three", func(s *client.ClusterStatus) { onlyFirstNode(s) }, []string{
+			"warn replicas: the metadata group has 1 of 3 replicas: the loss of one disk", "warn replicas: group 1 has 1 of 3 replicas",
+		}},
+		{"one node of three, which does not report the factor", func(s *client.ClusterStatus) {
+			onlyFirstNode(s)
+			s.Replication, s.Todo = 0, []string{"group 1: 1 of 3 replicas: no more active nodes"}
+		}, []string{"warn replicas: group 1: 1 of 3 replicas"}},
+		{"one node by choice", func(s *client.ClusterStatus) { onlyFirstNode(s); s.Replication = 1 }, nil},
+		{"three nodes of five", func(s *client.ClusterStatus) { s.Replication = 5 }, []string{"the metadata group has 3 of 5 replicas", "group 1 has 3 of 5 replicas"}},
+		{"a replica that does not vote yet", func(s *client.ClusterStatus) {
+			s.Groups[1].Members = []client.GroupMember{{Node: "a", Voter: true}, {Node: "b", Voter: true}, {Node: "c"}}
+		}, []string{"warn replicas: group 1 has 2 of 3 replicas"}},
+		{"a replica that is not open", func(s *client.ClusterStatus) { s.Nodes[2].Replicas = s.Nodes[2].Replicas[:1] }, []string{"warn replicas: group 1 has 2 of 3 replicas"}},
+		{"strict without peer certificates", func(s *client.ClusterStatus) { s.StrictAuth = true }, []string{
+			"warn access: --auth strict without peer certificates: any client that reaches a:7072",
+		}},
+		{"strict with peer certificates", func(s *client.ClusterStatus) { s.StrictAuth, s.PeerTLS = true, true }, nil},
 		{"half an upgrade", func(s *client.ClusterStatus) { s.Nodes[0].Supports = 5 }, []string{"warn versions: nodes know formats up to version 4, some up to 5"}},
 		{"an upgrade that is not finalized", func(s *client.ClusterStatus) { s.Version = 3 }, []string{"warn versions: formats of version 3 are in use"}},
 		{"a full disk", func(s *client.ClusterStatus) {
