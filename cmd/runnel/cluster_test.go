@@ -62,7 +62,9 @@ func TestClusterCommands(t *testing.T) {
 	}
 	refused(exitInUse, "every group wants 3 replicas", "drain", other)
 	refused(exitInUse, "still holds replicas", "remove", other)
-	refused(exitInUse, "start one that joins", "replace", other)
+	refused(exitInUse, "start one that joins", "replace", other, "--wait=off")
+	refused(exitInUse, "start one that joins", "replace", other, "--timeout", "1s")
+	refused(exitNotFound, "there is no node zz", "replace", other, "--with", "zz", "--timeout", "1s")
 	refused(exitInUse, "leads group 1: transfer that first", "rebuild", "1", leader)
 	refused(exitNotFound, "there is no node zz", "drain", "zz")
 	refused(exitNotFound, "there is no group 9", "transfer", "9", other)
