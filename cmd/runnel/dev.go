@@ -46,7 +46,7 @@ clients, and health, readiness and Prometheus metrics. Every acknowledged record
 everything between runs. When the node serves it prints its addresses and a line that begins with "ready".
 
 With --nodes 3 it is a cluster in one process: each node has a directory below the data directory, and ports 10 above those of
-the one before. Any of them serves any call.
+the one before. Any of them serves any call. The cluster and a single node keep separate data, even in one data directory.
 
 SIGTERM and SIGINT stop it cleanly. Exit codes: 4 the data directory is in use, 5 the disk is full, 6 the disk failed to sync,
 7 damage was found in the data.`,
@@ -70,6 +70,7 @@ SIGTERM and SIGINT stop it cleanly. Exit codes: 4 the data directory is in use, 
 func dev(ctx context.Context, std stdio, cfg *config.Dev) error {
 	heap := limitMemory(cfg.Nodes)
 	defer shrinkWhenQuiet()()
+	noteUnusedData(std.err, cfg)
 	if cfg.Nodes > 1 {
 		return devCluster(ctx, std, cfg, heap)
 	}

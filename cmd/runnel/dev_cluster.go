@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -46,7 +48,7 @@ func devCluster(ctx context.Context, std stdio, cfg *config.Dev, heap int64) err
 		if c.DeliveryTo == "" {
 			c.DeliveryTo = filepath.Join(cfg.DataDir, "delivery")
 		}
-		c.DataDir = filepath.Join(cfg.DataDir, "node-"+strconv.Itoa(i+1))
+		c.DataDir = devNodeDir(cfg, i)
 		c.HTTP, c.GRPC, c.Admin = above(c.HTTP, i), above(c.GRPC, i), above(c.Admin, i)
 		configs[i] = c
 		all.Go(func() (err error) {
@@ -96,6 +98,37 @@ func devCluster(ctx context.Context, std stdio, cfg *config.Dev, heap int64) err
 	}
 	fmt.Fprintln(std.out, "stopped")
 	return nil
+}
+
+// noteUnusedData says so if the data directory holds data of a run with another
+// --nodes that this run does not open. Otherwise its streams would seem to be lost.
+func noteUnusedData(w io.Writer, cfg *config.Dev) {
+	hasStore := func(dir string) bool {
+		_, err := os.Stat(node.StoreDir(dir))
+		return err == nil
+	}
+	found := 0
+	for hasStore(devNodeDir(cfg, found)) {
+		found++
+	}
+	dir := home(cfg.DataDir)
+	if cfg.Nodes > 1 && hasStore(cfg.DataDir) {
+		fmt.Fprintf(w, "note: %s holds the data of a single node. --nodes %d runs a separate cluster in the subdirectories node-1 to node-%[2]d, "+
+			"which does not have that node's streams. They are kept: run without --nodes to use them.\n", dir, cfg.Nodes)
+	}
+	switch {
+	case cfg.Nodes == 1 && found > 0:
+		fmt.Fprintf(w, "note: %s holds the data of a cluster of %d nodes. This run is a separate single node, "+
+			"which does not have that cluster's streams. They are kept: run with --nodes %[2]d to use them.\n", dir, found)
+	case found > cfg.Nodes:
+		fmt.Fprintf(w, "note: %s holds the data of a cluster of %d nodes. --nodes %d starts only some of them, "+
+			"and the cluster needs a majority: run with --nodes %[2]d to start all.\n", dir, found, cfg.Nodes)
+	}
+}
+
+// devNodeDir returns the data directory of the i-th node, counted from 0.
+func devNodeDir(cfg *config.Dev, i int) string {
+	return filepath.Join(cfg.DataDir, "node-"+strconv.Itoa(i+1))
 }
 
 // above is the address with the port of the i-th node; port 0 stays.
