@@ -90,6 +90,8 @@ class WorkerTest {
     var from = InitialPositionInStreamExtended.newInitialPosition(InitialPositionInStream.TRIM_HORIZON);
     var configs = new ConfigsBuilder(new SingleStreamTracker(stream, from), stream, kinesis, dynamo, unused, "worker", Processor::new);
     var leases = configs.leaseManagementConfig().failoverTimeMillis(2000).shardSyncIntervalMillis(1000);
+    // Otherwise the Scheduler calls the EC2 metadata address to choose its CPU metrics, even with AWS_EC2_METADATA_DISABLED set.
+    leases.workerUtilizationAwareAssignmentConfig().disableWorkerMetrics(true);
     var retrieval = configs.retrievalConfig().retrievalSpecificConfig(fanOut
         ? new FanOutConfig(kinesis).streamName(stream).applicationName(stream)
         : new PollingConfig(stream, kinesis).idleTimeBetweenReadsInMillis(200));
