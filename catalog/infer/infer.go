@@ -9,6 +9,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/runnel-io/runnel/catalog"
 )
@@ -234,8 +235,12 @@ func (v *value) member(name string, depth int) *value {
 	return m.value
 }
 
-// plain tells whether a name can stand in the type of a struct.
-func plain(name string) bool { return name != "" && !strings.ContainsAny(name, "<>:,() \t\r\n`'\"") }
+// plain reports whether a name can appear without quotes in the type of a struct, where it must
+// not start an SQL comment either.
+func plain(name string) bool {
+	return name != "" && !strings.ContainsAny(name, "<>:,()`'\"") && !strings.ContainsFunc(name, unicode.IsSpace) &&
+		!strings.HasPrefix(name, "--") && !strings.HasPrefix(name, "/*")
+}
 
 // generalize makes an object a map: its values have one type then.
 func (v *value) generalize() {

@@ -35,6 +35,7 @@ func TestSchema(t *testing.T) {
 		{`{"a": {}}`, "a map<string,string>"},
 		{`{"a": {"x:y": 1}}{"a": {"b": 2.5}}`, "a map<string,double>"},
 		{`{"a": {"b": {"c": 1}, "d": {"e": "x"}, "f g": {"c": true}}}`, "a map<string,struct<c:string,e:string>>"},
+		{`{"a": {"--force": true}, "b": {"x\u00a0y": 1}, "c": {"/*": 1}}`, "a map<string,boolean>; b map<string,bigint>; c map<string,bigint>"},
 		{`{"a": [1]}{"a": {"b": 1}}{"a": [[2]]}`, "a string"},
 	} {
 		if got := inferred(t, c.records); got != c.want {
