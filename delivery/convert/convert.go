@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -49,6 +50,7 @@ type Converter struct {
 // form is a version of the table, as it is read and written.
 type form struct {
 	version string
+	source  []Column // a table that is deleted and created again reuses its version numbers
 	columns *hive.Type
 	file    fileFormat
 }
@@ -75,10 +77,10 @@ func (c *Converter) form(ctx context.Context) (*form, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last != nil && c.last.version == version {
+	if c.last != nil && c.last.version == version && slices.Equal(c.last.source, columns) {
 		return c.last, nil
 	}
-	f := &form{version: version, columns: &hive.Type{Kind: hive.Struct}}
+	f := &form{version: version, source: columns, columns: &hive.Type{Kind: hive.Struct}}
 	for _, column := range columns {
 		t, err := hive.Parse(column.Type)
 		if err != nil {

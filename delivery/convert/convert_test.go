@@ -108,6 +108,18 @@ func TestConvert(t *testing.T) {
 	}
 }
 
+// A table that is deleted and created again starts at the same version.
+func TestRecreatedTable(t *testing.T) {
+	s := &tables{}
+	c := New(Config{Database: "db", Table: "events", Output: Output{Format: Parquet, Compression: "SNAPPY", PageBytes: 1 << 20, BlockBytes: 64 << 20}}, s)
+	for _, name := range []string{"a", "b"} {
+		s.columns = []Column{{name, "int"}}
+		if got, _ := deliver(t, c, `{"a":1,"b":1}`); !slices.Equal(got, []string{"map[" + name + ":1]"}) {
+			t.Errorf("with the column %s the object has %q", name, got)
+		}
+	}
+}
+
 // Only OpenXJsonSerDe coerces.
 func TestDeserializers(t *testing.T) {
 	for hive, want := range map[bool][]string{false: {"map[tags:[sale]]"}, true: nil} {

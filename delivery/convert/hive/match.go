@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // matcher assigns the members of a JSON object to the fields of one struct.
@@ -68,11 +69,15 @@ func newMatcher(fields []Field, how *Reading, top bool) *matcher {
 	return m
 }
 
-// bare removes the white space and the quotes that DDL leaves around a name.
+// bare removes the quotes that DDL leaves around a name, and the invisible characters that come
+// with a file or pasted text: white space, a byte-order mark, a zero-width space.
 func bare(name string) string {
-	name = strings.TrimSpace(name)
+	name = strings.TrimFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
 	if inner, rest, ok := cutQuoted(name); ok && rest == "" {
 		return inner
+	}
+	if last := len(name) - 1; last > 1 && (name[0] == '\'' && name[last] == '\'' || name[0] == '[' && name[last] == ']') {
+		return name[1:last]
 	}
 	return name
 }

@@ -64,6 +64,7 @@ func TestEverySpellingIsFilled(t *testing.T) {
 	for name, key := range map[string]string{
 		"userId": "userId", "USER": "USER", "first name": "first name", "`date`": "date", "`First Name`": "First Name", `"Order"`: "Order", " padded ": "padded",
 		"a.B": "a.B", "`a.b`": "a.b", "`x:y,<z>`": "x:y,<z>", "`a``b`": "a`b", "Größe": `Gr\u00f6ße`, "$ref": "$ref",
+		"\uFEFFid": "id", "id\u200B": "id", "'id'": "id", "[id]": "id", "[0]": "[0]",
 	} {
 		for _, how := range []Reading{
 			{}, {CaseSensitive: true}, {OpenX: true}, {OpenX: true, CaseSensitive: true}, {OpenX: true, DotsInKeys: true}, {OpenX: true, DotsInKeys: true, CaseSensitive: true},
