@@ -9,6 +9,11 @@ replicas: 3
 founders: 3
 replication: 3
 
+# RollingUpdate: Kubernetes restarts the pods one at a time, and helm upgrade fails if that would stop a pod while another is down.
+# OnDelete: a pod changes only when you delete it. Use it to upgrade while a pod is down, and with tools that render the chart
+# without access to the cluster (Argo CD, helm template), which skip that check.
+updateStrategy: RollingUpdate
+
 image:
   repository: runnel
   tag: "" # the chart's appVersion
@@ -39,8 +44,8 @@ tls:
 # Name of a Secret whose keyring.json has the keys that streams are encrypted with. Keep a copy apart from backups.
 keyring: ""
 
-# Where all nodes write the objects of delivery streams: s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME. Without a
-# place that they share, each node writes those that it delivers to its own volume.
+# Where all nodes write the objects of delivery streams: s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME. With more than
+# one node, delivery to buckets needs this or deliveryClaim.
 deliveryTo: ""
 # Name of a Secret whose "credentials" is for S3 a file of the AWS CLI, as ~/.aws/credentials, for Google the JSON of a service
 # account, for Azure the key of the storage account.
@@ -66,6 +71,18 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
+# The service account of the nodes and of backups, for example to give them a cloud role. The default is the namespace's own.
+serviceAccount:
+  create: false
+  name: "" # of the one to create (default: the release's name), or of an existing one
+  annotations: {} # of the one to create, such as eks.amazonaws.com/role-arn
+
+# More volumes for the nodes, as in a pod's spec: for a private CA, or the directory of the setting delivery-secrets.
+extraVolumes: []
+extraVolumeMounts: []
+
+commonLabels: {} # on every object and pod
+podLabels: {} # on the pods of the nodes
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -16,12 +16,15 @@ spec:
       activeDeadlineSeconds: 86400 # one that hangs must not keep the next ones away for ever
       template:
         metadata:
-          labels: {app.kubernetes.io/name: {{ $name }}}
+          labels: {{- include "runnel.jobLabels" (list $ $name) | nindent 12 }}
         spec:
           restartPolicy: OnFailure
           terminationGracePeriodSeconds: 60
           securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
           automountServiceAccountToken: false
+          {{- with include "runnel.serviceAccount" $ }}
+          serviceAccountName: {{ quote . }}
+          {{- end }}
           {{- with $.Values.imagePullSecrets }}
           imagePullSecrets: {{- toYaml . | nindent 12 }}
           {{- end }}
@@ -51,10 +54,10 @@ spec:
           volumes:
             {{- include "runnel.operator.volumes" $ | nindent 12 }}
             {{- with .credentials }}
-            - {name: cloud, secret: {secretName: {{ . }}, defaultMode: 0440}}
+            - {name: cloud, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
             {{- end }}
             {{- with .claim }}
-            - {name: backups, persistentVolumeClaim: {claimName: {{ . }}}}
+            - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
             {{- end }}
 {{- end }}
 {{- end }}

@@ -3,9 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "runnel.name" . }}
-  labels:
-    {{- include "runnel.labels" . | nindent 4 }}
-    {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "runnel.labelsWith" (list . .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
   jobLabel: app.kubernetes.io/name
   selector:

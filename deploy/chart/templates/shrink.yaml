@@ -28,7 +28,7 @@ spec:
   backoffLimit: 20 # every step may be repeated
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}-shrink}
+      labels: {{- include "runnel.jobLabels" (list . (printf "%s-shrink" $name)) | nindent 8 }}
     spec:
       restartPolicy: OnFailure
       securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}

@@ -1,35 +1,63 @@
 {{- $name := include "runnel.name" . }}
+{{- $pod := include "runnel.pod" . }}
+{{- include "runnel.checkRollout" (dict "root" . "checksum" (sha256sum $pod)) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "runnel.labels" . | nindent 4 }}
+  annotations:
+    checksum/pod: {{ sha256sum $pod | quote }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ int .Values.replicas }}
   serviceName: {{ $name }}-nodes
-  podManagementPolicy: Parallel # the founders wait for each other
+  # A node is ready only with a majority. OrderedReady would start one pod and wait for it forever, both in a new cluster and
+  # after all pods were down. The price of Parallel is a rolling update that ignores pods that are down: see _rollout.tpl.
+  podManagementPolicy: Parallel
+  {{- if eq (.Values.updateStrategy | default "") "OnDelete" }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  updateStrategy: {type: RollingUpdate}
+  {{- end }}
   # Whoever scales this set may not have drained the nodes that go: their volumes may have the only majority of a record.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels: {{- include "runnel.selector" . | nindent 6 }}
   template:
+    {{- $pod }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: {requests: {storage: {{ .Values.storage.size }}}}
+
+{{- /* The pod template. It is named so that its checksum can show whether an upgrade restarts the pods. */}}
+{{- define "runnel.pod" }}
+{{- $name := include "runnel.name" . }}
     metadata:
-      labels: {{- include "runnel.labels" . | nindent 8 }}
+      labels: {{- include "runnel.labelsWith" (list . .Values.podLabels) | nindent 8 }}
       annotations:
         checksum/settings: {{ .Values.settings | toJson | sha256sum }}
-        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with .Values.podAnnotations }}{{ include "runnel.strings" . | nindent 8 }}{{ end }}
     spec:
       terminationGracePeriodSeconds: 60 # it hands over what it leads
       securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       automountServiceAccountToken: false
+      {{- with include "runnel.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ quote . }}
       {{- end }}
       {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
+      nodeSelector: {{- include "runnel.strings" . | nindent 8 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
@@ -62,8 +90,8 @@ spec:
             {{- $founders = append $founders (printf "%s:7072" (include "runnel.host" (dict "root" $ "n" $n))) }}
             {{- end }}
             - {name: RUNNEL_JOIN, value: {{ join "," $founders | quote }}}
-            - {name: RUNNEL_BOOTSTRAP_EXPECT, value: {{ .Values.founders | quote }}}
-            - {name: RUNNEL_REPLICATION, value: {{ .Values.replication | quote }}}
+            - {name: RUNNEL_BOOTSTRAP_EXPECT, value: {{ int .Values.founders | quote }}}
+            - {name: RUNNEL_REPLICATION, value: {{ int .Values.replication | quote }}}
             {{- range $listener, $port := dict "peer" 7072 "grpc" 7070 "http" 4567 "admin" 7071 }}
             - {name: RUNNEL_{{ upper $listener }}, value: "0.0.0.0:{{ $port }}"}
             - {name: RUNNEL_ADVERTISE_{{ upper $listener }}, value: "$(POD_NAME).{{ $name }}-nodes.{{ $.Release.Namespace }}.svc:{{ $port }}"}
@@ -94,13 +122,13 @@ spec:
             {{- $cloud := first (splitList "://" (.Values.deliveryTo | default "")) }}
             {{- with .Values.deliveryCredentials }}
             {{- if eq $cloud "azblob" }}
-            - {name: AZURE_STORAGE_KEY, valueFrom: {secretKeyRef: {name: {{ . }}, key: credentials}}}
+            - {name: AZURE_STORAGE_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: credentials}}}
             {{- else }}
             - {name: {{ eq $cloud "gs" | ternary "GOOGLE_APPLICATION_CREDENTIALS" "AWS_SHARED_CREDENTIALS_FILE" }}, value: /etc/runnel/cloud/credentials}
             {{- end }}
             {{- end }}
             {{- range $setting, $value := .Values.settings }}
-            - {name: RUNNEL_{{ $setting | upper | replace "-" "_" }}, value: {{ $value | quote }}}
+            - {name: RUNNEL_{{ $setting | upper | replace "-" "_" }}, value: {{ include "runnel.string" $value | quote }}}
             {{- end }}
           ports:
             - {name: http, containerPort: 4567}
@@ -130,27 +158,21 @@ spec:
             {{- if .Values.deliveryClaim }}
             - {name: delivery, mountPath: /var/lib/delivery}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         {{- range $listener, $secret := .Values.tls }}
         {{- if $secret }}
-        - {name: tls-{{ $listener }}, secret: {secretName: {{ $secret }}, defaultMode: 0440{{ if eq $listener "operator" }}, items: [{key: ca.crt, path: ca.crt}]{{ end }}}}
+        - {name: tls-{{ $listener }}, secret: {secretName: {{ quote $secret }}, defaultMode: 0440{{ if eq $listener "operator" }}, items: [{key: ca.crt, path: ca.crt}]{{ end }}}}
         {{- end }}
         {{- end }}
         {{- with .Values.keyring }}
-        - {name: keyring, secret: {secretName: {{ . }}, defaultMode: 0440}}
+        - {name: keyring, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
         {{- end }}
         {{- if and .Values.deliveryCredentials (ne $cloud "azblob") }}
-        - {name: cloud, secret: {secretName: {{ .Values.deliveryCredentials }}, defaultMode: 0440}}
+        - {name: cloud, secret: {secretName: {{ quote .Values.deliveryCredentials }}, defaultMode: 0440}}
         {{- end }}
         {{- with .Values.deliveryClaim }}
-        - {name: delivery, persistentVolumeClaim: {claimName: {{ . }}}}
+        - {name: delivery, persistentVolumeClaim: {claimName: {{ quote . }}}}
         {{- end }}
-  volumeClaimTemplates:
-    - metadata:
-        name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources: {requests: {storage: {{ .Values.storage.size }}}}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+{{- end }}

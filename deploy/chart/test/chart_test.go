@@ -18,6 +18,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -28,20 +29,29 @@ import (
 
 type values = map[string]any
 
-// there is a cluster in which this StatefulSet runs; nil: none.
-type there struct{ set *appsv1.StatefulSet }
+// there is a cluster in which this StatefulSet and these pods run. A nil set is an empty cluster.
+type there struct {
+	set  *appsv1.StatefulSet
+	pods []corev1.Pod
+}
 
-func (t there) GetClientFor(_, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
-	resource := schema.GroupVersionResource{Group: "apps", Version: "v1", Resource: "statefulsets"}
-	var objects []runtime.Object
-	if t.set != nil && kind == "StatefulSet" {
-		object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(t.set)
+func (t there) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
+	var typed, objects []runtime.Object
+	if t.set != nil {
+		typed = append(typed, t.set)
+	}
+	for i := range t.pods {
+		typed = append(typed, &t.pods[i])
+	}
+	for _, o := range typed {
+		object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
 		if err != nil {
 			return nil, false, err
 		}
 		object["metadata"].(values)["namespace"] = "here"
 		objects = append(objects, &unstructured.Unstructured{Object: object})
 	}
+	resource := schema.FromAPIVersionAndKind(apiVersion, kind).GroupVersion().WithResource(strings.ToLower(kind) + "s")
 	return fake.NewSimpleDynamicClient(runtime.NewScheme(), objects...).Resource(resource), true, nil
 }
 
@@ -52,7 +62,9 @@ type rendered struct {
 	budgets  map[string]policyv1.PodDisruptionBudget
 	jobs     map[string]batchv1.Job
 	crons    map[string]batchv1.CronJob
+	accounts map[string]corev1.ServiceAccount
 	monitors int
+	labels   map[string]map[string]string // of every object, by kind and name
 }
 
 // running is a cluster with a release of these values.
@@ -63,7 +75,7 @@ func running(t *testing.T, set values) there {
 		t.Fatal(err)
 	}
 	nodes := r.sets["runnel"]
-	return there{&nodes}
+	return there{set: &nodes}
 }
 
 func render(t *testing.T, before there, set values) (rendered, error) {
@@ -87,7 +99,9 @@ func render(t *testing.T, before there, set values) (rendered, error) {
 		map[string]policyv1.PodDisruptionBudget{},
 		map[string]batchv1.Job{},
 		map[string]batchv1.CronJob{},
+		map[string]corev1.ServiceAccount{},
 		0,
+		map[string]map[string]string{},
 	}
 	for _, file := range slices.Sorted(maps.Keys(files)) {
 		if filepath.Ext(file) != ".yaml" {
@@ -104,9 +118,12 @@ func render(t *testing.T, before there, set values) (rendered, error) {
 
 // add takes an object, strictly: a field that the API does not have is an error.
 func (r *rendered) add(text string) error {
-	var head struct{ APIVersion, Kind string }
+	var head metav1.PartialObjectMetadata
 	if err := yaml.Unmarshal([]byte(text), &head); err != nil {
 		return err
+	}
+	if head.Kind != "" {
+		r.labels[head.Kind+" "+head.Name] = head.Labels
 	}
 	switch head.APIVersion + " " + head.Kind {
 	case " ": // nothing but comments
@@ -115,6 +132,8 @@ func (r *rendered) add(text string) error {
 		return put(r.sets, text)
 	case "v1 Service":
 		return put(r.services, text)
+	case "v1 ServiceAccount":
+		return put(r.accounts, text)
 	case "policy/v1 PodDisruptionBudget":
 		return put(r.budgets, text)
 	case "batch/v1 Job":
@@ -125,7 +144,7 @@ func (r *rendered) add(text string) error {
 		r.monitors++
 		return nil
 	}
-	return fmt.Errorf("%v is not expected", head)
+	return fmt.Errorf("%v is not expected", head.TypeMeta)
 }
 
 func put[T any, P interface {
@@ -347,6 +366,11 @@ func TestWrongValues(t *testing.T) {
 		{"backup": values{"to": "/mnt", "claim": "nas"}, "tls": values{"grpc": "web", "operator": "ann"}},
 		{"deliveryTo": "/var/lib/mine"},
 		{"deliveryTo": "ftp://lake"},
+		{"updateStrategy": "Recreate"},
+		{"podLabels": values{"app.kubernetes.io/name": "other"}},
+		{"commonLabels": values{"app.kubernetes.io/instance": "other"}},
+		{"extraVolumes": []any{values{"name": "data", "emptyDir": values{}}}},
+		{"extraVolumeMounts": []any{values{"name": "ca"}}},
 		{"deliveryTo": "s3://", "deliveryClaim": "lake"},
 	} {
 		if _, err := render(t, there{}, wrong); err == nil {

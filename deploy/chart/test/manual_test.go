@@ -41,7 +41,7 @@ func TestManual(t *testing.T) {
 		if vars := environment(node); node.Image != "registry.example.com/runnel:v1" || vars["RUNNEL_PEER_CA"] == "" || vars["RUNNEL_HTTP_TLS_CERT"] == "" {
 			t.Errorf("%d nodes run %s with %v", replicas, node.Image, vars)
 		}
-		before, jobs = there{&nodes}, len(r.jobs)
+		before, jobs = there{set: &nodes}, len(r.jobs)
 	}
 	if jobs != 1 {
 		t.Errorf("going to fewer nodes has %d jobs, not one that drains", jobs)
