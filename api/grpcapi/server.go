@@ -95,8 +95,8 @@ const (
 // speed and in bounded memory.
 func Options() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.ForceServerCodecV2(wire.Codec()),
-		grpc.ChainUnaryInterceptor(sendReads),
+		grpc.ForceServerCodecV2(requestCodec{wire.Codec()}),
+		grpc.ChainUnaryInterceptor(rejectOversize, sendReads),
 		grpc.MaxRecvMsgSize(maxReceive),
 		grpc.InitialWindowSize(streamWindow),
 		grpc.InitialConnWindowSize(connWindow),

@@ -4,6 +4,7 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
@@ -14,6 +15,8 @@ import (
 //
 // What it decodes aliases memory that is never reused (but see PutBatch.Free),
 // and blocks it encodes must never change, which they do not.
+//
+// It rejects a request whose repeated and map fields have too many elements, before it decodes them.
 func Codec() encoding.CodecV2 { return codec{encoding.GetCodecV2(proto.Name)} }
 
 type codec struct{ plain encoding.CodecV2 }
@@ -41,12 +44,14 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	switch m := v.(type) {
 	case decoder:
 		return m.decode(data)
-	case *runnelv1.PutRecordsRequest:
-		return decodePutRecords(data, m)
 	case *runnelv1.ReadRecordsResponse:
 		return decodeRead(data, m)
 	case *runnelv1.SubscribeResponse:
 		return decodePush(data, m)
+	case protoreflect.ProtoMessage:
+		if isRequest(m) {
+			return decodeRequest(data, m)
+		}
 	}
 	return c.plain.Unmarshal(data, v)
 }

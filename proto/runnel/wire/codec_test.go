@@ -24,7 +24,7 @@ func TestMillionsOfRecords(t *testing.T) {
 	}
 	var req runnelv1.PutRecordsRequest
 	put = append([]byte{1<<3 | 2, 1, 's'}, bytes.Repeat([]byte{2<<3 | 2, 0}, 1_000_000)...)
-	if err := Codec().Unmarshal(slice(put), &req); err != nil || len(req.GetRecords()) != stream.MaxPutRecords+1 || req.GetStream() != "s" {
+	if err := Codec().Unmarshal(slice(put), &req); stream.CodeOf(err) != stream.CodeValidation || len(req.GetRecords()) != 0 {
 		t.Errorf("%d records, %v", len(req.GetRecords()), err)
 	}
 }

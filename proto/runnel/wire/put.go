@@ -6,9 +6,7 @@ import (
 
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
-	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -244,30 +242,6 @@ func (p *PutBatch) entry(msg []byte) error {
 	p.keys = append(p.keys, key...)
 	p.Entries = append(p.Entries, e)
 	return nil
-}
-
-// decodePutRecords is the library's decoding, of one record too many at most:
-// that is enough to be refused, and millions of empty ones would take many times
-// the memory of the message.
-func decodePutRecords(data mem.BufferSlice, m *runnelv1.PutRecordsRequest) error {
-	const records = 2 // PutRecordsRequest.records
-	msg := own(data)
-	n := 0
-	for rest := msg; len(rest) > 0; {
-		f, after, err := next(rest)
-		if err != nil {
-			return err
-		}
-		if f.num == records {
-			n++
-		}
-		if n > stream.MaxPutRecords+1 {
-			msg = msg[:len(msg)-len(rest)]
-			break
-		}
-		rest = after
-	}
-	return proto.Unmarshal(msg, m)
 }
 
 // nameKeys gives every entry its key out of one string, instead of one
