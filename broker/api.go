@@ -203,7 +203,7 @@ func (r ReadResult) Records() iter.Seq2[Stamp, stream.Record] { return records(r
 type SubscriptionEvent struct {
 	Shard        ShardInfo
 	Blocks       []ReadBlock
-	Continuation stream.Sequence // a new subscription goes on with AfterSequence of it
+	Continuation stream.Sequence // a new subscription goes on with AtSequence or AfterSequence of it
 	Next         stream.Position // or AtPosition of it
 	MillisBehind int64
 	// StaleMs is not 0 if a replica told this that does not lead: what was stored since

@@ -27,6 +27,10 @@ type Config struct {
 	UnlimitedConsumers bool
 	// LifecycleDelay is how long a stream stays CREATING, UPDATING or DELETING at least.
 	LifecycleDelay time.Duration
+	// AwaitChanges makes a call that creates, updates, reshards or deletes a stream or delivery stream
+	// return when the change is complete, or after ten seconds, instead of when the change has begun.
+	// It has no effect with a LifecycleDelay, whose purpose is to show the states in between.
+	AwaitChanges bool
 	// ShardLimit is how many shards the account may have; 20,000.
 	ShardLimit int
 	// DataGroups is how many data groups a new cluster gets: one, or two with

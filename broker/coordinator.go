@@ -92,7 +92,7 @@ func (t *coordination) know(ctx context.Context, c groupCall, begin *From) error
 	case err != nil:
 		return stream.Wrap(stream.CodeInternal, err, "read the consumer group")
 	case !there && begin == nil:
-		return errNoGroup(t.of.Name, c.Stream)
+		return errNoGroup(t.of.Name, t.b.account.Realm().Shown(c.Stream))
 	case !there:
 		if record, err = t.keepOrMake(ctx, c.Stream, *begin); err != nil {
 			return err
@@ -181,7 +181,7 @@ func (t *coordination) epochs(ctx context.Context, shards []uint32) (epochs, err
 func (t *coordination) make(ctx context.Context, name string, begin From, seen epochs) (shardlog.GroupRecord, error) {
 	others, _, err := t.b.ConsumerGroups(ctx, name, "", MaxConsumerGroups)
 	if err == nil && len(others) == MaxConsumerGroups {
-		err = stream.Errorf(stream.CodeLimitExceeded, "Stream %s has %d consumer groups, which is the limit.", name, MaxConsumerGroups)
+		err = stream.Errorf(stream.CodeLimitExceeded, "Stream %s has %d consumer groups, which is the limit.", t.b.account.Realm().Shown(name), MaxConsumerGroups)
 	}
 	if err != nil {
 		return shardlog.GroupRecord{}, err

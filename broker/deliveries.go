@@ -95,7 +95,7 @@ func (b *Broker) LatestDelivery(ctx context.Context, name string) (Delivery, err
 // not matter.
 func (b *Broker) PutDelivery(ctx context.Context, name string, records []PutRecord) ([]PutResult, error) {
 	d, err := b.LookupDelivery(name)
-	if (err != nil || d.Status == metadata.DeliveryCreating) && !b.alone() { // this node may not have heard
+	if (err != nil || d.Status != metadata.DeliveryActive) && !b.alone() { // this node may not have heard
 		if err := b.freshen(ctx); err != nil {
 			return nil, err
 		}
@@ -167,22 +167,29 @@ func (b *Broker) Incarnation(name string) stream.StreamID {
 // keepDeliveries makes the streams that delivery streams need, and removes them, while this
 // node leads the metadata. What to do follows from the metadata alone, and may be repeated.
 func (b *Broker) keepDeliveries(ctx context.Context) {
+	pause := firstDeliveryPause
 	for ctx.Err() == nil {
 		all := b.meta.Deliveries()
 		var again <-chan time.Time
 		if b.moveDeliveries(ctx, all) {
-			again = time.After(deliveryPause)
+			again = time.After(pause)
 		}
 		select {
 		case <-all.Superseded():
+			pause = firstDeliveryPause
 		case <-again:
+			pause = min(2*pause, deliveryPause)
 		case <-ctx.Done():
 		}
 	}
 }
 
-// deliveryPause is between two looks at delivery streams that come or go.
-const deliveryPause = 100 * time.Millisecond
+// The pause between two looks at delivery streams that are being created or deleted starts short,
+// because a caller may be waiting, and doubles up to deliveryPause.
+const (
+	firstDeliveryPause = 4 * time.Millisecond
+	deliveryPause      = 100 * time.Millisecond
+)
 
 // moveDeliveries takes the next step for each, and tells whether there are others to come.
 func (b *Broker) moveDeliveries(ctx context.Context, all *metadata.Deliveries) (more bool) {

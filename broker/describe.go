@@ -206,7 +206,7 @@ func (b *Broker) SealPage(kind string, payload []byte) string {
 // OpenPage reads a page token of that kind. Errors: CodeInvalidArgument for
 // what is not one, CodeExpiredToken.
 func (b *Broker) OpenPage(kind, token string) ([]byte, error) {
-	payload, _, err := b.meta.Keyring().OpenPage(kind, token, b.nowMs())
+	payload, _, err := b.meta.Keyring().OpenPage(kind, unquoted(token), b.nowMs())
 	switch {
 	case errors.Is(err, stream.ErrExpiredToken):
 		return nil, stream.Errorf(stream.CodeExpiredToken, "NextToken has expired: it is valid for 300 seconds.")

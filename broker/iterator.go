@@ -144,7 +144,7 @@ func (b *Broker) position(ctx context.Context, r reader, g *dataGroup, c locateC
 		if err != nil {
 			return 0, err
 		}
-		if from.Kind == AfterSequence {
+		if from.Kind == AfterSequence || seq == seq.Gap() {
 			return seq.Position + 1, nil
 		}
 		return max(seq.Position, 1), nil
@@ -189,7 +189,7 @@ func wrongFrom(k FromKind, has string) *stream.Error {
 
 // parseSequence holds a client's number against the shard it is used on.
 func (b *Broker) parseSequence(r reader, text, call string) (stream.Sequence, error) {
-	of, name := b.account.Realm().Split(r.stream.Name)
+	of, name := b.account.Realm().Split(b.account.Realm().Shown(r.stream.Name))
 	seq, err := stream.ParseSequence(text)
 	if err != nil {
 		return seq, stream.Errorf(stream.CodeInvalidArgument,
@@ -250,7 +250,7 @@ func (b *Broker) readError(r reader, err error) error {
 // openIterator reads a token and finds its shard.
 func (b *Broker) openIterator(ctx context.Context, token string) (reader, stream.Position, error) {
 	now := b.nowMs()
-	it, err := b.meta.Keyring().OpenIterator(token, now)
+	it, err := b.meta.Keyring().OpenIterator(unquoted(token), now)
 	switch {
 	case errors.Is(err, stream.ErrExpiredToken):
 		return reader{}, 0, stream.Errorf(stream.CodeExpiredIterator,
@@ -267,6 +267,15 @@ func (b *Broker) openIterator(ctx context.Context, token string) (reader, stream
 		return reader{}, 0, b.account.ShardGone(it.Shard, it.StreamName)
 	}
 	return r, it.Position, nil
+}
+
+// unquoted removes one pair of double quotes around a token. Shell scripts, including those of the
+// AWS CLI tutorial, pass on the CLI's JSON output as it is, and Kinesis accepts that.
+func unquoted(token string) string {
+	if n := len(token); n >= 2 && token[0] == '"' && token[n-1] == '"' {
+		return token[1 : n-1]
+	}
+	return token
 }
 
 func clockText(ms int64) string {

@@ -253,6 +253,9 @@ func changeMeta[Q, A any](ctx context.Context, b *Broker, name string, q Q, here
 	if leads, _ := b.metaGroup().Leadership(); err == nil && !leads {
 		_ = b.freshen(ctx) // the change was made, whether this node has heard of it or not
 	}
+	if err == nil {
+		b.awaitChange(ctx, q)
+	}
 	return answer, err
 }
 

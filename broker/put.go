@@ -86,7 +86,7 @@ func (b *Broker) accept(ctx context.Context, name string, records []PutRecord) (
 // writable finds a stream that takes records.
 func (b *Broker) writable(ctx context.Context, name string) (*metadata.Stream, error) {
 	s, ok := b.meta.Stream(name)
-	if !b.alone() && (!ok || s.Status == metadata.Creating) { // this node may not have heard
+	if !b.alone() && (!ok || s.Status == metadata.Creating || s.Status == metadata.Deleting) { // it may have been created, or created again
 		if err := b.freshen(ctx); err != nil {
 			return nil, err
 		}

@@ -56,7 +56,7 @@ func (b *Broker) IteratorStream(ctx context.Context, token string) (name string,
 // LeastRead is for how many bytes a caller of ReadUpTo must have memory: for one record,
 // which is returned however large it is.
 func (b *Broker) LeastRead(token string) int {
-	it, err := b.meta.Keyring().OpenIterator(token, b.nowMs())
+	it, err := b.meta.Keyring().OpenIterator(unquoted(token), b.nowMs())
 	if err != nil {
 		return stream.DefaultMaxRecordBytes // nothing will be read
 	}

@@ -82,7 +82,11 @@ type settled struct {
 
 // settle has the leader of the metadata change a setting.
 func (b *Broker) settle(ctx context.Context, c metadata.Setting) (settled, error) {
-	return changeMeta(ctx, b, callSettle, metadata.Encode(c, 0), b.Local().settleHere)
+	a, err := changeMeta(ctx, b, callSettle, metadata.Encode(c, 0), b.Local().settleHere)
+	if err == nil {
+		b.awaitChange(ctx, c) // changeMeta sees only the encoded setting
+	}
+	return a, err
 }
 
 func (b Local) settleHere(ctx context.Context, command []byte) (settled, error) {

@@ -13,13 +13,12 @@ import (
 // Next and owns no goroutine: who does not call costs nothing. One goroutine
 // may use it at a time.
 type Subscription struct {
-	b       *Broker
-	r       reader
-	shard   ShardInfo // as it was last read
-	next    stream.Position
-	arrived int64 // of the last record delivered, 0 before the first
-	closed  bool
-	hold    *hold // of a registered consumer
+	b      *Broker
+	r      reader
+	shard  ShardInfo // as it was last read
+	next   stream.Position
+	closed bool
+	hold   *hold // of a registered consumer
 
 	maxStale time.Duration // 0: only the leader is read
 	near     bool          // this node's replica told the last part, and does not lead
@@ -105,9 +104,6 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (SubscriptionEven
 			s.hold.pace.Spend(s.b.cfg.Now(), float64(p.Bytes))
 		}
 		s.next, s.shard = p.Next, p.Shard
-		if p.Records > 0 {
-			s.arrived = p.ArrivedMs
-		}
 		if p.Records > 0 || p.Ended {
 			return s.event(p), nil
 		}
@@ -231,16 +227,15 @@ func (s *Subscription) event(p Part) SubscriptionEvent {
 	}
 }
 
-// continuation is the number just before the next position.
+// continuation returns a number between the last record delivered and the next one. It is the
+// number of no record, so reading AT it and AFTER it both resume with the next record.
 func (s *Subscription) continuation() stream.Sequence {
-	seq := s.shard.Start
-	if s.next > 1 {
-		seq.Position = s.next - 1
-		if s.arrived > 0 {
-			seq.ArrivedSec = s.arrived / 1000
-		}
+	if s.next <= 1 {
+		return s.shard.Start
 	}
-	return seq
+	seq := s.shard.Start
+	seq.Position = s.next - 1
+	return seq.Gap()
 }
 
 // Idle is what to tell a subscriber that has heard nothing for a while.

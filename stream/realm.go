@@ -94,6 +94,21 @@ func (r Realm) BehindName(delivery, mark string) string {
 	return Realm{of.Account, deliveryRegion}.inFull(of.Region + "." + name + "." + mark)
 }
 
+// Shown returns the full name by which errors must call a stream. For the stream behind a delivery
+// stream that is the name of the delivery stream; for any other it is full itself.
+func (r Realm) Shown(full string) string {
+	if !BehindDelivery(full) {
+		return full
+	}
+	of, behind := r.Split(full)
+	region, rest, _ := strings.Cut(behind, ".")
+	mark := strings.LastIndexByte(rest, '.')
+	if mark < 0 { // not made by BehindName
+		return full
+	}
+	return r.Full(Realm{of.Account, region}, rest[:mark])
+}
+
 func (r Realm) inFull(name string) string { return r.Account + "/" + r.Region + "/" + name }
 
 func isAccount(s string) bool {

@@ -40,6 +40,13 @@ func EndingSequence(createdSec, closedSec int64, shard uint32) Sequence {
 	return Sequence{CreatedSec: createdSec, Position: MaxPosition, ArrivedSec: closedSec, Shard: shard}
 }
 
+// Gap returns a number that is greater than that of the record at s.Position, less than that of
+// the next record, and the number of no record: its arrival time is the greatest that fits.
+func (s Sequence) Gap() Sequence {
+	s.ArrivedSec = secMask
+	return s
+}
+
 // Compare orders sequences as the numbers they print as: -1, 0 or 1.
 func (s Sequence) Compare(o Sequence) int {
 	return cmp.Or(

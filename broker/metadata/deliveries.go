@@ -93,7 +93,7 @@ func (m *Machine) Deliveries() *Deliveries { return m.view.deliveries.Load() }
 
 func (m *Machine) createDelivery(c *CreateDelivery) *stream.Error {
 	d := c.Delivery
-	_, plain := m.cfg.Account.of(d.Name)
+	_, plain := m.cfg.Account.Realm().Split(d.Name)
 	switch {
 	case stream.CheckFullName(d.Name) != nil || stream.CheckFullName(d.Source) != nil || len(plain) > maxDeliveryName && !stream.IsChannel(d.Name):
 		return stream.Errorf(stream.CodeValidation, "delivery stream %.300q of stream %.300q: these are no names", d.Name, d.Source)

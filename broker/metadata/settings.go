@@ -238,7 +238,7 @@ func (m *Machine) setEncryption(c *SetEncryption) *stream.Error {
 	set := *old.settings
 	switch {
 	case c.On && (old.ID != c.Stream || len(c.Wrapped) == 0):
-		return stream.Errorf(stream.CodeUnavailable, "stream %s was made anew meanwhile", c.Name)
+		return stream.Errorf(stream.CodeUnavailable, "stream %s was made anew meanwhile", m.cfg.Account.Realm().Shown(c.Name))
 	case c.KeyID == "":
 		return stream.Errorf(stream.CodeInvalidArgument, "KeyId must be provided.")
 	case !c.On && set.KeyID == "":

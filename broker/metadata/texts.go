@@ -10,22 +10,30 @@ type Account struct{ ID, Region string }
 // Realm is where the cluster's own streams are.
 func (a Account) Realm() stream.Realm { return stream.Realm{Account: a.ID, Region: a.Region} }
 
-// of is the account that a stream is of, and its name there.
+// of is the account that a stream is of, and its name there. The stream behind a delivery
+// stream goes by the delivery stream's name.
 func (a Account) of(full string) (Account, string) {
-	r, name := a.Realm().Split(full)
+	r, name := a.Realm().Split(a.Realm().Shown(full))
 	return Account{r.Account, r.Region}, name
 }
 
 // NoStream says that there is no stream of that name.
 func (a Account) NoStream(name string) *stream.Error {
+	if stream.BehindDelivery(name) {
+		return a.NoDelivery(name)
+	}
 	a, name = a.of(name)
 	return stream.Errorf(stream.CodeNotFound, "Stream %s under account %s not found.", name, a.ID)
 }
 
 // NotActive refuses a change of a stream that is being changed.
 func (a Account) NotActive(name string, s Status) *stream.Error {
+	what := "Stream"
+	if stream.BehindDelivery(name) {
+		what = "Firehose"
+	}
 	a, name = a.of(name)
-	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s not ACTIVE, instead in state %s", name, a.ID, s)
+	return stream.Errorf(stream.CodeInUse, "%s %s under account %s not ACTIVE, instead in state %s", what, name, a.ID, s)
 }
 
 // Exists refuses a second stream of one name.
@@ -42,6 +50,9 @@ func (a Account) NoShard(shard, name string) *stream.Error {
 
 // ShardGone is how readers are told that a stream or shard is not there.
 func (a Account) ShardGone(index uint32, name string) *stream.Error {
+	if stream.BehindDelivery(name) {
+		return a.NoDelivery(name)
+	}
 	a, name = a.of(name)
 	return stream.Errorf(stream.CodeNotFound, "Shard %s in stream %s under account %s does not exist",
 		stream.ShardName(index), name, a.ID)

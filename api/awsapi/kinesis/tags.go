@@ -25,6 +25,9 @@ var (
 	tagKeys = &shape.Shape{Kind: shape.List, Name: "TagKeyList", Bounds: shape.Between(1, 50), Element: tagKey}
 )
 
+var errTagCharacters = awsapi.InvalidArgument("Some tags contain invalid characters. Valid characters: " +
+	"Unicode letters, digits, white space, _ . / = + - % @.")
+
 // tagsOf reads the Tags of a request, by key. to is what will bear them, for errors.
 func tagsOf(r *awsapi.Request, to string) ([]broker.Tag, error) {
 	items := r.Get("Tags").Items
@@ -36,6 +39,10 @@ func tagsOf(r *awsapi.Request, to string) ([]broker.Tag, error) {
 	for _, t := range tags {
 		if strings.HasPrefix(strings.ToLower(t.Key), "aws:") {
 			return nil, awsapi.InvalidArgument("Tag keys that begin with aws: are reserved.")
+		}
+		// Not in checkTagTexts: a stored tag with a line feed or tab must stay removable.
+		if strings.ContainsFunc(t.Key+t.Value, unicode.IsControl) {
+			return nil, errTagCharacters
 		}
 		texts = append(texts, t.Key, t.Value)
 	}
@@ -59,8 +66,7 @@ func checkTagTexts(texts []string, doing string) error {
 	percent := false
 	for _, text := range texts {
 		if strings.ContainsFunc(text, notInTags) {
-			return awsapi.InvalidArgument("Some tags contain invalid characters. Valid characters: " +
-				"Unicode letters, digits, white space, _ . / = + - % @.")
+			return errTagCharacters
 		}
 		percent = percent || strings.Contains(text, "%")
 	}
