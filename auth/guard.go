@@ -12,6 +12,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"net/http"
 	"net/netip"
@@ -128,31 +129,59 @@ func (g *Guard) Payload(body []byte) Payload {
 // Authenticate tells who signed r for a service. With an error the Caller is who he says
 // he is.
 func (g *Guard) Authenticate(r *http.Request, body Payload, service string) (Caller, error) {
-	c := Caller{Realm: g.cfg.Home, Secure: r.TLS != nil}
+	c, signature, key, err := g.identify(r)
+	if err != nil || g.cfg.Mode != Strict {
+		return c, err
+	}
+	if err := g.verifier.Verify(&signature, r, body, sigv4.Terms{Secret: key.Secret, Service: service, Now: g.cfg.Now()}); err != nil {
+		return c, err
+	}
+	c.Account, c.User = cmp.Or(key.Account, g.cfg.Home.Account), cmp.Or(key.User, c.User)
+	return c, nil
+}
+
+// Screen returns the error of Authenticate in strict mode if the headers of r alone decide it: r
+// is not signed, or its key or session token is not valid. A server calls it before it spends
+// memory on the body. Passing it proves nothing about the caller.
+func (g *Guard) Screen(r *http.Request) (Caller, error) {
+	if g.cfg.Mode != Strict {
+		return Caller{}, nil
+	}
+	c, _, _, err := g.identify(r)
+	return c, err
+}
+
+// identify returns the caller that r claims to be, and in strict mode the key to verify that with.
+func (g *Guard) identify(r *http.Request) (c Caller, signature sigv4.Signature, key Key, err error) {
+	c = Caller{Realm: g.cfg.Home, Secure: r.TLS != nil}
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		c.Source = from.Addr()
 	}
-	signature, err := sigv4.Read(r)
+	signature, err = sigv4.Read(r)
 	c.AccessKeyID, c.User = signature.AccessKeyID, signature.AccessKeyID
 	if err != nil {
 		if g.cfg.Mode == Off {
 			err = nil
 		}
-		return c, err
+		return c, signature, key, err
 	}
 	if g.isRegion(signature.Region) {
 		c.Region = signature.Region
 	} else if g.cfg.Mode == Strict {
-		return c, &Error{Code: sigv4.CodeInvalid, Message: "Credential should be scoped to a valid region."}
+		return c, signature, key, &Error{Code: sigv4.CodeInvalid, Message: "Credential should be scoped to a valid region."}
 	}
-	if g.cfg.Mode == Strict {
-		err = g.verify(&c, &signature, r, body, service) // which tells more of c
-		return c, err
+	if g.cfg.Mode != Strict {
+		if isAccount(c.AccessKeyID) {
+			c.Account = c.AccessKeyID
+		}
+		return c, signature, key, nil
 	}
-	if isAccount(c.AccessKeyID) {
-		c.Account = c.AccessKeyID
+	c.Account = "" // until the signature is verified
+	key, err = g.key(c.AccessKeyID, g.cfg.Now())
+	if err == nil && subtle.ConstantTimeCompare([]byte(signature.Token), []byte(key.SessionToken)) != 1 {
+		err = errUnrecognized
 	}
-	return c, nil
+	return c, signature, key, err
 }
 
 // isRegion tells whether streams can live in a region of that name.
@@ -163,28 +192,6 @@ func (g *Guard) isRegion(name string) bool {
 }
 
 func isAccount(id string) bool { return len(id) == 12 && strings.Trim(id, "0123456789") == "" }
-
-func (g *Guard) verify(c *Caller, s *sigv4.Signature, r *http.Request, body Payload, service string) error {
-	c.Account = "" // until it is known
-	now := g.cfg.Now()
-	key, err := g.key(c.AccessKeyID, now)
-	if err != nil {
-		return err
-	}
-	if subtle.ConstantTimeCompare([]byte(s.Token), []byte(key.SessionToken)) != 1 {
-		return errUnrecognized
-	}
-	if err := g.verifier.Verify(s, r, body, sigv4.Terms{Secret: key.Secret, Service: service, Now: now}); err != nil {
-		return err
-	}
-	if c.Account = key.Account; c.Account == "" {
-		c.Account = g.cfg.Home.Account
-	}
-	if key.User != "" {
-		c.User = key.User
-	}
-	return nil
-}
 
 // key finds a key that is good now.
 func (g *Guard) key(id string, now time.Time) (Key, error) {

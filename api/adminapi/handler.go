@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/runnel-io/runnel/internal/origin"
 )
 
 // readyTimeout is how long a node may take to show that it takes records. It is
@@ -21,6 +23,8 @@ type Config struct {
 	Ready    func(ctx context.Context) error
 	Registry *prometheus.Registry
 	Pprof    bool
+	// CORSOrigins are the origins that browsers may use besides loopback ones, or "*" for all.
+	CORSOrigins []string
 }
 
 // New returns the handler. It may be used by any number of goroutines.
@@ -40,7 +44,15 @@ func New(cfg Config) http.Handler {
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		say(w, http.StatusOK, "runnel: /healthz /readyz /metrics")
 	})
-	return mux
+	origins := origin.NewPolicy(cfg.CORSOrigins)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Probes are exempt, because some health checkers identify themselves as browsers.
+		if err := origins.CheckRead(r); err != nil && r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
+			say(w, http.StatusForbidden, err.Error())
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
 }
 
 func (c Config) ready(w http.ResponseWriter, r *http.Request) {

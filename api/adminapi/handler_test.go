@@ -69,3 +69,26 @@ func TestReadyIsBounded(t *testing.T) {
 		t.Fatalf("%d %q", status, body)
 	}
 }
+
+// After DNS rebinding a page reads this port under its own host name, and sends no Origin.
+func TestBrowsersUnderForeignHosts(t *testing.T) {
+	h := adminapi.New(adminapi.Config{Registry: observe.NewRegistry(), Pprof: true, CORSOrigins: []string{"http://node1:9090"}})
+	const browser = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
+	for _, c := range []struct {
+		url, agent string
+		status     int
+	}{
+		{"http://page.example:9090/metrics", browser, 403},
+		{"http://page.example:9090/debug/pprof/", browser, 403},
+		{"http://page.example:9090/healthz", browser, 200},
+		{"http://page.example:9090/metrics", "Prometheus/3.5.0", 200},
+		{"http://127.0.0.1:9090/metrics", browser, 200},
+		{"http://node1:9090/metrics", browser, 200},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, c.url, nil)
+		r.Header.Set("User-Agent", c.agent)
+		if h.ServeHTTP(w, r); w.Code != c.status {
+			t.Errorf("%s by %s: %d, want %d", c.url, c.agent, w.Code, c.status)
+		}
+	}
+}

@@ -42,11 +42,17 @@ func begin(w http.ResponseWriter, r *http.Request) *answer {
 	h := w.Header()
 	h["x-amzn-RequestId"] = []string{a.id}
 	h["x-amz-id-2"] = []string{base64.StdEncoding.EncodeToString(random[16:])}
-	if r.Header.Get("Origin") != "" {
-		h["Access-Control-Allow-Origin"] = []string{"*"}
-		h["Access-Control-Expose-Headers"] = []string{exposed}
-	}
 	return a
+}
+
+// allowOrigin lets the page that sent r read the response. The caller has checked its origin.
+func (a *answer) allowOrigin(r *http.Request) {
+	if origin := r.Header.Get("Origin"); origin != "" {
+		h := a.w.Header()
+		h["Access-Control-Allow-Origin"] = []string{origin}
+		h["Access-Control-Expose-Headers"] = []string{exposed}
+		h["Vary"] = []string{"Origin"}
+	}
 }
 
 const exposed = "x-amzn-RequestId,x-amzn-ErrorType,x-amz-request-id,x-amz-id-2,x-amzn-ErrorMessage,Date"

@@ -50,6 +50,7 @@ type body struct {
 	turn    *turn // of a large one
 	whole   bool  // it has come as it was sent
 	control *http.ResponseController
+	upload  *upload // while it arrives
 }
 
 // bodies hands out memory for requests and bounds how much is out.
@@ -58,6 +59,8 @@ type bodies struct {
 	total  int64
 	turns  *turns    // three quarters of the budget are for large bodies
 	pool   sync.Pool // of *body
+
+	uploads uploads
 }
 
 func newBodies(budget int64) *bodies {
@@ -66,6 +69,8 @@ func newBodies(budget int64) *bodies {
 		budget: semaphore.NewWeighted(budget), total: budget,
 		turns: newTurns(max(1, int(budget*3/4/MaxBody))),
 		pool:  sync.Pool{New: func() any { return new(body) }},
+
+		uploads: uploads{all: map[*upload]struct{}{}},
 	}
 }
 
@@ -89,7 +94,7 @@ func (bs *bodies) read(control *http.ResponseController, r *http.Request) (*body
 	b := bs.pool.Get().(*body)
 	b.buf, b.control = append(b.buf[:0], first[:n]...), control
 	if n > 0 {
-		if fault := bs.fill(r, b); fault != nil {
+		if fault := bs.receive(r, b); fault != nil {
 			bs.release(b, false)
 			return nil, fault
 		}
@@ -102,17 +107,40 @@ func (bs *bodies) read(control *http.ResponseController, r *http.Request) (*body
 	return b, nil
 }
 
+// receive is fill for a body that loses its memory if it stalls while other requests need that.
+func (bs *bodies) receive(r *http.Request, b *body) *Error {
+	ctx, u := bs.uploads.begin(r, b.control)
+	b.upload = u
+	fault := bs.fill(ctx, r, b)
+	bs.uploads.end(u)
+	b.upload = nil
+	if u.evicted.Load() {
+		_ = b.control.SetReadDeadline(u.begun) // the server must not wait for the rest of the body
+		return errTooBusy
+	}
+	return fault
+}
+
+// discard reads the body of a request that is rejected for its headers, without keeping it. A client
+// that is still sending would otherwise see a reset connection instead of the error.
+func discard(control *http.ResponseController, r *http.Request) {
+	if r.Header.Get("Expect") == "" {
+		_ = control.SetReadDeadline(time.Now().Add(bodyGrace))
+		_, _ = io.CopyN(io.Discard, r.Body, MaxBody) // the response is the same however this ends
+	}
+}
+
 // fill reads the body, of which one byte is there, step by step. Each step is charged,
 // and its time allowed, when all before it have come: so nobody holds more than four times
 // what he has sent, beside the first step.
-func (bs *bodies) fill(r *http.Request, b *body) *Error {
+func (bs *bodies) fill(ctx context.Context, r *http.Request, b *body) *Error {
 	limit := r.ContentLength
 	if limit < 0 {
 		limit = MaxBody + 1 // of unknown length: one byte too many tells that it is too long
 	}
 	for to := min(limit, firstStep); ; to = min(limit, nextStep(to)) {
 		announced := to > earnest && r.ContentLength > largeBody
-		if announced && !bs.takeTurn(r, b) || bs.charge(r, b, to) != nil {
+		if announced && !bs.takeTurn(ctx, r, b) || bs.charge(ctx, r, b, to) != nil {
 			// What is on its way may still come, so that the answer is read.
 			_ = b.control.SetReadDeadline(time.Now().Add(firstGrace))
 			return errTooBusy
@@ -120,7 +148,7 @@ func (bs *bodies) fill(r *http.Request, b *body) *Error {
 		have := len(b.buf)
 		b.turn.until(b.control, time.Now().Add(bodyGrace+time.Duration(to-int64(have))*time.Second/bodyRate))
 		b.buf = slices.Grow(b.buf, int(to)-have)
-		n, err := io.ReadFull(r.Body, b.buf[have:to])
+		n, err := io.ReadFull(b.upload, b.buf[have:to])
 		b.buf = b.buf[:have+n]
 		switch {
 		case r.ContentLength < 0 && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)):
@@ -144,11 +172,14 @@ func nextStep(have int64) int64 {
 }
 
 // charge charges b with so many bytes in all. A large body needs a turn first.
-func (bs *bodies) charge(r *http.Request, b *body, bytes int64) *Error {
-	if bytes > largeBody && !bs.takeTurn(r, b) || !b.acquire(r.Context(), bs.budget, bytes-b.charged) {
+func (bs *bodies) charge(ctx context.Context, r *http.Request, b *body, bytes int64) *Error {
+	if bytes > largeBody && !bs.takeTurn(ctx, r, b) || !bs.acquire(ctx, b, bytes-b.charged) {
 		return errTooBusy
 	}
 	b.charged = bytes
+	if b.upload != nil {
+		b.upload.held.Store(bytes)
+	}
 	return nil
 }
 
@@ -161,14 +192,15 @@ func (bs *bodies) settle(b *body) {
 }
 
 // takeTurn waits for a turn, unless the body has one.
-func (bs *bodies) takeTurn(r *http.Request, b *body) bool {
+func (bs *bodies) takeTurn(ctx context.Context, r *http.Request, b *body) bool {
 	if b.turn != nil {
 		return true
 	}
 	_ = b.control.SetReadDeadline(time.Time{}) // the time that the sender has stands still meanwhile
-	ctx, cancel := context.WithTimeout(r.Context(), turnPatience)
+	ctx, cancel := context.WithTimeout(ctx, turnPatience)
 	defer cancel()
 	b.turn = bs.turns.take(ctx, sourceOf(r), b.control)
+	b.upload.resume()
 	if b.whole { // it grows as it is unpacked
 		b.turn.arrived()
 	}
@@ -176,14 +208,17 @@ func (bs *bodies) takeTurn(r *http.Request, b *body) bool {
 }
 
 // acquire waits for memory for a while. The time that the sender has stands still meanwhile.
-func (b *body) acquire(ctx context.Context, from *semaphore.Weighted, n int64) bool {
-	if from.TryAcquire(n) {
+func (bs *bodies) acquire(ctx context.Context, b *body, n int64) bool {
+	if bs.budget.TryAcquire(n) {
 		return true
 	}
 	_ = b.control.SetReadDeadline(time.Time{})
 	ctx, cancel := context.WithTimeout(ctx, budgetPatience)
 	defer cancel()
-	return from.Acquire(ctx, n) == nil
+	stop := bs.uploads.wait(n)
+	defer stop()
+	defer b.upload.resume()
+	return bs.budget.Acquire(ctx, n) == nil
 }
 
 // release gives memory back. lost tells that somebody may still look at it: then

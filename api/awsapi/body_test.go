@@ -132,7 +132,7 @@ func TestManyLargeBodies(t *testing.T) {
 func TestRefusedWithoutBody(t *testing.T) {
 	for name, head := range map[string]string{
 		"method":   "GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n",
-		"browser":  "OPTIONS / HTTP/1.1\r\nHost: x\r\nOrigin: y\r\nContent-Length: 10\r\n\r\n",
+		"browser":  "OPTIONS / HTTP/1.1\r\nHost: x\r\nOrigin: http://localhost\r\nContent-Length: 10\r\n\r\n",
 		"no bytes": "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {

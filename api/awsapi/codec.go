@@ -10,6 +10,7 @@ import (
 )
 
 const (
+	typeJSON10 = "application/x-amz-json-1.0"
 	typeJSON11 = "application/x-amz-json-1.1"
 	typeCBOR11 = "application/x-amz-cbor-1.1"
 	typeJSON   = "application/json"

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/origin"
 	"github.com/runnel-io/runnel/internal/tracing"
 )
 
@@ -27,6 +28,9 @@ type Config struct {
 	// 64 MiB, and never less than MaxBody. A request beyond it waits a second and is
 	// then told to come again.
 	BodyBudget int64
+	// CORSOrigins are the origins of web pages that may call from a browser, or "*" for all.
+	// Loopback origins are always allowed.
+	CORSOrigins []string
 	// Stopping, if set, is closed when streaming answers shall end.
 	Stopping <-chan struct{}
 	Trace    *tracing.Tracer // nil: nothing is traced
@@ -40,6 +44,8 @@ type Config struct {
 // number of goroutines.
 type Handler struct {
 	operations map[string]*operation
+	served     map[string]bool // services, by their names in signatures
+	origins    origin.Policy
 	bodies     *bodies
 	stopping   <-chan struct{}
 	guard      *auth.Guard
@@ -61,6 +67,8 @@ func New(cfg Config) *Handler {
 	const defaultBudget = 64 << 20
 	h := &Handler{
 		operations: make(map[string]*operation),
+		served:     map[string]bool{"kinesis": true},
+		origins:    origin.NewPolicy(cfg.CORSOrigins),
 		stopping:   cfg.Stopping,
 		guard:      cfg.Guard,
 		audit:      cfg.Audit,
@@ -80,6 +88,7 @@ func New(cfg Config) *Handler {
 	h.bodies = newBodies(cfg.BodyBudget)
 	for _, s := range cfg.Services {
 		service := serviceName(s.Target)
+		h.served[service] = true
 		for _, op := range s.Operations {
 			h.operations[s.Target+"."+op.Name] = &operation{op, s.Namespace, service, service + ":" + op.Name}
 		}
@@ -106,6 +115,19 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 	// The server reads the rest of a body that is refused: it must not wait for it for ever.
 	_ = a.control.SetReadDeadline(time.Now().Add(firstGrace)) // the error would be that the connection knows none
+	if err := h.origins.CheckOrigin(r); err != nil {
+		a.fail(&Error{Code: CodeAccessDenied, Message: err.Error(), Status: http.StatusForbidden})
+		return
+	}
+	a.allowOrigin(r)
+	op := h.operations[r.Header.Get("X-Amz-Target")]
+	if op == nil {
+		if service, ok := h.unserved(r); ok {
+			discard(a.control, r)
+			a.rejectUnserved(r, service)
+			return
+		}
+	}
 	switch {
 	case r.ContentLength > MaxBody:
 		a.fail(errTooLarge)
@@ -117,6 +139,11 @@ func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 		a.undetermined()
 		return
 	}
+	if caller, err := h.guard.Screen(r); err != nil {
+		discard(a.control, r)
+		h.rejectCaller(a, &Request{Caller: caller}, op, refusal(err))
+		return
+	}
 	b, fault := h.bodies.read(a.control, r)
 	if fault != nil {
 		a.fail(fault)
@@ -125,6 +152,15 @@ func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 	if events := h.answer(a, r, b); events != nil {
 		h.stream(a, r, events)
 	}
+}
+
+// rejectCaller responds to a request that failed authentication before it was decoded. op may be nil.
+func (h *Handler) rejectCaller(a *answer, req *Request, op *operation, err error) {
+	if op != nil {
+		a.operation = op.Name
+		defer h.audited(a, req, op)
+	}
+	h.fail(a, err)
 }
 
 // answer does what the body asks for and gives its memory back. If the answer is a
@@ -172,10 +208,21 @@ func (h *Handler) dispatch(a *answer, r *http.Request, b *body) (events Events, 
 // call decodes the body and does what it asks for.
 func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (events Events, held bool) {
 	var input *shape.Shape
+	var denied error
+	req := &Request{}
 	if op != nil {
 		input = op.Input
+		denied = h.authenticate(req, r, h.guard.Payload(b.buf), op) // before it is unpacked, and decoded in its place
 	}
-	sent := h.guard.Payload(b.buf) // before it is unpacked, and decoded in its place
+	// AWS reports a malformed body first. In strict mode a body is expanded only for a verified caller.
+	switch {
+	case h.guard.Decides() && op == nil:
+		a.fail(&Error{Code: CodeUnknownOperation})
+		return nil, false
+	case h.guard.Decides() && denied != nil:
+		h.rejectCaller(a, req, op, denied)
+		return nil, false
+	}
 	if fault := h.bodies.unpack(r, b); fault != nil {
 		a.fail(fault)
 		return nil, false
@@ -183,16 +230,16 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 	v, mismatch, err := a.codec.decode(b.buf, input, &b.arena)
 	switch {
 	case err != nil:
-		a.fail(&Error{Code: CodeSerialization})
+		a.fail(&Error{Code: CodeSerialization, Message: b.arena.Overflow()})
 		return nil, false
 	case op == nil:
 		a.fail(&Error{Code: CodeUnknownOperation})
 		return nil, false
 	}
-	req := &Request{Struct: shape.StructOf(input, v)}
+	req.Struct = shape.StructOf(input, v)
 	defer h.audited(a, req, op)
-	if err := h.authenticate(req, r, sent, op); err != nil {
-		h.fail(a, err)
+	if denied != nil {
+		h.fail(a, denied)
 		return nil, false
 	}
 	if mismatch != "" {

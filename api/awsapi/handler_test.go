@@ -212,18 +212,44 @@ func TestAuthentication(t *testing.T) {
 }
 
 func TestCORS(t *testing.T) {
-	h := handler(reply)
-	w := serve(h, request("OPTIONS", "Echo", "", header{
-		"Origin": "http://app", "Access-Control-Request-Headers": "x-amz-target", "Access-Control-Request-Method": "POST",
-	}))
-	if w.Code != 200 || w.Body.Len() != 0 || raw(w, "Content-Length") != "0" || raw(w, "x-amz-id-2") != "" ||
-		raw(w, "Access-Control-Max-Age") != "172800" || raw(w, "Access-Control-Allow-Headers") != "x-amz-target" ||
-		raw(w, "Access-Control-Allow-Methods") != "POST" || raw(w, "Access-Control-Allow-Origin") != "*" {
-		t.Errorf("%d %v", w.Code, w.Header())
+	h := New(Config{Services: []Service{echo(reply)}, CORSOrigins: []string{"http://app"}})
+	for _, origin := range []string{"http://app", "http://localhost:3000"} {
+		w := serve(h, request("OPTIONS", "Echo", "", header{
+			"Origin": origin, "Access-Control-Request-Headers": "x-amz-target", "Access-Control-Request-Method": "POST",
+		}))
+		if w.Code != 200 || w.Body.Len() != 0 || raw(w, "Content-Length") != "0" || raw(w, "x-amz-id-2") != "" ||
+			raw(w, "Access-Control-Max-Age") != "172800" || raw(w, "Access-Control-Allow-Headers") != "x-amz-target" ||
+			raw(w, "Access-Control-Allow-Methods") != "POST" || raw(w, "Access-Control-Allow-Origin") != origin {
+			t.Errorf("%d %v", w.Code, w.Header())
+		}
+		w = serve(h, request("POST", "Echo", fine, header{"Origin": origin}))
+		if w.Code != 200 || raw(w, "Access-Control-Allow-Origin") != origin || raw(w, "Access-Control-Expose-Headers") != exposed || raw(w, "Vary") != "Origin" {
+			t.Errorf("%d %v", w.Code, w.Header())
+		}
 	}
-	w = serve(h, request("POST", "Echo", fine, header{"Origin": "http://app"}))
-	if w.Code != 200 || raw(w, "Access-Control-Allow-Origin") != "*" || raw(w, "Access-Control-Expose-Headers") != exposed {
-		t.Errorf("%d %v", w.Code, w.Header())
+}
+
+// A foreign page is rejected with a preflight, without one, and under its own host name.
+func TestForeignPagesAreRejected(t *testing.T) {
+	h := handler(func(context.Context, *Request) (shape.Reply, error) {
+		t.Error("the operation ran")
+		return nil, nil
+	})
+	for _, origin := range []string{"http://page.example", "null"} {
+		for _, method := range []string{"OPTIONS", "POST"} {
+			for _, host := range []string{"127.0.0.1:4567", "page.example"} {
+				r := request(method, "Echo", fine, header{"Origin": origin})
+				r.Host = host
+				if w := serve(h, r); w.Code != 403 || raw(w, "Access-Control-Allow-Origin") != "" || !strings.Contains(w.Body.String(), "--cors-origin") {
+					t.Errorf("%s from %s to %s: %d %s", method, origin, host, w.Code, w.Body)
+				}
+			}
+		}
+	}
+	r := request("POST", "Echo", fine, header{"Sec-Fetch-Mode": "cors", "User-Agent": "node"})
+	r.Host = "kinesis.internal"
+	if w := serve(handler(reply), r); w.Code != 200 {
+		t.Errorf("Node's fetch: %d %s", w.Code, w.Body)
 	}
 }
 

@@ -32,7 +32,7 @@ func (bs *bodies) unpack(r *http.Request, b *body) *Error {
 	for {
 		if len(out) == cap(out) {
 			to := min(MaxBody+1, max(unpackStep, 2*len(out)))
-			if fault := bs.charge(r, b, packed+int64(to)); fault != nil {
+			if fault := bs.charge(r.Context(), r, b, packed+int64(to)); fault != nil {
 				return fault
 			}
 			out = slices.Grow(out, to-len(out))[:len(out):to]

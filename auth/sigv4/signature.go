@@ -109,6 +109,16 @@ func (s *Signature) missing() (message string) {
 	return message
 }
 
+// Service returns the service in the scope of the signature, or "" if there is none. It counts
+// from the end, because a Signature Version 4A scope has no region.
+func (s *Signature) Service() string {
+	scope, ok := strings.CutSuffix(s.credential, "/"+terminator)
+	if !ok {
+		return ""
+	}
+	return scope[strings.LastIndexByte(scope, '/')+1:]
+}
+
 // name takes from the credential who signed, and for which region.
 func (s *Signature) name() {
 	id, scope, _ := strings.Cut(s.credential, "/")

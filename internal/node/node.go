@@ -27,6 +27,7 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/observe"
+	"github.com/runnel-io/runnel/internal/origin"
 	"github.com/runnel-io/runnel/internal/peer"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/keyring"
@@ -44,6 +45,9 @@ type Config struct {
 	HTTP, GRPC, Admin net.Listener
 	HTTPTLS           *awsapi.TLS  // nil: HTTP is in the clear
 	GRPCTLS           *grpcapi.TLS // nil: gRPC is in the clear
+	// CORSOrigins are the origins of web pages that may call HTTP and Admin from a browser, such as
+	// https://app.example.com, or "*" for all. Loopback origins are always allowed.
+	CORSOrigins []string
 	// Peer is where other nodes reach this one. nil: it is alone for ever.
 	Peer net.Listener
 	// Join are addresses of other nodes, or this one, to look for a cluster at.
@@ -146,7 +150,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.DeliveryMemory, delivery.DefaultMemory))
 	n.metrics = observe.NewLog(n.registry)
-	for _, open := range []func(context.Context) error{n.openStore, n.openPeers, n.gather, n.openHost, n.openBroker, n.serve, n.deliver} {
+	for _, open := range []func(context.Context) error{n.checkOrigins, n.openStore, n.openPeers, n.gather, n.openHost, n.openBroker, n.serve, n.deliver} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 			defer cancel()
@@ -154,6 +158,15 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		}
 	}
 	return n, nil
+}
+
+func (n *Node) checkOrigins(context.Context) error {
+	for _, entry := range n.cfg.CORSOrigins {
+		if err := origin.Check(entry); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (n *Node) openStore(context.Context) error {
@@ -189,6 +202,7 @@ func (n *Node) openHost(context.Context) error {
 
 func (n *Node) openBroker(ctx context.Context) error {
 	cfg := n.cfg.Broker
+	cfg.AwaitChanges = true
 	cfg.TailCacheBytes, cfg.InFlightBytes = cmp.Or(cfg.TailCacheBytes, n.budget.TailCache), cmp.Or(cfg.InFlightBytes, n.budget.InFlight)
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,

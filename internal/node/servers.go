@@ -48,7 +48,7 @@ func (n *Node) serve(context.Context) error {
 	}
 	if l := n.cfg.Admin; l != nil {
 		s.admin = &http.Server{
-			Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof}),
+			Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
 			ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		}
 		s.run(n, "admin", func() error { return s.admin.Serve(l) })
@@ -107,7 +107,7 @@ func (n *Node) serveHTTP(s *servers) error {
 			kinesis.Service(n.broker, kinesis.Config{Observe: used, Fits: n.fits, MakeTable: n.makeTable, DropTable: n.dropTable}),
 			firehose.Service(n.broker, firehose.Config{Home: n.home(), Fits: n.fits, Observe: s.put.Used}), glue.Service(n.schemas()),
 		},
-		Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies,
+		Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies, CORSOrigins: n.cfg.CORSOrigins,
 		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
 	})
 	s.aws = awsapi.NewServer(s.counted(h), log)

@@ -103,10 +103,14 @@ def test_chunked(node):
 def test_cors(node):
     where = urllib.parse.urlparse(node.endpoint)
     connection = http.client.HTTPConnection(where.hostname, where.port, timeout=30)
+    connection.request("OPTIONS", "/", headers={"Origin": "http://localhost:3000", "Access-Control-Request-Method": "POST"})
+    answer = connection.getresponse()
+    assert answer.status == 200 and answer.getheader("Access-Control-Allow-Origin") == "http://localhost:3000"
+    assert answer.getheader("Access-Control-Max-Age") == "172800"
+    answer.read()
     connection.request("OPTIONS", "/", headers={"Origin": "http://app", "Access-Control-Request-Method": "POST"})
     answer = connection.getresponse()
-    assert answer.status == 200 and answer.getheader("Access-Control-Allow-Origin") == "*"
-    assert answer.getheader("Access-Control-Max-Age") == "172800"
+    assert answer.status == 403 and answer.getheader("Access-Control-Allow-Origin") is None
     connection.close()
 
 

@@ -98,11 +98,11 @@ func (s *Shape) Index(name []byte) int {
 }
 
 // keep is how many elements of a list or entries of a map are worth decoding:
-// one more than allowed, so that the excess is seen.
+// one more than allowed, so that the excess is seen. Without a lower limit of
+// its own, a list that is too long overflows the Arena; it is never cut short.
 func (s *Shape) keep() int {
-	const unbounded = 1000
-	if s.Bounds == nil || s.Bounds.Max > unbounded {
-		return unbounded
+	if s.Bounds == nil || s.Bounds.Max > maxValues {
+		return maxValues + 1
 	}
 	return int(s.Bounds.Max) + 1
 }

@@ -47,6 +47,14 @@ func (a *Arena) New(n int) ([]Value, bool) {
 	return a.slab[at : at+n : at+n], true
 }
 
+// Overflow returns a message for the client if the request had too many values, or else "".
+func (a *Arena) Overflow() string {
+	if a.used <= maxValues {
+		return ""
+	}
+	return fmt.Sprintf("The request has more than %d values, counting every member of each structure. Send fewer elements.", maxValues)
+}
+
 // Gather collects the elements of a list or the entries of a map. One that was begun
 // later must end earlier.
 type Gather struct {
