@@ -167,7 +167,8 @@ func (b Local) shardsOf(ctx context.Context, c shardsCall) (shardsAnswer, error)
 }
 
 // CreateStream makes a stream with even shards. It returns when the stream is
-// CREATING; Describe tells when it is ACTIVE.
+// CREATING; Describe tells when it is ACTIVE. With Config.AwaitChanges this method and those
+// below return when the change is complete.
 // Errors: CodeInUse if there is one of that name, CodeLimitExceeded.
 func (b *Broker) CreateStream(ctx context.Context, spec StreamSpec) error {
 	_, err := changeMeta(ctx, b, callCreate, spec, b.Local().create)

@@ -28,7 +28,7 @@ var (
 func (s service) createStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateStream",
-		Doc:  "Creates a stream. It is CREATING when the call returns, and ACTIVE soon after.",
+		Doc:  "Creates a stream. It is ACTIVE when the call returns, or CREATING for the lifecycle delay if one is set.",
 		Notes: []string{
 			"Without ShardCount and StreamModeDetails the stream is ON_DEMAND.",
 			"An ON_DEMAND stream begins with 4 shards, whatever ShardCount says.",

@@ -10,7 +10,7 @@ import (
 func (s service) deleteStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteStream",
-		Doc:  "Deletes a stream with all its records. It is DELETING when the call returns, and gone soon after. One that has a channel is refused.",
+		Doc:  "Deletes a stream with all its records. It is gone when the call returns, or DELETING for the lifecycle delay if one is set. One that has a channel is refused.",
 		Input: addressed("DeleteStreamInput",
 			optional("EnforceConsumerDeletion", boolean, "delete registered consumers with it"),
 		),

@@ -10,7 +10,7 @@ import (
 func (s service) deregisterConsumer() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeregisterStreamConsumer",
-		Doc:      "Removes a consumer. It is DELETING when the call returns, its subscriptions end, and it is gone soon after.",
+		Doc:      "Removes a consumer and ends its subscriptions. It is gone when the call returns, or DELETING for the lifecycle delay if one is set.",
 		Input:    ofConsumer("DeregisterStreamConsumerInput"),
 		Errors:   consumerErrors,
 		Resource: s.aboutConsumer,

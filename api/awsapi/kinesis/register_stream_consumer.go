@@ -10,8 +10,8 @@ import (
 func (s service) registerConsumer() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "RegisterStreamConsumer",
-		Doc: "Registers a consumer, which reads 2 MiB a second of every shard for itself by SubscribeToShard. It is CREATING when the call " +
-			"returns, and ACTIVE soon after. A stream can have 20, and 50 while the account is committed to a minimum throughput.",
+		Doc: "Registers a consumer, which reads 2 MiB a second of every shard for itself by SubscribeToShard. The response says CREATING; " +
+			"the consumer is ACTIVE at once, or after the lifecycle delay if one is set. A stream can have 20, and 50 while the account is committed to a minimum throughput.",
 		Input: input("RegisterStreamConsumerInput",
 			required("StreamARN", streamARN, "the stream"),
 			required("ConsumerName", consumerName, "unique in the stream"),
