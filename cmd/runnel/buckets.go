@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/url"
@@ -21,7 +22,7 @@ import (
 
 // bucketsOf is where the buckets of delivery streams are: directories below one, or those of a
 // cloud.
-func bucketsOf(ctx context.Context, cfg *config.Node) (node.Buckets, error) {
+func bucketsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (node.Buckets, error) {
 	place := cfg.DeliveryTo
 	scheme, rest, isURL := strings.Cut(place, "://")
 	switch {
@@ -32,7 +33,7 @@ func bucketsOf(ctx context.Context, cfg *config.Node) (node.Buckets, error) {
 	case scheme == "file":
 		return directories(rest)
 	}
-	u, open, err := cloudOf(ctx, place)
+	u, open, err := cloudOf(ctx, place, roots)
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +68,10 @@ func directories(path string) (node.Buckets, error) {
 
 // s3Client is a client by the parameters region and endpoint of a place, and for the rest by
 // what the AWS CLI would find.
-func s3Client(ctx context.Context, place string, q url.Values) (*awss3.Client, error) {
+func s3Client(ctx context.Context, place string, q url.Values, options ...func(*awsconfig.LoadOptions) error) (*awss3.Client, error) {
 	if err := only(place, q, "region", "endpoint"); err != nil {
 		return nil, err
 	}
-	var options []func(*awsconfig.LoadOptions) error
 	if region := q.Get("region"); region != "" {
 		options = append(options, awsconfig.WithRegion(region))
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,8 +13,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 
@@ -28,7 +32,7 @@ type openBucket func(bucket, kmsKey string) (iceberg.Store, error)
 
 // cloudOf is the cloud that a place is in. Credentials are the operator's, found where the
 // cloud's own programs find them.
-func cloudOf(ctx context.Context, place string) (*url.URL, openBucket, error) {
+func cloudOf(ctx context.Context, place string, roots *x509.CertPool) (*url.URL, openBucket, error) {
 	u, err := url.Parse(place)
 	if err != nil || u.User != nil || u.Fragment != "" || u.Host == "" && strings.Trim(u.Path, "/") != "" {
 		return nil, nil, usage("--delivery-to: write s3://, gs:// or azblob://, with a bucket and a prefix if all are to be there, and parameters")
@@ -37,11 +41,11 @@ func cloudOf(ctx context.Context, place string) (*url.URL, openBucket, error) {
 	var open openBucket
 	switch u.Scheme {
 	case "s3":
-		open, err = bucketsOfS3(ctx, place, u.Query())
+		open, err = bucketsOfS3(ctx, place, u.Query(), roots)
 	case "gs":
-		open, err = bucketsOfGoogle(ctx, place, u.Query())
+		open, err = bucketsOfGoogle(ctx, place, u.Query(), operatorClient(roots))
 	case "azblob":
-		open, err = containersOfAzure(place, u.Query())
+		open, err = containersOfAzure(place, u.Query(), operatorClient(roots))
 	default:
 		err = usage("%s: name a directory, s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME", place)
 	}
@@ -59,22 +63,26 @@ func only(place string, q url.Values, known ...string) error {
 	return nil
 }
 
-func bucketsOfS3(ctx context.Context, place string, q url.Values) (openBucket, error) {
-	client, err := s3Client(ctx, place, q)
+func bucketsOfS3(ctx context.Context, place string, q url.Values, roots *x509.CertPool) (openBucket, error) {
+	// The SDK's own client type is required for AWS_CA_BUNDLE to keep working.
+	transport := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+		if roots != nil {
+			t.TLSClientConfig.RootCAs = roots.Clone() // the SDK adds that bundle to the pool
+		}
+	})
+	client, err := s3Client(ctx, place, q, awsconfig.WithHTTPClient(transport))
 	return func(bucket, kmsKey string) (iceberg.Store, error) { return s3.New(client, bucket, kmsKey), nil }, err
 }
 
 var errNoKey = errors.New("objects are encrypted with the key of their bucket, and with no other")
 
-func bucketsOfGoogle(ctx context.Context, place string, q url.Values) (openBucket, error) {
+func bucketsOfGoogle(ctx context.Context, place string, q url.Values, client *http.Client) (openBucket, error) {
 	if err := only(place, q, "endpoint"); err != nil {
 		return nil, err
 	}
 	endpoint := cmp.Or(q.Get("endpoint"), gcs.Google)
-	client := &http.Client{}
 	if !strings.HasPrefix(endpoint, "http://") { // where a token would be no secret any more: that is for emulators
-		var err error
-		if client, err = googleClient(ctx); err != nil {
+		if err := signInToGoogle(ctx, client); err != nil {
 			return nil, err
 		}
 	}
@@ -86,14 +94,15 @@ func bucketsOfGoogle(ctx context.Context, place string, q url.Values) (openBucke
 	}, nil
 }
 
-// googleClient is a client with the credentials that Google's own programs find.
-func googleClient(ctx context.Context) (*http.Client, error) {
-	ctx = context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, &http.Client{Timeout: 30 * time.Second}) // it asks for tokens
+// signInToGoogle makes a client send the credentials that Google's own programs find.
+func signInToGoogle(ctx context.Context, client *http.Client) error {
+	ctx = context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, &http.Client{Transport: client.Transport, Timeout: 30 * time.Second}) // it asks for tokens
 	found, err := google.FindDefaultCredentials(ctx, gcs.Scope)
 	if err != nil {
-		return nil, fmt.Errorf("credentials of Google: %w", err)
+		return fmt.Errorf("credentials of Google: %w", err)
 	}
-	return &http.Client{Transport: &oauth2.Transport{Source: found.TokenSource}}, nil // whose requests have patience of their own
+	client.Transport = &oauth2.Transport{Source: found.TokenSource, Base: client.Transport}
+	return nil
 }
 
 // accountIn is the storage account of Azure that a place is in.
@@ -101,7 +110,7 @@ func accountIn(q url.Values) string {
 	return cmp.Or(q.Get("account"), os.Getenv("AZURE_STORAGE_ACCOUNT"))
 }
 
-func containersOfAzure(place string, q url.Values) (openBucket, error) {
+func containersOfAzure(place string, q url.Values, transport *http.Client) (openBucket, error) {
 	if err := only(place, q, "account", "endpoint"); err != nil {
 		return nil, err
 	}
@@ -110,7 +119,7 @@ func containersOfAzure(place string, q url.Values) (openBucket, error) {
 		return nil, usage("%s: write azblob://?account=NAME, or set AZURE_STORAGE_ACCOUNT", place)
 	}
 	endpoint := strings.TrimSuffix(cmp.Or(q.Get("endpoint"), "https://"+account+".blob.core.windows.net"), "/")
-	client, err := azureClient(account)
+	client, err := azureClient(account, transport)
 	if err != nil {
 		return nil, fmt.Errorf("credentials of Azure: %w", err)
 	}
@@ -125,15 +134,16 @@ func containersOfAzure(place string, q url.Values) (openBucket, error) {
 
 // azureClient makes clients of containers: with the key of the account if there is one, and else
 // as who the node is.
-func azureClient(account string) (func(url string) (*container.Client, error), error) {
+func azureClient(account string, transport *http.Client) (func(url string) (*container.Client, error), error) {
+	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{Transport: transport}}
 	if key := os.Getenv("AZURE_STORAGE_KEY"); key != "" {
 		signer, err := container.NewSharedKeyCredential(account, key)
 		return func(url string) (*container.Client, error) {
-			return container.NewClientWithSharedKeyCredential(url, signer, nil)
+			return container.NewClientWithSharedKeyCredential(url, signer, options)
 		}, err
 	}
 	who, err := azidentity.NewDefaultAzureCredential(nil)
-	return func(url string) (*container.Client, error) { return container.NewClient(url, who, nil) }, err
+	return func(url string) (*container.Client, error) { return container.NewClient(url, who, options) }, err
 }
 
 // locationIn takes the URL of a file apart, as catalogs of tables write it: in S3, in Google Cloud

@@ -51,7 +51,7 @@ func delivered(t *testing.T, to string, bucket destination.Archive) string {
 
 func lake(t *testing.T, to string) destination.Archive {
 	t.Helper()
-	buckets, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to})
+	buckets, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestDeliveryToGoogle(t *testing.T) {
 		t.Errorf("the object has %q", got)
 	}
 	to = "gs://?endpoint=" + at
-	buckets, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to})
+	buckets, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestDeliveryToGoogle(t *testing.T) {
 func TestDeliveryToAzure(t *testing.T) {
 	at := deliverytest.Azurite(t)
 	t.Setenv("AZURE_STORAGE_KEY", deliverytest.AzureKey)
-	client, err := azureClient(deliverytest.AzureAccount)
+	client, err := azureClient(deliverytest.AzureAccount, operatorClient(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func TestPlacesThatAreNone(t *testing.T) {
 		"azblob://?account=a&key=SECRET": `azblob://: there is no parameter "key"`, "s3://?account=a": `s3://: there is no parameter "account"`,
 		"gs://user@bucket": "gs://", "s3://key:SECRET@bucket": "s3://", "s3://key:SEC RET/SECRET@bucket": "s3://",
 	} {
-		_, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to})
+		_, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to}, nil)
 		if err == nil || !strings.Contains(err.Error(), "--delivery-to") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECRET") {
 			t.Errorf("%s: %v", to, err)
 		}
@@ -130,8 +130,8 @@ func TestSecretsOfOtherPlaces(t *testing.T) {
 	_, backup := placeOf(t.Context(), "s3://key:SECRET@bucket/all")
 	_, parameter := placeOf(t.Context(), "s3://bucket/all?key=SECRET")
 	_, other := placeOf(t.Context(), "gs://key:SECRET@bucket/all")
-	_, endpoint := endpointOf(t.Context(), "lambda://key:SECRET@host")
-	_, database := catalogOf(t.Context(), &config.Node{DataDir: t.TempDir(), IcebergCatalog: "postgres://runnel:SECRET@db/cat"})
+	_, endpoint := endpointOf(t.Context(), "lambda://key:SECRET@host", nil)
+	_, database := catalogOf(t.Context(), &config.Node{DataDir: t.TempDir(), IcebergCatalog: "postgres://runnel:SECRET@db/cat"}, nil)
 	for _, err := range []error{backup, parameter, other, endpoint, database} {
 		if err == nil || strings.Contains(err.Error(), "SECRET") {
 			t.Error(err)
@@ -141,7 +141,7 @@ func TestSecretsOfOtherPlaces(t *testing.T) {
 
 func TestCatalogInPostgres(t *testing.T) {
 	for _, scheme := range []string{"postgres", "postgresql"} {
-		c, err := catalogOf(t.Context(), &config.Node{DataDir: t.TempDir(), IcebergCatalog: scheme + "://runnel@db/cat"})
+		c, err := catalogOf(t.Context(), &config.Node{DataDir: t.TempDir(), IcebergCatalog: scheme + "://runnel@db/cat"}, nil)
 		if err != nil || c.SQL == nil || c.SQL.At.Address != "db:5432" || c.SQL.At.Name != "cat" {
 			t.Errorf("%s: %+v, %v", scheme, c, err)
 		}
@@ -176,8 +176,8 @@ func TestCredentialsOfGoogle(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", file)
-	client, err := googleClient(t.Context())
-	if err != nil {
+	client := operatorClient(nil)
+	if err := signInToGoogle(t.Context(), client); err != nil {
 		t.Fatal(err)
 	}
 	answer, err := client.Get(server.URL)

@@ -170,7 +170,10 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	}
 	nc.DeliveryMemory, nc.DeliveryLocal, nc.OwnBuckets = int64(cfg.DeliveryMemory)<<20, cfg.DeliveryLocal, cfg.DeliveryTo == ""
 	nc.AWS = credentialsOfAWS()
-	if nc.Buckets, err = bucketsOf(ctx, cfg); err != nil {
+	if nc.DeliveryRoots, err = deliveryRoots(cfg); err != nil {
+		return nil, err
+	}
+	if nc.Buckets, err = bucketsOf(ctx, cfg, nc.DeliveryRoots); err != nil {
 		return nil, err
 	}
 	if cfg.DeliverySecrets != "" {
@@ -178,10 +181,10 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 			return nil, usage("--delivery-secrets: %w", err)
 		}
 	}
-	if nc.Iceberg, err = catalogOf(ctx, cfg); err != nil {
+	if nc.Iceberg, err = catalogOf(ctx, cfg, nc.DeliveryRoots); err != nil {
 		return nil, err
 	}
-	if nc.Functions, err = functionsOf(ctx, cfg, nc.Logger); err != nil {
+	if nc.Functions, err = functionsOf(ctx, cfg, nc.DeliveryRoots, nc.Logger); err != nil {
 		return nil, err
 	}
 	to := append([]listening{{"http", cfg.HTTP, &nc.HTTP}, {"grpc", cfg.GRPC, &nc.GRPC}, {"admin", cfg.Admin, &nc.Admin}}, more...)

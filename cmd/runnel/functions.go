@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -16,7 +17,7 @@ import (
 
 // functionsOf are the functions that delivery streams may call: those of a directory, then
 // those of a server.
-func functionsOf(ctx context.Context, cfg *config.Node, log *slog.Logger) (processing.Functions, error) {
+func functionsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool, log *slog.Logger) (processing.Functions, error) {
 	var all function.First
 	if cfg.Functions != "" {
 		found, err := function.OpenAll(function.Config{Dir: cfg.Functions, Region: cfg.Region, Logger: log.With("part", "delivery")})
@@ -26,7 +27,7 @@ func functionsOf(ctx context.Context, cfg *config.Node, log *slog.Logger) (proce
 		all = append(all, found...)
 	}
 	if cfg.LambdaEndpoint != "" {
-		e, err := endpointOf(ctx, cfg.LambdaEndpoint)
+		e, err := endpointOf(ctx, cfg.LambdaEndpoint, operatorClient(roots))
 		if err != nil {
 			return nil, err
 		}
@@ -35,12 +36,12 @@ func functionsOf(ctx context.Context, cfg *config.Node, log *slog.Logger) (proce
 	return all, nil
 }
 
-func endpointOf(ctx context.Context, text string) (*function.Endpoint, error) {
+func endpointOf(ctx context.Context, text string, client *http.Client) (*function.Endpoint, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, usage("--lambda-endpoint: write http://HOST:PORT or https://HOST")
 	}
-	e := &function.Endpoint{Client: &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 16}}, Region: u.Query().Get("region")}
+	e := &function.Endpoint{Client: client, Region: u.Query().Get("region")}
 	u.RawQuery = ""
 	e.URL = u.String()
 	if e.Region == "" {

@@ -3,9 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -20,11 +20,11 @@ import (
 )
 
 // catalogOf is the catalog of tables that delivery streams append to, nil for none.
-func catalogOf(ctx context.Context, cfg *config.Node) (*iceberg.Catalog, error) {
+func catalogOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (*iceberg.Catalog, error) {
 	if cfg.IcebergCatalog == "" {
 		return nil, nil
 	}
-	locate, err := locationsOf(ctx, cfg)
+	locate, err := locationsOf(ctx, cfg, roots)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,8 @@ func catalogOf(ctx context.Context, cfg *config.Node) (*iceberg.Catalog, error) 
 	if _, err := secret(); err != nil {
 		return nil, usage("--iceberg-token: %w", err)
 	}
-	c := &iceberg.Catalog{URL: cfg.IcebergCatalog, Client: &http.Client{Timeout: 2 * time.Minute}, Locate: locate}
+	c := &iceberg.Catalog{URL: cfg.IcebergCatalog, Client: operatorClient(roots), Locate: locate}
+	c.Client.Timeout = 2 * time.Minute
 	if strings.HasPrefix(c.URL, "postgres") {
 		c.SQL, err = databaseOf(c.URL, secret)
 		return c, err
@@ -74,10 +75,10 @@ func databaseOf(place string, password func() (string, error)) (*postgres.Server
 }
 
 // locationsOf finds the files of tables where the buckets of delivery streams are.
-func locationsOf(ctx context.Context, cfg *config.Node) (func(url string) (iceberg.Store, string, error), error) {
+func locationsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (func(url string) (iceberg.Store, string, error), error) {
 	place := cfg.DeliveryTo
 	if scheme, _, isURL := strings.Cut(place, "://"); isURL && scheme != "file" {
-		cloud, open, err := cloudOf(ctx, place)
+		cloud, open, err := cloudOf(ctx, place, roots)
 		return func(url string) (iceberg.Store, string, error) {
 			bucket, name, ok := locationIn(cloud, url)
 			if !ok {

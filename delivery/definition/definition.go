@@ -77,6 +77,10 @@ type S3 struct {
 	Logging    Logging         `json:"logging,omitzero"`
 	Partitions *Partitions     `json:"partitions,omitempty"` // nil: the prefix has no keys of records
 	Disabled   Disabled        `json:"disabled,omitzero"`
+
+	// legacySnappy is Snappy or HadoopSnappy if the bucket was stored with that compression and
+	// without the mark of Firehose's formats. See snappy.go.
+	legacySnappy pack.Format
 }
 
 // Disabled are settings of a bucket that were given with Enabled set to false. They are described,
@@ -180,8 +184,8 @@ func (s *S3) check(name string) error {
 	if err := s.Logging.check(); err != nil {
 		return err
 	}
-	if _, err := pack.NewWriter(nil, s.Compression, ""); err != nil {
-		return invalid("CompressionFormat: %v", err)
+	if s.Compression != "" && !slices.Contains(pack.Formats(), s.Compression) {
+		return invalid("CompressionFormat: there is no compression %.50q; use one of %v", s.Compression, pack.Formats())
 	}
 	if err := s.checkConversion(); err != nil {
 		return err
@@ -209,7 +213,7 @@ func (s *S3) checkConversion() error {
 func (s *S3) Namer(name string, version int) (*objectname.Namer, error) {
 	extension := s.Extension
 	if extension == "" {
-		extension = s.Compression.Extension()
+		extension = s.compressionExtension()
 		if s.Conversion != nil {
 			extension = s.Conversion.Extension()
 		}

@@ -7,7 +7,6 @@ package pack
 
 import (
 	"archive/zip"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"path"
@@ -32,7 +31,11 @@ const (
 	Zstd         Format = "ZSTD" // not of Firehose
 )
 
-// Formats are all formats.
+// SnappyJava is the stream format of snappy-java, which Firehose writes for the compression
+// that its API calls Snappy. The Format named Snappy is Google's framing format.
+const SnappyJava Format = "snappy-java"
+
+// Formats returns the formats that the APIs accept.
 func Formats() []Format { return []Format{None, Gzip, Zip, Snappy, HadoopSnappy, Zstd} }
 
 // Extension is what the names of objects of the format end with.
@@ -42,7 +45,7 @@ func (f Format) Extension() string {
 		return ".gz"
 	case Zip:
 		return ".zip"
-	case Snappy:
+	case Snappy, SnappyJava:
 		return ".snappy"
 	case HadoopSnappy:
 		return ".hsnappy"
@@ -68,7 +71,9 @@ func NewWriter(w io.Writer, f Format, name string) (io.WriteCloser, error) {
 	case Snappy:
 		return s2.NewWriter(w, s2.WriterSnappyCompat(), s2.WriterConcurrency(1)), nil
 	case HadoopSnappy:
-		return &hadoop{w: w}, nil
+		return newHadoop(w), nil
+	case SnappyJava:
+		return newSnappyJava(w), nil
 	case Zstd:
 		return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 	}
@@ -95,50 +100,3 @@ func newArchive(w io.Writer, entry string) (io.WriteCloser, error) {
 }
 
 func (a *archive) Close() error { return a.zip.Close() }
-
-// hadoopBlock is the buffer of Hadoop's codec, which readers expect no block to exceed.
-const hadoopBlock = 256 << 10
-
-// hadoop writes the blocks of Hadoop's SnappyCodec: the length of the content, then that
-// of what it is compressed to, 32 bits each with the highest first, then this.
-type hadoop struct {
-	w       io.Writer
-	block   []byte
-	encoded []byte
-}
-
-func (h *hadoop) Write(p []byte) (n int, err error) {
-	for len(p) > 0 {
-		if h.block == nil {
-			h.block = make([]byte, 0, hadoopBlock)
-		}
-		taken := copy(h.block[len(h.block):hadoopBlock], p)
-		h.block = h.block[:len(h.block)+taken]
-		n, p = n+taken, p[taken:]
-		if len(h.block) == hadoopBlock {
-			if err := h.flush(); err != nil {
-				return n, err
-			}
-		}
-	}
-	return n, nil
-}
-
-func (h *hadoop) flush() error {
-	h.encoded = s2.EncodeSnappy(h.encoded[:cap(h.encoded)], h.block)
-	head := binary.BigEndian.AppendUint32(nil, uint32(len(h.block)))
-	head = binary.BigEndian.AppendUint32(head, uint32(len(h.encoded)))
-	h.block = h.block[:0]
-	if _, err := h.w.Write(head); err != nil {
-		return err
-	}
-	_, err := h.w.Write(h.encoded)
-	return err
-}
-
-func (h *hadoop) Close() error {
-	if len(h.block) == 0 {
-		return nil
-	}
-	return h.flush()
-}

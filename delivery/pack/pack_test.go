@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/snappy/xerial"
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -31,6 +32,13 @@ func unpack(t *testing.T, f Format, b []byte) []byte {
 		}
 	case Snappy:
 		r = s2.NewReader(r, s2.ReaderMaxBlockSize(64<<10)) // as much as a block of Snappy may have
+	case SnappyJava:
+		if !bytes.HasPrefix(b, []byte("\x82SNAPPY\x00")) {
+			t.Fatalf("the stream begins with %.8q", b)
+		}
+		var out []byte
+		out, err = xerial.Decode(b)
+		r = bytes.NewReader(out)
 	case HadoopSnappy:
 		r = bytes.NewReader(unblock(t, b))
 	case Zstd:
@@ -51,7 +59,7 @@ func unblock(t *testing.T, b []byte) (out []byte) {
 	for len(b) > 0 {
 		whole, packed := binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:])
 		block, err := s2.Decode(nil, b[8:8+packed])
-		if err != nil || len(block) != int(whole) || whole > hadoopBlock {
+		if err != nil || len(block) != int(whole) || max(whole, packed) > 256<<10 {
 			t.Fatalf("block of %d bytes, said to be %d: %v", len(block), whole, err)
 		}
 		out, b = append(out, block...), b[8+packed:]
@@ -66,7 +74,7 @@ func TestFormats(t *testing.T) {
 		for i := range content {
 			content[i] = "abcdefgh"[random.IntN(8)]
 		}
-		for _, f := range append(Formats(), "") {
+		for _, f := range append(Formats(), "", SnappyJava) {
 			write := func() []byte {
 				var b bytes.Buffer
 				w, err := NewWriter(&b, f, "a/prefix/some-object"+f.Extension())
@@ -96,5 +104,21 @@ func TestFormats(t *testing.T) {
 	}
 	if _, err := NewWriter(io.Discard, "RAR", ""); err == nil {
 		t.Error("there is a format RAR")
+	}
+}
+
+// Hadoop's reader fails on a block that exceeds its buffer after compression.
+func TestHadoopBlocksOfIncompressibleData(t *testing.T) {
+	content := make([]byte, 1<<20)
+	if _, err := rand.NewChaCha8([32]byte{}).Read(content); err != nil {
+		t.Fatal(err)
+	}
+	var b bytes.Buffer
+	w := newHadoop(&b)
+	if _, err := w.Write(content); err != nil || w.Close() != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(unblock(t, b.Bytes()), content) {
+		t.Error("the content changed")
 	}
 }

@@ -6,6 +6,8 @@ package reach
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +22,13 @@ import (
 // addresses that are not routed, unless that is allowed.
 type Policy struct {
 	Local bool // allow those, too
+	// Roots are the certificate authorities that destinations are verified with; nil means the system's.
+	Roots *x509.CertPool
+}
+
+// TLS returns a new configuration for connections to destinations.
+func (p Policy) TLS() *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: p.Roots}
 }
 
 // Dialer makes connections that the policy allows. The address is checked after names are
@@ -91,7 +100,7 @@ func (p Policy) HTTP() *http.Client {
 	return &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: p.Dialer().DialContext, ForceAttemptHTTP2: true, TLSHandshakeTimeout: 10 * time.Second,
+			DialContext: p.Dialer().DialContext, TLSClientConfig: p.TLS(), ForceAttemptHTTP2: true, TLSHandshakeTimeout: 10 * time.Second,
 			MaxIdleConnsPerHost: 8, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
 		},
 	}

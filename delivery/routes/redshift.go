@@ -25,7 +25,7 @@ func (p *Places) database(r *delivery.Route, s *delivery.Stream, version int, to
 		return err
 	}
 	kept := p.secretsOf(s)
-	server := &postgres.Server{At: at, Dial: p.Reach.Dialer().DialContext, Login: func() (user, password string, err error) {
+	server := &postgres.Server{At: at, Dial: p.Reach.Dialer().DialContext, RootCAs: p.Reach.Roots, Login: func() (user, password string, err error) {
 		if !to.Kept.Enabled {
 			return to.User, string(to.Password), nil
 		}
@@ -64,7 +64,7 @@ func (p *Places) database(r *delivery.Route, s *delivery.Stream, version int, to
 
 // openObject opens an object for a delivery stream. The buckets belong to the nodes' account.
 func (p *Places) openObject(ctx context.Context, s *delivery.Stream, bucket, key string) (io.ReadCloser, error) {
-	if realm, _ := p.Home.Split(s.Name); realm.Account != p.Home.Account {
+	if !p.ownAccount(s.Name) {
 		return nil, fmt.Errorf("only delivery streams of account %s can read from buckets", p.Home.Account)
 	}
 	store, err := p.Buckets(bucket, "")

@@ -5,7 +5,6 @@ package routes
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -102,7 +101,7 @@ func (p *Places) stages(name string, d *definition.Definition) ([]destination.St
 	}
 	realm, _ := p.Home.Split(name)
 	s := &processing.Surroundings{Functions: p.Functions, Delivery: p.Home.DeliveryARN(name), Region: realm.Region, Source: d.Source.StreamARN}
-	if s.Functions == nil || realm != p.Home { // they run as the node's user, or by its credentials
+	if s.Functions == nil || !p.ownAccount(name) { // they run as the node's user, or by its credentials
 		s.Functions = function.First{}
 	}
 	if p.Called != nil {
@@ -167,7 +166,7 @@ func (p *Places) destination(r *delivery.Route, s *delivery.Stream, version int,
 	case *definition.Kafka:
 		r.Kind, r.Retry = kafka.Kind, to.Retry()
 		var d *kafka.Destination
-		if d, err = kafka.New(to, p.Reach.Dialer()); err == nil {
+		if d, err = kafka.NewWithTLS(to, p.Reach.Dialer(), p.Reach.TLS()); err == nil {
 			r.To, r.Close = d, d.Close
 		}
 	case *definition.Stream:
@@ -191,14 +190,21 @@ func (p *Places) destination(r *delivery.Route, s *delivery.Stream, version int,
 	return err
 }
 
+// ownAccount reports whether a delivery stream or channel belongs to the cluster's own account,
+// in any region. Only these may use what the operator has configured.
+func (p *Places) ownAccount(name string) bool {
+	realm, _ := p.Home.Split(name)
+	return realm.Account == p.Home.Account
+}
+
 // catalogFor tells why a delivery stream can not use the operator's catalog of tables, which is not
 // for other accounts.
 func (p *Places) catalogFor(name string) error {
 	if p.Iceberg == nil {
 		return errors.New("there is no catalog of Iceberg: --iceberg-catalog says where one is")
 	}
-	if realm, _ := p.Home.Split(name); realm != p.Home && realm != p.Home.Channels() {
-		return fmt.Errorf("the catalog of Iceberg is for account %s in %s only, as the nodes are", p.Home.Account, p.Home.Region)
+	if !p.ownAccount(name) {
+		return fmt.Errorf("only the cluster's own account, %s, can use the Iceberg catalog", p.Home.Account)
 	}
 	return nil
 }
@@ -213,7 +219,7 @@ func (p *Places) iceberg(s *delivery.Stream, to *definition.Iceberg) (destinatio
 // secretsOf are the secrets that a delivery stream may name. The operator keeps none for other
 // accounts.
 func (p *Places) secretsOf(s *delivery.Stream) *secrets.Directory {
-	if realm, _ := p.Home.Split(s.Name); realm != p.Home {
+	if !p.ownAccount(s.Name) {
 		return nil
 	}
 	return p.Secrets
@@ -221,7 +227,7 @@ func (p *Places) secretsOf(s *delivery.Stream) *secrets.Directory {
 
 // credentialsOf are those of the node, for delivery streams of its own account.
 func (p *Places) credentialsOf(s *delivery.Stream) aws.CredentialsProvider {
-	if realm, _ := p.Home.Split(s.Name); realm != p.Home {
+	if !p.ownAccount(s.Name) {
 		return nil
 	}
 	return p.AWS
@@ -260,7 +266,7 @@ func (p *Places) cluster(to *definition.Stream) (*client.Client, error) {
 		}),
 	)}
 	if to.TLS {
-		options = append(options, client.WithTLS(&tls.Config{MinVersion: tls.VersionTLS12}))
+		options = append(options, client.WithTLS(p.Reach.TLS()))
 	}
 	if to.KeyID != "" {
 		options = append(options, client.WithKey(to.KeyID, string(to.Key), ""))
@@ -284,7 +290,7 @@ func (p *Places) bucket(b *definition.S3, s *delivery.Stream, version int) (dest
 	if err != nil {
 		return nil, err
 	}
-	return objectsOf(b, store, names, objects.Plain(b.Compression)), nil
+	return objectsOf(b, store, names, objects.Plain(b.Format())), nil
 }
 
 // objectsOf delivers each batch as an object, or as one for each partition.

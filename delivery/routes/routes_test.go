@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// What is accepted can be delivered: tables of the nodes are for who lives where they do.
+// What is accepted can be delivered: the catalog is for the cluster's account, in every region.
 func TestTablesAreForTheirOwnAccount(t *testing.T) {
 	home := stream.Realm{Account: "000000000000", Region: "us-east-1"}
 	p := &Places{
@@ -22,7 +22,7 @@ func TestTablesAreForTheirOwnAccount(t *testing.T) {
 	for _, c := range []struct {
 		of stream.Realm
 		ok bool
-	}{{home, true}, {stream.Realm{Account: home.Account, Region: "eu-west-1"}, false}, {stream.Realm{Account: "111111111111", Region: home.Region}, false}} {
+	}{{home, true}, {stream.Realm{Account: home.Account, Region: "eu-west-1"}, true}, {stream.Realm{Account: "111111111111", Region: home.Region}, false}} {
 		for name, d := range map[string]*definition.Definition{
 			home.Full(c.of, "d"):            {Iceberg: &definition.Iceberg{}, Backup: aside},
 			home.Full(c.of.Channels(), "d"): {Channel: &definition.Channel{Table: table}, Backup: aside},

@@ -35,6 +35,7 @@ type Node struct {
 	DeliveryTo     string // where the buckets of delivery streams are; "" is below DataDir
 	DeliveryMemory int    // MiB
 	DeliveryLocal  bool   // they may connect to this machine
+	DeliveryCA     string // file of additional certificate authorities, "" = none
 	Functions      string // directory of functions that they may call, "" = none
 	LambdaEndpoint string // URL of a server that has more, "" = none
 	IcebergCatalog string // URL of a catalog, "" = none
@@ -104,6 +105,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	s.Add(Setting{
 		Name: "delivery-local", Usage: "`on|off`: delivery streams may connect to this machine and to link-local addresses", Default: deliveryLocal, Bool: true,
 		Parse: Switch(&d.DeliveryLocal),
+	})
+	s.Add(Setting{
+		Name: "delivery-ca", Usage: "`FILE` of CA certificates (PEM) that delivery streams trust in addition to the system's, for every destination",
+		Default: "", Parse: optional(&d.DeliveryCA),
 	})
 	s.Add(Setting{Name: "functions", Usage: "`DIR` of the functions that delivery streams may call: programs that run on this machine", Default: "", Parse: optional(&d.Functions)})
 	s.Add(Setting{
@@ -186,57 +191,4 @@ func account(p *string) func(string) error {
 		*p = text
 		return nil
 	}
-}
-
-// Client is what every command that talks to a node can be told.
-type Client struct {
-	Endpoint string
-	Output   string
-
-	CA        string // file, or SystemCA; "" = in the clear
-	Cert, Key string // files of a client's certificate; both or none
-	AccessKey string // file; "" = that of the environment
-}
-
-// SystemCA stands for the authorities that the machine trusts.
-const SystemCA = "system"
-
-// Settings are the settings that fill c. The first output format is the default.
-func (c *Client) Settings(outputs ...string) *Settings {
-	s := &Settings{}
-	s.Add(Setting{Name: "endpoint", Usage: "`ADDRESS` of a node's gRPC API", Default: "127.0.0.1:7070", Parse: Address(&c.Endpoint)})
-	s.Add(Setting{Name: "tls-ca", Usage: "`FILE` of the certificates that sign the node's (PEM), or system for those of this machine: speak TLS", Default: "", Parse: optional(&c.CA)})
-	s.Add(Setting{Name: "tls-cert", Usage: "`FILE` of an operator's certificate (PEM)", Default: "", Parse: optional(&c.Cert)})
-	s.Add(Setting{Name: "tls-key", Usage: "`FILE` of its key (PEM)", Default: "", Parse: optional(&c.Key)})
-	s.Check(func() error {
-		if given := c.Cert != ""; given != (c.Key != "") || given && c.CA == "" {
-			return errors.New("--tls-cert and --tls-key come together, and with --tls-ca")
-		}
-		return nil
-	})
-	s.Add(Setting{Name: "key", Usage: "`FILE` of an access key, as key create --output json shows it; without one $AWS_ACCESS_KEY_ID and its secret", Default: "", Parse: optional(&c.AccessKey)})
-	if len(outputs) > 0 {
-		s.Add(Setting{Name: "output", Usage: "`FORMAT`: " + join(outputs), Default: outputs[0], Parse: OneOf(&c.Output, outputs...)})
-	}
-	return s
-}
-
-func join(words []string) string {
-	text := words[0]
-	for i, w := range words[1:] {
-		if i == len(words)-2 {
-			text += " or " + w
-		} else {
-			text += ", " + w
-		}
-	}
-	return text
-}
-
-// Known are the names of the settings of all commands, which one file may hold.
-func Known() []string {
-	var names []string
-	names = append(names, new(Dev).Settings().names()...)
-	names = append(names, new(Server).Settings().names()...)
-	return append(names, new(Client).Settings("table").names()...)
 }

@@ -62,8 +62,8 @@ func (n *Node) makeTable(ctx context.Context, name string, c *definition.Channel
 	if err != nil {
 		return err
 	}
-	if of != n.home() { // where the channel is, too, or it would not fit
-		return refuseTable("GSRSchemaARN: the schema must be of account %s in %s, as the channel is.", n.home().Account, n.home().Region)
+	if channel, _ := n.home().Split(name); of.Channels() != channel {
+		return refuseTable("GSRSchemaARN: the schema must be in the same account and region as the channel.")
 	}
 	version, err := registered{n.schemas()}.Version(ctx, t.Schema, "")
 	switch {

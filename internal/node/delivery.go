@@ -85,7 +85,7 @@ func (d *delivering) stop(ctx context.Context) error {
 
 // places are where the delivery streams of this node lead.
 func (n *Node) places() *routes.Places {
-	to := reach.Policy{Local: n.cfg.DeliveryLocal}
+	to := reach.Policy{Local: n.cfg.DeliveryLocal, Roots: n.cfg.DeliveryRoots}
 	return &routes.Places{
 		Buckets: n.cfg.Buckets, Reach: to, HTTP: to.HTTP(), Home: n.home(), AWS: n.cfg.AWS, Secrets: n.cfg.DeliverySecrets, Functions: n.cfg.Functions,
 		Iceberg: n.cfg.Iceberg, Schemas: registered{n.schemas()},

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -76,6 +77,8 @@ type Config struct {
 	DeliveryMemory int64
 	// DeliveryLocal lets delivery streams connect to this machine and to link-local addresses.
 	DeliveryLocal bool
+	// DeliveryRoots are the certificate authorities that destinations are verified with; nil means the system's.
+	DeliveryRoots *x509.CertPool
 	// DeliverySecrets are those that delivery streams may name; nil for none.
 	DeliverySecrets *secrets.Directory
 	// Functions are those that delivery streams may call; nil: there are none. The node closes them.

@@ -99,7 +99,7 @@ func refused(said *azcore.ResponseError) bool {
 	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests:
 		return false
 	}
-	return said.StatusCode >= 400 && said.StatusCode < 500 && said.ErrorCode != string(bloberror.InvalidBlockList)
+	return said.StatusCode >= 300 && said.StatusCode < 500 && said.ErrorCode != string(bloberror.InvalidBlockList)
 }
 
 // upload is one object on its way. One goroutine writes. What comes to nothing leaves blocks

@@ -113,7 +113,7 @@ func refused(err error) bool {
 	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests:
 		return false
 	}
-	return said.status >= 400 && said.status < 500
+	return said.status >= 300 && said.status != http.StatusPermanentRedirect && said.status < 500
 }
 
 // do makes a request. An answer that is none of those wanted is an error.

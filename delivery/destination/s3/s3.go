@@ -71,9 +71,21 @@ func (s *Store) Put(ctx context.Context, o destination.Object) error {
 		if refused(err) {
 			err = &destination.Error{Refused: true, Err: err}
 		}
-		err = fmt.Errorf("s3://%s/%s: %w", s.bucket, o.Name, err)
+		err = fmt.Errorf("s3://%s/%s: %w%s", s.bucket, o.Name, err, regionHint(err))
 	}
 	return errors.Join(err, u.abort())
+}
+
+// regionHint names the bucket's region if S3 has redirected a request that went to another one.
+func regionHint(err error) string {
+	var response *awshttp.ResponseError
+	if !errors.As(err, &response) || response.HTTPStatusCode() != http.StatusMovedPermanently {
+		return ""
+	}
+	if region := response.Response.Header.Get("X-Amz-Bucket-Region"); region != "" {
+		return fmt.Sprintf("; the bucket is in region %.40q: set that region in --delivery-to, or use a bucket of the configured region", region)
+	}
+	return ""
 }
 
 // Get reads an object of up to so many bytes.
@@ -120,7 +132,7 @@ func refused(err error) bool {
 	code := status(err)
 	var said smithy.APIError
 	switch {
-	case code < 400 || code >= 500, code == http.StatusRequestTimeout, code == http.StatusConflict, code == http.StatusTooManyRequests:
+	case code < 300 || code >= 500, code == http.StatusRequestTimeout, code == http.StatusConflict, code == http.StatusTooManyRequests:
 		return false
 	case errors.As(err, &said) && said.ErrorCode() == "NoSuchUpload":
 		return false

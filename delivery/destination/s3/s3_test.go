@@ -61,11 +61,11 @@ func TestErrors(t *testing.T) {
 	b := deliverytest.NewBucket(t)
 	o, _ := deliverytest.Content("object", 10)
 	var refused *destination.Error
-	for _, status := range []int{403, 404, 409, 429, 500, 503} {
+	for _, status := range []int{301, 403, 404, 409, 429, 500, 503} {
 		b.Fail = func(*http.Request) int { return status }
 		if err := New(b.Client(), "bucket", "").Put(t.Context(), o); err == nil || !strings.Contains(err.Error(), "s3://bucket/object") {
 			t.Errorf("answer %d: %v", status, err)
-		} else if definite := status == 403 || status == 404; errors.As(err, &refused) != definite {
+		} else if definite := status == 301 || status == 403 || status == 404; errors.As(err, &refused) != definite {
 			t.Errorf("answer %d is a refusal: %v", status, !definite)
 		}
 	}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"crypto/x509"
+	"net/http"
+	"os"
+
+	"github.com/runnel-io/runnel/delivery/reach"
+	"github.com/runnel-io/runnel/internal/config"
+)
+
+// deliveryRoots returns the system's certificate authorities and those of --delivery-ca, or nil
+// if the flag is not set.
+func deliveryRoots(cfg *config.Node) (*x509.CertPool, error) {
+	if cfg.DeliveryCA == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(cfg.DeliveryCA)
+	if err != nil {
+		return nil, usage("--delivery-ca: %w", err)
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		return nil, err
+	}
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, usage("--delivery-ca: %s contains no PEM certificate", cfg.DeliveryCA)
+	}
+	return roots, nil
+}
+
+// operatorClient returns an HTTP client for servers that the operator has configured: object
+// stores, the Iceberg catalog and the Lambda endpoint. Unlike destinations that users name, these
+// may be local or behind a proxy.
+func operatorClient(roots *x509.CertPool) *http.Client {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.TLSClientConfig, t.MaxIdleConnsPerHost = reach.Policy{Roots: roots}.TLS(), 16
+	return &http.Client{Transport: t, CheckRedirect: keepMethod}
+}
+
+// keepMethod follows a redirect only if it keeps the method. After a 301, 302 or 303 Go repeats
+// a write as a GET, whose 200 would be mistaken for a successful write.
+func keepMethod(next *http.Request, via []*http.Request) error {
+	const maxRedirects = 10
+	if next.Method != via[0].Method || len(via) >= maxRedirects {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
