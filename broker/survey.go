@@ -131,6 +131,11 @@ type ClusterStatus struct {
 	Groups  []PlacementStatus
 	// Todo is what the leader is about to do, or can not do and why.
 	Todo []string
+
+	// The broker leaves these settings zero, for the node that serves the request to fill in.
+	Replication uint32
+	StrictAuth  bool
+	PeerTLS     bool
 }
 
 // MemberStatus is a member and what it told of itself.

@@ -172,7 +172,7 @@ var nodeStates = map[metadata.NodeState]runnelv1.NodeState{
 func statusMessage(s *broker.ClusterStatus) *runnelv1.GetClusterStatusResponse {
 	resp := &runnelv1.GetClusterStatusResponse{
 		ClusterId: s.Cluster, ToldBy: s.By, Leader: s.Leader, Stale: s.Stale, Formed: s.Formed, Version: s.Version,
-		ExpectedNodes: s.Expect, Todo: s.Todo,
+		ExpectedNodes: s.Expect, Todo: s.Todo, Replication: s.Replication, StrictAuth: s.StrictAuth, PeerTls: s.PeerTLS,
 	}
 	for i := range s.Nodes {
 		resp.Nodes = append(resp.Nodes, memberMessage(&s.Nodes[i]))

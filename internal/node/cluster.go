@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
@@ -30,6 +31,14 @@ func (n *Node) forOperators() grpcapi.Cluster {
 
 func (c cluster) Topology() (id string, nodes []metadata.Node) {
 	return c.n.known().cluster, c.Broker.Topology().Nodes
+}
+
+// ClusterStatus adds the settings that "runnel doctor" checks to the broker's status.
+func (c cluster) ClusterStatus(ctx context.Context) (broker.ClusterStatus, error) {
+	s, err := c.Broker.ClusterStatus(ctx)
+	s.Replication = c.Broker.Topology().Replication
+	s.StrictAuth, s.PeerTLS = c.n.cfg.Auth == auth.Strict, c.n.cfg.PeerTLS != nil
+	return s, err
 }
 
 // Invite tells a node that was started without a cluster where this one is. It
