@@ -50,7 +50,7 @@ func TestErrorsNameTheDeliveryStream(t *testing.T) {
 		}
 		_, noGroup := n.ConsumerGroup(ctx, d.Source, "none")
 		errs := []error{
-			noGroup, n.StopEncryption(ctx, d.Source, "other"), n.account.RateExceeded(d.Source),
+			noGroup, n.SplitShard(ctx, d.Source, stream.ShardName(9), stream.HashKey{Hi: 1}), n.account.RateExceeded(d.Source),
 			n.account.NotActive(d.Source, metadata.Updating), n.account.ShardGone(0, d.Source), n.account.ShardRateExceeded(0, d.Source),
 		}
 		if err := n.DeleteDelivery(ctx, name); err != nil {

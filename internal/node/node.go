@@ -28,7 +28,6 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/observe"
-	"github.com/runnel-io/runnel/internal/origin"
 	"github.com/runnel-io/runnel/internal/peer"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/keyring"
@@ -153,7 +152,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.DeliveryMemory, delivery.DefaultMemory))
 	n.metrics = observe.NewLog(n.registry)
-	for _, open := range []func(context.Context) error{n.checkOrigins, n.openStore, n.openPeers, n.gather, n.openHost, n.openBroker, n.serve, n.deliver} {
+	for _, open := range []func(context.Context) error{n.openStore, n.openPeers, n.gather, n.openHost, n.openBroker, n.serve, n.deliver} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 			defer cancel()
@@ -161,15 +160,6 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		}
 	}
 	return n, nil
-}
-
-func (n *Node) checkOrigins(context.Context) error {
-	for _, entry := range n.cfg.CORSOrigins {
-		if err := origin.Check(entry); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (n *Node) openStore(context.Context) error {
