@@ -156,6 +156,16 @@ func (b *Broker) ActiveDeliveries() (active []Delivery, changed <-chan struct{})
 	return active, all.Superseded()
 }
 
+// DeliveryIDs returns the IDs of all delivery streams and channels that this node knows.
+func (b *Broker) DeliveryIDs() []uint64 {
+	all := b.meta.Deliveries().All()
+	ids := make([]uint64, len(all))
+	for i, d := range all {
+		ids[i] = d.ID
+	}
+	return ids
+}
+
 // Incarnation is the id of the stream that bears a full name, as far as this node knows; 0 for none.
 func (b *Broker) Incarnation(name string) stream.StreamID {
 	if s, ok := b.meta.Stream(name); ok {

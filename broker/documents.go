@@ -26,6 +26,12 @@ func (b *Broker) Document(ctx context.Context, name string) (*Document, error) {
 	return d, nil
 }
 
+// LocalDocument returns a document as this node last saw it, or nil. It does not block.
+func (b *Broker) LocalDocument(name string) *Document {
+	d, _ := b.meta.Document(name)
+	return d
+}
+
 // Documents are those whose names begin with a prefix, by name, as Document finds them.
 func (b *Broker) Documents(ctx context.Context, prefix string) ([]*Document, error) {
 	if err := b.freshen(ctx); err != nil {

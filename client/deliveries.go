@@ -35,6 +35,8 @@ type Delivery struct {
 	Key     string
 	Version int // of the bucket, from 1
 	Created time.Time
+	// Paused says why delivery is paused, and how to resume it. It is "" while delivery runs.
+	Paused string
 }
 
 // DeliveryInfo is a delivery stream and how it does.
@@ -231,6 +233,7 @@ func deliveryOf(m *runnelv1.Delivery) Delivery {
 	b := m.GetBucket()
 	return Delivery{
 		Name: m.GetName(), Status: Status(m.GetStatus()), Source: m.GetSource(), Version: int(m.GetVersion()), Created: timeOf(m.GetCreatedMs()), Destination: m.GetDestination(), Key: m.GetKey(),
+		Paused: m.GetPaused(),
 		Bucket: Bucket{
 			Name: b.GetName(), Prefix: b.GetPrefix(), ErrorPrefix: b.GetErrorPrefix(), BufferMiB: int(b.GetBufferMib()),
 			BufferFor: time.Duration(b.GetBufferSeconds()) * time.Second, Compression: b.GetCompression(), Extension: b.GetExtension(),

@@ -49,6 +49,9 @@ type Config struct {
 	// Incarnation tells which stream bears a name now, as far as Source knows; 0 for none. It does
 	// not block. nil: names are not used again.
 	Incarnation func(name string) stream.StreamID
+	// Paused returns why the delivery stream with that ID must not deliver, or "" if it may. It
+	// must not block. If it is nil, nothing is paused.
+	Paused func(id uint64) string
 	// Node is this node, the same after a crash: it then has its shards back at once, and does
 	// not wait until it is missed.
 	Node   string
@@ -91,6 +94,9 @@ func New(cfg Config) *Engine {
 	if cfg.Incarnation == nil {
 		cfg.Incarnation = func(string) stream.StreamID { return 0 }
 	}
+	if cfg.Paused == nil {
+		cfg.Paused = func(uint64) string { return "" }
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -126,6 +132,9 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 		there[s.ID] = true
 		if p := e.pipelines[s.ID]; p != nil {
 			p.stream.Store(s)
+			if e.cfg.Paused(s.ID) != p.pausedFor() {
+				p.hurry()
+			}
 			continue
 		}
 		p := newPipeline(e, s)

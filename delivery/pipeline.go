@@ -27,6 +27,7 @@ type pipeline struct {
 	counts  counts
 	routes  map[int]*Route  // by version
 	misses  map[string]miss // by shard
+	paused  string          // the reason; "" while it runs
 }
 
 func newPipeline(e *Engine, s *Stream) *pipeline {
@@ -68,7 +69,11 @@ func (p *pipeline) run(ctx context.Context, failures int, done func()) {
 }
 
 // hurry has the next beat come at once.
-func (p *pipeline) hurry() { (*p.ring.Load())() }
+func (p *pipeline) hurry() {
+	if ring := p.ring.Load(); ring != nil { // else the first beat has not begun
+		(*ring)()
+	}
+}
 
 // sooner shortens a time by up to an eighth, for each delivery stream by another share: those that
 // begin together do not beat together ever after.
@@ -79,6 +84,9 @@ func (p *pipeline) sooner(d time.Duration) time.Duration {
 
 // beat tells the group what this node works on, and does what it answers.
 func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
+	if p.checkPause(ctx) {
+		return pausedPoll, nil
+	}
 	s := p.stream.Load()
 	if now := p.incarnation(); now != p.source {
 		p.giveBack(nil) // epochs begin anew with a stream: they do not tell that positions are of another

@@ -34,6 +34,7 @@ type Status struct {
 	LastError   string // "" if there was none
 	LastFailure time.Time
 	Flows       Flows
+	Paused      string // why this node has stopped delivering; "" if it has not
 }
 
 // Sample is a record that was set aside.
@@ -94,7 +95,7 @@ func (p *pipeline) status() Status {
 		Records: p.counts.records, Bytes: p.counts.bytes, Batches: p.counts.batches, Attempts: p.counts.attempts, Gaps: p.counts.gaps,
 		LastSuccess: p.counts.lastSuccess, LastError: p.counts.lastError, LastFailure: p.counts.lastFailure,
 		Failed: maps.Clone(p.counts.failed), Samples: slices.Clone(p.counts.samples), To: s.Definition.Word(),
-		Flows: p.counts.flows.of(s.Definition, s.Packed),
+		Flows: p.counts.flows.of(s.Definition, s.Packed), Paused: p.paused,
 	}
 	for _, w := range p.workers {
 		if ms := w.oldestMs.Load(); ms != 0 && (out.Oldest.IsZero() || ms < out.Oldest.UnixMilli()) {

@@ -50,6 +50,8 @@ type DeliveriesConfig struct {
 	Status func(name string) (delivery.Status, bool)
 	// Again delivers an object of records that were set aside; see delivery.Engine.DeliverAgain.
 	Again func(ctx context.Context, name string, version int, which setaside.Which, look bool) (delivery.Again, error)
+	// Pauses pauses and resumes delivery streams. If it is nil, those calls are unimplemented.
+	Pauses Pauses
 }
 
 // RegisterDeliveries serves delivery streams on s.
@@ -85,6 +87,7 @@ func (s *deliveryService) message(d *broker.Delivery) (*runnelv1.Delivery, error
 		return nil, err
 	}
 	m := &runnelv1.Delivery{Name: d.Name, Status: d.Status.String(), Version: d.Version, CreatedMs: d.CreatedMs, Destination: s.cfg.Describe(def)}
+	m.Paused = s.pauseReason(d.ID)
 	if def.S3 != nil {
 		m.Bucket = bucketMessage(def.S3)
 	}
@@ -97,7 +100,10 @@ func (s *deliveryService) message(d *broker.Delivery) (*runnelv1.Delivery, error
 // encode checks a definition and writes it down.
 func (s *deliveryService) encode(name string, d *definition.Definition) ([]byte, error) {
 	_, plain := s.cfg.Home.Split(name)
-	if err := firstOf(stream.CheckFullName(name), d.Check(plain), s.cfg.Fits(name, d)); err != nil {
+	if err := firstOf(stream.CheckFullName(name), d.Check(plain)); err != nil {
+		return nil, err
+	}
+	if err := s.cfg.Fits(name, d); err != nil { // last, because it claims the buckets
 		return nil, err
 	}
 	return d.Encode()
@@ -269,6 +275,9 @@ func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.Retry
 	}
 	if err := s.caller(ctx).ReadSource(&d); err != nil {
 		return nil, wire.Status(err)
+	}
+	if reason := s.pauseReason(d.ID); reason != "" && !req.GetDryRun() {
+		return nil, wire.Status(stream.Errorf(stream.CodeInUse, "delivery stream %s is paused: %s", req.GetName(), reason))
 	}
 	which := setaside.Which{Kind: req.GetKind(), Since: time.UnixMilli(req.GetSinceMs()), After: req.GetAfter()}
 	again, err := s.cfg.Again(ctx, d.Name, int(d.Version), which, req.GetDryRun())

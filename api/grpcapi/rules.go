@@ -95,6 +95,10 @@ var rules = map[string]rule{
 	runnelv1.DeliveryService_StartDeliveryEncryption_FullMethodName: {permitted, firehose("StartDeliveryStreamEncryption"), byDelivery},
 	runnelv1.DeliveryService_StopDeliveryEncryption_FullMethodName:  {permitted, firehose("StopDeliveryStreamEncryption"), byDelivery},
 
+	runnelv1.DeliveryService_PauseDelivery_FullMethodName:       {permitted, firehose("UpdateDestination"), byDelivery},
+	runnelv1.DeliveryService_ResumeDelivery_FullMethodName:      {permitted, firehose("UpdateDestination"), byDelivery},
+	runnelv1.DeliveryService_ResumeAllDeliveries_FullMethodName: {operators, own("ResumeAllDeliveries"), theCluster},
+
 	runnelv1.SchemaService_PutSchema_FullMethodName:    {permitted, glue("CreateDatabase", "CreateTable", "UpdateTable"), byTable},
 	runnelv1.SchemaService_GetSchema_FullMethodName:    {permitted, glue("GetTable"), byTable},
 	runnelv1.SchemaService_ListSchemas_FullMethodName:  {permitted, glue("GetTables"), byDatabase},

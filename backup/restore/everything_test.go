@@ -195,6 +195,7 @@ func populate(t *testing.T, c *cluster) {
 		d, err := c.client.DescribeDelivery(ctx, "lake")
 		return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node == "" })
 	})
+	check(t, c.client.PauseDelivery(ctx, "lake"))
 	awsCall{home, firehose, "PutRecord", `{"DeliveryStreamName":"lake","Record":{"Data":"dW5kZWxpdmVyZWQ="}}`}.send(t, c)
 	eventually(t, "the end of all changes", func() bool {
 		return !strings.Contains(fmt.Sprint(describe(t, c)), "CREATING")

@@ -46,6 +46,8 @@ type Result struct {
 	Node    string
 	Streams int
 	Records uint64
+	// Paused is the number of delivery streams and channels. All of them are restored paused.
+	Paused int
 }
 
 // ErrNotEmpty: the data directory holds something.
@@ -156,10 +158,14 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 			return res, fmt.Errorf("restore group %d: %w", g.Group, err)
 		}
 	}
+	paused, err := b.pauseDelivery()
+	if err != nil {
+		return res, fmt.Errorf("pause delivery: %w", err)
+	}
 	if err := broker.Settle(b.store); err != nil {
 		return res, err
 	}
-	return Result{Cluster: fmt.Sprintf("%x", b.cluster), Node: b.node}, nil
+	return Result{Cluster: fmt.Sprintf("%x", b.cluster), Node: b.node, Paused: paused}, nil
 }
 
 // check reads everything that was built, as "runnel inspect" does.

@@ -48,6 +48,7 @@ var fates = map[string]fate{
 	"MetaDelivery":            rewritten,
 	"MetaDocument database":   copied,
 	"MetaDocument definition": copied,
+	"MetaDocument delivery":   rewritten,
 	"MetaDocument partitions": copied,
 	"MetaDocument registry":   copied,
 	"MetaDocument schema":     copied,

@@ -96,13 +96,18 @@ func (m *Machine) setDocument(c *SetDocument) *stream.Error {
 	d := &Document{Name: c.Name, Version: c.Version + 1, Value: c.Value, ChangedMs: m.sys.timeMs}
 	m.documents[d.Name] = d
 	m.countDocument(d.Name, d.size())
+	m.batch.Set(d.Row())
+	return nil
+}
+
+// Row returns the key and value under which the document is stored.
+func (d *Document) Row() (k, v []byte) {
 	w := writer{}
 	w.byte(version)
 	w.uint32(d.Version)
 	w.time(d.ChangedMs)
 	w.string(string(d.Value))
-	m.batch.Set(key.MetaDocument(d.Name), w.b)
-	return nil
+	return key.MetaDocument(d.Name), w.b
 }
 
 func (d *Document) size() int {
@@ -131,8 +136,15 @@ func (m *Machine) restoreDocuments(r storage.Reader) error {
 	})
 }
 
+// deliveryDocuments is the prefix of documents that control delivery. A change to one of them
+// supersedes Deliveries, which wakes the code that runs the delivery streams.
+const deliveryDocuments = "delivery/"
+
 func (m *Machine) publishDocuments() {
 	for _, name := range m.changedDocuments {
+		if strings.HasPrefix(name, deliveryDocuments) {
+			m.deliveriesChanged = true
+		}
 		if d, ok := m.documents[name]; ok {
 			m.view.documents.Store(name, d)
 		} else {

@@ -386,8 +386,8 @@ func (m *Machine) publish() {
 	commitment := m.commitment
 	m.view.commitment.Store(&commitment)
 	m.publishKeys()
+	m.publishDocuments() // first: a reader that sees a delivery stream must also see that it is paused
 	m.publishDeliveries()
-	m.publishDocuments()
 	for _, s := range m.gone {
 		m.view.remove(s)
 	}

@@ -77,6 +77,23 @@ func portableDelivery(name string, v []byte, definition func([]byte) ([]byte, er
 	return w.b, nil
 }
 
+// DeliveryIDs returns the IDs of the delivery streams and channels stored in r.
+func DeliveryIDs(r storage.Reader) (ids []uint64, err error) {
+	lo, hi := key.MetaDeliveryBounds()
+	err = scan(r, lo, hi, func(k, v []byte) error {
+		name, err := key.ParseMetaDelivery(k)
+		if err != nil {
+			return err
+		}
+		d, err := decodeDelivery(name, v)
+		if err == nil {
+			ids = append(ids, d.ID)
+		}
+		return err
+	})
+	return ids, err
+}
+
 // Restored is a row that a backup has taken as it stands in a new cluster: with an
 // identity and a token key of its own, and no nodes yet.
 func Restored(k, v []byte, cluster [16]byte, tokens [32]byte) ([]byte, error) {

@@ -24,7 +24,7 @@ Firehose does, whose API the node serves too. Where buckets are is a setting of 
   runnel delivery status clicks`,
 	}
 	cmd.AddCommand(newDeliveryCreate(std), newDeliveryList(std), newDeliveryDescribe(std), newDeliveryStatus(std), newDeliveryPut(std), newDeliveryRetry(std), newDeliveryUpdate(std),
-		newDeliveryTag(std), newDeliveryEncrypt(std), newDeliveryDelete(std))
+		newDeliveryPause(std), newDeliveryResume(std), newDeliveryTag(std), newDeliveryEncrypt(std), newDeliveryDelete(std))
 	return cmd
 }
 
@@ -44,6 +44,7 @@ func checkDelivery(full string) error {
 type deliveryView struct {
 	Name        string `json:"name"`
 	Status      string `json:"status"`
+	Paused      string `json:"paused,omitempty"` // the reason
 	Source      string `json:"source,omitempty"` // none: records are put into it
 	Bucket      string `json:"bucket,omitempty"`
 	Prefix      string `json:"prefix,omitempty"`
@@ -63,7 +64,7 @@ type deliveryView struct {
 func viewOfDelivery(d client.Delivery) deliveryView {
 	b := d.Bucket
 	v := deliveryView{
-		Name: d.Name, Status: string(d.Status), Source: d.Source, Bucket: b.Name, Prefix: b.Prefix, ErrorPrefix: b.ErrorPrefix,
+		Name: d.Name, Status: string(d.Status), Paused: d.Paused, Source: d.Source, Bucket: b.Name, Prefix: b.Prefix, ErrorPrefix: b.ErrorPrefix,
 		BufferMiB: b.BufferMiB, BufferFor: b.BufferFor.String(), Compression: b.Compression, Extension: b.Extension, TimeZone: b.TimeZone,
 		KMSKey: b.KMSKey, Version: d.Version, Created: moment(d.Created), Destination: json.RawMessage(d.Destination),
 	}
@@ -116,7 +117,11 @@ func newDeliveryList(std stdio) *cobra.Command {
 		}
 		t := newTable(r.std.out, "NAME", "STATUS", "FROM", "TO", "CREATED")
 		for _, v := range views {
-			t.row(v.Name, v.Status, v.source(), v.to(), v.Created)
+			status := v.Status
+			if v.Paused != "" {
+				status += " (paused)"
+			}
+			t.row(v.Name, status, v.source(), v.to(), v.Created)
 		}
 		return t.flush()
 	})
@@ -137,6 +142,9 @@ func newDeliveryDescribe(std stdio) *cobra.Command {
 		t := newTable(r.std.out)
 		t.row("name", v.Name)
 		t.row("status", v.Status)
+		if v.Paused != "" {
+			t.row("paused", v.Paused)
+		}
 		t.row("from", v.source())
 		t.row("to", v.to())
 		if v.Bucket == "" {

@@ -15,6 +15,7 @@ import (
 type deliveryStatusView struct {
 	Name   string              `json:"name"`
 	Status string              `json:"status"`
+	Paused string              `json:"paused,omitempty"` // the reason
 	Shards []deliveryShardView `json:"shards"`
 	Node   *deliveryNodeView   `json:"node,omitempty"` // that was asked
 }
@@ -66,6 +67,9 @@ delivered since it started: how many records it has set aside and why, and the l
 			return printJSON(r.std.out, v)
 		}
 		r.say("%s is %s", v.Name, v.Status)
+		if v.Paused != "" {
+			r.say("delivery is paused: %s", v.Paused)
+		}
 		t := newTable(r.std.out, "SHARD", "NODE", "WAITING", "OLDEST")
 		for i, s := range v.Shards {
 			if !s.Finished {
@@ -107,7 +111,7 @@ func (v *deliveryNodeView) failures(r *remote) error {
 }
 
 func statusOfDelivery(d *client.DeliveryInfo) deliveryStatusView {
-	v := deliveryStatusView{Name: d.Name, Status: string(d.Status), Shards: []deliveryShardView{}}
+	v := deliveryStatusView{Name: d.Name, Status: string(d.Status), Paused: d.Paused, Shards: []deliveryShardView{}}
 	for _, s := range d.Shards {
 		v.Shards = append(v.Shards, deliveryShardView{ID: s.ID, Node: s.Node, LagRecords: s.LagRecords, LagMs: s.Lag.Milliseconds(), Finished: s.Finished})
 	}

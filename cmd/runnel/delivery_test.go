@@ -63,6 +63,21 @@ func TestDeliveryCommands(t *testing.T) {
 	if out := must(t, "", "delivery", "tag", "clicks", "--remove", "cost", "--output", "json"); strings.Join(strings.Fields(out), "") != `{"team":"web"}` {
 		t.Errorf("with one tag less: %s", out)
 	}
+	must(t, "", "delivery", "pause", "clicks")
+	for _, args := range [][]string{{"list"}, {"describe", "clicks"}, {"status", "clicks"}} {
+		if out := must(t, "", append([]string{"delivery"}, args...)...); !strings.Contains(out, "paused") {
+			t.Errorf("%v does not show the pause:\n%s", args, out)
+		}
+	}
+	if out := must(t, "", "delivery", "resume", "--all"); out != "resumed 1 delivery stream\n" {
+		t.Errorf("resume --all prints %q", out)
+	}
+	if out := must(t, "", "delivery", "resume", "clicks"); out != "resumed delivery stream clicks\n" {
+		t.Errorf("resume prints %q", out)
+	}
+	if o := call(t, "", "delivery", "resume", "clicks", "--all"); o.code != exitUsage {
+		t.Errorf("a name and --all: %+v", o)
+	}
 	must(t, "", "delivery", "encrypt", "clicks")
 	if out := must(t, "", "delivery", "describe", "clicks"); !strings.Contains(out, "alias/aws/kinesis") {
 		t.Errorf("encrypted it is described as\n%s", out)

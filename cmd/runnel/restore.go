@@ -30,7 +30,10 @@ with "runnel server --data-dir DIRECTORY --bootstrap-expect 1" (or "runnel dev")
 
 The new cluster has an identity of its own, and never gives a record a number that the old one may have given after the
 backup. It has as many groups as the old one, on as many nodes as you like. Everything is checked before it says done; what an
-interrupted restore leaves in the directory is removed by the next one.`,
+interrupted restore leaves in the directory is removed by the next one.
+
+Delivery streams and channels are restored paused, so that a copy does not write to the live destinations.
+Resume them with "runnel delivery resume --all".`,
 		Example: `  runnel restore /mnt/backups --data-dir /var/lib/runnel
   runnel restore s3://my-bucket/runnel --backup 20260131T235959.999Z-0a1b2c3d --data-dir /var/lib/runnel`,
 		Args: oneArg("name where the backups are: a directory, or s3://BUCKET/PREFIX"),
@@ -71,5 +74,8 @@ func restoreTo(ctx context.Context, std stdio, from backup.Place, id, dir string
 	fmt.Fprintf(std.out, "restored %s with %s of backup %s to %s: node %s of the new cluster %s\n",
 		plural(res.Streams, "stream"), plural(res.Records, "record"), m.ID, home(dir), res.Node, res.Cluster)
 	fmt.Fprintf(std.out, "start it with \"runnel server --data-dir %s --bootstrap-expect 1\"\n", dir)
+	if res.Paused > 0 {
+		fmt.Fprintf(std.out, "%s paused; once the original cluster has stopped delivering, run \"runnel delivery resume --all\"\n", plural(res.Paused, "delivery stream"))
+	}
 	return nil
 }

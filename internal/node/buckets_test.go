@@ -22,4 +22,11 @@ func TestOwnBucketsOfACluster(t *testing.T) {
 	if err := c.nodes[1].fits("d", d); stream.CodeOf(err) != stream.CodeInvalidArgument || !strings.Contains(err.Error(), "--delivery-to") {
 		t.Errorf("buckets of one node: %v", err)
 	}
+	// Delivery streams from before the cluster grew, or from a backup, are paused instead.
+	if reason := c.nodes[0].pauseReason(1); reason != "" {
+		t.Errorf("a node with shared buckets is paused: %s", reason)
+	}
+	if reason := c.nodes[1].pauseReason(1); !strings.Contains(reason, "--delivery-to") {
+		t.Errorf("a node with its own buckets is paused for %q", reason)
+	}
 }

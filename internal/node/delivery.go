@@ -38,8 +38,14 @@ func (n *Node) deliver(context.Context) error {
 	}
 	to := n.places()
 	to.Called = observe.NewFunctions(n.registry, n.delivers).Called
+	open := func(s *delivery.Stream, version int, d *definition.Definition) (*delivery.Route, error) {
+		if err := n.checkBuckets(s.Name, d); err != nil {
+			return nil, err
+		}
+		return to.Open(s, version, d)
+	}
 	e := delivery.New(delivery.Config{
-		Streams: &deliveries{n: n}, Source: n.deliverySource(c), Open: to.Open, Node: n.id,
+		Streams: &deliveries{n: n}, Source: n.deliverySource(c), Open: open, Paused: n.pauseReason, Node: n.id,
 		Incarnation: n.broker.Incarnation, Memory: n.budget.Delivery, Trace: n.cfg.Trace, Logger: n.log.With("part", "delivery"),
 	})
 	observe.RegisterDelivery(n.registry, e.Status, n.broker.GroupLags)
@@ -94,7 +100,7 @@ func (n *Node) places() *routes.Places {
 }
 
 // fits tells whether the nodes can deliver to where the definition of a full name says. All of
-// them are expected to have the same places.
+// them are expected to have the same places. In strict mode it claims the buckets for the account.
 func (n *Node) fits(name string, d *definition.Definition) error {
 	if n.cfg.Buckets == nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "This server delivers nothing.")
@@ -106,7 +112,7 @@ func (n *Node) fits(name string, d *definition.Definition) error {
 	if err := n.places().Check(name, d); err != nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "The destination is not available on this server: %v", err)
 	}
-	return nil
+	return n.claimBuckets(name, d)
 }
 
 // hasOthers tells whether the cluster has other nodes than this one.

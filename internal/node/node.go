@@ -112,18 +112,20 @@ type Node struct {
 	broker *broker.Broker
 	open   atomic.Pointer[broker.Broker] // broker, once it is
 
-	memberMu sync.Mutex
-	member   membership
-	invited  chan []string
-	peers    *peer.Peers
-	raft     *transport.Transport
-	forward  *nodeapi.Peers
-	stop     context.CancelFunc // ends what runs beside the servers
-	beside   sync.WaitGroup
-	registry *prometheus.Registry
-	metrics  *observe.Log
-	servers  *servers
-	delivery atomic.Pointer[delivering] // nil if nothing is
+	memberMu    sync.Mutex
+	member      membership
+	invited     chan []string
+	peers       *peer.Peers
+	raft        *transport.Transport
+	forward     *nodeapi.Peers
+	stop        context.CancelFunc // ends what runs beside the servers
+	beside      sync.WaitGroup
+	registry    *prometheus.Registry
+	metrics     *observe.Log
+	servers     *servers
+	delivery    atomic.Pointer[delivering] // nil if nothing is
+	pauses      atomic.Pointer[decodedPauses]
+	bucketUsers bucketUsers
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when the node cannot go on

@@ -41,6 +41,7 @@ var (
 		gauge("runnel_delivery_oldest_seconds", "Seconds since the oldest record arrived that was read and is not delivered.", deliveryLabels, secondsWaiting),
 		counter("runnel_delivery_gaps_total", "Times that records had expired before they were delivered.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Gaps) }),
 		gauge("runnel_delivery_shards", "Shards that this node delivers.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Shards) }),
+		gauge("runnel_delivery_paused", "1 if delivery is paused on this node, otherwise 0.", deliveryLabels, isPaused),
 	}
 	lastSuccess   = prometheus.NewDesc("runnel_delivery_last_success_timestamp_seconds", "When this node last delivered a batch.", deliveryLabels, nil)
 	failedRecords = prometheus.NewDesc("runnel_delivery_failed_records_total", "Records that were set aside, by the code of the error.", []string{"delivery_stream_name", "error_code"}, nil)
@@ -94,6 +95,13 @@ func deliveredTo(kind string) []scraped[*delivery.Status] {
 		}),
 		gauge(kind+"data_freshness", "Seconds since the oldest record arrived that was read and is not delivered.", labels, secondsWaiting),
 	}
+}
+
+func isPaused(s *delivery.Status) float64 {
+	if s.Paused != "" {
+		return 1
+	}
+	return 0
 }
 
 func secondsWaiting(s *delivery.Status) float64 {

@@ -7,11 +7,12 @@
 package runnelv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -150,7 +151,9 @@ type Delivery struct {
 	// Any destination, as DescribeDeliveryStream of Firehose tells of it: a JSON object. Secrets are left out.
 	Destination string `protobuf:"bytes,7,opt,name=destination,proto3" json:"destination,omitempty"`
 	// That records which are put are encrypted with while they wait; empty for none. Only DescribeDelivery tells it.
-	Key           string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
+	Key string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
+	// Why delivery is paused, and how to resume it; empty if it is running.
+	Paused        string `protobuf:"bytes,9,opt,name=paused,proto3" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -237,6 +240,13 @@ func (x *Delivery) GetDestination() string {
 func (x *Delivery) GetKey() string {
 	if x != nil {
 		return x.Key
+	}
+	return ""
+}
+
+func (x *Delivery) GetPaused() string {
+	if x != nil {
+		return x.Paused
 	}
 	return ""
 }
@@ -1692,6 +1702,247 @@ func (*StopDeliveryEncryptionResponse) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{28}
 }
 
+type PauseDeliveryRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseDeliveryRequest) Reset() {
+	*x = PauseDeliveryRequest{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseDeliveryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseDeliveryRequest) ProtoMessage() {}
+
+func (x *PauseDeliveryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseDeliveryRequest.ProtoReflect.Descriptor instead.
+func (*PauseDeliveryRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *PauseDeliveryRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type PauseDeliveryResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseDeliveryResponse) Reset() {
+	*x = PauseDeliveryResponse{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseDeliveryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseDeliveryResponse) ProtoMessage() {}
+
+func (x *PauseDeliveryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseDeliveryResponse.ProtoReflect.Descriptor instead.
+func (*PauseDeliveryResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{30}
+}
+
+type ResumeDeliveryRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeDeliveryRequest) Reset() {
+	*x = ResumeDeliveryRequest{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeDeliveryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeDeliveryRequest) ProtoMessage() {}
+
+func (x *ResumeDeliveryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeDeliveryRequest.ProtoReflect.Descriptor instead.
+func (*ResumeDeliveryRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ResumeDeliveryRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ResumeDeliveryResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeDeliveryResponse) Reset() {
+	*x = ResumeDeliveryResponse{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeDeliveryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeDeliveryResponse) ProtoMessage() {}
+
+func (x *ResumeDeliveryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeDeliveryResponse.ProtoReflect.Descriptor instead.
+func (*ResumeDeliveryResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{32}
+}
+
+type ResumeAllDeliveriesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeAllDeliveriesRequest) Reset() {
+	*x = ResumeAllDeliveriesRequest{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeAllDeliveriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeAllDeliveriesRequest) ProtoMessage() {}
+
+func (x *ResumeAllDeliveriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeAllDeliveriesRequest.ProtoReflect.Descriptor instead.
+func (*ResumeAllDeliveriesRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{33}
+}
+
+type ResumeAllDeliveriesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of delivery streams and channels that were paused.
+	Resumed       uint32 `protobuf:"varint,1,opt,name=resumed,proto3" json:"resumed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeAllDeliveriesResponse) Reset() {
+	*x = ResumeAllDeliveriesResponse{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeAllDeliveriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeAllDeliveriesResponse) ProtoMessage() {}
+
+func (x *ResumeAllDeliveriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeAllDeliveriesResponse.ProtoReflect.Descriptor instead.
+func (*ResumeAllDeliveriesResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ResumeAllDeliveriesResponse) GetResumed() uint32 {
+	if x != nil {
+		return x.Resumed
+	}
+	return 0
+}
+
 var File_runnel_v1_delivery_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_delivery_proto_rawDesc = "" +
@@ -1707,7 +1958,7 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\vcompression\x18\x06 \x01(\tR\vcompression\x12\x1c\n" +
 	"\textension\x18\a \x01(\tR\textension\x12\x1b\n" +
 	"\ttime_zone\x18\b \x01(\tR\btimeZone\x12\x17\n" +
-	"\akms_key\x18\t \x01(\tR\x06kmsKey\"\xe6\x01\n" +
+	"\akms_key\x18\t \x01(\tR\x06kmsKey\"\xfe\x01\n" +
 	"\bDelivery\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x16\n" +
@@ -1717,7 +1968,8 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x03R\tcreatedMs\x12 \n" +
 	"\vdestination\x18\a \x01(\tR\vdestination\x12\x10\n" +
-	"\x03key\x18\b \x01(\tR\x03key\"\x9b\x02\n" +
+	"\x03key\x18\b \x01(\tR\x03key\x12\x16\n" +
+	"\x06paused\x18\t \x01(\tR\x06paused\"\x9b\x02\n" +
 	"\x15CreateDeliveryRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12)\n" +
@@ -1817,7 +2069,17 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\x1fStartDeliveryEncryptionResponse\"3\n" +
 	"\x1dStopDeliveryEncryptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\" \n" +
-	"\x1eStopDeliveryEncryptionResponse2\xcc\b\n" +
+	"\x1eStopDeliveryEncryptionResponse\"*\n" +
+	"\x14PauseDeliveryRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x17\n" +
+	"\x15PauseDeliveryResponse\"+\n" +
+	"\x15ResumeDeliveryRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x18\n" +
+	"\x16ResumeDeliveryResponse\"\x1c\n" +
+	"\x1aResumeAllDeliveriesRequest\"7\n" +
+	"\x1bResumeAllDeliveriesResponse\x12\x18\n" +
+	"\aresumed\x18\x01 \x01(\rR\aresumed2\xdd\n" +
+	"\n" +
 	"\x0fDeliveryService\x12U\n" +
 	"\x0eCreateDelivery\x12 .runnel.v1.CreateDeliveryRequest\x1a!.runnel.v1.CreateDeliveryResponse\x12U\n" +
 	"\x0eUpdateDelivery\x12 .runnel.v1.UpdateDeliveryRequest\x1a!.runnel.v1.UpdateDeliveryResponse\x12U\n" +
@@ -1830,7 +2092,10 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\rUntagDelivery\x12\x1f.runnel.v1.UntagDeliveryRequest\x1a .runnel.v1.UntagDeliveryResponse\x12[\n" +
 	"\x10ListDeliveryTags\x12\".runnel.v1.ListDeliveryTagsRequest\x1a#.runnel.v1.ListDeliveryTagsResponse\x12p\n" +
 	"\x17StartDeliveryEncryption\x12).runnel.v1.StartDeliveryEncryptionRequest\x1a*.runnel.v1.StartDeliveryEncryptionResponse\x12m\n" +
-	"\x16StopDeliveryEncryption\x12(.runnel.v1.StopDeliveryEncryptionRequest\x1a).runnel.v1.StopDeliveryEncryptionResponseB\x99\x01\n" +
+	"\x16StopDeliveryEncryption\x12(.runnel.v1.StopDeliveryEncryptionRequest\x1a).runnel.v1.StopDeliveryEncryptionResponse\x12R\n" +
+	"\rPauseDelivery\x12\x1f.runnel.v1.PauseDeliveryRequest\x1a .runnel.v1.PauseDeliveryResponse\x12U\n" +
+	"\x0eResumeDelivery\x12 .runnel.v1.ResumeDeliveryRequest\x1a!.runnel.v1.ResumeDeliveryResponse\x12d\n" +
+	"\x13ResumeAllDeliveries\x12%.runnel.v1.ResumeAllDeliveriesRequest\x1a&.runnel.v1.ResumeAllDeliveriesResponseB\x99\x01\n" +
 	"\rcom.runnel.v1B\rDeliveryProtoP\x01Z4github.com/runnel-io/runnel/proto/runnel/v1;runnelv1\xa2\x02\x03RXX\xaa\x02\tRunnel.V1\xca\x02\tRunnel\\V1\xe2\x02\x15Runnel\\V1\\GPBMetadata\xea\x02\n" +
 	"Runnel::V1b\x06proto3"
 
@@ -1846,57 +2111,65 @@ func file_runnel_v1_delivery_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_delivery_proto_rawDescData
 }
 
-var file_runnel_v1_delivery_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
-var file_runnel_v1_delivery_proto_goTypes = []any{
-	(*Bucket)(nil),                          // 0: runnel.v1.Bucket
-	(*Delivery)(nil),                        // 1: runnel.v1.Delivery
-	(*CreateDeliveryRequest)(nil),           // 2: runnel.v1.CreateDeliveryRequest
-	(*CreateDeliveryResponse)(nil),          // 3: runnel.v1.CreateDeliveryResponse
-	(*UpdateDeliveryRequest)(nil),           // 4: runnel.v1.UpdateDeliveryRequest
-	(*UpdateDeliveryResponse)(nil),          // 5: runnel.v1.UpdateDeliveryResponse
-	(*ListDeliveriesRequest)(nil),           // 6: runnel.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil),          // 7: runnel.v1.ListDeliveriesResponse
-	(*DescribeDeliveryRequest)(nil),         // 8: runnel.v1.DescribeDeliveryRequest
-	(*DescribeDeliveryResponse)(nil),        // 9: runnel.v1.DescribeDeliveryResponse
-	(*DeliveryShard)(nil),                   // 10: runnel.v1.DeliveryShard
-	(*DeliveryNode)(nil),                    // 11: runnel.v1.DeliveryNode
-	(*DeliveryFailure)(nil),                 // 12: runnel.v1.DeliveryFailure
-	(*DeleteDeliveryRequest)(nil),           // 13: runnel.v1.DeleteDeliveryRequest
-	(*DeleteDeliveryResponse)(nil),          // 14: runnel.v1.DeleteDeliveryResponse
-	(*PutDeliveryRequest)(nil),              // 15: runnel.v1.PutDeliveryRequest
-	(*PutDeliveryResponse)(nil),             // 16: runnel.v1.PutDeliveryResponse
-	(*RetryDeliveryRequest)(nil),            // 17: runnel.v1.RetryDeliveryRequest
-	(*RetryDeliveryResponse)(nil),           // 18: runnel.v1.RetryDeliveryResponse
-	(*TagDeliveryRequest)(nil),              // 19: runnel.v1.TagDeliveryRequest
-	(*TagDeliveryResponse)(nil),             // 20: runnel.v1.TagDeliveryResponse
-	(*UntagDeliveryRequest)(nil),            // 21: runnel.v1.UntagDeliveryRequest
-	(*UntagDeliveryResponse)(nil),           // 22: runnel.v1.UntagDeliveryResponse
-	(*ListDeliveryTagsRequest)(nil),         // 23: runnel.v1.ListDeliveryTagsRequest
-	(*ListDeliveryTagsResponse)(nil),        // 24: runnel.v1.ListDeliveryTagsResponse
-	(*StartDeliveryEncryptionRequest)(nil),  // 25: runnel.v1.StartDeliveryEncryptionRequest
-	(*StartDeliveryEncryptionResponse)(nil), // 26: runnel.v1.StartDeliveryEncryptionResponse
-	(*StopDeliveryEncryptionRequest)(nil),   // 27: runnel.v1.StopDeliveryEncryptionRequest
-	(*StopDeliveryEncryptionResponse)(nil),  // 28: runnel.v1.StopDeliveryEncryptionResponse
-	nil,                                     // 29: runnel.v1.CreateDeliveryRequest.TagsEntry
-	nil,                                     // 30: runnel.v1.DeliveryNode.FailedEntry
-	nil,                                     // 31: runnel.v1.TagDeliveryRequest.TagsEntry
-	nil,                                     // 32: runnel.v1.ListDeliveryTagsResponse.TagsEntry
-	(*PutResult)(nil),                       // 33: runnel.v1.PutResult
-}
+var (
+	file_runnel_v1_delivery_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+	file_runnel_v1_delivery_proto_goTypes  = []any{
+		(*Bucket)(nil),                          // 0: runnel.v1.Bucket
+		(*Delivery)(nil),                        // 1: runnel.v1.Delivery
+		(*CreateDeliveryRequest)(nil),           // 2: runnel.v1.CreateDeliveryRequest
+		(*CreateDeliveryResponse)(nil),          // 3: runnel.v1.CreateDeliveryResponse
+		(*UpdateDeliveryRequest)(nil),           // 4: runnel.v1.UpdateDeliveryRequest
+		(*UpdateDeliveryResponse)(nil),          // 5: runnel.v1.UpdateDeliveryResponse
+		(*ListDeliveriesRequest)(nil),           // 6: runnel.v1.ListDeliveriesRequest
+		(*ListDeliveriesResponse)(nil),          // 7: runnel.v1.ListDeliveriesResponse
+		(*DescribeDeliveryRequest)(nil),         // 8: runnel.v1.DescribeDeliveryRequest
+		(*DescribeDeliveryResponse)(nil),        // 9: runnel.v1.DescribeDeliveryResponse
+		(*DeliveryShard)(nil),                   // 10: runnel.v1.DeliveryShard
+		(*DeliveryNode)(nil),                    // 11: runnel.v1.DeliveryNode
+		(*DeliveryFailure)(nil),                 // 12: runnel.v1.DeliveryFailure
+		(*DeleteDeliveryRequest)(nil),           // 13: runnel.v1.DeleteDeliveryRequest
+		(*DeleteDeliveryResponse)(nil),          // 14: runnel.v1.DeleteDeliveryResponse
+		(*PutDeliveryRequest)(nil),              // 15: runnel.v1.PutDeliveryRequest
+		(*PutDeliveryResponse)(nil),             // 16: runnel.v1.PutDeliveryResponse
+		(*RetryDeliveryRequest)(nil),            // 17: runnel.v1.RetryDeliveryRequest
+		(*RetryDeliveryResponse)(nil),           // 18: runnel.v1.RetryDeliveryResponse
+		(*TagDeliveryRequest)(nil),              // 19: runnel.v1.TagDeliveryRequest
+		(*TagDeliveryResponse)(nil),             // 20: runnel.v1.TagDeliveryResponse
+		(*UntagDeliveryRequest)(nil),            // 21: runnel.v1.UntagDeliveryRequest
+		(*UntagDeliveryResponse)(nil),           // 22: runnel.v1.UntagDeliveryResponse
+		(*ListDeliveryTagsRequest)(nil),         // 23: runnel.v1.ListDeliveryTagsRequest
+		(*ListDeliveryTagsResponse)(nil),        // 24: runnel.v1.ListDeliveryTagsResponse
+		(*StartDeliveryEncryptionRequest)(nil),  // 25: runnel.v1.StartDeliveryEncryptionRequest
+		(*StartDeliveryEncryptionResponse)(nil), // 26: runnel.v1.StartDeliveryEncryptionResponse
+		(*StopDeliveryEncryptionRequest)(nil),   // 27: runnel.v1.StopDeliveryEncryptionRequest
+		(*StopDeliveryEncryptionResponse)(nil),  // 28: runnel.v1.StopDeliveryEncryptionResponse
+		(*PauseDeliveryRequest)(nil),            // 29: runnel.v1.PauseDeliveryRequest
+		(*PauseDeliveryResponse)(nil),           // 30: runnel.v1.PauseDeliveryResponse
+		(*ResumeDeliveryRequest)(nil),           // 31: runnel.v1.ResumeDeliveryRequest
+		(*ResumeDeliveryResponse)(nil),          // 32: runnel.v1.ResumeDeliveryResponse
+		(*ResumeAllDeliveriesRequest)(nil),      // 33: runnel.v1.ResumeAllDeliveriesRequest
+		(*ResumeAllDeliveriesResponse)(nil),     // 34: runnel.v1.ResumeAllDeliveriesResponse
+		nil,                                     // 35: runnel.v1.CreateDeliveryRequest.TagsEntry
+		nil,                                     // 36: runnel.v1.DeliveryNode.FailedEntry
+		nil,                                     // 37: runnel.v1.TagDeliveryRequest.TagsEntry
+		nil,                                     // 38: runnel.v1.ListDeliveryTagsResponse.TagsEntry
+		(*PutResult)(nil),                       // 39: runnel.v1.PutResult
+	}
+)
 var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	0,  // 0: runnel.v1.Delivery.bucket:type_name -> runnel.v1.Bucket
 	0,  // 1: runnel.v1.CreateDeliveryRequest.bucket:type_name -> runnel.v1.Bucket
-	29, // 2: runnel.v1.CreateDeliveryRequest.tags:type_name -> runnel.v1.CreateDeliveryRequest.TagsEntry
+	35, // 2: runnel.v1.CreateDeliveryRequest.tags:type_name -> runnel.v1.CreateDeliveryRequest.TagsEntry
 	0,  // 3: runnel.v1.UpdateDeliveryRequest.bucket:type_name -> runnel.v1.Bucket
 	1,  // 4: runnel.v1.ListDeliveriesResponse.deliveries:type_name -> runnel.v1.Delivery
 	1,  // 5: runnel.v1.DescribeDeliveryResponse.delivery:type_name -> runnel.v1.Delivery
 	10, // 6: runnel.v1.DescribeDeliveryResponse.shards:type_name -> runnel.v1.DeliveryShard
 	11, // 7: runnel.v1.DescribeDeliveryResponse.node:type_name -> runnel.v1.DeliveryNode
-	30, // 8: runnel.v1.DeliveryNode.failed:type_name -> runnel.v1.DeliveryNode.FailedEntry
+	36, // 8: runnel.v1.DeliveryNode.failed:type_name -> runnel.v1.DeliveryNode.FailedEntry
 	12, // 9: runnel.v1.DeliveryNode.failures:type_name -> runnel.v1.DeliveryFailure
-	33, // 10: runnel.v1.PutDeliveryResponse.results:type_name -> runnel.v1.PutResult
-	31, // 11: runnel.v1.TagDeliveryRequest.tags:type_name -> runnel.v1.TagDeliveryRequest.TagsEntry
-	32, // 12: runnel.v1.ListDeliveryTagsResponse.tags:type_name -> runnel.v1.ListDeliveryTagsResponse.TagsEntry
+	39, // 10: runnel.v1.PutDeliveryResponse.results:type_name -> runnel.v1.PutResult
+	37, // 11: runnel.v1.TagDeliveryRequest.tags:type_name -> runnel.v1.TagDeliveryRequest.TagsEntry
+	38, // 12: runnel.v1.ListDeliveryTagsResponse.tags:type_name -> runnel.v1.ListDeliveryTagsResponse.TagsEntry
 	2,  // 13: runnel.v1.DeliveryService.CreateDelivery:input_type -> runnel.v1.CreateDeliveryRequest
 	4,  // 14: runnel.v1.DeliveryService.UpdateDelivery:input_type -> runnel.v1.UpdateDeliveryRequest
 	6,  // 15: runnel.v1.DeliveryService.ListDeliveries:input_type -> runnel.v1.ListDeliveriesRequest
@@ -1909,20 +2182,26 @@ var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	23, // 22: runnel.v1.DeliveryService.ListDeliveryTags:input_type -> runnel.v1.ListDeliveryTagsRequest
 	25, // 23: runnel.v1.DeliveryService.StartDeliveryEncryption:input_type -> runnel.v1.StartDeliveryEncryptionRequest
 	27, // 24: runnel.v1.DeliveryService.StopDeliveryEncryption:input_type -> runnel.v1.StopDeliveryEncryptionRequest
-	3,  // 25: runnel.v1.DeliveryService.CreateDelivery:output_type -> runnel.v1.CreateDeliveryResponse
-	5,  // 26: runnel.v1.DeliveryService.UpdateDelivery:output_type -> runnel.v1.UpdateDeliveryResponse
-	7,  // 27: runnel.v1.DeliveryService.ListDeliveries:output_type -> runnel.v1.ListDeliveriesResponse
-	9,  // 28: runnel.v1.DeliveryService.DescribeDelivery:output_type -> runnel.v1.DescribeDeliveryResponse
-	14, // 29: runnel.v1.DeliveryService.DeleteDelivery:output_type -> runnel.v1.DeleteDeliveryResponse
-	16, // 30: runnel.v1.DeliveryService.PutDelivery:output_type -> runnel.v1.PutDeliveryResponse
-	18, // 31: runnel.v1.DeliveryService.RetryDelivery:output_type -> runnel.v1.RetryDeliveryResponse
-	20, // 32: runnel.v1.DeliveryService.TagDelivery:output_type -> runnel.v1.TagDeliveryResponse
-	22, // 33: runnel.v1.DeliveryService.UntagDelivery:output_type -> runnel.v1.UntagDeliveryResponse
-	24, // 34: runnel.v1.DeliveryService.ListDeliveryTags:output_type -> runnel.v1.ListDeliveryTagsResponse
-	26, // 35: runnel.v1.DeliveryService.StartDeliveryEncryption:output_type -> runnel.v1.StartDeliveryEncryptionResponse
-	28, // 36: runnel.v1.DeliveryService.StopDeliveryEncryption:output_type -> runnel.v1.StopDeliveryEncryptionResponse
-	25, // [25:37] is the sub-list for method output_type
-	13, // [13:25] is the sub-list for method input_type
+	29, // 25: runnel.v1.DeliveryService.PauseDelivery:input_type -> runnel.v1.PauseDeliveryRequest
+	31, // 26: runnel.v1.DeliveryService.ResumeDelivery:input_type -> runnel.v1.ResumeDeliveryRequest
+	33, // 27: runnel.v1.DeliveryService.ResumeAllDeliveries:input_type -> runnel.v1.ResumeAllDeliveriesRequest
+	3,  // 28: runnel.v1.DeliveryService.CreateDelivery:output_type -> runnel.v1.CreateDeliveryResponse
+	5,  // 29: runnel.v1.DeliveryService.UpdateDelivery:output_type -> runnel.v1.UpdateDeliveryResponse
+	7,  // 30: runnel.v1.DeliveryService.ListDeliveries:output_type -> runnel.v1.ListDeliveriesResponse
+	9,  // 31: runnel.v1.DeliveryService.DescribeDelivery:output_type -> runnel.v1.DescribeDeliveryResponse
+	14, // 32: runnel.v1.DeliveryService.DeleteDelivery:output_type -> runnel.v1.DeleteDeliveryResponse
+	16, // 33: runnel.v1.DeliveryService.PutDelivery:output_type -> runnel.v1.PutDeliveryResponse
+	18, // 34: runnel.v1.DeliveryService.RetryDelivery:output_type -> runnel.v1.RetryDeliveryResponse
+	20, // 35: runnel.v1.DeliveryService.TagDelivery:output_type -> runnel.v1.TagDeliveryResponse
+	22, // 36: runnel.v1.DeliveryService.UntagDelivery:output_type -> runnel.v1.UntagDeliveryResponse
+	24, // 37: runnel.v1.DeliveryService.ListDeliveryTags:output_type -> runnel.v1.ListDeliveryTagsResponse
+	26, // 38: runnel.v1.DeliveryService.StartDeliveryEncryption:output_type -> runnel.v1.StartDeliveryEncryptionResponse
+	28, // 39: runnel.v1.DeliveryService.StopDeliveryEncryption:output_type -> runnel.v1.StopDeliveryEncryptionResponse
+	30, // 40: runnel.v1.DeliveryService.PauseDelivery:output_type -> runnel.v1.PauseDeliveryResponse
+	32, // 41: runnel.v1.DeliveryService.ResumeDelivery:output_type -> runnel.v1.ResumeDeliveryResponse
+	34, // 42: runnel.v1.DeliveryService.ResumeAllDeliveries:output_type -> runnel.v1.ResumeAllDeliveriesResponse
+	28, // [28:43] is the sub-list for method output_type
+	13, // [13:28] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
 	13, // [13:13] is the sub-list for extension extendee
 	0,  // [0:13] is the sub-list for field type_name
@@ -1940,7 +2219,7 @@ func file_runnel_v1_delivery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_delivery_proto_rawDesc), len(file_runnel_v1_delivery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -8,6 +8,7 @@ package runnelv1
 
 import (
 	context "context"
+
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
 	status "google.golang.org/grpc/status"
@@ -31,6 +32,9 @@ const (
 	DeliveryService_ListDeliveryTags_FullMethodName        = "/runnel.v1.DeliveryService/ListDeliveryTags"
 	DeliveryService_StartDeliveryEncryption_FullMethodName = "/runnel.v1.DeliveryService/StartDeliveryEncryption"
 	DeliveryService_StopDeliveryEncryption_FullMethodName  = "/runnel.v1.DeliveryService/StopDeliveryEncryption"
+	DeliveryService_PauseDelivery_FullMethodName           = "/runnel.v1.DeliveryService/PauseDelivery"
+	DeliveryService_ResumeDelivery_FullMethodName          = "/runnel.v1.DeliveryService/ResumeDelivery"
+	DeliveryService_ResumeAllDeliveries_FullMethodName     = "/runnel.v1.DeliveryService/ResumeAllDeliveries"
 )
 
 // DeliveryServiceClient is the client API for DeliveryService service.
@@ -69,6 +73,13 @@ type DeliveryServiceClient interface {
 	StartDeliveryEncryption(ctx context.Context, in *StartDeliveryEncryptionRequest, opts ...grpc.CallOption) (*StartDeliveryEncryptionResponse, error)
 	// StopDeliveryEncryption leaves them as they come.
 	StopDeliveryEncryption(ctx context.Context, in *StopDeliveryEncryptionRequest, opts ...grpc.CallOption) (*StopDeliveryEncryptionResponse, error)
+	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
+	PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error)
+	// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused.
+	ResumeDelivery(ctx context.Context, in *ResumeDeliveryRequest, opts ...grpc.CallOption) (*ResumeDeliveryResponse, error)
+	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
+	// It requires operator access.
+	ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error)
 }
 
 type deliveryServiceClient struct {
@@ -199,6 +210,36 @@ func (c *deliveryServiceClient) StopDeliveryEncryption(ctx context.Context, in *
 	return out, nil
 }
 
+func (c *deliveryServiceClient) PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PauseDeliveryResponse)
+	err := c.cc.Invoke(ctx, DeliveryService_PauseDelivery_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deliveryServiceClient) ResumeDelivery(ctx context.Context, in *ResumeDeliveryRequest, opts ...grpc.CallOption) (*ResumeDeliveryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeDeliveryResponse)
+	err := c.cc.Invoke(ctx, DeliveryService_ResumeDelivery_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deliveryServiceClient) ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeAllDeliveriesResponse)
+	err := c.cc.Invoke(ctx, DeliveryService_ResumeAllDeliveries_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DeliveryServiceServer is the server API for DeliveryService service.
 // All implementations must embed UnimplementedDeliveryServiceServer
 // for forward compatibility.
@@ -235,6 +276,13 @@ type DeliveryServiceServer interface {
 	StartDeliveryEncryption(context.Context, *StartDeliveryEncryptionRequest) (*StartDeliveryEncryptionResponse, error)
 	// StopDeliveryEncryption leaves them as they come.
 	StopDeliveryEncryption(context.Context, *StopDeliveryEncryptionRequest) (*StopDeliveryEncryptionResponse, error)
+	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
+	PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error)
+	// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused.
+	ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error)
+	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
+	// It requires operator access.
+	ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error)
 	mustEmbedUnimplementedDeliveryServiceServer()
 }
 
@@ -248,38 +296,61 @@ type UnimplementedDeliveryServiceServer struct{}
 func (UnimplementedDeliveryServiceServer) CreateDelivery(context.Context, *CreateDeliveryRequest) (*CreateDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) UpdateDelivery(context.Context, *UpdateDeliveryRequest) (*UpdateDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveries not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) DescribeDelivery(context.Context, *DescribeDeliveryRequest) (*DescribeDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DescribeDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) DeleteDelivery(context.Context, *DeleteDeliveryRequest) (*DeleteDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) PutDelivery(context.Context, *PutDeliveryRequest) (*PutDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) RetryDelivery(context.Context, *RetryDeliveryRequest) (*RetryDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RetryDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) TagDelivery(context.Context, *TagDeliveryRequest) (*TagDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TagDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) UntagDelivery(context.Context, *UntagDeliveryRequest) (*UntagDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UntagDelivery not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) ListDeliveryTags(context.Context, *ListDeliveryTagsRequest) (*ListDeliveryTagsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveryTags not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) StartDeliveryEncryption(context.Context, *StartDeliveryEncryptionRequest) (*StartDeliveryEncryptionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StartDeliveryEncryption not implemented")
 }
+
 func (UnimplementedDeliveryServiceServer) StopDeliveryEncryption(context.Context, *StopDeliveryEncryptionRequest) (*StopDeliveryEncryptionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StopDeliveryEncryption not implemented")
+}
+
+func (UnimplementedDeliveryServiceServer) PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PauseDelivery not implemented")
+}
+
+func (UnimplementedDeliveryServiceServer) ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeDelivery not implemented")
+}
+
+func (UnimplementedDeliveryServiceServer) ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeAllDeliveries not implemented")
 }
 func (UnimplementedDeliveryServiceServer) mustEmbedUnimplementedDeliveryServiceServer() {}
 func (UnimplementedDeliveryServiceServer) testEmbeddedByValue()                         {}
@@ -518,6 +589,60 @@ func _DeliveryService_StopDeliveryEncryption_Handler(srv interface{}, ctx contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DeliveryService_PauseDelivery_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PauseDeliveryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryServiceServer).PauseDelivery(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryService_PauseDelivery_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryServiceServer).PauseDelivery(ctx, req.(*PauseDeliveryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeliveryService_ResumeDelivery_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeDeliveryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryServiceServer).ResumeDelivery(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryService_ResumeDelivery_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryServiceServer).ResumeDelivery(ctx, req.(*ResumeDeliveryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeliveryService_ResumeAllDeliveries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeAllDeliveriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryServiceServer).ResumeAllDeliveries(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryService_ResumeAllDeliveries_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryServiceServer).ResumeAllDeliveries(ctx, req.(*ResumeAllDeliveriesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DeliveryService_ServiceDesc is the grpc.ServiceDesc for DeliveryService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -572,6 +697,18 @@ var DeliveryService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "StopDeliveryEncryption",
 			Handler:    _DeliveryService_StopDeliveryEncryption_Handler,
+		},
+		{
+			MethodName: "PauseDelivery",
+			Handler:    _DeliveryService_PauseDelivery_Handler,
+		},
+		{
+			MethodName: "ResumeDelivery",
+			Handler:    _DeliveryService_ResumeDelivery_Handler,
+		},
+		{
+			MethodName: "ResumeAllDeliveries",
+			Handler:    _DeliveryService_ResumeAllDeliveries_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

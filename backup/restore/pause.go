@@ -1,0 +1,28 @@
+package restore
+
+import (
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/delivery/paused"
+)
+
+// pauseDelivery pauses all delivery streams and channels in the store, and returns their number.
+// Otherwise a restored copy would write to the destinations of the cluster that was backed up.
+func (b *building) pauseDelivery() (int, error) {
+	ids, err := metadata.DeliveryIDs(b.store)
+	if err != nil || len(ids) == 0 {
+		return 0, err
+	}
+	set := make(paused.Set, len(ids))
+	for _, id := range ids {
+		set[id] = paused.ByRestore
+	}
+	value, err := set.Encode()
+	if err != nil {
+		return 0, err
+	}
+	doc := metadata.Document{Name: paused.Document, Version: 1, Value: value, ChangedMs: b.Now().UnixMilli()}
+	batch := b.store.NewBatch()
+	defer batch.Close()
+	batch.Set(doc.Row())
+	return len(ids), batch.Commit(true)
+}

@@ -1,0 +1,37 @@
+package client
+
+import (
+	"context"
+
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+)
+
+// PauseDelivery stops a delivery stream from writing to its destination until ResumeDelivery is
+// called. The delivery stream still accepts records, which wait until they expire. Nodes stop
+// shortly after the call returns.
+func (c *Client) PauseDelivery(ctx context.Context, name string) error {
+	return c.change(ctx, func(ctx context.Context) error {
+		_, err := c.deliveries().PauseDelivery(ctx, &runnelv1.PauseDeliveryRequest{Name: name})
+		return err
+	})
+}
+
+// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused. It does
+// nothing if the delivery stream is running.
+func (c *Client) ResumeDelivery(ctx context.Context, name string) error {
+	return c.change(ctx, func(ctx context.Context) error {
+		_, err := c.deliveries().ResumeDelivery(ctx, &runnelv1.ResumeDeliveryRequest{Name: name})
+		return err
+	})
+}
+
+// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions, and
+// returns how many were paused. It requires operator access.
+func (c *Client) ResumeAllDeliveries(ctx context.Context) (resumed int, err error) {
+	err = c.change(ctx, func(ctx context.Context) error {
+		resp, err := c.deliveries().ResumeAllDeliveries(ctx, &runnelv1.ResumeAllDeliveriesRequest{})
+		resumed = int(resp.GetResumed())
+		return err
+	})
+	return resumed, err
+}

@@ -1,0 +1,113 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/delivery/paused"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// decodedPauses caches the decoded form of one version of the paused document.
+type decodedPauses struct {
+	of  *broker.Document
+	set paused.Set
+	err error
+}
+
+// pauseReason returns why the delivery stream with that ID must not deliver from this node, and
+// how to resume it. It returns "" if the delivery stream may run. It does not block.
+func (n *Node) pauseReason(id uint64) string {
+	if n.cfg.OwnBuckets && n.hasOthers() {
+		return "the cluster has several nodes, and this one would write objects to its own data directory; " +
+			"restart all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://"
+	}
+	doc := n.broker.LocalDocument(paused.Document)
+	if doc == nil {
+		return ""
+	}
+	p := n.pauses.Load()
+	if p == nil || p.of != doc {
+		p = &decodedPauses{of: doc}
+		p.set, p.err = paused.Decode(doc.Value)
+		n.pauses.Store(p)
+	}
+	switch {
+	case p.err != nil:
+		return p.err.Error()
+	case p.set[id] == paused.ByRestore:
+		return `it was restored from a backup, and the original cluster may still deliver to the same destination; ` +
+			`resume it with "runnel delivery resume NAME" or "runnel delivery resume --all"`
+	case p.set[id] == paused.ByRequest:
+		return `a user paused it; resume it with "runnel delivery resume NAME"`
+	}
+	return ""
+}
+
+// deliveryPauses implements grpcapi.Pauses.
+type deliveryPauses struct{ n *Node }
+
+func (d deliveryPauses) Reason(id uint64) string { return d.n.pauseReason(id) }
+
+func (d deliveryPauses) Pause(ctx context.Context, id uint64) error {
+	return d.change(ctx, func(set paused.Set) {
+		if set[id] == paused.None {
+			set[id] = paused.ByRequest
+		}
+	})
+}
+
+func (d deliveryPauses) Resume(ctx context.Context, id uint64) error {
+	return d.change(ctx, func(set paused.Set) { delete(set, id) })
+}
+
+func (d deliveryPauses) ResumeAll(ctx context.Context) (resumed int, err error) {
+	err = d.change(ctx, func(set paused.Set) {
+		resumed = len(set)
+		clear(set)
+	})
+	return resumed, err
+}
+
+// change applies edit to the paused document, and drops the entries of deleted delivery streams.
+// It calls edit again if another change came first.
+func (d deliveryPauses) change(ctx context.Context, edit func(paused.Set)) error {
+	b := d.n.broker
+	for {
+		doc, err := b.Document(ctx, paused.Document)
+		if err != nil {
+			return err
+		}
+		if doc == nil {
+			doc = &broker.Document{}
+		}
+		before, err := paused.Decode(doc.Value)
+		if err != nil {
+			return err
+		}
+		set := paused.Set{}
+		for _, id := range b.DeliveryIDs() {
+			if cause := before[id]; cause != paused.None {
+				set[id] = cause
+			}
+		}
+		if edit(set); maps.Equal(set, before) {
+			return nil
+		}
+		value, err := set.Encode()
+		if err != nil {
+			return err
+		}
+		if err = b.SetDocument(ctx, paused.Document, doc.Version, value); stream.CodeOf(err) != stream.CodeFenced {
+			return err
+		}
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			return errors.Join(err, ctx.Err())
+		}
+	}
+}
