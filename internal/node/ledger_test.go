@@ -144,7 +144,7 @@ func (l *ledger) checkShard(ctx context.Context, b *broker.Broker, name string, 
 			return violated("stored twice without a retry, at %s and %s: %s", other, seq, brief(text))
 		}
 		last, found[text] = seq, seq
-		worker, number := origin(text)
+		worker, number := writerOf(text)
 		if before := order[worker]; before.number >= number {
 			return violated("%s: record %d of %s at %s comes after its record %d at %s",
 				shard.ID.Name(), number, worker, seq, before.number, before.seq)
@@ -219,7 +219,7 @@ func whole(text string) bool {
 	return i > 0 && text[i+1:] == fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text[:i])))
 }
 
-func origin(text string) (worker string, number int) {
+func writerOf(text string) (worker string, number int) {
 	worker, rest, _ := strings.Cut(text, " ")
 	digits, _, _ := strings.Cut(rest, " ")
 	number, _ = strconv.Atoi(digits)
