@@ -29,7 +29,7 @@ SIZED := ^(TestLeaderKills|TestCatchUp|TestGroups|TestPowerCuts|TestIdle)$$
 # The packages in which goroutines meet; the rest is covered without -race.
 RACE := ./stream/... ./storage/... ./raftlog/... ./broker/... ./api/... ./client/... ./internal/... ./delivery
 
-.PHONY: build run demo test race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
+.PHONY: build run demo test test-all race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
 	image dist test-package test-deploy test-chart test-alerts boards
 
 build: ## the one binary, as it ships
@@ -46,6 +46,10 @@ image: ## the container image "runnel"; GO_IMAGE=NAME builds it with another tha
 
 dist: ## what a release has, in bin/dist: archives, Debian packages, SBOMs, checksums; PLATFORMS=linux/amd64 for one
 	deploy/package/dist.sh $(VERSION) $(PLATFORMS)
+
+test-all: build ## tests against the real neighbours: Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Terraform; installs them into bin/
+	for install in test/real/*/install.sh; do $$install || exit 1; done
+	$(GO) test -tags real -count=1 -p 1 -timeout 60m -v ./test/real/...
 
 test: ## quick tests
 	$(GO) test ./...

@@ -98,3 +98,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Delivery stream {{ $labels.consumer_group }} is {{ $value | humanizeDuration }} behind. Records that expire undelivered are lost, after 1 to 7 days if they were put into it."
+
+      - alert: RunnelDeliveryPaused
+        expr: max by (delivery_stream_name) (runnel_delivery_paused) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Delivery stream {{ $labels.delivery_stream_name }} is paused. Run 'runnel delivery status' for the reason."

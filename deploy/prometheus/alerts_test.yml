@@ -165,3 +165,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, consumer_group: delivery.lake.7}
             exp_annotations: {summary: "Delivery stream delivery.lake.7 is 1h 20m 0s behind. Records that expire undelivered are lost, after 1 to 7 days if they were put into it."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'runnel_delivery_paused{instance="a", delivery_stream_name="lake"}', values: "1x120"}
+      - {series: 'runnel_delivery_paused{instance="b", delivery_stream_name="lake"}', values: "0x120"}
+      - {series: 'runnel_delivery_paused{instance="a", delivery_stream_name="brief"}', values: "1x30 0x90"}
+    alert_rule_test:
+      - {alertname: RunnelDeliveryPaused, eval_time: 50m}
+      - alertname: RunnelDeliveryPaused
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, delivery_stream_name: lake}
+            exp_annotations: {summary: "Delivery stream lake is paused. Run 'runnel delivery status' for the reason."}
