@@ -25,7 +25,7 @@ type Again struct {
 // hear of version, which is the least to go by: an update is often made for just this call.
 //
 // The id of the batch follows from the object: when the answer is lost and it comes again, the
-// destination sees the same batch.
+// destination sees the same batch. An object whose records expand past maxRetryBytes makes several.
 func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, which setaside.Which, look bool) (Again, error) {
 	p, err := e.await(ctx, name, version)
 	if err != nil {
@@ -56,12 +56,11 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 		if out.Records == 1 {
 			b.Arrived = time.UnixMilli(r.ArrivedMs)
 		}
-		b.Bytes += int64(len(r.Data))
 	}
 	if look {
 		return out, nil
 	}
-	failed, err := e.again(ctx, route, &b, out.Records)
+	failed, err := e.againInBatches(ctx, route, newMeter(s), &b)
 	if err != nil {
 		return Again{}, stream.Errorf(stream.CodeUnavailable, "the records of %s do not arrive: %s", object, short(err.Error()))
 	}
@@ -126,16 +125,91 @@ func recordsOf(failed []destination.Failure) map[destination.ID]bool {
 	return of
 }
 
+// maxRetryBytes is what a batch of a retry expands to at most, unless it has a single record. It
+// equals the limit of other batches with DefaultMemory. It does not follow a node's memory, because
+// any node may repeat an interrupted retry, and must form the same batches.
+const maxRetryBytes = 24 << 20
+
+// retryBatch is a range of the records of an error object.
+type retryBatch struct {
+	from, to int // to is exclusive
+	stored   int64
+	size     size
+}
+
+// planRetry divides the records of an error object into batches.
+func (e *Engine) planRetry(ctx context.Context, m meter, records destination.Records) ([]retryBatch, error) {
+	limit := int64(maxRetryBytes)
+	if m.callsFunction() {
+		limit /= assumedGrowth
+	}
+	plan := []retryBatch{{}}
+	for r, err := range records {
+		if err == nil {
+			err = e.measuring.Acquire(ctx, 1)
+		}
+		if err != nil {
+			return nil, err
+		}
+		s := m.one(decompressed(r))
+		e.measuring.Release(1)
+		b := &plan[len(plan)-1]
+		if total := b.size.plus(s); b.to > b.from && (total.bytes > limit || total.records > maxBatchRecords) {
+			plan = append(plan, retryBatch{from: b.to, to: b.to})
+			b = &plan[len(plan)-1]
+		}
+		b.to, b.stored, b.size = b.to+1, b.stored+int64(len(r.Data)), b.size.plus(s)
+	}
+	return plan, nil
+}
+
+// records returns those of the object's records that are in b, decompressed.
+func (b retryBatch) records(all destination.Records) destination.Records {
+	return func(yield func(destination.Record, error) bool) {
+		n := 0
+		for r, err := range all {
+			if n++; err == nil && n <= b.from {
+				continue
+			}
+			if !yield(decompressed(r), err) || n == b.to {
+				return
+			}
+		}
+	}
+}
+
+// againInBatches delivers the records of an error object, and returns those that failed.
+func (e *Engine) againInBatches(ctx context.Context, route *Route, m meter, object *destination.Batch) (failed []destination.Failure, err error) {
+	plan, err := e.planRetry(ctx, m, object.Records)
+	if err != nil {
+		return nil, err
+	}
+	for _, next := range plan {
+		b := *object
+		b.Bytes, b.Records = next.stored, next.records(object.Records)
+		if len(plan) > 1 {
+			sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %d", object.ID, next.from, next.to))
+			b.ID = [16]byte(sum[:16])
+		}
+		more, err := e.again(ctx, route, &b, next.size)
+		if err != nil {
+			return nil, err
+		}
+		failed = append(failed, more...)
+	}
+	return failed, nil
+}
+
 // triesAgain is how often a batch is sent before its caller hears that it does not arrive.
 const triesAgain = 3
 
 // again delivers a batch. Its memory and place are those of destinations that fail, which its own
 // has done.
-func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch, records int) (failed []destination.Failure, err error) {
+func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch, s size) (failed []destination.Failure, err error) {
 	memory := e.failing.memory.hold()
 	memory.leave()
 	defer memory.release()
-	if err := memory.wait(ctx, 2*b.Bytes+int64(records)*recordCost); err != nil {
+	if err := memory.wait(ctx, growth{last: 1}.cost(int(b.Bytes), s)); err != nil {
 		return nil, err
 	}
 	if err := e.failing.places.Acquire(ctx, 1); err != nil {
@@ -144,7 +218,7 @@ func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch, 
 	defer e.failing.places.Release(1)
 	r := *route
 	r.Aside = already{}
-	a := &attempt{route: &r, batch: *b, progress: &progress{backedUp: true}}
+	a := &attempt{route: &r, batch: *b, expanded: s.bytes, progress: &progress{backedUp: true}}
 	for n := 1; ; n++ {
 		if failed, err = a.run(ctx); err == nil || n == triesAgain {
 			return failed, err

@@ -33,10 +33,13 @@ type attempt struct {
 	progress *progress
 	// resumed is when somebody else has begun with the batch; zero: nobody.
 	resumed time.Time
+	// expanded is about how many bytes the batch expands to.
+	expanded int64
 
-	sent  []destination.ID      // that the destination has seen this time
-	unfit []destination.Failure // that the stages have given up this time
-	whole bool                  // it has seen all
+	produced int64                 // bytes that the stages have produced this time
+	sent     []destination.ID      // that the destination has seen this time
+	unfit    []destination.Failure // that the stages have given up this time
+	whole    bool                  // it has seen all
 }
 
 // run returns nil when every record has arrived or is set aside. failed tells of the latter.
@@ -108,7 +111,7 @@ func (a *attempt) deliver(ctx context.Context) ([]destination.Failure, error) {
 
 // limited is a context for as long as an attempt may take.
 func (a *attempt) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, cmp.Or(a.route.Patience, time.Minute)+perBytes(a.batch.Bytes))
+	return context.WithTimeout(ctx, cmp.Or(a.route.Patience, time.Minute)+perBytes(max(a.batch.Bytes, a.expanded)))
 }
 
 func (a *attempt) backUp(ctx context.Context) error {
@@ -125,12 +128,14 @@ func (a *attempt) backUp(ctx context.Context) error {
 // processed are the records as the stages leave them, without those that have arrived.
 func (a *attempt) processed(ctx context.Context) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
-		a.sent, a.unfit, a.whole = a.sent[:0], nil, false
-		records := a.batch.Records
+		a.sent, a.unfit, a.whole, a.produced = a.sent[:0], nil, false, 0
+		fail := func(f destination.Failure) { a.unfit = append(a.unfit, f) }
+		records := rejectUnopened(ctx, a.batch.Records, fail)
 		for _, stage := range a.route.Stages {
-			records = stage(ctx, records, func(f destination.Failure) { a.unfit = append(a.unfit, f) })
+			records = stage(ctx, records, fail)
 		}
-		for r, err := range records {
+		for r, err := range limitExpansion(ctx, records, fail) {
+			a.produced += int64(len(r.Data))
 			if err == nil && a.progress.arrived[r.ID] {
 				continue
 			}

@@ -77,6 +77,7 @@ type lane struct {
 type Engine struct {
 	cfg              Config
 	healthy, failing lane
+	measuring        *semaphore.Weighted // bounds the decoding of records that hold no memory yet
 
 	mu        sync.Mutex
 	pipelines map[uint64]*pipeline
@@ -103,6 +104,7 @@ func New(cfg Config) *Engine {
 	share := func(bytes int64) lane { return lane{newPool(bytes), semaphore.NewWeighted(batchesAtOnce)} }
 	return &Engine{
 		cfg: cfg, healthy: share(cfg.Memory / 4 * 3), failing: share(cfg.Memory / 4),
+		measuring: semaphore.NewWeighted(max(1, cfg.Memory/maxExpanded)),
 		pipelines: make(map[uint64]*pipeline), followed: make(chan struct{}),
 	}
 }

@@ -1,17 +1,29 @@
 package delivery
 
 import (
+	"context"
+	"fmt"
+
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// mostOpened is how many bytes a record of the stream may become. What is beyond comes as it
-// is: a few hundred bytes can be the compressed form of 10 MiB, and a record has room for many.
-const mostOpened = 64 << 20
+// maxExpanded is how many bytes one record of the stream may expand to. A few hundred bytes can
+// be the compressed form of 10 MiB, a container has room for thousands of those, and a batch
+// cannot end inside a container. The records and parts that begin past the limit are
+// dead-lettered. A retry delivers them, because it takes each as a record of its own.
+const maxExpanded = 64 << 20
 
-// opened gives what users put, record by record, and never more than one record of the
-// stream opened at a time. One that can not be opened comes as it is.
+func overLimit(id destination.ID) destination.Failure {
+	return destination.Failure{
+		Record: id, Kind: destination.KindProcessing, Code: "Record.ExpansionLimitExceeded",
+		Message: fmt.Sprintf("the stream record that holds this record expands to more than %d MiB; retry this record, and aggregate fewer records into one", maxExpanded>>20),
+	}
+}
+
+// opened returns what users put, opening one record of the stream at a time. Records past
+// maxExpanded are marked Unopened.
 func opened(stored []Record, packed bool) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
 		for i := range stored {
@@ -28,16 +40,60 @@ func opened(stored []Record, packed bool) destination.Records {
 				inner = []stream.Record{{PartitionKey: s.PartitionKey, Data: s.Data}}
 			}
 			for j, size := 0, 0; j < len(inner); j++ {
-				one.Sub, one.Data, one.PartitionKey = j, inner[j].Data, inner[j].PartitionKey
-				if size < mostOpened {
-					if data, err := packing.Decompress(inner[j].Data); err == nil {
-						one.Data = data
-					}
+				one.Sub, one.Data, one.PartitionKey, one.Unopened = j, inner[j].Data, inner[j].PartitionKey, true
+				if size < maxExpanded {
+					one = decompressed(one)
 				}
 				size += len(one.Data)
 				if !yield(one, nil) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// decompressed undoes the producer's compression of an Unopened record. Data that cannot be
+// decompressed stays as it is: it may only look like the producer's format.
+func decompressed(r destination.Record) destination.Record {
+	if r.Unopened {
+		if data, err := packing.Decompress(r.Data); err == nil {
+			r.Data = data
+		}
+		r.Unopened = false
+	}
+	return r
+}
+
+// rejectUnopened is the stage before all others. It dead-letters Unopened records.
+func rejectUnopened(_ context.Context, in destination.Records, fail func(destination.Failure)) destination.Records {
+	return func(yield func(destination.Record, error) bool) {
+		for r, err := range in {
+			if err == nil && r.Unopened {
+				fail(overLimit(r.ID))
+			} else if !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
+// limitExpansion is the stage after all others. It applies maxExpanded to their output.
+func limitExpansion(_ context.Context, in destination.Records, fail func(destination.Failure)) destination.Records {
+	return func(yield func(destination.Record, error) bool) {
+		var of stream.Sequence
+		size := 0
+		for r, err := range in {
+			if r.Sequence != of {
+				of, size = r.Sequence, 0
+			}
+			if err == nil && size >= maxExpanded {
+				fail(overLimit(r.ID))
+				continue
+			}
+			size += len(r.Data)
+			if !yield(r, err) {
+				return
 			}
 		}
 	}

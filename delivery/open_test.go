@@ -50,7 +50,7 @@ func TestOpenedIsBounded(t *testing.T) {
 		n++
 		size += len(r.Data)
 	}
-	if n != len(records) || size > mostOpened+10<<20 {
+	if n != len(records) || size > maxExpanded+10<<20 {
 		t.Errorf("%d records of %d MiB", n, size>>20)
 	}
 }

@@ -87,7 +87,7 @@ func (r *Route) failuresOf(record destination.Record, byID map[destination.ID]*d
 	if r.Parts == nil {
 		return nil, false
 	}
-	parts := r.Parts(record)
+	parts := r.Parts(decompressed(record))
 	for i := range parts {
 		if f := byID[parts[i].ID]; f != nil {
 			own = append(own, *f)
@@ -106,7 +106,7 @@ func (r *Route) divide(records destination.Records, which map[destination.ID]boo
 				}
 				continue
 			}
-			for _, part := range r.Parts(record) {
+			for _, part := range r.Parts(decompressed(record)) {
 				if !yield(part, nil) {
 					return
 				}
@@ -120,7 +120,7 @@ func (r *Route) missing(record destination.Record, done map[destination.ID]bool)
 	if done[record.ID] {
 		return nil
 	}
-	if r.Parts == nil || len(done) == 0 {
+	if r.Parts == nil || len(done) == 0 || record.Unopened {
 		return []destination.ID{record.ID}
 	}
 	var ids []destination.ID

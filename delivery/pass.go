@@ -18,8 +18,10 @@ type pass struct {
 	lane  *lane
 	reads chan read
 
-	next    gathered        // the batch that is being gathered
-	waiting []Record        // that were read and are not in it yet
+	next    gathered // the batch that is being gathered
+	waiting []Record // that were read and are not in it yet
+	sizes   []size   // of the first of waiting, by meter
+	meter   meter
 	until   stream.Position // the last record of next, if that is fixed; else 0
 	due     bool            // next is to go as it is
 	timer   *time.Timer
@@ -34,6 +36,8 @@ type gathered struct {
 	records []Record
 	bytes   int64 // of data
 	memory  *hold
+	size    size  // zero for a batch that is resumed
+	meter   meter // that measured the first record
 }
 
 // bounds are the positions of the first record and the last.
@@ -51,14 +55,6 @@ type read struct {
 
 // goneError tells that the shard which is read is no more.
 type goneError struct{ error }
-
-// recordCost is what a record takes beside its bytes.
-const recordCost = 88
-
-// cost is the memory of a record and of its place in what is sent.
-func cost(r *Record) int64 {
-	return int64(2*len(r.Data) + len(r.PartitionKey) + recordCost)
-}
 
 func newPass(w *worker) *pass {
 	p := &pass{w: w, lane: w.lane(), reads: make(chan read), timer: time.NewTimer(time.Hour)}
@@ -89,7 +85,11 @@ func (p *pass) run(ctx context.Context) error {
 			return err
 		}
 		if p.sending == nil && len(p.next.records) > 0 && p.due {
-			p.send(ctx)
+			if p.outdated() {
+				p.regather()
+			} else {
+				p.send(ctx)
+			}
 			continue
 		}
 		if p.ended && p.sending == nil && len(p.next.records) == 0 && len(p.waiting) == 0 {
@@ -138,26 +138,29 @@ func (p *pass) await(ctx context.Context) error {
 
 // gather moves records that were read into the next batch, as many as it may have.
 func (p *pass) gather(ctx context.Context) error {
-	most, wait := p.w.p.stream.Load().Definition.To().Buffering()
-	size := min(int64(most), p.lane.memory.size/8) // of data, which takes twice as much; and there may be two
-	for len(p.waiting) > 0 && !p.full(size) {
+	s := p.w.p.stream.Load()
+	if s.Version != p.meter.version {
+		p.meter, p.sizes = newMeter(s), nil
+	}
+	buffer, wait := s.Definition.To().Buffering()
+	g := p.w.growthFor(p.meter)
+	// A batch takes twice its size in memory, and a shard may have two batches.
+	limit := int64(float64(p.lane.memory.size/8) / g.peak)
+	target := max(1, min(int64(float64(buffer)/g.last), limit))
+	for len(p.waiting) > 0 && !p.full(target) {
 		r := &p.waiting[0]
 		if p.until != 0 {
 			if err := p.resume(ctx, r); err != nil {
 				return err
 			}
-		} else if !p.next.memory.add(cost(r)) {
-			if len(p.next.records) > 0 {
-				p.due = true
-				break
-			}
-			if err := p.next.memory.wait(ctx, cost(r)); err != nil {
-				return err
-			}
-			continue
+		} else if fits, err := p.admit(ctx, g, limit); err != nil {
+			return err
+		} else if !fits {
+			p.due = true
+			break
 		}
 		if len(p.next.records) == 0 && p.until == 0 {
-			p.due = wait == 0
+			p.next.meter, p.due = p.meter, p.due || wait == 0
 			p.timer.Reset(wait)
 		}
 		p.next.records = append(p.next.records, *r)
@@ -169,9 +172,67 @@ func (p *pass) gather(ctx context.Context) error {
 		p.until = 0
 		return p.gather(ctx)
 	}
-	p.due = p.due || p.full(size) || p.ended && len(p.waiting) == 0
+	p.due = p.due || p.full(target) || p.ended && len(p.waiting) == 0
 	p.note()
 	return nil
+}
+
+// admit makes room in the next batch for the first waiting record. It returns false if that
+// record must begin another batch. The first record of a batch always fits.
+func (p *pass) admit(ctx context.Context, g growth, limit int64) (bool, error) {
+	if len(p.sizes) == 0 {
+		if err := p.measure(ctx, limit); err != nil {
+			return false, err
+		}
+	}
+	r, s := &p.waiting[0], p.sizes[0]
+	total, cost := p.next.size.plus(s), g.cost(len(r.Data)+len(r.PartitionKey), s)
+	if len(p.next.records) > 0 {
+		if total.bytes > limit || total.records > maxBatchRecords || !p.next.memory.add(cost) {
+			return false, nil
+		}
+	} else {
+		for !p.next.memory.add(cost) {
+			if err := p.next.memory.wait(ctx, cost); err != nil {
+				return false, err
+			}
+		}
+	}
+	p.next.size, p.sizes = total, p.sizes[1:]
+	return true, nil
+}
+
+// measure measures waiting records: at least one, and no more than about a batch, so that
+// other shards get their turn.
+func (p *pass) measure(ctx context.Context, limit int64) error {
+	if p.meter.decodes() {
+		measuring := p.w.p.engine.measuring
+		if err := measuring.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer measuring.Release(1)
+	}
+	p.sizes = make([]size, 0, len(p.waiting))
+	var total size
+	for i := range p.waiting {
+		p.sizes = append(p.sizes, p.meter.stored(&p.waiting[i]))
+		if total = total.plus(p.sizes[i]); total.reaches(limit) {
+			break
+		}
+	}
+	return nil
+}
+
+// outdated reports whether an update has brought processors that the next batch was not measured for.
+func (p *pass) outdated() bool {
+	return p.until == 0 && p.next.meter.version != p.meter.version && p.meter.processors != nil
+}
+
+// regather empties the next batch, so that its records are measured again. It stays due.
+func (p *pass) regather() {
+	p.waiting, p.sizes = append(p.next.records, p.waiting...), nil
+	p.next.memory.release()
+	p.next = gathered{memory: p.lane.memory.hold()}
 }
 
 // resume makes room for a record of a batch that was begun before. With the first comes the
@@ -183,12 +244,12 @@ func (p *pass) resume(ctx context.Context, r *Record) error {
 		if err := p.next.memory.wait(ctx, bytes); err != nil {
 			return err
 		}
+		p.next.memory.used = bytes
 		p.timer.Reset(time.Minute + perBytes(bytes))
 		if r.position() > p.w.intent.first {
 			p.lost(ctx, r.position())
 		}
 	}
-	p.next.memory.used += cost(r)
 	return nil
 }
 
@@ -215,9 +276,9 @@ func (p *pass) note() {
 }
 
 // full tells whether the next batch may have no more records.
-func (p *pass) full(size int64) bool {
+func (p *pass) full(target int64) bool {
 	if p.until == 0 {
-		return p.next.bytes >= size
+		return p.next.size.reaches(target)
 	}
 	n := len(p.next.records)
 	return n > 0 && p.next.records[n-1].position() >= p.until || len(p.waiting) > 0 && p.waiting[0].position() > p.until

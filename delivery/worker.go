@@ -31,6 +31,8 @@ type worker struct {
 	progress progress  // of the batch of the intent
 	resumed  time.Time // when another worker has begun with that batch; zero: this one has
 
+	growth atomic.Pointer[growth] // nil until a function has been observed
+
 	oldestMs atomic.Int64 // when the oldest record arrived that is not delivered, 0 for none
 }
 
@@ -188,7 +190,7 @@ func (w *worker) send(ctx context.Context, b *gathered, i *intent) (failed []des
 	w.p.attempted()
 	s := w.p.stream.Load()
 	a := &attempt{
-		route: route, progress: &w.progress, resumed: w.resumed,
+		route: route, progress: &w.progress, resumed: w.resumed, expanded: int64(i.bytes) - b.bytes,
 		batch: destination.Batch{
 			ID: batchID(s.ID, w.lease.Shard, i.first, i.last), Shard: w.lease.Shard, Arrived: time.UnixMilli(b.records[0].ArrivedMs), Bytes: b.bytes,
 			Records: opened(b.records, s.Packed),
@@ -198,6 +200,9 @@ func (w *worker) send(ctx context.Context, b *gathered, i *intent) (failed []des
 	failed, err = a.run(ctx)
 	if w.progress.backedUp && !before {
 		w.p.backedUp(b.records)
+	}
+	if a.whole {
+		w.observe(b, a.produced)
 	}
 	w.slow.Store(time.Since(began) > longest)
 	return failed, err

@@ -15,6 +15,9 @@ type Record struct {
 	Data         []byte
 	PartitionKey string
 	ArrivedMs    int64 // milliseconds since 1970
+	// Unopened means that Data may still be compressed by its producer, because it lies past the
+	// limit on expansion. Only backups and the error output get such a record.
+	Unopened bool
 
 	// What processors have found out about it.
 	Keys  map[string]string // for the expressions of a prefix, as "partitionKeyFromQuery:customer"

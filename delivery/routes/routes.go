@@ -127,9 +127,10 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 		r.Aside = setaside.New(destination.On(store, destination.Terms{Owner: d.Channel.BackupOwner}), names).Of(d.Source.StreamARN)
 		return r, p.channel(r, s, d)
 	}
-	aside := setaside.New(store, names)
+	owner := p.owner(s.Name)
+	aside := setaside.New(store, names).OwnedBy(owner)
 	r.Aside = aside
-	if realm, _ := p.Home.Split(s.Name); realm == p.Home { // others would read what delivery streams of the same name have left
+	if owner.Account == "" { // other accounts must not read the buckets
 		r.Failures = aside
 	}
 	if to, ok := r.To.(*redshift.Destination); ok {

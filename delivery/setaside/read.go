@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strconv"
 	"strings"
 	"time"
@@ -33,11 +34,22 @@ func (o *Output) Next(ctx context.Context, w Which) (name string, err error) {
 			return "", fmt.Errorf("look for what was set aside: %w", err)
 		}
 		kind, arrived, ok := o.names.Failed(name)
-		if ok && (w.Kind == "" || w.Kind == kind) && !arrived.Before(w.Since.Truncate(time.Second)) {
+		if ok && (w.Kind == "" || w.Kind == kind) && !arrived.Before(w.Since.Truncate(time.Second)) && !o.foreign(ctx, name) {
 			return name, nil
 		}
 	}
 	return "", nil
+}
+
+var errForeign = errors.New("it belongs to a delivery stream of the same name in another region or account")
+
+// foreign reports whether an object is another owner's, or was removed by its owner after it was
+// listed. An object that cannot be read is not foreign, so that the caller reports it.
+func (o *Output) foreign(ctx context.Context, name string) bool {
+	for _, err := range o.Records(ctx, name) {
+		return errors.Is(err, errForeign) || errors.Is(err, fs.ErrNotExist)
+	}
+	return false
 }
 
 func (o *Output) archive() (destination.Archive, error) {
@@ -61,7 +73,7 @@ func (o *Output) Records(ctx context.Context, name string) destination.Records {
 			return
 		}
 		defer in.Close()
-		for r, err := range Read(in) {
+		for r, err := range read(in, &o.owner) {
 			if err != nil {
 				err = fmt.Errorf("%s: %w", name, err)
 			}
@@ -93,7 +105,10 @@ var (
 )
 
 // Read returns the records of an object that Put has written, as they were then.
-func Read(in io.Reader) destination.Records {
+func Read(in io.Reader) destination.Records { return read(in, nil) }
+
+// read is Read, but a line of another owner is an error unless owner is nil.
+func read(in io.Reader, owner *Owner) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
 		limited := &io.LimitedReader{R: in}
 		documents := json.NewDecoder(limited)
@@ -106,6 +121,8 @@ func Read(in io.Reader) destination.Records {
 				ID        string `json:"recordId"`
 				Key       string `json:"partitionKey"`
 				ArrivedMs int64  `json:"arrivalTimestamp"`
+				Unopened  bool   `json:"producerEncoded"`
+				Owner
 			}
 			err := documents.Decode(&d)
 			read += allowed - limited.N
@@ -116,8 +133,10 @@ func Read(in io.Reader) destination.Records {
 				return
 			case n > maxDocuments:
 				err = errDocuments
+			case err == nil && owner != nil && d.Owner != *owner:
+				err = errForeign
 			}
-			r := destination.Record{Data: d.Data, PartitionKey: d.Key, ArrivedMs: d.ArrivedMs}
+			r := destination.Record{Data: d.Data, PartitionKey: d.Key, ArrivedMs: d.ArrivedMs, Unopened: d.Unopened}
 			if err == nil {
 				r.ID, err = parseID(d.ID)
 			}

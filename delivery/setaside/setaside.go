@@ -28,6 +28,14 @@ type Output struct {
 	store  destination.Store
 	names  *objectname.Namer
 	source string
+	owner  Owner
+}
+
+// Owner distinguishes delivery streams of one name, whose error objects may share a bucket and
+// a prefix. A field is empty if it is that of the cluster.
+type Owner struct {
+	Account string `json:"account"`
+	Region  string `json:"region"`
 }
 
 // New makes an Output of a Store.
@@ -36,7 +44,10 @@ func New(store destination.Store, names *objectname.Namer) *Output {
 }
 
 // Of is an Output that also tells where each record is in the stream of that ARN.
-func (o *Output) Of(streamARN string) *Output { return &Output{o.store, o.names, streamARN} }
+func (o *Output) Of(streamARN string) *Output { return &Output{o.store, o.names, streamARN, o.owner} }
+
+// OwnedBy returns an Output that writes owner into each line, and reads only that owner's objects.
+func (o *Output) OwnedBy(owner Owner) *Output { return &Output{o.store, o.names, o.source, owner} }
 
 // Try is what has been tried.
 type Try struct {
@@ -121,6 +132,15 @@ func (o *Output) document(r *destination.Record, kind string, f *destination.Fai
 	}
 	if r.PartitionKey != "" {
 		d[partition] = r.PartitionKey
+	}
+	if r.Unopened {
+		d["producerEncoded"] = true
+	}
+	if o.owner.Account != "" {
+		d["account"] = o.owner.Account
+	}
+	if o.owner.Region != "" {
+		d["region"] = o.owner.Region
 	}
 	code, message := "errorCode", "errorMessage"
 	if kind == destination.KindConversion {
