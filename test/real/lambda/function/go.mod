@@ -1,0 +1,5 @@
+module github.com/runnel-io/runnel/test/real/lambda/function
+
+go 1.26
+
+require github.com/aws/aws-lambda-go v1.55.1
