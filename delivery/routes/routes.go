@@ -127,10 +127,9 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 		r.Aside = setaside.New(destination.On(store, destination.Terms{Owner: d.Channel.BackupOwner}), names).Of(d.Source.StreamARN)
 		return r, p.channel(r, s, d)
 	}
-	owner := p.owner(s.Name)
-	aside := setaside.New(store, names).OwnedBy(owner)
+	aside := setaside.New(store, names).OwnedBy(p.owner(s.Name))
 	r.Aside = aside
-	if owner.Account == "" { // other accounts must not read the buckets
+	if p.ownAccount(s.Name) { // other accounts must not read the buckets
 		r.Failures = aside
 	}
 	if to, ok := r.To.(*redshift.Destination); ok {
