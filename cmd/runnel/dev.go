@@ -146,7 +146,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	if err := makeDataDir(cfg); err != nil {
 		return nil, err
 	}
-	nc.DataDir, nc.Pprof = cfg.DataDir, cfg.Pprof
+	nc.DataDir, nc.Pprof, nc.CORSOrigins = cfg.DataDir, cfg.Pprof, cfg.CORSOrigins
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited

@@ -30,6 +30,8 @@ type Node struct {
 	Auth     string // off, form or strict
 	AuditLog string // file of control-plane calls, "" = none
 
+	CORSOrigins []string // allowed in browsers, besides loopback origins
+
 	Keyring string // file of the keys that streams are encrypted with
 
 	DeliveryTo     string // where the buckets of delivery streams are; "" is below DataDir
@@ -95,6 +97,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	s.Add(Setting{
 		Name: "auth", Usage: "`off|form|strict`: callers of the AWS protocol need no signature, any, or that of an access key; strict is for gRPC, too", Default: "form",
 		Parse: OneOf(&d.Auth, "off", "form", "strict"),
+	})
+	s.Add(Setting{
+		Name: "cors-origin", Usage: "comma-separated `ORIGINS` of web pages that may call from a browser, e.g. https://app.example.com, or * for all; loopback origins are always allowed",
+		Default: "", Parse: origins(&d.CORSOrigins),
 	})
 	s.Add(Setting{Name: "audit-log", Usage: "`FILE` to which calls of the control plane are appended, a line of JSON each", Default: "", Parse: optional(&d.AuditLog)})
 	s.Add(Setting{
