@@ -78,7 +78,7 @@ func TestUpdateKeepsWhatItHasNoWordsFor(t *testing.T) {
 	}
 	v := reflect.ValueOf(full)
 	for i := range v.NumField() {
-		if v.Field(i).IsZero() {
+		if v.Field(i).IsZero() && v.Type().Field(i).Name != "legacySnappy" { // see TestUpdateKeepsStoredSnappyFormat
 			t.Errorf("give %s a value: an update must keep it", v.Type().Field(i).Name)
 		}
 	}
@@ -105,5 +105,18 @@ func TestUpdateKeepsWhatItHasNoWordsFor(t *testing.T) {
 	d.S3.BufferSec = 60
 	if want, err := d.Encode(); err != nil || string(k.definition) != string(want) {
 		t.Errorf("the definition is now %s\nwant %s, %v", k.definition, want, err)
+	}
+}
+
+func TestUpdateKeepsStoredSnappyFormat(t *testing.T) {
+	k := &kept{definition: []byte(`{"s3":{"bucket":"lake","bufferMiB":5,"bufferSec":300,"compression":"Snappy"}}`)}
+	s := &deliveryService{broker: k, cfg: DeliveriesConfig{Fits: func(string, *definition.Definition) error { return nil }}}
+	bucket := &runnelv1.Bucket{Name: "lake", BufferMib: 5, BufferSeconds: 60, Compression: "Snappy"}
+	if _, err := s.UpdateDelivery(t.Context(), &runnelv1.UpdateDeliveryRequest{Name: "d", Version: 1, Bucket: bucket}); err != nil {
+		t.Fatal(err)
+	}
+	d, err := definition.Decode(k.definition)
+	if err != nil || d.S3.BufferSec != 60 || d.S3.Format() != pack.Snappy {
+		t.Errorf("the definition is now %s, %v", k.definition, err)
 	}
 }
