@@ -11,6 +11,7 @@ import (
 	"net/http"
 
 	"github.com/runnel-io/runnel/internal/reload"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // TLS names the files (PEM) of a server's certificate, with those that vouch for it, and
@@ -19,7 +20,7 @@ type TLS struct{ CertFile, KeyFile string }
 
 // Load reads the files.
 func (t TLS) Load() (*tls.Certificate, error) {
-	c, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+	c, err := textfile.LoadKeyPair(t.CertFile, t.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate of the AWS protocol: %w", err)
 	}

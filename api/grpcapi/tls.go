@@ -5,12 +5,12 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
 	"github.com/runnel-io/runnel/internal/reload"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // TLS names the files (PEM) of a server's certificate, with those that vouch for it, and
@@ -20,7 +20,7 @@ type TLS struct{ CertFile, KeyFile, ClientCAFile string }
 
 // Load reads the files.
 func (t TLS) Load() (*tls.Config, error) {
-	own, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+	own, err := textfile.LoadKeyPair(t.CertFile, t.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate of gRPC: %w", err)
 	}
@@ -28,7 +28,7 @@ func (t TLS) Load() (*tls.Config, error) {
 	if t.ClientCAFile == "" {
 		return c, nil
 	}
-	pem, err := os.ReadFile(t.ClientCAFile)
+	pem, err := textfile.ReadPEM(t.ClientCAFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the authority of gRPC's clients: %w", err)
 	}

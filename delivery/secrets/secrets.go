@@ -7,11 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // Directory is a directory of secrets. Files are read whenever they are needed, so that a
@@ -75,9 +76,9 @@ func (d *Directory) file(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
-	if err == nil && len(content) > maxBytes {
-		err = fmt.Errorf("the file has more than %d bytes", maxBytes)
+	content, err := textfile.ReadAll(f, maxBytes)
+	if unreadable := new(os.PathError); err != nil && !errors.As(err, &unreadable) { // err may quote the secret
+		err = fmt.Errorf("the file has more than %d bytes, or is not text in UTF-8 or UTF-16", maxBytes)
 	}
 	return content, err
 }

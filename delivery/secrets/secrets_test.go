@@ -24,6 +24,8 @@ func TestSecrets(t *testing.T) {
 	const login = `{"username":"ann","password":"hidden"}`
 	write("prod/db", login)
 	write("my-secret", login)
+	write("bom", "\ufeff"+login+"\r\n")
+	write("utf16", "\xff\xfe"+strings.Join(strings.Split(login, ""), "\x00")+"\x00")
 	write("broken", `{"password":"hidden"`)
 	write(".dot", login)
 	write("../outside", login)
@@ -34,7 +36,7 @@ func TestSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"prod/db", "prod/db-AbCdEf", "my-secret"} {
+	for _, name := range []string{"prod/db", "prod/db-AbCdEf", "my-secret", "bom", "utf16"} {
 		got, err := d.Read(arn+name, "username", "password")
 		if err != nil || strings.Join(got, " ") != "ann hidden" {
 			t.Errorf("%s: %q, %v", name, got, err)

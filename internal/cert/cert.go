@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // Kind is what a certificate is for.
@@ -90,7 +92,7 @@ func Make(dir, out string, s Spec, now time.Time) (Files, error) {
 		return Files{}, err
 	}
 	ca := filesOf(dir, s.Kind.authority())
-	signer, err := tls.LoadX509KeyPair(ca.Cert, ca.Key)
+	signer, err := textfile.LoadKeyPair(ca.Cert, ca.Key)
 	if err != nil {
 		return Files{}, fmt.Errorf("read the authority: %w", err)
 	}
@@ -177,7 +179,7 @@ func write(name, kind string, der []byte, mode os.FileMode) error {
 
 // Read is the first certificate of a file: that of a server, not those that vouch for it.
 func Read(name string) (*x509.Certificate, error) {
-	text, err := os.ReadFile(name)
+	text, err := textfile.ReadPEM(name)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // Soon is how long before its end a certificate is to be renewed.
@@ -128,11 +130,11 @@ func ensure(dir, out string, s Spec, now time.Time) (Done, error) {
 
 // hasKey tells whether the key of a certificate is there. After a crash it may be another's.
 func hasKey(f Files) (bool, error) {
-	cert, err := os.ReadFile(f.Cert)
+	cert, err := textfile.ReadPEM(f.Cert)
 	if err != nil {
 		return false, err
 	}
-	key, err := os.ReadFile(f.Key)
+	key, err := textfile.ReadPEM(f.Key)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/cert"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // soon is when a certificate should be renewed; nodes warn from then on, too.
@@ -28,7 +28,7 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 			continue
 		}
 		given = true
-		pair, err := tls.LoadX509KeyPair(c.cert, c.key)
+		pair, err := textfile.LoadKeyPair(c.cert, c.key)
 		if err != nil {
 			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", c.name, err), `name the files that belong together; "runnel cert" makes some`)
 			continue
@@ -62,7 +62,7 @@ func (f *findings) signed(cfg *config.Server, now time.Time) {
 	if cfg.PeerCA == "" {
 		return
 	}
-	pem, err := os.ReadFile(cfg.PeerCA)
+	pem, err := textfile.ReadPEM(cfg.PeerCA)
 	if err != nil {
 		return // which is told already
 	}

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/runnel-io/runnel/internal/reload"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // TLS names PEM files: the authority that signs the nodes of this cluster and
@@ -41,7 +41,7 @@ type files struct {
 }
 
 func (t TLS) load() (*files, error) {
-	pem, err := os.ReadFile(t.CAFile)
+	pem, err := textfile.ReadPEM(t.CAFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the authority for nodes: %w", err)
 	}
@@ -49,7 +49,7 @@ func (t TLS) load() (*files, error) {
 	if !f.ca.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("read the authority for nodes: %s holds no certificate", t.CAFile)
 	}
-	if f.cert, err = tls.LoadX509KeyPair(t.CertFile, t.KeyFile); err != nil {
+	if f.cert, err = textfile.LoadKeyPair(t.CertFile, t.KeyFile); err != nil {
 		return nil, fmt.Errorf("read the node's certificate: %w", err)
 	}
 	return f, nil
