@@ -1,11 +1,14 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,12 +56,30 @@ func Switch(p *bool) func(string) error {
 	}
 }
 
-// Duration takes a Go duration from least to most.
+// withDays matches a duration that starts with days.
+var withDays = regexp.MustCompile(`^([0-9.]+)d([0-9].*)?$`)
+
+// ParseDuration is time.ParseDuration with an optional leading number of days, as in 7d or 1d12h.
+// A day is 24 hours.
+func ParseDuration(text string) (time.Duration, error) {
+	m := withDays.FindStringSubmatch(text)
+	if m == nil {
+		return time.ParseDuration(text)
+	}
+	hours, daysErr := time.ParseDuration(m[1] + "h")
+	rest, restErr := time.ParseDuration(cmp.Or(m[2], "0"))
+	if daysErr != nil || restErr != nil || hours > (math.MaxInt64-rest)/24 {
+		return 0, fmt.Errorf("invalid duration %q", text)
+	}
+	return 24*hours + rest, nil
+}
+
+// Duration takes a duration from least to most; see ParseDuration.
 func Duration(p *time.Duration, least, most time.Duration) func(string) error {
 	return func(text string) error {
-		d, err := time.ParseDuration(text)
+		d, err := ParseDuration(text)
 		if err != nil {
-			return fmt.Errorf("%q is not a duration: write for example 500ms, 30s or 24h", text)
+			return fmt.Errorf("%q is not a duration: write for example 500ms, 30s, 24h or 7d", text)
 		}
 		if d < least || d > most {
 			return fmt.Errorf("%s is not between %s and %s", text, Short(least), Short(most))
@@ -108,13 +129,17 @@ func optionalURL(p *string, schemes ...string) func(string) error {
 	}
 }
 
-// OneOf takes one of the words.
+// OneOf takes one of the words, in any case and with - for _ or the reverse. It stores the word as
+// it is spelled in words.
 func OneOf(p *string, words ...string) func(string) error {
 	return func(text string) error {
-		if !slices.Contains(words, text) {
+		i := slices.IndexFunc(words, func(word string) bool {
+			return strings.EqualFold(strings.ReplaceAll(word, "_", "-"), strings.ReplaceAll(text, "_", "-"))
+		})
+		if i < 0 {
 			return fmt.Errorf("%q is not one of %s", text, strings.Join(words, ", "))
 		}
-		*p = text
+		*p = words[i]
 		return nil
 	}
 }

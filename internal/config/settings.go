@@ -8,9 +8,8 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -68,16 +67,43 @@ func (s *Settings) Chosen() []*Setting {
 	return slices.DeleteFunc(slices.Clone(s.list), func(set *Setting) bool { return set.Text == set.Default })
 }
 
+// FromFlag reports whether the named setting was given on the command line.
+func (s *Settings) FromFlag(name string) bool {
+	return slices.ContainsFunc(s.list, func(set *Setting) bool { return set.Name == name && set.flag != nil && set.flag.set })
+}
+
 // Bind gives cmd a flag for each setting. Flags take any text: it is judged by
-// Load, together with everything else.
+// Load, together with everything else. If cmd has several Settings, settings of
+// the same name share the flag.
 func (s *Settings) Bind(cmd *cobra.Command) {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
 	for _, set := range s.list {
+		if f := cmd.Flags().Lookup(set.Name); f != nil {
+			set.flag = f.Value.(*flagText)
+			continue
+		}
+		cmd.Annotations[namesAnnotation] += " " + set.Name
 		set.flag = &flagText{text: set.Default, bool: set.Bool}
 		f := cmd.Flags().VarPF(set.flag, set.Name, "", set.Usage+" [$"+set.Env()+"]")
 		if set.Bool {
 			f.NoOptDefVal = "on"
 		}
 	}
+}
+
+// namesAnnotation is the annotation in which Bind lists the settings of a command.
+const namesAnnotation = "settings"
+
+// Names returns the names of the settings of cmd and of all commands below it.
+func Names(cmd *cobra.Command) []string {
+	names := strings.Fields(cmd.Annotations[namesAnnotation])
+	for _, sub := range cmd.Commands() {
+		names = append(names, Names(sub)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // flagText is the value of a flag as it was typed.
@@ -108,11 +134,23 @@ type Sources struct {
 	// FileOptional tells that nobody named the file: it need not exist.
 	FileOptional bool
 	ReadFile     func(name string) ([]byte, error)
+	// Known are settings of other commands, which the file may also contain.
+	Known []string
 }
 
 // System are the real environment and files.
 func System(file string, optional bool) Sources {
-	return Sources{Lookup: os.LookupEnv, File: file, FileOptional: optional, ReadFile: os.ReadFile}
+	return Sources{Lookup: os.LookupEnv, File: file, FileOptional: optional, ReadFile: readStart}
+}
+
+// readStart reads only as much as can decode to maxFile bytes, in case the name is a mistake.
+func readStart(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, 16*maxFile))
 }
 
 // Faults is everything that is wrong with a configuration.
@@ -140,8 +178,7 @@ func (s *Settings) Load(src Sources, others ...string) error {
 	file, faults := s.readFile(src, others)
 	sound := true
 	for _, set := range s.list {
-		set.Text = set.pick(src, file)
-		if err := set.Parse(set.Text); err != nil {
+		if err := set.load(src, file); err != nil {
 			faults = append(faults, fmt.Errorf("%s: %w", set.source, err))
 			sound = false
 		}
@@ -160,71 +197,42 @@ func (s *Settings) Load(src Sources, others ...string) error {
 	return nil
 }
 
-// pick finds the text of the setting and notes where it stands.
-func (s *Setting) pick(src Sources, file map[string]line) string {
+// outputFormats are the values of "output" across all commands. No command has them all.
+var outputFormats = []string{"table", "json", "raw", "env"}
+
+func (s *Setting) load(src Sources, file map[string]line) (err error) {
+	text, literal, given := s.pick(src, file)
+	if s.Text = text; given {
+		if s.Text, err = s.resolvePath(text, literal); err != nil {
+			return err
+		}
+	}
+	err = s.Parse(s.Text)
+	if err != nil && s.Name == "output" && (s.flag == nil || !s.flag.set) && slices.Contains(outputFormats, s.Text) {
+		s.Text = s.Default // the file or variable serves other commands too
+		return s.Parse(s.Text)
+	}
+	return err
+}
+
+// pick finds the value of the setting and notes its source. literal is the value with any quotes
+// and comment; given is false for the default.
+func (s *Setting) pick(src Sources, file map[string]line) (text, literal string, given bool) {
+	s.source = "--" + s.Name
 	if s.flag != nil && s.flag.set {
-		s.source = "--" + s.Name
-		return s.flag.text
+		return s.flag.text, s.flag.text, true
 	}
 	if src.Lookup != nil {
 		if text, ok := src.Lookup(s.Env()); ok && text != "" {
 			s.source = s.Env()
-			return text
+			return text, text, true
 		}
 	}
 	if l, ok := file[s.Name]; ok {
 		s.source = fmt.Sprintf("%s:%d: %s", src.File, l.number, s.Name)
-		return l.text
+		return l.text, l.literal, true
 	}
-	s.source = "--" + s.Name
-	return s.Default
-}
-
-type line struct {
-	number int
-	text   string
-}
-
-func (s *Settings) readFile(src Sources, others []string) (map[string]line, Faults) {
-	if src.File == "" {
-		return nil, nil
-	}
-	b, err := src.ReadFile(src.File)
-	if err != nil {
-		if src.FileOptional && errors.Is(err, fs.ErrNotExist) {
-			return nil, nil
-		}
-		return nil, Faults{fmt.Errorf("read the configuration file: %w", err)}
-	}
-	return s.parseFile(src.File, string(b), others)
-}
-
-func (s *Settings) parseFile(file, text string, others []string) (map[string]line, Faults) {
-	lines := map[string]line{}
-	var faults Faults
-	for i, l := range strings.Split(text, "\n") {
-		l = strings.TrimSpace(l)
-		if l == "" || l[0] == '#' {
-			continue
-		}
-		fault := func(format string, args ...any) {
-			faults = append(faults, fmt.Errorf("%s:%d: %w", file, i+1, fmt.Errorf(format, args...)))
-		}
-		name, value, ok := strings.Cut(l, "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		known := slices.ContainsFunc(s.list, func(set *Setting) bool { return set.Name == name })
-		switch first, again := lines[name]; {
-		case !ok:
-			fault("write `name = value`, not %q", l)
-		case !known && !slices.Contains(others, name):
-			fault("there is no setting %q%s", name, suggest(name, slices.Concat(s.names(), others)))
-		case again:
-			fault("%s is set in line %d already", name, first.number)
-		default:
-			lines[name] = line{i + 1, value}
-		}
-	}
-	return lines, faults
+	return s.Default, s.Default, false
 }
 
 func (s *Settings) names() []string {
@@ -233,36 +241,6 @@ func (s *Settings) names() []string {
 		names[set.Name] = true
 	}
 	return slices.Sorted(maps.Keys(names))
-}
-
-// suggest names the setting that was probably meant.
-func suggest(name string, names []string) string {
-	for _, n := range names {
-		if strings.ReplaceAll(strings.ToLower(name), "_", "-") == n || distance(name, n) <= 2 {
-			return fmt.Sprintf("; did you mean %q?", n)
-		}
-	}
-	return ""
-}
-
-// distance counts the letters to change, add or drop between a and b.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		corner := row[0]
-		row[0]++
-		for j := range len(b) {
-			cost := corner
-			if a[i] != b[j] {
-				cost = 1 + min(corner, row[j], row[j+1])
-			}
-			corner, row[j+1] = row[j+1], cost
-		}
-	}
-	return row[len(b)]
 }
 
 // DefaultFile is the file that is read if none is named:
