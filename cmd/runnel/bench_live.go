@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/scenario"
+	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 const (
@@ -52,7 +53,7 @@ type liveView struct {
 
 func (v *liveView) clear() {
 	if v.lines > 0 {
-		fmt.Fprintf(v.w, "\x1b[%dA\x1b[J", v.lines)
+		fmt.Fprintf(termsafe.Unwrap(v.w), "\x1b[%dA\x1b[J", v.lines)
 		v.lines = 0
 	}
 }

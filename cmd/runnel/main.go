@@ -11,6 +11,8 @@ import (
 	"syscall"
 
 	_ "golang.org/x/crypto/x509roots/fallback" // the container has no file of them
+
+	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 func main() {
@@ -39,6 +41,15 @@ func run(ctx context.Context, args []string, std stdio) int {
 		case <-ctx.Done():
 		}
 	}()
+
+	// Every command writes through std, so none can send untrusted escape sequences to a terminal.
+	for _, w := range []*io.Writer{&std.out, &std.err} {
+		if terminal(*w) {
+			escaping := termsafe.NewWriter(*w)
+			defer func() { _ = escaping.Flush() }() // there is nowhere left to report an error
+			*w = escaping
+		}
+	}
 
 	root := newRoot(std)
 	root.SetArgs(args)

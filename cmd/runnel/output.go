@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 // printJSON writes v indented, on lines of its own.
@@ -20,11 +22,14 @@ func printJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// table writes rows in columns. Cells hold no tabs.
-type table struct{ w *tabwriter.Writer }
+// table writes rows in columns.
+type table struct {
+	w      *tabwriter.Writer
+	escape bool // cells are escaped before they are measured, so that columns stay aligned
+}
 
 func newTable(w io.Writer, header ...string) *table {
-	t := &table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+	t := &table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), terminal(w)}
 	if len(header) > 0 {
 		t.row(anys(header)...)
 	}
@@ -35,6 +40,9 @@ func (t *table) row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, c := range cells {
 		texts[i] = fmt.Sprint(c)
+		if t.escape {
+			texts[i] = termsafe.Line(texts[i])
+		}
 	}
 	fmt.Fprintln(t.w, strings.TrimRight(strings.Join(texts, "\t"), "\t "))
 }
@@ -101,6 +109,9 @@ func took(d time.Duration) string {
 
 // terminal tells whether a person looks at w.
 func terminal(w any) bool {
+	if _, escaping := w.(*termsafe.Writer); escaping {
+		return true
+	}
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }

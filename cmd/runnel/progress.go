@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/schollz/progressbar/v3"
+
+	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 // progress shows on a terminal how far long work is; elsewhere it is silent.
@@ -16,8 +18,8 @@ func newProgress(w io.Writer, total int64, what string, bytes bool) *progress {
 		return &progress{}
 	}
 	return &progress{progressbar.NewOptions64(total,
-		progressbar.OptionSetWriter(w),
-		progressbar.OptionSetDescription(what),
+		progressbar.OptionSetWriter(termsafe.Unwrap(w)),
+		progressbar.OptionSetDescription(termsafe.Line(what)),
 		progressbar.OptionShowBytes(bytes),
 		progressbar.OptionUseIECUnits(true),
 		progressbar.OptionShowCount(),
@@ -37,7 +39,7 @@ func (p *progress) set(done int64) {
 
 func (p *progress) describe(what string) {
 	if p.bar != nil {
-		p.bar.Describe(what)
+		p.bar.Describe(termsafe.Line(what))
 	}
 }
 

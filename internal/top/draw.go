@@ -22,13 +22,17 @@ func (v *View) Lines(width, height int) []string {
 	}
 	out = append(append(append(out, nodes...), streams...), shards...)
 	for i, l := range out {
-		l = strings.TrimRight(l, " ")
-		if r := []rune(l); width > 0 && len(r) > width {
-			l = string(r[:width])
-		}
-		out[i] = l
+		out[i] = clip(strings.TrimRight(l, " "), width)
 	}
 	return out
+}
+
+// clip shortens a line to width characters; 0 is no limit.
+func clip(line string, width int) string {
+	if r := []rune(line); width > 0 && len(r) > width {
+		return string(r[:width])
+	}
+	return line
 }
 
 // headLines are the blank line and the names of columns above a table.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 // Screen is a terminal that sends every key as it is pressed.
@@ -108,12 +110,12 @@ func (l *live) draw() error {
 	if l.fault != nil {
 		foot = "NO ANSWER, this is from " + l.now.At.Format(time.TimeOnly) + ": " + l.fault.Error()
 	}
-	if r := []rune(foot); width > 0 && len(r) > width {
-		foot = string(r[:width])
+	lines := append(v.Lines(width, max(0, height-2)), "", foot)
+	for i, line := range lines {
+		lines[i] = clip(termsafe.Line(line), width) // group names and errors are untrusted
 	}
-	lines := v.Lines(width, max(0, height-2))
 	// Nothing ends with a line break after the last line: the terminal would scroll.
-	text := home + strings.Join(append(lines, "", foot), rest+"\r\n") + rest + below
+	text := home + strings.Join(lines, rest+"\r\n") + rest + below
 	_, err := io.WriteString(l.screen.Out, text)
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 
 	"golang.org/x/term"
+
+	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 // ErrNoTerminal tells that nobody looks, or can press a key.
@@ -15,7 +17,7 @@ var ErrNoTerminal = errors.New("standard input and output are no terminal")
 // Terminal has the terminal of a process send keys as they are pressed, until restore.
 func Terminal(in io.Reader, out io.Writer) (s Screen, restore func(), err error) {
 	keys, isIn := in.(*os.File)
-	page, isOut := out.(*os.File)
+	page, isOut := termsafe.Unwrap(out).(*os.File)
 	if !isIn || !isOut || !term.IsTerminal(int(keys.Fd())) || !term.IsTerminal(int(page.Fd())) {
 		return Screen{}, nil, ErrNoTerminal
 	}
