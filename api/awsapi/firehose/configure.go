@@ -1,6 +1,8 @@
 package firehose
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,15 +45,13 @@ func parse(document []byte, update bool) (*awsapi.Request, error) {
 	if update {
 		input = changedDestination
 	}
-	v, mismatch, err := json11.Decode(document, input, new(shape.Arena))
+	// Decode unescapes strings in place, and the document is read again below.
+	v, mismatch, err := json11.Decode(bytes.Clone(document), input, new(shape.Arena))
 	if err != nil {
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "the destination is not JSON: %v", err)
 	}
-	if mismatch == "" {
+	if mismatch = cmp.Or(misfit(document, input), mismatch); mismatch == "" {
 		mismatch = shape.Validate(input, v, "")
-	}
-	if mismatch == "" {
-		mismatch = unknown(document, input)
 	}
 	if mismatch != "" {
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "the destination: %s", mismatch)
@@ -93,37 +93,50 @@ func describeDestination(o shape.Out, d *definition.Definition) {
 	}
 }
 
-// unknown names a member that a document has and a shape has not. The AWS protocol has to
-// overlook those: clients may be newer. Who writes a document has misspelt it.
-func unknown(document []byte, s *shape.Shape) string {
+// misfit names the first member of a document that s does not have, or whose value has the wrong
+// type. The AWS protocol has to ignore unknown members, because clients may be newer; in a
+// hand-written document they are misspellings.
+func misfit(document []byte, s *shape.Shape) string {
 	var v any
-	if err := json.Unmarshal(document, &v); err != nil {
+	d := json.NewDecoder(bytes.NewReader(document))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
 		return err.Error()
 	}
-	return unknownIn(v, s)
+	return misfitIn(v, s, s.Name)
 }
 
-func unknownIn(v any, s *shape.Shape) string {
-	switch v := v.(type) {
-	case map[string]any:
-		for _, name := range slices.Sorted(maps.Keys(v)) {
+// misfitIn checks v, the value of the named member.
+func misfitIn(v any, s *shape.Shape, member string) string {
+	object, isObject := v.(map[string]any)
+	list, isList := v.([]any)
+	switch {
+	case isObject && (s.Kind == shape.Structure || s.Kind == shape.Map):
+		for _, name := range slices.Sorted(maps.Keys(object)) {
 			inner := s.Element
 			if s.Kind == shape.Structure {
 				i := s.Index([]byte(name))
 				if i < 0 {
 					return fmt.Sprintf("%s has no member %.100q", s.Name, name)
 				}
-				inner = s.Members[i].Shape
+				if inner = s.Members[i].Shape; s.Members[i].Missing {
+					continue // its shape is not described; built rejects it as unavailable
+				}
 			}
-			if said := unknownIn(v[name], inner); said != "" {
+			if said := misfitIn(object[name], inner, name); said != "" {
 				return said
 			}
 		}
-	case []any:
-		for _, e := range v {
-			if said := unknownIn(e, s.Element); said != "" {
+	case isList && s.Kind == shape.List:
+		for _, e := range list {
+			if said := misfitIn(e, s.Element, "an element of "+member); said != "" {
 				return said
 			}
+		}
+	default:
+		text, _ := json.Marshal(v) // it was decoded from JSON
+		if _, mismatch, _ := json11.Decode(text, s, new(shape.Arena)); mismatch != "" {
+			return fmt.Sprintf("%.100s must be of type %s: %s", member, s.Kind, mismatch)
 		}
 	}
 	return ""
