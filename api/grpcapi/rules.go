@@ -75,6 +75,9 @@ var rules = map[string]rule{
 	runnelv1.ClusterService_GetClusterStatus_FullMethodName: {operators, own("GetClusterStatus"), theCluster},
 	runnelv1.ClusterService_ChangeCluster_FullMethodName:    {operators, own("ChangeCluster"), theCluster},
 
+	// The handler leaves out what the caller may not list or describe.
+	runnelv1.RegionService_GetRegions_FullMethodName: {everybody, own("GetRegions"), theCluster},
+
 	runnelv1.KeyService_CreateKey_FullMethodName:      {operators, own("CreateKey"), theCluster},
 	runnelv1.KeyService_ListKeys_FullMethodName:       {operators, own("ListKeys"), theCluster},
 	runnelv1.KeyService_SetKeyDisabled_FullMethodName: {operators, switches, theCluster},

@@ -1,0 +1,25 @@
+package client
+
+import (
+	"context"
+
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+)
+
+// DeliverySpec describes a new delivery stream.
+type DeliverySpec struct {
+	Source      string // the stream to deliver; "" for records that are put
+	Destination string // JSON, as for CreateDeliveryTo
+	Key         string // encrypts records that are put while they wait; "" for none
+	Tags        map[string]string
+}
+
+// CreateDeliveryWith is CreateDeliveryTo with tags and encryption, which apply from the start.
+func (c *Client) CreateDeliveryWith(ctx context.Context, name string, spec DeliverySpec) error {
+	return c.change(ctx, func(ctx context.Context) error {
+		_, err := c.deliveries().CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{
+			Name: name, Source: spec.Source, Destination: spec.Destination, Key: spec.Key, Tags: spec.Tags,
+		})
+		return err
+	})
+}
