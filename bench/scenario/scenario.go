@@ -50,7 +50,9 @@ type Service interface {
 type Config struct {
 	Service Service
 	Stream  string // "": one of its own, which is deleted at the end
-	Shards  int    // of that
+	// NamePrefix is put before the name of a stream of its own: "account/region/" for another region.
+	NamePrefix string
+	Shards     int // of that
 
 	Callers  int
 	Batch    int
@@ -204,7 +206,7 @@ func (r *Run) onStream(ctx context.Context, do func(context.Context) error) erro
 		}
 		return do(ctx)
 	}
-	r.stream = fmt.Sprintf("bench-%s-%08x", r.load, rand.Uint32())
+	r.stream = r.cfg.NamePrefix + fmt.Sprintf("bench-%s-%08x", r.load, rand.Uint32())
 	r.say("creating %s", r.stream)
 	if err := r.cfg.Service.Create(ctx, r.stream, r.cfg.Shards); err != nil {
 		return fmt.Errorf("create %s: %w", r.stream, err)

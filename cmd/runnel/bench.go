@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -20,6 +22,7 @@ import (
 	"github.com/runnel-io/runnel/bench/scenario"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/textfile"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -234,12 +237,11 @@ func readSizes(file string, size int) (load.Sizes, error) {
 	if file == "" {
 		return load.Fixed(size), nil
 	}
-	f, err := os.Open(file)
+	text, err := textfile.ReadFile(file, maxTextFile)
 	if err != nil {
 		return load.Sizes{}, fmt.Errorf("--sizes: %w", err)
 	}
-	defer func() { _ = f.Close() }()
-	sizes, err := load.ReadSizes(f)
+	sizes, err := load.ReadSizes(bytes.NewReader(text))
 	if err != nil {
 		return load.Sizes{}, fmt.Errorf("--sizes: %s: %w", file, err)
 	}
@@ -280,7 +282,7 @@ func (b *bench) overAWS() (scenario.Service, func() error, error) {
 	}
 	s, err := overaws.New(overaws.Config{
 		TLS:      secure,
-		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: os.Getenv("AWS_REGION"),
+		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.region, os.Getenv("AWS_REGION")),
 		AccessKeyID: key.ID, SecretAccessKey: key.Secret, SessionToken: key.SessionToken,
 	})
 	if err != nil {
@@ -299,7 +301,28 @@ func (b *bench) setup() (all []figures.Setting) {
 	return all
 }
 
+// useRegion applies --region to stream names. The AWS protocol has the region in its signatures.
+func (b *bench) useRegion(ctx context.Context) error {
+	if b.protocol != "grpc" || b.region == "" {
+		return nil
+	}
+	c, err := b.connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := b.findRegion(ctx, c); err != nil {
+		return err
+	}
+	b.run.NamePrefix = b.home.Full(b.realm, "")
+	b.run.Stream, err = b.fullName(ctx, c, b.run.Stream)
+	return err
+}
+
 func (b *bench) do(ctx context.Context) error {
+	if err := b.useRegion(ctx); err != nil {
+		return err
+	}
 	service, done, err := b.service()
 	if err != nil {
 		return err

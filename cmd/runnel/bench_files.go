@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -69,12 +70,12 @@ func (b benchFiles) write(r *figures.Report) error {
 }
 
 func readReport(path string) (*figures.Report, error) {
-	f, err := os.Open(path)
+	const maxReport = 256 << 20 // a soak of several days has a point for every second
+	text, err := readJSON(path, maxReport)
 	if err != nil {
 		return nil, &failure{code: exitUsage, err: err}
 	}
-	defer func() { _ = f.Close() }()
-	r, err := figures.Read(f)
+	r, err := figures.Read(bytes.NewReader(text))
 	if err != nil {
 		return nil, usage("%s: %w", path, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // credentialsOf are the options of a client that speaks TLS and signs, as far as cfg and
@@ -31,7 +32,7 @@ func credentialsOf(cfg *config.Client) (opts []client.Option, err error) {
 func clientTLS(cfg *config.Client) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if cfg.CA != config.SystemCA {
-		pem, err := os.ReadFile(cfg.CA)
+		pem, err := textfile.ReadPEM(cfg.CA)
 		if err != nil {
 			return nil, usage("--tls-ca: %w", err)
 		}
@@ -41,7 +42,7 @@ func clientTLS(cfg *config.Client) (*tls.Config, error) {
 		}
 	}
 	if cfg.Cert != "" {
-		own, err := tls.LoadX509KeyPair(cfg.Cert, cfg.Key)
+		own, err := textfile.LoadKeyPair(cfg.Cert, cfg.Key)
 		if err != nil {
 			return nil, usage("--tls-cert: %w", err)
 		}
@@ -60,7 +61,7 @@ func accessKeyOf(file string, env func(string) string) (k keyView, err error) {
 		}
 		return k, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := readJSON(file, maxTextFile)
 	if err == nil {
 		err = json.Unmarshal(text, &k)
 	}

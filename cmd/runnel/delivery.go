@@ -37,7 +37,7 @@ func deliveryName(cmd *cobra.Command, args []string) error {
 }
 
 func checkDelivery(full string) error {
-	return definition.CheckName(full[strings.LastIndexByte(full, '/')+1:])
+	return definition.CheckName(plainName(full))
 }
 
 // deliveryView is a delivery stream as --output json shows it.

@@ -24,12 +24,12 @@ func newDeliveryCreate(std stdio) *cobra.Command {
 	}
 	for _, s := range []config.Setting{
 		{Name: "from", Usage: "`STREAM` whose records are delivered from now on; without it, those that are put into the delivery stream", Parse: optional(&from)},
-		{Name: "to", Usage: "`BUCKET/PREFIX`; the prefix may have expressions like !{timestamp:yyyy/MM/}, and gets yyyy/MM/dd/HH/ if it has no time", Parse: optional(&to)},
-		{Name: "destination", Usage: "`FILE` with any other destination, as CreateDeliveryStream of Firehose has it; - is standard input", Parse: optional(&destination)},
+		{Name: "to", Usage: "`BUCKET/PREFIX`, with or without s3://; the prefix may have expressions like !{timestamp:yyyy/MM/}, and gets yyyy/MM/dd/HH/ if it has no time", Parse: bucketAndPrefix(&to)},
+		{Name: "destination", Usage: "`FILE` with a Firehose CreateDeliveryStream request in JSON, or only its destination; - is standard input", Parse: optional(&destination)},
 		{Name: "error-prefix", Usage: "`PREFIX` of records that failed, needed with expressions in that of --to", Parse: optional(&b.ErrorPrefix)},
 		{Name: "buffer-size", Usage: "deliver when there are so many `MIB`", Default: "5", Parse: config.Int(&b.BufferMiB, 1, 128)},
 		{Name: "buffer-for", Usage: "or after a `DURATION`", Default: "5m", Parse: config.Duration(&b.BufferFor, 0, 15*time.Minute)},
-		{Name: "compression", Usage: "`FORMAT` of objects: " + strings.Join(formats, ", "), Default: string(pack.None), Parse: config.OneOf(&b.Compression, formats...)},
+		{Name: "compression", Usage: "`FORMAT` of objects: " + strings.Join(formats, ", "), Default: string(pack.None), Parse: compression(&b.Compression, formats)},
 		{Name: "extension", Usage: "`TEXT` that names end with, instead of that of the compression", Parse: optional(&b.Extension)},
 		{Name: "time-zone", Usage: "`ZONE` of times in names, like Europe/Berlin", Parse: optional(&b.TimeZone)},
 		{Name: "kms-key", Usage: "`ARN` of a key that the store encrypts objects with", Parse: optional(&b.KMSKey)},
@@ -49,12 +49,12 @@ func newDeliveryCreate(std stdio) *cobra.Command {
 		if (to == "") == (destination == "") {
 			return usage("say where to deliver: --to BUCKET/PREFIX or --destination FILE")
 		}
-		var err error
-		if to != "" {
+		source, err := r.fullName(ctx, c, from)
+		if err == nil && to != "" {
 			b.Name, b.Prefix, _ = strings.Cut(to, "/")
-			err = c.CreateDelivery(ctx, args[0], from, b)
-		} else if destination, err = r.readAll(destination); err == nil {
-			err = c.CreateDeliveryTo(ctx, args[0], from, destination)
+			err = explainNotFound(ctx, c, streamSubject, source, c.CreateDelivery(ctx, args[0], source, b))
+		} else if err == nil {
+			err = r.createFromFile(ctx, c, args[0], source, destination)
 		}
 		if err != nil {
 			return err
@@ -69,6 +69,23 @@ func newDeliveryCreate(std stdio) *cobra.Command {
 		r.say("delivery stream %s created: %s", args[0], d.Status)
 		return nil
 	})
+}
+
+// createFromFile creates a delivery stream from the file of --destination. source overrides the
+// source stream in the file.
+func (r *remote) createFromFile(ctx context.Context, c *client.Client, name, source, file string) error {
+	req, err := r.readRequest(file, name)
+	if err != nil {
+		return err
+	}
+	spec, sourceARN, err := req.create()
+	if spec.Source = source; err == nil && source == "" && sourceARN != "" {
+		spec.Source, err = streamOfARN(ctx, c, sourceARN)
+	}
+	if err != nil {
+		return err
+	}
+	return explainNotFound(ctx, c, streamSubject, spec.Source, c.CreateDeliveryWith(ctx, name, spec))
 }
 
 // runs describes a delivery stream, if that is wanted when it is ACTIVE.

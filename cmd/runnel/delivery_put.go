@@ -1,27 +1,30 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/feed"
 	"github.com/runnel-io/runnel/stream"
 )
 
 func newDeliveryPut(std stdio) *cobra.Command {
 	r := newRemote(std)
+	var in recordInput
+	in.add(r.settings)
 	cmd := &cobra.Command{
-		Use: "put NAME [FILE|-]", Short: "Put lines into a delivery stream",
-		Long: `Put the lines of a file, or of standard input, into a delivery stream: one record a line, with its line feed, so that objects have the
-same lines. A line whose answer is lost is sent again, and may then be delivered twice.`,
+		Use: "put NAME [FILE|-]", Short: "Put lines, CSV rows or JSON documents into a delivery stream",
+		Long: `Put the records of a file, or of standard input, into a delivery stream. Each record ends with a line feed, so that delivered
+objects have one record per line. A record whose response is lost is sent again, and may then be delivered twice.
+
+` + recordInputHelp,
 		Example: "  runnel delivery put clicks clicks.jsonl\n  tail -F app.log | runnel delivery put logs",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 2 {
@@ -30,48 +33,70 @@ same lines. A line whose answer is lost is sent again, and may then be delivered
 			return checkDelivery(args[0])
 		},
 	}
-	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
-		input := io.NopCloser(std.in)
-		if len(args) == 2 && args[1] != "-" {
-			if input, err = os.Open(args[1]); err != nil {
-				return usage("%w", err)
-			}
+	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		file := fileArgument(args)
+		format, err := in.formatOf(file, "", std.err)
+		if err != nil {
+			return err
+		}
+		input, _, err := r.open(file)
+		if err != nil {
+			return err
 		}
 		defer input.Close()
-		put, err := putLines(ctx, c, args[0], input)
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		put, err := putBatches(ctx, c, args[0], feed.Batches(ctx, input, format, maxDeliveryRecord-len("\n"), int64(in.skip)))
 		if err == nil || put > 0 {
 			r.say("%s stored", plural(put, "line"))
 		}
-		return err
+		if err == nil || put == 0 && fromNode(err) {
+			return err
+		}
+		code, hint := exitUsage, "" // the input is at fault
+		if ctx.Err() != nil || fromNode(err) {
+			err = cmp.Or(context.Cause(ctx), err)
+			code, hint = classify(cmd, err)
+		}
+		return &failure{code, err, strings.TrimSpace(hint + resumeHint(int64(in.skip)+put) + in.formatHint(err))}
 	})
 }
 
-// putLines sends lines as soon as no more of them are there to be read, or a batch is full.
-func putLines(ctx context.Context, c *client.Client, name string, input io.Reader) (put int, err error) {
-	lines := bufio.NewReaderSize(input, 1<<20)
-	var batch [][]byte
-	size := 0
-	for {
-		line, err := lines.ReadSlice('\n')
-		if errors.Is(err, bufio.ErrBufferFull) {
-			return put, stream.Errorf(stream.CodeValidation, "line %d has more than %d bytes", put+len(batch)+1, lines.Size())
+// maxDeliveryRecord is the size limit of a record in a delivery stream, with its line feed.
+const maxDeliveryRecord = stream.DefaultMaxRecordBytes
+
+// putBatches stores all records up to the first one that cannot be read, and returns their number.
+func putBatches(ctx context.Context, c *client.Client, name string, batches <-chan feed.Batch) (put int64, err error) {
+	for err == nil {
+		var b feed.Batch
+		select {
+		case b = <-batches:
+		case <-ctx.Done():
+			return put, context.Cause(ctx)
 		}
-		if len(line) > 0 {
-			batch, size = append(batch, bytes.Clone(line)), size+len(line)
+		var records [][]byte
+		err = b.Err
+		for _, r := range b.Records {
+			if r.Err != nil {
+				err = r.Err
+				break
+			}
+			if !r.Unended {
+				r.Text = append(r.Text, '\n')
+			}
+			records = append(records, r.Text)
 		}
-		if len(batch) > 0 && (err != nil || lines.Buffered() == 0 || len(batch) == stream.MaxPutRecords || size > 3<<20) {
-			if err := putAll(ctx, c, name, batch); err != nil {
+		if len(records) > 0 {
+			if err := putAll(ctx, c, name, records); err != nil {
 				return put, err
 			}
-			put, batch, size = put+len(batch), nil, 0
 		}
-		if errors.Is(err, io.EOF) {
-			return put, nil
-		}
-		if err != nil {
-			return put, fmt.Errorf("read line %d: %w", put+len(batch)+1, err)
-		}
+		put += int64(len(records))
 	}
+	if errors.Is(err, io.EOF) {
+		return put, nil
+	}
+	return put, err
 }
 
 // putAll puts records until all of them are stored.

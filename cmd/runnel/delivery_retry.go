@@ -38,11 +38,8 @@ func sinceWhen(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if at, err := time.Parse(time.RFC3339, text); err == nil {
+	if at, ok := parseTime(text, now); ok {
 		return at, nil
-	}
-	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
-		return now.Add(-ago), nil
 	}
 	return time.Time{}, usage("--since: %q is neither a time like 2026-11-26T08:00:00Z nor a duration like 10m", text)
 }

@@ -22,12 +22,12 @@ func newDeliveryUpdate(std stdio) *cobra.Command {
 		formats = append(formats, string(f))
 	}
 	for _, s := range []config.Setting{
-		{Name: "to", Usage: "`BUCKET/PREFIX`", Parse: optional(&to)},
-		{Name: "destination", Usage: "`FILE` with what changes of any other destination, as UpdateDestination of Firehose has it; - is standard input", Parse: optional(&destination)},
+		{Name: "to", Usage: "`BUCKET/PREFIX`, with or without s3://", Parse: bucketAndPrefix(&to)},
+		{Name: "destination", Usage: "`FILE` with a Firehose UpdateDestination request in JSON, or only its destination update; - is standard input", Parse: optional(&destination)},
 		{Name: "error-prefix", Usage: "`PREFIX` of records that failed", Parse: optional(&set.ErrorPrefix)},
 		{Name: "buffer-size", Usage: "deliver when there are so many `MIB`", Parse: optionalValue(config.Int(&set.BufferMiB, 1, 128))},
 		{Name: "buffer-for", Usage: "or after a `DURATION`", Parse: optionalValue(config.Duration(&set.BufferFor, 0, 15*time.Minute))},
-		{Name: "compression", Usage: "`FORMAT` of objects: " + strings.Join(formats, ", "), Parse: optionalValue(config.OneOf(&set.Compression, formats...))},
+		{Name: "compression", Usage: "`FORMAT` of objects: " + strings.Join(formats, ", "), Parse: optionalValue(compression(&set.Compression, formats))},
 		{Name: "extension", Usage: "`TEXT` that names end with", Parse: optional(&set.Extension)},
 		{Name: "time-zone", Usage: "`ZONE` of times in names", Parse: optional(&set.TimeZone)},
 		{Name: "kms-key", Usage: "`ARN` of a key that the store encrypts objects with", Parse: optional(&set.KMSKey)},
@@ -50,9 +50,7 @@ func newDeliveryUpdate(std stdio) *cobra.Command {
 		case destination == "":
 			err = c.UpdateDelivery(ctx, args[0], d.Version, next)
 		default:
-			if destination, err = r.readAll(destination); err == nil {
-				err = c.UpdateDeliveryTo(ctx, args[0], d.Version, destination)
-			}
+			err = r.updateFromFile(ctx, c, args[0], d.Version, destination)
 		}
 		if err != nil {
 			return err
@@ -60,6 +58,19 @@ func newDeliveryUpdate(std stdio) *cobra.Command {
 		r.say("delivery stream %s changed", args[0])
 		return nil
 	})
+}
+
+// updateFromFile changes a delivery stream as the file of --destination says.
+func (r *remote) updateFromFile(ctx context.Context, c *client.Client, name string, current int, file string) error {
+	req, err := r.readRequest(file, name)
+	if err != nil {
+		return err
+	}
+	destination, version, err := req.update(current)
+	if err != nil {
+		return err
+	}
+	return c.UpdateDeliveryTo(ctx, name, version, destination)
 }
 
 // changed is a bucket with what was set.

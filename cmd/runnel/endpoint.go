@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // remote is what commands that use a node share: their settings and the client.
@@ -18,33 +17,34 @@ type remote struct {
 	std      stdio
 	cfg      config.Client
 	settings *config.Settings
+
+	region string // "" for the cluster's own
+	// The realm of plain names and that of --region; both are zero until findRegion needs them.
+	home, realm stream.Realm
 }
 
 func newRemote(std stdio, outputs ...string) *remote {
 	r := &remote{std: std}
 	r.settings = r.cfg.Settings(outputs...)
+	r.settings.Add(config.Setting{
+		Name: "region", Usage: "`NAME` of the region of streams, delivery streams and schemas; by default the cluster's own", Parse: regionName(&r.region),
+	})
 	return r
 }
 
 func (r *remote) json() bool { return r.cfg.Output == "json" }
 
-// readAll is the text of a file, or of standard input for "-".
-func (r *remote) readAll(file string) (string, error) {
-	const longest = 1 << 20
-	in := r.std.in
-	if file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return "", usage("%w", err)
-		}
-		defer f.Close()
-		in = f
+// connect returns a client for the loaded settings.
+func (r *remote) connect() (*client.Client, error) {
+	opts, err := credentialsOf(&r.cfg)
+	if err != nil {
+		return nil, err
 	}
-	b, err := io.ReadAll(io.LimitReader(in, longest+1))
-	if err == nil && len(b) > longest {
-		err = usage("%s has more than 1 MiB", file)
+	c, err := client.New(r.cfg.Endpoint, opts...)
+	if err != nil {
+		return nil, usage("endpoint: %w", err)
 	}
-	return string(b), err
+	return c, nil
 }
 
 // bind gives cmd the flags and runs do with a connected client.
@@ -54,15 +54,11 @@ func (r *remote) bind(cmd *cobra.Command, do func(ctx context.Context, c *client
 		if err := r.settings.Load(sources(cmd), config.Known()...); err != nil {
 			return err
 		}
-		opts, err := credentialsOf(&r.cfg)
+		c, err := r.connect()
 		if err != nil {
 			return err
 		}
-		c, err := client.New(r.cfg.Endpoint, opts...)
-		if err != nil {
-			return usage("endpoint: %w", err)
-		}
-		err = do(cmd.Context(), c, args)
+		err = r.inRegion(cmd, c, args, do)
 		if cerr := c.Close(); err == nil && cerr != nil {
 			err = fmt.Errorf("close the connection: %w", cerr)
 		}

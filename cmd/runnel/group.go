@@ -107,7 +107,7 @@ func newGroupReset(std stdio) *cobra.Command {
 	r := newRemote(std)
 	var to, shard string
 	r.settings.Add(config.Setting{
-		Name: "to", Usage: "`PLACE` to go on: horizon, latest, a time (RFC 3339), how long ago (2h) or a sequence number, which is for its shard only",
+		Name: "to", Usage: "`PLACE` to go on: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), how long ago (2h, 2d) or a sequence number, which is for its shard only",
 		Parse: optional(&to),
 	})
 	r.settings.Add(config.Setting{Name: "shard", Usage: "`ID` of the one shard to reset (default all)", Parse: optional(&shard)})

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -78,7 +77,7 @@ func readPolicies(files string, operator bool) ([]string, error) {
 	}
 	var policies []string
 	for name := range strings.SplitSeq(files, ",") {
-		text, err := os.ReadFile(strings.TrimSpace(name))
+		text, err := readJSON(strings.TrimSpace(name), maxTextFile)
 		if err != nil {
 			return nil, &failure{code: exitUsage, err: fmt.Errorf("policy: %w", err)}
 		}

@@ -196,7 +196,7 @@ func TestUsageErrors(t *testing.T) {
 		{[]string{"dev", "--http", "nonsense", "--quotas", "maybe"}, exitUsage, "2 settings are wrong"},
 		{[]string{"put", "a"}, exitUsage, "say where partition keys come from"},
 		{[]string{"put", "a", "--random-key", "--partition-key", "k"}, exitUsage, "choose only one"},
-		{[]string{"put", "a", "--key-field", "user.id"}, exitUsage, "is not a path"},
+		{[]string{"put", "a", "--key-field", "user..id"}, exitUsage, "is not a path"},
 		{[]string{"put", "a", "--partition-key", strings.Repeat("k", 257)}, exitUsage, "at most 256"},
 		{[]string{"put", "a", "/nowhere/at/all", "--random-key"}, exitUsage, "no such file"},
 		{[]string{"put", "a", "/", "--random-key"}, exitUsage, "is a directory"},
@@ -244,6 +244,9 @@ func TestVersion(t *testing.T) {
 	isolate(t)
 	if o := call(t, "", "version"); o.code != exitOK || !strings.HasPrefix(o.out, "runnel ") {
 		t.Errorf("got %+v", o)
+	}
+	if o := call(t, "", "--version"); o != call(t, "", "version") {
+		t.Errorf("--version: %+v", o)
 	}
 	if o := call(t, "", "version", "--output", "json"); o.code != exitOK || !strings.Contains(o.out, `"version"`) {
 		t.Errorf("got %+v", o)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,30 +24,35 @@ type put struct {
 	keyField string
 	random   bool
 	skipBad  bool
+	input    recordInput
 }
 
 func newPut(std stdio) *cobra.Command {
 	p := &put{remote: newRemote(std, "table", "json")}
 	s := p.settings
 	s.Add(config.Setting{Name: "partition-key", Usage: "one `KEY` for all: one shard, in order", Parse: optional(&p.key)})
-	s.Add(config.Setting{Name: "key-field", Usage: "`JSONPATH` of the key in each line, like $.user.id", Parse: optional(&p.keyField)})
+	s.Add(config.Setting{Name: "key-field", Usage: "`JSONPATH` of the key in each JSON record, like id or $.user.id", Parse: optional(&p.keyField)})
 	s.Add(config.Setting{Name: "random-key", Usage: "`on|off`: a key of its own for each line", Default: "off", Bool: true, Parse: config.Switch(&p.random)})
 	s.Add(config.Setting{
 		Name: "skip-bad", Usage: "`on|off`: skip and report lines that cannot be sent, instead of stopping",
 		Default: "off", Bool: true, Parse: config.Switch(&p.skipBad),
 	})
+	p.input.add(s)
 	s.Check(p.oneKey)
 	cmd := &cobra.Command{
 		Use:     "put STREAM [FILE|-]",
-		Short:   "Put lines into a stream, one record a line",
+		Short:   "Put lines, CSV rows or JSON documents into a stream",
 		GroupID: "use",
-		Long: `Put the lines of a file, or of standard input, into a stream: one record a line, without its line feed.
+		Long: `Put the records of a file, or of standard input, into a stream, without their line ends.
 
-Records are sent in batches and tried again when a shard's rate is exceeded. Lines with the same partition key go to the same
-shard in order. Say where keys come from with one of --partition-key, --key-field and --random-key.
+` + recordInputHelp + `
+
+Records are sent in batches and retried when a shard's rate is exceeded. Each shard gets its records in the order of the input.
+Say where keys come from with one of --partition-key, --key-field and --random-key. --key-field reads the input as JSON.
 
 An interrupt (Ctrl-C) stops the reading, waits for what is under way, and says up to which line everything is stored.`,
-		Example: `  runnel put orders orders.jsonl --key-field '$.customer.id'
+		Example: `  runnel put orders orders.jsonl --key-field customer.id
+  runnel put orders export.csv.gz --random-key --skip-records 1
   tail -F app.log | runnel put logs --random-key
   seq 1 1000 | runnel put numbers --partition-key n`,
 		Args: putArgs,
@@ -101,7 +104,12 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 	if err != nil {
 		return usage("%w", err)
 	}
-	input, length, err := p.open(args[1:])
+	file := fileArgument(args)
+	format, err := p.input.formatOf(file, p.keyField, p.std.err)
+	if err != nil {
+		return err
+	}
+	input, length, err := p.open(file)
 	if err != nil {
 		return err
 	}
@@ -110,12 +118,13 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	prod, err := producer.New(c, args[0], producer.Config{})
+	// With several lanes, records with different keys would overtake each other within a shard.
+	prod, err := producer.New(c, args[0], producer.Config{Lanes: 1})
 	if err != nil {
 		return err
 	}
 	f := feed.New(feed.Config{
-		Input: input, Key: key, Sender: sender{prod}, MaxBytes: info.MaxRecordBytes,
+		Input: input, Format: format, Skip: int64(p.input.skip), Key: key, Sender: sender{prod}, MaxBytes: info.MaxRecordBytes,
 		SkipBad: p.skipBad, OnSkip: p.skipped, GraceAfterStop: graceAfterStop,
 	})
 	begun := time.Now()
@@ -130,25 +139,6 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 		return perr
 	}
 	return p.outcome(sum, err)
-}
-
-// open opens the input. length is -1 if it is not known.
-func (p *put) open(args []string) (input io.ReadCloser, length int64, err error) {
-	if len(args) == 0 || args[0] == "-" {
-		return io.NopCloser(p.std.in), -1, nil
-	}
-	file, err := os.Open(args[0])
-	if err != nil {
-		return nil, 0, &failure{code: exitUsage, err: err}
-	}
-	length = -1
-	switch info, err := file.Stat(); {
-	case err == nil && info.IsDir():
-		return nil, 0, errors.Join(usage("%s is a directory; name a file of lines", args[0]), file.Close())
-	case err == nil && info.Mode().IsRegular():
-		length = info.Size()
-	}
-	return file, length, nil
 }
 
 // watch runs the feed and shows its progress on a terminal.
@@ -187,21 +177,24 @@ func (p *put) outcome(sum feed.Summary, err error) error {
 	}
 	code := exitPartial
 	hint := fmt.Sprintf("Every line up to %d is stored", sum.StoredTo)
-	if later := sum.Records + sum.Skipped - sum.StoredTo; later > 0 {
-		hint += fmt.Sprintf(", and %s after it", plural(later, "line"))
+	if sum.StoredTo == 0 {
+		hint = "Stored from the start of the input: " + plural(sum.Done, "record")
+	}
+	if later := sum.Records + sum.Skipped + int64(p.input.skip) - sum.Done; later > 0 {
+		hint += fmt.Sprintf(", and %s after the first missing one", plural(later, "record"))
 	}
 	hint += "."
 	if open := sum.Unanswered + sum.Failed; open > 0 {
-		hint += fmt.Sprintf("\nOf %s it is not known that they are stored.", plural(open, "line"))
+		hint += fmt.Sprintf("\nOf %s it is not known that they are stored.", plural(open, "record"))
 	}
-	hint += fmt.Sprintf("\nGo on from there with: tail -n +%d FILE | runnel put ...", sum.StoredTo+1)
+	hint += resumeHint(sum.Done) + p.input.formatHint(err)
 	var signal *interrupted
 	var bad *feed.LineError
 	switch {
 	case errors.As(err, &signal):
 		code = exitInterrupted
 	case errors.As(err, &bad) && !fromNode(err):
-		hint += "\nOr skip such lines with --skip-bad."
+		hint += "\nSkip such records with --skip-bad."
 	}
 	return &failure{code: code, err: err, hint: hint}
 }

@@ -52,7 +52,7 @@ func (p *put) print(v putView) error {
 	fmt.Fprintf(p.std.out, "%s into %s: %s in %s (%s records/s), %s\n", plural(v.Records, "record"), v.Stream,
 		size(v.Bytes), took(v.took), number(int64(rate)), retried(v.Retries))
 	if v.Skipped > 0 {
-		fmt.Fprintf(p.std.out, "%s skipped\n", plural(v.Skipped, "line"))
+		fmt.Fprintf(p.std.out, "%s skipped\n", plural(v.Skipped, "record"))
 	}
 	if len(v.Shards) == 0 {
 		return nil

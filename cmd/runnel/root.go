@@ -19,12 +19,14 @@ and every AWS SDK work with only the endpoint changed; the other commands use a 
   runnel stream create orders --shards 4
   tail -F app.log | runnel put orders --random-key
   runnel tail orders --from horizon`,
+		Version:           versionText(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 	}
 	root.PersistentFlags().String("config", "", "configuration `FILE` of lines name = value [$RUNNEL_CONFIG, else "+
 		home(config.DefaultFile())+" if it is there]")
+	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetIn(std.in)
 	root.SetOut(std.out)
 	root.SetErr(std.err)
@@ -87,7 +89,12 @@ func sources(cmd *cobra.Command) config.Sources {
 	if file == "" {
 		file, optional = config.DefaultFile(), true
 	}
-	return config.System(file, optional)
+	if expanded, err := config.ExpandHome(file); err == nil { // otherwise the file is reported as missing
+		file = expanded
+	}
+	src := config.System(file, optional)
+	src.Known = config.Names(cmd.Root())
+	return src
 }
 
 // home shortens a path below the home for people.

@@ -1,10 +1,11 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,8 @@ import (
 	"github.com/runnel-io/runnel/catalog/infer"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/feed"
+	"github.com/runnel-io/runnel/stream"
 )
 
 func newSchema(std stdio) *cobra.Command {
@@ -111,7 +114,7 @@ COMMENT 'text', and so will JSON: [{"Name": "price", "Type": "decimal(10,2)"}], 
 		if s.Database, s.Table, err = splitTable(args[0]); err != nil {
 			return err
 		}
-		text, err := r.readAll(append(args, "-")[1])
+		text, err := r.readAll(fileArgument(args))
 		if err != nil {
 			return err
 		}
@@ -241,7 +244,11 @@ fraction is a bigint, a time is a string, and what has values of several types i
 		var records int
 		var err error
 		if from != "" {
+			if from, err = r.fullName(ctx, c, from); err != nil {
+				return err
+			}
 			records, err = inferStream(ctx, c, from, limit, &s)
+			err = explainNotFound(ctx, c, streamSubject, from, err)
 		} else {
 			records, err = r.inferFile(append(args, "-")[0], &s)
 		}
@@ -271,19 +278,23 @@ func quoteColumn(name string) string {
 }
 
 func (r *remote) inferFile(name string, s *infer.Schema) (records int, err error) {
-	in := r.std.in
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return 0, usage("%w", err)
+	input, _, err := r.open(name)
+	if err != nil {
+		return 0, err
+	}
+	defer input.Close()
+	for scanner := feed.NewScanner(input, feed.JSON, stream.MaxRecordBytes); ; records++ {
+		record, err := scanner.Next()
+		if errors.Is(err, io.EOF) {
+			return records, nil
 		}
-		defer f.Close()
-		in = f
+		if err = cmp.Or(err, record.Err); err != nil {
+			return records, usage("%w", err)
+		}
+		if _, err := s.Read(bytes.NewReader(record.Text)); err != nil {
+			return records, usage("line %d: %w", record.Line, cmp.Or(errors.Unwrap(err), err)) // without Read's own numbering
+		}
 	}
-	if records, err = s.Read(in); err != nil {
-		err = usage("%w", err)
-	}
-	return records, err
 }
 
 func inferStream(ctx context.Context, c *client.Client, name string, limit int, s *infer.Schema) (records int, err error) {

@@ -24,7 +24,7 @@ func newStreamCreate(std stdio) *cobra.Command {
 	r.settings.Add(shardsSet)
 	set.add(r.settings)
 	r.settings.Add(config.Setting{
-		Name: "retention", Usage: "`DURATION` that records are kept, 24h to 8760h in whole hours", Default: "24h", Parse: hours(&retention),
+		Name: "retention", Usage: "`DURATION` that records are kept, 24h to 365d in whole hours", Default: "24h", Parse: hours(&retention),
 	})
 	r.settings.Add(config.Setting{
 		Name: "if-not-exists", Usage: "`on|off`: succeed if a stream of that name is there, whatever its shards",
@@ -38,7 +38,7 @@ func newStreamCreate(std stdio) *cobra.Command {
 
 A name has 1 to 128 letters, digits, dots, hyphens and underscores.`,
 		Example: `  runnel stream create orders
-  runnel stream create orders --shards 4 --retention 168h
+  runnel stream create orders --shards 4 --retention 7d
   runnel stream create clicks --mode on-demand --max-record-size 10MiB
   runnel stream create orders --if-not-exists --output json`,
 		Args: streamName,

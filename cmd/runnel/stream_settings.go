@@ -40,11 +40,11 @@ func optionalValue(parse func(string) error) func(string) error {
 }
 
 func (s *streamSettings) parseMode(text string) error {
-	switch text {
+	switch strings.ToLower(text) {
 	case "":
 	case "provisioned":
 		s.mode = client.Provisioned
-	case "on-demand":
+	case "on-demand", "on_demand":
 		s.mode = client.OnDemand
 	default:
 		return fmt.Errorf("%q is neither provisioned nor on-demand", text)

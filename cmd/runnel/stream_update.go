@@ -17,7 +17,7 @@ func newStreamUpdate(std stdio) *cobra.Command {
 	var wait waitSettings
 	set.add(r.settings)
 	r.settings.Add(config.Setting{
-		Name: "retention", Usage: "`DURATION` that records are kept, 24h to 8760h in whole hours", Default: "", Parse: optionalValue(hours(&retention)),
+		Name: "retention", Usage: "`DURATION` that records are kept, 24h to 365d in whole hours", Default: "", Parse: optionalValue(hours(&retention)),
 	})
 	wait.add(r.settings, "it is done")
 	cmd := &cobra.Command{

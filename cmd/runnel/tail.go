@@ -32,7 +32,7 @@ func newTail(std stdio) *cobra.Command {
 	t := &tail{remote: newRemote(std, "raw", "json")}
 	s := t.settings
 	s.Add(config.Setting{
-		Name: "from", Usage: "`PLACE` to begin: horizon, latest, a time (RFC 3339), how long ago (10m) or a sequence number (default latest, with --no-follow horizon)",
+		Name: "from", Usage: "`PLACE` to begin: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), how long ago (10m, 2d) or a sequence number (default latest, with --no-follow horizon)",
 		Parse: optional(&t.from),
 	})
 	s.Add(config.Setting{Name: "shard", Usage: "only this shard, by `ID`, and the shards that follow it", Parse: shardID(&t.shard)})
@@ -127,27 +127,6 @@ func (t *tail) place(now time.Time) (client.From, error) {
 	}
 	t.shard = shard
 	return from, nil
-}
-
-// parsePlace reads where to begin; shard is the one that a sequence number is of.
-func parsePlace(flag, text string, now time.Time) (from client.From, shard string, err error) {
-	switch strings.ToLower(text) {
-	case "horizon":
-		return client.Horizon(), "", nil
-	case "latest":
-		return client.Latest(), "", nil
-	}
-	if at, err := time.Parse(time.RFC3339, text); err == nil {
-		return client.AtTime(at), "", nil
-	}
-	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
-		return client.AtTime(now.Add(-ago)), "", nil
-	}
-	seq, err := stream.ParseSequence(text)
-	if err != nil {
-		return from, "", usage("%s: %q is neither horizon, latest, a time like 2026-11-26T08:00:00Z, a duration like 10m, nor a sequence number", flag, text)
-	}
-	return client.At(seq), stream.ShardName(seq.Shard), nil
 }
 
 func (t *tail) show(ctx context.Context, f *client.Follower, w *bufio.Writer) error {

@@ -187,3 +187,26 @@ func TestBenchOnATerminal(t *testing.T) {
 		t.Errorf("at the end:\n%s", screen)
 	}
 }
+
+// Text from producers is escaped on a terminal, in every kind of output, and exact in a pipe.
+func TestUntrustedTextOnATerminal(t *testing.T) {
+	isolate(t)
+	startDev(t, t.TempDir(), "--quotas", "off")
+	const record = "\x1b[2Jred\u009b\u202e\xff"
+	must(t, "", "stream", "create", "s")
+	must(t, record+"\n", "put", "s", "--partition-key", "key\u009b")
+	must(t, `[{"Name": "id", "Type": "int", "Comment": "a\u202e\tb"}]`, "schema", "put", "d.t")
+	if got := must(t, "", "tail", "s", "--no-follow"); got != record+"\n" {
+		t.Errorf("a pipe gets %q", got)
+	}
+	for want, args := range map[string][]string{
+		`\x1b[2Jred\u009b\u202e\xff`: {"tail", "s", "--no-follow"},
+		`"key\u009b"`:                {"tail", "s", "--no-follow", "--output", "json"},
+		`a\u202e\tb`:                 {"schema", "get", "d.t"},
+		`open /none\x1b[2J`:          {"put", "s", "/none\x1b[2J", "--random-key"},
+	} {
+		if screen := openPane(t, 200, 20, args...).text("exit code"); !strings.Contains(screen, want) {
+			t.Errorf("runnel %q does not show %s:\n%s", args, want, screen)
+		}
+	}
+}

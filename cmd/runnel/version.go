@@ -24,6 +24,11 @@ func buildVersion() string {
 	return "unknown"
 }
 
+// versionText is the output of "runnel version" and "runnel --version".
+func versionText() string {
+	return fmt.Sprintf("runnel %s (%s, %s/%s)", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
 func newVersion(std stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
@@ -46,7 +51,7 @@ func newVersion(std stdio) *cobra.Command {
 			if output == "json" {
 				return printJSON(std.out, v)
 			}
-			_, err := fmt.Fprintf(std.out, "runnel %s (%s, %s/%s)\n", v.Version, v.Go, v.OS, v.Arch)
+			_, err := fmt.Fprintln(std.out, versionText())
 			return err
 		},
 	}

@@ -1,7 +1,6 @@
-// Package feed turns lines of text into records and sends them, for
-// `runnel put`: it reads lines within limits, finds each one's partition key,
-// hands the records to a producer, and knows at every moment up to which line
-// everything is stored.
+// Package feed splits text into records and sends them. Scanner reads lines, CSV rows or JSON
+// documents within a size limit. Feed, which implements `runnel put`, finds each record's
+// partition key, hands it to a producer, and tracks how much of the input is stored.
 //
-// It does not batch and does not retry: the producer does.
+// It does not batch or retry requests: the producer does.
 package feed

@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +31,8 @@ type Sender interface {
 // Config is what a feed works with.
 type Config struct {
 	Input    io.Reader
+	Format   Format
+	Skip     int64 // records at the start of the input that are left out
 	Key      Keyer
 	Sender   Sender
 	MaxBytes int  // of a record, data and key
@@ -41,15 +42,6 @@ type Config struct {
 	// GraceAfterStop bounds the wait for what is under way once reading stopped early.
 	GraceAfterStop time.Duration
 }
-
-// LineError tells which line could not be sent.
-type LineError struct {
-	Number int64
-	Err    error
-}
-
-func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Number, e.Err) }
-func (e *LineError) Unwrap() error { return e.Err }
 
 // ShardCount is what went into one shard.
 type ShardCount struct {
@@ -69,13 +61,13 @@ type Summary struct {
 	Failed     int64 // records that were refused for good, or whose outcome is unknown
 	Unanswered int64 // records under way when the feed gave up waiting
 	StoredTo   int64 // every line up to this one is stored (or was skipped)
+	Done       int64 // so many records from the start of the input are stored or skipped, Config.Skip included
 	Shards     []ShardCount
 }
 
 // Feed sends lines. Run it once; Progress may be called meanwhile.
 type Feed struct {
-	cfg   Config
-	lines *lineReader
+	cfg Config
 
 	mu      sync.Mutex
 	sum     Summary
@@ -86,17 +78,13 @@ type Feed struct {
 }
 
 type pending struct {
-	line   int64
-	stored bool
+	line, lastLine int64
+	stored         bool
 }
 
 // New makes a feed.
 func New(cfg Config) *Feed {
-	return &Feed{
-		cfg:    cfg,
-		lines:  &lineReader{r: bufio.NewReaderSize(cfg.Input, 256<<10), limit: cfg.MaxBytes},
-		shards: map[uint32]*ShardCount{},
-	}
+	return &Feed{cfg: cfg, sum: Summary{Done: cfg.Skip}, shards: map[uint32]*ShardCount{}}
 }
 
 // Progress is the summary so far, without its shards.
@@ -108,16 +96,13 @@ func (f *Feed) Progress() Summary {
 
 // Run sends every line and returns when all are answered. When ctx ends it
 // reads no further and waits for what is under way, at most GraceAfterStop.
-// The error is ctx's cause, a *LineError, or one of the input or the sender;
+// The error is ctx's cause, a *LineError, an *InputError, or one of the sender;
 // the summary counts in either case.
 func (f *Feed) Run(ctx context.Context) (Summary, error) {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	f.stop = stop
-	batches := make(chan batch, 2)
-	go f.lines.read(reading, batches)
-
-	err := f.pump(reading, batches)
+	err := f.pump(reading, Batches(reading, f.cfg.Input, f.cfg.Format, f.cfg.MaxBytes, f.cfg.Skip))
 	flushing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	if f.cfg.GraceAfterStop > 0 {
@@ -162,85 +147,87 @@ func (f *Feed) answered() (n int64) {
 }
 
 // pump hands lines over until the input or ctx ends.
-func (f *Feed) pump(ctx context.Context, batches <-chan batch) error {
+func (f *Feed) pump(ctx context.Context, batches <-chan Batch) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case b, ok := <-batches:
-			if !ok {
-				return ctx.Err()
-			}
-			for _, line := range b.lines {
-				if err := f.one(ctx, line); err != nil {
+		case b := <-batches:
+			for _, r := range b.Records {
+				if err := f.one(ctx, r); err != nil {
 					return err
 				}
 			}
 			f.mu.Lock()
-			f.sum.ReadBytes = b.bytes
+			f.sum.ReadBytes = b.ReadBytes
 			f.mu.Unlock()
-			if errors.Is(b.err, io.EOF) {
-				return nil
+			if errors.Is(b.Err, io.EOF) {
+				return ctx.Err()
 			}
-			if b.err != nil {
-				return fmt.Errorf("read the input after line %d: %w", f.Progress().Read, b.err)
+			if b.Err != nil {
+				return b.Err
 			}
 		}
 	}
 }
 
-// one sends one line. A line that cannot be sent is skipped, or the error.
-func (f *Feed) one(ctx context.Context, line Line) error {
+// one sends one record. A record that cannot be sent is skipped, or the error.
+func (f *Feed) one(ctx context.Context, in Record) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	f.mu.Lock()
-	f.sum.Read = line.Number
+	f.sum.Read = max(in.Line, in.LastLine)
 	f.mu.Unlock()
-	r, err := f.record(line)
-	if err != nil {
-		err = &LineError{line.Number, err}
-		if !f.cfg.SkipBad {
-			return err
+	var r stream.Record
+	if in.Err == nil {
+		var err error
+		if r, err = f.record(in.Text); err != nil {
+			in.Err = &LineError{in.Line, err}
 		}
-		f.skip(line.Number, err)
+	}
+	if in.Err != nil {
+		if !f.cfg.SkipBad {
+			return in.Err
+		}
+		f.skip(in)
 		return nil
 	}
-	p := f.expect(line.Number)
+	p := f.expect(in)
 	size := int64(r.Size())
 	if err := f.cfg.Sender.Send(ctx, r, func(res Result) { f.done(p, size, res) }); err != nil {
 		f.forget(p)
-		return &LineError{line.Number, err}
+		return &LineError{in.Line, err}
 	}
 	return nil
 }
 
-func (f *Feed) record(line Line) (stream.Record, error) {
-	if line.Err != nil {
-		return stream.Record{}, line.Err
-	}
-	key, err := f.cfg.Key(line.Text)
+func (f *Feed) record(text []byte) (stream.Record, error) {
+	key, err := f.cfg.Key(text)
 	if err != nil {
 		return stream.Record{}, err
 	}
-	r := stream.Record{PartitionKey: key, Data: line.Text}
+	r := stream.Record{PartitionKey: key, Data: text}
 	if r.Size() > f.cfg.MaxBytes {
 		return r, fmt.Errorf("the record has %d bytes with its partition key; a record of this stream may have %d", r.Size(), f.cfg.MaxBytes)
 	}
 	return r, nil
 }
 
-func (f *Feed) skip(line int64, err error) {
-	p := f.expect(line)
+func (f *Feed) skip(in Record) {
+	p := f.expect(in)
 	f.mu.Lock()
 	f.sum.Skipped++
 	p.stored = true
 	f.advance()
 	f.mu.Unlock()
 	if f.cfg.OnSkip != nil {
-		f.cfg.OnSkip(line, err)
+		f.cfg.OnSkip(in.Line, in.Err)
 	}
 }
 
-func (f *Feed) expect(line int64) *pending {
-	p := &pending{line: line}
+func (f *Feed) expect(in Record) *pending {
+	p := &pending{line: in.Line, lastLine: in.LastLine}
 	f.mu.Lock()
 	f.pending = append(f.pending, p)
 	f.mu.Unlock()
@@ -289,7 +276,8 @@ func (f *Feed) done(p *pending, size int64, res Result) {
 func (f *Feed) advance() {
 	n := 0
 	for n < len(f.pending) && f.pending[n].stored {
-		f.sum.StoredTo = f.pending[n].line
+		f.sum.StoredTo = f.pending[n].lastLine
+		f.sum.Done++
 		n++
 	}
 	f.pending = f.pending[n:]

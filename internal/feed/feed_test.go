@@ -55,9 +55,9 @@ func keyed(t *testing.T, key string) Keyer {
 	return k
 }
 
-func TestEveryLineIsARecord(t *testing.T) {
+func TestRawKeepsEveryLine(t *testing.T) {
 	m := &memory{}
-	f := New(Config{Input: strings.NewReader("one\n\ntwo\r\nthree"), Key: keyed(t, "k"), Sender: m, MaxBytes: 100})
+	f := New(Config{Input: strings.NewReader("one\n\ntwo\r\nthree"), Format: Raw, Key: keyed(t, "k"), Sender: m, MaxBytes: 100})
 	sum, err := f.Run(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -172,6 +172,9 @@ func TestFieldKeys(t *testing.T) {
 	const line = `{"user": {"id": 42.50, "full name": "Ada", "a.b": true}, "items": [{"sku": "x1"}, null], "empty": ""}`
 	for _, c := range []struct{ path, key, err string }{
 		{"$.user.id", "42.50", ""},
+		{"user.id", "42.50", ""},
+		{".items[0].sku", "x1", ""},
+		{"['user'].id", "42.50", ""},
 		{"$.user['full name']", "Ada", ""},
 		{`$["user"]["a.b"]`, "true", ""},
 		{"$.items[0].sku", "x1", ""},
@@ -196,10 +199,13 @@ func TestFieldKeys(t *testing.T) {
 	if _, err := k([]byte(`{"user": {"id": 1}`)); err == nil || !strings.Contains(err.Error(), "not JSON") {
 		t.Errorf("cut JSON: %v", err)
 	}
+	if _, err := k([]byte("{\"user\": {\"id\": \"caf\xe9\"}}")); err == nil || !strings.Contains(err.Error(), "Latin-1") {
+		t.Errorf("a key in Latin-1: %v", err)
+	}
 }
 
 func TestBadPaths(t *testing.T) {
-	for _, path := range []string{"", "$", "user", ".user", "$user", "$.", "$..a", "$[", "$[]", "$[-1]", "$['a'", "$.a[x]", "$['']"} {
+	for _, path := range []string{"", "$", "$user", "$.", "$..a", "$[", "$[]", "$[-1]", "$['a'", "$.a[x]", "$['']"} {
 		if _, err := Field(path); err == nil {
 			t.Errorf("%q is taken for a path", path)
 		}

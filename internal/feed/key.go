@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/internal/textfile"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -30,7 +31,7 @@ func Random() Keyer {
 }
 
 // Field takes the key from each line, which must be JSON, at a path like
-// $.user.id, $['user id'] or $.items[0].sku. A text is taken as it is,
+// id, user.id, $.user.id, $['user id'] or $.items[0].sku. A text is taken as it is,
 // a number and a boolean as they are written.
 func Field(path string) (Keyer, error) {
 	steps, err := parsePath(path)
@@ -47,6 +48,12 @@ func Field(path string) (Keyer, error) {
 		}
 		return key, nil
 	}, nil
+}
+
+// IndexesArray reports whether a valid path starts with an array index, as $[0] does.
+func IndexesArray(path string) bool {
+	steps, err := parsePath(path)
+	return err == nil && steps[0].index >= 0
 }
 
 func checkKey(key string) error {
@@ -76,13 +83,17 @@ func (s step) String() string {
 
 func parsePath(path string) ([]step, error) {
 	fault := func() error {
-		return fmt.Errorf("%q is not a path: write for example $.user.id, $['user id'] or $.items[0].sku", path)
+		return fmt.Errorf("%q is not a path: write for example id, $.user.id, $['user id'] or $.items[0].sku", path)
 	}
 	rest, ok := strings.CutPrefix(path, "$")
-	if !ok || rest == "" {
+	if !ok && rest != "" && rest[0] != '.' && rest[0] != '[' {
+		rest = "." + rest
+	}
+	if rest == "" {
 		return nil, fault()
 	}
 	var steps []step
+	ok = true
 	for rest != "" {
 		var s step
 		switch {
@@ -154,6 +165,8 @@ func (s step) follow(value json.RawMessage) (json.RawMessage, bool) {
 func scalar(value json.RawMessage) (string, error) {
 	value = bytes.TrimSpace(value)
 	switch {
+	case !utf8.Valid(value): // json.Unmarshal would merge different keys by replacing the bytes
+		return "", errors.Unwrap(textfile.CheckUTF8(value))
 	case value[0] == '"':
 		var text string
 		if err := json.Unmarshal(value, &text); err != nil {

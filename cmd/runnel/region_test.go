@@ -1,0 +1,56 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRegion(t *testing.T) {
+	isolate(t)
+	dev := startDev(t, t.TempDir(), "--quotas", "off", "--auth", "strict")
+	operator := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--operator", "--output", "json"))
+	run := func(stdin, command string) outcome {
+		return call(t, stdin, append(strings.Fields(command), operator)...)
+	}
+	for _, c := range []struct{ stdin, command, want string }{
+		{"", "stream create home --region us-east-1", "stream home created"},
+		{"", "stream create orders --region eu-west-1", "000000000000/eu-west-1/orders"},
+		{"", "stream create orders --region ap-south-1", ""},
+		{"one\n", "put orders --random-key --region eu-west-1", ""},
+		{"", "tail orders --no-follow --region eu-west-1 --endpoint 127.0.0.1:1," + dev.addr, "one\n"},
+		{"", "group list orders --region eu-west-1", "no consumer groups"},
+		{"", "stream list --region eu-west-1", "eu-west-1/orders"},
+		{"", "delivery create copy --from orders --to lake --region eu-west-1", ""},
+		{"", "delivery list --region eu-west-1", "eu-west-1/copy"},
+		{"id int\n", "schema put d.t --region eu-west-1", ""},
+		{"", "schema list --region eu-west-1", "eu-west-1/d.t"},
+		{"", "schema list", "There are no tables"},
+		{"", "key list --region eu-west-1", ""},
+		{"", "bench produce --duration 10ms --shards 1 --region eu-west-1", ""},
+	} {
+		if o := run(c.stdin, c.command); o.code != exitOK || !strings.Contains(o.out, c.want) {
+			t.Errorf("%s: %+v, want %q", c.command, o, c.want)
+		}
+	}
+	wantFailure(t, run("", "tail orders"), exitNotFound, "in region us-east-1", "orders --region ap-south-1", "orders --region eu-west-1")
+	wantFailure(t, run("x\n", "put home --random-key --region eu-west-1"), exitNotFound, "in region eu-west-1", "home --region us-east-1")
+	wantFailure(t, run("", "delivery status copy"), exitNotFound, "A delivery stream of that name exists in eu-west-1")
+	wantFailure(t, run("", "delivery create other --from orders --to lake"), exitNotFound, "A stream of that name exists in eu-west-1")
+	wantFailure(t, run("", "stream list --region firehose"), exitUsage, "is not a region")
+	if o := run("", "group describe orders nobody --region eu-west-1"); o.code != exitNotFound || strings.Contains(o.err, "ap-south-1") {
+		t.Errorf("a missing group of a stream that exists: %+v", o)
+	}
+
+	// A key learns only of the regions that its policy covers.
+	policy := saved(t, "policy.json", `{"Statement": [{"Effect": "Allow", "Action": "kinesis:*", "Resource": "*",
+		"Condition": {"StringEquals": {"aws:RequestedRegion": ["us-east-1", "eu-west-1"]}}}]}`)
+	limited := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--policy", policy, "--output", "json"))
+	if o := call(t, "", "tail", "orders", limited); !strings.Contains(o.err, "eu-west-1") || strings.Contains(o.err, "ap-south-1") {
+		t.Errorf("a limited key: %+v", o)
+	}
+	wantFailure(t, call(t, "", "stream", "list", "--region", "ap-south-1", limited), exitFailed, "not authorized")
+	stranger := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--for-account", "111111111111", "--output", "json"))
+	if o := call(t, "", "tail", "orders", "--region", "us-east-1", stranger); o.code != exitNotFound || strings.Contains(o.err, "exists in") {
+		t.Errorf("a key of another account: %+v", o)
+	}
+}
