@@ -3,10 +3,10 @@ package main
 import (
 	"crypto/x509"
 	"net/http"
-	"os"
 
 	"github.com/runnel-io/runnel/delivery/reach"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // deliveryRoots returns the system's certificate authorities and those of --delivery-ca, or nil
@@ -15,7 +15,7 @@ func deliveryRoots(cfg *config.Node) (*x509.CertPool, error) {
 	if cfg.DeliveryCA == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(cfg.DeliveryCA)
+	pem, err := textfile.ReadPEM(cfg.DeliveryCA)
 	if err != nil {
 		return nil, usage("--delivery-ca: %w", err)
 	}

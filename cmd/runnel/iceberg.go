@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination/iceberg"
 	"github.com/runnel-io/runnel/delivery/destination/postgres"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
 
 // catalogOf is the catalog of tables that delivery streams append to, nil for none.
@@ -32,7 +32,7 @@ func catalogOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (*ic
 		if cfg.IcebergToken == "" {
 			return "", nil
 		}
-		b, err := os.ReadFile(cfg.IcebergToken)
+		b, err := textfile.ReadFile(cfg.IcebergToken, maxTextFile)
 		return strings.TrimSpace(string(b)), err
 	}
 	if _, err := secret(); err != nil {

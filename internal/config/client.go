@@ -1,6 +1,9 @@
 package config
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // Client is what every command that talks to a node can be told.
 type Client struct {
@@ -18,7 +21,7 @@ const SystemCA = "system"
 // Settings are the settings that fill c. The first output format is the default.
 func (c *Client) Settings(outputs ...string) *Settings {
 	s := &Settings{}
-	s.Add(Setting{Name: "endpoint", Usage: "`ADDRESS` of a node's gRPC API", Default: "127.0.0.1:7070", Parse: Address(&c.Endpoint)})
+	s.Add(Setting{Name: "endpoint", Usage: "`ADDRESS` of a node's gRPC API, or several separated by commas", Default: "127.0.0.1:7070", Parse: endpoints(&c.Endpoint)})
 	s.Add(Setting{Name: "tls-ca", Usage: "`FILE` of the certificates that sign the node's (PEM), or system for those of this machine: speak TLS", Default: "", Parse: optional(&c.CA)})
 	s.Add(Setting{Name: "tls-cert", Usage: "`FILE` of an operator's certificate (PEM)", Default: "", Parse: optional(&c.Cert)})
 	s.Add(Setting{Name: "tls-key", Usage: "`FILE` of its key (PEM)", Default: "", Parse: optional(&c.Key)})
@@ -33,6 +36,21 @@ func (c *Client) Settings(outputs ...string) *Settings {
 		s.Add(Setting{Name: "output", Usage: "`FORMAT`: " + join(outputs), Default: outputs[0], Parse: OneOf(&c.Output, outputs...)})
 	}
 	return s
+}
+
+// endpoints takes one or more addresses, separated by commas.
+func endpoints(p *string) func(string) error {
+	return func(text string) error {
+		var all []string
+		if err := addresses(&all)(text); err != nil {
+			return err
+		}
+		if len(all) == 0 {
+			return Address(p)(text) // for its error
+		}
+		*p = strings.Join(all, ",")
+		return nil
+	}
 }
 
 func join(words []string) string {
