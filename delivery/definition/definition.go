@@ -48,6 +48,8 @@ type Definition struct {
 type Processing struct {
 	Enabled    bool                `json:"enabled,omitempty"`
 	Processors []processing.Config `json:"processors,omitempty"`
+	// Given is set if a request had the member. It is then described even if it is disabled and empty.
+	Given bool `json:"given,omitempty"`
 }
 
 // Source is where records come from: those who put them, or a stream.

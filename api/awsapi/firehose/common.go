@@ -110,7 +110,7 @@ func applyProcessing(d *definition.Definition, r shape.Struct) {
 		return
 	}
 	said := r.Inner("ProcessingConfiguration")
-	d.Processing = definition.Processing{Enabled: said.Bool("Enabled")}
+	d.Processing = definition.Processing{Enabled: said.Bool("Enabled"), Given: true}
 	for _, p := range said.List("Processors") {
 		c := processing.Config{Type: p.Text("Type")}
 		for _, one := range p.List("Parameters") {
@@ -158,7 +158,7 @@ func describeLogging(o shape.Out, l *definition.Logging) {
 }
 
 func describeProcessing(o shape.Out, d *definition.Definition) {
-	if !d.Processing.Enabled && len(d.Processing.Processors) == 0 {
+	if !d.Processing.Given && !d.Processing.Enabled && len(d.Processing.Processors) == 0 {
 		return
 	}
 	o.Struct("ProcessingConfiguration", func(o shape.Out) {

@@ -34,7 +34,7 @@ func (s service) create() awsapi.Operation {
 	members = append(append(members, destinationMembers(false)...), optional("Tags", tagList, "labels"))
 	return awsapi.Operation{
 		Name: "CreateDeliveryStream",
-		Doc:  "Creates a delivery stream. It is CREATING when the call returns, and ACTIVE soon after.",
+		Doc:  "Creates a delivery stream. It is ACTIVE when the call returns, or CREATING for the lifecycle delay if one is set.",
 		Notes: []string{
 			"What is not available is refused with InvalidArgumentException and the name of the member that asks for it.",
 		},

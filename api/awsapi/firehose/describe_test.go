@@ -20,6 +20,13 @@ func TestDocumentIDsAreDescribedIfGiven(t *testing.T) {
 	}
 }
 
+func TestEmptyProcessingIsDescribedIfGiven(t *testing.T) {
+	const empty = `"ProcessingConfiguration":{"Enabled":false,"Processors":[]}`
+	if _, got := created(t, "ExtendedS3", `{`+bucket+`, `+empty+`}`); !strings.Contains(got, empty) {
+		t.Errorf("described as %s", got)
+	}
+}
+
 func TestDisabledSettingsAreDescribed(t *testing.T) {
 	const (
 		partitions    = `"DynamicPartitioningConfiguration":{"Enabled":false,"RetryOptions":{"DurationInSeconds":7}}`
@@ -42,5 +49,20 @@ func TestDisabledSettingsAreDescribed(t *testing.T) {
 	}
 	if _, got := created(t, "ExtendedS3", configuration, `{"DataFormatConversionConfiguration": {"Enabled": false}}`); strings.Contains(got, "DataFormatConversion") {
 		t.Errorf("the conversion is not removed: %s", got)
+	}
+}
+
+// Terraform sends empty values for arguments that are not set.
+func TestEmptyValuesMeanNotSet(t *testing.T) {
+	for _, c := range []struct{ kind, members, absent string }{
+		{"HttpEndpoint", `"EndpointConfiguration": {"Url": "https://example.com", "Name": ""}, ` + backupBucket, `"Name"`},
+		{"Iceberg", `"RoleARN": "arn:aws:iam::000000000000:role/r", "CatalogConfiguration": {}, ` + backupBucket + `,
+			"DestinationTableConfigurationList": [{"DestinationDatabaseName": "db", "DestinationTableName": "t", "S3ErrorOutputPrefix": ""}]`, "S3ErrorOutputPrefix"},
+		{"ExtendedS3", bucket + `, "DataFormatConversionConfiguration": {"SchemaConfiguration": {"DatabaseName": "db", "TableName": "t"},
+			"OutputFormatConfiguration": {"Serializer": {"OrcSerDe": {"BloomFilterColumns": []}}}}`, "BloomFilterColumns"},
+	} {
+		if _, got := created(t, c.kind, "{"+c.members+"}"); strings.Contains(got, c.absent) {
+			t.Errorf("%s is described as %s", c.kind, got)
+		}
 	}
 }

@@ -31,7 +31,7 @@ func httpMembers(update bool) []shape.Member {
 	return append([]shape.Member{
 		demand(update)("EndpointConfiguration", input("HttpEndpointConfiguration",
 			required("Url", endpointURL, "where to send; AWS takes https only. The CLI and gRPC describe it without its query"),
-			optional("Name", text("HttpEndpointName", 1, 256), "kept and told"),
+			optional("Name", text("HttpEndpointName", 0, 256), "stored and described. It may be empty, which Terraform sends for no name"),
 			optional("AccessKey", text("HttpEndpointAccessKey", 0, 4096), "that comes with every request; never told"),
 		), "the server"),
 		optional("RequestConfiguration", requestConfiguration, "how to send"),

@@ -83,6 +83,8 @@ func built(r shape.Struct, path string) error {
 		name := path + m.Name
 		switch {
 		case !r.At(i).Set:
+		case m.Missing && (m.Shape.Kind == shape.String || m.Shape.Kind == shape.List) && len(r.At(i).Bytes)+len(r.At(i).Items) == 0:
+			// An empty value asks for nothing. Terraform sends it for an argument that is not set.
 		case m.Missing:
 			return unavailable(name)
 		case m.Shape.Kind == shape.Structure:
