@@ -23,7 +23,9 @@ provider "aws" {
   skip_metadata_api_check     = true
 
   endpoints {
-    kinesis = var.endpoint
+    kinesis  = var.endpoint
+    firehose = var.endpoint
+    glue     = var.endpoint
   }
 
   default_tags {

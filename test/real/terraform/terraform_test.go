@@ -1,0 +1,124 @@
+//go:build real
+
+package terraform
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// steps is the number of configurations that testdata has, by its variable step.
+const steps = 3
+
+func TestEveryPlanAfterAnApplyIsEmpty(t *testing.T) {
+	bin, err := filepath.Abs("../../../bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	endpoint, work := startNode(t, filepath.Join(bin, "runnel")), t.TempDir()
+	if err := os.CopyFS(work, os.DirFS("testdata")); err != nil {
+		t.Fatal(err)
+	}
+	step := 1
+	tofu := func(args ...string) error {
+		cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "real/terraform/bin/tofu"), append(args, "-no-color")...)
+		cmd.Dir = work
+		cmd.Env = []string{ // nothing of the machine's AWS configuration
+			"HOME=" + work, "TF_CLI_CONFIG_FILE=/dev/null", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
+			"AWS_ENDPOINT_URL=" + endpoint, "TF_VAR_endpoint=" + endpoint, fmt.Sprint("TF_VAR_step=", step),
+		}
+		var report strings.Builder
+		if cmd.Stderr = &report; args[0] == "plan" { // the output of apply buries its errors
+			cmd.Stdout = &report
+		}
+		if err := cmd.Run(); err != nil {
+			return fmt.Errorf("step %d: tofu %s: %w\n%s", step, args[0], err, &report)
+		}
+		return nil
+	}
+	must := func(args ...string) {
+		t.Helper()
+		if err := tofu(args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must("init", "-plugin-dir="+filepath.Join(bin, "real/terraform/plugins"))
+	for ; step <= steps; step++ {
+		must("apply", "-auto-approve", "-parallelism=40", "-concise")
+		if err := tofu("plan", "-detailed-exitcode", "-concise"); err != nil {
+			t.Error(err)
+		}
+	}
+	step = steps
+	must("destroy", "-auto-approve", "-parallelism=40", "-concise")
+	for target, member := range map[string]string{
+		"Firehose_20150804.ListDeliveryStreams": "DeliveryStreamNames", "AWSGlue.GetDatabases": "DatabaseList", "AWSGlue.ListRegistries": "Registries",
+	} {
+		if left := list(t, endpoint, target)[member]; string(left) != "[]" {
+			t.Errorf("after destroy, %s is %s", member, left)
+		}
+	}
+}
+
+// startNode runs a node until the test ends, and returns the URL of its AWS API.
+func startNode(t *testing.T, program string) string {
+	t.Helper()
+	unused := httptest.NewServer(http.NotFoundHandler()) // no record is put, so neither a catalog nor a function is called
+	t.Cleanup(unused.Close)
+	cmd := exec.CommandContext(t.Context(), program, "dev", "--data-dir", t.TempDir(), "--delivery-secrets", t.TempDir(),
+		"--iceberg-catalog", unused.URL, "--lambda-endpoint", unused.URL,
+		"--quotas", "off", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+	var banner string
+	for lines := bufio.NewScanner(out); lines.Scan(); banner += lines.Text() + "\n" {
+		if strings.HasPrefix(lines.Text(), "ready") {
+			go func() { _, _ = io.Copy(io.Discard, out) }()
+			return regexp.MustCompile(`AWS.*?(http://127\.0\.0\.1:\d+)`).FindStringSubmatch(banner)[1]
+		}
+	}
+	t.Fatalf("the node did not start:\n%s", banner)
+	return ""
+}
+
+// list calls an operation that takes no input, and returns the members of its response.
+func list(t *testing.T, endpoint, target string) (members map[string]json.RawMessage) {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, endpoint, strings.NewReader("{}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	service := "firehose"
+	if strings.HasPrefix(target, "AWSGlue") {
+		service = "glue"
+	}
+	r.Header.Set("Content-Type", "application/x-amz-json-1.1")
+	r.Header.Set("X-Amz-Target", target)
+	r.Header.Set("X-Amz-Date", "20260101T000000Z")
+	r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=any/20260101/us-east-1/"+service+"/aws4_request, SignedHeaders=host, Signature=0")
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if err := json.NewDecoder(resp.Body).Decode(&members); err != nil {
+		t.Fatal(err)
+	}
+	return members
+}
