@@ -14,8 +14,8 @@ import (
 	"github.com/runnel-io/runnel/storage"
 )
 
-// What the library is run with. Of the timeouts design decides: shorter ones
-// cost elections when a disk is slow, longer ones cost time without a leader.
+// What the library is run with. Shorter timeouts cause elections when a disk is
+// slow; longer ones delay failover (docs/decisions/0007-raft-timeouts.md).
 const (
 	heartbeatTimeout = 1200 * time.Millisecond
 	leaderLease      = 900 * time.Millisecond
