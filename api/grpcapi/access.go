@@ -75,6 +75,9 @@ func note(ctx context.Context, about string) {
 
 // realmOf is whose streams a caller sees in lists; the zero Realm is everybody's.
 func realmOf(ctx context.Context) stream.Realm {
+	if asked, ok := ctx.Value(listRealmKey{}).(stream.Realm); ok {
+		return asked
+	}
 	if c, ok := ctx.Value(callKey{}).(*call); ok && c.decided {
 		return c.caller.Realm
 	}
@@ -94,6 +97,9 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		}
 	}
 	c, name := &a.call, r.name(req)
+	if ctx, err = g.listRegion(ctx, c, req); err != nil {
+		return nil, wire.Status(err)
+	}
 	if !c.known {
 		if !g.cfg.Audit.Wants(name) {
 			return handle(ctx, req) // nobody asks who he is

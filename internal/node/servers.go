@@ -86,6 +86,7 @@ func (n *Node) serveGRPC(s *servers) error {
 		},
 	})
 	grpcapi.RegisterSchemas(s.grpc, n.schemas(), n.home())
+	grpcapi.RegisterRegions(s.grpc, n.broker.FindName, n.guard(), n.home())
 	grpcapi.RegisterKeys(s.grpc, n.broker, grpcapi.KeysConfig{Home: n.home()})
 	s.run(n, "gRPC", func() error { return s.grpc.Serve(grpcapi.Listen(l)) })
 	return nil
