@@ -24,6 +24,8 @@ type StoredSecret struct {
 	Enabled bool   `json:"enabled,omitempty"`
 	ARN     string `json:"arn,omitempty"`
 	Role    string `json:"role,omitempty"` // told, not used
+	// Given is set if a request had the member. It is then described even if it is disabled and empty.
+	Given bool `json:"given,omitempty"`
 }
 
 func (s *StoredSecret) check() error {

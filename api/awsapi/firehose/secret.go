@@ -18,7 +18,7 @@ var storedSecret = input("SecretsManagerConfiguration",
 
 func applySecret(to *definition.StoredSecret, r shape.Struct) {
 	if s := r.Inner("SecretsManagerConfiguration"); r.Has("SecretsManagerConfiguration") {
-		*to = definition.StoredSecret{Enabled: s.Bool("Enabled"), ARN: s.Text("SecretARN"), Role: s.Text("RoleARN")}
+		*to = definition.StoredSecret{Enabled: s.Bool("Enabled"), ARN: s.Text("SecretARN"), Role: s.Text("RoleARN"), Given: true}
 	}
 }
 

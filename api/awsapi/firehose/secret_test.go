@@ -71,3 +71,14 @@ func TestSecretsStayWithTheirServer(t *testing.T) {
 		}
 	}
 }
+
+// Terraform replaces a delivery stream whose description lacks a disabled secret that it has set.
+func TestDisabledSecretFileIsDescribed(t *testing.T) {
+	const disabled = `"SecretsManagerConfiguration":{"Enabled":false}`
+	if _, got := created(t, "Splunk", splunkTo); strings.Contains(got, "SecretsManagerConfiguration") {
+		t.Errorf("described as %s", got)
+	}
+	if _, got := created(t, "Splunk", splunkTo, `{`+disabled+`}`); !strings.Contains(got, disabled) {
+		t.Errorf("described as %s", got)
+	}
+}
