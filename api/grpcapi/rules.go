@@ -29,7 +29,13 @@ type rule struct {
 }
 
 // name is what the audit log calls a call.
-func (r *rule) name(req any) string { return strings.Join(r.actions(req), ",") }
+func (r *rule) name(req any) string {
+	actions := r.actions(req)
+	if len(actions) == 0 {
+		actions = r.actions(nil)
+	}
+	return strings.Join(actions, ",")
+}
 
 // source is the full name of the stream whose records a call gives to somebody else, "" for
 // none: the caller must be allowed to read them.
@@ -75,8 +81,9 @@ var rules = map[string]rule{
 	runnelv1.ClusterService_GetClusterStatus_FullMethodName: {operators, own("GetClusterStatus"), theCluster},
 	runnelv1.ClusterService_ChangeCluster_FullMethodName:    {operators, own("ChangeCluster"), theCluster},
 
-	// The handler leaves out what the caller may not list or describe.
-	runnelv1.RegionService_GetRegions_FullMethodName: {everybody, own("GetRegions"), theCluster},
+	// Not for everybody: that would let a caller on this machine in without reading its key, and the
+	// handler needs the key to leave out what the caller may not list or describe.
+	runnelv1.RegionService_GetRegions_FullMethodName: {permitted, anyKey("GetRegions"), wholeAccount},
 
 	runnelv1.KeyService_CreateKey_FullMethodName:      {operators, own("CreateKey"), theCluster},
 	runnelv1.KeyService_ListKeys_FullMethodName:       {operators, own("ListKeys"), theCluster},
@@ -126,6 +133,17 @@ func glue(names ...string) func(any) []string { return always("glue:", names) }
 
 // own is an action that it does not have.
 func own(name string) func(any) []string { return always("runnel:", []string{name}) }
+
+// anyKey names a call for the audit log, and requires no action of any request.
+func anyKey(name string) func(any) []string {
+	named := own(name)
+	return func(req any) []string {
+		if req == nil {
+			return named(nil)
+		}
+		return nil
+	}
+}
 
 func always(prefix string, names []string) func(any) []string {
 	actions := make([]string, len(names))

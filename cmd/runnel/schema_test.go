@@ -43,7 +43,7 @@ func TestSchemaCommands(t *testing.T) {
 	}{
 		{"", "runnel schema list", []string{"get", "web.users"}, exitNotFound},
 		{"", "runnel stream list", []string{"infer", "--from", "missing"}, exitNotFound},
-		{"id", "price decimal(10,2)", []string{"put", "web.users"}, exitUsage},
+		{"id", `line 1: column "id": expected a type such as bigint`, []string{"put", "web.users"}, exitUsage},
 		{"[1]", "no JSON object", []string{"infer"}, exitUsage},
 		{"", "DATABASE.TABLE", []string{"get", "users"}, exitUsage},
 	} {
