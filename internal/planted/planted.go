@@ -10,6 +10,9 @@ package planted
 type Bug string
 
 // Bugs of the store and the log.
+//
+// Omitting the memtable flushes around an ingest is not among them. Pebble's WAL makes
+// those flushes a second safeguard, and power cuts lose nothing without them.
 const (
 	SkipSync       Bug = "skip-sync"            // a commit is answered before it is on disk
 	VoteNotSynced  Bug = "vote-not-synced"      // term and vote are

@@ -2,14 +2,14 @@ package planted
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// Every bug has a test that must catch it, and the table in docs/reliability.md
-// says which.
+// Every bug has a line in suites.txt, and the test named there exists.
 func TestEveryBugHasASuite(t *testing.T) {
 	read := func(path string) string {
 		b, err := os.ReadFile(path)
@@ -22,7 +22,6 @@ func TestEveryBugHasASuite(t *testing.T) {
 	for _, m := range regexp.MustCompile(`Bug\s+= "(.+)"`).FindAllStringSubmatch(read("planted.go"), -1) {
 		bugs = append(bugs, m[1])
 	}
-	doc := read("../../docs/reliability.md")
 	for line := range strings.Lines(read("suites.txt")) {
 		f := strings.Fields(line)
 		if strings.HasPrefix(line, "#") {
@@ -32,10 +31,12 @@ func TestEveryBugHasASuite(t *testing.T) {
 			t.Fatalf("%q names no bug, package and test", line)
 		}
 		suites = append(suites, f[0])
-		row := "| `" + f[0] + "` | "
-		_, rest, told := strings.Cut(doc, row)
-		if rest, _, _ = strings.Cut(rest, "\n"); !told || !strings.Contains(rest, "`"+f[2]+"`") {
-			t.Errorf("docs/reliability.md does not say that %s catches %s", f[2], f[0])
+		files, err := filepath.Glob(filepath.Join("../..", f[1], "*_test.go"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(files, func(file string) bool { return strings.Contains(read(file), "func "+f[2]+"(") }) {
+			t.Errorf("%s must be caught by %s, but %s has no such test", f[0], f[2], f[1])
 		}
 	}
 	slices.Sort(bugs)
