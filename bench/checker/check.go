@@ -60,7 +60,7 @@ func (r Report) Err() error {
 		return nil
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "of %d puts (%d acknowledged, %d refused, %d unknown) and %d served records:",
+	fmt.Fprintf(&b, "violations in %d puts (%d acknowledged, %d rejected, %d unknown) and %d records read:",
 		r.Acked+r.Refused+r.Unknown, r.Acked, r.Refused, r.Unknown, r.Served)
 	kinds := make([]Kind, 0, len(r.Violations))
 	for k := range r.Violations {
@@ -130,7 +130,7 @@ func (k *check) acks() {
 		}
 		at := place{int(p.stream), p.shard, p.position}
 		if other, ok := k.ackAt[at]; ok {
-			k.add(TwoValues, at, "puts %d and %d were both acknowledged with it", other, id)
+			k.add(TwoValues, at, "puts %d and %d were both acknowledged at this position", other, id)
 		}
 		k.ackAt[at] = uint64(id)
 	}
@@ -154,7 +154,7 @@ func (k *check) pass(r *Reader) {
 		}
 		p := &k.puts[s.id]
 		if p.outcome == acked && p.ended < latest {
-			k.add(Reordered, at, "put %d was answered before put %d, of a smaller number, began", s.id, latestID)
+			k.add(Reordered, at, "put %d was acknowledged before put %d began, but has a higher sequence number", s.id, latestID)
 		}
 		if p.begun > latest {
 			latest, latestID = p.begun, s.id
@@ -165,10 +165,10 @@ func (k *check) pass(r *Reader) {
 // step checks a record against the one served before it.
 func (k *check) step(at place, last, s served) {
 	if c := cmp.Or(cmp.Compare(last.created, s.created), cmp.Compare(last.position, s.position)); c >= 0 {
-		k.add(NotRising, at, "position %d was served before it", last.position)
+		k.add(NotRising, at, "position %d was served before this one", last.position)
 	}
 	if s.arrivedMs != 0 && s.arrivedMs < last.arrivedMs {
-		k.add(BackInTime, at, "it arrived %d ms before the record before it", last.arrivedMs-s.arrivedMs)
+		k.add(BackInTime, at, "its arrival time is %d ms earlier than the previous record's", last.arrivedMs-s.arrivedMs)
 	}
 }
 
@@ -176,10 +176,10 @@ func (k *check) step(at place, last, s served) {
 func (k *check) fault(at place, s served) bool {
 	switch s.fault {
 	case foreign:
-		k.add(Invented, at, "no put has its payload")
+		k.add(Invented, at, "no put had this payload")
 		return false
 	case changed:
-		k.add(Changed, at, "put %d had another payload, key or stream", s.id)
+		k.add(Changed, at, "put %d had a different payload, key or stream", s.id)
 		return false
 	case elsewhere:
 		k.add(Misplaced, at, "put %d", s.id)
@@ -192,14 +192,14 @@ func (k *check) fault(at place, s served) bool {
 		shard := shardKey{at.stream, at.shard}
 		k.stored[shard] = append(k.stored[shard], known{at.position, k.since(at, s)})
 	case other != s.id:
-		k.add(TwoValues, at, "it was served as put %d and as put %d", other, s.id)
+		k.add(TwoValues, at, "this position was served as put %d and as put %d", other, s.id)
 	}
 	k.value[at] = s.id
 	if other, ok := k.ackAt[at]; ok && other != s.id {
-		k.add(TwoValues, at, "it was acknowledged for put %d and served as put %d", other, s.id)
+		k.add(TwoValues, at, "this position was acknowledged for put %d and served as put %d", other, s.id)
 	}
 	if k.puts[s.id].outcome == refused {
-		k.add(Resurrected, at, "put %d was refused", s.id)
+		k.add(Resurrected, at, "put %d was rejected", s.id)
 	}
 	return true
 }
@@ -210,7 +210,7 @@ func (k *check) copies() {
 	for at, id := range k.value {
 		stored[id]++
 		if stored[id] == k.puts[id].copies+1 {
-			k.add(Duplicated, at, "put %d is stored at more than %d numbers", id, k.puts[id].copies)
+			k.add(Duplicated, at, "put %d is stored at more than %d sequence numbers", id, k.puts[id].copies)
 		}
 	}
 }
@@ -239,7 +239,7 @@ func (k *check) losses() {
 		case read[shardKey{at.stream, at.shard}] < p.ended:
 			k.add(Unread, at, "put %d", id)
 		case stored[id]:
-			k.add(Moved, at, "put %d was served at another number", id)
+			k.add(Moved, at, "put %d was served at a different sequence number", id)
 		default:
 			k.add(Lost, at, "put %d", id)
 		}
@@ -282,7 +282,7 @@ func (k *check) gaps() {
 func (k *check) gapsOf(r *Reader, positions []known) {
 	for _, s := range r.served {
 		for len(positions) > 0 && positions[0].position < s.position {
-			k.add(Gap, place{r.stream, r.shard, positions[0].position}, "a pass went on to position %d without it", s.position)
+			k.add(Gap, place{r.stream, r.shard, positions[0].position}, "a reader skipped this record and continued at position %d", s.position)
 			positions = positions[1:]
 		}
 		if len(positions) > 0 && positions[0].position == s.position {
@@ -294,7 +294,7 @@ func (k *check) gapsOf(r *Reader, positions []known) {
 	}
 	for _, p := range positions {
 		if p.since < r.begun {
-			k.add(Vanished, place{r.stream, r.shard, p.position}, "a complete pass that began later ended without it")
+			k.add(Vanished, place{r.stream, r.shard, p.position}, "a later complete read of the shard did not return this record")
 		}
 	}
 }
@@ -334,7 +334,7 @@ func (k *check) keysOf(passes []*Reader) {
 			p := &k.puts[s.id]
 			l := latest[p.key]
 			if p.outcome == acked && p.ended < l.at && l.shard != r.shard { // within a shard it was told already
-				k.add(Reordered, place{r.stream, r.shard, s.position}, "put %d was answered before put %d of the same key, in %s before it, began",
+				k.add(Reordered, place{r.stream, r.shard, s.position}, "put %d was acknowledged before put %d began, but the latter has the same key and is in the earlier shard %s",
 					s.id, l.id, stream.ShardName(l.shard))
 			}
 			if p.begun > l.at {

@@ -76,10 +76,10 @@ func (r *Report) WriteJSON(w io.Writer) error {
 func Read(from io.Reader) (*Report, error) {
 	var r Report
 	if err := json.NewDecoder(from).Decode(&r); err != nil {
-		return nil, fmt.Errorf("it is no report of a load: %w", err)
+		return nil, fmt.Errorf("not a JSON report from runnel bench: %w", err)
 	}
 	if r.Format != Format {
-		return nil, fmt.Errorf("it is a report of format %d; this program reads format %d", r.Format, Format)
+		return nil, fmt.Errorf("the report has format version %d, but this version of runnel reads only version %d", r.Format, Format)
 	}
 	for _, f := range []*Flow{r.Put, r.Read} {
 		if err := f.check(); err != nil {

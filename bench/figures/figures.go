@@ -14,7 +14,7 @@ import (
 var shares = []struct {
 	name string
 	of   float64
-}{{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p99.9", 0.999}, {"highest", 1}}
+}{{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p99.9", 0.999}, {"max", 1}}
 
 // figure is one number of a report.
 type figure struct {
@@ -46,12 +46,12 @@ func (f *Flow) figures(seconds float64) []figure {
 // flows are the flows that the report has, with what their latency is.
 func (r *Report) flows() (all []namedFlow) {
 	if r.Put != nil {
-		all = append(all, namedFlow{"put", "from when a call was due to its answer", r.Put})
+		all = append(all, namedFlow{"put", "measured from a call's scheduled time to its response", r.Put})
 	}
 	if r.Read != nil {
-		latency := "from when a record was due to be put to its reader"
+		latency := "measured from a put's scheduled time to the record's arrival at the reader"
 		if r.Put == nil {
-			latency = "of a read, until its answer"
+			latency = "measured from a read request to its response"
 		}
 		all = append(all, namedFlow{"read", latency, r.Read})
 	}
@@ -75,10 +75,10 @@ func (r *Report) Text(w io.Writer) error {
 			fmt.Fprintf(t, "  %s\t%s\n", g.name, g.text)
 		}
 		for _, code := range slices.Sorted(maps.Keys(f.Errors)) {
-			fmt.Fprintf(t, "  refused: %s\t%s\n", code, Grouped(float64(f.Errors[code])))
+			fmt.Fprintf(t, "  rejected: %s\t%s\n", code, Grouped(float64(f.Errors[code])))
 		}
 		if f.Missed > 0 {
-			fmt.Fprintf(t, "  due and never put\t%s\n", Grouped(float64(f.Missed)))
+			fmt.Fprintf(t, "  scheduled but not sent\t%s\n", Grouped(float64(f.Missed)))
 		}
 		_ = t.Flush() // a strings.Builder takes everything
 	}
@@ -95,20 +95,20 @@ func (r *Report) circumstances() string {
 		text = fmt.Sprintf(", %d processes", r.Processes)
 	}
 	if r.Interrupted {
-		text += ", ended by hand"
+		text += ", interrupted"
 	}
 	return text
 }
 
 func (c *Checked) text(b *strings.Builder) {
-	fmt.Fprintf(b, "\nchecked\n  %s records acknowledged, %s refused, %s of unknown outcome; %s served to readers\n",
+	fmt.Fprintf(b, "\nchecked\n  %s records acknowledged, %s rejected, %s with unknown outcome; %s read\n",
 		Grouped(float64(c.Acknowledged)), Grouped(float64(c.Refused)), Grouped(float64(c.Unknown)), Grouped(float64(c.Served)))
 	if len(c.Broken) == 0 {
-		fmt.Fprintln(b, "  none was lost, changed, moved, reordered or stored twice")
+		fmt.Fprintln(b, "  no record was lost, changed, moved, reordered or duplicated")
 		return
 	}
 	for _, kind := range slices.Sorted(maps.Keys(c.Broken)) {
-		fmt.Fprintf(b, "  BROKEN: %s %s\n", Grouped(float64(c.Broken[kind])), kind)
+		fmt.Fprintf(b, "  VIOLATION: %s %s\n", Grouped(float64(c.Broken[kind])), kind)
 	}
 	for _, e := range c.Examples {
 		fmt.Fprintf(b, "    %s\n", e)

@@ -200,7 +200,7 @@ func (f *Flow) check() error {
 		sound = sound && s != nil && s.Latency.h != nil && len(s.Shards) <= maxGroups
 	}
 	if !sound {
-		return errors.New("the report is damaged: its figures do not fit together")
+		return errors.New("the report is corrupt: its counts are inconsistent")
 	}
 	return nil
 }

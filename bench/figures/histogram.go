@@ -50,11 +50,11 @@ func (h *Histogram) UnmarshalText(text []byte) error {
 	}
 	digits := int(decoded.SignificantFigures())
 	if digits != exact && digits != rough {
-		return errors.New("histogram: not one of a report")
+		return errors.New("histogram: not in the format written by runnel bench")
 	}
 	*h = newHistogram(digits)
 	if h.h.Merge(decoded) > 0 {
-		return errors.New("histogram: it has times of more than an hour")
+		return errors.New("histogram: contains latencies above the one-hour maximum")
 	}
 	return nil
 }

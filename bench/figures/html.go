@@ -58,7 +58,7 @@ func (p page) head(r *Report) {
 		p.add(", %d processes", r.Processes)
 	}
 	if r.Interrupted {
-		p.add(", ended by hand")
+		p.add(", interrupted")
 	}
 	p.add("</p>\n<dl class=\"setup\">")
 	for _, s := range r.Setup {
@@ -68,12 +68,12 @@ func (p page) head(r *Report) {
 }
 
 func (p page) checked(c *Checked) {
-	p.add("<h2>Checked</h2>\n<p>%d records acknowledged, %d refused, %d of unknown outcome; %d served to readers.</p>\n", c.Acknowledged, c.Refused, c.Unknown, c.Served)
+	p.add("<h2>Checked</h2>\n<p>%d records acknowledged, %d rejected, %d with unknown outcome; %d read.</p>\n", c.Acknowledged, c.Refused, c.Unknown, c.Served)
 	for _, kind := range slices.Sorted(maps.Keys(c.Broken)) {
 		p.add("<p class=\"bad\">%d %s</p>", c.Broken[kind], kind)
 	}
 	if len(c.Broken) == 0 {
-		p.add("<p>None was lost, changed, moved, reordered or stored twice.</p>")
+		p.add("<p>No record was lost, changed, moved, reordered or duplicated.</p>")
 	}
 	p.add("\n")
 	for _, e := range c.Examples {
@@ -106,7 +106,7 @@ func (p page) plot(l plot) {
 
 func (p page) heat(h heatMap) {
 	if len(h.Cells) > 0 {
-		p.add("<h3>Heat by shard</h3>\n<svg viewBox=\"0 -2 680 %v\" style=\"margin-bottom: 1.6em\" role=\"img\" aria-label=\"Heat by shard\">\n", h.Height)
+		p.add("<h3>Load by shard</h3>\n<svg viewBox=\"0 -2 680 %v\" style=\"margin-bottom: 1.6em\" role=\"img\" aria-label=\"Load by shard\">\n", h.Height)
 		for _, row := range h.Rows {
 			p.add("<text x=\"58\" y=\"%v\" text-anchor=\"end\">%s</text>\n", row.At, row.Text)
 		}

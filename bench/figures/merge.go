@@ -11,13 +11,13 @@ import (
 // percentiles are those of all calls. What was set differently is told with every value.
 func Merge(reports ...*Report) (*Report, error) {
 	if len(reports) == 0 {
-		return nil, errors.New("there is no report to merge")
+		return nil, errors.New("no reports to merge")
 	}
 	all := &Report{Format: Format, Load: reports[0].Load, Began: reports[0].Began}
 	ended := reports[0].ended()
 	for _, r := range reports {
 		if r.Load != all.Load {
-			return nil, fmt.Errorf("a report of %q and one of %q are not of one load", all.Load, r.Load)
+			return nil, fmt.Errorf("cannot merge a %q report with a %q report; all reports must come from the same bench command", all.Load, r.Load)
 		}
 		if r.Began.Before(all.Began) {
 			all.Began = r.Began

@@ -123,7 +123,7 @@ func (r *Report) throughput(f *Flow) plot {
 		most = max(most, values[i])
 	}
 	s, y := ticks(most, Grouped)
-	return plot{Title: "Records a second", X: f.seconds(), Y: y, Lines: []line{{"records/s", path(values, s)}}}
+	return plot{Title: "Records per second", X: f.seconds(), Y: y, Lines: []line{{"records/s", path(values, s)}}}
 }
 
 func (f *Flow) latencies() plot {

@@ -38,7 +38,7 @@ func ParseKeys(text string) (Keys, error) {
 			value = defaultKeys
 		}
 		if value < 1 || value > 1e12 {
-			return nil, fmt.Errorf("%q: there can be 1 to 1e12 keys", text)
+			return nil, fmt.Errorf("%q: the number of keys must be between 1 and 1e12", text)
 		}
 		return uniform(value), nil
 	case "zipf":
@@ -58,7 +58,7 @@ func ParseKeys(text string) (Keys, error) {
 		}
 		return hot(value), nil
 	}
-	return nil, fmt.Errorf("%q is none of uniform, zipf and hot", text)
+	return nil, fmt.Errorf("unknown key distribution %q; use uniform, zipf or hot", text)
 }
 
 func keyOf(n uint64) string { return "key-" + strconv.FormatUint(n, 36) }

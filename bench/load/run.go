@@ -44,9 +44,9 @@ const (
 func (c *Config) validate() error {
 	switch {
 	case (c.Putter == nil) == (c.Sender == nil) || c.Source == nil || c.Recorder == nil:
-		return errors.New("load: a putter or a sender, a source and a recorder are needed")
+		return errors.New("load: the configuration requires a putter or a sender, a source and a recorder")
 	case c.Callers < 1 || c.Batch < 1 || c.Pace.Rate < 0 || c.Pace.Ramp < 0 || c.Duration < 0 || c.Timeout < 0:
-		return fmt.Errorf("load: %d callers, batches of %d, rate %v, ramp %v, duration %v, timeout %v",
+		return fmt.Errorf("load: invalid configuration: %d callers, batches of %d, rate %v, ramp %v, duration %v, timeout %v",
 			c.Callers, c.Batch, c.Pace.Rate, c.Pace.Ramp, c.Duration, c.Timeout)
 	}
 	return nil
@@ -215,7 +215,7 @@ func (r *run) put(ctx context.Context, caller int, b *Batch, since time.Time) er
 // ended tells of a call that has its answer, and gives the error by which to judge it.
 func (r *run) ended(c *Call, since time.Time) error {
 	if c.Results == nil && c.Err == nil {
-		c.Err = stream.Errorf(stream.CodeInternal, "the put was not answered")
+		c.Err = stream.Errorf(stream.CodeInternal, "the put returned no result")
 	}
 	c.Ended = time.Now()
 	c.Latency = c.Ended.Sub(since)

@@ -39,15 +39,15 @@ func ReadSizes(r io.Reader) (Sizes, error) {
 			continue
 		}
 		if len(fields) != 2 || len(s.bytes) == maxSizes {
-			return Sizes{}, fmt.Errorf("line %d: write bytes and weight, on %d lines at most", n, maxSizes)
+			return Sizes{}, fmt.Errorf("line %d: expected BYTES WEIGHT on each line, and at most %d lines", n, maxSizes)
 		}
 		bytes, err := strconv.Atoi(fields[0])
 		if err != nil || bytes < 0 || bytes > stream.MaxRecordBytes {
-			return Sizes{}, fmt.Errorf("line %d: %q is no size between 0 and %d bytes", n, fields[0], stream.MaxRecordBytes)
+			return Sizes{}, fmt.Errorf("line %d: %q is not a size between 0 and %d bytes", n, fields[0], stream.MaxRecordBytes)
 		}
 		weight, err := strconv.ParseFloat(fields[1], 64)
 		if err != nil || !(weight >= 0 && weight < 1e18) {
-			return Sizes{}, fmt.Errorf("line %d: %q is no weight", n, fields[1])
+			return Sizes{}, fmt.Errorf("line %d: %q is not a valid weight; use a non-negative number", n, fields[1])
 		}
 		total += weight
 		s.bytes, s.upTo = append(s.bytes, bytes), append(s.upTo, total)
@@ -56,7 +56,7 @@ func ReadSizes(r io.Reader) (Sizes, error) {
 		return Sizes{}, err
 	}
 	if total == 0 {
-		return Sizes{}, errors.New("there is no size with a weight")
+		return Sizes{}, errors.New("at least one size must have a weight above 0")
 	}
 	return s, nil
 }

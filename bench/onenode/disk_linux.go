@@ -45,7 +45,7 @@ func datasync(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }
 func threadTime() (time.Duration, error) {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_THREAD, &u); err != nil {
-		return 0, fmt.Errorf("processor time of a thread: %w", err)
+		return 0, fmt.Errorf("read thread CPU time: %w", err)
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), nil
 }
@@ -55,7 +55,7 @@ func timeOf(pid int) (time.Duration, error) {
 	const scheduled = 2 // the clock that clock_getcpuclockid(3) gives
 	var t unix.Timespec
 	if err := unix.ClockGettime(^int32(pid)<<3|scheduled, &t); err != nil {
-		return 0, fmt.Errorf("processor time of process %d: %w", pid, err)
+		return 0, fmt.Errorf("read CPU time of process %d: %w", pid, err)
 	}
 	return time.Duration(t.Nano()), nil
 }

@@ -75,24 +75,24 @@ func main() {
 func run(ctx context.Context, args []string) (err error) {
 	b := &bench{progress: os.Stderr, shards: []int{1, 10, 100, 1000, 10_000}}
 	flags := flag.NewFlagSet("onenode", flag.ContinueOnError)
-	flags.StringVar(&b.runnel, "runnel", "bin/runnel", "the `PROGRAM` to measure")
-	flags.IntVar(&b.nodes, "nodes", 1, "`COUNT` of nodes, each a process; with three a record is synced on two of them")
-	flags.BoolVar(&b.given, "forwarded", false, "with several nodes: each client calls one, which forwards two of three records")
-	flags.Float64Var(&b.scale, "scale", 1, "share of the full length: 1 is at least 60 s and 5 GB each, 20 GB for cold")
+	flags.StringVar(&b.runnel, "runnel", "bin/runnel", "`PATH` of the runnel binary to measure")
+	flags.IntVar(&b.nodes, "nodes", 1, "`COUNT` of node processes; with three, a put is acknowledged after fsync on two")
+	flags.BoolVar(&b.given, "forwarded", false, "connect each client to one node of the cluster, which forwards puts to the leaders")
+	flags.Float64Var(&b.scale, "scale", 1, "`FACTOR` for the length of each scenario, up to 10; 1 means at least 60 s and 5 GB (20 GB for cold)")
 	flags.StringVar(&b.profiles, "profiles", "", "`DIR` for CPU and heap profiles of the node under each load")
-	flags.Float64Var(&b.batchRate, "batch-rate", 0, "records/s of which tail takes half, if batch does not run")
-	flags.Func("shards", "`COUNTS` of shards that scaling puts into, separated by commas", func(list string) (err error) {
+	flags.Float64Var(&b.batchRate, "batch-rate", 0, "maximum `RATE` in records/s to assume when batch is not run; tail runs at half of it")
+	flags.Func("shards", "comma-separated shard `COUNTS` for the scaling scenario (default 1,10,100,1000,10000)", func(list string) (err error) {
 		b.shards, err = counts(list)
 		return err
 	})
-	flags.Func("more-nodes", "`COUNTS` of nodes that scaling tries as well, separated by commas", func(list string) (err error) {
+	flags.Func("more-nodes", "comma-separated node `COUNTS` that the scaling scenario compares with -nodes", func(list string) (err error) {
 		b.larger, err = counts(list)
 		return err
 	})
-	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of times that scaling tries each size, in both orders; the mean counts")
-	only := flags.String("only", "", "`NAMES` of the scenarios to run, separated by commas: "+names())
-	parent := flags.String("dir", "bin", "`DIR` on the disk to measure; data is put below it and removed at the end, 30 GB for cold")
-	markdown := flags.String("markdown", "", "`FILE` to which the table is written too")
+	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of rounds per size in the scaling scenario; the mean is reported")
+	only := flags.String("only", "", "comma-separated `NAMES` of the scenarios to run (default all): "+names())
+	parent := flags.String("dir", "bin", "`DIR` for temporary data, on the disk to measure; the cold scenario needs 30 GB")
+	markdown := flags.String("markdown", "", "also write the results to `FILE` as Markdown")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -101,10 +101,10 @@ func run(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	if b.scale <= 0 || b.scale > 10 {
-		return fmt.Errorf("scale %v is not in (0, 10]", b.scale)
+		return fmt.Errorf("-scale must be above 0 and at most 10, got %v", b.scale)
 	}
 	if b.rounds < 1 {
-		return fmt.Errorf("%d rounds are too few", b.rounds)
+		return fmt.Errorf("-rounds must be at least 1, got %d", b.rounds)
 	}
 	if b.dir, err = os.MkdirTemp(*parent, "runnel-onenode-"); err != nil {
 		return err
@@ -145,7 +145,7 @@ func choose(only string) ([]scenario, error) {
 		}
 	}
 	for name := range wanted {
-		return nil, fmt.Errorf("no scenario is called %q; there are %s", name, names())
+		return nil, fmt.Errorf("unknown scenario %q; choose from %s", name, names())
 	}
 	return chosen, nil
 }
@@ -166,7 +166,7 @@ func (b *bench) publish(m machine, markdown string) error {
 		return err
 	}
 	if n := b.report.missed(); n > 0 {
-		fmt.Printf("%d goals were missed.\n", n)
+		fmt.Printf("Targets missed: %d\n", n)
 	}
 	if markdown == "" {
 		return nil

@@ -74,7 +74,7 @@ func startProcess(ctx context.Context, program string, args ...string) (*node, e
 		n.ready = at.Sub(begun)
 		return n, nil
 	case <-n.exited:
-		return nil, fmt.Errorf("the node ended before it was ready: %w\n%s", n.err, n.log)
+		return nil, fmt.Errorf("the node exited before it was ready: %w\n%s", n.err, n.log)
 	case <-time.After(startPatience):
 		err = fmt.Errorf("the node was not ready after %v\n%s", startPatience, n.log)
 	case <-ctx.Done():

@@ -19,11 +19,17 @@ func TestReport(t *testing.T) {
 	if err := r.markdown(&b, machine{}); err != nil {
 		t.Fatal(err)
 	}
+	if err := r.text(&b); err != nil {
+		t.Fatal(err)
+	}
 	for _, row := range []string{
-		"| a | rate | ≥ 1,000/s | 1,234,567/s | yes |",
-		"| a | delay | < 1.00 ms | 1.00 ms | **no** |",
-		"| a | bytes | ≤ 2.80 | 2.80 | yes |",
-		"| a | note |  | 7 |  |",
+		"| a | rate | 1,234,567/s |",
+		"| a | delay | 1.00 ms |",
+		"| a | bytes | 2.80 |",
+		"| a | note | 7 |",
+		"rate         ≥ 1,000/s  1,234,567/s  yes",
+		"delay        < 1.00 ms  1.00 ms      no",
+		"bytes        ≤ 2.80     2.80         yes",
 	} {
 		if !strings.Contains(b.String(), row) {
 			t.Errorf("no row %q in\n%s", row, b.String())

@@ -35,7 +35,7 @@ func procNumber(path, name string) (int64, error) {
 		}
 		return v, err
 	}
-	return 0, fmt.Errorf("%s tells no %s", path, name)
+	return 0, fmt.Errorf("%s has no field %s", path, name)
 }
 
 func procFile(pid int, name string) string { return fmt.Sprintf("/proc/%d/%s", pid, name) }
@@ -156,7 +156,7 @@ func (n *node) drain(ctx context.Context) (int64, error) {
 			return now, nil
 		}
 		if time.Now().After(deadline) {
-			return 0, fmt.Errorf("the node still writes after %v", drainPatience)
+			return 0, fmt.Errorf("the node is still writing to disk after %v", drainPatience)
 		}
 		before = now
 	}

@@ -35,7 +35,7 @@ func (b *bench) profile(ctx context.Context, n *node, name string) (stop func())
 	return func() {
 		for one, file := range files {
 			if err := one.fetch(ctx, "/metrics", filepath.Join(b.profiles, file+".metrics")); err != nil && ctx.Err() == nil {
-				b.sayf("  no metrics: %v", err)
+				b.sayf("  cannot save metrics: %v", err)
 			}
 		}
 		cancel()
@@ -49,7 +49,7 @@ func (b *bench) profileNode(ctx context.Context, n *node, name string) {
 	} {
 		file := filepath.Join(b.profiles, name+"."+p.kind+".pprof")
 		if err := n.fetch(ctx, "/debug/pprof/"+p.query, file); err != nil && ctx.Err() == nil {
-			b.sayf("  no %s profile: %v", p.kind, err)
+			b.sayf("  cannot save the %s profile: %v", p.kind, err)
 		}
 	}
 }
@@ -57,12 +57,12 @@ func (b *bench) profileNode(ctx context.Context, n *node, name string) {
 func (b *bench) profileLoad(ctx context.Context, name string) {
 	f, err := os.Create(filepath.Join(b.profiles, name+"-load.cpu.pprof"))
 	if err != nil {
-		b.sayf("  no profile of the load: %v", err)
+		b.sayf("  cannot profile the load generator: %v", err)
 		return
 	}
 	defer func() { _ = f.Close() }()
 	if err := pprof.StartCPUProfile(f); err != nil {
-		b.sayf("  no profile of the load: %v", err)
+		b.sayf("  cannot profile the load generator: %v", err)
 		return
 	}
 	_ = pause(ctx, profileSeconds*time.Second)

@@ -104,7 +104,7 @@ func subscribe(ctx context.Context, c *client.Client, name, shard string, from c
 // and the sum of their numbers.
 func same(put, read written) error {
 	if put.records != read.records || put.bytes != read.bytes || put.sum != read.sum {
-		return fmt.Errorf("%d records of %d bytes (sum %x) were acknowledged, %d of %d (sum %x) were read",
+		return fmt.Errorf("%d records of %d bytes (sum %x) were acknowledged, but %d records of %d bytes (sum %x) were read",
 			put.records, put.bytes, put.sum, read.records, read.bytes, read.sum)
 	}
 	return nil

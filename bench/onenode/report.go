@@ -26,7 +26,7 @@ func (f figure) verdict() string {
 	case f.met:
 		return "yes"
 	}
-	return "**no**"
+	return "no"
 }
 
 // report collects figures.
@@ -63,7 +63,7 @@ func (r *report) missed() int {
 	return n
 }
 
-var header = []string{"Scenario", "Figure", "Goal", "Measured", "Met"}
+var header = []string{"Scenario", "Measurement", "Target", "Result", "Met"}
 
 func (f figure) cells() []string {
 	return []string{f.scenario, f.what, f.goal, f.measured, f.verdict()}
@@ -74,7 +74,7 @@ func (r *report) text(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, strings.Join(header, "\t"))
 	for _, f := range r.figures {
-		fmt.Fprintln(t, strings.ReplaceAll(strings.Join(f.cells(), "\t"), "*", ""))
+		fmt.Fprintln(t, strings.Join(f.cells(), "\t"))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -87,12 +87,13 @@ func (r *report) text(w io.Writer) error {
 	return nil
 }
 
-// markdown writes the machine, the table, and what grows with its plots.
+// markdown writes the machine, the results and the growth tables with their plots.
+// It is meant for the manual, so it leaves out the targets.
 func (r *report) markdown(w io.Writer, m machine) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n| %s |\n|%s\n", m, strings.Join(header, " | "), strings.Repeat("---|", len(header)))
+	fmt.Fprintf(&b, "%s\n\n| Scenario | Measurement | Result |\n|---|---|---|\n", m)
 	for _, f := range r.figures {
-		fmt.Fprintf(&b, "| %s |\n", strings.Join(f.cells(), " | "))
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", f.scenario, f.what, f.measured)
 	}
 	for _, g := range r.growths {
 		fmt.Fprintf(&b, "\n%s:\n\n", g.scenario)

@@ -46,7 +46,7 @@ func runBatch(ctx context.Context, b *bench) error {
 		}
 		b.batchRate, b.batchData = put.rate(), put
 		b.report.atLeast("batch", fmt.Sprintf("records/s, 1 KiB in batches of 500, 8 shards, %s", size(put)), b.goal(goalBatch, goalBatchCluster), put.rate(), perSecond)
-		b.report.note("batch", "from put to acknowledgement of a batch, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
+		b.report.note("batch", "batch put latency, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
 		if err := b.amplification(ctx, n, "batch", put); err != nil {
 			return err
 		}
@@ -78,13 +78,13 @@ func (b *bench) amplification(ctx context.Context, n *node, scenario string, put
 	}
 	b.report.atMost(scenario, "bytes written to disk per byte put, compactions drained",
 		goalAmplified, float64(wrote)/float64(put.bytes)+parts[0], ratio)
-	b.report.note(scenario, "of these, as the store counts: log / flushes / compactions",
+	b.report.note(scenario, "write amplification reported by the store: log / flushes / compactions",
 		ratio(parts[1])+" / "+ratio(parts[2])+" / "+ratio(parts[3]))
 	return nil
 }
 
 func (b *bench) memory(n *node, scenario string) {
-	b.report.below(scenario, "resident memory of the node at its highest", goalMemory, float64(n.memory.highest()), mebibytes)
+	b.report.below(scenario, "peak resident memory of the node", goalMemory, float64(n.memory.highest()), mebibytes)
 }
 
 func size(w written) string { return fmt.Sprintf("%.1f GB in %s", float64(w.bytes)/1e9, took(w.took)) }
@@ -97,7 +97,7 @@ func (b *bench) load(ctx context.Context, n *node, name string, l *puts) (writte
 	l.report = func(w written, _ time.Time) {
 		rate := float64(w.records-before.records) / (w.took - before.took).Seconds()
 		before = w
-		b.sayf("  %s: %s records, %s now, %s on average, node has %s", name, grouped(float64(w.records)), perSecond(rate),
+		b.sayf("  %s: %s records, %s now, %s on average, node memory %s", name, grouped(float64(w.records)), perSecond(rate),
 			perSecond(w.rate()), mebibytes(float64(n.memory.now())))
 	}
 	put, waits, err := l.run(ctx)
@@ -123,7 +123,7 @@ func (b *bench) readBack(ctx context.Context, n *node, name string, c *client.Cl
 // page cache emptied.
 func runRead(ctx context.Context, b *bench) error {
 	if b.batchData.records == 0 {
-		return errors.New("it reads what batch has put: run batch,read")
+		return errors.New("this scenario reads the data written by batch; use -only batch,read")
 	}
 	if err := evict(b.dataDir("batch")); err != nil {
 		return err
@@ -140,7 +140,7 @@ func runRead(ctx context.Context, b *bench) error {
 			return err
 		}
 		rate := float64(read.bytes) / read.took.Seconds()
-		b.report.atLeast("read", fmt.Sprintf("reading back from the start, restarted, cold cache, %s", size(read)), goalRead, rate, megabytesPerSecond)
+		b.report.atLeast("read", fmt.Sprintf("replay after a restart, cold cache, %s", size(read)), goalRead, rate, megabytesPerSecond)
 		b.memory(n, "read")
 		return nil
 	})

@@ -24,7 +24,7 @@ const (
 // their first record must be found at once.
 func runCold(ctx context.Context, b *bench) error {
 	if free, err := freeBytes(b.dir); err != nil || float64(free) < spare*float64(b.bytes(coldBytes)) {
-		return errors.Join(err, fmt.Errorf("%.0f GB are free, %.0f are needed", float64(free)/1e9, spare*float64(b.bytes(coldBytes))/1e9))
+		return errors.Join(err, fmt.Errorf("only %.0f GB of disk are free, but %.0f GB are needed; change -dir or lower -scale", float64(free)/1e9, spare*float64(b.bytes(coldBytes))/1e9))
 	}
 	var put written
 	err := b.with(ctx, "cold", func(n *node) (err error) {
@@ -44,8 +44,8 @@ func runCold(ctx context.Context, b *bench) error {
 		}
 		what := fmt.Sprintf("first record of a cold shard, slowest of %d, %s stored, restarted, cold cache", coldShards, gigabytes(put.bytes))
 		b.report.below("cold", what, goalCold.Seconds(), first.at(1).Seconds(), seconds)
-		b.report.note("cold", "the same, median", took(first.at(0.5)))
-		b.report.note("cold", "start of the node", took(n.ready))
+		b.report.note("cold", "first record of a cold shard, median", took(first.at(0.5)))
+		b.report.note("cold", "startup time", took(n.ready))
 		return nil
 	})
 	return errors.Join(err, b.remove("cold"))
@@ -85,7 +85,7 @@ func (b *bench) fillCold(ctx context.Context, n *node) (total written, err error
 		return total, err
 	}
 	b.memory(n, "cold")
-	b.report.note("cold", "records/s while it was stored, 64 shards", perSecond(total.rate()))
+	b.report.note("cold", "records/s while filling, 64 shards", perSecond(total.rate()))
 	b.sayf("  waiting for compactions")
 	_, err = n.drain(ctx)
 	return total, err

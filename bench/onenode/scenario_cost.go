@@ -50,7 +50,7 @@ func runCost(ctx context.Context, b *bench) error {
 				return err
 			}
 			each := func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()/float64(put.bytes)*1e9) }
-			b.report.note("cost", fmt.Sprintf("processor time per GB, nodes / load, %s", l.of), each(nodesAfter-nodes)+" / "+each(ownAfter-own))
+			b.report.note("cost", fmt.Sprintf("CPU time per GB, nodes / load generator, %s", l.of), each(nodesAfter-nodes)+" / "+each(ownAfter-own))
 		}
 		return nil
 	})

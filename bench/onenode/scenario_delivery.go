@@ -70,8 +70,8 @@ func (b *bench) idleDeliveries(ctx context.Context, n *node, c *client.Client) e
 	if err != nil {
 		return err
 	}
-	b.report.below("delivery", "resident memory of the node with 1,000 delivery streams that get nothing", goalIdleDeliveries, float64(n.memory.phase()), mebibytes)
-	b.report.note("delivery", "share of one core that it takes", fmt.Sprintf("%.1f %%", 100*(after-before).Seconds()/span.Seconds()))
+	b.report.below("delivery", "resident memory with 1,000 idle delivery streams", goalIdleDeliveries, float64(n.memory.phase()), mebibytes)
+	b.report.note("delivery", "CPU use with 1,000 idle delivery streams, share of one core", fmt.Sprintf("%.1f %%", 100*(after-before).Seconds()/span.Seconds()))
 	return nil
 }
 
@@ -85,8 +85,8 @@ func (b *bench) firstDelays(ctx context.Context, c *client.Client) error {
 		}
 	}
 	waits, err := watchObjects(ctx, c, idleName, filepath.Join(b.dataDir("delivery"), "delivery", to.Name), woken*deliveryEvery)
-	b.report.below("delivery", "from put to object without a buffer, the first record of one that was idle, p99", goalAtOnce.Seconds(), waits.at(0.99).Seconds(), seconds)
-	b.report.note("delivery", fmt.Sprintf("the same, median of %d", len(waits.ns)), took(waits.at(0.5)))
+	b.report.below("delivery", "put-to-object latency, unbuffered, first record of an idle delivery stream, p99", goalAtOnce.Seconds(), waits.at(0.99).Seconds(), seconds)
+	b.report.note("delivery", fmt.Sprintf("put-to-object latency, median of %d", len(waits.ns)), took(waits.at(0.5)))
 	return err
 }
 
@@ -98,8 +98,8 @@ var buffers = []struct {
 	goal  time.Duration
 	share float64 // of the records
 }{
-	{client.Bucket{Name: "at-once", BufferMiB: 1}, 30, "from put to object without a buffer, p99", goalAtOnce, 0.99},
-	{client.Bucket{Name: "classic", BufferMiB: 1, BufferFor: time.Minute}, 65, "from put to object with a buffer of 60 s or 1 MiB, longest", goalClassic, 1},
+	{client.Bucket{Name: "at-once", BufferMiB: 1}, 30, "put-to-object latency, unbuffered, p99", goalAtOnce, 0.99},
+	{client.Bucket{Name: "classic", BufferMiB: 1, BufferFor: time.Minute}, 65, "put-to-object latency, 60 s or 1 MiB buffer, max", goalClassic, 1},
 }
 
 // objectDelays puts a record at a time into each.
@@ -119,7 +119,7 @@ func (b *bench) objectDelays(ctx context.Context, c *client.Client) error {
 	err := all.Wait()
 	for i, d := range buffers {
 		b.report.below("delivery", d.what, d.goal.Seconds(), waits[i].at(d.share).Seconds(), seconds)
-		b.report.note("delivery", fmt.Sprintf("the same, median of %d", len(waits[i].ns)), took(waits[i].at(0.5)))
+		b.report.note("delivery", fmt.Sprintf("put-to-object latency, median of %d", len(waits[i].ns)), took(waits[i].at(0.5)))
 	}
 	return err
 }
@@ -157,7 +157,7 @@ func watchObjects(ctx context.Context, c *client.Client, name func(record int) s
 	seen := map[string]bool{}
 	for begun := time.Now(); len(waits.ns) < count; {
 		if time.Since(begun) > lasts+2*time.Minute {
-			return waits, errors.Join(fmt.Errorf("%d records of %d have arrived", len(waits.ns), count), putting.Wait())
+			return waits, errors.Join(fmt.Errorf("only %d of %d records were delivered", len(waits.ns), count), putting.Wait())
 		}
 		if err := eachNew(dir, seen, func(content []byte) error {
 			now := time.Now()

@@ -48,7 +48,7 @@ func runFanout(ctx context.Context, b *bench) error {
 		if err := o.figures(b, f.goals); err != nil {
 			return err
 		}
-		b.report.below(f.name, "resident memory of the node at its highest", goalMemory, float64(o.memory), mebibytes)
+		b.report.below(f.name, "peak resident memory of the node", goalMemory, float64(o.memory), mebibytes)
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (o *fanout) run(ctx context.Context, b *bench, n *node, c *client.Client) e
 		err = pause(ctx, time.Millisecond)
 	}
 	if late := wanted - o.records.Load(); err == nil && late != 0 {
-		what := fmt.Sprintf("records that subscribers did not have %v after the last acknowledgement, of %s", fanoutSettles, grouped(float64(wanted)))
+		what := fmt.Sprintf("records not yet received %v after the last acknowledgement, out of %s", fanoutSettles, grouped(float64(wanted)))
 		b.report.atMost(o.name, what, 0, float64(late), grouped)
 	}
 	stop()
@@ -184,8 +184,8 @@ func (o *fanout) figures(b *bench, goals bool) error {
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("%d subscribers of one shard, %s of 1 KiB put one by one", o.subscribers, perSecond(o.rate))
-	delay, cores := what+": from put to subscriber, p99", "the same: cores that the node takes"
+	what := fmt.Sprintf("%d subscribers of one shard, %s single puts of 1 KiB", o.subscribers, perSecond(o.rate))
+	delay, cores := what+": put-to-subscriber latency, p99", "CPU cores used by the node"
 	if at, share := o.waits.at(0.99).Seconds(), o.spent.Seconds()/o.took.Seconds(); goals {
 		b.report.below(o.name, delay, goalFanoutDelay.Seconds(), at, seconds)
 		b.report.below(o.name, cores, goalFanoutCores, share, ratio)
@@ -193,10 +193,10 @@ func (o *fanout) figures(b *bench, goals bool) error {
 		b.report.note(o.name, delay, seconds(at))
 		b.report.note(o.name, cores, ratio(share))
 	}
-	b.report.note(o.name, "from put to subscriber, p50 / p99.9 / highest",
+	b.report.note(o.name, "put-to-subscriber latency, p50 / p99.9 / max",
 		fmt.Sprintf("%s / %s / %s", took(o.waits.at(0.5)), took(o.waits.at(0.999)), took(o.waits.at(1))))
 	sent := float64(o.bytes.Load()) / 1e9
-	b.report.note(o.name, fmt.Sprintf("processor time of the node per GB sent / of only writing the same to as many sockets, %d bytes at once", size),
+	b.report.note(o.name, fmt.Sprintf("CPU time per GB sent, node / plain socket writes of %d bytes", size),
 		seconds(o.spent.Seconds()/sent)+" / "+seconds(floor.Seconds()))
 	return nil
 }

@@ -49,8 +49,8 @@ func runFloor(ctx context.Context, b *bench) (err error) {
 	took := time.Since(begun)
 	after, err := timeOf(os.Getpid())
 	gigabytes := float64(entries*floorCopies*floorEntry) / 1e9
-	b.report.note("floor", "three copies, each sent, written, synced and written again: rate", megabytesPerSecond(gigabytes*1e9/took.Seconds()))
-	b.report.note("floor", "the same: processor time per GB", seconds((after-before).Seconds()/gigabytes))
+	b.report.note("floor", "baseline throughput: send, write, fsync and rewrite three copies", megabytesPerSecond(gigabytes*1e9/took.Seconds()))
+	b.report.note("floor", "baseline CPU time per GB", seconds((after-before).Seconds()/gigabytes))
 	return err
 }
 

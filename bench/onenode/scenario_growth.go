@@ -21,7 +21,7 @@ var recordSizes = []struct {
 
 // runSizes puts ever larger records, in batches of about as many bytes.
 func runSizes(ctx context.Context, b *bench) error {
-	g := &growth{scenario: "sizes", what: "data in a record", columns: []column{
+	g := &growth{scenario: "sizes", what: "record size", columns: []column{
 		{name: "CPU seconds per million records", text: plain},
 		{name: "CPU seconds per GB", text: plain, plot: true},
 		{name: "records/s", text: grouped},
@@ -97,10 +97,10 @@ const consumerRate = 102.4
 // runConsumers has ever more subscribers read one shard, each over a connection of its own.
 func runConsumers(ctx context.Context, b *bench) error {
 	g := &growth{scenario: "consumers", what: "subscribers", columns: []column{
-		{name: "cores that the node takes", text: plain, plot: true},
+		{name: "CPU cores used by the node", text: plain, plot: true},
 		{name: "CPU seconds per million records sent", text: plain},
 		{name: "records sent/s", text: grouped},
-		{name: "ms from put to subscriber, p99", text: plain},
+		{name: "p99 put-to-subscriber latency, ms", text: plain},
 	}}
 	for _, count := range []int{1, 10, 100, 1000} {
 		o, err := b.fanOut(ctx, fmt.Sprintf("consumers-%d", count), count, consumerRate, growthSeconds)

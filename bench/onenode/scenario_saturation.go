@@ -15,7 +15,7 @@ const saturationSeconds = 600
 // a group because heartbeats wait behind records.
 func runSaturation(ctx context.Context, b *bench) error {
 	if b.nodes == 1 {
-		b.sayf("  there are no elections without other nodes")
+		b.sayf("  skipped: this scenario needs a cluster; use -nodes 3")
 		return nil
 	}
 	err := b.with(ctx, "saturation", func(n *node) error {
@@ -45,7 +45,7 @@ func runSaturation(ctx context.Context, b *bench) error {
 		for group, term := range after {
 			elections += term - before[group]
 		}
-		what := fmt.Sprintf("elections while %d callers put without a pause, %s", callers, size(put))
+		what := fmt.Sprintf("leader elections while %d callers saturate the cluster, %s", callers, size(put))
 		b.report.atMost("saturation", what, 0, float64(elections), func(v float64) string { return fmt.Sprintf("%.0f", v) })
 		return nil
 	})

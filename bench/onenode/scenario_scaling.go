@@ -24,7 +24,7 @@ func counts(list string) (all []int, err error) {
 	for _, word := range strings.Split(list, ",") {
 		n, err := strconv.Atoi(word)
 		if err != nil || n < 1 {
-			return nil, fmt.Errorf("%q is no count", word)
+			return nil, fmt.Errorf("%q is not a positive integer", word)
 		}
 		all = append(all, n)
 	}
@@ -70,7 +70,7 @@ func runScaling(ctx context.Context, b *bench) error {
 				units, ratios = append(units, one.cost()), append(ratios, other.cost()/one.cost())
 				found[first].rates = append(found[first].rates, one.put.rate())
 				found[s].rates = append(found[s].rates, other.put.rate())
-				b.sayf("  %s: %s s per million, %.3f times the %s s of %s; %.3f times with all heartbeats",
+				b.sayf("  %s: %s CPU s per million records, %.3f times the %s s of %s; %.3f times including idle heartbeats",
 					s, plain(other.cost()), other.cost()/one.cost(), plain(one.cost()), first, other.grossCost()/one.grossCost())
 			}
 			found[s].ratios = append(found[s].ratios, mean(ratios))
@@ -93,9 +93,9 @@ func (b *bench) flat(with, what string, sizes []int, unit float64, of func(size 
 	}
 	g := &growth{scenario: "scaling, " + with, what: what, columns: []column{
 		{name: "CPU seconds per million records", text: plain, plot: true},
-		{name: "times the first", text: fine},
-		{name: "least of a round", text: fine},
-		{name: "most", text: fine},
+		{name: "ratio to the first row", text: fine},
+		{name: "min ratio", text: fine},
+		{name: "max ratio", text: fine},
 		{name: "records/s", text: grouped},
 	}}
 	for _, size := range sizes {
@@ -104,9 +104,9 @@ func (b *bench) flat(with, what string, sizes []int, unit float64, of func(size 
 	}
 	b.report.growths = append(b.report.growths, g)
 	costs := g.columns[0].values
-	figure := fmt.Sprintf("CPU seconds per million records, %s: the most of all numbers of %s to the least", with, what)
+	figure := fmt.Sprintf("CPU seconds per million records, %s: ratio of max to min as the number of %s varies", with, what)
 	if b.scale < 1 { // see groupRecords
-		b.report.note("scaling", figure+" (too short to count)", fine(slices.Max(costs)/slices.Min(costs)))
+		b.report.note("scaling", figure+" (unreliable with -scale below 1)", fine(slices.Max(costs)/slices.Min(costs)))
 		return
 	}
 	b.report.atMost("scaling", figure, goalFlat, slices.Max(costs)/slices.Min(costs), fine)
@@ -158,7 +158,7 @@ func runIdle(ctx context.Context, b *bench) error {
 			memory = max(memory, float64(one.memory.now()))
 		}
 		percent := func(v float64) string { return fmt.Sprintf("%.1f %%", v) }
-		b.report.below("idle", "share of one core that the busiest node takes, 1,000 shards, nothing to do", goalIdleCPU, cpu, percent)
+		b.report.below("idle", "CPU use of the busiest node, 1,000 idle shards, share of one core", goalIdleCPU, cpu, percent)
 		b.report.below("idle", "resident memory of the largest node", goalIdleMemory, memory, mebibytes)
 		return nil
 	})

@@ -34,7 +34,7 @@ func runShards(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		b.report.below("shards1000", "a stream of 1,000 shards is created", goalCreate, created.Seconds(), seconds)
+		b.report.below("shards1000", "time to create a stream of 1,000 shards", goalCreate, created.Seconds(), seconds)
 		put, err := b.loadShards(ctx, n, c)
 		if err != nil {
 			return err
@@ -114,13 +114,13 @@ func (b *bench) readShards(ctx context.Context, n *node, c *client.Client, put w
 	if err != nil {
 		return err
 	}
-	b.report.note("shards1000", "reading back from the start, 1,000 readers at once", megabytesPerSecond(float64(read.bytes)/read.took.Seconds()))
+	b.report.note("shards1000", "replay with 1,000 concurrent readers", megabytesPerSecond(float64(read.bytes)/read.took.Seconds()))
 	b.phase(n, "1,000 readers from the start")
 	polled, err := poll(ctx, c, callers, b.seconds(fullSeconds/4))
 	if err != nil {
 		return err
 	}
-	b.report.note("shards1000", "256 callers that poll from the start", megabytesPerSecond(float64(polled.bytes)/polled.took.Seconds()))
+	b.report.note("shards1000", "replay with 256 polling readers", megabytesPerSecond(float64(polled.bytes)/polled.took.Seconds()))
 	b.phase(n, "256 pollers")
 	return nil
 }
@@ -198,7 +198,7 @@ func (t *tailers) end() error {
 		err = nil
 	}
 	if t.records.Load() == 0 && err == nil {
-		err = fmt.Errorf("the subscribers have got nothing")
+		err = fmt.Errorf("the subscribers received no records")
 	}
 	return errors.Join(err, t.client.Close())
 }

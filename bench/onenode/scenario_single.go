@@ -23,8 +23,8 @@ func runSingle256(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		b.report.atLeast("single256", fmt.Sprintf("records/s, 256 callers that each put 1 KiB and wait, %s", size(put)), b.goal(goalSingle256, goalSingle256Cluster), put.rate(), perSecond)
-		b.report.note("single256", "from put to acknowledgement, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
+		b.report.atLeast("single256", fmt.Sprintf("records/s, single puts of 1 KiB, 256 callers, %s", size(put)), b.goal(goalSingle256, goalSingle256Cluster), put.rate(), perSecond)
+		b.report.note("single256", "put latency, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
 		if err := b.amplification(ctx, n, "single256", put); err != nil {
 			return err
 		}
@@ -41,9 +41,9 @@ func runSingle1(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		what := fmt.Sprintf("one caller, 1 KiB, median of %s puts", grouped(float64(put.records)))
+		what := fmt.Sprintf("put latency, one caller, 1 KiB, median of %s puts", grouped(float64(put.records)))
 		b.report.below("single1", what, b.goal(goalSingle1.Seconds(), goalSingle1Cluster.Seconds()), waits.at(0.5).Seconds(), seconds)
-		b.report.note("single1", "the same, p99", took(waits.at(0.99)))
+		b.report.note("single1", "put latency, p99", took(waits.at(0.99)))
 		return nil
 	})
 	return errors.Join(err, b.remove("single1"))
@@ -96,7 +96,7 @@ func runLarge(ctx context.Context, b *bench) error {
 		}
 		rate := float64(put.bytes) / put.took.Seconds()
 		b.report.atLeast("large", fmt.Sprintf("64 KiB records, %d callers, %s", largeWorkers, size(put)), goalLarge, rate, megabytesPerSecond)
-		b.report.note("large", "from put to acknowledgement, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
+		b.report.note("large", "put latency, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
 		return nil
 	})
 	return errors.Join(err, b.remove("large"))

@@ -27,21 +27,21 @@ func runStart(ctx context.Context, b *bench) (err error) {
 	if err != nil {
 		return err
 	}
-	b.report.below("start", "start of an empty node", 1, n.ready.Seconds(), seconds)
+	b.report.below("start", "startup time of an empty node", 1, n.ready.Seconds(), seconds)
 	put, err := b.fillBlank(ctx, n)
 	if err = errors.Join(err, n.kill()); err != nil {
 		return err
 	}
-	for _, after := range []string{"kill -9", "a stop"} {
+	for _, after := range []string{"kill -9", "a clean stop"} {
 		if err := evict(b.dataDir("start")); err != nil {
 			return err
 		}
 		err := b.with(ctx, "start", func(n *node) error {
-			what := fmt.Sprintf("start with %s after %s, cold cache", gigabytes(put.bytes), after)
+			what := fmt.Sprintf("startup time with %s after %s, cold cache", gigabytes(put.bytes), after)
 			b.report.below("start", what, goalFullStart.Seconds(), n.ready.Seconds(), seconds)
 			first, err := readFirsts(ctx, n) // a start that serves nothing is none
 			if err == nil {
-				b.report.note("start", "then the first record of a cold shard, median / slowest", took(first.at(0.5))+" / "+took(first.at(1)))
+				b.report.note("start", "first record of a cold shard, median / max", took(first.at(0.5))+" / "+took(first.at(1)))
 			}
 			return err
 		})
@@ -81,7 +81,7 @@ func (b *bench) fillBlank(ctx context.Context, n *node) (total written, err erro
 			return total, err
 		}
 		total.add(part)
-		b.sayf("  %s, %d tables with holes", gigabytes(total.bytes), len(hollow))
+		b.sayf("  %s, %d sparse tables", gigabytes(total.bytes), len(hollow))
 	}
 	return total, nil
 }
@@ -99,7 +99,7 @@ func digHoles(ctx context.Context, dir string, hollow map[string]bool) error {
 		hollow[path] = true
 		out, err := exec.CommandContext(ctx, "fallocate", "--dig-holes", path).CombinedOutput()
 		if _, gone := os.Stat(path); err != nil && gone == nil {
-			return fmt.Errorf("dig holes into %s: %w: %s", path, err, out)
+			return fmt.Errorf("punch holes in %s: %w: %s", path, err, out)
 		}
 		return nil
 	})

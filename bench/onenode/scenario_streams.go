@@ -37,13 +37,13 @@ func runStreams(ctx context.Context, b *bench) error {
 			return errors.Join(err, b.remove("streams1000"))
 		}
 	}
-	b.report.below("streams1000", "start with 1,000 streams of 1 shard, worst of 3", goalStart.Seconds(), worst.Seconds(), seconds)
-	b.report.note("streams1000", "the same, best of 3", took(best))
+	b.report.below("streams1000", "startup time with 1,000 streams of 1 shard, worst of 3", goalStart.Seconds(), worst.Seconds(), seconds)
+	b.report.note("streams1000", "startup time, best of 3", took(best))
 	killed, err := b.startAfterKill(ctx, "streams1000")
 	if err != nil {
 		return errors.Join(err, b.remove("streams1000"))
 	}
-	b.report.note("streams1000", "the same after kill -9", took(killed))
+	b.report.note("streams1000", "startup time after kill -9", took(killed))
 	return b.remove("streams1000")
 }
 
@@ -70,7 +70,7 @@ func (b *bench) makeStreams(ctx context.Context, n *node) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	b.report.note("streams1000", "1,000 streams are created and given 10 records each", took(time.Since(begun)))
+	b.report.note("streams1000", "time to create 1,000 streams and put 10 records into each", took(time.Since(begun)))
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (b *bench) checkStreams(ctx context.Context, n *node) error {
 			return err
 		}
 		if read.records != streamRecords {
-			return fmt.Errorf("%s has %d records after the start, %d were put", oneOfMany(i), read.records, streamRecords)
+			return fmt.Errorf("%s has %d records after the restart, but %d were put", oneOfMany(i), read.records, streamRecords)
 		}
 	}
 	return nil

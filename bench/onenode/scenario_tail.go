@@ -19,7 +19,7 @@ const goalTail = 5 * time.Millisecond
 // have the records.
 func runTail(ctx context.Context, b *bench) error {
 	if b.batchRate == 0 {
-		return errors.New("it needs the rate of batch: run batch,tail or give -batch-rate")
+		return errors.New("this scenario needs the rate measured by batch; use -only batch,tail or set -batch-rate")
 	}
 	err := b.with(ctx, "tail", func(n *node) error {
 		c, err := n.connect(connections)
@@ -97,7 +97,7 @@ func (t *tailing) run(ctx context.Context, b *bench, n *node, c, reader *client.
 		err = errors.Join(err, errReaders)
 	}
 	if got := t.count.Load(); err == nil && got != put.records {
-		err = fmt.Errorf("%d records were acknowledged, subscribers have got %d", put.records, got)
+		err = fmt.Errorf("%d records were acknowledged, but subscribers received %d", put.records, got)
 	}
 	return put, err
 }
@@ -126,11 +126,11 @@ func (t *tailing) figures(b *bench, put written) {
 		afterAck.add(time.Duration(max(0, t.received[id]-t.acked[batch])))
 		afterPut.add(time.Duration(t.received[id] - t.put[batch]))
 	}
-	what := fmt.Sprintf("from acknowledgement to subscriber, p99, at %s", perSecond(put.rate()))
+	what := fmt.Sprintf("acknowledgement-to-subscriber latency, p99, at %s", perSecond(put.rate()))
 	b.report.below("tail", what, goalTail.Seconds(), afterAck.at(0.99).Seconds(), seconds)
-	b.report.note("tail", "the same, p50 / p99.9 / highest", fmt.Sprintf("%s / %s / %s", took(afterAck.at(0.5)), took(afterAck.at(0.999)), took(afterAck.at(1))))
-	b.report.note("tail", "from put to subscriber, p50 / p99", took(afterPut.at(0.5))+" / "+took(afterPut.at(0.99)))
+	b.report.note("tail", "acknowledgement-to-subscriber latency, p50 / p99.9 / max", fmt.Sprintf("%s / %s / %s", took(afterAck.at(0.5)), took(afterAck.at(0.999)), took(afterAck.at(1))))
+	b.report.note("tail", "put-to-subscriber latency, p50 / p99", took(afterPut.at(0.5))+" / "+took(afterPut.at(0.99)))
 	if share := put.rate() / t.rate; math.Abs(share-1) > 0.05 {
-		b.report.note("tail", "share of the wanted load that was reached", ratio(share))
+		b.report.note("tail", "fraction of the target rate achieved", ratio(share))
 	}
 }

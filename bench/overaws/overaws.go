@@ -60,7 +60,7 @@ func New(cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, url: u, signer: v4.NewSigner()}
 	var known bool
 	if s.codec, known = codecs[cfg.Encoding]; !known {
-		return nil, fmt.Errorf("%q is neither json nor cbor", cfg.Encoding)
+		return nil, fmt.Errorf("unknown encoding %q; use json or cbor", cfg.Encoding)
 	}
 	if cfg.Region == "" {
 		s.cfg.Region = "us-east-1"
@@ -168,9 +168,9 @@ func unanswered(err error) error {
 		return nil
 	}
 	if strings.Contains(err.Error(), "dial tcp") {
-		return stream.Wrap(stream.CodeUnavailable, err, "nobody answers")
+		return stream.Wrap(stream.CodeUnavailable, err, "cannot connect to the server")
 	}
-	return stream.Wrap(stream.CodeUnknownOutcome, err, "the answer was lost")
+	return stream.Wrap(stream.CodeUnknownOutcome, err, "no response received")
 }
 
 func (s *Service) refusal(resp *http.Response, body []byte) error {

@@ -43,7 +43,7 @@ func (s *Service) active(ctx context.Context, operation, description, status str
 			return nil
 		}
 		if !pause(ctx) {
-			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "it is not ACTIVE yet")
+			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "timed out waiting for status ACTIVE")
 		}
 	}
 }

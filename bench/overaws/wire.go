@@ -50,7 +50,7 @@ var codecs = map[string]codec{
 	"cbor": {"application/x-amz-cbor-1.1", newCBORWriter, newCBORReader},
 }
 
-var errMalformed = errors.New("the answer is malformed")
+var errMalformed = errors.New("malformed response")
 
 func appendRecord(w writer, r *client.Record) {
 	w.name("Data")
@@ -102,10 +102,10 @@ func (c codec) putResults(body []byte, records int) ([]client.PutResult, error) 
 		})
 	}
 	if err := r.fault(); err != nil {
-		return nil, stream.Wrap(stream.CodeUnknownOutcome, err, "the answer to a put cannot be read")
+		return nil, stream.Wrap(stream.CodeUnknownOutcome, err, "cannot decode the put response")
 	}
 	if len(results) != records {
-		return nil, stream.Errorf(stream.CodeUnknownOutcome, "%d records were put, and %d answered", records, len(results))
+		return nil, stream.Errorf(stream.CodeUnknownOutcome, "sent %d records, but the response has %d results", records, len(results))
 	}
 	return results, nil
 }
@@ -162,7 +162,7 @@ func (c codec) page(body []byte) (*page, error) {
 		}
 	})
 	if err := r.fault(); err != nil {
-		return nil, stream.Wrap(stream.CodeUnavailable, err, "records that were read")
+		return nil, stream.Wrap(stream.CodeUnavailable, err, "cannot decode the records in the response")
 	}
 	return p, nil
 }

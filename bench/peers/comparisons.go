@@ -32,19 +32,19 @@ const (
 )
 
 var (
-	single     = load{name: "single", what: "256 callers that each put 1 KiB and wait", callers: 256, batch: 1, size: 1 << 10}
-	batch      = load{name: "batch", what: "1 KiB records, each system's best way to put many, 16 callers", callers: 16, batch: 500, size: 1 << 10}
-	large      = load{name: "large", what: "64 callers that each put 64 KiB and wait", callers: 64, batch: 1, size: 64 << 10}
+	single     = load{name: "single", what: "single puts of 1 KiB, 256 callers", callers: 256, batch: 1, size: 1 << 10}
+	batch      = load{name: "batch", what: "1 KiB records through each system's batch API, 16 callers", callers: 16, batch: 500, size: 1 << 10}
+	large      = load{name: "large", what: "single puts of 64 KiB, 64 callers", callers: 64, batch: 1, size: 64 << 10}
 	putRecords = load{
 		name: "put-records", what: "PutRecords of 500 records of 1 KiB, 8 callers, AWS protocol",
 		callers: 8, batch: 500, size: 1 << 10, aws: true,
 	}
 	toFiles = load{
-		name: "files", what: "JSON of 1 KiB, 500 at a time from 8 callers, into gzip files; until all is there",
+		name: "files", what: "delivery of 1 KiB JSON records to gzip files, batches of 500, 8 callers",
 		callers: 8, batch: 500, size: 1 << 10, files: true,
 	}
 	rows = load{
-		name: "rows", what: "the same into Parquet files",
+		name: "rows", what: "delivery of 1 KiB JSON records to Parquet files, batches of 500, 8 callers",
 		callers: 8, batch: 500, size: 1 << 10, files: true,
 	}
 	getRecords = load{name: "get-records", what: "GetRecords from the start, a reader on each of 8 shards, AWS protocol", size: 1 << 10}

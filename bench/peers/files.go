@@ -60,7 +60,7 @@ func (f *files) flush(ctx context.Context) error {
 			return err
 		}
 		if err := pause(ctx, 50*time.Millisecond); err != nil {
-			return fmt.Errorf("%d records of %d are in files: %w", there, want, err)
+			return fmt.Errorf("only %d of %d records were delivered to files: %w", there, want, err)
 		}
 	}
 }

@@ -29,7 +29,7 @@ type jetStream struct {
 }
 
 func (j *jetStream) setup() string {
-	return fmt.Sprintf("nats-server %s, sync_interval: always, 3 file replicas of one stream, callers connected to its leader; many records: %s", natsVersion, j.way)
+	return fmt.Sprintf("nats-server %s, sync_interval: always, 3 file replicas of one stream, callers connected to its leader; batch mode: %s", natsVersion, j.way)
 }
 
 const natsConfig = `server_name: n%d

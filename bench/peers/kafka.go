@@ -99,7 +99,7 @@ func (k *kafka) ready(ctx context.Context) error {
 	defer c.Close()
 	brokers, err := kadm.NewClient(c).ListBrokers(ctx)
 	if err == nil && len(brokers) < replicas {
-		err = fmt.Errorf("%d brokers of %d", len(brokers), replicas)
+		err = fmt.Errorf("only %d of %d brokers are up", len(brokers), replicas)
 	}
 	return err
 }

@@ -37,17 +37,17 @@ type options struct {
 func run(ctx context.Context, args []string) error {
 	var o options
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
-	flags.StringVar(&o.runnel, "runnel", "bin/runnel", "the `PROGRAM` to measure")
-	flags.StringVar(&o.peers, "peers", "bin/peers", "`DIR` in which install.sh has put the others")
-	flags.StringVar(&o.dir, "dir", "bin", "`DIR` on the disk to measure; data is put below it and removed at the end")
-	flags.StringVar(&o.loads, "only", "", "`LOADS` to run, separated by commas: single, batch, large, put-records (with get-records)")
-	flags.StringVar(&o.systems, "systems", "", "`NAMES` of systems to compare, separated by semicolons, as tables have them")
-	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, in each of which every system has its turn; 0: only print the results")
+	flags.StringVar(&o.runnel, "runnel", "bin/runnel", "`PATH` of the runnel binary to measure")
+	flags.StringVar(&o.peers, "peers", "bin/peers", "`DIR` where install.sh installed the other systems")
+	flags.StringVar(&o.dir, "dir", "bin", "`DIR` for temporary data, on the disk to measure")
+	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): single, batch, large, put-records (includes get-records), files, rows")
+	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run, as printed in the tables (default all)")
+	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, each of which runs every system once; 0 only prints the samples in -results")
 	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement")
-	flags.DurationVar(&o.warm, "warm", 3*time.Second, "`DURATION` of the same load before it; what a JVM or Node.js runs has longer the first time")
-	flags.StringVar(&o.results, "results", "", "`FILE` of all samples (JSON); what it holds already is kept and counts")
-	flags.StringVar(&o.markdown, "markdown", "", "`FILE` to which the tables are written too")
-	flags.StringVar(&o.nats, "nats", string(atomically), "`WAY` in which JetStream is given many records: async, fast or atomic")
+	flags.DurationVar(&o.warm, "warm", 3*time.Second, "`DURATION` of the warm-up before each measurement; JVM and Node.js systems get a longer first warm-up")
+	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")
+	flags.StringVar(&o.markdown, "markdown", "", "also write the results to `FILE` as Markdown")
+	flags.StringVar(&o.nats, "nats", string(atomically), "JetStream batch publishing `MODE`: async, fast or atomic")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (o options) measure(ctx context.Context, r *results) (err error) {
 	}
 	chosen := choose(contenders(o.runnel, o.peers, natsWay(o.nats)), o.loads, o.systems)
 	if len(chosen) == 0 {
-		return errors.New("no system with such a load")
+		return errors.New("no system selected by -systems supports a load selected by -only; check both names")
 	}
 	first := 1
 	for _, c := range chosen {
@@ -109,6 +109,7 @@ func (o options) publish(r *results) (err error) {
 	for _, t := range tables {
 		err = errors.Join(err, t.text(os.Stdout))
 	}
+	err = errors.Join(err, r.targets().text(os.Stdout))
 	r.sayVersions(os.Stdout)
 	if o.markdown == "" || err != nil {
 		return err

@@ -44,7 +44,7 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 		t.Errorf("the next round is %d, not 4", next)
 	}
 	var out strings.Builder
-	for _, table := range r.tables() {
+	for _, table := range append(r.tables(), r.targets()) {
 		if err := table.markdown(&out); err != nil {
 			t.Fatal(err)
 		}

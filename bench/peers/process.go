@@ -98,7 +98,7 @@ func (s *servers) await(ctx context.Context, ask func(context.Context) error) er
 		for _, p := range s.processes {
 			select {
 			case <-p.exited:
-				return fmt.Errorf("%s ended: %w\n%s", p.cmd.Path, p.err, p.log)
+				return fmt.Errorf("%s exited: %w\n%s", p.cmd.Path, p.err, p.log)
 			default:
 			}
 		}

@@ -46,7 +46,7 @@ func (t *tally) add(o tally) {
 
 func (t tally) same(read tally) error {
 	if t != read {
-		return fmt.Errorf("%d records of %d bytes (sum %x) were acknowledged, %d of %d (sum %x) were read",
+		return fmt.Errorf("%d records of %d bytes (sum %x) were acknowledged, but %d records of %d bytes (sum %x) were read",
 			t.records, t.bytes, t.sum, read.records, read.bytes, read.sum)
 	}
 	return nil

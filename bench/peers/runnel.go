@@ -37,7 +37,7 @@ func (r *runnel) setup() string {
 	}
 	setup := fmt.Sprintf("%s; quotas off, %d shards", strings.TrimSpace(string(out)), shards)
 	if r.produces {
-		setup += "; client/producer as it is by default"
+		setup += "; client/producer with default settings"
 	}
 	return setup
 }
@@ -99,7 +99,7 @@ func (r *runnel) spread(ctx context.Context) error {
 		}
 	}
 	if len(leaders) < r.nodes {
-		return fmt.Errorf("%d nodes of %d lead a group", len(leaders), r.nodes)
+		return fmt.Errorf("only %d of %d nodes lead a group", len(leaders), r.nodes)
 	}
 	return nil
 }

@@ -34,22 +34,30 @@ func (t table) markdown(w io.Writer) error {
 	return err
 }
 
-// tables are one for each load that has samples, and one of the goals.
+// tables returns one table for each load that has samples.
 func (r *results) tables() []table {
 	var found []table
-	verdicts := table{title: "Runnel with three nodes against the others", header: []string{"Load", "Peer", "Wanted", "Aim", "Measured", "Met"}}
 	for _, l := range tabled {
 		if t := r.table(l); len(t.rows) > 0 {
 			found = append(found, t)
-			verdicts.rows = append(verdicts.rows, r.verdicts(l)...)
 		}
 	}
-	return append(found, verdicts)
+	return found
+}
+
+// targets compares the ratios with the project's goals. It is printed on the terminal
+// only, because the Markdown is meant for the manual.
+func (r *results) targets() table {
+	t := table{title: "Targets: throughput of three Runnel nodes / peer", header: []string{"Load", "Peer", "Minimum", "Target", "Result", "Met"}}
+	for _, l := range tabled {
+		t.rows = append(t.rows, r.verdicts(l)...)
+	}
+	return t
 }
 
 func (r *results) table(l load) table {
 	t := table{title: l.name + ": " + l.what, header: []string{
-		"System", "Records/s, median (range)", "MB/s", reference(l) + " / it", "p50 / p99", "CPU s per million records, servers / load", "Written per byte put",
+		"System", "Records/s, median (range)", "MB/s", reference(l) + " / this system", "Latency, p50 / p99", "CPU s per million records, servers / load generator", "Disk bytes per byte put",
 	}}
 	ours := samplesOf(r.Samples, l.name, reference(l))
 	for _, name := range []string{runnelThree, runnelOnce, bareLoop, jetStreams, kafkas, mock, kinesalite, connect, runnelOne} {

@@ -41,7 +41,7 @@ func usageOf(pid int) (usage, error) {
 	_, rest, _ := strings.Cut(string(stat), ") ") // the name before it may hold anything
 	fields := strings.Fields(rest)
 	if len(fields) < 13 {
-		return usage{}, fmt.Errorf("/proc/%d/stat has an unknown form", pid)
+		return usage{}, fmt.Errorf("/proc/%d/stat has an unknown format", pid)
 	}
 	var ticks int64
 	for _, f := range fields[11:13] { // in user and in kernel mode
@@ -66,7 +66,7 @@ func named(path, name string) (int64, error) {
 			return strconv.ParseInt(strings.Fields(string(rest) + " 0")[0], 10, 64)
 		}
 	}
-	return 0, fmt.Errorf("%s tells no %s", path, name)
+	return 0, fmt.Errorf("%s has no field %s", path, name)
 }
 
 const (

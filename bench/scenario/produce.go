@@ -42,7 +42,7 @@ func (r *Run) throughProducer(ctx context.Context, source load.Source) error {
 }
 
 func (r *Run) prepare(stamped bool) *load.Prepared {
-	r.say("making records")
+	r.say("generating records")
 	return load.Prepare(r.cfg.Callers, r.cfg.Batch, r.cfg.Keys, r.cfg.Sizes, stamped, rand.Uint64())
 }
 
