@@ -196,7 +196,7 @@ func isAccount(id string) bool { return len(id) == 12 && strings.Trim(id, "01234
 // key finds a key that is good now.
 func (g *Guard) key(id string, now time.Time) (Key, error) {
 	if g.cfg.Keys.KnownFor() > maxStale {
-		return Key{}, stream.Errorf(stream.CodeUnavailable, "This node has not heard of changes of access keys for over %s. Try another one.", maxStale)
+		return Key{}, stream.Errorf(stream.CodeUnavailable, "This node has been unable to refresh its access keys for over %s. Try another node.", maxStale)
 	}
 	key, ok := g.cfg.Keys.Key(id)
 	switch {

@@ -21,7 +21,7 @@ const (
 
 // ErrBusy is matched when something else is, or was when it was interrupted, at work
 // in the place.
-var ErrBusy = errors.New("the place is being worked in")
+var ErrBusy = errors.New("the backup location is locked by another operation, running or interrupted")
 
 // enter notes that work has begun, unless a note with a prefix is there that is none
 // of ours. leave removes the note.
@@ -33,7 +33,7 @@ func enter(ctx context.Context, in Place, id, kind, others string) (leave func(c
 	leave = func(ctx context.Context) error { return in.Delete(ctx, note) }
 	err = in.List(ctx, busyPrefix, func(name string) error {
 		if name != note && strings.HasPrefix(name, busyPrefix+others) {
-			return fmt.Errorf("%w: there is %s", ErrBusy, name)
+			return fmt.Errorf("%w: found lock marker %s", ErrBusy, name)
 		}
 		return nil
 	})

@@ -84,19 +84,19 @@ func (m *Manifest) encode() ([]byte, error) {
 func decodeManifest(b []byte) (*Manifest, error) {
 	body, last, ok := bytes.Cut(b, []byte("\n"))
 	if !ok || string(last) != sumLine+hash(body)+"\n" {
-		return nil, fmt.Errorf("%w: its checksum is wrong", ErrDamaged)
+		return nil, fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	m := &Manifest{}
 	if err := json.Unmarshal(body, m); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if m.Format != manifestFormat || m.Version != manifestVersion {
-		return nil, fmt.Errorf("it is a %q of version %d, and this program knows version %d", m.Format, m.Version, manifestVersion)
+		return nil, fmt.Errorf("unsupported format %q version %d; this binary supports version %d", m.Format, m.Version, manifestVersion)
 	}
 	var bad error
 	m.each(func(p Piece) {
 		if !isHash(p.SHA256) {
-			bad = fmt.Errorf("%w: it names a piece %q", ErrDamaged, p.SHA256)
+			bad = fmt.Errorf("%w: invalid file hash %q", ErrDamaged, p.SHA256)
 		}
 	})
 	return m, bad
@@ -189,9 +189,9 @@ func Load(ctx context.Context, from Place, id string) (*Manifest, error) {
 	m, err := load(ctx, from, manifestPrefix+id+manifestSuffix)
 	switch {
 	case errors.Is(err, ErrNotFound) && id == "":
-		return nil, fmt.Errorf("%w: there is no backup", ErrNotFound)
+		return nil, fmt.Errorf("%w: the location contains no backups", ErrNotFound)
 	case errors.Is(err, ErrNotFound):
-		return nil, fmt.Errorf("%w: there is no backup %s", ErrNotFound, id)
+		return nil, fmt.Errorf("%w: backup %s does not exist", ErrNotFound, id)
 	}
 	return m, err
 }

@@ -20,7 +20,7 @@ type Piece struct {
 func (p Piece) name() string { return dataPrefix + p.SHA256[:2] + "/" + p.SHA256 }
 
 // ErrDamaged is matched when a file is not what was written; the error names it.
-var ErrDamaged = errors.New("the backup is damaged")
+var ErrDamaged = errors.New("the backup is corrupt")
 
 const (
 	dataPrefix = "data/"
@@ -42,15 +42,15 @@ func EachRow(rows []byte, each func(k, v []byte) error) error {
 	for len(rows) > 0 {
 		kl, n := binary.Uvarint(rows)
 		if n <= 0 {
-			return errors.New("a row is cut short")
+			return errors.New("truncated row")
 		}
 		vl, m := binary.Uvarint(rows[n:])
 		if m <= 0 {
-			return errors.New("a row is cut short")
+			return errors.New("truncated row")
 		}
 		rows = rows[n+m:]
 		if left := uint64(len(rows)); kl > left || vl > left-kl {
-			return errors.New("a row is cut short")
+			return errors.New("truncated row")
 		}
 		if err := each(rows[:kl], rows[kl:kl+vl]); err != nil {
 			return err
@@ -78,16 +78,16 @@ func hash(b []byte) string {
 func ReadPiece(ctx context.Context, from Place, p Piece, each func(k, v []byte) error) error {
 	file, err := from.Get(ctx, p.name())
 	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("%w: file %s is gone", ErrDamaged, p.name())
+		return fmt.Errorf("%w: file %s is missing", ErrDamaged, p.name())
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", p.name(), err)
 	}
 	if hash(file) != p.SHA256 || int64(len(file)) != p.Bytes {
-		return fmt.Errorf("%w: file %s does not hold what was written", ErrDamaged, p.name())
+		return fmt.Errorf("%w: file %s does not match its recorded size or checksum", ErrDamaged, p.name())
 	}
 	if len(file) < len(pieceMagic) || string(file[:len(pieceMagic)]) != pieceMagic {
-		return fmt.Errorf("file %s is of a version that this program does not know", p.name())
+		return fmt.Errorf("file %s has a format version that this binary does not support", p.name())
 	}
 	rows := int64(0)
 	err = EachRow(file[len(pieceMagic):], func(k, v []byte) error {

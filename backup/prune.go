@@ -33,7 +33,7 @@ type Pruned struct {
 // one goes on. It removes nothing if there is a manifest that it can not read.
 func Prune(ctx context.Context, in Place, o PruneOptions) (Pruned, error) {
 	if o.Keep < 1 {
-		return Pruned{}, errors.New("a prune keeps one backup at least")
+		return Pruned{}, errors.New("prune must keep at least one backup")
 	}
 	if _, err := Load(ctx, in, ""); errors.Is(err, ErrNotFound) {
 		return Pruned{}, err // before anything is written in what may be another place
@@ -44,7 +44,7 @@ func Prune(ctx context.Context, in Place, o PruneOptions) (Pruned, error) {
 	}
 	if o.Interrupted {
 		if err := each(ctx, in, busyPrefix, in.Delete); err != nil {
-			return Pruned{}, fmt.Errorf("remove what was left in %s: %w", busyPrefix, err)
+			return Pruned{}, fmt.Errorf("remove leftover files in %s: %w", busyPrefix, err)
 		}
 	}
 	leave, err := enter(ctx, in, newID(o.Now(), salt), pruningNote, "")
@@ -106,7 +106,7 @@ func sort(ctx context.Context, in Place, most int) (keep, remove []*Manifest, er
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := entries[i]
 		if e.Err != nil {
-			return nil, nil, fmt.Errorf("nothing is removed, as nobody knows what backup %s needs; delete it if it is of no use: %w", e.ID, e.Err)
+			return nil, nil, fmt.Errorf("nothing was pruned: cannot tell which files backup %s needs; delete that backup if it is unusable: %w", e.ID, e.Err)
 		}
 		if left[e.Manifest.Cluster]++; left[e.Manifest.Cluster] <= most {
 			keep = append(keep, e.Manifest)

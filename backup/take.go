@@ -136,7 +136,7 @@ func Take(ctx context.Context, from Source, to Place, o Options) (*Manifest, err
 	case err != nil:
 		return nil, errors.Join(err, left)
 	case left != nil:
-		return t.m, fmt.Errorf("the backup is complete, but its note below %s could not be removed: %w", busyPrefix, left)
+		return t.m, fmt.Errorf("the backup is complete, but its lock marker under %s could not be removed: %w", busyPrefix, left)
 	}
 	return t.m, nil
 }
@@ -175,7 +175,7 @@ func (t *taking) run(ctx context.Context) error {
 	partial = append(partial, t.m.ID)
 	for _, id := range partial {
 		if err := t.to.Delete(ctx, partialPrefix+id+manifestSuffix); err != nil {
-			return fmt.Errorf("the backup is complete, but what an interrupted one noted could not be removed: %w", err)
+			return fmt.Errorf("the backup is complete, but the partial manifest of an interrupted backup could not be removed: %w", err)
 		}
 	}
 	return nil
@@ -278,11 +278,11 @@ func (t *taking) freeze(ctx context.Context) (Frozen, error) {
 		if err != nil || f.Pending == 0 {
 			return f, err
 		}
-		t.tell(fmt.Sprintf("waiting for %d streams that are being changed", f.Pending))
+		t.tell(fmt.Sprintf("waiting for %d streams to finish updating", f.Pending))
 		select {
 		case <-time.After(retryPending):
 		case <-ctx.Done():
-			return f, fmt.Errorf("%d streams are being changed still: %w", f.Pending, ctx.Err())
+			return f, fmt.Errorf("%d streams are still updating: %w", f.Pending, ctx.Err())
 		}
 	}
 }
@@ -377,7 +377,7 @@ func (t *taking) rows(ctx context.Context, p Pin, of Segment) (pieces []Piece, e
 func (t *taking) write(ctx context.Context, rows []byte) (Piece, error) {
 	p, file, err := seal(rows)
 	if err != nil {
-		return p, fmt.Errorf("the node has sent something else than rows: %w", err)
+		return p, fmt.Errorf("the node sent malformed rows: %w", err)
 	}
 	if t.have[p.SHA256] {
 		return p, nil

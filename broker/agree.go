@@ -47,7 +47,7 @@ func (b *Broker) agrees(ctx context.Context, g *dataGroup) error {
 			defer mu.Unlock()
 			switch {
 			case err != nil:
-				told = append(told, fmt.Sprintf("node %s does not tell its time: %v", node, err))
+				told = append(told, fmt.Sprintf("cannot read the clock of node %s: %v", node, err))
 			case off > mostSkew || off < -mostSkew:
 				told = append(told, fmt.Sprintf("the clock of node %s is %v ahead of this one", node, off.Round(time.Millisecond)))
 			default:
@@ -62,7 +62,7 @@ func (b *Broker) agrees(ctx context.Context, g *dataGroup) error {
 		return nil
 	}
 	go b.giveAway(g)
-	return fmt.Errorf("this node's clock agrees with %d of %d: %s", agree, len(replicas), strings.Join(told, "; "))
+	return fmt.Errorf("this node's clock agrees with only %d of %d replicas: %s", agree, len(replicas), strings.Join(told, "; "))
 }
 
 // skew is by how much a node's clock is ahead of this one's, the time on the way
@@ -85,7 +85,7 @@ func (b *Broker) giveAway(g *dataGroup) {
 	ctx, cancel := context.WithTimeout(b.ctx, stepPatience)
 	defer cancel()
 	if err := g.raft.Transfer(ctx, ""); err != nil {
-		b.log.Warn("leadership could not be given away", "group", g.id, "error", err)
+		b.log.Warn("cannot transfer leadership", "group", g.id, "error", err)
 	}
 }
 
@@ -119,7 +119,7 @@ func (p *placer) compare(ctx context.Context, s scene) {
 			continue
 		}
 		reason := fmt.Sprintf("the state of group %d on node %s differs from that of the other replicas after %d entries", g.Group, odd, entries)
-		p.b.log.Error("a replica differs from the others and is taken out of service", "group", g.Group, "node", odd, "entries", entries)
+		p.b.log.Error("replica has diverged from the others; quarantining it", "group", g.Group, "node", odd, "entries", entries)
 		call := quarantineCall{g.Group, reason}
 		var err error
 		if odd == p.b.self() {
@@ -128,7 +128,7 @@ func (p *placer) compare(ctx context.Context, s scene) {
 			_, err = callPeer[nothing](ctx, p.b, odd, callQuarantine, call)
 		}
 		if err != nil && ctx.Err() == nil {
-			p.b.log.Warn("a replica could not be taken out of service, will be tried again", "group", g.Group, "node", odd, "error", err)
+			p.b.log.Warn("cannot quarantine a replica; will retry", "group", g.Group, "node", odd, "error", err)
 		}
 	}
 }
@@ -218,7 +218,7 @@ func (b *Broker) LeaderGone(ctx context.Context, node string) {
 				return
 			}
 			if err := g.Elect(); err != nil {
-				b.log.Debug("an election comes late", "group", g.ID(), "error", err)
+				b.log.Debug("cannot start an election immediately", "group", g.ID(), "error", err)
 			}
 		})
 	}

@@ -268,7 +268,7 @@ func (b Local) rowsRaw(ctx context.Context, c RowsCall) (rawAnswer, error) {
 func parseHeldRows(raw []byte) (HeldRows, error) {
 	n, size := binary.Uvarint(raw)
 	if size <= 0 || n > uint64(len(raw)-size) {
-		return HeldRows{}, stream.Errorf(stream.CodeInternal, "a page of rows was cut short")
+		return HeldRows{}, stream.Errorf(stream.CodeInternal, "truncated page of rows")
 	}
 	page := HeldRows{Rows: raw[size+int(n):]}
 	if n > 0 {
@@ -279,12 +279,12 @@ func parseHeldRows(raw []byte) (HeldRows, error) {
 
 func heldError(err error) error {
 	if errors.Is(err, storage.ErrReplaced) {
-		return stream.Wrap(stream.CodeInvalidArgument, err, "the replica that was backed up has got its state anew: take the backup again")
+		return stream.Wrap(stream.CodeInvalidArgument, err, "the replica being backed up was replaced by a snapshot; run the backup again")
 	}
 	if errors.Is(err, storage.ErrCorrupt) {
-		return stream.Wrap(stream.CodeCorrupt, err, "the replica that is backed up is damaged")
+		return stream.Wrap(stream.CodeCorrupt, err, "the replica being backed up is corrupt")
 	}
-	return stream.Wrap(stream.CodeInternal, err, "read what is backed up")
+	return stream.Wrap(stream.CodeInternal, err, "read data for the backup")
 }
 
 // ReleaseGroup lets go of a pinned group at the node that keeps it.
@@ -368,7 +368,7 @@ func (s *pins) use(c PinCall) (p *pin, done func(), err error) {
 		}
 		p.reading.RUnlock()
 	}
-	return nil, nil, stream.Errorf(stream.CodeInvalidArgument, "group %d is not kept for the backup any more: take it again", c.Group)
+	return nil, nil, stream.Errorf(stream.CodeInvalidArgument, "group %d is no longer pinned for this backup; run the backup again", c.Group)
 }
 
 func (s *pins) expire(c PinCall, p *pin) {

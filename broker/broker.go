@@ -214,9 +214,9 @@ func (b *Broker) propose(ctx context.Context, c metadata.Command) (any, error) {
 // proposeError maps an error of raftlog to the catalogue.
 func proposeError(err error) error {
 	if errors.Is(err, raftlog.ErrNotLeader) || errors.Is(err, raftlog.ErrStopped) || errors.Is(err, raftlog.ErrQuarantined) {
-		return stream.Wrap(stream.CodeUnavailable, err, "this node does not lead the metadata at the moment")
+		return stream.Wrap(stream.CodeUnavailable, err, "this node is not the metadata leader")
 	}
-	return stream.Wrap(stream.CodeUnknownOutcome, err, "the change may take effect yet")
+	return stream.Wrap(stream.CodeUnknownOutcome, err, "the outcome is unknown; the change may still take effect")
 }
 
 // verify makes sure that what this node has published is the latest.
@@ -224,7 +224,7 @@ func verify(ctx context.Context, g *raftlog.Group) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if err := g.VerifyLeader(ctx); err != nil {
-		return stream.Wrap(stream.CodeUnavailable, err, "this node does not lead the group at the moment")
+		return stream.Wrap(stream.CodeUnavailable, err, "this node is not the group's leader")
 	}
 	return nil
 }

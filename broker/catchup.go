@@ -55,7 +55,7 @@ func (b *Broker) keepsUp(ctx context.Context) error {
 		if _, asked := told[leader]; !asked {
 			s, err := callPeer[NodeStatus](ctx, b, leader, callStatus, nothing{})
 			if err != nil {
-				return fmt.Errorf("ask the leader of group %d how far it is: %w", g.ID(), err)
+				return fmt.Errorf("get the log position of the leader of group %d: %w", g.ID(), err)
 			}
 			told[leader] = s
 		}

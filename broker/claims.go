@@ -180,7 +180,7 @@ func (b *Broker) subscribeFor(ctx context.Context, of Resource, shard string, fr
 }
 
 // errLimited refuses a consumer who wants no rate.
-var errLimited = stream.Errorf(stream.CodeAccessDenied, "consumers are not unlimited here: the node was not started with --unlimited-consumers")
+var errLimited = stream.Errorf(stream.CodeAccessDenied, "unlimited consumers are disabled; start the node with --unlimited-consumers to allow them")
 
 // activeConsumer finds a consumer that may read.
 func (b *Broker) activeConsumer(ctx context.Context, of Resource) (*metadata.Consumer, error) {

@@ -50,7 +50,7 @@ func (b *Broker) believed(group uint32) (int64, error) {
 		return 0, err
 	}
 	if len(v) != 9 || v[0] != believedVersion {
-		return 0, fmt.Errorf("row %x of the time that is believed for group %d is not of version %d", v, group, believedVersion)
+		return 0, fmt.Errorf("trusted-time row %x of group %d does not have version %d", v, group, believedVersion)
 	}
 	return int64(binary.BigEndian.Uint64(v[1:])), nil
 }

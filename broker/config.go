@@ -193,14 +193,14 @@ func (c Config) validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	bad(len(c.Account) != 12, "account %q has not 12 digits", c.Account)
+	bad(len(c.Account) != 12, "account ID %q must be 12 digits long", c.Account)
 	for _, r := range c.Account {
 		if r < '0' || r > '9' {
-			bad(true, "account %q has not only digits", c.Account)
+			bad(true, "account ID %q must contain only digits", c.Account)
 			break
 		}
 	}
-	bad(stream.Hidden(c.Account+"/"+c.Region+"/any"), "region %s is where the cluster keeps what is behind delivery streams and channels", c.Region)
+	bad(stream.Hidden(c.Account+"/"+c.Region+"/any"), "region %s is reserved for the internal streams of delivery streams and channels", c.Region)
 	bad(c.LifecycleDelay < 0, "life-cycle delay %v is negative", c.LifecycleDelay)
 	bad(c.ShardLimit < 0, "shard limit %d is negative", c.ShardLimit)
 	bad(c.DataGroups < 1, "%d data groups are too few", c.DataGroups)

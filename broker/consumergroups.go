@@ -147,7 +147,7 @@ func atCoordinator[A any](ctx context.Context, b *Broker, method, name, group st
 
 func repeatably(err error) error {
 	if stream.CodeOf(err) == stream.CodeUnknownOutcome {
-		return stream.Wrap(stream.CodeUnavailable, err, "there was no answer in time; the call may be repeated")
+		return stream.Wrap(stream.CodeUnavailable, err, "the request timed out; it is safe to retry")
 	}
 	return err
 }

@@ -34,7 +34,7 @@ func (b *Broker) RegisterConsumer(ctx context.Context, name, consumer string, ta
 		return ConsumerInfo{}, err
 	}
 	if a.Consumer == nil {
-		return ConsumerInfo{}, stream.Errorf(stream.CodeInternal, "a registration has no answer")
+		return ConsumerInfo{}, stream.Errorf(stream.CodeInternal, "consumer registration returned no result")
 	}
 	info := b.consumerInfo(name, a.Consumer)
 	info.Status = metadata.ConsumerCreating.String()
@@ -55,7 +55,7 @@ func (b *Broker) DescribeConsumer(ctx context.Context, r Resource) (ConsumerInfo
 		return ConsumerInfo{}, err
 	}
 	if c == nil {
-		return ConsumerInfo{}, stream.Errorf(stream.CodeInvalidArgument, "a consumer has a name")
+		return ConsumerInfo{}, stream.Errorf(stream.CodeInvalidArgument, "a consumer name is required")
 	}
 	return b.consumerInfo(s.Name, c), nil
 }

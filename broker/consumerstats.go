@@ -38,7 +38,7 @@ func (b *Broker) GroupLags() []GroupLag {
 			return len(out) < maxLags
 		})
 		if err != nil {
-			b.log.Warn("the checkpoints of consumer groups can not be read", "group", g.id, "error", err)
+			b.log.Warn("cannot read consumer group checkpoints", "group", g.id, "error", err)
 		}
 	}
 	return out

@@ -226,7 +226,7 @@ func (b Local) UpdateShardCount(ctx context.Context, name string, target int) (c
 	}
 	a, ok := answer.(*metadata.ScaleAnswer)
 	if !ok {
-		return 0, stream.Errorf(stream.CodeInternal, "a change of the shard count was answered with %T", answer)
+		return 0, stream.Errorf(stream.CodeInternal, "unexpected response %T to a shard count change", answer)
 	}
 	return a.Current, nil
 }
@@ -251,7 +251,7 @@ func (b Local) SetRetention(ctx context.Context, name string, hours int, dir Ret
 	}
 	a, ok := answer.(*metadata.RetentionAnswer)
 	if !ok {
-		return stream.Errorf(stream.CodeInternal, "a change of retention was answered with %T", answer)
+		return stream.Errorf(stream.CodeInternal, "unexpected response %T to a retention change", answer)
 	}
 	if !a.Begun {
 		return nil
@@ -272,9 +272,9 @@ func (b *Broker) await(ctx context.Context, id stream.StreamID, done func(*metad
 		select {
 		case <-s.Superseded():
 		case <-ctx.Done():
-			return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the change will take effect yet")
+			return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the request ended early; the change will still take effect")
 		case <-b.ctx.Done():
-			return stream.Errorf(stream.CodeUnknownOutcome, "the node is stopping; the change will take effect yet")
+			return stream.Errorf(stream.CodeUnknownOutcome, "the node is shutting down; the change will still take effect")
 		}
 	}
 }
@@ -290,10 +290,10 @@ func (b *Broker) tidy(ctx context.Context) {
 			return
 		}
 		if err := b.tidyOnce(ctx); err != nil && ctx.Err() == nil {
-			b.log.Warn("expired shards could not be dropped, will be tried again", "error", err)
+			b.log.Warn("cannot drop expired shards; will retry", "error", err)
 		}
 		if err := b.tidyGroups(ctx); err != nil && ctx.Err() == nil {
-			b.log.Warn("consumer groups of deleted streams could not be dropped, will be tried again", "error", err)
+			b.log.Warn("cannot drop the consumer groups of deleted streams; will retry", "error", err)
 		}
 	}
 }
@@ -364,7 +364,7 @@ func (b *Broker) rotateKeys(ctx context.Context) {
 			continue
 		}
 		if err := b.rotateKey(ctx); err != nil {
-			b.log.Warn("the key of tokens could not be changed", "error", err)
+			b.log.Warn("cannot rotate the token signing key", "error", err)
 		}
 	}
 }

@@ -403,5 +403,5 @@ func TestRateOfDocuments(t *testing.T) {
 			break
 		}
 	}
-	wantError(t, err, stream.CodeOverloaded, "Account 000000000000 changes too many documents a second.")
+	wantError(t, err, stream.CodeOverloaded, "Rate of metadata document changes exceeded for account 000000000000.")
 }

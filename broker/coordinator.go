@@ -118,7 +118,7 @@ func (t *coordination) doWithout(err error) bool {
 	if t.now-t.blind < electionsEnd {
 		return false
 	}
-	t.b.log.Warn("a consumer group goes on without shards whose checkpoints can not be read", "group", t.of.Name, "error", err)
+	t.b.log.Warn("consumer group is skipping shards whose checkpoints cannot be read", "group", t.of.Name, "error", err)
 	return true
 }
 

@@ -49,7 +49,7 @@ func (c *coordinators) take(ctx context.Context, of shardlog.ConsumerGroup, memb
 		select {
 		case k.turn <- struct{}{}:
 		case <-ctx.Done():
-			return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "other members were answered first")
+			return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "timed out waiting behind other members' requests")
 		}
 		if !k.gone {
 			return k, nil

@@ -384,7 +384,7 @@ func TestLostMetadataIsNotFoundedAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = openNode(t, files, Config{})
-	wantCode(t, err, stream.CodeCorrupt, "metadata is lost")
+	wantCode(t, err, stream.CodeCorrupt, "metadata log is missing")
 	n := startNode(t, storage.NewCrashableMem(), Config{})
 	if known, err := n.has(foundedKey); err != nil || !known {
 		t.Fatalf("%v %v", known, err)

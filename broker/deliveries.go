@@ -213,7 +213,7 @@ func (b *Broker) moveDeliveries(ctx context.Context, all *metadata.Deliveries) (
 			return true
 		}
 		if err := b.moveDelivery(ctx, d); err != nil && ctx.Err() == nil {
-			b.log.Debug("a delivery stream has to wait for its next step", "delivery", d.Name, "status", d.Status, "error", err)
+			b.log.Debug("a delivery stream state change is delayed", "delivery", d.Name, "status", d.Status, "error", err)
 		}
 	}
 	return more

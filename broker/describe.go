@@ -164,7 +164,7 @@ func (b *Broker) filter(s *metadata.Stream, f ShardFilter) (func(*metadata.Shard
 		}
 		return func(sh *metadata.Shard) bool { return listed(sh) && sh.ID.Index > index }, nil
 	}
-	return nil, stream.Errorf(stream.CodeInvalidArgument, "there is no shard filter %d", f.Kind)
+	return nil, stream.Errorf(stream.CodeInvalidArgument, "unknown shard filter type %d", f.Kind)
 }
 
 func futureTimestamp(ms, nowMs int64) *stream.Error {

@@ -108,9 +108,9 @@ func (b *Broker) openBlock(r reader, g *dataGroup, key *stream.DataKey, block st
 	opened, err := key.Open(block, r.shard.ID)
 	if stream.CodeOf(err) == stream.CodeCorrupt { // though its checksum is right
 		err = fmt.Errorf("%s of stream %d in group %d: %w", r.shard.ID.Name(), r.stream.ID, g.id, err)
-		b.log.Error("stored data is damaged", "error", err)
+		b.log.Error("stored data is corrupt", "error", err)
 		b.corrupt(g.id, err)
-		return stream.Block{}, stream.Wrap(stream.CodeCorrupt, err, "stored data is damaged")
+		return stream.Block{}, stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
 	}
 	if err != nil {
 		return stream.Block{}, err
@@ -142,7 +142,7 @@ func (b *Broker) wrappedKey(r reader, number uint32) ([]byte, error) {
 	}
 	key, ok := s.Settings().DataKey(number)
 	if !ok {
-		return nil, stream.Errorf(stream.CodeKeyInvalidState, "The data key of these records is not known.")
+		return nil, stream.Errorf(stream.CodeKeyInvalidState, "The data key for these records was not found.")
 	}
 	return key.Wrapped, nil
 }
@@ -192,7 +192,7 @@ func (b *Broker) renewDataKeys(ctx context.Context) {
 			_, err = b.propose(ctx, &metadata.RenewDataKey{Stream: s.ID, Number: newest.Number, Wrapped: wrapped})
 		}
 		if err != nil {
-			b.log.Warn("a data key could not be renewed, the old one stays in use", "stream", s.Name, "error", err)
+			b.log.Warn("cannot rotate a data key; the old key stays in use", "stream", s.Name, "error", err)
 		}
 		// Who does not answer for one stream does not for the next.
 		return ctx.Err() == nil && stream.CodeOf(err) != stream.CodeKeyThrottled

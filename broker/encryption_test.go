@@ -260,7 +260,7 @@ func TestDamageInSealedBlocks(t *testing.T) {
 			}
 			n = n.restart(files, Config{})
 			_, err := n.Read(testContext(t), n.iterator("s", 0, From{Kind: AtSequence, Sequence: damaged.String()}), 10)
-			wantCode(t, err, stream.CodeCorrupt, "damaged")
+			wantCode(t, err, stream.CodeCorrupt, "data is corrupt")
 			if !strings.Contains(err.Error(), fmt.Sprintf("position %d", damaged.Position)) {
 				t.Errorf("the damage is not named: %v", err)
 			}

@@ -326,7 +326,7 @@ func (b Local) doHere(ctx context.Context, c doCall) (doAnswer, error) {
 		return doAnswer{}, stream.Wrap(stream.CodeInvalidArgument, err, "decode the command")
 	}
 	if _, isAppend := command.(shardlog.Append); isAppend {
-		return doAnswer{}, stream.Errorf(stream.CodeInvalidArgument, "records come another way")
+		return doAnswer{}, stream.Errorf(stream.CodeInvalidArgument, "records cannot be forwarded as a command")
 	}
 	g := b.group(c.Group)
 	if g == nil {
@@ -342,7 +342,7 @@ func (b Local) doHere(ctx context.Context, c doCall) (doAnswer, error) {
 	return sealAnswer(a), nil
 }
 
-var errNotSure = stream.Errorf(stream.CodeOverloaded, "the clock of the group's leader is not sure yet")
+var errNotSure = stream.Errorf(stream.CodeOverloaded, "the group's leader has not confirmed its clock yet")
 
 func sealAnswer(a shardlog.Answer) doAnswer {
 	d := doAnswer{

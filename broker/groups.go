@@ -78,14 +78,14 @@ func (b *Broker) openGroups(ctx context.Context) error {
 	}
 	if b.alone() || b.cfg.Found {
 		if err := b.found(ctx); err != nil {
-			return fmt.Errorf("found cluster: %w", err)
+			return fmt.Errorf("bootstrap cluster: %w", err)
 		}
 	}
 	err := b.hostAll(ctx)
 	if code := stream.CodeOf(err); !b.alone() && (code == stream.CodeUnavailable || code == stream.CodeUnknownOutcome) {
 		// A new group wants the leader of the metadata, who need not be there when a
 		// node starts; keepHosting goes on.
-		b.log.Warn("not all groups could be opened yet", "error", err)
+		b.log.Warn("some groups could not be opened yet", "error", err)
 		return nil
 	}
 	return err
@@ -109,7 +109,7 @@ func Settle(store *storage.Store) error {
 }
 
 // errMetadataLost is why a node does not start.
-var errMetadataLost = stream.Wrap(stream.CodeCorrupt, storage.ErrCorrupt, "the log of the metadata is lost, although this node has had one")
+var errMetadataLost = stream.Wrap(stream.CodeCorrupt, storage.ErrCorrupt, "this node's metadata log is missing, although the node had one before")
 
 func (b *Broker) openMetadata(ctx context.Context) error {
 	known, err := b.has(foundedKey)
@@ -171,7 +171,7 @@ func (b *Broker) found(ctx context.Context) error {
 		return err
 	}
 	if b.cfg.Expect == ExpectUnknown {
-		return stream.Errorf(stream.CodeInvalidArgument, "this node was to found a cluster, and has not finished: start it with the same --bootstrap-expect as before")
+		return stream.Errorf(stream.CodeInvalidArgument, "this node did not finish bootstrapping a cluster; restart it with the same --bootstrap-expect as before")
 	}
 	if b.meta.Founded() == 0 {
 		c := &metadata.Init{Groups: uint32(b.cfg.DataGroups), Cluster: b.cfg.Cluster}
@@ -236,7 +236,7 @@ func (b *Broker) founded() bool {
 func random(fields ...[]byte) error {
 	for _, f := range fields {
 		if _, err := io.ReadFull(rand.Reader, f); err != nil {
-			return fmt.Errorf("read randomness: %w", err)
+			return fmt.Errorf("generate random bytes: %w", err)
 		}
 	}
 	return nil

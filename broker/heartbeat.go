@@ -83,7 +83,7 @@ func (t *coordination) learnFinished(ctx context.Context, back []uint32) {
 	}
 	known, err := t.b.progress(ctx, t.s, t.of, back, false)
 	if err != nil {
-		t.b.log.Warn("finished shards of a consumer group are not known yet", "group", t.of.Name, "error", err)
+		t.b.log.Warn("cannot determine a consumer group's finished shards yet", "group", t.of.Name, "error", err)
 	}
 	for i := range known {
 		if known[i].Finished {
@@ -106,7 +106,7 @@ func (t *coordination) assign(ctx context.Context, beat Heartbeat) (GroupLeases,
 	if len(take) > 0 {
 		member := shardlog.Owner{ID: beat.Member, Label: beat.Label, SessionMs: uint32(beat.Session.Milliseconds()), JoinedMs: t.group.JoinedMs(beat.Member)}
 		if err := t.lease(ctx, member, take); err != nil {
-			t.b.log.Warn("shards can not be leased at the moment", "group", t.of.Name, "error", err)
+			t.b.log.Warn("cannot lease shards right now", "group", t.of.Name, "error", err)
 			again = true
 		}
 		duty = t.group.For(beat.Member, t.now)
@@ -254,7 +254,7 @@ func (b Local) forgetHere(ctx context.Context, c groupCall) (nothing, error) {
 	}
 	defer t.leave()
 	if n := t.group.Size(); n > 0 && !c.Force {
-		return nothing{}, stream.Errorf(stream.CodeInUse, "Consumer group %s has members, %d at the moment.", t.of.Name, n)
+		return nothing{}, stream.Errorf(stream.CodeInUse, "Consumer group %s still has %d members. Stop them first.", t.of.Name, n)
 	}
 	seen, err := t.epochs(ctx, t.indexes())
 	if err != nil {

@@ -36,7 +36,7 @@ func (b *Broker) keepHosting(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			b.log.Warn("a group could not be opened, will be tried again", "error", err)
+			b.log.Warn("cannot open a group; will retry", "error", err)
 		} else {
 			retry = time.Hour
 		}
@@ -102,7 +102,7 @@ func (b Local) drop(ctx context.Context, id uint32) (nothing, error) {
 		return nothing{}, err
 	}
 	if slices.Contains(b.meta.Topology().Replicas(id), b.self()) {
-		return nothing{}, stream.Errorf(stream.CodeInvalidArgument, "group %d is to be on this node", id)
+		return nothing{}, stream.Errorf(stream.CodeInvalidArgument, "cannot drop group %d: it is assigned to this node", id)
 	}
 	return nothing{}, b.erase(ctx, id)
 }
@@ -215,7 +215,7 @@ func (b *Broker) unready() error {
 	}
 	switch {
 	case b.metaGroup().LeaderID() == "":
-		return errors.New("the metadata group has no leader: a majority of its nodes must run")
+		return errors.New("the metadata group has no leader: a majority of its nodes must be running")
 	case !t.Formed:
 		return fmt.Errorf("the cluster is forming: %d of %d nodes have joined", len(t.Nodes), t.Expect)
 	}
@@ -236,11 +236,11 @@ func (b *Broker) unfit(t *metadata.Topology) error {
 	me, ok := t.Node(b.self())
 	switch {
 	case t.Version > b.cfg.Supports:
-		return stream.Errorf(stream.CodeInvalidArgument, "the cluster uses formats of version %d, and this program knows version %d: run a newer one", t.Version, b.cfg.Supports)
+		return stream.Errorf(stream.CodeInvalidArgument, "the cluster uses format version %d, but this binary supports only version %d; upgrade Runnel", t.Version, b.cfg.Supports)
 	case ok && me.State == metadata.NodeRemoved:
-		return stream.Errorf(stream.CodeInvalidArgument, "this node was removed from the cluster: give it an empty data directory")
+		return stream.Errorf(stream.CodeInvalidArgument, "this node was removed from the cluster; restart it with an empty data directory")
 	case ok && me.Outdates(b.cfg.Start):
-		return stream.Errorf(stream.CodeInvalidArgument, "this node has been started since elsewhere, with newer data: those of this process are an older copy")
+		return stream.Errorf(stream.CodeInvalidArgument, "this node's data directory is a stale copy: the same node has since run elsewhere with newer data")
 	}
 	return nil
 }

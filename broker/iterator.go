@@ -55,7 +55,7 @@ func (b *Broker) reader(s *metadata.Stream, index uint32) (reader, error) {
 func (b *Broker) state(r reader, g *dataGroup) (shardlog.ShardState, error) {
 	if !g.coalescer.Serving() {
 		if damaged := g.raft.Status().Quarantined; damaged != nil {
-			return shardlog.ShardState{}, stream.Wrap(stream.CodeCorrupt, damaged, "the shard's group is out of service")
+			return shardlog.ShardState{}, stream.Wrap(stream.CodeCorrupt, damaged, "the shard's group is quarantined")
 		}
 	}
 	st, ok := g.machine.Shard(r.shard.ID)

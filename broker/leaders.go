@@ -27,8 +27,8 @@ const (
 )
 
 var (
-	errNoLeader     = stream.Errorf(stream.CodeUnavailable, "the shard's group has no leader at the moment")
-	errNoMetaLeader = stream.Errorf(stream.CodeUnavailable, "the metadata group has no leader at the moment: a majority of its nodes must run")
+	errNoLeader     = stream.Errorf(stream.CodeUnavailable, "the shard's group has no leader right now")
+	errNoMetaLeader = stream.Errorf(stream.CodeUnavailable, "the metadata group has no leader right now: a majority of its nodes must be running")
 )
 
 // leaders remembers who leads groups that this node has no replica of, and since
@@ -268,7 +268,7 @@ func atNode[Q, A any](ctx context.Context, b *Broker, node, name string, q Q, he
 }
 
 // errNotFresh is why this node can not say that there is no such thing.
-var errNotFresh = stream.Errorf(stream.CodeUnavailable, "this node can not learn at the moment whether there is such a stream or shard")
+var errNotFresh = stream.Errorf(stream.CodeUnavailable, "this node cannot check right now whether the stream or shard exists")
 
 // freshen returns when this node knows the metadata as its leader knew it at the
 // time of the call. If it fails, what is not known may be there nevertheless.

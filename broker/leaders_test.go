@@ -215,10 +215,10 @@ func TestMembersAreChangedOnceByWhatTheyWere(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := n.Local().changeMember(ctx, remove)
-	wantCode(t, err, stream.CodeUnavailable, "changed meanwhile")
+	wantCode(t, err, stream.CodeUnavailable, "changed concurrently")
 	remove.Since = 0
 	_, err = n.Local().changeMember(ctx, remove)
-	wantCode(t, err, stream.CodeInvalidArgument, "by which members")
+	wantCode(t, err, stream.CodeInvalidArgument, "lacks the expected membership index")
 	if m := g.Members(); len(m) != 2 {
 		t.Errorf("the members are %v", m)
 	}

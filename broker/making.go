@@ -37,7 +37,7 @@ func (b *Broker) make(ctx context.Context, id uint32) error {
 		b.pass(fault.GroupBegun)
 		_, err := atMeta(ctx, b, callReady, readyCall{id, b.self()}, b.Local().groupReady)
 		if stream.CodeOf(err) == stream.CodeInvalidArgument {
-			return stream.Wrap(stream.CodeUnavailable, err, "this node does not know yet that the group has another home")
+			return stream.Wrap(stream.CodeUnavailable, err, "the group was reassigned to another node, and this node's metadata is not up to date yet")
 		}
 		if err != nil {
 			return err
@@ -52,16 +52,16 @@ func (b *Broker) make(ctx context.Context, id uint32) error {
 	}
 	void := !b.alone() && b.meta.Topology().Maker(id) != b.self()
 	if void {
-		b.log.Warn("what was made of a group is void", "group", id, "maker", b.meta.Topology().Maker(id))
+		b.log.Warn("discarding a partly created group that was reassigned to another node", "group", id, "maker", b.meta.Topology().Maker(id))
 		machine := shardlog.New(shardlog.Config{Group: id, Store: b.deps.Store, Cache: b.cache})
 		if err := b.deps.Host.Erase(id, machine); err != nil {
-			return stream.Wrap(stream.CodeInternal, err, "remove a group that was made in vain")
+			return stream.Wrap(stream.CodeInternal, err, "remove a partly created group")
 		}
 	}
 	if err := Made(b.deps.Store, id); err != nil || !void {
 		return err
 	}
-	return stream.Errorf(stream.CodeUnavailable, "group %d was made by another node", id) // is it to be here at all?
+	return stream.Errorf(stream.CodeUnavailable, "group %d was created by another node", id) // is it to be here at all?
 }
 
 // Made notes in a store that what it has of a group is nothing that was made in vain.
@@ -87,7 +87,7 @@ func (b *Broker) knowMade(ctx context.Context, id uint32) error {
 		select {
 		case <-time.After(freshenEvery):
 		case <-ctx.Done():
-			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "this node does not hear that the group is made")
+			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "timed out waiting for the metadata to confirm the new group")
 		}
 	}
 	return nil
@@ -119,7 +119,7 @@ func (p *placer) settle(ctx context.Context, s scene) (busy bool) {
 			continue
 		}
 		busy = true
-		p.note("group %d is being made on node %s", id, was[0])
+		p.note("group %d is being created on node %s", id, was[0])
 		home := was[0]
 		if p.fitHome(s, home) || p.b.meta.Bootstrapped(id) {
 			continue
@@ -129,11 +129,11 @@ func (p *placer) settle(ctx context.Context, s scene) (busy bool) {
 			continue
 		}
 		if _, err := p.b.propose(ctx, &metadata.Place{Group: id, Was: was, Nodes: []string{next}}); err != nil {
-			p.b.log.Warn("a group could not be given another home, will be tried again", "group", id, "error", err)
+			p.b.log.Warn("cannot reassign an uncreated group; will retry", "group", id, "error", err)
 			continue
 		}
 		p.b.pass(fault.GroupPlaced)
-		p.b.log.Info("a group that was not made gets another home", "group", id, "from", home, "to", next)
+		p.b.log.Info("reassigning an uncreated group to another node", "group", id, "from", home, "to", next)
 	}
 	return busy
 }

@@ -44,7 +44,7 @@ func (b *Broker) Join(ctx context.Context, n metadata.Node) (JoinAnswer, error) 
 
 func (b Local) join(ctx context.Context, n metadata.Node) (JoinAnswer, error) {
 	if !b.founded() {
-		return JoinAnswer{}, stream.Errorf(stream.CodeUnavailable, "the cluster is being founded")
+		return JoinAnswer{}, stream.Errorf(stream.CodeUnavailable, "the cluster is bootstrapping")
 	}
 	if _, err := b.propose(ctx, &metadata.Join{Node: n}); err != nil {
 		return JoinAnswer{}, err
@@ -74,7 +74,7 @@ func (b *Broker) announce(ctx context.Context) {
 			if _, err := b.Join(ctx, b.member()); err == nil {
 				return
 			} else if code := stream.CodeOf(err); code == stream.CodeInvalidArgument || code == stream.CodeAccessDenied {
-				b.log.Error("the cluster does not take this node", "error", err)
+				b.log.Error("the cluster rejected this node", "error", err)
 			}
 		}
 		select {
@@ -113,7 +113,7 @@ func (b *Broker) changeMember(ctx context.Context, leader string, c memberCall) 
 
 func (b Local) changeMember(ctx context.Context, c memberCall) (nothing, error) {
 	if c.Since == 0 && c.Action != memberTransfer {
-		return nothing{}, stream.Errorf(stream.CodeInvalidArgument, "%s %s in group %d: by which members?", c.Action, c.Node, c.Group)
+		return nothing{}, stream.Errorf(stream.CodeInvalidArgument, "%s %s in group %d: the request lacks the expected membership index", c.Action, c.Node, c.Group)
 	}
 	g := b.metaGroup()
 	if c.Group != raftlog.MetadataGroup {
@@ -136,7 +136,7 @@ func (b Local) changeMember(ctx context.Context, c memberCall) (nothing, error) 
 	case memberTransfer:
 		err = g.Transfer(ctx, c.Node)
 	default:
-		return nothing{}, stream.Errorf(stream.CodeInvalidArgument, "there is no action %q", c.Action)
+		return nothing{}, stream.Errorf(stream.CodeInvalidArgument, "unknown membership action %q", c.Action)
 	}
 	if errors.Is(err, raftlog.ErrNotLeader) || errors.Is(err, raftlog.ErrMembersChanged) { // nothing is done, and who asks has to look again
 		return nothing{}, stream.Errorf(stream.CodeUnavailable, "%s %s in group %d: %w", c.Action, c.Node, c.Group, err)
@@ -155,7 +155,7 @@ func (b Local) members(ctx context.Context, id uint32) ([]raftlog.Member, error)
 	}
 	members, err := g.raft.Agreed(ctx)
 	if err != nil {
-		return nil, stream.Wrap(stream.CodeUnavailable, err, "this node does not lead the group at the moment")
+		return nil, stream.Wrap(stream.CodeUnavailable, err, "this node is not the group's leader")
 	}
 	return members, nil
 }
@@ -178,7 +178,7 @@ func (b *Broker) uncounted(ctx context.Context, id uint32) error {
 		return fmt.Errorf("ask the leader of group %d whether this node is a member: %w", id, err)
 	}
 	if slices.ContainsFunc(members, func(m raftlog.Member) bool { return m.Node == b.self() }) {
-		return stream.Errorf(stream.CodeInvalidArgument, "this node is a member of group %d: its replica counts", id)
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot discard the replica: this node is still a member of group %d", id)
 	}
 	return nil
 }
@@ -250,7 +250,7 @@ func (b Local) changeHere(ctx context.Context, c Change) error {
 	case ChangeFinalize:
 		return b.finalize(ctx, c.Version)
 	}
-	return stream.Errorf(stream.CodeInvalidArgument, "there is no change %q", c.Op)
+	return stream.Errorf(stream.CodeInvalidArgument, "unknown cluster change %q", c.Op)
 }
 
 // nodeNamed finds the node whose id begins with the text.
@@ -263,11 +263,11 @@ func (b *Broker) nodeNamed(text string) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", stream.Errorf(stream.CodeNotFound, "there is no node %s in the cluster", text)
+		return "", stream.Errorf(stream.CodeNotFound, "node %s not found in the cluster", text)
 	case 1:
 		return found[0], nil
 	}
-	return "", stream.Errorf(stream.CodeInvalidArgument, "%q is the beginning of %d nodes: %v", text, len(found), found)
+	return "", stream.Errorf(stream.CodeInvalidArgument, "node ID prefix %q is ambiguous: it matches %d nodes: %v", text, len(found), found)
 }
 
 // picture is what decisions about nodes are made of: where groups are to be and
@@ -361,12 +361,12 @@ func (s *scene) canReplace(node, with string) error {
 		}
 	}
 	if with != "" && !slices.Contains(spares, with) {
-		return stream.Errorf(stream.CodeInvalidArgument, "node %s can not take over: it must be another one, active and in reach", with)
+		return stream.Errorf(stream.CodeInvalidArgument, "node %s cannot be the replacement: choose a different node that is active and reachable", with)
 	}
 	for i, held := range s.t.Groups {
 		free := func(spare string) bool { return !slices.Contains(held, spare) }
 		if slices.Contains(held, node) && !slices.ContainsFunc(spares, free) {
-			return stream.Errorf(stream.CodeInvalidArgument, "there is no other node that could take over group %d: start one that joins the cluster first", i+1)
+			return stream.Errorf(stream.CodeInvalidArgument, "no other node can take over group %d; join a new node to the cluster first", i+1)
 		}
 	}
 	return nil
@@ -379,11 +379,11 @@ func (b Local) rebuildReplica(ctx context.Context, c Change) error {
 	leader, lead, ok := leadOf(s.found, c.Group)
 	switch {
 	case c.Group == raftlog.MetadataGroup:
-		return stream.Errorf(stream.CodeInvalidArgument, "a node whose metadata is damaged is replaced: give it an empty data directory")
+		return stream.Errorf(stream.CodeInvalidArgument, "a metadata replica cannot be repaired in place; replace the node, using an empty data directory")
 	case !ok:
-		return stream.Errorf(stream.CodeUnavailable, "group %d has no leader: its other replicas must run", c.Group)
+		return stream.Errorf(stream.CodeUnavailable, "group %d has no leader: its other replicas must be running", c.Group)
 	case leader == c.Node:
-		return stream.Errorf(stream.CodeInvalidArgument, "node %s leads group %d: transfer that first", c.Node, c.Group)
+		return stream.Errorf(stream.CodeInvalidArgument, "node %s is the leader of group %d; transfer leadership first", c.Node, c.Group)
 	case len(lead.Members) < 2:
 		return stream.Errorf(stream.CodeInvalidArgument, "group %d has no other replica", c.Group)
 	}
@@ -395,7 +395,7 @@ func (b Local) rebuildReplica(ctx context.Context, c Change) error {
 		return err
 	}
 	if err := b.placer.tell(ctx, c.Node, callRebuild, c.Group); err != nil {
-		return fmt.Errorf("remove the damaged replica: %w", err)
+		return fmt.Errorf("remove the corrupt replica: %w", err)
 	}
 	return nil
 }
@@ -418,10 +418,10 @@ func dispensable(s scene, lead GroupReport, node string) error {
 		voters++
 	}
 	if need := s.t.Enough(); voters < need {
-		return stream.Errorf(stream.CodeUnavailable, "without node %s %d replicas of group %d would vote, and %d have to", node, voters, lead.ID, need)
+		return stream.Errorf(stream.CodeUnavailable, "without node %s, only %d voters of group %d would remain; %d are required", node, voters, lead.ID, need)
 	}
 	if whole <= voters/2 {
-		return stream.Errorf(stream.CodeUnavailable, "only %d of the other %d replicas of group %d have what there is: wait until the others have, on %v",
+		return stream.Errorf(stream.CodeUnavailable, "only %d of the other %d voters of group %d are caught up; wait for nodes %v, then retry",
 			whole, voters, lead.ID, missing)
 	}
 	return nil

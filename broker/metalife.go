@@ -51,7 +51,7 @@ func (b *Broker) followMetadata() {
 // and asks others for the rest.
 func (b *Broker) restartMetadata(ctx context.Context) error {
 	if leads, _ := b.metaGroup().Leadership(); leads {
-		return stream.Errorf(stream.CodeInvalidArgument, "this node leads the metadata")
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot restart the metadata replica: this node is the metadata leader")
 	}
 	if !b.metaLife.ended {
 		b.metaLife.ended = true

@@ -34,7 +34,7 @@ func (b *Broker) putOnce(ctx context.Context, name string, once stream.Once, rec
 		bytes += len(records[i].Data) + len(records[i].PartitionKey)
 	}
 	if bytes > stream.MaxOnceBytes && len(records) > 1 {
-		return nil, stream.Errorf(stream.CodeValidation, "a batch that is stored once has at most %d bytes or one record, not %d bytes", stream.MaxOnceBytes, bytes)
+		return nil, stream.Errorf(stream.CodeValidation, "an idempotent batch is limited to %d bytes or a single record; this one has %d bytes", stream.MaxOnceBytes, bytes)
 	}
 	results, err := b.put(ctx, name, &once, records, local)
 	if err == nil && results[0].Err != nil && stream.CodeOf(results[0].Err) == stream.CodeNotFound {
@@ -82,7 +82,7 @@ func (p *put) routeOnce(ctx context.Context, s *metadata.Stream) {
 	if err == nil && !s.Settings().ScatterKeys {
 		for i := range p.keys {
 			if !sh.Range.Contains(p.keys[i]) {
-				err = stream.Errorf(stream.CodeInvalidArgument, "the key of record %d is not one of shard %s", i+1, sh.ID.Name())
+				err = stream.Errorf(stream.CodeInvalidArgument, "the key of record %d is outside the hash key range of shard %s", i+1, sh.ID.Name())
 				break
 			}
 		}
@@ -122,9 +122,9 @@ func (b *Broker) shardOnce(ctx context.Context, s *metadata.Stream, index uint32
 	case index < s.NextShard:
 		return nil, errExpired(index)
 	}
-	return nil, stream.Errorf(stream.CodeNotFound, "there is no shard %s", stream.ShardName(index))
+	return nil, stream.Errorf(stream.CodeNotFound, "shard %s not found", stream.ShardName(index))
 }
 
 func errShardClosed(id stream.ShardID) error {
-	return stream.Errorf(stream.CodeShardClosed, "shard %s is closed; nothing was stored, and its children take the records", id.Name())
+	return stream.Errorf(stream.CodeShardClosed, "shard %s is closed; nothing was stored; write to its child shards", id.Name())
 }

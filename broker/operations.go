@@ -38,7 +38,7 @@ func (b *Broker) advance(ctx context.Context, id stream.StreamID) (after time.Du
 			return 0, steps, nil
 		}
 		if s == before {
-			return 0, steps - 1, fmt.Errorf("stream %s: the metadata refused the last step", s.Name)
+			return 0, steps - 1, fmt.Errorf("stream %s: the metadata group rejected the last step", s.Name)
 		}
 		before = s
 		if wait := b.until(s); wait > 0 {
@@ -207,7 +207,7 @@ func (b *Broker) parentsOf(ctx context.Context, s *metadata.Stream) (parents []*
 	for _, index := range s.RoundParents() {
 		sh, ok := s.Shard(index)
 		if !ok {
-			return nil, fmt.Errorf("parent %s of the round is not known", stream.ShardName(index))
+			return nil, fmt.Errorf("parent shard %s of the resharding round not found", stream.ShardName(index))
 		}
 		parents = append(parents, sh)
 		if !answered[sh.Group] {

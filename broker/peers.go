@@ -44,7 +44,7 @@ func (b Local) Call(ctx context.Context, name string, request []byte) ([]byte, e
 	}
 	m, ok := b.methods[name]
 	if !ok {
-		return nil, stream.Errorf(stream.CodeInvalidArgument, "this node knows no call %q: it may run an older program", name)
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "unknown peer call %q: this node may be running an older version", name)
 	}
 	answer, err := m(ctx, request)
 	if err != nil {
@@ -55,7 +55,7 @@ func (b Local) Call(ctx context.Context, name string, request []byte) ([]byte, e
 	}
 	response, err := json.Marshal(answer)
 	if err != nil {
-		return nil, stream.Wrap(stream.CodeInternal, err, "encode the answer")
+		return nil, stream.Wrap(stream.CodeInternal, err, "encode the response")
 	}
 	return response, nil
 }
@@ -91,7 +91,7 @@ func callPeer[A any](ctx context.Context, b *Broker, node, name string, request 
 		return answer, err
 	}
 	if err := json.Unmarshal(response, &answer); err != nil {
-		return answer, stream.Wrap(stream.CodeInternal, err, "decode the answer of node "+node)
+		return answer, stream.Wrap(stream.CodeInternal, err, "decode the response from node "+node)
 	}
 	return answer, nil
 }
@@ -99,15 +99,15 @@ func callPeer[A any](ctx context.Context, b *Broker, node, name string, request 
 // callPeerRaw calls a method of another node, and returns what it answers.
 func callPeerRaw(ctx context.Context, b *Broker, node, name string, request any) ([]byte, error) {
 	if b.deps.Peers == nil {
-		return nil, stream.Errorf(stream.CodeUnavailable, "node %s can not be reached: this node has no peers", node)
+		return nil, stream.Errorf(stream.CodeUnavailable, "node %s is unreachable: this node has no peers", node)
 	}
 	raw, err := json.Marshal(request)
 	if err != nil {
-		return nil, fmt.Errorf("encode a call: %w", err)
+		return nil, fmt.Errorf("encode a request: %w", err)
 	}
 	response, err := b.deps.Peers.Peer(node).Call(ctx, name, raw)
 	if repeatable[name] && stream.CodeOf(err) == stream.CodeUnknownOutcome {
-		err = stream.Wrap(stream.CodeUnavailable, err, "node "+node+" can not be reached")
+		err = stream.Wrap(stream.CodeUnavailable, err, "node "+node+" is unreachable")
 	}
 	return response, err
 }

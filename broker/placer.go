@@ -223,9 +223,9 @@ func (p *placer) do(ctx context.Context, s scene, c memberCall) bool {
 	err := p.b.changeMember(ctx, leader, c)
 	p.b.deps.Store.Pass(fault.Point("place: "+c.Action), c.Group)
 	if err != nil && ctx.Err() == nil {
-		p.b.log.Warn("members of a group could not be changed, will be tried again", "group", c.Group, "action", c.Action, "node", c.Node, "error", err)
+		p.b.log.Warn("cannot change group membership; will retry", "group", c.Group, "action", c.Action, "node", c.Node, "error", err)
 	} else if err == nil {
-		p.b.log.Info("members of a group changed", "group", c.Group, "action", c.Action, "node", c.Node)
+		p.b.log.Info("group membership changed", "group", c.Group, "action", c.Action, "node", c.Node)
 	}
 	return true
 }
@@ -269,7 +269,7 @@ func (p *placer) members(ctx context.Context, s scene) bool {
 			continue
 		}
 		if id == p.b.self() && len(others) == 0 {
-			p.note("the metadata stay on node %s until another that is to have them has caught up", id)
+			p.note("the metadata replica stays on node %s until its replacement has caught up", id)
 			return true
 		}
 		if id == p.b.self() {
@@ -298,7 +298,7 @@ func (p *placer) replicate(ctx context.Context, s *scene, i int) bool {
 		}
 		return false
 	}
-	p.note("group %d: %s: to be on %v", g.Group, why, want)
+	p.note("group %d: %s: target nodes %v", g.Group, why, want)
 	return p.place(ctx, s, i, want)
 }
 
@@ -309,7 +309,7 @@ func (p *placer) replication(t *metadata.Topology) int { return int(t.Replicatio
 func (p *placer) place(ctx context.Context, s *scene, i int, want []string) bool {
 	g := &s.all[i]
 	if _, err := p.b.propose(ctx, &metadata.Place{Group: g.Group, Was: g.Nodes, Nodes: want}); err != nil {
-		p.b.log.Warn("a group could not be placed, will be tried again", "group", g.Group, "error", err)
+		p.b.log.Warn("cannot place a group; will retry", "group", g.Group, "error", err)
 		return true
 	}
 	p.b.pass(fault.GroupPlaced)
@@ -375,7 +375,7 @@ func (p *placer) complete(ctx context.Context, s scene, g placement.Replicas, le
 	defer cancel()
 	members, err := p.b.agreed(ctx, leader, g.Group)
 	if err != nil {
-		p.note("group %d: its leader does not tell who votes", g.Group)
+		p.note("group %d: cannot get the list of voters from its leader", g.Group)
 		return true
 	}
 	c := &metadata.Complete{Group: g.Group}
@@ -385,16 +385,16 @@ func (p *placer) complete(ctx context.Context, s scene, g placement.Replicas, le
 		}
 	}
 	if need := s.t.Enough(); len(c.Voters) < need {
-		p.note("group %d takes no shards yet: %d of %d replicas vote", g.Group, len(c.Voters), need)
+		p.note("group %d cannot host shards yet: %d of %d replicas are voters", g.Group, len(c.Voters), need)
 		return false // those that are missing are on their way
 	}
 	_, err = p.b.propose(ctx, c)
 	p.b.pass(fault.GroupCompleted)
 	if err != nil {
-		p.b.log.Warn("that a group is complete could not be noted, will be tried again", "group", g.Group, "error", err)
+		p.b.log.Warn("cannot mark a group as fully replicated; will retry", "group", g.Group, "error", err)
 		return true
 	}
-	p.b.log.Info("a data group takes shards", "group", g.Group, "voters", c.Voters)
+	p.b.log.Info("data group is ready to host shards", "group", g.Group, "voters", c.Voters)
 	return true
 }
 
@@ -407,9 +407,9 @@ func (p *placer) drop(ctx context.Context, s scene) {
 			if g.ID == raftlog.MetadataGroup || !ok || isMember || slices.Contains(p.b.meta.Topology().Replicas(g.ID), node) {
 				continue
 			}
-			p.note("group %d: remove what is left on node %s", g.ID, node)
+			p.note("group %d: removing the leftover replica on node %s", g.ID, node)
 			if err := p.tell(ctx, node, callDrop, g.ID); err != nil && ctx.Err() == nil {
-				p.b.log.Warn("what is left of a replica could not be removed, will be tried again", "group", g.ID, "node", node, "error", err)
+				p.b.log.Warn("cannot remove a leftover replica; will retry", "group", g.ID, "node", node, "error", err)
 			}
 			p.b.pass(fault.ReplicaDropped)
 		}
@@ -456,9 +456,9 @@ func (p *placer) revive(ctx context.Context, s scene) {
 				standing[replica{node, g.ID}] = at
 				continue
 			}
-			p.b.log.Warn("a replica stands still and is restarted", "node", node, "group", g.ID, "last", g.Last, "leader has", lead.Last)
+			p.b.log.Warn("replica is stalled; restarting it", "node", node, "group", g.ID, "last", g.Last, "leader has", lead.Last)
 			if err := p.tell(ctx, node, callRestart, g.ID); err != nil && ctx.Err() == nil {
-				p.b.log.Warn("a replica could not be restarted, will be tried again", "node", node, "group", g.ID, "error", err)
+				p.b.log.Warn("cannot restart a replica; will retry", "node", node, "group", g.ID, "error", err)
 			}
 		}
 	}
@@ -492,9 +492,9 @@ func (p *placer) form(ctx context.Context, s scene) bool {
 	}
 	p.b.pass(fault.ClusterFormed)
 	if err != nil {
-		p.b.log.Warn("the cluster is complete, but that could not be noted; will be tried again", "error", err)
+		p.b.log.Warn("cannot mark the cluster as formed; will retry", "error", err)
 	} else {
-		p.b.log.Info("the cluster is complete and takes records", "nodes", active, "groups", p.b.meta.Founded())
+		p.b.log.Info("the cluster has formed and is accepting records", "nodes", active, "groups", p.b.meta.Founded())
 	}
 	return true
 }
@@ -516,11 +516,11 @@ func (p *placer) grow(ctx context.Context, s scene) bool {
 		return false
 	}
 	next := uint32(have + 1)
-	p.note("data group %d is added on node %s", next, home)
+	p.note("adding data group %d on node %s", next, home)
 	_, err := p.b.propose(ctx, &metadata.Grow{Group: next, Home: home})
 	p.b.pass(fault.ClusterGrown)
 	if err != nil {
-		p.b.log.Warn("a data group could not be added, will be tried again", "group", next, "error", err)
+		p.b.log.Warn("cannot add a data group; will retry", "group", next, "error", err)
 	}
 	return true
 }

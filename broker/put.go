@@ -63,7 +63,7 @@ func (b *Broker) put(ctx context.Context, name string, once *stream.Once, record
 	return results, nil
 }
 
-var errStopping = stream.Errorf(stream.CodeUnavailable, "the node is stopping")
+var errStopping = stream.Errorf(stream.CodeUnavailable, "the node is shutting down")
 
 // accept finds the stream and holds the records against its settings. What this node would
 // refuse may have been allowed a moment ago.
@@ -102,7 +102,7 @@ func checkPut(records []PutRecord, set *metadata.Settings) error {
 	var bytes int64
 	most := set.MaxRecordBytes()
 	if len(records) == 0 || len(records) > stream.MaxPutRecords {
-		return stream.Errorf(stream.CodeValidation, "a put takes 1 to %d records, not %d", stream.MaxPutRecords, len(records))
+		return stream.Errorf(stream.CodeValidation, "a put must have 1 to %d records, not %d", stream.MaxPutRecords, len(records))
 	}
 	for i := range records {
 		size := len(records[i].Data) + len(records[i].PartitionKey)
@@ -113,7 +113,7 @@ func checkPut(records []PutRecord, set *metadata.Settings) error {
 			return keyMissing(records, i)
 		}
 		if len(records[i].PartitionKey) > 4*stream.MaxPartitionKeyRunes {
-			return stream.Errorf(stream.CodeValidation, "a partition key has at most %d characters", stream.MaxPartitionKeyRunes)
+			return stream.Errorf(stream.CodeValidation, "a partition key is limited to %d characters", stream.MaxPartitionKeyRunes)
 		}
 		bytes += int64(size)
 	}

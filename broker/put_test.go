@@ -113,7 +113,7 @@ func TestAPutThatWaitsForAReshardIsRefused(t *testing.T) {
 		return results[0].Err
 	}
 	wantCode(t, put(testContext(t), 10), stream.CodeUnavailable, "is being resharded")
-	wantCode(t, put(testContext(t), 20_000), stream.CodeUnavailable, "too many records wait")
+	wantCode(t, put(testContext(t), 20_000), stream.CodeUnavailable, "too many records are queued")
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := put(gone, 10); err == nil || !stream.CodeOf(err).Retryable() {

@@ -33,7 +33,7 @@ func newPutRoom(most, share int64) *putRoom {
 	return &putRoom{most: most, share: max(share, 1), free: semaphore.NewWeighted(most), shares: map[string]*semaphore.Weighted{}}
 }
 
-var errNoRoom = stream.Errorf(stream.CodeOverloaded, "too many bytes are waiting to be stored")
+var errNoRoom = stream.Errorf(stream.CodeOverloaded, "the write buffer is full; retry with backoff")
 
 // shareOf is what is free of a node's share.
 func (r *putRoom) shareOf(node string) *semaphore.Weighted {

@@ -40,14 +40,14 @@ func TestPutsThatFindNoRoomComeAgain(t *testing.T) {
 		held := enter(t, r, 100)
 		begun := time.Now()
 		_, err := r.enter(t.Context(), here, 1)
-		wantCode(t, err, stream.CodeOverloaded, "too many bytes")
+		wantCode(t, err, stream.CodeOverloaded, "write buffer is full")
 		if waited := time.Since(begun); waited != roomPatience {
 			t.Fatalf("waited %v", waited)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		_, err = r.enter(ctx, here, 1)
-		wantCode(t, err, stream.CodeOverloaded, "too many bytes")
+		wantCode(t, err, stream.CodeOverloaded, "write buffer is full")
 		r.leave(here, held)
 		r.leave(here, enter(t, r, 100))
 	})
@@ -80,7 +80,7 @@ func TestSlowNodesLeaveRoomToOthers(t *testing.T) {
 			t.Errorf("another node's records: %v after %v", err, time.Since(begun))
 		}
 		for range 20 {
-			wantCode(t, <-refused, stream.CodeOverloaded, "too many bytes")
+			wantCode(t, <-refused, stream.CodeOverloaded, "write buffer is full")
 		}
 		if waited := time.Since(begun); waited != roomPatience {
 			t.Errorf("waited %v for a slow node", waited)

@@ -146,7 +146,7 @@ func (c *controlRates) charge(op controlOp, name string, now time.Time) error {
 		return nil
 	}
 	if op == opSetDocument { // CodeLimitExceeded is for a lack of room, which does not pass
-		return stream.Errorf(stream.CodeOverloaded, "Account %s changes too many documents a second.", of.Account)
+		return stream.Errorf(stream.CodeOverloaded, "Rate of metadata document changes exceeded for account %s.", of.Account)
 	}
 	if plain == "" {
 		return stream.Errorf(stream.CodeLimitExceeded, "Rate exceeded for account %s.", of.Account)

@@ -20,7 +20,7 @@ func (b *Broker) Read(ctx context.Context, token string, limit int) (ReadResult,
 // ReadUpTo is Read for a caller who has memory for so many bytes only.
 func (b *Broker) ReadUpTo(ctx context.Context, token string, limit, maxBytes int) (ReadResult, error) {
 	if limit < 1 || limit > stream.MaxReadRecords {
-		return ReadResult{}, stream.Errorf(stream.CodeValidation, "a read returns 1 to %d records, not %d", stream.MaxReadRecords, limit)
+		return ReadResult{}, stream.Errorf(stream.CodeValidation, "the read limit must be 1 to %d records, not %d", stream.MaxReadRecords, limit)
 	}
 	if b.ctx.Err() != nil || ctx.Err() != nil {
 		return ReadResult{}, errStopping

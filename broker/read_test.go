@@ -314,7 +314,7 @@ func TestSubscriptionsEnd(t *testing.T) {
 	}
 	wantCode(t, <-gone, stream.CodeNotFound, "Shard shardId-000000000000 in stream gone")
 	n.stop()
-	wantCode(t, <-left, stream.CodeUnavailable, "stopping")
+	wantCode(t, <-left, stream.CodeUnavailable, "shutting down")
 	_, err := n.Subscribe(t.Context(), "left", "0", From{Kind: Latest})
-	wantCode(t, err, stream.CodeUnavailable, "stopping")
+	wantCode(t, err, stream.CodeUnavailable, "shutting down")
 }

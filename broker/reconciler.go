@@ -157,7 +157,7 @@ func (r *reconciler) release(id stream.StreamID, after time.Duration, steps int,
 	if err != nil {
 		w.failed++
 		after = min(backoffLeast<<min(w.failed, 10), backoffMost)
-		r.b.log.Warn("a stream's operation failed, will be tried again", "stream", uint64(id), "error", err, "after", after)
+		r.b.log.Warn("a stream operation failed; will retry", "stream", uint64(id), "error", err, "after", after)
 	}
 	switch {
 	case w.again && err == nil:

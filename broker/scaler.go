@@ -161,10 +161,10 @@ func (s *scaler) change(ctx context.Context, st *metadata.Stream, seen scaling.S
 	}
 	for i, children := range rounds(st, childrenOf(st, seen)) {
 		if err := s.round(ctx, st, children, led, i > 0); err != nil {
-			s.b.log.Warn("the shards of a stream could not be adapted to its traffic", "stream", st.Name, "error", err)
+			s.b.log.Warn("cannot scale a stream to match its traffic", "stream", st.Name, "error", err)
 			return
 		}
-		s.b.log.Info("adapting the shards of a stream to its traffic", "stream", st.Name, "shards", len(st.OpenShards()), "new", len(children), "peak", seen.Peak)
+		s.b.log.Info("scaling a stream to match its traffic", "stream", st.Name, "shards", len(st.OpenShards()), "new", len(children), "peak", seen.Peak)
 	}
 }
 

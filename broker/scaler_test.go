@@ -184,7 +184,7 @@ func TestOwnersWaitQuietly(t *testing.T) {
 	before := n.meta.Index()
 	brief, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
-	wantCode(t, n.SetMaxRecordSize(brief, "s", 2048), stream.CodeUnavailable, "adapted to its traffic")
+	wantCode(t, n.SetMaxRecordSize(brief, "s", 2048), stream.CodeUnavailable, "scaled automatically to match its traffic")
 	if wrote := n.meta.Index() - before; wrote != 1 {
 		t.Errorf("%d entries were written while one change waited", wrote)
 	}

@@ -138,7 +138,7 @@ func (p *put) store(ctx context.Context, g *groupSend, name string) {
 func (g *groupSend) store(ctx context.Context, b *Broker, name string, once *stream.Once) {
 	if g.group != nil {
 		if !b.meta.Topology().Complete(g.id) { // as after a restore
-			g.err = stream.Errorf(stream.CodeUnavailable, "data group %d has too few replicas yet", g.id)
+			g.err = stream.Errorf(stream.CodeUnavailable, "data group %d does not have enough replicas yet", g.id)
 			return
 		}
 		g.results, g.err = g.group.coalescer.Append(ctx, g.batches)
@@ -151,7 +151,7 @@ func (g *groupSend) store(ctx context.Context, b *Broker, name string, once *str
 		g.answers, g.err = make([]PutResult, len(g.records)), nil
 	}
 	if g.err == nil && len(g.answers) != len(g.records) {
-		g.err = stream.Errorf(stream.CodeInternal, "node %s gave %d answers to %d records", g.node, len(g.answers), len(g.records))
+		g.err = stream.Errorf(stream.CodeInternal, "node %s returned %d results for %d records", g.node, len(g.answers), len(g.records))
 	}
 }
 
@@ -311,7 +311,7 @@ func (w *rerouting) park(p *put) error {
 		bytes += int64(len(p.records[i].Data)+len(p.records[i].PartitionKey)) + recordCost
 	}
 	if !w.b.parked.take(bytes) {
-		return stream.Errorf(stream.CodeUnavailable, "the shard is being resharded, and too many records wait for it")
+		return stream.Errorf(stream.CodeUnavailable, "the shard is being resharded, and too many records are queued for it")
 	}
 	w.parked = bytes
 	return nil

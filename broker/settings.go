@@ -70,7 +70,7 @@ func deliveryOp(c metadata.Setting) (op controlOp, name string, err error) {
 	case *metadata.SetDocument:
 		return opSetDocument, "", nil
 	}
-	return 0, "", stream.Errorf(stream.CodeInternal, "%T is no setting", c)
+	return 0, "", stream.Errorf(stream.CodeInternal, "%T is not a setting", c)
 }
 
 // settled is what a change of a setting is answered with, if anything.
@@ -101,7 +101,7 @@ func (b Local) settleAs(ctx context.Context, command []byte, charged func(metada
 	}
 	c, ok := decoded.(metadata.Setting)
 	if !ok {
-		return settled{}, stream.Errorf(stream.CodeInvalidArgument, "%T is no setting", decoded)
+		return settled{}, stream.Errorf(stream.CodeInvalidArgument, "%T is not a setting", decoded)
 	}
 	op, name, err := charged(c)
 	if err != nil {
@@ -133,7 +133,7 @@ func (b Local) settleAs(ctx context.Context, command []byte, charged func(metada
 	case *metadata.Commitment:
 		return settled{Commitment: a}, nil
 	}
-	return settled{}, stream.Errorf(stream.CodeInternal, "%T was answered with %T", c, answer)
+	return settled{}, stream.Errorf(stream.CodeInternal, "request %T got unexpected response %T", c, answer)
 }
 
 // SetStreamMode changes who counts a stream's shards, which stay as they are. It returns
@@ -202,7 +202,7 @@ next:
 				continue next
 			}
 		}
-		return 0, stream.Errorf(stream.CodeValidation, "there is no shard-level metric %.128q", name)
+		return 0, stream.Errorf(stream.CodeValidation, "unknown shard-level metric %.128q", name)
 	}
 	return m, nil
 }
@@ -219,7 +219,7 @@ func (b *Broker) SetMonitoring(ctx context.Context, name string, enable bool, me
 		return nil, nil, err
 	}
 	if a.Metrics == nil {
-		return nil, nil, stream.Errorf(stream.CodeInternal, "a change of monitoring has no answer")
+		return nil, nil, stream.Errorf(stream.CodeInternal, "the monitoring change returned no result")
 	}
 	return metricNames(a.Metrics.Before), metricNames(a.Metrics.After), nil
 }
@@ -261,7 +261,7 @@ func (b Local) tagStreamHere(ctx context.Context, command []byte) (settled, erro
 		t, ok := c.(*metadata.SetTags)
 		switch {
 		case !ok:
-			return 0, "", stream.Errorf(stream.CodeInvalidArgument, "%T does not tag a stream", c)
+			return 0, "", stream.Errorf(stream.CodeInvalidArgument, "%T is not a stream tagging command", c)
 		case len(t.Set) == 0:
 			return opRemoveStreamTags, t.Resource.Stream, nil
 		}
@@ -364,7 +364,7 @@ func (b *Broker) look(ctx context.Context, op controlOp, name string) error {
 
 func (b Local) lookHere(ctx context.Context, c lookCall) (uint64, error) {
 	if int(c.Op) >= len(controlLimits) {
-		return 0, stream.Errorf(stream.CodeInvalidArgument, "there is no operation %d", c.Op)
+		return 0, stream.Errorf(stream.CodeInvalidArgument, "unknown operation %d", c.Op)
 	}
 	if err := b.rates.charge(c.Op, c.Name, b.cfg.Now()); err != nil {
 		return 0, err
@@ -409,7 +409,7 @@ func (b *Broker) SetCommitment(ctx context.Context, on bool) (Commitment, error)
 		return Commitment{}, err
 	}
 	if a.Commitment == nil {
-		return Commitment{}, stream.Errorf(stream.CodeInternal, "a change of the commitment has no answer")
+		return Commitment{}, stream.Errorf(stream.CodeInternal, "the commitment change returned no result")
 	}
 	return b.commitment(*a.Commitment), nil
 }

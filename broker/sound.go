@@ -46,7 +46,7 @@ func (b *Broker) place(led map[uint32]bool, n int) ([]uint32, error) {
 		}
 	}
 	if len(groups) == 0 {
-		return nil, stream.Errorf(stream.CodeUnavailable, "no data group has a leader and enough replicas at the moment")
+		return nil, stream.Errorf(stream.CodeUnavailable, "no data group currently has both a leader and enough replicas")
 	}
 	return placement.Spread(groups, n), nil
 }
@@ -89,7 +89,7 @@ func (b *Broker) reach(ctx context.Context, groups []uint32) error {
 	for _, id := range slices.Compact(groups) {
 		all.Go(func() error {
 			if _, err := b.do(ctx, id, shardlog.Prepare{}, false); err != nil {
-				return stream.Wrap(stream.CodeUnavailable, fmt.Errorf("group %d: %w", id, err), "a shard's group takes nothing at the moment")
+				return stream.Wrap(stream.CodeUnavailable, fmt.Errorf("group %d: %w", id, err), "a shard's group is not accepting writes right now")
 			}
 			return nil
 		})

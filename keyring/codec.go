@@ -51,7 +51,7 @@ func (r *Ring) Encode() []byte {
 }
 
 // ErrDamaged is wrapped by what Parse returns.
-var ErrDamaged = errors.New("not a sound key ring")
+var ErrDamaged = errors.New("invalid key ring")
 
 // Parse reads a ring. Its errors tell no secrets.
 func Parse(b []byte) (*Ring, error) {
@@ -59,10 +59,10 @@ func Parse(b []byte) (*Ring, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&f); err != nil {
-		return nil, fmt.Errorf("%w: it is not in the form of version %d", ErrDamaged, version)
+		return nil, fmt.Errorf("%w: the file does not match format version %d", ErrDamaged, version)
 	}
 	if f.Version != version {
-		return nil, fmt.Errorf("%w: it has version %d, this program knows %d", ErrDamaged, f.Version, version)
+		return nil, fmt.Errorf("%w: it has version %d, but this binary supports version %d", ErrDamaged, f.Version, version)
 	}
 	r := &Ring{}
 	names := map[string]bool{}
@@ -73,7 +73,7 @@ func Parse(b []byte) (*Ring, error) {
 		}
 		for _, name := range append([]string{k.ID}, form.names()...) {
 			if names[name] {
-				return nil, fmt.Errorf("%w: two keys are called %.64q", ErrDamaged, name)
+				return nil, fmt.Errorf("%w: duplicate key name %.64q", ErrDamaged, name)
 			}
 			names[name] = true
 		}
@@ -92,7 +92,7 @@ func (f *keyForm) names() (out []string) {
 func (f *keyForm) parse() (*Key, error) {
 	switch {
 	case !soundID(f.ID):
-		return nil, errors.New("its id is no id")
+		return nil, errors.New("invalid key ID")
 	case f.State != Enabled && f.State != Disabled:
 		return nil, fmt.Errorf("state %.64q is unknown", f.State)
 	case len(f.Versions) == 0:
@@ -107,14 +107,14 @@ func (f *keyForm) parse() (*Key, error) {
 	for i, form := range f.Versions {
 		v, err := form.parse()
 		if err != nil || form.Version != i+1 {
-			return nil, fmt.Errorf("version %d is missing or damaged", i+1)
+			return nil, fmt.Errorf("version %d is missing or corrupt", i+1)
 		}
 		k.Versions = append(k.Versions, v)
 	}
 	return k, nil
 }
 
-var errSecret = errors.New("the secret is damaged")
+var errSecret = errors.New("the secret is corrupt")
 
 func (f *versionForm) parse() (v Version, err error) {
 	if v.Created, err = time.Parse(time.RFC3339, f.Created); err != nil {

@@ -94,7 +94,7 @@ func (f *File) current(ctx context.Context) (*Ring, error) {
 	select {
 	case <-reading:
 	case <-ctx.Done():
-		return nil, stream.Wrap(stream.CodeKeyThrottled, ctx.Err(), "The key ring could not be read in time.")
+		return nil, stream.Wrap(stream.CodeKeyThrottled, ctx.Err(), "Timed out reading the key ring.")
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -117,9 +117,9 @@ func (f *File) read(seen fs.FileInfo, done chan struct{}) {
 	f.reading = nil
 	switch {
 	case err != nil && f.err == nil && f.ring != nil:
-		f.log.Error("the key ring can not be read, the last sound one stays in use for a while", "file", f.path, "error", err, "for", grace)
+		f.log.Error("cannot read the key ring; the last valid copy stays in use for a grace period", "file", f.path, "error", err, "for", grace)
 	case err == nil && f.err != nil:
-		f.log.Info("the key ring can be read again", "file", f.path)
+		f.log.Info("the key ring is readable again", "file", f.path)
 	}
 	if f.err = err; err != nil {
 		return
@@ -142,11 +142,11 @@ func unreadable(err error) error {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, ErrOpen):
 		code = stream.CodeKeyAccessDenied
 	}
-	return stream.Wrap(code, err, "The key ring can not be read.")
+	return stream.Wrap(code, err, "The key ring cannot be read.")
 }
 
 // ErrOpen refuses a ring that is no secret.
-var ErrOpen = errors.New("everybody on this machine may read the key ring; its mode should be 0600")
+var ErrOpen = errors.New("the key ring is readable by all users; set its mode to 0600")
 
 // Read reads the ring in a file.
 func Read(path string) (*Ring, error) {
@@ -169,14 +169,14 @@ func Read(path string) (*Ring, error) {
 }
 
 // ErrBusy refuses a change while another is made.
-var ErrBusy = errors.New("another command changes the key ring, or was interrupted while it did")
+var ErrBusy = errors.New("another command is changing the key ring, or was interrupted while changing it")
 
 // Update changes the ring in a file, or a new one if there is none. The file has
 // the change whole or not at all, also after a power cut.
 func Update(path string, change func(*Ring) error) error {
 	next, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w: if no command runs, remove %s.new", ErrBusy, path)
+		return fmt.Errorf("%w: if no other command is running, remove %s.new", ErrBusy, path)
 	}
 	if err != nil {
 		return err

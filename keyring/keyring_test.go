@@ -284,7 +284,7 @@ func TestTheLastSoundRingOutlivesItsFile(t *testing.T) {
 						t.Fatalf("after %v more: %v", wait, err)
 					}
 				}
-				if n := strings.Count(log.String(), "can not be read"); n != 1 {
+				if n := strings.Count(log.String(), "cannot read the key ring"); n != 1 {
 					t.Errorf("%d lines in the log", n)
 				}
 				time.Sleep(time.Nanosecond)

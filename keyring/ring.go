@@ -71,8 +71,8 @@ func parseName(name string) (id, alias string) {
 
 // Errors of changes.
 var (
-	ErrExists = errors.New("the key ring has a key of that name")
-	ErrName   = errors.New("an alias has 1 to 250 letters, digits and any of / _ -")
+	ErrExists = errors.New("a key with that name already exists in the key ring")
+	ErrName   = errors.New("an alias must be 1 to 250 letters, digits and any of / _ -")
 )
 
 // Create adds a key with an alias, which may begin with "alias/".

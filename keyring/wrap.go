@@ -59,11 +59,11 @@ func authenticated(head []byte, purpose string) []byte {
 func (v Version) aead() (cipher.AEAD, error) {
 	block, err := aes.NewCipher(v.secret[:])
 	if err != nil {
-		return nil, stream.Wrap(stream.CodeInternal, err, "the key can not be used")
+		return nil, stream.Wrap(stream.CodeInternal, err, "the key cannot be used")
 	}
 	aead, err := cipher.NewGCM(block)
 	if err != nil {
-		return nil, stream.Wrap(stream.CodeInternal, err, "the key can not be used")
+		return nil, stream.Wrap(stream.CodeInternal, err, "the key cannot be used")
 	}
 	return aead, nil
 }

@@ -101,7 +101,7 @@ func TestHangingWrite(t *testing.T) {
 	g, _ := n.ready(7)
 	hanging.Store(true)
 	p := g.Propose(entryOf(7, 0, 1, 100))
-	if err := <-told; !strings.Contains(err.Error(), "a write to the log of group 7 has lasted") {
+	if err := <-told; !strings.Contains(err.Error(), "a write to the log of group 7 has been blocked") {
 		t.Errorf("told %v", err)
 	}
 	if _, err := p.Wait(t.Context()); !errors.Is(err, raftlog.ErrUnknownOutcome) {

@@ -185,7 +185,7 @@ func (f *fsm) step(b *storage.Batch, commands []int, results []any) error {
 		return fmt.Errorf("apply entries %d to %d of group %d: %w", f.entries[0].Index, f.entries[len(f.entries)-1].Index, f.id, err)
 	}
 	if len(answers) != len(f.entries) {
-		return fmt.Errorf("state machine of group %d gave %d answers to %d entries", f.id, len(answers), len(f.entries))
+		return fmt.Errorf("state machine of group %d returned %d results for %d entries", f.id, len(answers), len(f.entries))
 	}
 	for j, i := range commands {
 		results[i] = answers[j]

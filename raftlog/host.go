@@ -68,7 +68,7 @@ func (h *Host) reserve(id GroupID) error {
 		return ErrStopped
 	}
 	if g, ok := h.groups[id]; ok && (g == nil || !g.isGone()) {
-		return fmt.Errorf("group %d is open", id)
+		return fmt.Errorf("group %d is already open", id)
 	}
 	h.groups[id] = nil
 	return nil
@@ -192,7 +192,7 @@ func (h *Host) watch() {
 		most := runs.tick(time.Now())
 		for _, g := range h.running() {
 			if d := g.stuck(); min(d, most) > h.cfg.WriteTimeout {
-				h.onFatal(fmt.Errorf("a write to the log of group %d has lasted %v", g.id, d.Round(time.Second)))
+				h.onFatal(fmt.Errorf("a write to the log of group %d has been blocked for %v", g.id, d.Round(time.Second)))
 				return
 			}
 		}
@@ -220,7 +220,7 @@ func (h *Host) onFatal(err error) {
 		return
 	}
 	close(h.dead)
-	h.cfg.Logger.Error("nothing can be written any more", "error", err)
+	h.cfg.Logger.Error("storage has failed; no further writes are possible", "error", err)
 	if h.cfg.OnFatal != nil {
 		h.cfg.OnFatal(err)
 	}
@@ -246,7 +246,7 @@ func (h *Host) running() []*Group {
 // ErrHangs is matched by the error of Close if a group hangs in a store that has
 // failed, for ever as far as anybody knows: the store must be left to the end of the
 // process, too.
-var ErrHangs = errors.New("a group hangs in a store that has failed")
+var ErrHangs = errors.New("a group is blocked on a failed store")
 
 // Close stops all groups. Proposals under way are awaited as long as ctx allows, and
 // then no longer; but it returns only when all groups have stopped, so that the store

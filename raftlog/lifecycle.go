@@ -152,7 +152,7 @@ func (g *Group) start() error {
 	t.inbox.voter.Store(&voter)
 	if g.alone() {
 		if err := t.inbox.elect(); err != nil { // then it comes when no leader has been heard of for long
-			g.log.Warn("the election comes late", "error", err)
+			g.log.Warn("cannot start an election immediately; waiting for the election timeout", "error", err)
 		}
 	}
 	return nil
@@ -236,7 +236,7 @@ func (g *Group) quarantine(reason error) {
 	}
 	g.nudge()
 	if g.host.failed.Load() == nil { // else it is not the group that is broken
-		g.log.Error("group is out of service", "reason", reason)
+		g.log.Error("group quarantined", "reason", reason)
 		if f := g.host.cfg.OnQuarantine; f != nil {
 			f(g.id, reason)
 		}

@@ -59,7 +59,7 @@ func (p *progress) heir(node string, candidates []string) (string, error) {
 		}
 	}
 	if best == "" {
-		return "", fmt.Errorf("no answer of %q since the last time", candidates)
+		return "", fmt.Errorf("no recent response from any of %q", candidates)
 	}
 	return best, nil
 }

@@ -79,7 +79,7 @@ var (
 	ErrNotLeader = errors.New("not the leader of the group")
 	// ErrMembersChanged: the members are not those that a change of them was
 	// decided by. Nothing is done; look and decide again.
-	ErrMembersChanged = errors.New("the members of the group have changed meanwhile")
+	ErrMembersChanged = errors.New("the group's membership changed concurrently")
 	// ErrUnknownOutcome: leadership was lost, or the group stopped, while the
 	// entry was on its way. It may be applied later or never.
 	ErrUnknownOutcome = errors.New("outcome of the proposal is unknown")
@@ -89,7 +89,7 @@ var (
 	// the log. Nothing was stored. The error says why.
 	ErrQuarantined = errors.New("group is quarantined")
 	// ErrBootstrapped: the group exists already.
-	ErrBootstrapped = errors.New("group is bootstrapped already")
+	ErrBootstrapped = errors.New("group is already bootstrapped")
 )
 
 // Retryable tells whether the same proposal may succeed later, here or at

@@ -208,7 +208,7 @@ func TestEntriesAreSentUntilThereIsAnAnswer(t *testing.T) {
 		}
 		var said strings.Builder
 		g.log, f.left = slog.New(slog.NewTextHandler(&said, nil)), int(2*complainAfter/sendAgainAfter)+10
-		if err := send(3); err != nil || strings.Count(said.String(), "takes no entries") != 2 {
+		if err := send(3); err != nil || strings.Count(said.String(), "is not accepting log entries") != 2 {
 			t.Errorf("%v, and of two minutes was said:\n%s", err, &said)
 		}
 		f.left = 50

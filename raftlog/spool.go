@@ -36,7 +36,7 @@ func (h *Host) Spool(ctx context.Context, id GroupID, r io.Reader) (io.ReadClose
 	if err != nil {
 		return nil, fmt.Errorf("spool a snapshot of group %d: %w", id, err)
 	}
-	g.log.Info("a snapshot has come", "bytes", s.Bytes(), "whole", s.Whole())
+	g.log.Info("received a snapshot", "bytes", s.Bytes(), "whole", s.Whole())
 	return s, nil
 }
 

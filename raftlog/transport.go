@@ -39,7 +39,7 @@ var (
 func guard(t raft.Transport, stuck func() time.Duration, full func() bool, owed logstore.Place) (guarded, error) {
 	p, ok := t.(raft.WithPreVote)
 	if !ok {
-		return guarded{}, errors.New("transport can not ask for pre-votes")
+		return guarded{}, errors.New("the transport does not support pre-vote")
 	}
 	return guarded{
 		Transport: t, preVote: p, stuck: stuck, inbox: newInbox(t.Consumer(), full, owed), closing: &sync.Once{}, peers: &progress{}, owed: owed,
@@ -60,7 +60,7 @@ const (
 	maxAppendBytes = 1 << 20
 )
 
-var errStuck = errors.New("the log's disk does not answer: nothing is sent")
+var errStuck = errors.New("not sending: the log's disk is unresponsive")
 
 func (g guarded) maySend() error {
 	if g.stuck() > stuckSilent && !planted.On(planted.StuckLeader) {
@@ -130,7 +130,7 @@ func (g guarded) insist(id raft.ServerID, to raft.ServerAddress, args *raft.Appe
 			since = time.Now()
 		} else if time.Since(since) >= complainAfter {
 			since = time.Now()
-			g.log.Warn("a follower takes no entries", "node", id, "next", args.PrevLogEntry+1, "error", err)
+			g.log.Warn("a follower is not accepting log entries", "node", id, "next", args.PrevLogEntry+1, "error", err)
 		}
 		wait := time.NewTimer(sendAgainAfter)
 		select {
@@ -150,7 +150,7 @@ func (g guarded) insist(id raft.ServerID, to raft.ServerAddress, args *raft.Appe
 }
 
 // errOwing is why this node does not stand for election.
-var errOwing = errors.New("this replica has removed a log that went further than the one it has")
+var errOwing = errors.New("this replica discarded a longer log and has not caught up yet")
 
 func (g guarded) mayStand(term, index uint64) error {
 	if owing(g.owed, term, index) {

@@ -22,9 +22,9 @@ type CorruptionError struct {
 
 func (e *CorruptionError) Error() string {
 	if e.Start == nil && e.End == nil {
-		return fmt.Sprintf("damage in %s: %v", e.Path, e.Cause)
+		return fmt.Sprintf("corruption in %s: %v", e.Path, e.Cause)
 	}
-	return fmt.Sprintf("damage in %s (keys %x to %x): %v", e.Path, e.Start, e.End, e.Cause)
+	return fmt.Sprintf("corruption in %s (keys %x to %x): %v", e.Path, e.Start, e.End, e.Cause)
 }
 
 // Unwrap makes it match ErrCorrupt and its cause.
@@ -55,7 +55,9 @@ func (e *events) listener(r *rounds) *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: e.backgroundError,
 		DataCorruption:  e.corruption,
-		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { e.log.Warn("writes wait for the disk", "reason", i.Reason) },
+		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
+			e.log.Warn("write stall: writes are waiting for the disk", "reason", i.Reason)
+		},
 		WALCreated:      func(pebble.WALCreateInfo) { e.filled.Store(0) }, // with each memtable
 		ManifestCreated: e.store.manifestReplaced,
 		CompactionEnd: func(i pebble.CompactionInfo) {
@@ -72,7 +74,7 @@ func (e *events) listener(r *rounds) *pebble.EventListener {
 }
 
 func (e *events) backgroundError(err error) {
-	e.log.Error("background work of the store failed", "error", err)
+	e.log.Error("a background storage operation failed", "error", err)
 	now := time.Now()
 	e.mu.Lock()
 	kept := e.errors[:0]
@@ -85,7 +87,7 @@ func (e *events) backgroundError(err error) {
 	n := len(e.errors)
 	e.mu.Unlock()
 	if n > maxBackgroundErrors {
-		e.store.fatal(fmt.Errorf("%d failures of background work in %v, the last: %w", n, backgroundErrorWindow, asKnown(err)))
+		e.store.fatal(fmt.Errorf("%d background storage operations failed in %v; last error: %w", n, backgroundErrorWindow, asKnown(err)))
 		time.Sleep(time.Second) // whoever waits for the process to end is not to be flooded
 		return
 	}
@@ -104,7 +106,7 @@ func (e *events) slow(i vfs.DiskSlowInfo) {
 
 func (e *events) corruption(i pebble.DataCorruptionInfo) {
 	err := &CorruptionError{Path: i.Path, Start: i.Bounds.Start, End: i.Bounds.End.Key, Cause: i.Details}
-	e.log.Error("damage on disk", "file", err.Path, "error", err.Cause)
+	e.log.Error("data corruption on disk", "file", err.Path, "error", err.Cause)
 	if e.store.cfg.OnCorruption != nil {
 		e.store.cfg.OnCorruption(err)
 	}

@@ -36,12 +36,12 @@ func TestCorruptionIsNamed(t *testing.T) {
 	cause := errors.New("cause")
 	whole := &CorruptionError{Path: "MANIFEST", Cause: cause}
 	part := &CorruptionError{Path: "7.sst", Start: []byte{1}, End: []byte{2}, Cause: cause}
-	for err, want := range map[error]string{whole: "damage in MANIFEST: cause", part: "damage in 7.sst (keys 01 to 02): cause"} {
+	for err, want := range map[error]string{whole: "corruption in MANIFEST: cause", part: "corruption in 7.sst (keys 01 to 02): cause"} {
 		if err.Error() != want || !errors.Is(err, ErrCorrupt) || !errors.Is(err, cause) {
 			t.Errorf("%v", err)
 		}
 	}
-	if !strings.Contains(ErrCorrupt.Error(), "damage") {
+	if !strings.Contains(ErrCorrupt.Error(), "corruption") {
 		t.Error(ErrCorrupt)
 	}
 }

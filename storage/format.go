@@ -25,12 +25,12 @@ func formatOf(version uint32) pebble.FormatMajorVersion {
 }
 
 // ErrNewer is how Open refuses a store that a newer program has written.
-var ErrNewer = errors.New("a newer program has written the store: run a newer one")
+var ErrNewer = errors.New("the store was written by a newer version of Runnel; upgrade this binary")
 
 // fitting is the format in which a store is opened: the one that it has.
 func fitting(desc *pebble.DBDesc) (pebble.FormatMajorVersion, error) {
 	if desc.FormatMajorVersion > newestFormat {
-		return 0, fmt.Errorf("%w: it has format %d, and this program knows %d", ErrNewer, desc.FormatMajorVersion, newestFormat)
+		return 0, fmt.Errorf("%w: the store has format %d, but this binary supports format %d", ErrNewer, desc.FormatMajorVersion, newestFormat)
 	}
 	return max(desc.FormatMajorVersion, firstFormat), nil
 }
@@ -54,8 +54,8 @@ func (s *Store) RaiseFormat(version uint32) error {
 		return err
 	}
 	if err := s.db.RatchetFormatMajorVersion(to); err != nil {
-		return fmt.Errorf("raise the store's format to %d: %w", to, err)
+		return fmt.Errorf("upgrade the store to format %d: %w", to, err)
 	}
-	s.cfg.Logger.Info("the store's format was raised: there is no way back to an older program", "format", uint64(to))
+	s.cfg.Logger.Info("upgraded the storage format; older versions of Runnel can no longer open this store", "format", uint64(to))
 	return nil
 }

@@ -50,7 +50,7 @@ func (s *Store) checkManifest(desc *pebble.DBDesc) error {
 		return nil
 	}
 	if !desc.Exists {
-		return &CorruptionError{Path: s.cfg.Dir, Cause: fmt.Errorf("the list of tables is gone, it was %s", name)}
+		return &CorruptionError{Path: s.cfg.Dir, Cause: fmt.Errorf("the Pebble manifest %s is missing", name)}
 	}
 	current := fs.PathBase(desc.ManifestFilename)
 	if current != name {
@@ -62,7 +62,7 @@ func (s *Store) checkManifest(desc *pebble.DBDesc) error {
 		return &CorruptionError{Path: path, Cause: err}
 	}
 	if good < size {
-		return &CorruptionError{Path: path, Cause: fmt.Errorf("the list of tables is intact up to byte %d of %d: %w", good, size, end)}
+		return &CorruptionError{Path: path, Cause: fmt.Errorf("the Pebble manifest is intact only up to byte %d of %d: %w", good, size, end)}
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (s *Store) sealManifest(failed error) {
 		return
 	}
 	if err := s.setSeal(); err != nil {
-		s.cfg.Logger.Error("could not seal the list of tables", "error", err)
+		s.cfg.Logger.Error("cannot record the Pebble manifest's length", "error", err)
 	}
 }
 

@@ -73,7 +73,7 @@ func MakeDir(fs FS, dir string) error {
 		made = append(made, d)
 	}
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make %s: %w", dir, err)
+		return fmt.Errorf("create %s: %w", dir, err)
 	}
 	for _, d := range made {
 		err := syncDir(fs, fs.PathDir(d))

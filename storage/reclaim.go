@@ -57,7 +57,7 @@ func (w *sweeper) start() {
 		for left := false; w.await(left); {
 			var err error
 			if left, err = w.sweep(); err != nil {
-				w.store.cfg.Logger.Warn("deleted blocks still take space", "error", err)
+				w.store.cfg.Logger.Warn("cannot reclaim the space of deleted blocks", "error", err)
 			}
 		}
 	}()
@@ -130,7 +130,7 @@ func (w *sweeper) sweep() (left bool, err error) {
 func (w *sweeper) room() error {
 	free, _, err := w.store.cfg.FreeBytes(w.store.cfg.Dir)
 	if need := 3 * uint64(w.store.cfg.MemtableBytes); err == nil && free < need { //nolint:gosec // a size
-		return fmt.Errorf("%w: %d more bytes must be free to merge tables", ErrDiskFull, need-free)
+		return fmt.Errorf("%w: compaction needs %d more free bytes", ErrDiskFull, need-free)
 	}
 	return err
 }

@@ -59,7 +59,7 @@ func (s *Store) Crowded() bool {
 func (r *reserve) look() error {
 	free, total, err := r.store.cfg.FreeBytes(r.store.cfg.Dir)
 	if err != nil {
-		return fmt.Errorf("look for free space: %w", err)
+		return fmt.Errorf("check free space: %w", err)
 	}
 	r.free.Store(int64(free) - r.bytes(total))
 	r.promised.Store(0)

@@ -13,7 +13,7 @@ func (s *Store) MakeRoom(bytes int64) error {
 		return nil
 	}
 	if _, err := s.db.AsyncFlush(); err != nil {
-		return fmt.Errorf("begin a memtable: %w", asDiskFull(err))
+		return fmt.Errorf("create a memtable: %w", asDiskFull(err))
 	}
 	return nil
 }

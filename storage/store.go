@@ -48,12 +48,12 @@ func NewCrashableMem() *MemFS { return vfs.NewCrashableMem() }
 
 // Errors of a store. All can be matched with errors.Is.
 var (
-	ErrNotFound = errors.New("no such key")                            // not retryable
-	ErrLocked   = errors.New("directory is in use by another process") // retryable once that process ended
-	ErrDiskFull = errors.New("the disk is full up to its reserve")     // retryable, nothing was written
-	ErrCorrupt  = errors.New("damage on disk")                         // not retryable
-	ErrClosed   = errors.New("store is closed")                        // not retryable
-	ErrReadOnly = errors.New("store is open for reading only")         // not retryable
+	ErrNotFound = errors.New("no such key")                                       // not retryable
+	ErrLocked   = errors.New("directory is in use by another process")            // retryable once that process ended
+	ErrDiskFull = errors.New("the disk is full: only the reserved space is left") // retryable, nothing was written
+	ErrCorrupt  = errors.New("data corruption on disk")                           // not retryable
+	ErrClosed   = errors.New("store is closed")                                   // not retryable
+	ErrReadOnly = errors.New("store is read-only")                                // not retryable
 )
 
 // Config says how to open a store. Zero values mean the defaults.
@@ -140,7 +140,7 @@ func Open(cfg Config) (*Store, error) {
 	if cfg.ReadOnly {
 		cfg.FS = readOnlyFS{cfg.FS}
 		if _, err := cfg.FS.Stat(cfg.Dir); isNotExist(err) {
-			return nil, fmt.Errorf("%w: no directory %s", ErrNotFound, cfg.Dir)
+			return nil, fmt.Errorf("%w: directory %s does not exist", ErrNotFound, cfg.Dir)
 		}
 	}
 	s := &Store{cfg: cfg, disk: cfg.FS, gone: make(chan struct{})}
@@ -181,7 +181,7 @@ func (s *Store) Pass(at fault.Point, group uint32) {
 func (s *Store) open() error {
 	desc, err := pebble.Peek(s.cfg.Dir, s.cfg.FS)
 	if err != nil {
-		return fmt.Errorf("look into %s: %w", s.cfg.Dir, namedAtLook(err))
+		return fmt.Errorf("inspect %s: %w", s.cfg.Dir, namedAtLook(err))
 	}
 	if s.format, err = fitting(desc); err != nil {
 		return fmt.Errorf("open the store in %s: %w", s.cfg.Dir, err)
@@ -191,7 +191,7 @@ func (s *Store) open() error {
 	}
 	s.inForce.Store(&desc.ManifestFilename)
 	if !desc.Exists && s.cfg.ReadOnly {
-		return fmt.Errorf("%w: %s holds no store", ErrNotFound, s.cfg.Dir)
+		return fmt.Errorf("%w: %s contains no store", ErrNotFound, s.cfg.Dir)
 	}
 	if !desc.Exists {
 		// The first log of a fresh store is written in a format in which a
@@ -199,10 +199,10 @@ func (s *Store) open() error {
 		// log of the pinned format.
 		fresh, err := s.openDB()
 		if err != nil {
-			return fmt.Errorf("make a store in %s: %w", s.cfg.Dir, err)
+			return fmt.Errorf("create a store in %s: %w", s.cfg.Dir, err)
 		}
 		if err := fresh.Close(); err != nil {
-			return fmt.Errorf("make a store in %s: %w", s.cfg.Dir, err)
+			return fmt.Errorf("create a store in %s: %w", s.cfg.Dir, err)
 		}
 	}
 	s.db, err = s.openDB()
@@ -213,10 +213,10 @@ func (s *Store) open() error {
 		return nil
 	}
 	if err := s.removeSpool(); err != nil {
-		return fmt.Errorf("remove what was spooled: %w", errors.Join(err, s.db.Close()))
+		return fmt.Errorf("remove spooled files: %w", errors.Join(err, s.db.Close()))
 	}
 	if err := s.startSeal(); err != nil {
-		return fmt.Errorf("seal the list of tables: %w", errors.Join(err, s.db.Close(), s.closeSeal()))
+		return fmt.Errorf("record the Pebble manifest's length: %w", errors.Join(err, s.db.Close(), s.closeSeal()))
 	}
 	return nil
 }
@@ -300,7 +300,7 @@ func (s *Store) fatal(err error) {
 	s.failing.Do(func() {
 		s.failed.Store(&err)
 		close(s.gone)
-		s.cfg.Logger.Error("the store failed; the process must end", "dir", s.cfg.Dir, "error", err)
+		s.cfg.Logger.Error("the store failed; the process must exit", "dir", s.cfg.Dir, "error", err)
 		if s.cfg.OnFatal != nil {
 			s.cfg.OnFatal(err)
 		}

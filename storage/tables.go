@@ -60,7 +60,7 @@ func (s *Store) NewTables(name string) (*Tables, error) {
 		err = fs.MkdirAll(dir, 0o700)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make %s: %w", dir, asDiskFull(err))
+		return nil, fmt.Errorf("create %s: %w", dir, asDiskFull(err))
 	}
 	o := s.options()
 	o.EnsureDefaults()
@@ -80,7 +80,7 @@ func (s *Store) removeSpool() error {
 // Set adds a row. Keys come in order, those of gaps included.
 func (t *Tables) Set(k, v []byte) error {
 	if bytes.Compare(k, t.next) < 0 {
-		return fmt.Errorf("key %x comes where %x might be the next", k, t.next)
+		return fmt.Errorf("key %x is out of order: expected %x or later", k, t.next)
 	}
 	if t.hi != nil && bytes.Compare(k, t.hi) >= 0 {
 		if err := t.endGap(); err != nil {
@@ -104,7 +104,7 @@ func (t *Tables) Clear(lo, hi []byte) error {
 		return err
 	}
 	if bytes.Compare(lo, t.next) < 0 || bytes.Compare(lo, hi) >= 0 {
-		return fmt.Errorf("gap from %x to %x comes where %x might be the next key", lo, hi, t.next)
+		return fmt.Errorf("gap from %x to %x is out of order: expected key %x or later", lo, hi, t.next)
 	}
 	if err := t.reach(lo); err != nil {
 		return err
@@ -231,7 +231,7 @@ func (s *Store) Ingest(t *Tables, empty Span) error {
 		return fmt.Errorf("ingest %d tables: %w", len(t.paths), asDiskFull(err))
 	}
 	if err := s.sealWhole(); err != nil { // only the next check is weaker
-		s.cfg.Logger.Error("could not seal the list of tables", "error", err)
+		s.cfg.Logger.Error("cannot record the Pebble manifest's length", "error", err)
 	}
 	return s.Err()
 }
@@ -262,7 +262,7 @@ func (s *Store) Excise(spans ...Span) error {
 		}
 	}
 	if err := s.sealWhole(); err != nil { // only the next check is weaker
-		s.cfg.Logger.Error("could not seal the list of tables", "error", err)
+		s.cfg.Logger.Error("cannot record the Pebble manifest's length", "error", err)
 	}
 	return s.Err()
 }

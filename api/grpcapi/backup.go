@@ -36,7 +36,7 @@ type backupService struct {
 
 func backupToken(b []byte) (t broker.BackupToken, err error) {
 	if len(b) != len(t) {
-		return t, stream.Errorf(stream.CodeValidation, "a token has %d bytes, not %d", len(t), len(b))
+		return t, stream.Errorf(stream.CodeValidation, "the backup token must be %d bytes, not %d", len(t), len(b))
 	}
 	return broker.BackupToken(b), nil
 }

@@ -19,7 +19,7 @@ func Belong(cluster func() string) []grpc.ServerOption {
 		if len(meant) == 0 || meant[0] == cluster() {
 			return nil
 		}
-		return wire.Status(stream.Errorf(stream.CodeUnavailable, "the call is for cluster %.32s, to which this node does not belong", meant[0]))
+		return wire.Status(stream.Errorf(stream.CodeUnavailable, "the request is for cluster %.32s, but this node belongs to a different cluster", meant[0]))
 	}
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

@@ -38,14 +38,14 @@ type clusterService struct {
 	cluster Cluster // nil: the node runs alone
 }
 
-var errAlone = stream.Errorf(stream.CodeInvalidArgument, `this node runs alone: nodes of a cluster are started with "runnel server"`)
+var errAlone = stream.Errorf(stream.CodeInvalidArgument, "this is a standalone node; start cluster nodes with \"runnel server\"")
 
 func (s *clusterService) GetTopology(ctx context.Context, req *runnelv1.GetTopologyRequest) (*runnelv1.GetTopologyResponse, error) {
 	if s.cluster == nil {
 		return nil, wire.Status(errAlone)
 	}
 	if n := len(req.GetStreams()); n > maxMaps {
-		return nil, wire.Status(stream.Errorf(stream.CodeValidation, "%d streams, at most %d are told of at once", n, maxMaps))
+		return nil, wire.Status(stream.Errorf(stream.CodeValidation, "the request names %d streams; the limit is %d", n, maxMaps))
 	}
 	id, nodes := s.cluster.Topology()
 	resp := &runnelv1.GetTopologyResponse{ClusterId: id}
@@ -106,7 +106,7 @@ func (s *clusterService) ChangeCluster(ctx context.Context, req *runnelv1.Change
 
 func (s *clusterService) invite(ctx context.Context, addr string) error {
 	if _, port, err := net.SplitHostPort(addr); err != nil || port == "" || len(addr) > maxAddress {
-		return stream.Errorf(stream.CodeValidation, "%q is no address: name the node's --peer address, host:port", addr)
+		return stream.Errorf(stream.CodeValidation, "invalid address %q: use the node's --peer address, as host:port", addr)
 	}
 	return s.cluster.Invite(ctx, addr)
 }
@@ -114,7 +114,7 @@ func (s *clusterService) invite(ctx context.Context, addr string) error {
 func (s *clusterService) change(ctx context.Context, req *runnelv1.ChangeClusterRequest) error {
 	c, needsNode := changeOf(req)
 	if c.Op == "" {
-		return stream.Errorf(stream.CodeValidation, "the change is missing, or of a kind that this node does not know")
+		return stream.Errorf(stream.CodeValidation, "the request specifies no change, or a type of change that this node does not support")
 	}
 	err := error(nil)
 	if needsNode {

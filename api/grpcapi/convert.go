@@ -37,7 +37,7 @@ func shardFilter(m *runnelv1.ShardFilter) (broker.ShardFilter, error) {
 	}
 	kind, known := filterKinds[m.GetKind()]
 	if !known {
-		return broker.ShardFilter{}, stream.Errorf(stream.CodeValidation, "shard filter of kind %d is unknown", m.GetKind())
+		return broker.ShardFilter{}, stream.Errorf(stream.CodeValidation, "unknown shard filter type %d", m.GetKind())
 	}
 	f := broker.ShardFilter{Kind: kind, ShardID: m.GetShard(), TimestampMs: m.GetTimestampMs()}
 	var err error
@@ -53,7 +53,7 @@ func shardFilter(m *runnelv1.ShardFilter) (broker.ShardFilter, error) {
 func from(m *runnelv1.From) (broker.From, error) {
 	kind, known := fromKinds[m.GetKind()]
 	if !known {
-		return broker.From{}, stream.Errorf(stream.CodeValidation, "place of kind %d is unknown", m.GetKind())
+		return broker.From{}, stream.Errorf(stream.CodeValidation, "unknown starting position type %d", m.GetKind())
 	}
 	f := broker.From{Kind: kind}
 	var err error

@@ -16,7 +16,7 @@ import (
 )
 
 func errTooManyTags(n int) error {
-	return stream.Errorf(stream.CodeInvalidArgument, "a call can name up to %d tags, not %d", metadata.MaxTags, n)
+	return stream.Errorf(stream.CodeInvalidArgument, "a request can specify at most %d tags, not %d", metadata.MaxTags, n)
 }
 
 // tagsOf checks tags and puts them in order.
@@ -70,7 +70,7 @@ func (s *deliveryService) ownSource(ctx context.Context, name string) (broker.St
 		return broker.StreamInfo{}, err
 	}
 	if !d.OwnSource {
-		return broker.StreamInfo{}, stream.Errorf(stream.CodeInvalidArgument, "the records of %s are encrypted if those of %s are", name, d.Source)
+		return broker.StreamInfo{}, stream.Errorf(stream.CodeInvalidArgument, "cannot change the encryption of delivery stream %s: it inherits encryption from its source stream %s", name, d.Source)
 	}
 	return s.broker.Latest(ctx, d.Source)
 }

@@ -47,7 +47,7 @@ const (
 func checkGroup(name, group string) error {
 	err := firstOf(stream.CheckFullName(name), checkText("group", group, maxGroupName))
 	if err == nil && strings.Trim(group, groupNameLetters) != "" {
-		err = stream.Errorf(stream.CodeValidation, "group %q has other characters than letters, digits, '_', '-' and '.'", group)
+		err = stream.Errorf(stream.CodeValidation, "invalid consumer group name %q: use only letters, digits, '_', '-' and '.'", group)
 	}
 	return err
 }
@@ -55,7 +55,7 @@ func checkGroup(name, group string) error {
 func checkMember(id, label string) error {
 	err := checkText("member", id, maxGroupName)
 	if err == nil && (len(label) > maxLabel || !utf8.ValidString(label)) {
-		err = stream.Errorf(stream.CodeValidation, "label has %d bytes, at most %d are allowed", len(label), maxLabel)
+		err = stream.Errorf(stream.CodeValidation, "label has %d bytes; the limit is %d", len(label), maxLabel)
 	}
 	return err
 }
@@ -71,7 +71,7 @@ func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatReq
 	}
 	err := firstOf(
 		checkGroup(req.GetStream(), req.GetGroup()), checkMember(beat.Member, beat.Label), startErr,
-		checkRange("session in ms", uint32(beat.Session.Milliseconds()), uint32(broker.MinGroupSession.Milliseconds()), uint32(broker.MaxGroupSession.Milliseconds())),
+		checkRange("session timeout in ms", uint32(beat.Session.Milliseconds()), uint32(broker.MinGroupSession.Milliseconds()), uint32(broker.MaxGroupSession.Milliseconds())),
 	)
 	if err != nil {
 		return nil, wire.Status(err)
@@ -96,7 +96,7 @@ func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatReq
 func everywhere(m *runnelv1.From) (broker.From, error) {
 	f, err := from(m)
 	if err == nil && f.Kind != broker.TrimHorizon && f.Kind != broker.Latest && f.Kind != broker.AtTimestamp {
-		err = stream.Errorf(stream.CodeValidation, "%s is a place in one shard, not in all", f.Kind)
+		err = stream.Errorf(stream.CodeValidation, "position type %s applies to a single shard; for all shards use TRIM_HORIZON, LATEST or AT_TIMESTAMP", f.Kind)
 	}
 	return f, err
 }
@@ -122,7 +122,7 @@ func (s *groupService) Checkpoint(ctx context.Context, req *runnelv1.CheckpointR
 		}
 		err = firstOf(err, checkShard(c.GetShard()))
 		if err == nil && len(c.GetNote()) > broker.MaxCheckpointNote {
-			err = stream.Errorf(stream.CodeInvalidArgument, "note has %d bytes, at most %d are allowed", len(c.GetNote()), broker.MaxCheckpointNote)
+			err = stream.Errorf(stream.CodeInvalidArgument, "note has %d bytes; the limit is %d", len(c.GetNote()), broker.MaxCheckpointNote)
 		}
 	}
 	if err != nil {

@@ -76,13 +76,13 @@ const (
 
 func checkKey(k *metadata.AccessKey, lifeMs int64) error {
 	if len(k.Account) != 12 || strings.Trim(k.Account, "0123456789") != "" {
-		return stream.Errorf(stream.CodeValidation, "account %.20q is not twelve digits", k.Account)
+		return stream.Errorf(stream.CodeValidation, "invalid account ID %.20q: it must be 12 digits", k.Account)
 	}
 	if len(k.Note) > maxUserBytes || strings.Trim(k.Note, userAlphabet) != "" {
-		return stream.Errorf(stream.CodeValidation, "a user's name has at most %d letters, digits and any of +=,.@_-", maxUserBytes)
+		return stream.Errorf(stream.CodeValidation, "invalid user name: use at most %d letters, digits and any of +=,.@_-", maxUserBytes)
 	}
 	if lifeMs < 0 || lifeMs > maxKeyLife.Milliseconds() {
-		return stream.Errorf(stream.CodeValidation, "a key expires after %d ms at most, or never", maxKeyLife.Milliseconds())
+		return stream.Errorf(stream.CodeValidation, "invalid key lifetime: it must be at most %d ms, or 0 for no expiry", maxKeyLife.Milliseconds())
 	}
 	for i, text := range k.Policies {
 		if _, err := policy.ParseIdentity(text); err != nil {
@@ -145,7 +145,7 @@ func (s *keyService) SetKeyDisabled(ctx context.Context, req *runnelv1.SetKeyDis
 func (s *keyService) RotateKey(ctx context.Context, req *runnelv1.RotateKeyRequest) (*runnelv1.RotateKeyResponse, error) {
 	old, err := s.find(ctx, req.GetId())
 	if err == nil && (req.GetOverlapMs() < 0 || req.GetOverlapMs() > maxKeyLife.Milliseconds()) {
-		err = stream.Errorf(stream.CodeValidation, "the old key can not be good for another %d ms", req.GetOverlapMs())
+		err = stream.Errorf(stream.CodeValidation, "the overlap of %d ms for the old key is negative or exceeds the maximum key lifetime", req.GetOverlapMs())
 	}
 	if err != nil {
 		return nil, wire.Status(err)
@@ -197,5 +197,5 @@ func (s *keyService) find(ctx context.Context, id string) (metadata.AccessKey, e
 			return keys[i], nil
 		}
 	}
-	return metadata.AccessKey{}, stream.Errorf(stream.CodeNotFound, "There is no access key %.128q.", id)
+	return metadata.AccessKey{}, stream.Errorf(stream.CodeNotFound, "Access key %.128q not found.", id)
 }

@@ -13,9 +13,9 @@ func (g *gate) reach(name string) error {
 	of, plain := g.cfg.Home.Split(name)
 	switch {
 	case stream.Hidden(name):
-		return stream.Errorf(stream.CodeNotFound, "there is no stream %.300s", name)
+		return stream.Errorf(stream.CodeNotFound, "stream %.300s not found", name)
 	case plain != name && of == g.cfg.Home:
-		return stream.Errorf(stream.CodeValidation, "%.300s is of this cluster's own account and region, where its name is %.300s", name, plain)
+		return stream.Errorf(stream.CodeValidation, "%.300s is in this cluster's default account and region; refer to it as %.300s", name, plain)
 	}
 	return nil
 }

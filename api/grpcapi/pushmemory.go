@@ -25,7 +25,7 @@ const (
 )
 
 // errSlow ends a subscription. Its client resumes when it reads again.
-var errSlow = stream.Errorf(stream.CodeOverloaded, "the subscriber does not take what it is sent, and others wait for the memory")
+var errSlow = stream.Errorf(stream.CodeOverloaded, "subscription closed: the subscriber is not reading its events, and other subscribers are waiting for buffer memory")
 
 // pushMemory bounds what subscriptions hold: blocks that were read and are not on
 // the wire yet. Who lags behind borrows before it reads. A subscriber that does not

@@ -31,7 +31,7 @@ func RegisterPuts(s grpc.ServiceRegistrar, p Putter, cfg Config) {
 // putsOnly refuses everything else.
 type putsOnly struct{ Putter }
 
-var errPutsOnly = stream.Errorf(stream.CodeInvalidArgument, "other nodes put records here, and nothing else")
+var errPutsOnly = stream.Errorf(stream.CodeInvalidArgument, "the peer port accepts only forwarded puts for this service")
 
 func (putsOnly) Iterator(context.Context, string, string, broker.From) (string, error) {
 	return "", errPutsOnly

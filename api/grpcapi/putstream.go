@@ -22,7 +22,7 @@ import (
 const putsInFlight = 32
 
 // errStopping ends streams when the node does.
-var errStopping = stream.Errorf(stream.CodeUnavailable, "the node is stopping")
+var errStopping = stream.Errorf(stream.CodeUnavailable, "the node is shutting down")
 
 // putStream is one PutStream call. One goroutine receives, each batch is put by a
 // goroutine of its own, which sends its answer. Puts end whether answers are read
@@ -89,9 +89,9 @@ const (
 	memoryPatience = 8 * time.Second
 )
 
-var errNoMemory = stream.Errorf(stream.CodeOverloaded, "too many bytes are waiting to be stored")
+var errNoMemory = stream.Errorf(stream.CodeOverloaded, "the write buffer is full; retry with backoff")
 
-var errAnnounced = stream.Errorf(stream.CodeUnavailable, "a batch was announced and did not come in time")
+var errAnnounced = stream.Errorf(stream.CodeUnavailable, "timed out waiting for an announced batch")
 
 // next receives a batch, and tells how much memory it holds already. For one that is
 // announced it waits before it reads it: until then the client can send no more than
@@ -290,7 +290,7 @@ func badForm(err error) bool {
 }
 
 // errBehind refuses records behind one that was refused and will be sent again.
-var errBehind = stream.Errorf(stream.CodeUnavailable, "a record before this one was refused")
+var errBehind = stream.Errorf(stream.CodeUnavailable, "not stored because an earlier record was rejected; resend both in order")
 
 // putEach finds the records that are to blame by putting each alone. None may
 // overtake one that its client will send again.
@@ -316,7 +316,7 @@ func (b *putBatch) take(places []int, results []broker.PutResult) {
 		r := &b.answer.Results[i]
 		switch {
 		case k >= len(results):
-			r.Err = stream.Errorf(stream.CodeInternal, "the record has no result")
+			r.Err = stream.Errorf(stream.CodeInternal, "no result was returned for the record")
 		case results[k].Err != nil:
 			r.Err = asError(results[k].Err)
 			b.unsure = true

@@ -75,7 +75,7 @@ func (g *gate) listRegion(ctx context.Context, c *call, req any) (context.Contex
 	}
 	of := stream.Realm{Account: cmp.Or(c.caller.Account, g.cfg.Home.Account), Region: regions[0]}
 	if probe := g.cfg.Home.Full(of, "name"); stream.CheckFullName(probe) != nil || stream.Hidden(probe) {
-		return ctx, stream.Errorf(stream.CodeValidation, "%.100q is not a region; write for example eu-west-1", of.Region)
+		return ctx, stream.Errorf(stream.CodeValidation, "invalid region %.100q: use a name such as eu-west-1", of.Region)
 	}
 	c.caller.Region = of.Region
 	return context.WithValue(ctx, listRealmKey{}, of), nil

@@ -32,7 +32,7 @@ func checkDatabase(full string) error {
 		return stream.CheckFullName(parts[0] + "/" + parts[1] + "/name")
 	}
 	if len(parts) != 1 || full == "" {
-		return stream.Errorf(stream.CodeValidation, "%.300q: the name of a database is name or account/region/name", full)
+		return stream.Errorf(stream.CodeValidation, "invalid database name %.300q: use name or account/region/name", full)
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func checkDatabase(full string) error {
 const maxCatalogName = 255
 
 func checkTable(database, table string) error {
-	return firstOf(checkDatabase(database), checkText("the name of the database", database, 2*maxCatalogName), checkText("the name of the table", table, maxCatalogName))
+	return firstOf(checkDatabase(database), checkText("database name", database, 2*maxCatalogName), checkText("table name", table, maxCatalogName))
 }
 
 func columnsOf(messages []*runnelv1.Column) []catalog.Column {

@@ -38,7 +38,7 @@ func streamSpec(req *runnelv1.CreateStreamRequest) (broker.StreamSpec, error) {
 		spec.ScatterKeys, errs = scatter, append(errs, err)
 	}
 	if spec.OnDemand {
-		errs = append(errs, checkRange("shards of an on-demand stream", req.GetShards(), 0, 0))
+		errs = append(errs, checkRange("shard count of an on-demand stream", req.GetShards(), 0, 0))
 	} else {
 		errs = append(errs, checkRange("shards", req.GetShards(), 1, maxCount))
 	}
@@ -49,13 +49,13 @@ func streamSpec(req *runnelv1.CreateStreamRequest) (broker.StreamSpec, error) {
 		errs = append(errs, checkRecordKiB(req.GetMaxRecordKib()))
 	}
 	if !spec.OnDemand && (spec.ScatterKeys || spec.WarmMiBps > 0) {
-		errs = append(errs, stream.Errorf(stream.CodeInvalidArgument, "warm throughput and automatic distribution are for on-demand streams"))
+		errs = append(errs, stream.Errorf(stream.CodeInvalidArgument, "warm throughput and automatic record distribution require an on-demand stream"))
 	}
 	return spec, firstOf(append(errs, checkWarm(req.GetWarmMibps()))...)
 }
 
 func checkRecordKiB(kib uint32) error {
-	return checkRange("largest record in KiB", kib, minRecordKiB, maxRecordKiB)
+	return checkRange("maximum record size in KiB", kib, minRecordKiB, maxRecordKiB)
 }
 
 func checkWarm(mibps uint32) error {
@@ -64,14 +64,14 @@ func checkWarm(mibps uint32) error {
 
 func isOnDemand(m runnelv1.StreamMode) (bool, error) {
 	if m != runnelv1.StreamMode_STREAM_MODE_ON_DEMAND && m != runnelv1.StreamMode_STREAM_MODE_PROVISIONED {
-		return false, stream.Errorf(stream.CodeValidation, "there is no mode %d", m)
+		return false, stream.Errorf(stream.CodeValidation, "unknown stream mode %d", m)
 	}
 	return m == runnelv1.StreamMode_STREAM_MODE_ON_DEMAND, nil
 }
 
 func isAuto(d runnelv1.RecordDistribution) (bool, error) {
 	if d != runnelv1.RecordDistribution_RECORD_DISTRIBUTION_AUTO && d != runnelv1.RecordDistribution_RECORD_DISTRIBUTION_PARTITION_KEY {
-		return false, stream.Errorf(stream.CodeValidation, "there is no record distribution %d", d)
+		return false, stream.Errorf(stream.CodeValidation, "unknown record distribution %d", d)
 	}
 	return d == runnelv1.RecordDistribution_RECORD_DISTRIBUTION_AUTO, nil
 }
@@ -111,5 +111,5 @@ func (s *streamService) update(ctx context.Context, req *runnelv1.UpdateStreamRe
 		}
 		return s.broker.SetDistribution(ctx, name, auto)
 	}
-	return stream.Errorf(stream.CodeValidation, "the change is missing, or of a kind that this node does not know")
+	return stream.Errorf(stream.CodeValidation, "the request specifies no change, or a type of change that this node does not support")
 }

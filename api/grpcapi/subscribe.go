@@ -119,7 +119,7 @@ func termsOf(m *runnelv1.SubscribeStart) (broker.Terms, error) {
 	}
 	t.Consumer, t.Holder, t.Attempt, t.Unlimited = c.GetName(), c.GetHolder(), c.GetAttempt(), c.GetUnlimited()
 	if len(t.Holder) > maxHolder {
-		return t, stream.Errorf(stream.CodeValidation, "holder has %d bytes, at most %d are allowed", len(t.Holder), maxHolder)
+		return t, stream.Errorf(stream.CodeValidation, "holder has %d bytes; the limit is %d", len(t.Holder), maxHolder)
 	}
 	return t, stream.CheckName(t.Consumer)
 }
@@ -136,13 +136,13 @@ func (p *pusher[S]) receive() {
 			p.end(err)
 			return
 		case p.start == nil && req.GetStart() == nil:
-			p.end(stream.Errorf(stream.CodeValidation, "a subscription begins with start"))
+			p.end(stream.Errorf(stream.CodeValidation, "the first message of a subscription must be start"))
 			return
 		case p.start == nil:
 			p.start = req.GetStart()
 			close(p.started)
 		case req.GetGrant() == nil:
-			p.end(stream.Errorf(stream.CodeValidation, "after its start a subscription is sent grants only"))
+			p.end(stream.Errorf(stream.CodeValidation, "after start, a subscription accepts only grant messages"))
 			return
 		default:
 			p.credit.add(req.GetGrant().GetBytes())

@@ -22,7 +22,7 @@ type TLS struct{ CertFile, KeyFile, ClientCAFile string }
 func (t TLS) Load() (*tls.Config, error) {
 	own, err := textfile.LoadKeyPair(t.CertFile, t.KeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate of gRPC: %w", err)
+		return nil, fmt.Errorf("load the gRPC TLS certificate: %w", err)
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{own}, SessionTicketsDisabled: true}
 	if t.ClientCAFile == "" {
@@ -30,11 +30,11 @@ func (t TLS) Load() (*tls.Config, error) {
 	}
 	pem, err := textfile.ReadPEM(t.ClientCAFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the authority of gRPC's clients: %w", err)
+		return nil, fmt.Errorf("load the gRPC client CA: %w", err)
 	}
 	c.ClientAuth, c.ClientCAs = tls.VerifyClientCertIfGiven, x509.NewCertPool()
 	if !c.ClientCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("read the authority of gRPC's clients: %s holds no certificate", t.ClientCAFile)
+		return nil, fmt.Errorf("load the gRPC client CA: %s contains no certificate", t.ClientCAFile)
 	}
 	return c, nil
 }

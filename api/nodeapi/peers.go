@@ -41,12 +41,12 @@ func NewPeers(conns Conns) *Peers { return &Peers{conns: conns, peers: map[strin
 func (p *Peers) Peer(node string) broker.Peer {
 	conn, err := p.conns(node)
 	if err != nil {
-		return unreachable{stream.Wrap(stream.CodeUnavailable, err, "node "+node+" can not be reached")}
+		return unreachable{stream.Wrap(stream.CodeUnavailable, err, "node "+node+" is unreachable")}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		return unreachable{stream.Errorf(stream.CodeUnavailable, "the node is stopping")}
+		return unreachable{stream.Errorf(stream.CodeUnavailable, "the node is shutting down")}
 	}
 	if old := p.peers[node]; old != nil {
 		if old.conn == conn {
@@ -56,7 +56,7 @@ func (p *Peers) Peer(node string) broker.Peer {
 	}
 	puts, err := client.Over(coded{conn}, client.WithRetry(client.RetryPolicy{Attempts: 1, Base: time.Millisecond, Max: time.Millisecond}))
 	if err != nil {
-		return unreachable{stream.Wrap(stream.CodeInternal, err, "connect with node "+node)}
+		return unreachable{stream.Wrap(stream.CodeInternal, err, "connect to node "+node)}
 	}
 	made := &peer{node: node, conn: conn, calls: nodev1.NewBrokerServiceClient(coded{conn}), puts: puts}
 	p.peers[node] = made
@@ -109,7 +109,7 @@ func outcome(err error, sent bool) error {
 	mapped := wire.FromStatus(err)
 	st, _ := status.FromError(err)
 	if sent && len(st.Details()) == 0 && stream.CodeOf(mapped) == stream.CodeUnavailable {
-		return stream.Wrap(stream.CodeUnknownOutcome, mapped, "the answer of the node was lost")
+		return stream.Wrap(stream.CodeUnknownOutcome, mapped, "the node's response was lost")
 	}
 	return mapped
 }
@@ -162,7 +162,7 @@ func putResults(answers []client.PutResult, records int, err error) ([]broker.Pu
 // in: it may not have heard yet that this node is a member. Nothing was done.
 func admitted(err error) error {
 	if stream.CodeOf(err) == stream.CodeAccessDenied {
-		return stream.Wrap(stream.CodeUnavailable, err, "the other node does not take calls of this one")
+		return stream.Wrap(stream.CodeUnavailable, err, "the other node rejected this node's request; it may not know yet that this node is a member")
 	}
 	return err
 }
@@ -188,13 +188,13 @@ func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Pa
 		}
 		if first {
 			if err := json.Unmarshal(m.GetPart(), &part); err != nil {
-				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "decode the answer of node "+p.node)
+				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "decode the response from node "+p.node)
 			}
 		}
 		for _, b := range m.GetBlocks() {
 			block, err := stream.ParseBlock(b.GetBlock())
 			if err != nil {
-				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "a block was damaged on its way from node "+p.node)
+				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "a block was corrupted in transit from node "+p.node)
 			}
 			part.Blocks = append(part.Blocks, broker.ReadBlock{
 				Block: block, First: stream.Position(b.GetFirst()), Last: stream.Position(b.GetLast()),

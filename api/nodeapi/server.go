@@ -49,7 +49,7 @@ func (s *server) Read(m *nodev1.ReadRequest, to grpc.ServerStreamingServer[nodev
 	p.Blocks = nil
 	part, err := json.Marshal(p)
 	if err != nil {
-		return wire.Status(stream.Wrap(stream.CodeInternal, err, "encode the answer"))
+		return wire.Status(stream.Wrap(stream.CodeInternal, err, "encode the response"))
 	}
 	out := &nodev1.ReadResponse{Part: part}
 	size := 0

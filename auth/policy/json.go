@@ -37,7 +37,7 @@ func (v *value) errorf(format string, args ...any) error {
 // two would be overlooked.
 func read(text string) (*value, error) {
 	if len(text) > MaxBytes {
-		return nil, fmt.Errorf("the document has %d bytes, and may have %d", len(text), MaxBytes)
+		return nil, fmt.Errorf("the document has %d bytes; the limit is %d", len(text), MaxBytes)
 	}
 	dec := json.NewDecoder(strings.NewReader(text))
 	dec.UseNumber()
@@ -47,19 +47,19 @@ func read(text string) (*value, error) {
 		if _, err = dec.Token(); errors.Is(err, io.EOF) {
 			return v, nil
 		}
-		err = errors.New("there is more behind the document")
+		err = errors.New("unexpected data after the end of the document")
 	}
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		at := text[:min(int(dec.InputOffset()), len(text))]
-		err = fmt.Errorf("line %d is not JSON: %w", 1+strings.Count(at, "\n"), err)
+		err = fmt.Errorf("invalid JSON on line %d: %w", 1+strings.Count(at, "\n"), err)
 	}
 	return nil, err
 }
 
 func (v *value) read(dec *json.Decoder, depth int) error {
 	if depth > maxDepth {
-		return v.errorf("too deep")
+		return v.errorf("is nested too deeply")
 	}
 	token, err := dec.Token()
 	if err != nil {
@@ -82,7 +82,7 @@ func (v *value) read(dec *json.Decoder, depth int) error {
 	case bool:
 		v.text = fmt.Sprint(t)
 	default:
-		return v.errorf("null has no meaning")
+		return v.errorf("null is not allowed")
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (v *value) readMember(dec *json.Decoder, depth int) error {
 		m.place = strings.TrimPrefix(v.place+"."+m.name, ".")
 		for _, other := range v.members {
 			if other.name == m.name {
-				return m.errorf("stands there twice")
+				return m.errorf("appears twice")
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (v *value) texts() ([]string, error) {
 	out := make([]string, len(all))
 	for i, m := range all {
 		if m.object || m.list {
-			return nil, m.errorf("must be text")
+			return nil, m.errorf("must be a string")
 		}
 		if strings.Contains(m.text, "${") {
 			return nil, m.errorf("policy variables are not supported")

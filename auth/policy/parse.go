@@ -29,13 +29,13 @@ func parse(text string, ofResource bool) (*Policy, error) {
 			}
 		case "Id":
 			if m.object || m.list {
-				return nil, m.errorf("must be text")
+				return nil, m.errorf("must be a string")
 			}
 		case "Statement":
 			told = true
 			err = p.addAll(m, ofResource)
 		default:
-			err = m.errorf("has no meaning")
+			err = m.errorf("is not a supported element")
 		}
 		if err != nil {
 			return nil, err
@@ -72,7 +72,7 @@ func parseStatement(v value, ofResource bool) (s statement, err error) {
 		switch m.name {
 		case "Sid":
 			if m.object || m.list {
-				err = m.errorf("must be text")
+				err = m.errorf("must be a string")
 			}
 		case "Effect":
 			if m.text != "Allow" && m.text != "Deny" {
@@ -81,7 +81,7 @@ func parseStatement(v value, ofResource bool) (s statement, err error) {
 			effect, s.deny = true, m.text == "Deny"
 		case "Principal", "NotPrincipal":
 			if s.principals != nil {
-				return s, v.errorf("Principal and NotPrincipal exclude each other")
+				return s, v.errorf("Principal and NotPrincipal are mutually exclusive")
 			}
 			s.principals, err = parsePrincipals(m)
 		case "Action", "NotAction":
@@ -91,7 +91,7 @@ func parseStatement(v value, ofResource bool) (s statement, err error) {
 		case "Condition":
 			s.conditions, err = parseConditions(m)
 		default:
-			err = m.errorf("has no meaning")
+			err = m.errorf("is not a supported element")
 		}
 		if err != nil {
 			return s, err
@@ -110,9 +110,9 @@ func (s *statement) complete(v value, effect, ofResource bool) error {
 	case ofResource && s.principals == nil:
 		return v.errorf("Principal is missing")
 	case ofResource && s.principals.not && !s.deny:
-		return v.errorf("NotPrincipal goes with Deny only")
+		return v.errorf("NotPrincipal requires Effect Deny")
 	case !ofResource && s.principals != nil:
-		return v.errorf("Principal belongs into policies of resources")
+		return v.errorf("Principal is allowed only in resource policies")
 	case !ofResource && s.resources.list == nil:
 		return v.errorf("Resource is missing")
 	}
@@ -121,7 +121,7 @@ func (s *statement) complete(v value, effect, ofResource bool) error {
 
 func (p *patterns) parse(statement, v value) (err error) {
 	if p.list != nil {
-		return statement.errorf("%s and Not%s exclude each other", strings.TrimPrefix(v.name, "Not"), strings.TrimPrefix(v.name, "Not"))
+		return statement.errorf("%s and Not%s are mutually exclusive", strings.TrimPrefix(v.name, "Not"), strings.TrimPrefix(v.name, "Not"))
 	}
 	p.not = strings.HasPrefix(v.name, "Not")
 	p.list, err = v.texts()
@@ -151,7 +151,7 @@ func parsePrincipals(v value) (*principals, error) {
 			}
 		case "Service", "Federated", "CanonicalUser":
 		default:
-			return nil, m.errorf("has no meaning")
+			return nil, m.errorf("is not a supported element")
 		}
 	}
 	return p, nil
@@ -217,9 +217,9 @@ func parseCondition(op, m value) (condition, error) {
 	o, ok := operators[name]
 	switch {
 	case !null && (!ok || all && any):
-		return condition{}, op.errorf("is no operator")
+		return condition{}, op.errorf("is not a supported condition operator")
 	case !known: // a Deny on it would never apply
-		return condition{}, m.errorf("is no key that is known here")
+		return condition{}, m.errorf("is not a supported condition key")
 	case null:
 		return parseNull(m, k, values)
 	}

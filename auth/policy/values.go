@@ -68,7 +68,7 @@ func moment(text string) (time.Time, error) {
 	if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.Unix(seconds, 0), nil
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time: write for example 2026-11-04T00:00:00Z", text)
+	return time.Time{}, fmt.Errorf("%q is not a timestamp: use a value such as 2026-11-04T00:00:00Z", text)
 }
 
 func truths(k key, values []string) (func(*Request) bool, error) {
@@ -87,7 +87,7 @@ func networks(k key, values []string) (func(*Request) bool, error) {
 		if err != nil {
 			var addr netip.Addr
 			if addr, err = netip.ParseAddr(text); err != nil {
-				return nil, fmt.Errorf("%q is neither an address nor a range such as 10.0.0.0/8", text)
+				return nil, fmt.Errorf("%q is not an IP address or a CIDR range such as 10.0.0.0/8", text)
 			}
 			prefix = netip.PrefixFrom(addr, addr.BitLen())
 		}

@@ -21,7 +21,7 @@ import (
 func (b *building) highest(ctx context.Context) (most stream.Position, err error) {
 	for i, g := range b.Manifest.Groups {
 		if int(g.Group) != i {
-			return 0, fmt.Errorf("%w: manifest %s names group %d in the place of group %d", backup.ErrDamaged, b.Manifest.ID, g.Group, i)
+			return 0, fmt.Errorf("%w: manifest %s lists group %d where group %d is expected", backup.ErrDamaged, b.Manifest.ID, g.Group, i)
 		}
 		if g.Group == raftlog.MetadataGroup || len(g.State) == 0 {
 			continue

@@ -88,7 +88,7 @@ func claim(dir string) error {
 	for _, e := range entries {
 		left := staged && (e.Name() == stageDir || e.Name() == filepath.Base(node.MetaDir(dir)))
 		if !left && e.Name() != "lost+found" {
-			return fmt.Errorf("%w: %s holds %s", ErrNotEmpty, dir, e.Name())
+			return fmt.Errorf("%w: %s contains %s", ErrNotEmpty, dir, e.Name())
 		}
 	}
 	for _, left := range []string{node.MetaDir(dir), filepath.Join(dir, stageDir)} { // the stage last: it tells
@@ -178,7 +178,7 @@ func (b *building) check(ctx context.Context, res *Result) error {
 	}
 	report, err := inspect.Run(ctx, cfg)
 	if err != nil {
-		return fmt.Errorf("check what was restored: %w", err)
+		return fmt.Errorf("verify the restored data: %w", err)
 	}
 	for _, f := range report.Findings {
 		err = errors.Join(err, fmt.Errorf("%s: %s: %s", f.Where, f.Kind, f.Detail))

@@ -58,7 +58,7 @@ func TestVerifyRejectsWhatRestoreRejects(t *testing.T) {
 		{"out of order", func(m *backup.Manifest) {
 			m.Groups[full].Segments = slices.Repeat(m.Groups[full].Segments, 2)
 		}},
-		{"in the place of group", func(m *backup.Manifest) { m.Groups = m.Groups[1:] }},
+		{"lists group 1 where group 0 is expected", func(m *backup.Manifest) { m.Groups = m.Groups[1:] }},
 	} {
 		m, err := backup.Load(t.Context(), from, good.ID)
 		if err != nil {

@@ -217,11 +217,11 @@ func (c *Coalescer) nextStamp(floor int64) int64 {
 }
 
 var (
-	errNotLeader  = stream.Errorf(stream.CodeUnavailable, "this node does not lead the shard's group at the moment")
-	errOverloaded = stream.Errorf(stream.CodeOverloaded, "too many records are waiting to be stored")
-	errStopped    = stream.Errorf(stream.CodeUnavailable, "the node is stopping")
-	errCancelled  = stream.Errorf(stream.CodeUnavailable, "the call ended before its records were stored")
-	errUnknown    = stream.Errorf(stream.CodeUnknownOutcome, "the call ended while its records were being stored")
+	errNotLeader  = stream.Errorf(stream.CodeUnavailable, "this node is not the leader of the shard's group")
+	errOverloaded = stream.Errorf(stream.CodeOverloaded, "too many records are queued for writing; retry with backoff")
+	errStopped    = stream.Errorf(stream.CodeUnavailable, "the node is shutting down")
+	errCancelled  = stream.Errorf(stream.CodeUnavailable, "the request ended before its records were stored")
+	errUnknown    = stream.Errorf(stream.CodeUnknownOutcome, "the request ended while its records were being stored")
 )
 
 // run is the proposer.
@@ -248,7 +248,7 @@ func (c *Coalescer) lead(ctx context.Context) bool {
 		return false
 	}
 	if err := c.untilReady(ctx); err != nil {
-		c.log.Warn("leading, but not ready", "term", term, "error", err)
+		c.log.Warn("elected leader, but not ready to accept records", "term", term, "error", err)
 		return false
 	}
 	if l, t := c.cfg.Group.Leadership(); !l || t != term {
@@ -256,7 +256,7 @@ func (c *Coalescer) lead(ctx context.Context) bool {
 	}
 	if c.cfg.Agrees != nil {
 		if err := c.cfg.Agrees(ctx); err != nil {
-			c.log.Error("this node does not lead", "term", term, "error", err)
+			c.log.Error("clock check failed; this node will not serve as leader", "term", term, "error", err)
 			c.pause(ctx)
 			return false
 		}
@@ -276,7 +276,7 @@ func (c *Coalescer) lead(ctx context.Context) bool {
 	}
 	close(c.ready)
 	c.mu.Unlock()
-	c.log.Info("takes records", "term", term, "next", uint64(c.tip.Next))
+	c.log.Info("leader is accepting records", "term", term, "next", uint64(c.tip.Next))
 	return true
 }
 
@@ -413,7 +413,7 @@ func outcome(err error) error {
 	case errors.Is(err, raftlog.ErrStopped):
 		return errStopped
 	case errors.Is(err, raftlog.ErrQuarantined):
-		return stream.Wrap(stream.CodeUnavailable, err, "this node's copy of the shard's group is out of service")
+		return stream.Wrap(stream.CodeUnavailable, err, "this node's replica of the shard's group is quarantined")
 	}
 	return stream.Wrap(stream.CodeUnknownOutcome, err, "the records may not have been stored")
 }

@@ -47,12 +47,12 @@ func (d *doubt) look(now, wall time.Duration) (asking bool, ahead time.Duration)
 	case ahead <= jump:
 		d.asking = false
 	case d.believe || d.trust():
-		d.settle("the clock has jumped and is believed", ahead)
+		d.settle("clock jumped forward; accepting the new time", ahead)
 	case !d.asking:
 		d.asking, d.since = true, now
-		d.log.Warn("the clock is further ahead than can be explained; nothing is trimmed until it is known to be right", "by", ahead, "longest", d.patience)
+		d.log.Warn("clock jumped forward unexpectedly; retention trimming is paused until the time is confirmed", "by", ahead, "longest", d.patience)
 	case now-d.since >= d.patience:
-		d.settle("the clock has been steady for long and is believed", ahead)
+		d.settle("clock has been stable since it jumped; accepting the new time", ahead)
 	}
 	return d.asking, ahead
 }

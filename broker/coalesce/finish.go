@@ -49,7 +49,7 @@ func (c *Coalescer) finishControl(k *call, result any, err error) {
 		k.err = r
 	default:
 		if err == nil {
-			k.err = stream.Errorf(stream.CodeInternal, "unexpected answer %T", result)
+			k.err = stream.Errorf(stream.CodeInternal, "unexpected response %T", result)
 		}
 	}
 	c.answer(k)

@@ -12,7 +12,7 @@ type onceID struct {
 	producer stream.ProducerID
 }
 
-var errUnderWay = stream.Errorf(stream.CodeUnavailable, "the producer has a batch for the shard under way")
+var errUnderWay = stream.Errorf(stream.CodeUnavailable, "the producer already has a batch in flight for this shard")
 
 // known answers a batch that is stored once if it need not be stored. What is in flight
 // is not known yet: who put it again asks again. Under the lock, and after the shard has said

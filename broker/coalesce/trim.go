@@ -124,7 +124,7 @@ func (t *Trimmer) Run(ctx context.Context) {
 	for {
 		err := t.Pass(ctx)
 		if err != nil && ctx.Err() == nil {
-			t.log.Warn("trimming failed, will be tried again", "error", err)
+			t.log.Warn("retention trimming failed; will retry", "error", err)
 		}
 		select {
 		case <-tick.C:
@@ -205,7 +205,7 @@ func (t *Trimmer) tell() error {
 		return nil
 	}
 	if err := t.cfg.Doubted(believed); err != nil {
-		return fmt.Errorf("keep the time that is believed: %w", err)
+		return fmt.Errorf("save the trusted time: %w", err)
 	}
 	t.told, t.toldAt = believed, now
 	return nil

@@ -90,7 +90,7 @@ func (k *Keys) Close() {
 }
 
 // errNoRing is the answer of a node that was given no keys.
-var errNoRing = stream.Errorf(stream.CodeKeyNotFound, "This node has no key ring.")
+var errNoRing = stream.Errorf(stream.CodeKeyNotFound, "This node has no key ring. Start it with --keyring.")
 
 // Generate makes the secret of a new data key and returns it wrapped.
 func (k *Keys) Generate(ctx context.Context, id stream.StreamID, keyID string) (wrapped []byte, err error) {
@@ -165,7 +165,7 @@ func (k *Keys) await(ctx context.Context, h *held, asked chan struct{}, wait tim
 	return h.key, nil
 }
 
-var errUnanswered = stream.Errorf(stream.CodeKeyThrottled, "Whoever keeps the key has not answered in time.")
+var errUnanswered = stream.Errorf(stream.CodeKeyThrottled, "The key provider did not respond in time.")
 
 // ask has the key unwrapped, whoever waits for it, and returns what is closed then. It is
 // called with the lock held.

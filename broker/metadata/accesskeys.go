@@ -33,13 +33,13 @@ const (
 func (k *AccessKey) check() *stream.Error {
 	switch {
 	case k.ID == "" || len(k.ID) > maxKeyBytes || strings.Trim(k.ID, keyAlphabet) != "":
-		return stream.Errorf(stream.CodeInvalidArgument, "the id of an access key is 1 to %d letters, digits and underscores", maxKeyBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "an access key ID must be 1 to %d letters, digits and underscores", maxKeyBytes)
 	case k.Secret == "" || len(k.Secret) > maxSecretBytes || len(k.SessionToken) > maxSecretBytes || len(k.Note) > maxSecretBytes:
-		return stream.Errorf(stream.CodeInvalidArgument, "an access key needs a secret; secret, token and note have at most %d bytes", maxSecretBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "an access key requires a secret; its secret, token and note are each limited to %d bytes", maxSecretBytes)
 	case len(k.Policies) > maxKeyPolicies:
-		return stream.Errorf(stream.CodeLimitExceeded, "an access key has at most %d policies", maxKeyPolicies)
+		return stream.Errorf(stream.CodeLimitExceeded, "an access key can have at most %d policies", maxKeyPolicies)
 	case slices.ContainsFunc(k.Policies, func(p string) bool { return len(p) > MaxPolicyBytes }):
-		return stream.Errorf(stream.CodeInvalidArgument, "a policy has at most %d bytes", MaxPolicyBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "a policy is limited to %d bytes", MaxPolicyBytes)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (m *Machine) addKey(c *AddKey) *stream.Error {
 		if old.Secret == k.Secret {
 			return nil // done before, and perhaps changed since
 		}
-		return stream.Errorf(stream.CodeInUse, "There is another access key %.128q.", k.ID)
+		return stream.Errorf(stream.CodeInUse, "Access key %.128q already exists.", k.ID)
 	}
 	k.CreatedMs = m.sys.timeMs
 	m.setKey(&k)
@@ -76,7 +76,7 @@ func (m *Machine) setKey(k *AccessKey) {
 func (m *Machine) changeKey(c *ChangeKey) *stream.Error {
 	old, ok := m.keys[c.ID]
 	if !ok {
-		return stream.Errorf(stream.CodeNotFound, "There is no access key %.128q.", c.ID)
+		return stream.Errorf(stream.CodeNotFound, "Access key %.128q not found.", c.ID)
 	}
 	k := *old
 	switch c.Change {
@@ -92,7 +92,7 @@ func (m *Machine) changeKey(c *ChangeKey) *stream.Error {
 		m.batch.Delete(key.MetaAccessKey(c.ID))
 		return nil
 	default:
-		return stream.Errorf(stream.CodeInvalidArgument, "a key knows no change %d", c.Change)
+		return stream.Errorf(stream.CodeInvalidArgument, "unknown access key change %d", c.Change)
 	}
 	m.setKey(&k)
 	return nil

@@ -52,7 +52,7 @@ func (a Account) tooManyChannels(d *Delivery) *stream.Error {
 	if d.ToTable {
 		to = "table"
 	}
-	return stream.Errorf(stream.CodeLimitExceeded, "Stream %s under account %s has a channel to a %s, and can have one.", name, a.ID, to)
+	return stream.Errorf(stream.CodeLimitExceeded, "Stream %s under account %s already has a channel to a %s; the limit is one.", name, a.ID, to)
 }
 
 func (a Account) hasChannel(name, channel string) *stream.Error {

@@ -159,9 +159,9 @@ func (r *reader) limits() Limits {
 func (r *reader) done(what string) error {
 	switch {
 	case r.bad:
-		return fmt.Errorf("decode %s: cut short or out of range", what)
+		return fmt.Errorf("decode %s: truncated or out of range", what)
 	case len(r.b) > 0:
-		return fmt.Errorf("decode %s: %d bytes too many", what, len(r.b))
+		return fmt.Errorf("decode %s: %d trailing bytes", what, len(r.b))
 	}
 	return nil
 }

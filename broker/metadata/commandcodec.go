@@ -79,7 +79,7 @@ func Encode(c Command, nowMs int64) []byte {
 func Decode(b []byte) (c Command, ms int64, err error) {
 	r := reader{b: b}
 	if v := r.byte(); v != version {
-		return nil, 0, fmt.Errorf("metadata command of version %d, this program knows %d", v, version)
+		return nil, 0, fmt.Errorf("metadata command has version %d; this binary supports version %d", v, version)
 	}
 	k := kind(r.byte())
 	c = blank(k)

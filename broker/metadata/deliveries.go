@@ -96,9 +96,9 @@ func (m *Machine) createDelivery(c *CreateDelivery) *stream.Error {
 	_, plain := m.cfg.Account.Realm().Split(d.Name)
 	switch {
 	case stream.CheckFullName(d.Name) != nil || stream.CheckFullName(d.Source) != nil || len(plain) > maxDeliveryName && !stream.IsChannel(d.Name):
-		return stream.Errorf(stream.CodeValidation, "delivery stream %.300q of stream %.300q: these are no names", d.Name, d.Source)
+		return stream.Errorf(stream.CodeValidation, "invalid delivery stream name %.300q or source stream name %.300q", d.Name, d.Source)
 	case len(d.Definition) > MaxDefinitionBytes:
-		return stream.Errorf(stream.CodeInvalidArgument, "the definition of a delivery stream has at most %d bytes", MaxDefinitionBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "a delivery stream configuration is limited to %d bytes", MaxDefinitionBytes)
 	case m.deliveries[d.Name] != nil:
 		return m.cfg.Account.deliveryExists(d.Name)
 	case c.Limit > 0 && m.likeDelivery(d.Name) >= int(c.Limit):
@@ -127,7 +127,7 @@ func (m *Machine) updateDelivery(c *UpdateDelivery) *stream.Error {
 	case old.Version != c.Version:
 		return m.cfg.Account.otherVersion(old, c.Version)
 	case len(c.Definition) > MaxDefinitionBytes:
-		return stream.Errorf(stream.CodeInvalidArgument, "the definition of a delivery stream has at most %d bytes", MaxDefinitionBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "a delivery stream configuration is limited to %d bytes", MaxDefinitionBytes)
 	}
 	d := *old
 	d.Older = nil

@@ -126,5 +126,5 @@ func (m *Machine) applyDelivery(c Command) *stream.Error {
 	case *SetDocument:
 		return m.setDocument(c)
 	}
-	return stream.Errorf(stream.CodeInternal, "no such metadata command")
+	return stream.Errorf(stream.CodeInternal, "unknown metadata command")
 }

@@ -78,13 +78,13 @@ func (m *Machine) setDocument(c *SetDocument) *stream.Error {
 	grows := len(c.Value) > 0 && size > old.size()
 	switch {
 	case c.Name == "" || len(c.Name) > maxDocumentName || len(c.Value) > MaxDocumentBytes:
-		return stream.Errorf(stream.CodeInvalidArgument, "a document has a name of up to %d bytes and a value of up to %d", maxDocumentName, MaxDocumentBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "a metadata document is limited to a name of %d bytes and a value of %d bytes", maxDocumentName, MaxDocumentBytes)
 	case has != c.Version:
-		return stream.Errorf(stream.CodeFenced, "%.300q has version %d, not %d", c.Name, has, c.Version)
+		return stream.Errorf(stream.CodeFenced, "%.300q was modified concurrently: its version is %d, not %d", c.Name, has, c.Version)
 	case len(c.Value) > 0 && m.documentBytes-old.size()+size > MaxDocumentsBytes:
-		return stream.Errorf(stream.CodeLimitExceeded, "there is no room for more documents than %d MiB", MaxDocumentsBytes>>20)
+		return stream.Errorf(stream.CodeLimitExceeded, "the cluster has reached its limit of %d MiB of metadata documents", MaxDocumentsBytes>>20)
 	case grows && account != "" && m.accountBytes[account]-old.size()+size > MaxAccountBytes:
-		return stream.Errorf(stream.CodeLimitExceeded, "account %.50s has %d MiB of documents, which is the limit", account, MaxAccountBytes>>20)
+		return stream.Errorf(stream.CodeLimitExceeded, "account %.50s has reached its limit of %d MiB of metadata documents", account, MaxAccountBytes>>20)
 	}
 	m.countDocument(c.Name, -old.size())
 	m.changedDocuments = append(m.changedDocuments, c.Name)

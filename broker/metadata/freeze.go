@@ -37,7 +37,7 @@ func (m *Machine) thaw(c Command) *stream.Error {
 	switch c.(type) {
 	case *CreateStream, *DeleteStream, *SplitShard, *MergeShards, *UpdateShardCount, *SetRetention, *Forget, *Grow, *Rescale,
 		*SetEncryption, *RenewDataKey:
-		return stream.Errorf(stream.CodeUnavailable, "a backup is being taken: streams can be changed again in a moment")
+		return stream.Errorf(stream.CodeUnavailable, "stream changes are briefly blocked while a backup starts; retry shortly")
 	}
 	return nil
 }
@@ -45,11 +45,11 @@ func (m *Machine) thaw(c Command) *stream.Error {
 func (m *Machine) beginFreeze(c *Freeze) *stream.Error {
 	switch {
 	case c.Token == [16]byte{}:
-		return stream.Errorf(stream.CodeInvalidArgument, "a freeze needs a token")
+		return stream.Errorf(stream.CodeInvalidArgument, "a backup freeze requires a token")
 	case c.UntilMs <= m.sys.timeMs || c.UntilMs > m.sys.timeMs+MostFreezeMs:
-		return stream.Errorf(stream.CodeInvalidArgument, "a freeze lasts up to %d minutes", MostFreezeMs/60_000)
+		return stream.Errorf(stream.CodeInvalidArgument, "a backup freeze can last at most %d minutes", MostFreezeMs/60_000)
 	case m.freeze.holds(m.sys.timeMs) && m.freeze.token != c.Token:
-		return stream.Errorf(stream.CodeUnavailable, "another backup is being taken at the moment")
+		return stream.Errorf(stream.CodeUnavailable, "another backup is in progress")
 	}
 	m.freeze = freeze{c.Token, c.UntilMs}
 	m.batch.Set(key.MetaState(freezeRow), m.freeze.encode())
@@ -71,7 +71,7 @@ func (m *Machine) endFreeze(c *Unfreeze) *stream.Error {
 	return nil
 }
 
-var errThawed = stream.Errorf(stream.CodeInvalidArgument, "the freeze of streams has ended before the backup was done with it")
+var errThawed = stream.Errorf(stream.CodeInvalidArgument, "the freeze on stream changes expired before the backup released it; run the backup again")
 
 func (f freeze) encode() []byte {
 	w := writer{}

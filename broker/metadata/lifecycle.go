@@ -35,11 +35,11 @@ func (m *Machine) active(name string) (*Stream, *stream.Error) {
 type Rescaling struct{ Stream stream.StreamID }
 
 func (r *Rescaling) Error() string {
-	return fmt.Sprintf("stream incarnation %d has an operation of the cluster", r.Stream)
+	return fmt.Sprintf("stream incarnation %d is being scaled automatically", r.Stream)
 }
 
 func errRescaling(s *Stream) *stream.Error {
-	return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "the stream's shards are being adapted to its traffic")
+	return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "the stream is being scaled automatically to match its traffic")
 }
 
 func (m *Machine) checkShardLimit(name string, l Limits, more int) *stream.Error {
@@ -66,7 +66,7 @@ func (m *Machine) createStream(c *CreateStream) *stream.Error {
 		return err
 	}
 	if len(c.Groups) == 0 || c.RetentionHours == 0 {
-		return stream.Errorf(stream.CodeInvalidArgument, "a stream needs shards and a retention")
+		return stream.Errorf(stream.CodeInvalidArgument, "a stream requires a shard count and a retention period")
 	}
 	m.sweep()
 	s := &Stream{
@@ -95,10 +95,10 @@ func (m *Machine) createStream(c *CreateStream) *stream.Error {
 func (m *Machine) checkGroups(groups ...uint32) *stream.Error {
 	for _, g := range groups {
 		if !m.hasGroup(g) {
-			return stream.Errorf(stream.CodeInvalidArgument, "there is no data group %d", g)
+			return stream.Errorf(stream.CodeInvalidArgument, "data group %d does not exist", g)
 		}
 		if !m.topology.Complete(g) {
-			return stream.Errorf(stream.CodeUnavailable, "data group %d has too few replicas yet", g)
+			return stream.Errorf(stream.CodeUnavailable, "data group %d does not have enough replicas yet", g)
 		}
 	}
 	return nil

@@ -153,13 +153,13 @@ func (m *Machine) checkNewSettings(c *CreateStream) *stream.Error {
 func checkMaxRecord(kib uint32) *stream.Error {
 	const least, most = stream.DefaultMaxRecordBytes >> 10, stream.MaxRecordBytes >> 10
 	if kib < least || kib > most {
-		return stream.Errorf(stream.CodeValidation, "the size of records is from %d to %d KiB, not %d", least, most, kib)
+		return stream.Errorf(stream.CodeValidation, "the maximum record size must be from %d to %d KiB, not %d", least, most, kib)
 	}
 	return nil
 }
 
 func errTooWarm(mibps uint32) *stream.Error {
-	return stream.Errorf(stream.CodeValidation, "a stream is kept ready for up to %d MiB/s, not %d", MaxWarmMiBps, mibps)
+	return stream.Errorf(stream.CodeValidation, "warm throughput must be at most %d MiB/s, not %d", MaxWarmMiBps, mibps)
 }
 
 func (m *Machine) setMode(c *SetMode) *stream.Error {
@@ -238,7 +238,7 @@ func (m *Machine) setEncryption(c *SetEncryption) *stream.Error {
 	set := *old.settings
 	switch {
 	case c.On && (old.ID != c.Stream || len(c.Wrapped) == 0):
-		return stream.Errorf(stream.CodeUnavailable, "stream %s was made anew meanwhile", m.cfg.Account.Realm().Shown(c.Name))
+		return stream.Errorf(stream.CodeUnavailable, "stream %s was deleted and recreated during the request; retry", m.cfg.Account.Realm().Shown(c.Name))
 	case c.KeyID == "":
 		return stream.Errorf(stream.CodeInvalidArgument, "KeyId must be provided.")
 	case !c.On && set.KeyID == "":
@@ -312,7 +312,7 @@ func (m *Machine) setMonitoring(c *SetMonitoring, answer *any) *stream.Error {
 
 func (m *Machine) setPolicy(c *SetPolicy) *stream.Error {
 	if len(c.Policy) > MaxPolicyBytes {
-		return stream.Errorf(stream.CodeInvalidArgument, "a resource policy has at most %d bytes", MaxPolicyBytes)
+		return stream.Errorf(stream.CodeInvalidArgument, "a resource policy is limited to %d bytes", MaxPolicyBytes)
 	}
 	old, err := m.byName(c.Resource.Stream)
 	if err != nil {

@@ -131,7 +131,7 @@ func (m *Machine) restoreSettings(r storage.Reader) error {
 		}
 		s, ok := m.streams[id]
 		if !ok {
-			return fmt.Errorf("settings of stream incarnation %d, which is not there", id)
+			return fmt.Errorf("found settings for missing stream incarnation %d", id)
 		}
 		s.settings, err = decodeSettings(id, v)
 		return err
@@ -147,7 +147,7 @@ func (m *Machine) restoreConsumers(r storage.Reader) error {
 		}
 		s, ok := m.streams[id]
 		if !ok {
-			return fmt.Errorf("consumer %q of stream incarnation %d, which is not there", name, id)
+			return fmt.Errorf("found consumer %q for missing stream incarnation %d", name, id)
 		}
 		c, err := decodeConsumer(name, v)
 		if err != nil {

@@ -40,7 +40,7 @@ func (m *Machine) init(c *Init) *stream.Error {
 		return nil
 	}
 	if c.Groups < 1 || c.Groups > maxGroups {
-		return stream.Errorf(stream.CodeInvalidArgument, "a cluster has 1 to %d data groups, not %d", maxGroups, c.Groups)
+		return stream.Errorf(stream.CodeInvalidArgument, "a cluster must have 1 to %d data groups, not %d", maxGroups, c.Groups)
 	}
 	m.sys.cluster = c.Cluster
 	m.sys.groups, m.sys.founding = c.Groups, c.Groups
@@ -51,14 +51,14 @@ func (m *Machine) init(c *Init) *stream.Error {
 
 func (m *Machine) groupReady(c *GroupReady) *stream.Error {
 	if !m.hasGroup(c.Group) {
-		return stream.Errorf(stream.CodeInvalidArgument, "there is no data group %d", c.Group)
+		return stream.Errorf(stream.CodeInvalidArgument, "data group %d does not exist", c.Group)
 	}
 	if m.sys.ready[c.Group-1] {
 		return nil
 	}
 	if home := m.topology.Replicas(c.Group); len(home) > 0 {
 		if home[0] != c.Home {
-			return stream.Errorf(stream.CodeInvalidArgument, "group %d is to be made on node %s, not on node %s", c.Group, home[0], c.Home)
+			return stream.Errorf(stream.CodeInvalidArgument, "group %d is assigned to be created on node %s, not on node %s", c.Group, home[0], c.Home)
 		}
 		t := m.topology.clone()
 		t.Makers = grown(t.Makers, c.Group)

@@ -151,7 +151,7 @@ func (a Account) retentionGrows(c *SetRetention, existing uint32) *stream.Error 
 // errStale answers a command of the reconciler that no longer fits: another
 // one has done its work, or the stream has taken another course.
 func errStale(what string, id stream.StreamID) *stream.Error {
-	return stream.Errorf(stream.CodeInvalidArgument, "%s does not fit the state of stream incarnation %d", what, id)
+	return stream.Errorf(stream.CodeInvalidArgument, "%s is not valid in the current state of stream incarnation %d", what, id)
 }
 
 // NoConsumer says that a stream has no such consumer.
@@ -211,7 +211,7 @@ func (a Account) switchedTooOften(name string, limit uint32) *stream.Error {
 func (a Account) tooManyDataKeys(name string) *stream.Error {
 	a, name = a.of(name)
 	return stream.Errorf(stream.CodeLimitExceeded,
-		"Encryption of stream %s under account %s has been started %d times, and records of each time are left.", name, a.ID, maxDataKeys)
+		"Encryption of stream %s under account %s has been started %d times, which is the limit while records under each data key are retained.", name, a.ID, maxDataKeys)
 }
 
 func (a Account) rekeyedTooOften(name string, limit uint32) *stream.Error {

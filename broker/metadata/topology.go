@@ -26,7 +26,7 @@ const (
 // Readable tells whether this program knows the formats that are in use. If not, sound data may look damaged.
 func (t *Topology) Readable() error {
 	if t.Version > ProgramVersion {
-		return fmt.Errorf("formats of version %d are in use, and this program knows version %d: run a newer one", t.Version, ProgramVersion)
+		return fmt.Errorf("the cluster uses format version %d, but this binary supports only version %d; upgrade Runnel", t.Version, ProgramVersion)
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (t *Topology) clone() *Topology {
 
 func (m *Machine) setUp(c *SetUp) *stream.Error {
 	if c.Replication < 1 || c.Replication > 9 || c.Replication%2 == 0 {
-		return stream.Errorf(stream.CodeInvalidArgument, "a cluster keeps an odd number of replicas up to 9, not %d", c.Replication)
+		return stream.Errorf(stream.CodeInvalidArgument, "the replica count must be an odd number up to 9, not %d", c.Replication)
 	}
 	t := m.topology.clone()
 	t.Replication, t.PerNode, t.ReplaceAfterMs = c.Replication, max(1, c.PerNode), c.ReplaceAfterMs
@@ -177,10 +177,10 @@ func (m *Machine) setUp(c *SetUp) *stream.Error {
 func (m *Machine) join(c *Join) *stream.Error {
 	n := c.Node
 	if len(n.ID) != 16 {
-		return stream.Errorf(stream.CodeInvalidArgument, "%q is no node", n.ID)
+		return stream.Errorf(stream.CodeInvalidArgument, "invalid node %q", n.ID)
 	}
 	if n.Supports < m.topology.Version {
-		return stream.Errorf(stream.CodeInvalidArgument, "node %s supports version %d, and the cluster uses version %d: run a newer program", n.ID, n.Supports, m.topology.Version)
+		return stream.Errorf(stream.CodeInvalidArgument, "node %s supports version %d, but the cluster uses version %d; upgrade the node", n.ID, n.Supports, m.topology.Version)
 	}
 	t := m.topology.clone()
 	i, known := slices.BinarySearchFunc(t.Nodes, n.ID, func(n Node, id string) int { return bytes.Compare([]byte(n.ID), []byte(id)) })
@@ -192,13 +192,13 @@ func (m *Machine) join(c *Join) *stream.Error {
 	}
 	was := t.Nodes[i]
 	if was.State == NodeRemoved {
-		return stream.Errorf(stream.CodeInvalidArgument, "node %s was removed from the cluster: give it an empty data directory", n.ID)
+		return stream.Errorf(stream.CodeInvalidArgument, "node %s was removed from the cluster; restart it with an empty data directory", n.ID)
 	}
 	if was.CertName != "" && n.CertName != was.CertName {
-		return stream.Errorf(stream.CodeInvalidArgument, "node %s has a certificate for %q, and was known with one for %q", n.ID, n.CertName, was.CertName)
+		return stream.Errorf(stream.CodeInvalidArgument, "node %s has a certificate for %q, but is registered with one for %q", n.ID, n.CertName, was.CertName)
 	}
 	if was.Outdates(n.Start) {
-		return stream.Errorf(stream.CodeInvalidArgument, "node %s has been started since with newer data: those of this process are an older copy; give it an empty data directory", n.ID)
+		return stream.Errorf(stream.CodeInvalidArgument, "the data directory of node %s is a stale copy: the node has since run with newer data; restart this process with an empty data directory", n.ID)
 	}
 	n.State, n.JoinedMs = was.State, was.JoinedMs
 	if n == was {
@@ -217,7 +217,7 @@ func (m *Machine) changeNode(c *SetNode) *stream.Error {
 			continue
 		}
 		if n.State == NodeRemoved && c.State != NodeRemoved {
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s was removed from the cluster: give it an empty data directory", n.ID)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s was removed from the cluster; restart it with an empty data directory", n.ID)
 		}
 		if n.State != c.State {
 			n.State = c.State
@@ -225,29 +225,29 @@ func (m *Machine) changeNode(c *SetNode) *stream.Error {
 		}
 		return nil
 	}
-	return stream.Errorf(stream.CodeNotFound, "there is no node %s in the cluster", c.ID)
+	return stream.Errorf(stream.CodeNotFound, "node %s not found in the cluster", c.ID)
 }
 
 // place says where a group is to be, if it is still to be where the command
 // was made for.
 func (m *Machine) place(c *Place) *stream.Error {
 	if !m.hasGroup(c.Group) {
-		return stream.Errorf(stream.CodeInvalidArgument, "there is no data group %d", c.Group)
+		return stream.Errorf(stream.CodeInvalidArgument, "data group %d does not exist", c.Group)
 	}
 	if !slices.Equal(m.topology.Replicas(c.Group), c.Was) || len(c.Nodes) == 0 {
-		return stream.Errorf(stream.CodeInvalidArgument, "group %d has been placed anew meanwhile", c.Group)
+		return stream.Errorf(stream.CodeInvalidArgument, "the placement of group %d changed concurrently", c.Group)
 	}
 	// Its home may have bootstrapped it already. That is void if another is to, and
 	// nothing was in it, since only who was taken at its word opens what it has made.
 	if len(c.Was) > 0 && !m.sys.ready[c.Group-1] && len(c.Nodes) != 1 {
-		return stream.Errorf(stream.CodeInvalidArgument, "group %d is still to be made, by one node and not by %d", c.Group, len(c.Nodes))
+		return stream.Errorf(stream.CodeInvalidArgument, "group %d has not been created yet and must be assigned to one node, not %d", c.Group, len(c.Nodes))
 	}
 	if len(c.Nodes) < min(len(c.Was), m.topology.Enough()) {
-		return stream.Errorf(stream.CodeInvalidArgument, "group %d is to keep %d replicas, not %d", c.Group, m.topology.Enough(), len(c.Nodes))
+		return stream.Errorf(stream.CodeInvalidArgument, "group %d must keep %d replicas, not %d", c.Group, m.topology.Enough(), len(c.Nodes))
 	}
 	for _, id := range c.Nodes {
 		if n, ok := m.topology.Node(id); (!ok || n.State == NodeRemoved) && !slices.Contains(c.Was, id) {
-			return stream.Errorf(stream.CodeInvalidArgument, "there is no node %s in the cluster", id)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s not found in the cluster", id)
 		}
 	}
 	m.setPlacement(m.topology.clone(), c.Group, c.Nodes)
@@ -258,7 +258,7 @@ func (m *Machine) place(c *Place) *stream.Error {
 func (m *Machine) grow(c *Grow) *stream.Error {
 	n, ok := m.topology.Node(c.Home)
 	if c.Group != m.sys.groups+1 || c.Group > maxGroups || !ok || n.State != NodeActive {
-		return stream.Errorf(stream.CodeInvalidArgument, "group %d can not be added on node %s", c.Group, c.Home)
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot add group %d on node %s", c.Group, c.Home)
 	}
 	m.sys.groups = c.Group
 	m.sys.ready = append(slices.Clone(m.sys.ready), false)
@@ -269,7 +269,7 @@ func (m *Machine) grow(c *Grow) *stream.Error {
 // complete lets a group take shards.
 func (m *Machine) complete(c *Complete) *stream.Error {
 	if !m.hasGroup(c.Group) || !m.sys.ready[c.Group-1] {
-		return stream.Errorf(stream.CodeInvalidArgument, "there is no data group %d", c.Group)
+		return stream.Errorf(stream.CodeInvalidArgument, "data group %d does not exist", c.Group)
 	}
 	if m.topology.Complete(c.Group) {
 		return nil
@@ -277,7 +277,7 @@ func (m *Machine) complete(c *Complete) *stream.Error {
 	voters := slices.Compact(slices.Sorted(slices.Values(c.Voters)))
 	for _, id := range voters {
 		if n, _ := m.topology.Node(id); n.State == NodeRemoved || !slices.Contains(m.topology.Replicas(c.Group), id) {
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s is not to hold group %d", id, c.Group)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s is not assigned to group %d", id, c.Group)
 		}
 	}
 	if n := m.topology.Enough(); len(voters) < n {
@@ -310,7 +310,7 @@ func (m *Machine) formed() *stream.Error {
 func (m *Machine) finalize(c *Finalize) *stream.Error {
 	for _, n := range m.topology.Nodes {
 		if n.State != NodeRemoved && n.Supports < c.Version {
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s supports version %d only: run a newer program on it first", n.ID, n.Supports)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s supports only version %d; upgrade it first", n.ID, n.Supports)
 		}
 	}
 	if c.Version <= m.topology.Version {
@@ -325,7 +325,7 @@ func (m *Machine) finalize(c *Finalize) *stream.Error {
 // recover leaves the cluster with one node.
 func (m *Machine) recover(c *Recover) *stream.Error {
 	if n, ok := m.topology.Node(c.Node); !ok || n.State == NodeRemoved {
-		return stream.Errorf(stream.CodeInvalidArgument, "there is no node %s in the cluster", c.Node)
+		return stream.Errorf(stream.CodeInvalidArgument, "node %s not found in the cluster", c.Node)
 	}
 	m.sys.cluster = c.Cluster
 	t := m.topology.clone()

@@ -19,18 +19,18 @@ func CanDrain(id string, nodes []Node, all []Replicas, rf int) error {
 	case Removed:
 		return fmt.Errorf("node %s was removed", id)
 	case Lost:
-		return fmt.Errorf("node %s is lost and can hand nothing over: replace it", id)
+		return fmt.Errorf("node %s is lost and cannot be drained; replace it", id)
 	}
 	left := len(f.active) - 1
 	if left == 0 {
 		return fmt.Errorf("node %s is the last active node", id)
 	}
 	if left < rf {
-		return fmt.Errorf("%s would be left without node %s, and every group wants %d replicas", number(left, "active node"), id, rf)
+		return fmt.Errorf("only %s would remain without node %s, but every group needs %d replicas", number(left, "active node"), id, rf)
 	}
 	for _, g := range inOrder(all) {
 		if slices.Contains(g.Nodes, id) && !f.majority(tidy(g.Nodes)) {
-			return fmt.Errorf("group %d has no majority in reach and cannot leave node %s", g.Group, id)
+			return fmt.Errorf("group %d has no reachable quorum and cannot be moved off node %s", g.Group, id)
 		}
 	}
 	return nil
@@ -64,11 +64,11 @@ func CanRemove(id string, nodes []Node, all []Replicas) error {
 	}
 	switch {
 	case len(stopped) > 0:
-		return fmt.Errorf("without node %s there is no majority of %s", id, list(stopped))
+		return fmt.Errorf("without node %s there would be no quorum in %s", id, list(stopped))
 	case len(held) > 0:
 		return fmt.Errorf("node %s still holds replicas of %s", id, list(held))
 	case f.isActive(id):
-		return fmt.Errorf("node %s is active and may be given replicas: drain it first", id)
+		return fmt.Errorf("node %s is active and can still be assigned replicas; drain it first", id)
 	}
 	return nil
 }

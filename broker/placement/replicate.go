@@ -63,13 +63,13 @@ func (p plan) next(members []string) (want []string, why string) {
 		return p.grow(members)
 	}
 	if !p.majority(members) {
-		return members, fmt.Sprintf("%d of %d replicas can be reached: no majority, nothing can be changed",
+		return members, fmt.Sprintf("%d of %d replicas are reachable: no quorum, so membership cannot change",
 			p.reachable(members), len(members))
 	}
 	worst := p.worst(members, p.load)
 	switch {
 	case len(members) > p.most:
-		return without(members, worst), fmt.Sprintf("%s leaves: %d replicas, %d wanted", worst, len(members), p.most)
+		return without(members, worst), fmt.Sprintf("removing %s: %d replicas, target %d", worst, len(members), p.most)
 	case !p.isActive(worst):
 		return p.heal(members, worst)
 	default:
@@ -80,13 +80,13 @@ func (p plan) next(members []string) (want []string, why string) {
 func (p plan) heal(members []string, bad string) (want []string, why string) {
 	state := p.state(bad)
 	if to, ok := p.spare(members, p.load); ok {
-		return with(without(members, bad), to), fmt.Sprintf("%s takes the place of %s, which is %s", to, bad, state)
+		return with(without(members, bad), to), fmt.Sprintf("%s replaces %s, which is %s", to, bad, state)
 	}
 	expendable := state == Removed || p.fewer && len(p.healthy(members)) > 0
 	if expendable && len(members) > 1 {
-		return without(members, bad), fmt.Sprintf("%s leaves: it is %s", bad, state)
+		return without(members, bad), fmt.Sprintf("removing %s: it is %s", bad, state)
 	}
-	return members, fmt.Sprintf("%s is %s, and no active node can take its place", bad, state)
+	return members, fmt.Sprintf("%s is %s, and no active node can replace it", bad, state)
 }
 
 func (p plan) grow(members []string) (want []string, why string) {
@@ -97,5 +97,5 @@ func (p plan) grow(members []string) (want []string, why string) {
 	if !ok {
 		return members, ""
 	}
-	return with(members, to), fmt.Sprintf("%s joins: %d replicas, %d wanted", to, len(members), p.most)
+	return with(members, to), fmt.Sprintf("adding %s: %d replicas, target %d", to, len(members), p.most)
 }

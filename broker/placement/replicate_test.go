@@ -185,18 +185,18 @@ func TestReplicateSaysWhy(t *testing.T) {
 		why       string
 	}{
 		{"nothing", []string{"a", "b", "c"}, []string{"a", "b", "c"}, 3, false, ""},
-		{"first", nil, []string{"a"}, 3, false, "a joins: 0 replicas, 3 wanted"},
-		{"less busy", []string{"a"}, []string{"a", "c"}, 3, false, "c joins: 1 replicas, 3 wanted"},
+		{"first", nil, []string{"a"}, 3, false, "adding a: 0 replicas, target 3"},
+		{"less busy", []string{"a"}, []string{"a", "c"}, 3, false, "adding c: 1 replicas, target 3"},
 		{"too few nodes", []string{"a", "b", "c"}, []string{"a", "b", "c"}, 5, false, "3 of 5 replicas: no more active nodes"},
-		{"too many", []string{"a", "b", "c"}, []string{"a", "c"}, 2, false, "b leaves: 3 replicas, 2 wanted"},
-		{"lost first", []string{"a", "d", "l"}, []string{"a", "c", "d"}, 3, false, "c takes the place of l, which is lost"},
-		{"then draining", []string{"a", "c", "d"}, []string{"a", "b", "c"}, 3, false, "b takes the place of d, which is draining"},
-		{"removed first", []string{"a", "b", "d", "l", "r"}, []string{"a", "b", "c", "d", "l"}, 5, false, "c takes the place of r, which is removed"},
-		{"no spare", []string{"a", "b", "c", "d"}, []string{"a", "b", "c", "d"}, 5, false, "d is draining, and no active node can take its place"},
-		{"fewer", []string{"a", "b", "c", "d"}, []string{"a", "b", "c"}, 5, true, "d leaves: it is draining"},
-		{"gone", []string{"a", "b", "c", "x"}, []string{"a", "b", "c"}, 5, false, "x leaves: it is removed"},
-		{"stuck", []string{"a", "l", "r"}, []string{"a", "l", "r"}, 3, true, "1 of 3 replicas can be reached: no majority, nothing can be changed"},
-		{"the only copy", []string{"l"}, []string{"l"}, 1, true, "0 of 1 replicas can be reached: no majority, nothing can be changed"},
+		{"too many", []string{"a", "b", "c"}, []string{"a", "c"}, 2, false, "removing b: 3 replicas, target 2"},
+		{"lost first", []string{"a", "d", "l"}, []string{"a", "c", "d"}, 3, false, "c replaces l, which is lost"},
+		{"then draining", []string{"a", "c", "d"}, []string{"a", "b", "c"}, 3, false, "b replaces d, which is draining"},
+		{"removed first", []string{"a", "b", "d", "l", "r"}, []string{"a", "b", "c", "d", "l"}, 5, false, "c replaces r, which is removed"},
+		{"no spare", []string{"a", "b", "c", "d"}, []string{"a", "b", "c", "d"}, 5, false, "d is draining, and no active node can replace it"},
+		{"fewer", []string{"a", "b", "c", "d"}, []string{"a", "b", "c"}, 5, true, "removing d: it is draining"},
+		{"gone", []string{"a", "b", "c", "x"}, []string{"a", "b", "c"}, 5, false, "removing x: it is removed"},
+		{"stuck", []string{"a", "l", "r"}, []string{"a", "l", "r"}, 3, true, "1 of 3 replicas are reachable: no quorum, so membership cannot change"},
+		{"the only copy", []string{"l"}, []string{"l"}, 1, true, "0 of 1 replicas are reachable: no quorum, so membership cannot change"},
 		{"no factor", []string{"b", "a"}, []string{"a", "b"}, 0, false, ""},
 	} {
 		got, why := Replicate(Replicas{1, c.now}, busy, six, c.rf, c.fewer)
@@ -210,7 +210,7 @@ func TestReplicateSaysWhy(t *testing.T) {
 func TestReplicateKeepsTheLastOnes(t *testing.T) {
 	nodes := []Node{{ID: "a", State: Draining}, {ID: "b", State: Draining}}
 	want, why := Replicate(Replicas{1, []string{"a", "b"}}, nil, nodes, 2, true)
-	if !slices.Equal(want, []string{"a", "b"}) || why != "b is draining, and no active node can take its place" {
+	if !slices.Equal(want, []string{"a", "b"}) || why != "b is draining, and no active node can replace it" {
 		t.Fatalf("%v (%s)", want, why)
 	}
 }

@@ -83,7 +83,7 @@ func (m *Machine) endAppend(a *appending) (any, error) {
 	return nil, nil
 }
 
-var errOvertakes = stream.Errorf(stream.CodeUnavailable, "the records before these were not stored")
+var errOvertakes = stream.Errorf(stream.CodeUnavailable, "not stored because earlier records were not stored; resend them in order")
 
 // parseKey reads the key of a row.
 func (m *Machine) parseKey(b []byte) (key.BlockKey, error) {
@@ -160,7 +160,7 @@ func (m *Machine) check(k *key.BlockKey, block *stream.Outline, at Stamp, parts 
 	h := block.BlockHeader
 	switch {
 	case k.First < m.state.next && !planted.On(planted.ReusePosition):
-		return fmt.Errorf("position %d is given a second time, next is %d", k.First, m.state.next)
+		return fmt.Errorf("position %d was already assigned; the next is %d", k.First, m.state.next)
 	case h.First != k.First || h.ArrivedMs != at.Ms || h.Count == 0 || h.First+stream.Position(h.Count) > stream.MaxPosition:
 		return fmt.Errorf("block at position %d says position %d, count %d, stamp %d under stamp %d", k.First, h.First, h.Count, h.ArrivedMs, at.Ms)
 	}
@@ -181,7 +181,7 @@ func refuses(s *shard, k *key.BlockKey, block *stream.Outline, at Stamp) error {
 		return why
 	}
 	if at.Ms < s.ArrivalFloorMs {
-		return stream.Errorf(stream.CodeUnavailable, "the stamp is before the parents of shard %s were closed", s.ID.Name())
+		return stream.Errorf(stream.CodeUnavailable, "the arrival time is earlier than the closing of the parents of shard %s", s.ID.Name())
 	}
 	if class := s.Class(); k.Class != class && k.Class != Packed(class) {
 		return stream.Errorf(stream.CodeUnavailable, "the retention class of shard %s has changed", s.ID.Name())
@@ -197,7 +197,7 @@ func (m *Machine) segmentFor(b *storage.Batch, k *key.BlockKey) (*segment, error
 	}
 	id := SegmentID{Class: k.Class, Segment: k.Segment}
 	if current := m.state.current[k.Class]; k.Segment != current+1 {
-		return nil, stream.Errorf(stream.CodeInternal, "%s does not take blocks, segment %d does", id, current)
+		return nil, stream.Errorf(stream.CodeInternal, "%s is not writable; the current segment is %d", id, current)
 	}
 	m.closeSegment(b, k.Class)
 	m.state.current[k.Class] = k.Segment

@@ -65,7 +65,7 @@ func (m *Machine) apply(b *storage.Batch, e raftlog.Committed) (any, error) {
 // in another: its positions and stamps may have been given again since.
 var errStale = stream.Errorf(stream.CodeUnavailable, "leadership changed; nothing was stored")
 
-var errTimeWentBack = stream.Errorf(stream.CodeUnavailable, "the leader's time went back; nothing was stored")
+var errTimeWentBack = stream.Errorf(stream.CodeUnavailable, "the leader's clock went backwards; nothing was stored")
 
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
 	m.post()

@@ -93,7 +93,7 @@ func (c *comparison) segment(k, v []byte) error {
 	}
 	own, _, err := get(c.r, k)
 	if err == nil && !bytes.Equal(own, v) {
-		err = fmt.Errorf("%s is another one here, or missing", SegmentID{Class: class, Segment: number})
+		err = fmt.Errorf("%s is different or missing on this node", SegmentID{Class: class, Segment: number})
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func (c *comparison) holder(k, v []byte) error {
 		return err
 	}
 	if !c.here.Valid() || !bytes.Equal(c.here.Key(), k) || !bytes.Equal(c.here.Value(), v) {
-		return fmt.Errorf("the blocks from key %x on are others here, or missing", blocks.Lo)
+		return fmt.Errorf("the blocks starting at key %x are different or missing on this node", blocks.Lo)
 	}
 	c.extends = false
 	c.here.Next()
@@ -126,7 +126,7 @@ func (c *comparison) dropBefore(k []byte) error {
 			c.drop(blocks)
 		}
 		if len(c.gone) > raftlog.MaxGaps {
-			return fmt.Errorf("blocks are gone in more than %d places", raftlog.MaxGaps)
+			return fmt.Errorf("more than %d ranges of blocks have been deleted", raftlog.MaxGaps)
 		}
 	}
 	return c.here.Error()

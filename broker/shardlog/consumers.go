@@ -114,7 +114,7 @@ func (f Fence) refuses(p *Checkpoint) *stream.Error {
 	if f == 0 || p.Epoch < uint64(f) || planted.On(planted.LateMove) {
 		return nil
 	}
-	return stream.Errorf(stream.CodeUnavailable, "the lease of %s has changed meanwhile", stream.ShardName(p.Shard))
+	return stream.Errorf(stream.CodeUnavailable, "the lease on %s changed concurrently", stream.ShardName(p.Shard))
 }
 
 // Place is where to go on in a shard: 0 is the horizon, and everything behind the last
@@ -144,7 +144,7 @@ func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) {
 			return Answer{}, err
 		}
 	} else if !c.Make {
-		return Answer{Refusal: stream.Errorf(stream.CodeNotFound, "there is no consumer group %s", c.Of.Name)}, nil
+		return Answer{Refusal: stream.Errorf(stream.CodeNotFound, "consumer group %s not found", c.Of.Name)}, nil
 	}
 	row.ConsumerGroup = c.Of
 	if row.Generation, err = m.takeNumber(b); err != nil {
@@ -207,17 +207,17 @@ func (m *Machine) mayBeSaved(s *shard, p *Checkpoint, member string, save Save) 
 	name := s.ID.Name()
 	switch {
 	case p.Owner.ID != member || p.Epoch != save.Epoch && !planted.On(planted.StaleLease):
-		return stream.Errorf(stream.CodeFenced, "the lease of %s with epoch %d has ended", name, save.Epoch)
+		return stream.Errorf(stream.CodeFenced, "the lease on %s with epoch %d is no longer valid", name, save.Epoch)
 	case p.Finished && (save.Finished || save.Next >= p.Next):
 		return nil // it stays as it is, and says no less than this
 	case save.Next < p.Next && !planted.On(planted.BackwardSave):
-		return stream.Errorf(stream.CodeInvalidArgument, "the checkpoint in %s is at position %d and does not go back to %d", name, p.Next, save.Next)
+		return stream.Errorf(stream.CodeInvalidArgument, "the checkpoint of %s is at position %d and cannot move back to %d", name, p.Next, save.Next)
 	case save.Next > m.state.next:
-		return stream.Errorf(stream.CodeInvalidArgument, "position %d was never given in %s", save.Next, name)
+		return stream.Errorf(stream.CodeInvalidArgument, "position %d is beyond the last position assigned in %s", save.Next, name)
 	case save.Finished && s.Phase != Closed:
-		return stream.Errorf(stream.CodeInvalidArgument, "%s is not closed and so can not be finished", name)
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot mark %s as finished: the shard is still open", name)
 	case save.Finished && save.Next <= s.EndPosition && s.LastArrivalMs >= s.HorizonMs(m.state.timeMs):
-		return stream.Errorf(stream.CodeInvalidArgument, "%s has records from position %d to %d that are not done", name, save.Next, s.EndPosition)
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot mark %s as finished: records from position %d to %d are unprocessed", name, save.Next, s.EndPosition)
 	}
 	return nil
 }
@@ -276,7 +276,7 @@ func (m *Machine) eachCheckpoint(b *storage.Batch, of ConsumerGroup, n int, f fu
 		to.Shard = index
 		s, _ := m.known(stream.ShardID{Stream: of.Stream, Index: index})
 		if s == nil {
-			to.Refused = stream.Errorf(stream.CodeNotFound, "%s has gone", stream.ShardName(index))
+			to.Refused = stream.Errorf(stream.CodeNotFound, "%s no longer exists", stream.ShardName(index))
 			continue
 		}
 		if err := m.changeCheckpoint(b, of, s, to, change); err != nil {

@@ -123,7 +123,7 @@ func (m *Machine) deleteShards(c DeleteShards) Answer {
 
 func (m *Machine) raise(b *storage.Batch, c Raise) (any, error) {
 	if c.To >= stream.MaxPosition {
-		return stream.Errorf(stream.CodeInvalidArgument, "positions can not go on from %d", c.To), nil
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot continue from position %d: it is out of range", c.To), nil
 	}
 	m.state.next = max(m.state.next, c.To)
 	last, err := m.lastNumber()

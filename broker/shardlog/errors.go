@@ -32,7 +32,7 @@ var ErrNotOpen = errors.New("prepared, not open")
 
 // ErrNotSealed is the cause when records come plain, or sealed with too old a data key:
 // whoever sent them has not heard of the one in use.
-var ErrNotSealed = errors.New("not sealed with the data key in use")
+var ErrNotSealed = errors.New("not encrypted with the current data key")
 
 // errNotTaken tells why a shard takes no records that are sealed with a data key, or
 // with 0 not, nil if it does.

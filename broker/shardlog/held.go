@@ -111,7 +111,7 @@ func Restored(group uint32, k, v []byte, from stream.Position) ([]byte, error) {
 		return nil, err
 	}
 	if s.next >= from {
-		return nil, fmt.Errorf("positions can not go on from %d: %d was given", from, s.next-1)
+		return nil, fmt.Errorf("cannot continue from position %d: position %d was already assigned", from, s.next-1)
 	}
 	s.next = from
 	return s.encode(), nil

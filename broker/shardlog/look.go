@@ -73,7 +73,7 @@ func EachBlock(k key.BlockKey, value []byte, each func(key.BlockKey, stream.Bloc
 
 func beginsAt(block stream.Block, first stream.Position) error {
 	if block.Header().First != first {
-		return fmt.Errorf("the block says that it begins at position %d", block.Header().First)
+		return fmt.Errorf("the block header has first position %d", block.Header().First)
 	}
 	return nil
 }

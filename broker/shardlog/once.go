@@ -47,13 +47,13 @@ func (m *Machine) FindOnce(id stream.ShardID, o *stream.Once, records int) (at S
 		}
 		return at, false, nil
 	case o.Epoch < last.epoch && !planted.On(planted.NoFence):
-		return at, false, stream.Errorf(stream.CodeFenced, "the producer has gone on in epoch %d, and this is %d", last.epoch, o.Epoch)
+		return at, false, stream.Errorf(stream.CodeFenced, "the producer is fenced: its current epoch is %d, but this request has epoch %d", last.epoch, o.Epoch)
 	case !last.holds(o.Epoch, o.Sequence):
 		return at, false, nil
 	case o.Sequence < last.sequence:
 		return at, false, errForgotten
 	case int(last.count) != records:
-		return at, false, stream.Errorf(stream.CodeInvalidArgument, "batch %d was stored with %d records, and is put with %d", o.Sequence, last.count, records)
+		return at, false, stream.Errorf(stream.CodeInvalidArgument, "batch %d was stored with %d records, but the retry has %d", o.Sequence, last.count, records)
 	}
 	return Stored{First: last.first, ArrivedMs: last.arrivedMs}, true, nil
 }
@@ -69,7 +69,7 @@ func (m *Machine) lived() int64 {
 	return m.public.livedMs
 }
 
-var errForgotten = stream.Errorf(stream.CodeForgotten, "the batch is older than what is remembered of its producer; it may have been stored")
+var errForgotten = stream.Errorf(stream.CodeForgotten, "the batch is older than the producer's deduplication window; it may have been stored")
 
 // partsOf takes the parts of a block off the list.
 func partsOf(once *[]OncePart, block int) []OncePart {

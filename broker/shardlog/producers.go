@@ -114,7 +114,7 @@ func (p *producers) check(shard stream.ShardID, parts []OncePart) error {
 	return nil
 }
 
-var errRepeated = stream.Errorf(stream.CodeUnavailable, "a batch was put a second time; this one was not stored")
+var errRepeated = stream.Errorf(stream.CodeUnavailable, "a duplicate batch was submitted; this batch was not stored")
 
 // remember notes batches of a block that was taken.
 func (p *producers) remember(b *storage.Batch, k *key.BlockKey, parts []OncePart, arrivedMs, livedMs int64) {

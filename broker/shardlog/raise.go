@@ -27,7 +27,7 @@ func RaiseTo(most stream.Position, now time.Time) (stream.Position, error) {
 		to = most + raiseBy
 	}
 	if to <= most || to >= stream.MaxPosition {
-		return 0, fmt.Errorf("there are no positions left behind %d", most)
+		return 0, fmt.Errorf("no positions are left after %d", most)
 	}
 	return to, nil
 }

@@ -260,6 +260,6 @@ func (m *Machine) corrupt(err error) error {
 	if m.cfg.OnCorrupt != nil {
 		m.cfg.OnCorrupt(err)
 	}
-	m.log.Error("stored data is damaged", "error", err)
-	return stream.Wrap(stream.CodeCorrupt, err, "stored data is damaged")
+	m.log.Error("stored data is corrupt", "error", err)
+	return stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
 }

@@ -24,7 +24,7 @@ type packReader struct {
 
 var (
 	errNotCached = errors.New("the pack is not in the tail cache")
-	errTrimmed   = errors.New("the packs have gone since their run was read")
+	errTrimmed   = errors.New("the packs were removed during the read")
 )
 
 // readTail reads from the shard's open run what the tail cache has: nothing if that does not
@@ -158,7 +158,7 @@ func (r *packReader) seek(p stream.Position) (value []byte, err error) {
 func (r *packReader) unpack(pack stream.Pack, first stream.Position, take func(stream.Pack, int) (stream.Block, error)) (stream.Block, error) {
 	i, ok := pack.Find(r.shard.Index)
 	if !ok {
-		return stream.Block{}, errors.New("its pack does not have it")
+		return stream.Block{}, errors.New("its pack does not contain it")
 	}
 	block, err := take(pack, i)
 	if at := block.Header().First; err == nil && (at < first || at-first > stream.Position(pack.Size())) { // no record is without a byte

@@ -60,15 +60,15 @@ func TestClusterCommands(t *testing.T) {
 			t.Errorf("runnel cluster %v: %+v, want code %d and %q", args, o, code, want)
 		}
 	}
-	refused(exitInUse, "every group wants 3 replicas", "drain", other)
+	refused(exitInUse, "every group needs 3 replicas", "drain", other)
 	refused(exitInUse, "still holds replicas", "remove", other)
-	refused(exitInUse, "start one that joins", "replace", other, "--wait=off")
-	refused(exitInUse, "start one that joins", "replace", other, "--timeout", "1s")
-	refused(exitNotFound, "there is no node zz", "replace", other, "--with", "zz", "--timeout", "1s")
-	refused(exitInUse, "leads group 1: transfer that first", "rebuild", "1", leader)
-	refused(exitNotFound, "there is no node zz", "drain", "zz")
+	refused(exitInUse, "join a new node to the cluster", "replace", other, "--wait=off")
+	refused(exitInUse, "join a new node to the cluster", "replace", other, "--timeout", "1s")
+	refused(exitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
+	refused(exitInUse, "is the leader of group 1; transfer leadership first", "rebuild", "1", leader)
+	refused(exitNotFound, "node zz not found", "drain", "zz")
 	refused(exitNotFound, "there is no group 9", "transfer", "9", other)
-	refused(exitUnavailable, "does not answer", "add", freeAddr(t))
+	refused(exitUnavailable, "is not responding", "add", freeAddr(t))
 
 	if out := must(t, "", "cluster", "transfer", "1", other[:6]); !strings.Contains(out, "leads group 1") {
 		t.Errorf("transfer says %q", out)

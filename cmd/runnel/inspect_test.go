@@ -23,9 +23,9 @@ func TestInspectDamage(t *testing.T) {
 		t.Errorf("good data:\n%s", out)
 	}
 	for _, c := range []struct{ file, out, err string }{
-		{"store/identity", "bad-identity: file identity: damage in identity", "damage: 1 finding"},
-		{"meta/raft.db", "bad-log: metadata: the log is damaged: raft.db: meta page 0", "damage: 1 finding"},
-		{"store/MANIFEST-*", "", "the store cannot be opened: damage in"},
+		{"store/identity", "bad-identity: file identity: corruption in identity", "damage: 1 finding"},
+		{"meta/raft.db", "bad-log: metadata: the Raft log is corrupt: raft.db: meta page 0", "damage: 1 finding"},
+		{"store/MANIFEST-*", "", "the store cannot be opened: corruption in"},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")
 		if err := os.CopyFS(dir, os.DirFS(good)); err != nil {

@@ -138,7 +138,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 	if addr := <-old.ready; addr != "" {
 		t.Error("a lost node serves")
 	}
-	if o := old.stop(); o.code == exitOK || !strings.Contains(o.err, "another cluster") {
+	if o := old.stop(); o.code == exitOK || !strings.Contains(o.err, "cluster ID mismatch") {
 		t.Errorf("a lost node: %+v", o)
 	}
 	for range 2 {
@@ -271,7 +271,7 @@ func TestNothingToRecover(t *testing.T) {
 		t.Errorf("an empty directory: %+v", o)
 	}
 	startDev(t, dir).stop()
-	if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != exitInUse || !strings.Contains(o.err, "no member of a cluster") {
+	if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != exitInUse || !strings.Contains(o.err, "not a member of a cluster") {
 		t.Errorf("a node that is alone: %+v", o)
 	}
 }

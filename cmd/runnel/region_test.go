@@ -36,7 +36,7 @@ func TestRegion(t *testing.T) {
 	wantFailure(t, run("x\n", "put home --random-key --region eu-west-1"), exitNotFound, "in region eu-west-1", "home --region us-east-1")
 	wantFailure(t, run("", "delivery status copy"), exitNotFound, "A delivery stream of that name exists in eu-west-1")
 	wantFailure(t, run("", "delivery create other --from orders --to lake"), exitNotFound, "A stream of that name exists in eu-west-1")
-	wantFailure(t, run("", "stream list --region firehose"), exitUsage, "is not a region")
+	wantFailure(t, run("", "stream list --region firehose"), exitUsage, "invalid region")
 	if o := run("", "group describe orders nobody --region eu-west-1"); o.code != exitNotFound || strings.Contains(o.err, "ap-south-1") {
 		t.Errorf("a missing group of a stream that exists: %+v", o)
 	}

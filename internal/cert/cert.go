@@ -94,14 +94,14 @@ func Make(dir, out string, s Spec, now time.Time) (Files, error) {
 	ca := filesOf(dir, s.Kind.authority())
 	signer, err := textfile.LoadKeyPair(ca.Cert, ca.Key)
 	if err != nil {
-		return Files{}, fmt.Errorf("read the authority: %w", err)
+		return Files{}, fmt.Errorf("load the CA: %w", err)
 	}
 	template := template(s.Name, now, s.Life)
 	if template.NotAfter.After(signer.Leaf.NotAfter) {
 		template.NotAfter = signer.Leaf.NotAfter
 	}
 	if !template.NotAfter.After(now) {
-		return Files{}, fmt.Errorf("the authority %s has expired", ca.Cert)
+		return Files{}, fmt.Errorf("the CA certificate %s has expired", ca.Cert)
 	}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	if s.Kind != Operator {
@@ -126,7 +126,7 @@ const nameAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
 func checkName(name string) error {
 	const longest = 64 // of a common name
 	if name == "" || len(name) > longest || strings.Trim(name, nameAlphabet) != "" || name[0] == '.' {
-		return fmt.Errorf("%q is no name: it has 1 to %d letters, digits and any of ._-", name, longest)
+		return fmt.Errorf("invalid name %q: use 1 to %d letters, digits and any of ._-", name, longest)
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func template(name string, now time.Time, life time.Duration) *x509.Certificate 
 func issue(template *x509.Certificate, signer *tls.Certificate, to Files) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return fmt.Errorf("make a key: %w", err)
+		return fmt.Errorf("generate a key: %w", err)
 	}
 	parent, with := template, any(key)
 	if signer != nil {
@@ -147,7 +147,7 @@ func issue(template *x509.Certificate, signer *tls.Certificate, to Files) error 
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), with)
 	if err != nil {
-		return fmt.Errorf("make the certificate: %w", err)
+		return fmt.Errorf("create the certificate: %w", err)
 	}
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
@@ -192,5 +192,5 @@ func Read(name string) (*x509.Certificate, error) {
 			return c, nil
 		}
 	}
-	return nil, fmt.Errorf("%s holds no certificate", name)
+	return nil, fmt.Errorf("%s contains no certificate", name)
 }

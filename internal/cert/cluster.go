@@ -82,7 +82,7 @@ func ensureAuthority(dir, out, name string, life time.Duration, now time.Time) (
 	// A new one would shut out who has a certificate of the old one.
 	for _, left := range []string{files.Key, filesOf(out, name).Cert} {
 		if _, err := os.Stat(left); err == nil {
-			return "", fmt.Errorf("%s is there without %s: bring that back, or remove the first", left, files.Cert)
+			return "", fmt.Errorf("%s exists, but the CA certificate %s is missing; restore the CA certificate or remove the first file", left, files.Cert)
 		}
 	}
 	return Made, makeAuthority(dir, name, life, now)
@@ -100,7 +100,7 @@ func publish(dir, out, name string) error {
 		return write(to, "CERTIFICATE", c.Raw, 0o644)
 	}
 	if err == nil && !there.Equal(c) {
-		err = fmt.Errorf("%s is of another authority than %s: remove the one that is not the cluster's", to, from)
+		err = fmt.Errorf("%s and %s are from different CAs; remove the one that does not belong to the cluster", to, from)
 	}
 	return err
 }

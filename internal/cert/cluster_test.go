@@ -96,7 +96,7 @@ func TestAuthoritiesStay(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "ca.crt")); err != nil {
 		t.Fatal(err)
 	}
-	if err := run("one"); err == nil || !strings.Contains(err.Error(), "bring that back") {
+	if err := run("one"); err == nil || !strings.Contains(err.Error(), "restore the CA certificate") {
 		t.Errorf("a new authority takes the place of a lost one: %v", err)
 	}
 }
@@ -138,7 +138,7 @@ func TestAuthoritiesApart(t *testing.T) {
 		if err := os.Rename(lost, lost+".away"); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Cluster(vault, out, []string{"one"}, nil, Lives{200 * day, 100 * day}, now); err == nil || !strings.Contains(err.Error(), "bring that back") {
+		if _, err := Cluster(vault, out, []string{"one"}, nil, Lives{200 * day, 100 * day}, now); err == nil || !strings.Contains(err.Error(), "restore the CA certificate") {
 			t.Errorf("without %s: %v", lost, err)
 		}
 		if err := os.Rename(lost+".away", lost); err != nil {
@@ -148,7 +148,7 @@ func TestAuthoritiesApart(t *testing.T) {
 	if err := os.Rename(filepath.Join(vault, "node-ca.crt"), filepath.Join(vault, "ca.crt")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Cluster(vault, out, []string{"one"}, nil, Lives{200 * day, 100 * day}, now); err == nil || !strings.Contains(err.Error(), "another authority") {
+	if _, err := Cluster(vault, out, []string{"one"}, nil, Lives{200 * day, 100 * day}, now); err == nil || !strings.Contains(err.Error(), "different CAs") {
 		t.Errorf("of another authority: %v", err)
 	}
 }

@@ -123,11 +123,11 @@ var damages = []damage{
 		values[at][70] ^= 1
 		b.Set(keys[at], values[at])
 	})},
-	{name: "block in the place of another", want: BadBlock, detail: "begins at position", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
+	{name: "block in the place of another", want: BadBlock, detail: "has first position", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
 		keys, values := rows(t, s, isBlock)
 		b.Set(keys[3], values[4])
 	})},
-	{name: "lost block", want: MissingRecords, detail: "records are there", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
+	{name: "lost block", want: MissingRecords, detail: "records were found", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
 		keys, _ := rows(t, s, isBlock)
 		b.Delete(keys[3])
 	})},
@@ -138,7 +138,7 @@ var damages = []damage{
 		b.Delete(keys[3])
 		b.Set(k.Append(nil), values[3])
 	})},
-	{name: "block of the future", want: OrphanBlock, detail: "1 blocks lie behind what is applied", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
+	{name: "block of the future", want: OrphanBlock, detail: "1 blocks are beyond the applied state", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
 		keys, _ := rows(t, s, isBlock)
 		k, _ := key.ParseBlock(keys[3])
 		k.First = 1 << 40
@@ -151,7 +151,7 @@ var damages = []damage{
 		k.First++
 		b.Set(k.Append(nil), block(k, 3))
 	})},
-	{name: "lost row of the index", want: BadRow, detail: "readers pass the block over", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
+	{name: "lost row of the index", want: BadRow, detail: "readers skip it", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
 		keys, _ := rows(t, s, isRun)
 		b.Delete(keys[0])
 	})},
@@ -159,7 +159,7 @@ var damages = []damage{
 		keys, _ := rows(t, s, isRun)
 		b.Set(keys[0], []byte("?"))
 	})},
-	{name: "row of no kind", want: BadRow, detail: "no row has such a key", do: edit(func(_ *testing.T, _ *storage.Store, b *storage.Batch) {
+	{name: "row of no kind", want: BadRow, detail: "unrecognized key type", do: edit(func(_ *testing.T, _ *storage.Store, b *storage.Batch) {
 		b.Set([]byte{0xee, 1}, []byte("?"))
 	})},
 	{name: "malformed shard", want: BadState, detail: "shard", do: edit(func(t *testing.T, s *storage.Store, b *storage.Batch) {
@@ -206,9 +206,9 @@ var damages = []damage{
 	{name: "no identity", want: BadIdentity, do: in("store/identity", removed)},
 	{name: "no table", detail: "sstable", do: in("store/*.sst", removed)},
 	{name: "short table", detail: ".sst", do: in("store/*.sst", halved)},
-	{name: "flipped list of tables", detail: "list of tables", do: in("store/MANIFEST-*", flipped(40))},
+	{name: "flipped list of tables", detail: "Pebble manifest", do: in("store/MANIFEST-*", flipped(40))},
 	{name: "no list of tables", detail: "MANIFEST", do: in("store/MANIFEST-*", removed)},
-	{name: "no marker", detail: "list of tables", do: in("store/marker.manifest.*", removed)},
+	{name: "no marker", detail: "Pebble manifest", do: in("store/marker.manifest.*", removed)},
 }
 
 // TestDamage does everything that can happen to a directory and wants it named.

@@ -104,7 +104,7 @@ func (in *inspection) identity() {
 	}
 	header, name, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
 	if header != identityHeader || name == "" {
-		in.report.find(BadIdentity, "file identity", "it has an unknown form")
+		in.report.find(BadIdentity, "file identity", "unrecognized format")
 	}
 	in.report.Node = name
 }
@@ -253,7 +253,7 @@ func (in *inspection) near(last []byte) string {
 	if len(last) == 0 {
 		return "the first rows"
 	}
-	return fmt.Sprintf("rows behind key %x", last)
+	return fmt.Sprintf("rows after key %x", last)
 }
 
 // behind is the key at which to go on after damage: the next segment if the

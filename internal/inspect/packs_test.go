@@ -74,7 +74,7 @@ func TestNewerFormatsAreNotJudged(t *testing.T) {
 	}
 	create(t, n)
 	stop(t, n)
-	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), "run a newer one") {
+	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), "upgrade this binary") {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

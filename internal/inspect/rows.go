@@ -22,7 +22,7 @@ func (in *inspection) row(k, v []byte) {
 		return
 	}
 	if key.KindOf(k) == "" {
-		in.report.find(BadRow, fmt.Sprintf("row %x", k), "no row has such a key")
+		in.report.find(BadRow, fmt.Sprintf("row %x", k), "unrecognized key type")
 	}
 }
 
@@ -85,14 +85,14 @@ func segmentOf(k key.BlockKey) shardlog.SegmentID {
 func (in *inspection) block(g *group, s *shard, k key.BlockKey, b stream.Block) {
 	id, where := segmentOf(k), in.place(k)
 	if seg := g.segments[id]; seg == nil {
-		in.report.find(OrphanBlock, where, "the directory has no such segment")
+		in.report.find(OrphanBlock, where, "the segment is not in the segment directory")
 	} else {
 		seg.FoundBlocks++
 		seg.FoundBytes += uint64(len(b.Encoded()))
 	}
 	if s.runOf(k.First).Segment != id && s.misled != id {
 		s.misled = id
-		in.report.find(BadRow, where, "the index of the shard does not lead here: readers pass the block over, and perhaps others of the segment")
+		in.report.find(BadRow, where, "the shard's index does not point to this block, so readers skip it and possibly others in the segment")
 	}
 	in.count(s, b, where)
 }
@@ -122,7 +122,7 @@ func (in *inspection) count(s *shard, b stream.Block, where string) {
 	}
 	// Within a class, blocks of a shard come in the order of their positions.
 	if s.state.Phase != shardlog.Deleting && h.First <= s.lastFound && b.Last() > s.lastFound {
-		in.report.find(OverlappingRuns, where, "its positions run into those of another block, up to %d", s.lastFound)
+		in.report.find(OverlappingRuns, where, "its positions overlap those of another block, up to %d", s.lastFound)
 	}
 	s.lastFound = max(s.lastFound, b.Last())
 }
@@ -141,7 +141,7 @@ func (in *inspection) conclude() {
 			Shards: []Shard{}, Segments: []Segment{},
 		}
 		if g.unapplied > g.log.Pending {
-			in.report.find(OrphanBlock, groupName(id), "%d blocks lie behind what is applied, and the log has only %d to come", g.unapplied, g.log.Pending)
+			in.report.find(OrphanBlock, groupName(id), "%d blocks are beyond the applied state, but the log has only %d pending", g.unapplied, g.log.Pending)
 		}
 		for _, seg := range g.order {
 			out.Segments = append(out.Segments, *g.segments[seg])
@@ -165,11 +165,11 @@ func (in *inspection) complete(s *shard) {
 	switch {
 	case !in.keeps(s.state, s.state.LastArrivalMs):
 	case s.firstFound == s.state.FirstPosition && in.keeps(s.state, s.firstFoundMs) && s.found.Records != s.state.Records:
-		in.report.find(MissingRecords, where, "%d of its %d records are there", s.found.Records, s.state.Records)
+		in.report.find(MissingRecords, where, "only %d of its %d records were found", s.found.Records, s.state.Records)
 	case s.found.Records > 0 && s.lastFound != s.state.LastPosition:
-		in.report.find(MissingRecords, where, "its last record is at position %d and the newest found at %d", s.state.LastPosition, s.lastFound)
+		in.report.find(MissingRecords, where, "its last record should be at position %d, but the newest found is at %d", s.state.LastPosition, s.lastFound)
 	case s.found.Records == 0:
-		in.report.find(MissingRecords, where, "none of its %d records is there", s.state.Records)
+		in.report.find(MissingRecords, where, "none of its %d records were found", s.state.Records)
 	}
 }
 

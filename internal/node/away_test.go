@@ -14,7 +14,7 @@ import (
 type partials struct{ atomic.Int32 }
 
 func (p *partials) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("a snapshot has come")) && bytes.Contains(line, []byte("whole=false")) {
+	if bytes.Contains(line, []byte("received a snapshot")) && bytes.Contains(line, []byte("whole=false")) {
 		p.Add(1)
 	}
 	return len(line), nil

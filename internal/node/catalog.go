@@ -73,7 +73,7 @@ func (t tables) Columns(ctx context.Context, database, table, version string) ([
 func (t tables) Landed(ctx context.Context, database, table, bucket, name string) bool {
 	err := t.register(ctx, database, table, bucket, name)
 	if err != nil {
-		t.log.Warn("a partition is not registered", "database", database, "table", table, "object", name, "error", err)
+		t.log.Warn("cannot register a partition", "database", database, "table", table, "object", name, "error", err)
 	}
 	return err == nil
 }

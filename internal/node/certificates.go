@@ -51,7 +51,7 @@ func (n *Node) warnOfExpiry(now time.Time) {
 	expiries := n.certificates()
 	for _, setting := range slices.Sorted(maps.Keys(expiries)) {
 		if at := expiries[setting]; at.Before(now.Add(cert.Soon)) {
-			n.log.Warn("a certificate expires soon or has expired: replace the file, it is read again by itself", "setting", setting, "expires", at.UTC())
+			n.log.Warn("a certificate has expired or expires soon; replace the file, which is reloaded automatically", "setting", setting, "expires", at.UTC())
 		}
 	}
 }

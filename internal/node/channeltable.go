@@ -43,7 +43,7 @@ func (r registered) Version(ctx context.Context, arn, id string) (processing.Ver
 		d, err = r.all.Definition(ctx, of, id)
 	}
 	if err == nil && (d.Registry != registry || d.Schema != name) {
-		err = stream.Errorf(stream.CodeNotFound, "version %s is of schema %s of registry %s", id, d.Schema, d.Registry)
+		err = stream.Errorf(stream.CodeNotFound, "version %s belongs to schema %s in registry %s", id, d.Schema, d.Registry)
 	}
 	return processing.Version{ID: d.ID, Format: d.Format, Definition: d.Text}, err
 }
@@ -80,7 +80,7 @@ func (n *Node) makeTable(ctx context.Context, name string, c *definition.Channel
 	}
 	columns, err := said.Columns()
 	if err != nil {
-		return refuseTable("The schema %s makes no table: %v", t.Schema, err)
+		return refuseTable("Schema %s cannot be converted to a table: %v", t.Schema, err)
 	}
 	compression := t.Compression
 	if compression == "NONE" {
@@ -90,10 +90,10 @@ func (n *Node) makeTable(ctx context.Context, name string, c *definition.Channel
 		Warehouse: t.Warehouse(), At: placeOf(t), Columns: columns, Compression: compression, Hours: t.Hours, Properties: map[string]string{tableOwner: name},
 	})
 	if errors.Is(err, iceberg.ErrExists) {
-		return refuseTable("Table %s.%s exists already: a channel makes its own.", t.Namespace, t.Name)
+		return refuseTable("Table %s.%s already exists. A channel creates its own table; choose another name.", t.Namespace, t.Name)
 	}
 	if err != nil {
-		return refuseTable("Table %s.%s can not be made: %v", t.Namespace, t.Name, err)
+		return refuseTable("Cannot create table %s.%s: %v", t.Namespace, t.Name, err)
 	}
 	return nil
 }

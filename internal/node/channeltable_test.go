@@ -117,14 +117,14 @@ func TestAbandonedTable(t *testing.T) {
 		_, err := c.CreateChannel(t.Context(), in)
 		return err
 	}
-	if err := create("first", "orders"); err == nil || !strings.Contains(err.Error(), "can not be made") {
+	if err := create("first", "orders"); err == nil || !strings.Contains(err.Error(), "Cannot create table") {
 		t.Fatalf("a table whose catalog does not answer: %v", err)
 	}
 	if err := create("second", "orders"); err != nil {
 		t.Errorf("the table is there, and no channel: %v", err)
 	}
 	for _, name := range []string{"second", "third"} {
-		if err := create(name, "others"); err == nil || !strings.Contains(err.Error(), "exists already") {
+		if err := create(name, "others"); err == nil || !strings.Contains(err.Error(), "already exists") {
 			t.Errorf("the table of a channel: %v", err)
 		}
 	}

@@ -48,20 +48,20 @@ func (c cluster) Invite(ctx context.Context, addr string) (err error) {
 	defer cancel()
 	conn, err := c.n.peers.DialAddr(addr)
 	if err != nil {
-		return stream.Errorf(stream.CodeUnavailable, "the node at %s can not be reached: %v", addr, err)
+		return stream.Errorf(stream.CodeUnavailable, "the node at %s is unreachable: %v", addr, err)
 	}
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	lobby := nodev1.NewJoinServiceClient(conn)
 	resp, err := lobby.Hello(ctx, &nodev1.HelloRequest{From: c.n.greeting()})
 	if err != nil {
-		return stream.Errorf(stream.CodeUnavailable, "the node at %s does not answer: %v", addr, wire.FromStatus(err))
+		return stream.Errorf(stream.CodeUnavailable, "the node at %s is not responding: %v", addr, wire.FromStatus(err))
 	}
 	switch other := resp.GetFrom(); other.GetCluster() {
 	case c.n.known().cluster:
 		return nil // it is here already
 	case "":
 	default:
-		return stream.Errorf(stream.CodeInUse, "node %s at %s belongs to cluster %s: give it an empty data directory", other.GetNode(), addr, other.GetCluster())
+		return stream.Errorf(stream.CodeInUse, "node %s at %s belongs to cluster %s; restart it with an empty data directory", other.GetNode(), addr, other.GetCluster())
 	}
 	_, err = lobby.Invite(ctx, &nodev1.InviteRequest{Addresses: []string{c.n.cfg.Broker.Advertised.Peer}})
 	return wire.FromStatus(err)

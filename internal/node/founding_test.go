@@ -37,7 +37,7 @@ func newcomers(t *testing.T, expect ...int) []Config {
 
 // Nodes that do not agree on how many found a cluster, or are too many, found none.
 func TestFoundersThatDoNotFit(t *testing.T) {
-	for says, expect := range map[string][]int{"the same --bootstrap-expect": {3, 3, 5}, "3 nodes are here to found a cluster of 2": {2, 2, 2}} {
+	for says, expect := range map[string][]int{"the same --bootstrap-expect": {3, 3, 5}, "found 3 nodes trying to bootstrap a cluster of 2": {2, 2, 2}} {
 		t.Run(says, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(testTime(t))
 			defer cancel()

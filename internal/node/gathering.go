@@ -79,7 +79,7 @@ func (g *gathering) step(ctx context.Context) (done bool, err error) {
 	maps.DeleteFunc(met, func(_ string, other *nodev1.Greeting) bool { return other.GetExpect() == 0 }) // those only join
 	for _, other := range met {
 		if e := int(other.GetExpect()); e != g.n.cfg.Expect && g.n.cfg.Expect != 0 {
-			return false, fmt.Errorf("node %s at %s expects %d nodes to found a cluster, and this one expects %d: start them all with the same --bootstrap-expect",
+			return false, fmt.Errorf("node %s at %s expects %d nodes to bootstrap the cluster, but this node expects %d; start them all with the same --bootstrap-expect",
 				other.GetNode(), other.GetAddress(), e, g.n.cfg.Expect)
 		}
 	}
@@ -87,16 +87,16 @@ func (g *gathering) step(ctx context.Context) (done bool, err error) {
 	slices.Sort(ids)
 	switch {
 	case g.n.cfg.Expect == 0:
-		g.tell("waiting for a cluster to join: none of %s belongs to one%s", strings.Join(g.seeds, ", "), reasons(errs))
+		g.tell("waiting for a cluster to join: none of %s belongs to a cluster yet%s", strings.Join(g.seeds, ", "), reasons(errs))
 	case len(ids) < g.n.cfg.Expect:
-		g.tell("waiting for %d nodes to found a cluster: %d of them are here%s", g.n.cfg.Expect, len(ids), reasons(errs))
+		g.tell("waiting for %d nodes to bootstrap the cluster: found %d so far%s", g.n.cfg.Expect, len(ids), reasons(errs))
 	case len(ids) > g.n.cfg.Expect:
-		return false, fmt.Errorf("%d nodes are here to found a cluster of %d: start the others with --join only", len(ids), g.n.cfg.Expect)
+		return false, fmt.Errorf("found %d nodes trying to bootstrap a cluster of %d; start the extra nodes with --join but without --bootstrap-expect", len(ids), g.n.cfg.Expect)
 	case ids[0] == g.n.id:
 		err := g.found(ctx, met)
 		return g.n.known().cluster != "", err
 	default:
-		g.tell("node %s is going to found the cluster", ids[0])
+		g.tell("waiting for node %s to bootstrap the cluster", ids[0])
 	}
 	return false, nil
 }
@@ -108,7 +108,7 @@ func theCluster(met map[string]*nodev1.Greeting) (by *nodev1.Greeting, err error
 		switch {
 		case other.GetCluster() == "":
 		case by != nil && other.GetCluster() != by.GetCluster():
-			return nil, fmt.Errorf("%w: the node at %s belongs to cluster %s, and the one at %s to cluster %s: correct --join",
+			return nil, fmt.Errorf("%w: the node at %s belongs to cluster %s, but the node at %s belongs to cluster %s; correct --join",
 				ErrOtherCluster, by.GetAddress(), by.GetCluster(), other.GetAddress(), other.GetCluster())
 		default:
 			by = other
@@ -136,7 +136,7 @@ func (g *gathering) found(ctx context.Context, others map[string]*nodev1.Greetin
 	cluster := newCluster()
 	err := g.n.settle(func(m *membership) error {
 		if m.pledged != "" && m.pledged != g.n.id {
-			return fmt.Errorf("this node has left the founding of a cluster to node %s: if that is lost, give all of them empty data directories", m.pledged)
+			return fmt.Errorf("this node already agreed that node %s bootstraps the cluster; if that node is lost, restart all nodes with empty data directories", m.pledged)
 		}
 		m.pledged = g.n.id
 		return nil
@@ -150,11 +150,11 @@ func (g *gathering) found(ctx context.Context, others map[string]*nodev1.Greetin
 			err = errors.Join(pledge(ctx, nodev1.NewJoinServiceClient(conn), g.n.id, cluster), conn.Close())
 		}
 		if err != nil {
-			g.tell("node %s does not leave the founding to this node yet: %v", id, wire.FromStatus(err))
+			g.tell("node %s has not yet agreed that this node bootstraps the cluster: %v", id, wire.FromStatus(err))
 			return nil
 		}
 	}
-	g.n.log.Info("founding a cluster", "cluster", cluster, "nodes", len(others)+1)
+	g.n.log.Info("bootstrapping a cluster", "cluster", cluster, "nodes", len(others)+1)
 	return g.n.settle(func(m *membership) error {
 		m.cluster, m.founder = cluster, true
 		return nil
@@ -177,7 +177,7 @@ func (g *gathering) join(ctx context.Context, by *nodev1.Greeting) (done bool, e
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	me, err := json.Marshal(g.n.asMember())
 	if err != nil {
-		return false, fmt.Errorf("encode this node: %w", err)
+		return false, fmt.Errorf("encode the join request: %w", err)
 	}
 	asking, cancel := context.WithTimeout(ctx, 2*greetWait)
 	defer cancel()
@@ -185,14 +185,14 @@ func (g *gathering) join(ctx context.Context, by *nodev1.Greeting) (done bool, e
 	if err != nil {
 		mapped := wire.FromStatus(err)
 		if code := stream.CodeOf(mapped); code == stream.CodeInvalidArgument || code == stream.CodeAccessDenied {
-			return false, fmt.Errorf("%w: says %s: %w", ErrRefused, by.GetAddress(), mapped)
+			return false, fmt.Errorf("%w: response from %s: %w", ErrRefused, by.GetAddress(), mapped)
 		}
-		g.tell("the cluster at %s does not answer yet: %v", by.GetAddress(), mapped)
+		g.tell("the cluster at %s is not responding yet: %v", by.GetAddress(), mapped)
 		return false, nil
 	}
 	var a broker.JoinAnswer
 	if err := json.Unmarshal(resp.GetAnswer(), &a); err != nil {
-		return false, fmt.Errorf("decode the answer of the cluster at %s: %w", by.GetAddress(), err)
+		return false, fmt.Errorf("decode the response from the cluster at %s: %w", by.GetAddress(), err)
 	}
 	g.n.learn(a.Nodes)
 	if g.n.known().cluster == "" {
@@ -225,7 +225,7 @@ func (g *gathering) checkCluster(ctx context.Context, cluster string) error {
 	}
 	for _, other := range met {
 		if c := other.GetCluster(); c != "" && c != cluster {
-			return fmt.Errorf("%w: the data in %s belong to cluster %s, and the node at %s belongs to cluster %s: correct --join, or name an empty --data-dir to join that cluster",
+			return fmt.Errorf("%w: the data in %s belongs to cluster %s, but the node at %s belongs to cluster %s; correct --join, or use an empty --data-dir to join that cluster",
 				ErrOtherCluster, g.n.cfg.DataDir, cluster, other.GetAddress(), c)
 		}
 	}

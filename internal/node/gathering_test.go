@@ -88,8 +88,8 @@ func TestNodeThatJoinsWithoutAMajorityWaits(t *testing.T) {
 		ended <- err
 	}()
 	until(ctx, t, "both say why", func() bool {
-		const why = "a majority of its nodes must run"
-		return newcomer.have("does not answer yet") && newcomer.have(why) && member.have("a node could not join") && member.have(why)
+		const why = "a majority of its nodes must be running"
+		return newcomer.have("is not responding yet") && newcomer.have(why) && member.have("a node could not join") && member.have(why)
 	})
 	giveUp()
 	if err := <-ended; !errors.Is(err, context.Canceled) {

@@ -37,7 +37,7 @@ func (n *Node) watchLeaders(ctx context.Context) {
 				continue
 			}
 			told[node] = time.Now()
-			n.log.Info("a node that leads has ended", "node", node)
+			n.log.Info("a leader's process has exited", "node", node)
 			n.broker.LeaderGone(ctx, node)
 		}
 	}

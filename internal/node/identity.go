@@ -36,7 +36,7 @@ func readIdentity(store *storage.Store) (string, error) {
 	id, ok := strings.CutPrefix(string(b), identityHeader)
 	id = strings.TrimSuffix(id, "\n")
 	if raw, err := hex.DecodeString(id); !ok || err != nil || len(raw) != 8 {
-		return "", fmt.Errorf("read the node's identity: %w: file %s has an unknown form", storage.ErrCorrupt, identityFile)
+		return "", fmt.Errorf("read the node's identity: %w: file %s has an unrecognized format", storage.ErrCorrupt, identityFile)
 	}
 	return id, nil
 }
@@ -60,10 +60,10 @@ func found(store *storage.Store) (string, error) {
 	}
 	used := it.First()
 	if err := errors.Join(it.Error(), it.Close()); err != nil {
-		return "", fmt.Errorf("look for rows: %w", err)
+		return "", fmt.Errorf("check for existing data: %w", err)
 	}
 	if used {
-		return "", fmt.Errorf("%w: the data directory holds data, but its file %s is gone", storage.ErrCorrupt, identityFile)
+		return "", fmt.Errorf("%w: the data directory contains data, but its file %s is missing", storage.ErrCorrupt, identityFile)
 	}
 	var raw [8]byte
 	rand.Read(raw[:])

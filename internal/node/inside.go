@@ -33,7 +33,7 @@ func (n *Node) serveInside() *inside {
 	go func() {
 		defer close(in.ended)
 		if err := in.server.Serve(grpcapi.Listen(in.listener)); err != nil {
-			n.log.Error("parts of this program can not reach the node any more", "error", err)
+			n.log.Error("the in-process gRPC server failed; internal clients cannot reach the node", "error", err)
 		}
 	}()
 	return in

@@ -21,7 +21,7 @@ type lobby struct {
 
 func (l lobby) Hello(ctx context.Context, req *nodev1.HelloRequest) (*nodev1.HelloResponse, error) {
 	if err := l.n.vet(ctx, req.GetFrom()); err != nil {
-		l.n.log.Warn("refused a node that greets", "node", req.GetFrom().GetNode(), "address", req.GetFrom().GetAddress(), "reason", err)
+		l.n.log.Warn("rejected a handshake from a node", "node", req.GetFrom().GetNode(), "address", req.GetFrom().GetAddress(), "reason", err)
 		return nil, wire.Status(err)
 	}
 	l.n.meet(req.GetFrom())
@@ -34,7 +34,7 @@ func (l lobby) Hello(ctx context.Context, req *nodev1.HelloRequest) (*nodev1.Hel
 	case own == other.GetCluster():
 		resp.Known = l.n.peers.Known()
 	default: // the answer tells it so
-		l.n.log.Warn("a node of another cluster greets: its --join is wrong, or its data directory",
+		l.n.log.Warn("handshake from a node of another cluster; check its --join and its data directory",
 			"node", other.GetNode(), "address", other.GetAddress(), "its_cluster", other.GetCluster(), "cluster", own)
 	}
 	return resp, nil
@@ -45,11 +45,11 @@ func (l lobby) Pledge(_ context.Context, req *nodev1.PledgeRequest) (*nodev1.Ple
 	err := l.n.settle(func(m *membership) error {
 		switch {
 		case m.cluster != "":
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s belongs to cluster %s already", l.n.id, m.cluster)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s already belongs to cluster %s", l.n.id, m.cluster)
 		case l.n.cfg.Expect == 0:
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s was not started to found a cluster", l.n.id)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s was not started with --bootstrap-expect", l.n.id)
 		case m.pledged != "" && m.pledged != req.GetNode() && !planted.On(planted.TwoFounders):
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s has left the founding to node %s: if that is lost, give all of them empty data directories", l.n.id, m.pledged)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s already agreed that node %s bootstraps the cluster; if that node is lost, restart all nodes with empty data directories", l.n.id, m.pledged)
 		}
 		m.pledged = req.GetNode()
 		return nil
@@ -64,7 +64,7 @@ func (l lobby) Join(ctx context.Context, req *nodev1.JoinRequest) (*nodev1.JoinR
 	}
 	var node metadata.Node
 	if err := json.Unmarshal(req.GetNode(), &node); err != nil {
-		return nil, wire.Status(stream.Wrap(stream.CodeInvalidArgument, err, "decode the node that joins"))
+		return nil, wire.Status(stream.Wrap(stream.CodeInvalidArgument, err, "decode the join request"))
 	}
 	if name, has := peer.CertName(ctx); has {
 		node.CertName = name // whatever it says
@@ -81,7 +81,7 @@ func (l lobby) Join(ctx context.Context, req *nodev1.JoinRequest) (*nodev1.JoinR
 	l.n.log.Info("a node has joined", "node", node.ID, "address", node.Peer, "zone", node.Zone)
 	body, err := json.Marshal(answer)
 	if err != nil {
-		return nil, wire.Status(stream.Wrap(stream.CodeInternal, err, "encode the answer"))
+		return nil, wire.Status(stream.Wrap(stream.CodeInternal, err, "encode the response"))
 	}
 	return &nodev1.JoinResponse{Answer: body}, nil
 }
@@ -89,12 +89,12 @@ func (l lobby) Join(ctx context.Context, req *nodev1.JoinRequest) (*nodev1.JoinR
 // Invite tells a node that waits for a cluster where there is one.
 func (l lobby) Invite(_ context.Context, req *nodev1.InviteRequest) (*nodev1.InviteResponse, error) {
 	if c := l.n.known().cluster; c != "" {
-		return nil, wire.Status(stream.Errorf(stream.CodeInUse, "node %s belongs to cluster %s already", l.n.id, c))
+		return nil, wire.Status(stream.Errorf(stream.CodeInUse, "node %s already belongs to cluster %s", l.n.id, c))
 	}
 	select {
 	case l.n.invited <- req.GetAddresses():
 		return &nodev1.InviteResponse{}, nil
 	default:
-		return nil, wire.Status(stream.Errorf(stream.CodeUnavailable, "node %s has an invitation already", l.n.id))
+		return nil, wire.Status(stream.Errorf(stream.CodeUnavailable, "node %s has already been invited to a cluster", l.n.id))
 	}
 }

@@ -38,7 +38,7 @@ func loadMembership(store *storage.Store) (membership, error) {
 	var cluster, role, pledged string
 	_, err = fmt.Sscanf(string(b), membershipHeader+"%s\n%s\n%s\n", &cluster, &role, &pledged)
 	if err != nil || role != "founder" && role != "member" {
-		return membership{}, fmt.Errorf("read the membership: %w: file %s has an unknown form", storage.ErrCorrupt, membershipFile)
+		return membership{}, fmt.Errorf("read the membership: %w: file %s has an unrecognized format", storage.ErrCorrupt, membershipFile)
 	}
 	m := membership{founder: role == "founder"}
 	if cluster != "-" {
@@ -81,7 +81,7 @@ func newCluster() string {
 func (m membership) clusterID() (id [16]byte, err error) {
 	b, err := hex.DecodeString(m.cluster)
 	if err != nil || len(b) != len(id) {
-		return id, fmt.Errorf("%w: the membership names cluster %q", storage.ErrCorrupt, m.cluster)
+		return id, fmt.Errorf("%w: the membership file has invalid cluster ID %q", storage.ErrCorrupt, m.cluster)
 	}
 	return [16]byte(b), nil
 }
@@ -116,11 +116,11 @@ func (n *Node) settle(change func(*membership) error) error {
 }
 
 // ErrOtherCluster is matched when a node meets a cluster that it does not belong to.
-var ErrOtherCluster = errors.New("another cluster")
+var ErrOtherCluster = errors.New("cluster ID mismatch")
 
 // ErrUnfit is matched by the reason of a node that its cluster takes no more. Its
 // disk is sound: it may be closed.
-var ErrUnfit = errors.New("no member any more")
+var ErrUnfit = errors.New("no longer a cluster member")
 
 // gather returns when the node knows to which cluster it belongs: it has been a
 // member, it founds one, or one has taken it.

@@ -242,16 +242,16 @@ func (n *Node) diskFailed(err error) { n.fail(fmt.Errorf("%w: %w", ErrDisk, err)
 // or before it has ever served, the node is of no use; else it goes on with
 // what is sound, and Ready and the readiness check tell.
 func (n *Node) quarantined(id raftlog.GroupID, reason error) {
-	n.log.Error("a group is out of service", "group", id, "error", reason)
+	n.log.Error("a group is quarantined", "group", id, "error", reason)
 	if id == raftlog.MetadataGroup || !n.ready.Load() {
-		n.fail(fmt.Errorf("%w: group %d is out of service: %w", storage.ErrCorrupt, id, reason))
+		n.fail(fmt.Errorf("%w: group %d is quarantined: %w", storage.ErrCorrupt, id, reason))
 	}
 }
 
 // healthy returns nil if the node takes records, has caught up since its start and has met no damage, or why not.
 func (n *Node) healthy(ctx context.Context) error {
 	if n.open.Load() == nil {
-		return errors.New("the node has not found its cluster yet")
+		return errors.New("the node has not joined a cluster yet")
 	}
 	if damage := n.damages.first(); damage != nil {
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, damage)
@@ -265,7 +265,7 @@ func (n *Node) healthy(ctx context.Context) error {
 // fail notes the first reason why the node cannot go on.
 func (n *Node) fail(err error) {
 	n.failOnce.Do(func() {
-		n.log.Error("the node must stop", "error", err)
+		n.log.Error("fatal error; the node is shutting down", "error", err)
 		n.failure = err
 		close(n.failed)
 	})
@@ -344,7 +344,7 @@ func (n *Node) close(ctx context.Context) error {
 	}
 	errs = append(errs, n.closePeers(ctx))
 	if err := n.cfg.Trace.Close(ctx); err != nil { // nothing else depends on the collector
-		n.log.Warn("the last traces are lost", "error", err)
+		n.log.Warn("cannot flush the remaining traces", "error", err)
 	}
 	return errors.Join(append(errs, n.closeStore(errors.Join(errs...)))...)
 }

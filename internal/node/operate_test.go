@@ -69,7 +69,7 @@ func TestFormatsAreRaisedByAllTogether(t *testing.T) {
 	})
 	supports[2].Store(metadata.ProgramVersion)
 	c.close(2)
-	if err := c.start(2, c.listen(2)); err == nil || !strings.Contains(err.Error(), "run a newer ") {
+	if err := c.start(2, c.listen(2)); err == nil || !strings.Contains(err.Error(), "; upgrade ") {
 		t.Fatalf("an old program after that: %v", err)
 	}
 	if c.nodes[2] != nil {

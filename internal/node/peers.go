@@ -143,7 +143,7 @@ func (n *Node) stepDown(ctx context.Context, b *broker.Broker) {
 	ctx, cancel := context.WithTimeout(ctx, stepDownTime)
 	defer cancel()
 	if err := b.StepDown(ctx); err != nil {
-		n.log.Warn("not all leadership could be handed over", "error", err)
+		n.log.Warn("cannot transfer leadership of all groups", "error", err)
 	}
 }
 
@@ -158,7 +158,7 @@ func (n *Node) closePeers(ctx context.Context) error {
 		errs = append(errs, wrap("close the transport", n.raft.Close()))
 	}
 	if n.forward != nil {
-		errs = append(errs, wrap("close the connections of brokers", n.forward.Close()))
+		errs = append(errs, wrap("close the broker connections", n.forward.Close()))
 	}
 	if n.peers != nil {
 		errs = append(errs, wrap("close the connections", n.peers.Close()))

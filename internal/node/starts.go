@@ -26,27 +26,27 @@ func nextStart(store *storage.Store) (uint64, error) {
 	b, err := store.ReadFile(startsFile)
 	if err == nil {
 		if _, err := fmt.Sscanf(string(b), startsHeader+"%016x\n", &last); err != nil {
-			return 0, fmt.Errorf("read the count of starts: %w: file %s has an unknown form", storage.ErrCorrupt, startsFile)
+			return 0, fmt.Errorf("read the start counter: %w: file %s has an unrecognized format", storage.ErrCorrupt, startsFile)
 		}
 	} else if !errors.Is(err, storage.ErrNotFound) {
-		return 0, fmt.Errorf("read the count of starts: %w", err)
+		return 0, fmt.Errorf("read the start counter: %w", err)
 	}
 	next := (last>>32+1)<<32 | uint64(rand.Uint32())
 	if err := store.WriteFile(startsFile, fmt.Appendf(nil, "%s%016x\n", startsHeader, next)); err != nil {
-		return 0, fmt.Errorf("write the count of starts: %w", err)
+		return 0, fmt.Errorf("write the start counter: %w", err)
 	}
 	return next, nil
 }
 
 // ErrRefused is matched when others say that a node is not the one that it says it is.
-var ErrRefused = errors.New("the cluster refuses this node")
+var ErrRefused = errors.New("the cluster rejected this node")
 
 // vet returns nil if a node that greets, or wants to join, may be the one that it says
 // it is. CodeInUse: that one runs elsewhere. CodeAccessDenied: it can never be it.
 func (n *Node) vet(ctx context.Context, other *nodev1.Greeting) error {
 	id := other.GetNode()
 	if caller := peer.Caller(ctx); caller != "" && caller != id {
-		return stream.Errorf(stream.CodeAccessDenied, "node %s can not come as node %s", caller, id)
+		return stream.Errorf(stream.CodeAccessDenied, "node %s cannot identify itself as node %s", caller, id)
 	}
 	if id == n.id {
 		if other.GetStart() == n.start {
@@ -56,10 +56,10 @@ func (n *Node) vet(ctx context.Context, other *nodev1.Greeting) error {
 	}
 	if known, ok := n.nodeOf(id); ok {
 		if got, has := peer.CertName(ctx); has && known.CertName != "" && got != known.CertName {
-			return stream.Errorf(stream.CodeAccessDenied, "the certificate of node %s is for %q, and it was known with one for %q", id, got, known.CertName)
+			return stream.Errorf(stream.CodeAccessDenied, "node %s has a certificate for %q, but is registered with one for %q", id, got, known.CertName)
 		}
 		if known.Outdates(other.GetStart()) {
-			return stream.Errorf(stream.CodeAccessDenied, "node %s has been started since with newer data: those of the process at %s are an older copy; give it an empty data directory",
+			return stream.Errorf(stream.CodeAccessDenied, "node %s has since run with newer data, so the process at %s has a stale copy; restart that process with an empty data directory",
 				id, other.GetAddress())
 		}
 	}
@@ -70,7 +70,7 @@ func (n *Node) vet(ctx context.Context, other *nodev1.Greeting) error {
 }
 
 func duplicate(other *nodev1.Greeting, at string) error {
-	return stream.Errorf(stream.CodeInUse, "duplicate identity: node %s runs at %s, and the process at %s says that it is that node: if its data directory was copied, give it an empty one",
+	return stream.Errorf(stream.CodeInUse, "duplicate identity: node %s is running at %s, but the process at %s claims the same ID; if its data directory was copied, restart it with an empty one",
 		other.GetNode(), at, other.GetAddress())
 }
 

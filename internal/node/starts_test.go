@@ -99,7 +99,7 @@ func TestOldDirectoryIsRefused(t *testing.T) {
 	old := c.copyOf(1)
 	c.restart(1)
 	c.close(1)
-	if err := c.startCopy(old, c.addrs[0]); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "older copy") {
+	if err := c.startCopy(old, c.addrs[0]); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "stale copy") {
 		t.Errorf("the old directory: %v", err)
 	}
 	if err := c.start(1, c.listen(1)); err != nil {

@@ -109,7 +109,7 @@ func (p *Peers) admit(ctx context.Context, method string) (context.Context, erro
 	}
 	if err != nil {
 		from := remote(ctx)
-		p.notes.warn(from+" "+c.node, "refused a call of another node",
+		p.notes.warn(from+" "+c.node, "rejected a request from another node",
 			"reason", status.Convert(err).Message(), "method", method, "caller", c.node, "from", from)
 		return nil, err
 	}
@@ -118,10 +118,10 @@ func (p *Peers) admit(ctx context.Context, method string) (context.Context, erro
 
 func (p *Peers) checkVersion(c claim) error {
 	if c.node == "" || c.protocol == "" {
-		return status.Errorf(codes.FailedPrecondition, "this port of node %s is for other Runnel nodes; the caller does not say that it is one", p.cfg.Node)
+		return status.Errorf(codes.FailedPrecondition, "this is the peer port of node %s, and the caller did not identify itself as a Runnel node; clients must use the gRPC or AWS API port", p.cfg.Node)
 	}
 	if c.protocol != protocol {
-		return status.Errorf(codes.FailedPrecondition, "node %s speaks version %q of the protocol between nodes, node %s speaks %q", c.node, c.protocol, p.cfg.Node, protocol)
+		return status.Errorf(codes.FailedPrecondition, "node %s uses peer protocol version %q, but node %s uses %q", c.node, c.protocol, p.cfg.Node, protocol)
 	}
 	return nil
 }
@@ -130,23 +130,23 @@ func (p *Peers) check(ctx context.Context, c claim) error {
 	self, cluster := p.cfg.Node, p.cfg.Cluster()
 	switch {
 	case c.node == self:
-		return status.Errorf(codes.FailedPrecondition, "duplicate identity: the caller says it is node %s, and so is this node: has a data directory been copied?", c.node)
+		return status.Errorf(codes.FailedPrecondition, "duplicate identity: the caller and this node both have ID %s; check whether a data directory was copied", c.node)
 	case c.target != "" && c.target != self:
-		return status.Errorf(codes.FailedPrecondition, "node %s means node %s, but at this address is node %s", c.node, c.target, self)
+		return status.Errorf(codes.FailedPrecondition, "node %s tried to reach node %s, but this address belongs to node %s", c.node, c.target, self)
 	case cluster == "":
-		return status.Errorf(codes.FailedPrecondition, "node %s is in cluster %s, node %s is in none yet", c.node, named(c.cluster), self)
+		return status.Errorf(codes.FailedPrecondition, "node %s is in cluster %s, but node %s has not joined a cluster yet", c.node, named(c.cluster), self)
 	case c.cluster != cluster:
 		return status.Errorf(codes.FailedPrecondition, "node %s is in cluster %s, node %s is in cluster %s", c.node, named(c.cluster), self, cluster)
 	}
 	want, ok := p.cfg.Member(c.node)
 	if !ok {
-		return status.Errorf(codes.PermissionDenied, "node %s is no member of cluster %s, says node %s", c.node, cluster, self)
+		return status.Errorf(codes.PermissionDenied, "node %s is not a member of cluster %s, according to node %s", c.node, cluster, self)
 	}
 	if got, has := CertName(ctx); has && want != "" && got != want {
-		return status.Errorf(codes.PermissionDenied, "the certificate of node %s is for %q, but node %s knows it by %q", c.node, got, self, want)
+		return status.Errorf(codes.PermissionDenied, "node %s has a certificate for %q, but node %s expects one for %q", c.node, got, self, want)
 	}
 	if p.cfg.Outdated(c.node, c.start) {
-		return status.Errorf(codes.PermissionDenied, "node %s has been started since with newer data, says node %s: those of the caller are an older copy", c.node, self)
+		return status.Errorf(codes.PermissionDenied, "node %s has since run with newer data, according to node %s; the caller's data directory is a stale copy", c.node, self)
 	}
 	return nil
 }

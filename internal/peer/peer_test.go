@@ -177,15 +177,15 @@ func TestRefusals(t *testing.T) {
 		},
 		"called without a cluster": {
 			a: setup{cluster: ours, members: both}, b: setup{members: both},
-			code: codes.FailedPrecondition, says: []string{nodeA, ours, nodeB, "none yet"}, joins: true,
+			code: codes.FailedPrecondition, says: []string{nodeA, ours, nodeB, "has not joined a cluster yet"}, joins: true,
 		},
 		"no member": {
 			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: map[string]string{nodeB: ""}},
-			code: codes.PermissionDenied, says: []string{nodeA, "no member", ours, nodeB}, joins: true,
+			code: codes.PermissionDenied, says: []string{nodeA, "not a member", ours, nodeB}, joins: true,
 		},
 		"other target": {
 			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: both}, means: nodeC,
-			code: codes.FailedPrecondition, says: []string{nodeA, "means node " + nodeC, nodeB}, joins: true,
+			code: codes.FailedPrecondition, says: []string{nodeA, "tried to reach node " + nodeC, nodeB}, joins: true,
 		},
 		"duplicate identity": {
 			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: both}, idA: nodeB,
@@ -204,7 +204,7 @@ func TestRefusals(t *testing.T) {
 		"other authority": {
 			a:    setup{cluster: ours, members: both, tls: cert("alice")},
 			b:    setup{cluster: ours, members: both, tls: newAuthority(t).issue(t, t.TempDir(), "bob")},
-			code: codes.Unavailable, says: []string{"not of this cluster's authority", "bob"}, inTheLog: "bad certificate",
+			code: codes.Unavailable, says: []string{"not signed by this cluster's CA", "bob"}, inTheLog: "bad certificate",
 		},
 		"in the clear to TLS": {
 			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: both, tls: cert("bob")},
@@ -237,7 +237,7 @@ func TestRefusals(t *testing.T) {
 			for _, s := range tt.says {
 				b.log.waitFor(t, s)
 			}
-			if n := strings.Count(b.log.String(), "refused"); n != 1 {
+			if n := strings.Count(b.log.String(), "rejected"); n != 1 {
 				t.Errorf("logged %d times:\n%s", n, b.log)
 			}
 			if got, err := ask(t, cc, joinCall); tt.joins && (err != nil || got != id) {
@@ -265,7 +265,7 @@ func TestStrangers(t *testing.T) {
 		says []string
 		md   []string
 	}{
-		"no node":       {[]string{nodeB, "is for other Runnel nodes"}, nil},
+		"no node":       {[]string{nodeB, "did not identify itself as a Runnel node"}, nil},
 		"other version": {[]string{nodeA, `"2"`, nodeB, `"1"`}, []string{keyNode, nodeA, keyCluster, ours, keyProtocol, "2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -386,7 +386,7 @@ func TestCertificatesAreReloaded(t *testing.T) {
 	if err := reconnect(); err != nil {
 		t.Fatalf("with the last good key: %v", err)
 	}
-	a.log.waitFor(t, "the old ones stay")
+	a.log.waitFor(t, "the previous contents stay in use")
 }
 
 func TestNewNeedsItsFiles(t *testing.T) {

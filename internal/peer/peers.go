@@ -58,7 +58,7 @@ const (
 	socketBuffer = 128 << 10
 )
 
-var errClosed = errors.New("the node stops: its connections are closed")
+var errClosed = errors.New("the node is shutting down and has closed its connections")
 
 // Peers are the connections of one node.
 type Peers struct {
@@ -150,7 +150,7 @@ func (p *Peers) Conn(node string) (*grpc.ClientConn, error) {
 	}
 	addr := p.learned[node].address(metadata)
 	if addr == "" {
-		return nil, fmt.Errorf("the address of node %s is not known", node)
+		return nil, fmt.Errorf("the address of node %s is unknown", node)
 	}
 	old, ok := p.conns[node]
 	if ok && old.addr == addr {
@@ -194,7 +194,7 @@ func (p *Peers) dial(addr, node string) (*grpc.ClientConn, error) {
 		grpc.WithChainStreamInterceptor(p.introduceStream(node)),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("connect with %s: %w", addr, err)
+		return nil, fmt.Errorf("connect to %s: %w", addr, err)
 	}
 	return c, nil
 }

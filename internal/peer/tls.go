@@ -43,11 +43,11 @@ type files struct {
 func (t TLS) load() (*files, error) {
 	pem, err := textfile.ReadPEM(t.CAFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the authority for nodes: %w", err)
+		return nil, fmt.Errorf("load the peer CA: %w", err)
 	}
 	f := &files{ca: x509.NewCertPool()}
 	if !f.ca.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("read the authority for nodes: %s holds no certificate", t.CAFile)
+		return nil, fmt.Errorf("load the peer CA: %s contains no certificate", t.CAFile)
 	}
 	if f.cert, err = textfile.LoadKeyPair(t.CertFile, t.KeyFile); err != nil {
 		return nil, fmt.Errorf("read the node's certificate: %w", err)
@@ -85,14 +85,14 @@ func (c *certificates) config(usage x509.ExtKeyUsage, name func(got string) erro
 
 func (f *files) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
 	if len(chain) == 0 {
-		return errors.New("the other side has no certificate")
+		return errors.New("the peer presented no certificate")
 	}
 	o := x509.VerifyOptions{Roots: f.ca, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 	for _, c := range chain[1:] {
 		o.Intermediates.AddCert(c)
 	}
 	if _, err := chain[0].Verify(o); err != nil {
-		return fmt.Errorf("the certificate for %q is not of this cluster's authority: %w", chain[0].Subject.CommonName, err)
+		return fmt.Errorf("the certificate for %q is not signed by this cluster's CA: %w", chain[0].Subject.CommonName, err)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (f fresh) ClientHandshake(ctx context.Context, authority string, raw net.Co
 		if f.node == "" || want == "" || got == want {
 			return nil
 		}
-		return fmt.Errorf("the certificate at the address of node %s is for %q, but node %s knows it by %q", f.node, got, f.peers.cfg.Node, want)
+		return fmt.Errorf("the certificate at the address of node %s is for %q, but node %s expects one for %q", f.node, got, f.peers.cfg.Node, want)
 	})
 	return credentials.NewTLS(c).ClientHandshake(ctx, authority, raw)
 }
@@ -139,7 +139,7 @@ func (f fresh) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, er
 	conn, info, err := credentials.NewTLS(c).ServerHandshake(raw)
 	if err != nil {
 		from := host(raw.RemoteAddr())
-		f.peers.notes.warn(from, "refused a connection", "from", from, "error", err)
+		f.peers.notes.warn(from, "rejected a connection", "from", from, "error", err)
 	}
 	return conn, info, err
 }

@@ -38,11 +38,11 @@ type Config struct {
 // Why there is nothing to recover.
 var (
 	// ErrNoMember: the node runs alone, or never found a cluster.
-	ErrNoMember = errors.New("the node is no member of a cluster")
+	ErrNoMember = errors.New("the node is not a member of a cluster")
 	// ErrAlone: the node has a majority by itself.
-	ErrAlone = errors.New("the node is the only member of every group: nothing is to be recovered")
+	ErrAlone = errors.New("the node is the only member of every group; there is nothing to recover")
 	// ErrIncomplete: neither the node nor a survivor has a replica of a group.
-	ErrIncomplete = errors.New("there is not a replica of every group")
+	ErrIncomplete = errors.New("some groups have no surviving replica here")
 )
 
 // Plan is what a recovery begins with.
@@ -200,7 +200,7 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 		return plan, "", err
 	}
 	if missing := plan.missing(); len(missing) > 0 {
-		return plan, "", fmt.Errorf("%w: groups %v are elsewhere", ErrIncomplete, missing)
+		return plan, "", fmt.Errorf("%w: missing groups %v", ErrIncomplete, missing)
 	}
 	var id [16]byte
 	if _, err := io.ReadFull(cfg.Random, id[:]); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrSurvivor: one of Config.Survivors can not be used. The recovery may be repeated without it.
-var ErrSurvivor = errors.New("a survivor can not be used")
+var ErrSurvivor = errors.New("cannot use a survivor's data directory")
 
 // borrow notes in a plan each data group of which the node in dir has a better replica.
 func (c *Config) borrow(p *Plan, meta *metadata.Machine, dir string) (err error) {
@@ -39,7 +39,7 @@ func (c *Config) borrow(p *Plan, meta *metadata.Machine, dir string) (err error)
 		case !g.better(own):
 			p.passOver(g, dir)
 		case g.ID == raftlog.MetadataGroup:
-			return errors.New("it has newer metadata: go on with that node, and name this one as a survivor")
+			return errors.New("it has newer metadata; run the recovery on that node instead, and pass this one as a survivor")
 		default:
 			p.passOver(own, cmp.Or(own.From, c.Dir))
 			g.From, g.Shards, g.overSuspect = dir, own.Shards, own.overSuspect || own.From == "" && (own.suspect || own.damage != nil)
@@ -53,9 +53,9 @@ func (c *Config) borrow(p *Plan, meta *metadata.Machine, dir string) (err error)
 func (p *Plan) passOver(g Group, dir string) {
 	switch {
 	case g.damage != nil:
-		p.PassedOver = append(p.PassedOver, fmt.Sprintf("%s has a replica that can not be read: %v", dir, g.damage))
+		p.PassedOver = append(p.PassedOver, fmt.Sprintf("%s has an unreadable replica: %v", dir, g.damage))
 	case g.suspect:
-		p.PassedOver = append(p.PassedOver, fmt.Sprintf("%s has a replica of group %d up to entry %d, which was out of service", dir, g.ID, g.Last))
+		p.PassedOver = append(p.PassedOver, fmt.Sprintf("%s has a quarantined replica of group %d up to entry %d", dir, g.ID, g.Last))
 	}
 }
 

@@ -65,10 +65,10 @@ func (f *Files[T]) Current() T {
 	value, err := f.load()
 	if err != nil {
 		f.failed, f.again = now, time.Now().Add(retryAfter)
-		f.log.Warn("changed files can not be used: the old ones stay", "files", f.names, "error", err)
+		f.log.Warn("cannot reload changed files; the previous contents stay in use", "files", f.names, "error", err)
 		return f.value
 	}
-	f.log.Info("changed files are in use", "files", f.names)
+	f.log.Info("reloaded changed files", "files", f.names)
 	f.value, f.stamps = value, now
 	return value
 }

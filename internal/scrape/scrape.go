@@ -58,7 +58,7 @@ func Get(ctx context.Context, addr string) (Metrics, error) {
 	}
 	defer func() { _ = res.Body.Close() }()
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", addr, res.Status)
+		return nil, fmt.Errorf("%s returned %s", addr, res.Status)
 	}
 	return Parse(io.LimitReader(res.Body, most))
 }

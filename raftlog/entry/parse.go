@@ -53,7 +53,7 @@ func (p *Parsed) cut(body, table []byte) (keys uint32, err error) {
 	n := len(table) / tableRow
 	if n == 0 {
 		if len(body) != 0 {
-			return 0, fmt.Errorf("%w: %d bytes belong to nothing", ErrMalformed, len(body))
+			return 0, fmt.Errorf("%w: %d trailing bytes", ErrMalformed, len(body))
 		}
 		return 0, nil
 	}
@@ -70,7 +70,7 @@ func (p *Parsed) cut(body, table []byte) (keys uint32, err error) {
 		body = body[kl+int(vl):]
 	}
 	if len(body) != 0 {
-		return 0, fmt.Errorf("%w: %d bytes belong to no row", ErrMalformed, len(body))
+		return 0, fmt.Errorf("%w: %d trailing bytes after the last row", ErrMalformed, len(body))
 	}
 	for _, r := range p.Rows {
 		keys = crc32.Update(keys, castagnoli, r.Key)

@@ -143,7 +143,7 @@ func (f *fileLog) fetch(index uint64) (*raft.Log, error) {
 	}
 	h, err := decodeHeader(indexKey(index), outer.Data)
 	if err == nil && (h.rows || h.log.Index != index || outer.Index != index) {
-		err = errors.New("it is another")
+		err = errors.New("the header does not match the entry")
 	}
 	if err != nil {
 		return nil, damaged("log entry %d: %w", index, err)

@@ -100,11 +100,11 @@ func (w *walk) checkMeta(m []byte) error {
 	_, _ = sum.Write(m[:metaBytes-8])
 	switch {
 	case sum.Sum64() != binary.LittleEndian.Uint64(m[metaBytes-8:]):
-		return errors.New("checksum is wrong")
+		return errors.New("checksum mismatch")
 	case binary.LittleEndian.Uint32(m) != boltMagic || binary.LittleEndian.Uint32(m[4:]) != boltVersion:
 		return errors.New("not a bbolt file of version 2")
 	case uint64(binary.LittleEndian.Uint32(m[8:])) != w.pageSize:
-		return errors.New("another page size")
+		return errors.New("page size mismatch")
 	}
 	return nil
 }
@@ -125,17 +125,17 @@ func (w *walk) page(id uint64, lo, hi []byte) error {
 // load reads a page with its overflow.
 func (w *walk) load(id uint64) ([]byte, error) {
 	if id < 2 || id >= w.pages {
-		return nil, errors.New("out of the file")
+		return nil, errors.New("outside the file")
 	}
 	if w.seen[id] {
-		return nil, errors.New("used twice")
+		return nil, errors.New("referenced twice")
 	}
 	head := make([]byte, pageHeader)
 	if _, err := w.r.ReadAt(head, int64(id*w.pageSize)); err != nil {
 		return nil, err
 	}
 	if got := binary.LittleEndian.Uint64(head); got != id {
-		return nil, fmt.Errorf("it says it is page %d", got)
+		return nil, fmt.Errorf("its header has page ID %d", got)
 	}
 	more := uint64(binary.LittleEndian.Uint32(head[12:]))
 	if id+more >= w.pages {
@@ -162,7 +162,7 @@ func (w *walk) elements(b, lo, hi []byte) error {
 		return fmt.Errorf("%d elements", count)
 	}
 	if flags == flagBranch && count == 0 {
-		return errors.New("a branch to nowhere")
+		return errors.New("empty branch page")
 	}
 	keys := make([][]byte, count)
 	for i := range keys {
@@ -195,7 +195,7 @@ func elementKey(b []byte, flags uint16, i int) ([]byte, error) {
 		pos, size, value = uint64(binary.LittleEndian.Uint32(e[4:])), uint64(binary.LittleEndian.Uint32(e[8:])), uint64(binary.LittleEndian.Uint32(e[12:]))
 	}
 	if at+pos+size+value > uint64(len(b)) || at+pos < pageHeader {
-		return nil, errors.New("out of the page")
+		return nil, errors.New("outside the page")
 	}
 	return b[at+pos : at+pos+size], nil
 }
@@ -235,7 +235,7 @@ func (w *walk) bucket(name, e []byte) error {
 	if root := binary.LittleEndian.Uint64(v); root != 0 {
 		err = w.page(root, nil, nil)
 	} else if v = v[16:]; len(v) < pageHeader {
-		err = errors.New("cut short")
+		err = errors.New("truncated")
 	} else {
 		err = w.elements(v, nil, nil)
 	}

@@ -37,7 +37,7 @@ func (f *fileLog) loadStable() error {
 	for len(b) > 0 {
 		name, rest, ok := cutStable(b)
 		if !ok {
-			return damaged("term and vote: %w", errors.New("cut short"))
+			return damaged("term and vote: %w", errors.New("truncated"))
 		}
 		value := rest[2 : 2+binary.LittleEndian.Uint16(rest)]
 		f.stable[name] = value

@@ -195,7 +195,7 @@ func TestLostVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := outcome(t, fs, "the end")
-	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "term and vote were written 2 times, and 1 of those are on disk") {
+	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "term and vote were written 2 times, but only 1 of those writes are on disk") {
 		t.Errorf("without the vote: %v", err)
 	}
 }

@@ -21,7 +21,7 @@ var ErrDamaged error = damage{}
 
 type damage struct{}
 
-func (damage) Error() string { return "the log is damaged" }
+func (damage) Error() string { return "the Raft log is corrupt" }
 func (damage) Unwrap() error { return storage.ErrCorrupt }
 
 func damaged(format string, args ...any) error {
@@ -229,7 +229,7 @@ func (l *Log) reaches() (errs []error) {
 		errs = append(errs, damaged("the term is %d, but %d was on disk", t, l.at.term))
 	}
 	if l.writes < l.at.writes {
-		errs = append(errs, damaged("term and vote were written %d times, and %d of those are on disk", l.at.writes, l.writes))
+		errs = append(errs, damaged("term and vote were written %d times, but only %d of those writes are on disk", l.at.writes, l.writes))
 	}
 	return errs
 }
@@ -257,7 +257,7 @@ func (l *Log) Check(applied, term uint64) error {
 	for index := max(first, applied+1); index <= last && last != 0; index++ {
 		var e raft.Log
 		if err := l.back.read(index, applied, &e, whole); err != nil {
-			return fmt.Errorf("entry that is not applied yet: %w", err)
+			return fmt.Errorf("unapplied entry: %w", err)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (p *rowLog) load(each func(index, term uint64) error) (err error) {
 			return damaged("log entry %d: %w", index, err)
 		}
 		if h.log.Index != index {
-			return damaged("log entry %d says it is %d", index, h.log.Index)
+			return damaged("log entry %d has index %d in its header", index, h.log.Index)
 		}
 		if err := each(index, h.log.Term); err != nil {
 			return err
@@ -148,7 +148,7 @@ func (p *rowLog) header(index uint64) (header, error) {
 	defer func() { _ = closer.Close() }()
 	h, err := decodeHeader(k, slices.Clone(v))
 	if err == nil && h.log.Index != index {
-		err = fmt.Errorf("it says it is %d", h.log.Index)
+		err = fmt.Errorf("its header has index %d", h.log.Index)
 	}
 	if err != nil {
 		return header{}, damaged("log entry %d: %w", index, err)

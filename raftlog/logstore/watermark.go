@@ -42,7 +42,7 @@ func (w watermark) encode(group uint32) []byte {
 
 func decodeMark(b []byte, group uint32) (watermark, error) {
 	if len(b) != markBytes || binary.LittleEndian.Uint32(b) != markVersion || binary.LittleEndian.Uint32(b[4:]) != group {
-		return watermark{}, damaged("%s is no watermark of group %d", MarkName(group), group)
+		return watermark{}, damaged("%s is not a valid watermark of group %d", MarkName(group), group)
 	}
 	return watermark{
 		index: binary.LittleEndian.Uint64(b[8:]), term: binary.LittleEndian.Uint64(b[16:]), writes: binary.LittleEndian.Uint64(b[24:]),

@@ -15,10 +15,10 @@ import (
 // Why a snapshot that leaves out rows is refused. Nothing has changed.
 var (
 	// ErrLacking: the offer that it follows holds no more. The next will be another.
-	ErrLacking = errors.New("the snapshot leaves out what is not here")
+	ErrLacking = errors.New("the incremental snapshot omits data that this replica lacks")
 	// ErrUnfit: what is here can not stand in for those rows. Nothing is offered any
 	// more until a snapshot is installed.
-	ErrUnfit = errors.New("what is here does not fit the snapshot, the next is to bring everything")
+	ErrUnfit = errors.New("local data does not match the incremental snapshot; the next snapshot will be a full one")
 )
 
 // Closer is a Machine that closes spans of keys: no later entry adds a row to the
@@ -77,7 +77,7 @@ func decodeOffer(b []byte) (kept []storage.Span, err error) {
 		lo, rest, _ := cutString(b)
 		hi, rest, ok := cutString(rest)
 		if !ok || lo >= hi || lo < string(end) {
-			return nil, fmt.Errorf("span %d of an offer is cut off or out of order", len(kept))
+			return nil, fmt.Errorf("span %d of an offer is truncated or out of order", len(kept))
 		}
 		b, end = rest, []byte(hi)
 		kept = append(kept, storage.Span{Lo: []byte(lo), Hi: end})
@@ -129,17 +129,17 @@ func (p *Spool) compare(ctx context.Context, in *intake) (gone []storage.Span, e
 func (p *Spool) keeper(r storage.Reader) (Closer, error) {
 	m, ok := p.store.cfg.Machine.(Closer)
 	if !ok {
-		return nil, fmt.Errorf("%w: the group keeps nothing", ErrLacking)
+		return nil, fmt.Errorf("%w: the group does not support incremental snapshots", ErrLacking)
 	}
 	if Suspect(r, p.store.cfg.Group) {
-		return nil, fmt.Errorf("%w: the group was out of service", ErrLacking)
+		return nil, fmt.Errorf("%w: the group was quarantined", ErrLacking)
 	}
 	applied, _, err := Load(r, p.store.cfg.Group)
 	if err != nil {
 		return nil, err
 	}
 	if applied.Index > p.state.Index {
-		return nil, fmt.Errorf("%w: it is of entry %d, %d is applied", ErrOutdated, p.state.Index, applied.Index)
+		return nil, fmt.Errorf("%w: the snapshot is at entry %d, but entry %d is already applied", ErrOutdated, p.state.Index, applied.Index)
 	}
 	closed, err := m.Closed(r)
 	if err != nil {
@@ -189,7 +189,7 @@ func (p *Spool) onlyApplied() error {
 		}
 	})
 	if err == nil && stray != nil {
-		err = fmt.Errorf("the row with key %x is of an entry that is not applied", stray)
+		err = fmt.Errorf("the row with key %x belongs to an unapplied entry", stray)
 	}
 	if err != nil {
 		return p.store.distrust(err)

@@ -122,7 +122,7 @@ func (s *Store) unreadable(err error) {
 	if planted.On(planted.UnreadLeader) {
 		return
 	}
-	s.cfg.Unreadable(fmt.Errorf("the state can not be read for another node: %w", err))
+	s.cfg.Unreadable(fmt.Errorf("cannot read the state to send to another node: %w", err))
 }
 
 func (c *source) Read(b []byte) (int, error) {

@@ -109,9 +109,9 @@ func (s *Store) wants(state State) error {
 	}
 	switch applied := s.cfg.Applied(); {
 	case state.Index == 0 || state.Index < applied:
-		return fmt.Errorf("%w: it is of entry %d, %d is applied", ErrOutdated, state.Index, applied)
+		return fmt.Errorf("%w: the snapshot is at entry %d, but entry %d is already applied", ErrOutdated, state.Index, applied)
 	case state.Index < last, state.Index == last && state.Term != term:
-		return fmt.Errorf("%w: it is of entry %d in term %d, the log goes up to %d in term %d", ErrOutdated, state.Index, state.Term, last, term)
+		return fmt.Errorf("%w: the snapshot is at entry %d in term %d, but the log reaches entry %d in term %d", ErrOutdated, state.Index, state.Term, last, term)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (in *intake) take(ctx context.Context, each func(k, v []byte) error) error 
 			return err
 		}
 		if in.at < 0 || !in.spans[in.at].Has(k) {
-			return malformed("key %x is none of the group's state, or was to be left out", k)
+			return malformed("key %x is outside the group's state, or should have been omitted", k)
 		}
 		if err := errors.Join(in.p.tables.Set(k, v), ctx.Err(), in.p.store.stopped.Err()); err != nil {
 			return err
@@ -252,13 +252,13 @@ func (s *Store) claim(name string, state State) (*Spool, error) {
 	p := s.spools[name]
 	if p == nil || p.claimed {
 		s.mu.Unlock()
-		return nil, fmt.Errorf("%w: no spool has the name %.*q", ErrForeign, NameBytes, name)
+		return nil, fmt.Errorf("%w: no spooled snapshot is named %.*q", ErrForeign, NameBytes, name)
 	}
 	p.claimed = true
 	s.mu.Unlock()
 	err := s.wants(p.state)
 	if p.state.Index != state.Index || p.state.Term != state.Term || p.state.ConfigurationIndex != state.ConfigurationIndex {
-		err = malformed("it is of entry %d in term %d, but was announced as of entry %d in term %d", p.state.Index, p.state.Term, state.Index, state.Term)
+		err = malformed("it is at entry %d in term %d, but was announced at entry %d in term %d", p.state.Index, p.state.Term, state.Index, state.Term)
 	}
 	if err != nil {
 		return nil, errors.Join(err, p.discard())
@@ -273,7 +273,7 @@ func (s *Store) Install(name string) (State, error) {
 	p := s.spools[name]
 	s.mu.Unlock()
 	if p == nil {
-		return State{}, fmt.Errorf("%w: no spool has the name %.*q", ErrForeign, NameBytes, name)
+		return State{}, fmt.Errorf("%w: no spooled snapshot is named %.*q", ErrForeign, NameBytes, name)
 	}
 	s.changing.Lock()
 	defer s.changing.Unlock()

@@ -95,7 +95,7 @@ func Load(r storage.Reader, group uint32) (applied, snapshot State, err error) {
 		return State{}, State{}, err
 	}
 	if snapshot.Applied > applied.Index {
-		return State{}, State{}, fmt.Errorf("%w: group %d has applied %d, but its log was cut when it had applied %d",
+		return State{}, State{}, fmt.Errorf("%w: group %d has applied entry %d, but its log was truncated at applied entry %d",
 			storage.ErrCorrupt, group, applied.Index, snapshot.Applied)
 	}
 	return applied, snapshot, nil

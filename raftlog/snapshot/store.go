@@ -20,14 +20,14 @@ import (
 var (
 	// ErrForeign: a snapshot is the live state; nothing else can be read out of or
 	// written into this store.
-	ErrForeign = errors.New("a snapshot is the live state: it can not be copied")
+	ErrForeign = errors.New("a snapshot refers to the live state and cannot be copied")
 	// ErrOutdated: this node has more than the snapshot.
-	ErrOutdated = errors.New("the snapshot is older than what is here")
+	ErrOutdated = errors.New("the snapshot is older than the local state")
 	// ErrStopped: the group has stopped.
 	ErrStopped = errors.New("the group has stopped")
 	// ErrUnfinished: a snapshot is in the store, but could not be taken into
 	// service. The group must not go on with what it had before.
-	ErrUnfinished = errors.New("the snapshot was not taken into service")
+	ErrUnfinished = errors.New("the snapshot was stored but could not be activated")
 )
 
 // Machine is a state machine as far as it is sent. Both may be called at any time.
@@ -174,7 +174,7 @@ func (s *Store) Take(state State) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if l := s.Latest(); state.Index < l.Index { // one was installed since it was begun
-		return fmt.Errorf("snapshot of group %d at %d, there is one at %d: %w", s.cfg.Group, state.Index, l.Index, ErrOutdated)
+		return fmt.Errorf("snapshot of group %d at entry %d, but one exists at entry %d: %w", s.cfg.Group, state.Index, l.Index, ErrOutdated)
 	}
 	s.pass(fault.SnapshotBegun)
 	b := s.cfg.Store.NewBatch()

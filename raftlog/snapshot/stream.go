@@ -25,7 +25,7 @@ const (
 )
 
 // ErrStream: a stream is not what a sender has sent. Nothing of it was used.
-var ErrStream = errors.New("the snapshot is damaged")
+var ErrStream = errors.New("the snapshot is corrupt")
 
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrStream, fmt.Errorf(format, args...))
@@ -122,7 +122,7 @@ func (d *decoder) begin(group uint32) (State, error) {
 		return State{}, malformed("it begins with %x, version %d", b[:4], version)
 	}
 	if g := binary.LittleEndian.Uint32(b[8:]); g != group {
-		return State{}, malformed("it is of group %d", g)
+		return State{}, malformed("it belongs to group %d", g)
 	}
 	n := binary.LittleEndian.Uint32(b[12:])
 	if n > maxStateBytes {
@@ -182,14 +182,14 @@ func (d *decoder) check() error {
 		return ended(err)
 	}
 	if binary.LittleEndian.Uint32(b[:]) != d.sum {
-		return malformed("a checksum is wrong")
+		return malformed("checksum mismatch")
 	}
 	return nil
 }
 
 func ended(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return malformed("it ends too soon")
+		return malformed("it is truncated")
 	}
 	return err
 }
@@ -247,5 +247,5 @@ func (d *decoder) end() error {
 	if _, err := io.ReadFull(d.from, d.buf[:1]); err != nil {
 		return err // io.EOF, if nothing is wrong
 	}
-	return malformed("it goes on after its end")
+	return malformed("it has trailing data")
 }

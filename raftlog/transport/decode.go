@@ -28,10 +28,10 @@ func open(msg []byte) (kind, *reader, error) {
 		return 0, nil, fmt.Errorf("%w: of %d bytes", errMalformed, len(msg))
 	}
 	if msg[0] != version {
-		return 0, nil, fmt.Errorf("message of version %d: this node knows version %d", msg[0], version)
+		return 0, nil, fmt.Errorf("message has version %d; this node supports version %d", msg[0], version)
 	}
 	if crc32.Checksum(msg[prefix:], castagnoli) != binary.LittleEndian.Uint32(msg[2:]) {
-		return 0, nil, fmt.Errorf("%w: its checksum is wrong", errMalformed)
+		return 0, nil, fmt.Errorf("%w: checksum mismatch", errMalformed)
 	}
 	return kind(msg[1]), &reader{b: msg[prefix:]}, nil
 }
@@ -182,7 +182,7 @@ func decodeQuestion(msg []byte) (any, error) {
 	case kindSnapshot:
 		command = r.snapshot()
 	default:
-		return nil, fmt.Errorf("question of kind %d: this node does not know it", k)
+		return nil, fmt.Errorf("unknown request type %d", k)
 	}
 	if err := r.end(); err != nil {
 		return nil, err
@@ -227,7 +227,7 @@ func decodeAnswer(msg []byte, into any) error {
 	if k == kindRefusal {
 		return refusal(r.b)
 	}
-	return fmt.Errorf("%w: an answer of kind %d to another question", errMalformed, k)
+	return fmt.Errorf("%w: response type %d does not match the request", errMalformed, k)
 }
 
 // refusal is what the other node said instead of an answer.
@@ -252,5 +252,5 @@ func encodeAnswer(resp any, err error) message {
 	case *raft.InstallSnapshotResponse:
 		return encodeSnapshotAnswer(r)
 	}
-	return refuse(fmt.Sprintf("the group answered with a %T", resp))
+	return refuse(fmt.Sprintf("unexpected response %T from the group", resp))
 }

@@ -72,14 +72,14 @@ func (g *group) TimeoutNow(_ raft.ServerID, to raft.ServerAddress, req *raft.Tim
 // call sends a question and waits for the answer.
 func (g *group) call(to raft.ServerAddress, c class, m message, patience time.Duration, resp any) error {
 	if m.size > maxInbound {
-		return fmt.Errorf("ask node %s: a message of %d bytes is too large", to, m.size)
+		return fmt.Errorf("request to node %s: a message of %d bytes is too large", to, m.size)
 	}
 	late := time.NewTimer(patience)
 	defer late.Stop()
 	q := &call{group: g.id, message: m, due: time.Now().Add(patience), answer: make(chan answer, 1)}
 	s, err := g.t.link(string(to), c).ask(q)
 	if err != nil {
-		return fmt.Errorf("ask node %s: %w", to, err)
+		return fmt.Errorf("request to node %s: %w", to, err)
 	}
 	var a answer
 	select {
@@ -95,7 +95,7 @@ func (g *group) call(to raft.ServerAddress, c class, m message, patience time.Du
 		s.drop(q)
 	}
 	if a.err != nil {
-		return fmt.Errorf("ask node %s: %w", to, a.err)
+		return fmt.Errorf("request to node %s: %w", to, a.err)
 	}
 	return nil
 }

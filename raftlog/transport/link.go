@@ -222,7 +222,7 @@ func (s *session) read(stream frames) error {
 			return err
 		}
 		if int(f.GetSize()) != len(f.GetPayload()) {
-			return fmt.Errorf("%w: an answer in pieces", errMalformed)
+			return fmt.Errorf("%w: fragmented response", errMalformed)
 		}
 		s.answered(f.GetCall(), f.GetPayload())
 	}
@@ -252,5 +252,5 @@ func (s *session) fail(err error) {
 	for _, q := range lost {
 		q.answer <- answer{err: err}
 	}
-	s.link.t.cfg.Logger.Debug("stream to a peer is lost", "node", s.link.node, "stream", s.link.class.String(), "calls", len(lost), "error", err)
+	s.link.t.cfg.Logger.Debug("lost the stream to a peer", "node", s.link.node, "stream", s.link.class.String(), "calls", len(lost), "error", err)
 }

@@ -67,9 +67,9 @@ func TestRefusedMessages(t *testing.T) {
 		payload []byte
 		says    string
 	}{
-		{maxInbound + 1, good, "too many bytes"},
-		{len(newer), newer, "message of version 2: this node knows version 1"},
-		{len(unknown), unknown, "question of kind 99"},
+		{maxInbound + 1, good, "too many inbound bytes"},
+		{len(newer), newer, "message has version 2; this node supports version 1"},
+		{len(unknown), unknown, "unknown request type 99"},
 		{len(damaged), damaged, "checksum"},
 		{1, good[:1], "malformed"},
 	} {
@@ -115,7 +115,7 @@ func TestUnfinishedMessages(t *testing.T) {
 	big := whole(7)
 	big.Size, big.Payload = 200, make([]byte, 200)
 	send(t, s, big)
-	if err := answerOf(t, s, 7, &raft.RequestVoteResponse{}); err == nil || !strings.Contains(err.Error(), "too many bytes") {
+	if err := answerOf(t, s, 7, &raft.RequestVoteResponse{}); err == nil || !strings.Contains(err.Error(), "too many inbound bytes") {
 		t.Errorf("more than the group may have on its way: %v", err)
 	}
 	if err := other.CloseSend(); err != nil {

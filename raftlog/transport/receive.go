@@ -27,14 +27,14 @@ const (
 
 type serverChunks = grpc.BidiStreamingServer[nodev1.SnapshotChunk, nodev1.SnapshotAnswer]
 
-var errNoSender = errors.New("the sender of the snapshot has not come back")
+var errNoSender = errors.New("the snapshot's sender did not reconnect")
 
 // Snapshot takes a snapshot for a group: first all of it to the spool, so that
 // the group does not wait for the network, then its text to the group. A stream
 // that is lost may be followed by another, which goes on where it ended.
 func (t *Transport) Snapshot(stream serverChunks) error {
 	if t.begin() != nil {
-		return status.Errorf(codes.Aborted, "node %s stops", t.cfg.Node)
+		return status.Errorf(codes.Aborted, "node %s is shutting down", t.cfg.Node)
 	}
 	defer t.work.Done()
 	in := &bringer{t: t, stream: stream, chunks: make(chan received)}
@@ -49,7 +49,7 @@ func (t *Transport) Snapshot(stream serverChunks) error {
 	}()
 	m, err := in.take()
 	if err != nil {
-		t.cfg.Logger.Warn("a snapshot was not taken", "error", err)
+		t.cfg.Logger.Warn("cannot receive a snapshot", "error", err)
 		// Not Unavailable: that is what a lost stream is told as.
 		return status.Errorf(codes.Aborted, "node %s: %v", t.cfg.Node, err)
 	}
@@ -125,7 +125,7 @@ func (in *bringer) transfer(first *nodev1.SnapshotChunk) (d *download, m message
 		return nil, in.t.notOpen(first.GetGroup()), nil
 	}
 	if in.t.cfg.Spool == nil {
-		return nil, message{}, errors.New("this node takes no snapshots")
+		return nil, message{}, errors.New("this node does not accept snapshots")
 	}
 	for until := time.Now().Add(receiveTurn); ; {
 		if d := in.t.underWay(first); d != nil {
@@ -179,7 +179,7 @@ func (in *bringer) bring(d *download) (message, error) {
 		case <-d.done:
 			return d.answer, d.err
 		case <-me.replaced:
-			return message{}, errors.New("the snapshot comes by another stream")
+			return message{}, errors.New("the snapshot transfer moved to another stream")
 		case <-in.ctx.Done():
 			return message{}, in.ctx.Err()
 		}
@@ -339,7 +339,7 @@ func (d *download) spool(g *group) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if n, err := io.Copy(io.Discard, data); err != nil || n > 0 {
-		return nil, errors.Join(fmt.Errorf("%w: %d bytes behind the end of the snapshot", errMalformed, n), err, text.Close())
+		return nil, errors.Join(fmt.Errorf("%w: %d bytes after the end of the snapshot", errMalformed, n), err, text.Close())
 	}
 	return text, nil
 }

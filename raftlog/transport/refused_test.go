@@ -73,8 +73,8 @@ func TestRefusedByTheOtherNode(t *testing.T) {
 	}{
 		"a member":      {cluster: "c1", means: "b", members: []string{"a", "b"}},
 		"other cluster": {cluster: "c2", means: "b", members: []string{"a", "b"}, says: []string{"c1", "c2"}},
-		"no member":     {cluster: "c1", means: "b", members: []string{"b"}, says: []string{"node a is no member of cluster c1"}},
-		"other target":  {cluster: "c1", means: "x", members: []string{"a", "b"}, says: []string{"node x", "is node b"}},
+		"no member":     {cluster: "c1", means: "b", members: []string{"b"}, says: []string{"node a is not a member of cluster c1"}},
+		"other target":  {cluster: "c1", means: "x", members: []string{"a", "b"}, says: []string{"node x", "belongs to node b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b := startPeer(t, "a", tt.cluster), startPeer(t, "b", "c1", tt.members...)

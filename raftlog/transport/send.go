@@ -37,9 +37,9 @@ const (
 )
 
 var (
-	errBusy       = errors.New("another snapshot is under way: try again")
-	errNoProgress = errors.New("the snapshot makes no progress")
-	errForgotten  = errors.New("the other node has lost what it had of the snapshot")
+	errBusy       = errors.New("another snapshot transfer is in progress; retry later")
+	errNoProgress = errors.New("the snapshot transfer has stalled")
+	errForgotten  = errors.New("the other node lost the partly transferred snapshot")
 )
 
 // turn waits until the node has no other snapshot under way.

@@ -42,7 +42,7 @@ type inbound struct {
 // serve takes questions until the stream ends or the transport is closed.
 func (t *Transport) serve(stream serverFrames) error {
 	if t.begin() != nil {
-		return status.Errorf(codes.Unavailable, "node %s stops", t.cfg.Node)
+		return status.Errorf(codes.Unavailable, "node %s is shutting down", t.cfg.Node)
 	}
 	defer t.work.Done()
 	ctx, cancel := context.WithCancel(stream.Context())
@@ -61,7 +61,7 @@ func (t *Transport) serve(stream serverFrames) error {
 	case err := <-ended:
 		return err
 	case <-t.ctx.Done():
-		return status.Errorf(codes.Unavailable, "node %s stops", t.cfg.Node)
+		return status.Errorf(codes.Unavailable, "node %s is shutting down", t.cfg.Node)
 	}
 }
 
@@ -185,7 +185,7 @@ func (l *lane) first(f *arrival) {
 	l.abandon()
 	size := int(f.GetSize())
 	if size > maxInbound || !l.quota.take(size) {
-		l.in.refuse(f, "has too many bytes on their way in")
+		l.in.refuse(f, "has too many inbound bytes in flight")
 		return
 	}
 	l.partial = question{

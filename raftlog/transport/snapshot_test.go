@@ -121,7 +121,7 @@ func TestSnapshotIsNotTaken(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	says("none", "takes no snapshots", bytes.NewReader(pattern()))
+	says("none", "does not accept snapshots", bytes.NewReader(pattern()))
 	says("b", "group 1 is not open on node b", bytes.NewReader(pattern()))
 	b := c.group(t, "b", 1)
 	says("b", "the disk is broken here", io.MultiReader(bytes.NewReader(pattern()), broken{}))

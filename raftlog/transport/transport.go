@@ -66,7 +66,7 @@ func (c class) String() string { return [...]string{"control", "data"}[c] }
 var (
 	errClosed      = errors.New("the node's transport is closed")
 	errGroupClosed = errors.New("the group is closed")
-	errTimeout     = errors.New("no answer in time")
+	errTimeout     = errors.New("timed out waiting for a response")
 )
 
 // Transport is a node's end of all Raft traffic.
@@ -125,7 +125,7 @@ func (t *Transport) Group(id uint32) (raft.Transport, error) {
 		return nil, errClosed
 	}
 	if t.groups[id] != nil {
-		return nil, fmt.Errorf("the transport of group %d is open already", id)
+		return nil, fmt.Errorf("the transport of group %d is already open", id)
 	}
 	g := &group{t: t, id: id, consumer: make(chan raft.RPC)}
 	g.ctx, g.close = context.WithCancel(t.ctx)

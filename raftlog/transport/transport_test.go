@@ -380,7 +380,7 @@ func TestAfterClose(t *testing.T) {
 	if err := await(t, under); err == nil || errors.Is(err, errTimeout) {
 		t.Errorf("a call to a node that stops: %v", err)
 	}
-	if _, err := appendTo(a, "b", entries(1, 1)); err == nil || !strings.Contains(err.Error(), "node b stops") {
+	if _, err := appendTo(a, "b", entries(1, 1)); err == nil || !strings.Contains(err.Error(), "node b is shutting down") {
 		t.Errorf("a call to a node that has stopped: %v", err)
 	}
 	if err := c.nodes["a"].Close(); err != nil {

@@ -35,7 +35,7 @@ var ErrMalformed = errors.New("malformed key")
 
 func malformed(kind string, k []byte) error {
 	const most = 64
-	return fmt.Errorf("%w: %x is no %s key", ErrMalformed, k[:min(len(k), most)], kind)
+	return fmt.Errorf("%w: %x is not a %s key", ErrMalformed, k[:min(len(k), most)], kind)
 }
 
 func u32(dst []byte, v uint32) []byte { return binary.BigEndian.AppendUint32(dst, v) }

@@ -147,7 +147,7 @@ func TestHungDisk(t *testing.T) {
 	begun := time.Now()
 	l.outage("the disk of a leader hangs", []int{2, 3}, disk.Hang)
 
-	const gone = "nothing can be written any more"
+	const gone = "no further writes are possible"
 	eventually(t, 40*time.Second, "a node whose disk hangs ends", func() bool { return victim.log.contains(gone) || !victim.runs() })
 	after := time.Since(begun)
 	t.Logf("MEASURED a node whose disk hangs gave up after %v", after.Round(time.Millisecond))

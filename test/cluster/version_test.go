@@ -58,13 +58,13 @@ func TestOldAndNewPrograms(t *testing.T) {
 			if n == founders {
 				return
 			}
-			if told, err := c.finalize("--format-version", fmt.Sprint(formats.ProgramVersion+1)); err == nil || !strings.Contains(told, "run a newer program") {
+			if told, err := c.finalize("--format-version", fmt.Sprint(formats.ProgramVersion+1)); err == nil || !strings.Contains(told, "upgrade it first") {
 				t.Errorf("with an old program among them: %v\n%s", err, told)
 			}
 			// Without a version, until the cluster has heard of the newer program, there is nothing to finalize.
 			eventually(t, 30*time.Second, "an old program among them is in the way", func() bool {
 				told, err := c.finalize()
-				return err != nil && strings.Contains(told, "run a newer program")
+				return err != nil && strings.Contains(told, "upgrade it first")
 			})
 		}
 	}
@@ -75,14 +75,14 @@ func TestOldAndNewPrograms(t *testing.T) {
 		_, err := c.finalize()
 		return err == nil
 	})
-	eventually(t, 30*time.Second, "the store has the new format", func() bool { return c.nodes[2].log.contains("the store's format was raised") })
+	eventually(t, 30*time.Second, "the store has the new format", func() bool { return c.nodes[2].log.contains("upgraded the storage format") })
 	c.nodes[2].stop(t)
 	l.back(1, 3)
 	c.programs[2] = older
 	c.launch(2)
 	select {
 	case <-c.nodes[2].exited:
-		if c.nodes[2].code == 0 || !c.nodes[2].log.contains("a newer program has written the store: run a newer one") {
+		if c.nodes[2].code == 0 || !c.nodes[2].log.contains("the store was written by a newer version of Runnel; upgrade this binary") {
 			t.Errorf("the old program ended with code %d\n%s", c.nodes[2].code, c.nodes[2].log.tail())
 		}
 	case <-time.After(stopPatience):

@@ -145,7 +145,7 @@ func ended(n *node) (verdict, string) {
 	return refused, ""
 }
 
-func namesDamage(text string) bool { return strings.Contains(strings.ToLower(text), "damage") }
+func namesDamage(text string) bool { return strings.Contains(strings.ToLower(text), "corrupt") }
 
 // flipBit flips a random bit of a byte that is not zero, because most of the others
 // are not used. Where it was is returned.

@@ -29,16 +29,16 @@ type Config struct {
 func Open(ctx context.Context, cfg Config) (*tracing.Tracer, error) {
 	u, err := url.Parse(cfg.Endpoint)
 	if err != nil {
-		return nil, fmt.Errorf("address of the collector: %w", err)
+		return nil, fmt.Errorf("trace collector address: %w", err)
 	}
 	if u.Path == "" || u.Path == "/" {
 		u.Path = "/v1/traces"
 	}
 	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(u.String()))
 	if err != nil {
-		return nil, fmt.Errorf("traces to %s: %w", u.Redacted(), err)
+		return nil, fmt.Errorf("export traces to %s: %w", u.Redacted(), err)
 	}
-	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { cfg.Logger.Warn("traces are lost", "error", err) }))
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { cfg.Logger.Warn("cannot export traces", "error", err) }))
 	p := trace.NewTracerProvider(
 		trace.WithBatcher(exporter), trace.WithSampler(trace.ParentBased(trace.TraceIDRatioBased(cfg.Sampled))),
 		trace.WithResource(resource.NewSchemaless(attribute.String("service.name", "runnel"), attribute.String("service.version", cfg.Version))),

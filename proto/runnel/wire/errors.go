@@ -62,9 +62,9 @@ func catalogued(err error) (stream.Code, string) {
 	case errors.As(err, &e):
 		return e.Code, e.Message
 	case errors.Is(err, context.Canceled):
-		return stream.CodeUnavailable, "the call was cancelled"
+		return stream.CodeUnavailable, "the request was cancelled"
 	case errors.Is(err, context.DeadlineExceeded):
-		return stream.CodeUnavailable, "the deadline of the call passed"
+		return stream.CodeUnavailable, "the request deadline was exceeded"
 	default:
 		return stream.CodeInternal, "internal error"
 	}
@@ -146,7 +146,7 @@ func FromStatus(err error) error {
 
 func contextual(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return &stream.Error{Code: stream.CodeUnavailable, Message: "the call was given up", Err: err}
+		return &stream.Error{Code: stream.CodeUnavailable, Message: "the request was cancelled or timed out", Err: err}
 	}
 	return &stream.Error{Code: stream.CodeUnavailable, Message: "the connection failed", Err: err}
 }

@@ -65,7 +65,7 @@ func parseOnce(msg []byte, o *stream.Once) error {
 // ToOnce is what a message says.
 func ToOnce(m *runnelv1.Once) (o stream.Once, err error) {
 	if len(m.GetProducer()) != len(o.Producer) {
-		return o, stream.Errorf(stream.CodeValidation, "a producer's id has %d bytes, not %d", len(o.Producer), len(m.GetProducer()))
+		return o, stream.Errorf(stream.CodeValidation, "a producer ID must be %d bytes, not %d", len(o.Producer), len(m.GetProducer()))
 	}
 	copy(o.Producer[:], m.GetProducer())
 	o.Epoch, o.Sequence, o.Shard, o.Age = m.GetEpoch(), m.GetSequence(), m.GetShard(), fromAgeMs(m.GetAgeMs())
