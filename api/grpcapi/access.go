@@ -192,10 +192,10 @@ func (g *gate) admitReader(c *auth.Caller, req any) error {
 }
 
 // errNoRule closes what nobody has decided about.
-var errNoRule = stream.Errorf(stream.CodeAccessDenied, "it is not said who may call this method")
+var errNoRule = stream.Errorf(stream.CodeAccessDenied, "access denied: no authorization rule is defined for this method")
 
-var errOperators = stream.Errorf(stream.CodeAccessDenied, "keys, nodes and backups are for operators: run the command on the machine of a node, or show a certificate "+
-	"of --grpc-tls-client-ca or, if the cluster runs with --auth strict, an access key that may")
+var errOperators = stream.Errorf(stream.CodeAccessDenied, "managing keys, nodes and backups requires operator access: run the command on a node's machine, present "+
+	"a client certificate signed by --grpc-tls-client-ca or, if the cluster runs with --auth strict, use an access key whose policy allows it")
 
 // caller is what the connection tells of who calls.
 func (g *gate) caller(ctx context.Context) auth.Caller {
@@ -258,7 +258,7 @@ func (g *gate) authenticate(ctx context.Context, c *auth.Caller, method string) 
 	return refusal(err)
 }
 
-var errUnsigned = stream.Errorf(stream.CodeAccessDenied, "the call is not signed: this cluster wants an access key. Clients sign what goes through TLS, or to their own machine")
+var errUnsigned = stream.Errorf(stream.CodeAccessDenied, "the request is not signed, and this cluster requires an access key; clients sign requests only over TLS or to a loopback address")
 
 // refusal is an error of the guard in this API.
 func refusal(err error) error {

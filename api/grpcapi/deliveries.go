@@ -126,7 +126,7 @@ func (s *deliveryService) CreateDelivery(ctx context.Context, req *runnelv1.Crea
 		d.Source.StreamARN, d.Source.CreatedMs = s.broker.StreamARN(source), info.CreatedMs
 	}
 	if source != "" && req.GetKey() != "" {
-		return nil, wire.Status(stream.Errorf(stream.CodeInvalidArgument, "the records are encrypted if those of %s are, and need no key", source))
+		return nil, wire.Status(stream.Errorf(stream.CodeInvalidArgument, "cannot set an encryption key: this delivery stream inherits encryption from its source stream %s", source))
 	}
 	spec := broker.DeliverySpec{Name: req.GetName(), Source: source, KeyID: req.GetKey()}
 	var err error
@@ -143,11 +143,11 @@ func (s *deliveryService) CreateDelivery(ctx context.Context, req *runnelv1.Crea
 func (s *deliveryService) apply(d *definition.Definition, bucket *runnelv1.Bucket, document string, update bool) error {
 	switch {
 	case (bucket == nil) == (document == ""):
-		return stream.Errorf(stream.CodeInvalidArgument, "a delivery stream has one destination: a bucket, or what a document says")
+		return stream.Errorf(stream.CodeInvalidArgument, "specify exactly one destination: either a bucket or a JSON destination configuration")
 	case document != "":
 		return s.cfg.Configure(d, []byte(document), update)
 	case update && d.S3 == nil:
-		return stream.Errorf(stream.CodeInvalidArgument, "the delivery stream has no bucket as its destination, and keeps the kind that it has")
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot apply bucket settings: the delivery stream's destination is not a bucket")
 	}
 	if !update {
 		d.S3 = &definition.S3{}

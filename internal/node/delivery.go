@@ -57,11 +57,11 @@ func (n *Node) deliver(context.Context) error {
 		e.Run(ctx)
 		if n.cfg.Functions != nil {
 			if err := n.cfg.Functions.Close(); err != nil {
-				n.log.Warn("the functions of delivery streams did not end", "error", err)
+				n.log.Warn("cannot stop the delivery stream functions", "error", err)
 			}
 		}
 		if err := c.Close(); err != nil {
-			n.log.Debug("the client of delivery streams did not close", "error", err)
+			n.log.Debug("cannot close the delivery client", "error", err)
 		}
 		in.stop()
 	}()
@@ -85,7 +85,7 @@ func (d *delivering) stop(ctx context.Context) error {
 	case <-d.ended:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("end the delivery of records: %w", ctx.Err())
+		return fmt.Errorf("stop delivery: %w", ctx.Err())
 	}
 }
 
@@ -103,11 +103,11 @@ func (n *Node) places() *routes.Places {
 // them are expected to have the same places. In strict mode it claims the buckets for the account.
 func (n *Node) fits(name string, d *definition.Definition) error {
 	if n.cfg.Buckets == nil {
-		return stream.Errorf(stream.CodeInvalidArgument, "This server delivers nothing.")
+		return stream.Errorf(stream.CodeInvalidArgument, "Delivery is not enabled on this server.")
 	}
 	if n.cfg.OwnBuckets && n.hasOthers() {
-		return stream.Errorf(stream.CodeInvalidArgument, "Each node of this cluster would keep its part of the objects for itself. "+
-			"Start all nodes with --delivery-to: a directory that they share, or s3://, gs:// or azblob://.")
+		return stream.Errorf(stream.CodeInvalidArgument, "Each node of this cluster would write objects to its own data "+
+			"directory. Start all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://.")
 	}
 	if err := n.places().Check(name, d); err != nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "The destination is not available on this server: %v", err)
@@ -136,7 +136,7 @@ func (n *Node) deliveryStatus(name string) (delivery.Status, bool) {
 func (n *Node) deliverAgain(ctx context.Context, name string, version int, which setaside.Which, look bool) (delivery.Again, error) {
 	d := n.delivery.Load()
 	if d == nil {
-		return delivery.Again{}, stream.Errorf(stream.CodeUnavailable, "This server delivers nothing.")
+		return delivery.Again{}, stream.Errorf(stream.CodeUnavailable, "Delivery is not enabled on this server.")
 	}
 	return d.engine.DeliverAgain(ctx, name, version, which, look)
 }
@@ -158,7 +158,7 @@ func (d *deliveries) Running() (streams []delivery.Stream, changed <-chan struct
 		}
 		s, err := runningStream(&active[i], d.n.log)
 		if err != nil {
-			d.n.log.Error("a delivery stream can not run", "stream", active[i].Name, "error", err)
+			d.n.log.Error("cannot start a delivery stream", "stream", active[i].Name, "error", err)
 			continue
 		}
 		streams = append(streams, s)
@@ -178,7 +178,7 @@ func runningStream(d *broker.Delivery, log *slog.Logger) (s delivery.Stream, err
 	for i, encoded := range d.Earlier() {
 		earlier, err := definition.Decode(encoded)
 		if err != nil {
-			log.Warn("an earlier version of a delivery stream can not be read: what it has begun goes by the present one", "stream", d.Name, "version", s.Version-1-i, "error", err)
+			log.Warn("cannot decode an earlier delivery stream configuration; its unfinished batches will use the current one", "stream", d.Name, "version", s.Version-1-i, "error", err)
 			earlier = nil
 		}
 		s.Earlier = append(s.Earlier, earlier)
