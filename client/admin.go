@@ -49,7 +49,7 @@ func (c *Client) open(ctx context.Context, attempt func(context.Context) error, 
 	}
 	err := mapped(attempt(ctx))
 	if code := stream.CodeOf(err); err != nil && code.Retryable() && c.ctx.Err() != nil {
-		return stream.Wrap(code, ErrClosed, "no answer came")
+		return stream.Wrap(code, ErrClosed, "no response was received")
 	}
 	return err
 }
@@ -68,13 +68,14 @@ func outcome(err error) error {
 	switch st.Code() {
 	case codes.Unavailable, codes.Canceled, codes.DeadlineExceeded, codes.Unknown:
 		if !neverSent {
-			return stream.Wrap(stream.CodeUnknownOutcome, mapped, "the answer was lost")
+			return stream.Wrap(stream.CodeUnknownOutcome, mapped, "the response was lost")
 		}
 	}
 	return mapped
 }
 
-// DeleteStream deletes a stream and all its records.
+// DeleteStream deletes a stream, its records and its registered consumers. Deletion is
+// asynchronous; use WaitDeleted to wait for it.
 func (c *Client) DeleteStream(ctx context.Context, name string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.streams().DeleteStream(ctx, &runnelv1.DeleteStreamRequest{Name: name, EnforceConsumerDeletion: true})
@@ -82,7 +83,8 @@ func (c *Client) DeleteStream(ctx context.Context, name string) error {
 	})
 }
 
-// DescribeStream answers stream.CodeNotFound if there is none of that name.
+// DescribeStream returns the settings and status of a stream. It fails with stream.CodeNotFound if
+// the stream does not exist.
 func (c *Client) DescribeStream(ctx context.Context, name string) (StreamInfo, error) {
 	var info StreamInfo
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -93,8 +95,8 @@ func (c *Client) DescribeStream(ctx context.Context, name string) (StreamInfo, e
 	return info, err
 }
 
-// ListStreams lists at most limit streams with names after the given one, in order
-// (0: 100). more tells that there are others.
+// ListStreams returns up to limit streams whose names sort after the given name, in name order. A
+// limit of 0 means 100. If more is true, call it again with the last name returned.
 func (c *Client) ListStreams(ctx context.Context, after string, limit int) (infos []StreamInfo, more bool, err error) {
 	err = c.look(ctx, func(ctx context.Context) error {
 		resp, err := c.streams().ListStreams(ctx, &runnelv1.ListStreamsRequest{After: after, Limit: count(limit)})
@@ -107,8 +109,8 @@ func (c *Client) ListStreams(ctx context.Context, after string, limit int) (info
 	return infos, more, err
 }
 
-// ListShards lists all shards of a stream that the filter lets through, in the
-// order of their index.
+// ListShards returns all shards of a stream that match the filter, ordered by index. It fetches
+// every page.
 func (c *Client) ListShards(ctx context.Context, name string, filter ShardFilter) ([]ShardInfo, error) {
 	var shards []ShardInfo
 	var after *uint32
@@ -133,7 +135,7 @@ func (c *Client) ListShards(ctx context.Context, name string, filter ShardFilter
 	}
 }
 
-// SplitShard replaces an open shard by two; the upper one starts at the key.
+// SplitShard splits an open shard in two. The upper shard starts at the hash key at.
 func (c *Client) SplitShard(ctx context.Context, name, shard string, at stream.HashKey) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.streams().SplitShard(ctx, &runnelv1.SplitShardRequest{Stream: name, Shard: shard, At: hashMessage(at)})
@@ -141,7 +143,7 @@ func (c *Client) SplitShard(ctx context.Context, name, shard string, at stream.H
 	})
 }
 
-// MergeShards replaces two adjacent open shards by one.
+// MergeShards merges two adjacent open shards into one.
 func (c *Client) MergeShards(ctx context.Context, name, shard, adjacent string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.streams().MergeShards(ctx, &runnelv1.MergeShardsRequest{Stream: name, Shard: shard, AdjacentShard: adjacent})
@@ -149,8 +151,8 @@ func (c *Client) MergeShards(ctx context.Context, name, shard, adjacent string) 
 	})
 }
 
-// UpdateShardCount splits and merges until there are target open shards. It
-// returns the number before.
+// UpdateShardCount splits and merges shards until the stream has target open shards. It returns the
+// shard count before the change. Use WaitActive to wait for the reshard to finish.
 func (c *Client) UpdateShardCount(ctx context.Context, name string, target int) (current int, err error) {
 	err = c.change(ctx, func(ctx context.Context) error {
 		resp, err := c.streams().UpdateShardCount(ctx, &runnelv1.UpdateShardCountRequest{Stream: name, Target: count(target)})
@@ -160,7 +162,7 @@ func (c *Client) UpdateShardCount(ctx context.Context, name string, target int) 
 	return current, err
 }
 
-// SetRetention keeps records for that many hours, 24 to 8,760.
+// SetRetention sets the retention period of a stream, from 24 to 8,760 hours.
 func (c *Client) SetRetention(ctx context.Context, name string, hours int) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.streams().SetRetention(ctx, &runnelv1.SetRetentionRequest{Stream: name, Hours: count(hours)})

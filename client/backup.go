@@ -8,8 +8,8 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-// Backups are the calls of BackupService, which are made again as long as that
-// may help. What they do is for package backup.
+// Backups returns a BackupService client that applies this client's retry policy. It is a low-level
+// API: to take a backup, use package backup.
 func (c *Client) Backups() runnelv1.BackupServiceClient { return backups{c} }
 
 type backups struct{ c *Client }

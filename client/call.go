@@ -40,7 +40,7 @@ func (c *call) answer(a *wire.PutAnswer) {
 		return
 	}
 	if len(a.Results) != c.count {
-		c.fail(stream.Errorf(stream.CodeUnknownOutcome, "the server answered %d records with %d results", c.count, len(a.Results)))
+		c.fail(stream.Errorf(stream.CodeUnknownOutcome, "invalid server response: sent %d records, got %d results", c.count, len(a.Results)))
 		return
 	}
 	if c.many != nil {

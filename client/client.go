@@ -20,14 +20,15 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// ErrClosed is the cause of errors of calls on a closed client.
+// ErrClosed is wrapped by the errors of calls on a closed client. Test for it with errors.Is.
 var ErrClosed = errors.New("the client is closed")
 
 func closedError() *stream.Error {
-	return &stream.Error{Code: stream.CodeUnavailable, Message: "the call was not made", Err: ErrClosed}
+	return &stream.Error{Code: stream.CodeUnavailable, Message: "the request was not sent", Err: ErrClosed}
 }
 
-// Client is a connection to Runnel. See the package comment.
+// Client is a connection to a Runnel node or cluster. It is safe for concurrent use, and a program
+// normally needs only one.
 type Client struct {
 	cfg     config
 	budget  *budget
@@ -51,10 +52,11 @@ const (
 	socketBuffer = 64 << 10
 )
 
-// New makes a client of the cluster that the nodes at addr (host:port, several
-// separated by commas) belong to; "" is DefaultAddr. One address is enough to find the
-// others while that node runs. New does not wait for a connection: that is made with the
-// first call and made again whenever it is lost.
+// New returns a client for the cluster at addr, which is one host:port or several separated by
+// commas. An empty addr means DefaultAddr. The client discovers the other nodes from any one that
+// is running; list several so that it can start while a node is down.
+//
+// New does not connect. The client connects on the first call and reconnects automatically.
 func New(addr string, opts ...Option) (*Client, error) {
 	if addr == "" {
 		addr = DefaultAddr
@@ -81,9 +83,9 @@ func New(addr string, opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Over makes a client that uses a connection of the caller's, who closes it after
-// the client. The connection must code messages as wire.Codec does. WithTLS and WithKey
-// are for connections that the client makes; others have Signer.
+// Over returns a client that uses an existing gRPC connection. The connection must use wire.Codec,
+// and the caller must close it after closing the client. WithTLS and WithKey have no effect on it;
+// to sign calls, dial with Signer.
 func Over(conn grpc.ClientConnInterface, opts ...Option) (*Client, error) {
 	c, err := newClient(opts)
 	if err != nil {
@@ -139,8 +141,8 @@ func (c *config) dialOptions() []grpc.DialOption {
 	return append(own, c.dial...)
 }
 
-// Close ends all calls and subscriptions and waits for what ran in the
-// background. Puts that were sent and not answered have an unknown outcome.
+// Close cancels all calls and subscriptions and waits for background goroutines to exit. Puts that
+// were sent but not yet acknowledged fail with stream.CodeUnknownOutcome.
 func (c *Client) Close() (err error) {
 	c.closed.Do(func() {
 		c.cancel()

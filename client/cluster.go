@@ -7,57 +7,59 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-// NodeState is where a node is in its life as a member.
+// NodeState is the membership state of a node.
 type NodeState string
 
-// States of a node.
+// The membership states.
 const (
-	NodeActive   NodeState = "active"
-	NodeDraining NodeState = "draining" // gives what it holds to others and gets nothing new
-	NodeRemoved  NodeState = "removed"  // is no member any more and never will be again
+	NodeActive   NodeState = "active"   // can hold replicas
+	NodeDraining NodeState = "draining" // is moving its replicas to other nodes and receives no new ones
+	NodeRemoved  NodeState = "removed"  // has left the cluster permanently
 )
 
-// ClusterNode is a member of a cluster, or was one. Addresses are host:port as
-// others reach them; "" is one that it does not serve.
+// ClusterNode is a current or former member of a cluster. Addresses are the advertised host:port,
+// or "" if the node does not serve that protocol.
 type ClusterNode struct {
 	ID       string
 	State    NodeState
-	Zone     string // replicas are spread over zones
-	Peer     string // for other nodes
-	HTTP     string // the AWS protocol
-	GRPC     string
-	Admin    string
+	Zone     string // failure domain; replicas are spread across zones
+	Peer     string // address for traffic between nodes
+	HTTP     string // address of the AWS API
+	GRPC     string // address of the gRPC API
+	Admin    string // address of the admin server
 	Joined   time.Time
-	Supports uint32 // the newest version of formats that its program can use
+	Supports uint32 // newest format version that the node's binary supports
 }
 
-// Topology is where the nodes of a cluster are.
+// Topology lists the nodes of a cluster and their addresses.
 type Topology struct {
-	Cluster string        // its identity
-	Nodes   []ClusterNode // by id, without removed ones
+	Cluster string        // cluster ID
+	Nodes   []ClusterNode // sorted by ID; removed nodes are omitted
 }
 
-// ClusterStatus is how a cluster does, as one node sees it.
+// ClusterStatus is the state of a cluster as seen by one node.
 type ClusterStatus struct {
-	Cluster string // its identity
-	ToldBy  string // the node
-	Leader  string // of the metadata, "" if there is none
-	// Stale says that nobody leads the metadata, and this is what one node knows.
+	Cluster string // cluster ID
+	ToldBy  string // ID of the responding node
+	Leader  string // leader of the metadata group, or "" if there is none
+	// Stale is true if the metadata group has no leader. The status then comes from the responding
+	// node's local copy and may be out of date.
 	Stale bool
-	// Formed says that every group has once had its replicas: records are taken.
+	// Formed is true once bootstrap is complete: every Raft group has had its replicas, and the
+	// cluster accepts records.
 	Formed   bool
-	Version  uint32 // of formats in use
-	Expected int    // nodes that a cluster that is not formed waits for
+	Version  uint32 // format version in use
+	Expected int    // number of nodes that an unformed cluster is waiting for
 	Nodes    []NodeStatus
-	Groups   []GroupStatus // 0 is that of the metadata
-	Todo     []string      // what is going to be done, or can not be done and why
+	Groups   []GroupStatus // Raft groups; group 0 holds the metadata
+	Todo     []string      // planned changes, and blocked changes with their reasons
 
 	Replication int  // how many replicas each group should have; 0 if the node does not report it
 	StrictAuth  bool // the responding node runs with --auth strict
 	PeerTLS     bool // the responding node requires certificates from other nodes
 }
 
-// Node finds a node, or one that was.
+// Node returns the current or former member with the given ID, and reports whether it was found.
 func (s *ClusterStatus) Node(id string) (NodeStatus, bool) {
 	for _, n := range s.Nodes {
 		if n.ID == id {
@@ -67,7 +69,7 @@ func (s *ClusterStatus) Node(id string) (NodeStatus, bool) {
 	return NodeStatus{}, false
 }
 
-// Group finds a group.
+// Group returns the Raft group with the given ID, and reports whether it was found.
 func (s *ClusterStatus) Group(id uint32) (GroupStatus, bool) {
 	for _, g := range s.Groups {
 		if g.ID == id {
@@ -77,20 +79,20 @@ func (s *ClusterStatus) Group(id uint32) (GroupStatus, bool) {
 	return GroupStatus{}, false
 }
 
-// NodeStatus is a member and what it told of itself. If it was not reached there
-// is nothing beside LostFor.
+// NodeStatus is a member and the state that it reported. If Reached is false, only ClusterNode and
+// LostFor are set.
 type NodeStatus struct {
 	ClusterNode
 
-	Reached   bool
-	LostFor   time.Duration
-	ClockSkew time.Duration // by how much it is ahead of the clock of who tells
-	NotReady  string        // why it does not serve, "" if it does
+	Reached   bool          // the node responded
+	LostFor   time.Duration // how long the node has been unreachable
+	ClockSkew time.Duration // how far the node's clock is ahead of the responding node's
+	NotReady  string        // why the node is not ready, or "" if it is ready
 	Started   time.Time
 	Replicas  []ReplicaStatus
 }
 
-// Replica finds a node's copy of a group.
+// Replica returns the node's replica of a Raft group, and reports whether the node has one.
 func (n *NodeStatus) Replica(group uint32) (ReplicaStatus, bool) {
 	for _, r := range n.Replicas {
 		if r.Group == group {
@@ -100,28 +102,28 @@ func (n *NodeStatus) Replica(group uint32) (ReplicaStatus, bool) {
 	return ReplicaStatus{}, false
 }
 
-// ReplicaStatus is one node's copy of one group.
+// ReplicaStatus is the state of one node's replica of a Raft group.
 type ReplicaStatus struct {
 	Group       uint32
 	State       string // leader, follower, candidate, stopped or quarantined
 	Leader      string
 	Term        uint64
-	First, Last uint64 // of the log; 0 if it is empty
-	Applied     uint64
-	Quarantined string // why it is out of service, "" if it is not
+	First, Last uint64 // first and last index of the Raft log; 0 if it is empty
+	Applied     uint64 // index of the last applied entry
+	Quarantined string // why the replica is quarantined, or "" if it is not
 }
 
-// GroupStatus is where a group is to be, and where it is.
+// GroupStatus is the desired and the actual placement of a Raft group.
 type GroupStatus struct {
 	ID      uint32
-	Wanted  []string // the nodes that are to hold it; none for the metadata, which every node holds
-	Leader  string   // "" if nobody leads it
+	Wanted  []string // nodes that should hold a replica; empty for the metadata group, which is on every node
+	Leader  string   // "" if the group has no leader
 	Members []GroupMember
-	Last    uint64 // the end of the leader's log
-	Shards  int    // open ones and those to come
+	Last    uint64 // last index of the leader's log
+	Shards  int    // number of open and planned shards
 }
 
-// Member tells whether a node is a member of the group, and whether it votes.
+// Member returns the group's member on the given node, and reports whether there is one.
 func (g *GroupStatus) Member(node string) (m GroupMember, ok bool) {
 	for _, m := range g.Members {
 		if m.Node == node {
@@ -131,19 +133,19 @@ func (g *GroupStatus) Member(node string) (m GroupMember, ok bool) {
 	return GroupMember{}, false
 }
 
-// GroupMember is a replica as the group's leader knows it.
+// GroupMember is a replica as seen by the leader of its Raft group.
 type GroupMember struct {
 	Node  string
-	Voter bool // it counts for the majority; others follow only
+	Voter bool // counts toward the quorum; false for a learner
 }
 
 func (c *Client) cluster() runnelv1.ClusterServiceClient {
 	return runnelv1.NewClusterServiceClient(c.routing.next().conn)
 }
 
-// Topology tells where the nodes are, as far as the node that is asked knows. It
-// is cheap. A node that runs alone answers stream.CodeInvalidArgument, here and
-// to everything else that is about clusters.
+// Topology returns the cluster's nodes and their addresses. It is cheap, because the responding
+// node uses its local copy of the metadata. A standalone node rejects this and every other cluster
+// call with stream.CodeInvalidArgument.
 func (c *Client) Topology(ctx context.Context) (Topology, error) {
 	var t Topology
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -157,8 +159,8 @@ func (c *Client) Topology(ctx context.Context) (Topology, error) {
 	return t, err
 }
 
-// ClusterStatus asks every node how it does. It may take a few seconds when some
-// do not answer.
+// ClusterStatus collects the status of every node. It can take a few seconds if some nodes do not
+// respond.
 func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
 	var s ClusterStatus
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -177,69 +179,72 @@ func (c *Client) changeCluster(ctx context.Context, req *runnelv1.ChangeClusterR
 	})
 }
 
-// Drain begins to move everything off a node, which is named by its id or the
-// beginning of it. It is done when no group has it as a member; the node goes on to
-// serve calls. Refused if the others could not hold every replica.
+// Drain starts moving all replicas off a node, which is identified by its ID or a unique prefix of
+// it. The drain is complete when the node is no longer a member of any data group; the node keeps
+// serving requests. Drain fails if the remaining nodes could not hold every replica.
 func (c *Client) Drain(ctx context.Context, node string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Drain{Drain: &runnelv1.DrainNode{Node: node}},
 	})
 }
 
-// Activate ends a drain: the node may get replicas again.
+// Activate cancels or reverses a drain, so that the node can receive replicas again.
 func (c *Client) Activate(ctx context.Context, node string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Activate{Activate: &runnelv1.ActivateNode{Node: node}},
 	})
 }
 
-// RemoveNode takes a node that holds nothing out of the cluster for ever.
+// RemoveNode permanently removes a node from the cluster. The node must hold no replicas; see Drain
+// and ReplaceNode.
 func (c *Client) RemoveNode(ctx context.Context, node string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Remove{Remove: &runnelv1.RemoveNode{Node: node}},
 	})
 }
 
-// ReplaceNode begins to give what a node holds, or held before it was lost, to
-// another: with, or "" for whichever suits.
+// ReplaceNode starts moving the replicas of a running or lost node to the node named by with. If
+// with is "", the cluster chooses.
 func (c *Client) ReplaceNode(ctx context.Context, node, with string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Replace{Replace: &runnelv1.ReplaceNode{Node: node, With: with}},
 	})
 }
 
-// Balance has replicas and leaders evened out at once, for a minute, instead of
-// slowly.
+// Balance makes the cluster rebalance replicas and leaders at full speed for one minute, instead of
+// gradually.
 func (c *Client) Balance(ctx context.Context) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Balance{Balance: &runnelv1.BalanceCluster{}},
 	})
 }
 
-// Transfer hands the lead of a group to a node that votes in it.
+// Transfer transfers the leadership of a Raft group to a node, which must be a voter in that group.
 func (c *Client) Transfer(ctx context.Context, group uint32, node string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Transfer{Transfer: &runnelv1.TransferGroup{Group: group, Node: node}},
 	})
 }
 
-// Rebuild removes a node's copy of a group; it is then made again from the others.
+// Rebuild deletes a node's replica of a Raft group. The cluster then recreates it from the other
+// replicas.
 func (c *Client) Rebuild(ctx context.Context, group uint32, node string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Rebuild{Rebuild: &runnelv1.RebuildReplica{Group: group, Node: node}},
 	})
 }
 
-// Finalize uses newer formats, 0 for the newest that a node knows, if all do. There
-// is no way back to older programs.
+// Finalize switches the cluster to a newer format version after an upgrade. Version 0 means the
+// newest version that any node supports. Finalize fails unless every node supports the version.
+// Afterwards, nodes cannot be downgraded to binaries that do not support it.
 func (c *Client) Finalize(ctx context.Context, version uint32) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Finalize{Finalize: &runnelv1.FinalizeVersion{Version: version}},
 	})
 }
 
-// Invite tells a node that was started without a cluster, at its address for other
-// nodes, where this one is. It joins a moment later.
+// Invite asks a node that was started without a cluster to join this one. peer is that node's peer
+// address. The node joins shortly after the call returns.
 func (c *Client) Invite(ctx context.Context, peer string) error {
 	return c.changeCluster(ctx, &runnelv1.ChangeClusterRequest{
 		Change: &runnelv1.ChangeClusterRequest_Invite{Invite: &runnelv1.InviteNode{PeerAddress: peer}},

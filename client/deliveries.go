@@ -9,75 +9,76 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Bucket is where a delivery stream writes objects.
+// Bucket configures a delivery stream's object storage destination.
 type Bucket struct {
 	Name        string
-	Prefix      string        // of names, with expressions as in Firehose
-	ErrorPrefix string        // the same for failed records
-	BufferMiB   int           // deliver when there is so much, 1 to 128
-	BufferFor   time.Duration // or after so long, up to 15 minutes, in whole seconds
+	Prefix      string        // object name prefix; supports Firehose prefix expressions
+	ErrorPrefix string        // the same, for the error output
+	BufferMiB   int           // buffer size that triggers a write, 1 to 128
+	BufferFor   time.Duration // buffer age that triggers a write, in whole seconds up to 15 minutes
 	Compression string        // UNCOMPRESSED, GZIP, ZIP, Snappy, HADOOP_SNAPPY or ZSTD
-	Extension   string        // of names, instead of that of the compression
-	TimeZone    string        // of times in names, "" is UTC
-	KMSKey      string        // that the store encrypts objects with
+	Extension   string        // file extension; overrides the one implied by Compression
+	TimeZone    string        // time zone of timestamps in object names; "" means UTC
+	KMSKey      string        // key for server-side encryption by the object store
 }
 
-// Delivery is a delivery stream.
+// Delivery describes a delivery stream.
 type Delivery struct {
 	Name   string
 	Status Status
-	Source string // the stream that its records come from, "" if they are put into it
-	Bucket Bucket // if that is the destination
-	// Destination is any, as DescribeDeliveryStream of Firehose tells of it: a JSON object.
+	Source string // source stream, or "" for direct put
+	Bucket Bucket // set if the destination is a bucket
+	// Destination is the configuration of any type of destination, as a JSON object in the format
+	// of Firehose's DescribeDeliveryStream.
 	Destination string
-	// Key is that which records that are put are encrypted with while they wait, "" for none. Only
-	// DescribeDelivery tells it.
+	// Key is the key that encrypts directly put records until they are delivered, or "" if they are
+	// not encrypted. Only DescribeDelivery sets it.
 	Key     string
-	Version int // of the bucket, from 1
+	Version int // version of the destination configuration, from 1
 	Created time.Time
 	// Paused says why delivery is paused, and how to resume it. It is "" while delivery runs.
 	Paused string
 }
 
-// DeliveryInfo is a delivery stream and how it does.
+// DeliveryInfo describes a delivery stream and its progress.
 type DeliveryInfo struct {
 	Delivery
 	Shards []DeliveryShard
-	Node   *DeliveryNode // that was asked; nil if it has no part in it
+	Node   *DeliveryNode // statistics of the responding node; nil if it takes no part in this delivery stream
 }
 
-// DeliveryShard is how far a shard is delivered.
+// DeliveryShard is the delivery progress of one shard.
 type DeliveryShard struct {
 	ID         string
-	Node       string // that delivers it, "" for none at the moment
-	LagRecords uint64 // that are not delivered, at most
-	Lag        time.Duration
+	Node       string        // node that delivers the shard, or "" if it is unassigned
+	LagRecords uint64        // upper bound on the number of undelivered records
+	Lag        time.Duration // age of the oldest undelivered record
 	Finished   bool
 }
 
-// DeliveryNode is what a node has delivered since it started.
+// DeliveryNode holds one node's statistics for a delivery stream since the node started.
 type DeliveryNode struct {
 	Records, Bytes, Objects, Attempts uint64
 	LastSuccess, LastFailure          time.Time
 	LastError                         string
-	Failed                            map[string]uint64 // records that were set aside, by the code of the error
-	Failures                          []DeliveryFailure // the last ten of them, the oldest first
+	Failed                            map[string]uint64 // number of dead-lettered records, by error code
+	Failures                          []DeliveryFailure // the last ten dead-lettered records, oldest first
 }
 
-// DeliveryFailure is a record that was set aside.
+// DeliveryFailure describes a record that was written to the error output.
 type DeliveryFailure struct {
 	At            time.Time
-	Record        string // its sequence number, and its place in what a producer packed
+	Record        string // sequence number, and index within an aggregated record
 	Code, Message string
-	Data          []byte // its first 100 bytes
+	Data          []byte // first 100 bytes of the record
 }
 
 func (c *Client) deliveries() runnelv1.DeliveryServiceClient {
 	return runnelv1.NewDeliveryServiceClient(c.routing.next().conn)
 }
 
-// CreateDelivery makes a delivery stream: of a stream's new records, or with source "" of
-// those that are put into it.
+// CreateDelivery creates a delivery stream that writes to a bucket. It delivers the new records of
+// the source stream or, if source is "", records sent with PutDelivery.
 func (c *Client) CreateDelivery(ctx context.Context, name, source string, to Bucket) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{Name: name, Source: source, Bucket: bucketMessage(to)})
@@ -85,8 +86,8 @@ func (c *Client) CreateDelivery(ctx context.Context, name, source string, to Buc
 	})
 }
 
-// CreateDeliveryTo makes a delivery stream to any destination. It is a JSON object with the
-// one member of CreateDeliveryStream of Firehose that has the configuration:
+// CreateDeliveryTo is like CreateDelivery, for any type of destination. destination is a JSON
+// object that holds one destination member of a Firehose CreateDeliveryStream request:
 //
 //	{"HttpEndpointDestinationConfiguration": {"EndpointConfiguration": {"Url": "https://example.com/in"}, "S3Configuration": {…}}}
 func (c *Client) CreateDeliveryTo(ctx context.Context, name, source, destination string) error {
@@ -96,8 +97,9 @@ func (c *Client) CreateDeliveryTo(ctx context.Context, name, source, destination
 	})
 }
 
-// UpdateDeliveryTo changes the destination of that version to what a JSON object says, with
-// the one member of UpdateDestination that has it. What it does not name stays.
+// UpdateDeliveryTo updates the destination of a delivery stream. destination is a JSON object that
+// holds one destination member of a Firehose UpdateDestination request; omitted settings keep their
+// values. version must be the current Delivery.Version.
 func (c *Client) UpdateDeliveryTo(ctx context.Context, name string, version int, destination string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().UpdateDelivery(ctx, &runnelv1.UpdateDeliveryRequest{Name: name, Version: count(version), Destination: destination})
@@ -105,8 +107,8 @@ func (c *Client) UpdateDeliveryTo(ctx context.Context, name string, version int,
 	})
 }
 
-// UpdateDelivery replaces the bucket of that version. stream.CodeFenced says that there is
-// a newer one.
+// UpdateDelivery replaces the bucket configuration of a delivery stream. It fails with
+// stream.CodeFenced if version is not the current Delivery.Version.
 func (c *Client) UpdateDelivery(ctx context.Context, name string, version int, to Bucket) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().UpdateDelivery(ctx, &runnelv1.UpdateDeliveryRequest{Name: name, Version: count(version), Bucket: bucketMessage(to)})
@@ -114,7 +116,7 @@ func (c *Client) UpdateDelivery(ctx context.Context, name string, version int, t
 	})
 }
 
-// Deliveries lists all delivery streams by name.
+// Deliveries returns all delivery streams, sorted by name.
 func (c *Client) Deliveries(ctx context.Context) ([]Delivery, error) {
 	var all []Delivery
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -128,7 +130,7 @@ func (c *Client) Deliveries(ctx context.Context) ([]Delivery, error) {
 	return all, err
 }
 
-// DescribeDelivery tells what a delivery stream is and how it does.
+// DescribeDelivery returns the configuration and progress of a delivery stream.
 func (c *Client) DescribeDelivery(ctx context.Context, name string) (DeliveryInfo, error) {
 	var info DeliveryInfo
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -156,7 +158,7 @@ func (c *Client) DescribeDelivery(ctx context.Context, name string) (DeliveryInf
 	return info, err
 }
 
-// DeleteDelivery deletes a delivery stream. What was put into it and is not delivered yet is
+// DeleteDelivery deletes a delivery stream. Directly put records that have not been delivered are
 // lost.
 func (c *Client) DeleteDelivery(ctx context.Context, name string) error {
 	return c.change(ctx, func(ctx context.Context) error {
@@ -165,13 +167,14 @@ func (c *Client) DeleteDelivery(ctx context.Context, name string) error {
 	})
 }
 
-// PutDelivery stores up to 500 records that are to be delivered, one result for each.
+// PutDelivery sends up to 500 records to a direct-put delivery stream and returns one result per
+// record. Check each result: records can fail individually.
 func (c *Client) PutDelivery(ctx context.Context, name string, records [][]byte) ([]PutResult, error) {
 	var results []PutResult
 	err := c.change(ctx, func(ctx context.Context) error {
 		resp, err := c.deliveries().PutDelivery(ctx, &runnelv1.PutDeliveryRequest{Name: name, Records: records})
 		if err == nil && len(resp.GetResults()) != len(records) {
-			return stream.Errorf(stream.CodeInternal, "the server answered %d records with %d results", len(records), len(resp.GetResults()))
+			return stream.Errorf(stream.CodeInternal, "invalid server response: sent %d records, got %d results", len(records), len(resp.GetResults()))
 		}
 		results = nil
 		for _, r := range resp.GetResults() {
@@ -186,26 +189,27 @@ func (c *Client) PutDelivery(ctx context.Context, name string, records [][]byte)
 	return results, err
 }
 
-// FailedRecords says which records that were set aside are delivered again.
+// FailedRecords selects the dead-lettered records that RetryDelivery redelivers.
 type FailedRecords struct {
-	Kind   string    // why they were: processing-failed for example; "" for any reason
-	Since  time.Time // when the first record of an object arrived, at least
-	After  string    // the object before; "" at first
-	DryRun bool      // count them, and leave them where they are
+	Kind   string    // failure type, such as processing-failed; "" for all types
+	Since  time.Time // only objects whose first record arrived at or after this time
+	After  string    // RetriedObject.Name from the previous call; "" on the first call
+	DryRun bool      // count the records without redelivering or deleting them
 }
 
-// RetriedObject is what came of an object of such records.
+// RetriedObject is the result of redelivering one error output object.
 type RetriedObject struct {
-	Name            string // "" if there are no more
-	Records, Failed int
-	Reason          string // of the last that failed
+	Name            string // object name, or "" if no objects remain
+	Records, Failed int    // records in the object, and how many of them failed again
+	Reason          string // error of the last record that failed
 }
 
 // longestRetry bounds one call of RetryDelivery: the destination may be slow.
 const longestRetry = 15 * time.Minute
 
-// RetryDelivery delivers the records of the next object that was set aside, and removes it.
-// Those that fail stay set aside. It may be repeated at will.
+// RetryDelivery redelivers the records of the next error output object and deletes that object.
+// Records that fail again stay in the error output. To process every object, call it with After set
+// to the previous Name until Name is "". It is safe to repeat a call.
 func (c *Client) RetryDelivery(ctx context.Context, name string, which FailedRecords) (RetriedObject, error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRetry)
 	defer cancel()

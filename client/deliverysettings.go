@@ -6,7 +6,7 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-// TagDelivery sets tags of a delivery stream, and leaves its others.
+// TagDelivery adds or overwrites tags of a delivery stream. Other tags are unchanged.
 func (c *Client) TagDelivery(ctx context.Context, name string, tags map[string]string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().TagDelivery(ctx, &runnelv1.TagDeliveryRequest{Name: name, Tags: tags})
@@ -14,7 +14,7 @@ func (c *Client) TagDelivery(ctx context.Context, name string, tags map[string]s
 	})
 }
 
-// UntagDelivery removes tags of a delivery stream.
+// UntagDelivery removes the tags with the given keys from a delivery stream.
 func (c *Client) UntagDelivery(ctx context.Context, name string, keys ...string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().UntagDelivery(ctx, &runnelv1.UntagDeliveryRequest{Name: name, Keys: keys})
@@ -22,7 +22,7 @@ func (c *Client) UntagDelivery(ctx context.Context, name string, keys ...string)
 	})
 }
 
-// DeliveryTags gives the tags of a delivery stream.
+// DeliveryTags returns the tags of a delivery stream.
 func (c *Client) DeliveryTags(ctx context.Context, name string) (tags map[string]string, err error) {
 	err = c.look(ctx, func(ctx context.Context) error {
 		resp, err := c.deliveries().ListDeliveryTags(ctx, &runnelv1.ListDeliveryTagsRequest{Name: name})
@@ -32,8 +32,8 @@ func (c *Client) DeliveryTags(ctx context.Context, name string) (tags map[string
 	return tags, err
 }
 
-// StartDeliveryEncryption encrypts the records that are put into a delivery stream from now on,
-// while they wait. key is its id, "" for alias/aws/kinesis.
+// StartDeliveryEncryption enables encryption at rest for records that are put into a delivery
+// stream after this call. key is a key ID; "" means alias/aws/kinesis.
 func (c *Client) StartDeliveryEncryption(ctx context.Context, name, key string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().StartDeliveryEncryption(ctx, &runnelv1.StartDeliveryEncryptionRequest{Name: name, Key: key})
@@ -41,7 +41,7 @@ func (c *Client) StartDeliveryEncryption(ctx context.Context, name, key string) 
 	})
 }
 
-// StopDeliveryEncryption leaves them as they come.
+// StopDeliveryEncryption disables encryption at rest for records that are put after this call.
 func (c *Client) StopDeliveryEncryption(ctx context.Context, name string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveries().StopDeliveryEncryption(ctx, &runnelv1.StopDeliveryEncryptionRequest{Name: name})

@@ -8,9 +8,9 @@ import (
 
 // DeliverySpec describes a new delivery stream.
 type DeliverySpec struct {
-	Source      string // the stream to deliver; "" for records that are put
+	Source      string // source stream, or "" for direct put
 	Destination string // JSON, as for CreateDeliveryTo
-	Key         string // encrypts records that are put while they wait; "" for none
+	Key         string // key that encrypts directly put records until they are delivered; "" for none
 	Tags        map[string]string
 }
 

@@ -1,7 +1,7 @@
-// Package client is the Go library for Runnel: it creates streams, puts
-// records, reads and subscribes, over gRPC.
+// Package client is the Go client for Runnel. It manages streams and writes, reads and subscribes
+// to records over gRPC.
 //
-// The zero configuration talks to a node on this machine:
+// With an empty address, the client connects to a local `runnel dev`:
 //
 //	c, err := client.New("")
 //	if err != nil { ... }
@@ -10,25 +10,33 @@
 //	_, err = c.WaitActive(ctx, "clicks")
 //	seq, err := c.Put(ctx, "clicks", client.Record{PartitionKey: "user-7", Data: []byte("hello")})
 //
-// A Client may be used by any number of goroutines. Puts that are made at the
-// same time share messages, so that many goroutines that each put one record
-// and wait are cheap; one alone waits for nobody.
+// A [Client] is safe for concurrent use. Concurrent calls to [Client.Put] are batched into shared
+// requests, so it is efficient to put single records from many goroutines. A lone Put is sent
+// immediately.
 //
-// Every error is a *stream.Error: Code says what happened, Retryable whether the
-// same call may succeed later. Calls that were refused, and so certainly stored
-// nothing, are retried with jitter within the deadline and a budget shared by
-// the client. A put whose outcome is unknown (stream.CodeUnknownOutcome: the
-// connection or the leader was lost before the answer) is returned to the caller,
-// who may retry it and so may store it twice; WithRetryUnknown leaves that to the client.
+// # Errors and retries
 //
-// In a cluster the client learns which nodes there are and sends records to the
-// leaders of their shards, and reads them there. It needs the address of one node that runs when it starts;
-// nodes that it can not reach are reached through others. See New and WithGivenNodes.
+// Calls fail with a [*stream.Error]. Its Code identifies the failure, and Retryable reports whether
+// the same call may succeed later. The client retries retryable errors that guarantee nothing was
+// stored, with jittered backoff, within the deadline and a client-wide retry budget; see
+// [RetryPolicy].
 //
-// Subscribe reads one shard as it grows and Follow a whole stream, each with what comes
-// after a reshard behind what was before. They go on with the next record after any
-// failure. AsConsumer gives a subscription a rate and a place of its own, FromReplicas
-// spreads many over the nodes:
+// If the connection or the leader is lost before the response arrives, a put fails with
+// [stream.CodeUnknownOutcome]. A retry could store the record twice, so the client leaves the
+// decision to the caller unless [WithRetryUnknown] is set.
+//
+// # Clusters
+//
+// The client needs the address of one running node. It discovers the others and sends writes and
+// reads directly to each shard's leader. If it cannot reach a leader, another node forwards the
+// request. See [New] and [WithGivenNodes].
+//
+// # Reading
+//
+// [Client.Subscribe] streams one shard. [Client.Follow] streams all shards, and reads parents
+// before their children after a reshard. Both reconnect after a transient failure and resume at the
+// next record. [AsConsumer] reads as an enhanced fan-out consumer, and [FromReplicas] spreads
+// subscriptions across replicas:
 //
 //	f, err := c.Follow(ctx, "clicks", client.Latest(), client.FromReplicas(5*time.Second))
 //	for {
@@ -37,12 +45,13 @@
 //		for r := range b.Records() { ... }
 //	}
 //
-// WithTLS encrypts connections, and WithKey signs calls with an access key, for clusters
-// that ask who calls. The secret stays in the program.
+// # Security and monitoring
 //
-// WithHooks tells a program's metrics and traces what the client does.
+// [WithTLS] encrypts connections. [WithKey] signs calls with an access key; the secret is never
+// sent. [WithHooks] reports calls to your metrics and tracing.
 //
-// What it is not: it does not batch over time (package producer does), and it
-// does not share shards between processes (package consumer does). Package clienttest runs
-// a node inside tests.
+// # Related packages
+//
+// Package producer adds asynchronous batching and deduplicated retries. Package consumer divides
+// shards among processes and stores checkpoints. Package clienttest runs a node inside your tests.
 package client

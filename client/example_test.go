@@ -12,7 +12,7 @@ import (
 )
 
 func Example() {
-	node := clienttest.Example() // `runnel dev` in a program of your own
+	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
 	defer node.Stop()
 	node.Create("orders", 1)
 
@@ -57,7 +57,7 @@ func ExampleClient_Follow() {
 		log.Fatal(err)
 	}
 	defer f.Close()
-	b, err := f.Next(ctx) // of any shard; it waits until there is a record
+	b, err := f.Next(ctx) // blocks until any shard has records
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func ExampleClient_Follow() {
 	// Output: a book
 }
 
-// Errors say what happened, and whether the same call may succeed later.
+// An error carries a code and reports whether the call can be retried.
 func Example_errors() {
 	node := clienttest.Example()
 	defer node.Stop()

@@ -10,18 +10,18 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// WithShards makes Follow begin with these shards only; their children are
-// followed too.
+// WithShards makes Follow read only the given shards and their descendants. By default it reads the
+// whole stream. Subscribe ignores this option.
 func WithShards(ids ...string) SubscribeOption {
 	return func(s *subscribing) { s.shards = ids }
 }
 
-// UntilCaughtUp makes Follow end with io.EOF once every shard has been read up to
-// its newest record.
+// UntilCaughtUp makes Follower.Next return io.EOF once every shard has been read up to its newest
+// record. Use it to export a stream and exit. Subscribe ignores this option.
 func UntilCaughtUp() SubscribeOption { return func(s *subscribing) { s.untilCaughtUp = true } }
 
-// A Follower reads all shards of a stream, and the shards that follow them after a
-// reshard: a shard's records come in order, and a child's after its parents'.
+// A Follower reads all shards of a stream, including shards created by later reshards. It returns
+// each shard's records in order, and a parent's records before those of its children.
 type Follower struct {
 	client *Client
 	name   string
@@ -40,9 +40,12 @@ type Follower struct {
 	running  int
 }
 
-// Follow begins at the same kind of place in every shard; a sequence number makes
-// sense with WithShards of one shard only. Batches of different shards come in
-// turn. The credit of WithCredit is that of each shard; the default is shared.
+// Follow starts reading every shard of a stream at from. A sequence number is only meaningful
+// together with WithShards and a single shard. Batches of different shards are interleaved. The
+// Follower runs until ctx is canceled or Close is called.
+//
+// WithCredit sets the credit per shard. By default, four times DefaultCredit is divided among the
+// initial shards, with at least 64 KiB each.
 func (c *Client) Follow(ctx context.Context, name string, from From, opts ...SubscribeOption) (*Follower, error) {
 	cfg := subscribing{}
 	for _, o := range opts {
@@ -104,8 +107,8 @@ func lineage(shards []ShardInfo) map[string][]string {
 	return known
 }
 
-// Next waits for the next batch of any shard. After UntilCaughtUp, and when the
-// stream has no shard left to read, it returns io.EOF.
+// Next waits for the next batch from any shard. It returns io.EOF when no shard is left to read or,
+// with UntilCaughtUp, when every shard has caught up.
 func (f *Follower) Next(ctx context.Context) (*Batch, error) {
 	select {
 	case b := <-f.batches:
@@ -113,7 +116,7 @@ func (f *Follower) Next(ctx context.Context) (*Batch, error) {
 	case <-f.ctx.Done():
 		return nil, f.why()
 	case <-ctx.Done():
-		return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "waiting for records was given up")
+		return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "stopped waiting for records")
 	}
 }
 
@@ -125,7 +128,7 @@ func (f *Follower) why() error {
 	return stream.Wrap(stream.CodeUnavailable, cause, "the follower is closed")
 }
 
-// Close ends the follower and waits for its goroutines.
+// Close stops the follower and waits for its goroutines to exit.
 func (f *Follower) Close() {
 	f.cancel(context.Canceled)
 	f.wg.Wait()

@@ -7,8 +7,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// From is the place in a shard where reading begins. The zero value is the
-// horizon.
+// From is a starting position in a shard. The zero value is Horizon.
 type From struct {
 	kind     runnelv1.From_Kind
 	sequence string
@@ -16,42 +15,43 @@ type From struct {
 	position stream.Position
 }
 
-// Horizon is the oldest record that is kept.
+// Horizon starts at the oldest retained record, like TRIM_HORIZON in Kinesis.
 func Horizon() From { return From{} }
 
-// Latest is after the newest record at the time of the call.
+// Latest starts after the record that is newest when reading begins.
 func Latest() From { return From{kind: runnelv1.From_KIND_LATEST} }
 
-// At is the record with this sequence number.
+// At starts at the record with the given sequence number.
 func At(s stream.Sequence) From { return AtText(s.String()) }
 
-// After is behind the record with this sequence number.
+// After starts after the record with the given sequence number.
 func After(s stream.Sequence) From { return AfterText(s.String()) }
 
-// AtText is At for the text of a number.
+// AtText is like At, for a sequence number in decimal form.
 func AtText(sequence string) From {
 	return From{kind: runnelv1.From_KIND_AT_SEQUENCE, sequence: sequence}
 }
 
-// AfterText is After for the text of a number.
+// AfterText is like After, for a sequence number in decimal form.
 func AfterText(sequence string) From {
 	return From{kind: runnelv1.From_KIND_AFTER_SEQUENCE, sequence: sequence}
 }
 
-// AtTime is the first record that arrived at t or later.
+// AtTime starts at the first record that arrived at or after t.
 func AtTime(t time.Time) From {
 	return From{kind: runnelv1.From_KIND_AT_TIMESTAMP, ms: t.UnixMilli()}
 }
 
-// AtPosition is the first record with this position or a later one: how a reader resumes.
+// AtPosition starts at the first record at or after position p. Use it to resume from
+// Subscription.Position or a checkpoint.
 func AtPosition(p stream.Position) From {
 	return From{kind: runnelv1.From_KIND_AT_POSITION, position: p}
 }
 
-// Position is what AtPosition was given, and 0 for any other place.
+// Position returns the position passed to AtPosition, or 0 for any other kind of From.
 func (f From) Position() stream.Position { return f.position }
 
-// Time is what AtTime was given; ok is false for any other place.
+// Time returns the time passed to AtTime. ok is false for any other kind of From.
 func (f From) Time() (t time.Time, ok bool) {
 	return time.UnixMilli(f.ms), f.kind == runnelv1.From_KIND_AT_TIMESTAMP
 }

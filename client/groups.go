@@ -9,48 +9,51 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Heartbeat is what a member of a consumer group says again and again.
-// docs/consumer-groups.md tells the protocol.
+// Heartbeat is the request that a consumer group member sends periodically. Most programs should
+// use package consumer instead. docs/consumer-groups.md describes the protocol.
 type Heartbeat struct {
 	Group   string
-	Member  string        // chosen by the member, the same as long as it lives
-	Label   string        // for people: host name and process, say
-	Held    []HeldLease   // every lease that the member still works on, as it was given
-	Leave   bool          // the member goes and holds nothing
-	Session time.Duration // how long the group waits for the next one; 0: 10 s
-	// Start is where shards without a checkpoint begin. It counts only when the group is made.
+	Member  string        // unique ID chosen by the member; constant for its lifetime
+	Label   string        // display name, such as host name and process ID
+	Held    []HeldLease   // every lease that the member is still working on, with its granted epoch
+	Leave   bool          // leave the group and release all leases
+	Session time.Duration // session timeout; 0 means 10 s
+	// Start is the starting position for shards without a checkpoint. It applies only if this
+	// heartbeat creates the group.
 	Start From
 }
 
-// HeldLease names a lease.
+// HeldLease identifies a lease by shard and epoch.
 type HeldLease struct {
 	Shard string
 	Epoch uint64
 }
 
-// Lease is the right to read and to checkpoint a shard until it is given back, expires or is reset.
+// Lease is the right to read and checkpoint a shard. It lasts until it is released, it expires or
+// the group is reset.
 type Lease struct {
 	HeldLease
-	From From   // where to go on
-	Note []byte // that of the last checkpoint
+	From From   // where to start reading
+	Note []byte // note stored with the last checkpoint
 }
 
-// Leases are all that a member is to read. What it holds beside them it gives back.
+// Leases is the response to a heartbeat. It lists every shard assigned to the member, which must
+// release any other lease that it holds.
 type Leases struct {
 	Leases     []Lease
-	Next       time.Duration // until the next heartbeat
-	Generation uint64        // grows whenever members or shards change
+	Next       time.Duration // delay before the next heartbeat
+	Generation uint64        // increases whenever members or shards change
 }
 
-// ShardCheckpoint tells how far the holder of a lease has come.
+// ShardCheckpoint is a lease holder's progress in one shard.
 type ShardCheckpoint struct {
 	HeldLease
-	Next     stream.Position // everything before it is done
-	Finished bool            // the shard is closed and everything in it is done
-	Note     []byte          // for whoever leases the shard next, in place of the last; at most 1 KiB
+	Next     stream.Position // all records before this position are processed
+	Finished bool            // the shard is closed and fully processed
+	Note     []byte          // passed to the shard's next owner; replaces the previous note; at most 1 KiB
 }
 
-// ConsumerGroup is a consumer group in short.
+// ConsumerGroup summarizes a consumer group.
 type ConsumerGroup struct {
 	Name       string
 	Members    int
@@ -58,14 +61,14 @@ type ConsumerGroup struct {
 	Created    time.Time
 }
 
-// ConsumerGroupInfo is a consumer group with its members and shards.
+// ConsumerGroupInfo describes a consumer group with its members and shards.
 type ConsumerGroupInfo struct {
 	ConsumerGroup
 	MemberList []ConsumerGroupMember
 	Shards     []ConsumerGroupShard
 }
 
-// ConsumerGroupMember is who reads shards for a consumer group.
+// ConsumerGroupMember describes one member of a consumer group.
 type ConsumerGroupMember struct {
 	ID            string
 	Label         string
@@ -74,24 +77,25 @@ type ConsumerGroupMember struct {
 	LastHeartbeat time.Time
 }
 
-// ConsumerGroupShard is how far a consumer group has come in a shard.
+// ConsumerGroupShard is a consumer group's progress in one shard.
 type ConsumerGroupShard struct {
 	ID           string
-	Owner        string // a member, "" if nobody reads it now
+	Owner        string // member ID, or "" if the shard is unassigned
 	Epoch        uint64
-	Next         stream.Position // 0: there is no checkpoint
+	Next         stream.Position // checkpointed position, or 0 if there is no checkpoint
 	Checkpointed time.Time
 	Finished     bool
-	Waiting      bool          // for its parents
-	LagRecords   uint64        // behind the checkpoint, at most
-	Lag          time.Duration // how old the first of them is
+	Waiting      bool          // the shard's parents are not finished yet
+	LagRecords   uint64        // upper bound on the number of records after the checkpoint
+	Lag          time.Duration // age of the oldest record after the checkpoint
 }
 
 func (c *Client) consumerGroups() runnelv1.GroupServiceClient {
 	return runnelv1.NewGroupServiceClient(c.routing.next().conn)
 }
 
-// Heartbeat joins a consumer group of a stream, stays in it, or leaves it.
+// Heartbeat joins a consumer group of the named stream, renews the membership, or leaves the group.
+// It returns the member's current leases.
 func (c *Client) Heartbeat(ctx context.Context, name string, h Heartbeat) (Leases, error) {
 	req := &runnelv1.HeartbeatRequest{
 		Stream: name, Group: h.Group, Member: h.Member, Label: h.Label, Leave: h.Leave,
@@ -112,9 +116,9 @@ func (c *Client) Heartbeat(ctx context.Context, name string, h Heartbeat) (Lease
 	return out, err
 }
 
-// Checkpoint stores how far a member has come, for each shard by itself: errs has an
-// error, or nil, for every mark. A lease that has gone to another, or was reset, is
-// refused with stream.CodeFenced. To repeat a checkpoint does no harm.
+// Checkpoint stores a member's progress. Each checkpoint succeeds or fails independently: errs has
+// one entry per element of marks, which is nil on success. A checkpoint fails with
+// stream.CodeFenced if its lease was reassigned or reset. Checkpoints are idempotent.
 func (c *Client) Checkpoint(ctx context.Context, name, group, member string, marks []ShardCheckpoint) (errs []error, err error) {
 	req := &runnelv1.CheckpointRequest{Stream: name, Group: group, Member: member}
 	for _, m := range marks {
@@ -125,7 +129,7 @@ func (c *Client) Checkpoint(ctx context.Context, name, group, member string, mar
 	err = c.look(ctx, func(ctx context.Context) error {
 		resp, err := c.consumerGroups().Checkpoint(ctx, req)
 		if err == nil && len(resp.GetErrors()) != len(marks) {
-			return stream.Errorf(stream.CodeInternal, "the server answered %d checkpoints with %d results", len(marks), len(resp.GetErrors()))
+			return stream.Errorf(stream.CodeInternal, "invalid server response: sent %d checkpoints, got %d results", len(marks), len(resp.GetErrors()))
 		}
 		errs = make([]error, len(resp.GetErrors()))
 		for i, e := range resp.GetErrors() {
@@ -138,8 +142,9 @@ func (c *Client) Checkpoint(ctx context.Context, name, group, member string, mar
 	return errs, err
 }
 
-// ListGroups lists at most limit consumer groups of a stream with names after the
-// given one, in order (0: 100). more tells that there are others.
+// ListGroups returns up to limit consumer groups of a stream whose names sort after the given name,
+// in name order. A limit of 0 means 100. If more is true, call it again with the last name
+// returned.
 func (c *Client) ListGroups(ctx context.Context, name, after string, limit int) (groups []ConsumerGroup, more bool, err error) {
 	err = c.look(ctx, func(ctx context.Context) error {
 		resp, err := c.consumerGroups().ListGroups(ctx, &runnelv1.ListGroupsRequest{Stream: name, After: after, Limit: count(limit)})
@@ -152,7 +157,8 @@ func (c *Client) ListGroups(ctx context.Context, name, after string, limit int) 
 	return groups, more, err
 }
 
-// DescribeGroup tells a consumer group's members, their shards, and how far they are behind.
+// DescribeGroup returns the members of a consumer group and the owner, checkpoint and lag of each
+// shard.
 func (c *Client) DescribeGroup(ctx context.Context, name, group string) (ConsumerGroupInfo, error) {
 	var info ConsumerGroupInfo
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -163,8 +169,9 @@ func (c *Client) DescribeGroup(ctx context.Context, name, group string) (Consume
 	return info, err
 }
 
-// ResetGroup has a consumer group go on at another place: in the shards, or in all if
-// none is given. Places that are not Horizon, Latest or AtTime need one shard.
+// ResetGroup moves a consumer group's checkpoints in the given shards, or in all shards if none are
+// given. Use it to replay or skip records. Positions other than Horizon, Latest and AtTime require
+// exactly one shard.
 func (c *Client) ResetGroup(ctx context.Context, name, group string, to From, shards ...string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.consumerGroups().ResetGroup(ctx, &runnelv1.ResetGroupRequest{Stream: name, Group: group, To: to.message(), Shards: shards})
@@ -172,8 +179,8 @@ func (c *Client) ResetGroup(ctx context.Context, name, group string, to From, sh
 	})
 }
 
-// DeleteGroup forgets a consumer group and its checkpoints. With force it does so under
-// living members, whose next heartbeats make it anew.
+// DeleteGroup deletes a consumer group and its checkpoints. It fails if the group has live members,
+// unless force is set; their next heartbeats then create the group again.
 func (c *Client) DeleteGroup(ctx context.Context, name, group string, force bool) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.consumerGroups().DeleteGroup(ctx, &runnelv1.DeleteGroupRequest{Stream: name, Group: group, Force: force})

@@ -11,29 +11,30 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// A Hook is told what a client does, for metrics and traces. It has one or both of the
-// methods of CallHook and BatchHook. Several goroutines call them at once, and wait.
+// A Hook observes a client, for metrics or tracing. It implements CallHook, BatchHook or both.
+// Hooks are called synchronously from several goroutines, so they must be fast and safe for
+// concurrent use.
 type Hook any
 
-// CallHook is told of every attempt of a call: one that is tried again is told again, and
-// a PutMany as often as it sends something. The attempt gets the context that is returned;
-// done, unless it is nil, is called with its error.
+// CallHook is called before each attempt of a call, including retries and each request that PutMany
+// sends. The attempt uses the returned context. If done is not nil, it is called with the attempt's
+// error.
 type CallHook interface {
 	OnCall(ctx context.Context, c Call) (_ context.Context, done func(error))
 }
 
-// BatchHook is told of all records that subscriptions bring.
+// BatchHook is called for each batch that a subscription receives, with the name of the stream.
 type BatchHook interface{ OnBatch(name string, b *Batch) }
 
-// Call is what is about to be done.
+// Call describes an attempt to a CallHook.
 type Call struct {
-	Method  string // as in the gRPC services: DescribeStream; Put, for all ways to store records
-	Stream  string // "" if it is not about one
-	Records int    // to be stored
-	Bytes   int    // of them: keys and data
+	Method  string // gRPC method name, such as DescribeStream; "Put" for every method that stores records
+	Stream  string // "" if the call does not concern a stream
+	Records int    // number of records to store
+	Bytes   int    // total size of their keys and data
 }
 
-// WithHooks adds hooks.
+// WithHooks adds hooks to the client. It can be given more than once.
 func WithHooks(h ...Hook) Option { return func(o *config) { o.hooks = append(o.hooks, h...) } }
 
 type hooks []Hook

@@ -7,40 +7,40 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-// AccessKey is a key that callers sign with.
+// AccessKey describes an access key, without its secret.
 type AccessKey struct {
 	ID       string
 	Account  string
-	User     string // whose it is; "" is its id
+	User     string // user name; "" means the key ID
 	Disabled bool
-	Policies []string // what its user may do, in JSON
+	Policies []string // IAM-style policy documents, in JSON
 	Created  time.Time
-	Expires  time.Time // zero: never
-	Session  bool      // it is used with a session token
+	Expires  time.Time // zero if the key never expires
+	Session  bool      // the key requires a session token
 }
 
-// NewKey is a key with its secrets, which nobody tells again.
+// NewKey is a newly created access key with its secrets. They cannot be retrieved later.
 type NewKey struct {
 	AccessKey
 	Secret       string
-	SessionToken string // "" if it is used without one
+	SessionToken string // "" if the key needs no session token
 }
 
-// KeySpec is what a new key is to be. Without policies it may do nothing.
+// KeySpec describes an access key to create. A key without policies has no permissions.
 type KeySpec struct {
-	Account      string // "": that of the cluster
+	Account      string // "" means the cluster's account
 	User         string
 	Policies     []string
-	ExpiresAfter time.Duration // 0: never
-	Session      bool
+	ExpiresAfter time.Duration // 0 means never
+	Session      bool          // also issue a session token, as temporary credentials have
 }
 
 func (c *Client) keys() runnelv1.KeyServiceClient {
 	return runnelv1.NewKeyServiceClient(c.routing.next().conn)
 }
 
-// CreateKey makes an access key. Like all that is about keys, nodes and backups, it is for
-// operators: docs/access.md tells who is one.
+// CreateKey creates an access key. Like all key, node and backup management calls, it requires
+// operator access; see docs/security.md.
 func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (NewKey, error) {
 	var k NewKey
 	err := c.change(ctx, func(ctx context.Context) error {
@@ -53,7 +53,7 @@ func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (NewKey, error) {
 	return k, err
 }
 
-// Keys lists all access keys, by id.
+// Keys returns all access keys, sorted by ID.
 func (c *Client) Keys(ctx context.Context) ([]AccessKey, error) {
 	var keys []AccessKey
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -67,7 +67,8 @@ func (c *Client) Keys(ctx context.Context) ([]AccessKey, error) {
 	return keys, err
 }
 
-// SetKeyDisabled locks a key out, on every node within a second, or lets it in again.
+// SetKeyDisabled disables or re-enables an access key. The change reaches every node within a
+// second.
 func (c *Client) SetKeyDisabled(ctx context.Context, id string, disabled bool) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.keys().SetKeyDisabled(ctx, &runnelv1.SetKeyDisabledRequest{Id: id, Disabled: disabled})
@@ -75,8 +76,7 @@ func (c *Client) SetKeyDisabled(ctx context.Context, id string, disabled bool) e
 	})
 }
 
-// RotateKey makes a key for the same user that may do the same. The old one expires
-// after overlap.
+// RotateKey creates a new key with the same user and policies. The old key expires after overlap.
 func (c *Client) RotateKey(ctx context.Context, id string, overlap time.Duration) (NewKey, error) {
 	var k NewKey
 	err := c.change(ctx, func(ctx context.Context) error {
@@ -87,7 +87,7 @@ func (c *Client) RotateKey(ctx context.Context, id string, overlap time.Duration
 	return k, err
 }
 
-// DeleteKey removes a key for ever.
+// DeleteKey permanently deletes an access key.
 func (c *Client) DeleteKey(ctx context.Context, id string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.keys().DeleteKey(ctx, &runnelv1.DeleteKeyRequest{Id: id})

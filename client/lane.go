@@ -64,7 +64,7 @@ func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry) (strea
 		}
 		return r.one.Sequence, nil
 	case <-ctx.Done(): // the record goes its way without us
-		return stream.Sequence{}, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the put was given up before its answer came")
+		return stream.Sequence{}, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "stopped waiting for the response; the put may have been stored")
 	}
 }
 
@@ -134,9 +134,9 @@ func (l *lane) await(ctx context.Context, c *call) ([]wire.PutResult, error) {
 		return r.results, nil
 	case <-ctx.Done():
 		if l.takeBack(c) {
-			return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the put was given up before it was sent")
+			return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the put was canceled before it was sent")
 		}
-		return nil, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the put was given up before its answer came")
+		return nil, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "stopped waiting for the response; the put may have been stored")
 	}
 }
 

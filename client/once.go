@@ -7,11 +7,13 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// PutOnce sends records of one shard as a batch that is stored once, however often it is
-// sent. It is what package producer is made of; see stream.Once for what its caller owes.
+// PutOnce idempotently stores a batch of records in one shard: the shard deduplicates repeated
+// attempts. It makes one attempt. Most programs should use package producer, which is built on it;
+// see stream.Once for the rules that a direct caller must follow.
 //
-// All records share one outcome. stream.CodeShardClosed, CodeFenced, CodeForgotten and
-// success say what became of the batch; every other error speaks of this attempt only.
+// All records share one outcome. Success, stream.CodeShardClosed, stream.CodeFenced and
+// stream.CodeForgotten are final for the batch. Any other error describes only this attempt, and an
+// earlier attempt may have stored the batch.
 func (c *Client) PutOnce(ctx context.Context, name string, once stream.Once, records []Record) ([]PutResult, error) {
 	if err := checkCall(ctx, name); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// DefaultAddr is where `runnel dev` serves gRPC.
+// DefaultAddr is the default gRPC address of `runnel dev`.
 const DefaultAddr = "127.0.0.1:7070"
 
 type config struct {
@@ -36,44 +36,52 @@ func defaults() config {
 	}
 }
 
-// An Option changes what New makes.
+// An Option configures a Client.
 type Option func(*config)
 
-// WithTLS encrypts connections. Without it they are in the clear.
+// WithTLS connects over TLS with the given configuration. By default, connections are not
+// encrypted.
 func WithTLS(c *tls.Config) Option { return func(o *config) { o.tls = c } }
 
-// WithKey signs calls with an access key, as clusters want it that run with --auth strict.
-// token is that of a session, "" if the key has none. Calls that go in the clear to
-// another machine are not signed: see WithTLS.
+// WithKey signs calls with an access key, which clusters running with --auth strict require. token
+// is the session token, or "" if the key has none.
+//
+// An eavesdropper could replay a signature, so the client signs only calls sent over TLS or to a
+// loopback address. Use WithTLS for a remote cluster.
 func WithKey(id, secret, token string) Option {
 	return func(o *config) { o.key = &signer{id: id, secret: secret, token: token, now: time.Now} }
 }
 
-// WithConnections spreads puts and subscriptions over n connections a node. One, the
-// default, carries several hundred MB/s.
+// WithConnections sets the number of connections per node, from 1 to 64. Puts and subscriptions are
+// spread across them. The default is 1, which carries several hundred MB/s; raise it only if that
+// is the bottleneck.
 func WithConnections(n int) Option { return func(o *config) { o.connections = n } }
 
-// WithGivenNodes calls only the nodes whose addresses the client was given, which
-// forward what others lead. Otherwise it learns of all nodes and calls the leader of
-// each record's shard itself, to put and to read, if it can reach it.
+// WithGivenNodes restricts the client to the addresses passed to New. Those nodes forward requests
+// to the shard leaders, at the cost of an extra hop. Use it when all traffic must pass through a
+// load balancer or proxy. By default, the client discovers all nodes and contacts each shard's
+// leader directly if it is reachable.
 func WithGivenNodes() Option { return func(o *config) { o.given = true } }
 
-// WithTimeout bounds a call whose context has no deadline, retries included. The
-// default is 30 s; 0 means no bound. Subscriptions have none.
+// WithTimeout sets the total timeout, including retries, of calls whose context has no deadline. It
+// does not limit the lifetime of subscriptions. The default is 30 s; 0 disables the timeout.
 func WithTimeout(d time.Duration) Option { return func(o *config) { o.timeout = d } }
 
-// WithAttemptTimeout bounds one attempt of a call; the default is 10 s. A put
-// that has no answer by then has an unknown outcome.
+// WithAttemptTimeout sets the timeout of a single attempt. Puts get one extra second per MiB. A put
+// that times out after it was sent fails with stream.CodeUnknownOutcome. The default is 10 s.
 func WithAttemptTimeout(d time.Duration) Option { return func(o *config) { o.attemptTimeout = d } }
 
-// WithRetryUnknown makes the client retry puts whose outcome is unknown. A
-// record may then be stored more than once.
+// WithRetryUnknown makes the client also retry puts that fail with stream.CodeUnknownOutcome, which
+// can store a record more than once. Use it if readers tolerate duplicates; package producer
+// retries without creating any. By default, the error is returned to the caller.
 func WithRetryUnknown() Option { return func(o *config) { o.retryUnknown = true } }
 
-// WithRetry replaces the policy of retries.
+// WithRetry replaces the retry policy. The default is 8 attempts, a backoff from 20 ms to 1 s, and
+// a budget of 512 retries. Zero fields do not fall back to these defaults.
 func WithRetry(p RetryPolicy) Option { return func(o *config) { o.retry = p } }
 
-// WithDialOptions adds options of grpc.NewClient, after the client's own.
+// WithDialOptions passes additional options to grpc.NewClient, such as interceptors or a custom
+// dialer. They are applied after the client's own options.
 func WithDialOptions(opts ...grpc.DialOption) Option {
 	return func(o *config) { o.dial = append(o.dial, opts...) }
 }
@@ -81,16 +89,16 @@ func WithDialOptions(opts ...grpc.DialOption) Option {
 func (c *config) validate() error {
 	var errs []error
 	if c.connections < 1 || c.connections > 64 {
-		errs = append(errs, fmt.Errorf("%d connections, allowed are 1 to 64", c.connections))
+		errs = append(errs, fmt.Errorf("WithConnections must be between 1 and 64, got %d", c.connections))
 	}
 	if c.timeout < 0 {
-		errs = append(errs, fmt.Errorf("timeout %v is negative", c.timeout))
+		errs = append(errs, fmt.Errorf("WithTimeout must not be negative, got %v", c.timeout))
 	}
 	if c.attemptTimeout <= 0 {
-		errs = append(errs, fmt.Errorf("attempt timeout %v is not positive", c.attemptTimeout))
+		errs = append(errs, fmt.Errorf("WithAttemptTimeout must be positive, got %v", c.attemptTimeout))
 	}
 	if c.key != nil && (c.key.id == "" || c.key.secret == "") {
-		errs = append(errs, errors.New("an access key has an id and a secret"))
+		errs = append(errs, errors.New("WithKey requires both an access key ID and a secret"))
 	}
 	return errors.Join(append(errs, c.retry.validate())...)
 }

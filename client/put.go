@@ -14,8 +14,8 @@ import (
 // record is larger.
 const chunkBytes = 1<<20 - 32<<10
 
-// Put stores one record and returns when it is durable. Concurrent Puts share
-// messages. Records that one goroutine puts one after the other keep their order.
+// Put stores one record and returns its sequence number once it is durable. Concurrent calls are
+// batched into shared requests. Records put sequentially by one goroutine keep their order.
 func (c *Client) Put(ctx context.Context, name string, r Record) (stream.Sequence, error) {
 	if err := checkCall(ctx, name); err != nil {
 		return stream.Sequence{}, err
@@ -42,14 +42,14 @@ func (c *Client) Put(ctx context.Context, name string, r Record) (stream.Sequenc
 	return seq, err
 }
 
-// PutMany stores any number of records and returns when all that could be stored
-// are durable. There is a result for every record, in order. The error is nil if
-// all are stored, else the first record's error. Without results nothing was sent.
+// PutMany stores any number of records and waits until each is durable or has failed. It returns
+// one result per record, in order, and the error of the first record that failed. If it returns no
+// results, nothing was sent.
 //
-// Records go out in messages of up to 500, each sent after the one before is
-// answered; refused records are retried before later ones are sent, so records of
-// one key keep their order. If a record remains that may be put again, or may be
-// stored, no further message is sent: its records have errors of code Unavailable.
+// Records are sent in sequential requests of up to 500. Rejected records are retried before the
+// next request, so records with the same key keep their order. If a record still has a retryable
+// error after its retries, or its outcome is unknown, PutMany stops, and the unsent records fail
+// with stream.CodeUnavailable.
 func (c *Client) PutMany(ctx context.Context, name string, records []Record) ([]PutResult, error) {
 	if err := checkCall(ctx, name); err != nil {
 		return nil, err
@@ -73,9 +73,10 @@ func (c *Client) PutMany(ctx context.Context, name string, records []Record) ([]
 	return results, firstError(results)
 }
 
-// PutBatch sends up to 500 records and 10 MiB once, for callers that retry by themselves. There is a result for every record, in order, unless the error is
-// that the records may not be sent at all. Once a record is refused, later ones of
-// its key are refused too.
+// PutBatch makes one attempt to store up to 500 records and 10 MiB. It is for callers that
+// implement their own retries. It returns one result per record, in order, or no results if it
+// rejects the batch before sending. Check each result even if the error is nil. Once a record is
+// rejected, later records with the same key are rejected too, to preserve their order.
 func (c *Client) PutBatch(ctx context.Context, name string, records []Record) ([]PutResult, error) {
 	if err := checkCall(ctx, name); err != nil {
 		return nil, err
@@ -108,17 +109,18 @@ func checkCall(ctx context.Context, name string) error {
 	return stream.CheckFullName(name)
 }
 
-// Check tells what no server takes: puts refuse such a record unsent.
+// Check returns an error if r is too large, or its partition key is too long or not valid UTF-8.
+// Put runs the same check before sending.
 func (r Record) Check() error {
 	if size := r.Size(); size > stream.MaxRecordBytes {
-		return stream.Errorf(stream.CodeValidation, "record of %d bytes, at most %d are allowed", size, stream.MaxRecordBytes)
+		return stream.Errorf(stream.CodeValidation, "record is %d bytes; the maximum is %d", size, stream.MaxRecordBytes)
 	}
 	// A message with such a key would break the connection for all who share it.
 	if !utf8.ValidString(r.PartitionKey) {
-		return stream.Errorf(stream.CodeValidation, "partition key %q is not UTF-8", r.PartitionKey)
+		return stream.Errorf(stream.CodeValidation, "partition key %q is not valid UTF-8", r.PartitionKey)
 	}
 	if n := utf8.RuneCountInString(r.PartitionKey); n > stream.MaxPartitionKeyRunes {
-		return stream.Errorf(stream.CodeValidation, "partition key has %d characters, at most %d are allowed", n, stream.MaxPartitionKeyRunes)
+		return stream.Errorf(stream.CodeValidation, "partition key has %d characters; the maximum is %d", n, stream.MaxPartitionKeyRunes)
 	}
 	return nil
 }
@@ -128,7 +130,7 @@ func checkBatch(records []Record) (bytes int, err error) {
 		bytes += records[i].Size()
 	}
 	if len(records) > stream.MaxPutRecords || bytes > stream.MaxPutBytes {
-		return 0, stream.Errorf(stream.CodeValidation, "a batch of %d records and %d bytes, at most %d and %d are allowed",
+		return 0, stream.Errorf(stream.CodeValidation, "batch has %d records and %d bytes; the maximum is %d records and %d bytes",
 			len(records), bytes, stream.MaxPutRecords, stream.MaxPutBytes)
 	}
 	return bytes, nil

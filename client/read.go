@@ -8,18 +8,19 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Batch is what one read or push brought: consecutive records of one shard.
+// Batch holds consecutive records of one shard, from one read or one subscription message.
 type Batch struct {
 	Shard string
-	// MillisBehind is how far behind the newest record the batch ends; 0: caught up.
+	// MillisBehind is how far the end of the batch lags behind the shard's newest record. It is 0
+	// when the reader has caught up.
 	MillisBehind int64
-	// Stale tells that the shard had no leader, and that a replica gave what it had:
-	// there may be more. A stale batch is never caught up.
+	// Stale is true if the shard had no leader and a replica served the read, so newer records may
+	// exist. A stale batch never reports that the reader has caught up.
 	Stale bool
-	// MillisStale is not 0 if a replica served FromReplicas: what was stored in so many
-	// milliseconds before, it may not have known of, nor does MillisBehind.
+	// MillisStale is nonzero if a follower served the batch under FromReplicas. Neither the batch
+	// nor MillisBehind accounts for records stored in the last MillisStale milliseconds.
 	MillisStale int64
-	// Ended tells that the shard is closed and this was the rest of it. Children go on.
+	// Ended is true if this is the last batch of a closed shard. Reading continues in Children.
 	Ended    bool
 	Children []Child
 
@@ -39,7 +40,7 @@ type block struct {
 	first, last stream.Position
 }
 
-// Records yields the records in order.
+// Records returns an iterator over the batch's records, in order.
 func (b *Batch) Records() iter.Seq[StoredRecord] {
 	return func(yield func(StoredRecord) bool) {
 		for i := range b.blocks {
@@ -67,7 +68,7 @@ func (b *block) yield(of shardOf, yield func(StoredRecord) bool) bool {
 	return true
 }
 
-// Len is the number of records.
+// Len returns the number of records in the batch.
 func (b *Batch) Len() int {
 	n := 0
 	for i := range b.blocks {
@@ -83,7 +84,7 @@ func parseBlocks(ms []*runnelv1.Block) ([]block, error) {
 	for _, m := range ms {
 		parsed, err := stream.ParseBlock(m.GetEncoded())
 		if err != nil {
-			return nil, stream.Wrap(stream.CodeCorrupt, err, "a block arrived damaged")
+			return nil, stream.Wrap(stream.CodeCorrupt, err, "received a corrupt block")
 		}
 		b := block{
 			Block: parsed,
@@ -97,7 +98,7 @@ func parseBlocks(ms []*runnelv1.Block) ([]block, error) {
 	return blocks, nil
 }
 
-// Iterator gives a token for a place in a shard. It can be read within five minutes.
+// Iterator returns a shard iterator for use with Read. It expires after five minutes.
 func (c *Client) Iterator(ctx context.Context, name, shard string, from From) (string, error) {
 	var token string
 	at := placeOf(name, shard)
@@ -110,9 +111,9 @@ func (c *Client) Iterator(ctx context.Context, name, shard string, from From) (s
 	return token, err
 }
 
-// Read reads up to limit records (0: as many as fit into an answer) and gives the
-// iterator to go on with, "" if the shard is read to its end. It costs read quota
-// of the shard, as GetRecords does in Kinesis; to follow a shard, Subscribe.
+// Read reads up to limit records; 0 means as many as fit in one response. It returns the next
+// iterator, or "" at the end of a closed shard. Like GetRecords in Kinesis, it counts against the
+// shard's read quota. To read a shard continuously, use Subscribe.
 func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *Batch, next string, err error) {
 	var resp *runnelv1.ReadRecordsResponse
 	at := c.places.of(iterator)
@@ -138,10 +139,10 @@ func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *B
 	}, resp.GetNextIterator(), nil
 }
 
-// ReadShard yields the records of a shard from the place on, until it has caught
-// up with the newest or the shard ends. Without a leader, who alone knows which is the
-// newest, it ends with CodeUnavailable after what a replica has. While others, or it, have used up the shard's
-// read quota, it waits. An error ends it.
+// ReadShard iterates over the records of a shard, starting at from, until it catches up or the
+// shard ends. It waits when the shard's read quota is exhausted, and stops after yielding an error.
+// If the shard has no leader, it yields the records that a replica has and then a
+// stream.CodeUnavailable error, because newer records may exist.
 func (c *Client) ReadShard(ctx context.Context, name, shard string, from From) iter.Seq2[StoredRecord, error] {
 	return func(yield func(StoredRecord, error) bool) {
 		token, err := c.Iterator(ctx, name, shard, from)

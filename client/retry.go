@@ -11,22 +11,22 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// RetryPolicy says how often and how fast refused calls are tried again.
+// RetryPolicy controls how the client retries failed calls. WithRetry lists the defaults.
 type RetryPolicy struct {
-	// Attempts is the most attempts of one call; 1 means no retries.
+	// Attempts is the maximum number of attempts per call; 1 disables retries.
 	Attempts int
-	// Base is the longest pause before the second attempt. It doubles with every
-	// attempt up to Max; the pause taken is random below it.
+	// Base and Max bound the exponential backoff. It starts at Base, doubles with each attempt up
+	// to Max, and uses full jitter.
 	Base, Max time.Duration
-	// Budget is how many retries all calls of the client together may have saved up:
-	// each retry takes one, ten come back every second, and one with every fifth
-	// success. When it is used up, calls fail at their first refusal.
+	// Budget is the size of a token bucket, shared by all calls of the client, that prevents retry
+	// storms. Each retry takes one token. The bucket gains ten tokens per second and one per five
+	// successful calls. While it is empty, calls are not retried.
 	Budget int
 }
 
 func (p RetryPolicy) validate() error {
 	if p.Attempts < 1 || p.Base <= 0 || p.Max < p.Base || p.Budget < 0 {
-		return fmt.Errorf("retry policy %+v: attempts and base must be positive, max at least base", p)
+		return fmt.Errorf("invalid RetryPolicy %+v: Attempts and Base must be positive, Max at least Base, and Budget not negative", p)
 	}
 	return nil
 }

@@ -7,15 +7,15 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-// Column is one of a table. Its type is one of Hive: bigint, array<string>, struct<a:int>.
+// Column is a table column. Type is a Hive type, such as bigint, array<string> or struct<a:int>.
 type Column struct{ Name, Type, Comment string }
 
-// Schema is what is known of a table.
+// Schema describes a table that delivery streams use to convert records.
 type Schema struct {
 	Database, Table string
 	Columns         []Column
-	PartitionKeys   []Column // whose values are in the names of files
-	Location        string   // of the files
+	PartitionKeys   []Column // columns whose values appear in file paths
+	Location        string   // location of the table's files, such as s3://bucket/prefix/
 	Version         string
 	Updated         time.Time
 }
@@ -24,8 +24,9 @@ func (c *Client) schemas() runnelv1.SchemaServiceClient {
 	return runnelv1.NewSchemaServiceClient(c.routing.next().conn)
 }
 
-// PutSchema replaces the columns of a table, and its partition keys and location if they are
-// given; or makes the table, and its database, if there is none. It returns what there is now.
+// PutSchema creates or updates a table, creating its database if necessary, and returns the
+// resulting schema. It always replaces the columns. It replaces the partition keys and location
+// only if they are set.
 func (c *Client) PutSchema(ctx context.Context, s Schema) (Schema, error) {
 	var now Schema
 	err := c.change(ctx, func(ctx context.Context) error {
@@ -38,7 +39,7 @@ func (c *Client) PutSchema(ctx context.Context, s Schema) (Schema, error) {
 	return now, err
 }
 
-// Schema finds a version of a table; "" is the latest.
+// Schema returns a version of a table's schema. An empty version means the latest.
 func (c *Client) Schema(ctx context.Context, database, table, version string) (Schema, error) {
 	var s Schema
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -49,7 +50,7 @@ func (c *Client) Schema(ctx context.Context, database, table, version string) (S
 	return s, err
 }
 
-// Schemas lists the tables of a database, or with "" of all, by name.
+// Schemas returns the tables of a database, or of all databases if database is "", sorted by name.
 func (c *Client) Schemas(ctx context.Context, database string) ([]Schema, error) {
 	var all []Schema
 	err := c.look(ctx, func(ctx context.Context) error {
@@ -63,7 +64,7 @@ func (c *Client) Schemas(ctx context.Context, database string) ([]Schema, error)
 	return all, err
 }
 
-// DeleteSchema removes a table. Its files stay.
+// DeleteSchema deletes a table definition. It does not delete the table's files.
 func (c *Client) DeleteSchema(ctx context.Context, database, table string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.schemas().DeleteSchema(ctx, &runnelv1.DeleteSchemaRequest{Database: database, Table: table})

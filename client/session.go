@@ -171,10 +171,10 @@ func (s *session) end(err error, trailer metadata.MD) {
 	for _, c := range flying {
 		s.lane.client.routing.ask(c.stream)
 		if told && c.place > read {
-			c.fail(stream.Wrap(refusal(mapped), mapped, "the put was not read"))
+			c.fail(stream.Wrap(refusal(mapped), mapped, "the connection closed before the server read the put"))
 			continue
 		}
-		c.fail(stream.Wrap(stream.CodeUnknownOutcome, mapped, "the connection was lost before the answer came"))
+		c.fail(stream.Wrap(stream.CodeUnknownOutcome, mapped, "the connection was lost before the response arrived"))
 	}
 }
 
@@ -211,9 +211,9 @@ func (s *session) watch() {
 		case now := <-t.C:
 			age := s.oldest(now)
 			if s.stuck(now) {
-				s.cancel(stream.Errorf(stream.CodeUnavailable, "no answer within %v", limit))
+				s.cancel(stream.Errorf(stream.CodeUnavailable, "no response within %v", limit))
 			} else if age > slowAnswer && s.deposed() && age > lostAnswer {
-				s.cancel(stream.Errorf(stream.CodeUnavailable, "no answer within %v, and others lead", lostAnswer))
+				s.cancel(stream.Errorf(stream.CodeUnavailable, "no response within %v, and the node is no longer the leader", lostAnswer))
 			}
 		}
 	}

@@ -39,7 +39,8 @@ const (
 	emptyHash     = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 )
 
-// Signer signs the calls of a connection that is not the client's: see Over.
+// Signer returns gRPC credentials that sign calls as WithKey does. Use it when dialing a connection
+// for Over.
 func Signer(id, secret, token string) credentials.PerRPCCredentials {
 	return &signer{id: id, secret: secret, token: token, now: time.Now}
 }
@@ -52,7 +53,7 @@ func (s *signer) RequireTransportSecurity() bool { return false }
 func (s *signer) GetRequestMetadata(ctx context.Context, uri ...string) (map[string]string, error) {
 	info, ok := credentials.RequestInfoFromContext(ctx)
 	if !ok || len(uri) == 0 {
-		return nil, fmt.Errorf("sign the call: gRPC does not say what it is")
+		return nil, fmt.Errorf("cannot sign the request: gRPC did not provide its method and URI")
 	}
 	host, _, _ := strings.Cut(strings.TrimPrefix(uri[0], "https://"), "/")
 	if credentials.CheckSecurityLevel(info.AuthInfo, credentials.PrivacyAndIntegrity) != nil && !isLocal(host) {

@@ -27,7 +27,7 @@ func distribution(auto bool) runnelv1.RecordDistribution {
 	return runnelv1.RecordDistribution_RECORD_DISTRIBUTION_PARTITION_KEY
 }
 
-// CreateStream plans a stream. It can be used when WaitActive says so.
+// CreateStream starts creating a stream. Use WaitActive to wait until it is ready.
 func (c *Client) CreateStream(ctx context.Context, name string, spec StreamSpec) error {
 	if spec.Shards == 0 && spec.Mode != OnDemand {
 		spec.Shards = 1
@@ -41,25 +41,26 @@ func (c *Client) CreateStream(ctx context.Context, name string, spec StreamSpec)
 	})
 }
 
-// SetMode changes who counts the shards of a stream, which stay as they are. The stream is
-// UPDATING for a while, as after SetMaxRecord and SetWarmThroughput.
+// SetMode switches a stream between provisioned and on-demand capacity mode, keeping its current
+// shards. The stream is briefly UPDATING, as it is after SetMaxRecord and SetWarmThroughput.
 func (c *Client) SetMode(ctx context.Context, name string, mode Mode) error {
 	return c.update(ctx, &runnelv1.UpdateStreamRequest{Stream: name, Change: &runnelv1.UpdateStreamRequest_Mode{Mode: modeMessage(mode)}})
 }
 
-// SetMaxRecord sets how large a record may be, data and key together: 1,024 to 10,240 KiB.
+// SetMaxRecord sets the maximum size of a record, data and key combined, from 1,024 to 10,240 KiB.
 func (c *Client) SetMaxRecord(ctx context.Context, name string, kib int) error {
 	return c.update(ctx, &runnelv1.UpdateStreamRequest{Stream: name, Change: &runnelv1.UpdateStreamRequest_MaxRecordKib{MaxRecordKib: count(kib)}})
 }
 
-// SetWarmThroughput sets for how much traffic an on-demand stream is kept ready; 0 is as
-// it comes.
+// SetWarmThroughput sets the write throughput, in MiB/s, for which an on-demand stream keeps
+// capacity ready. With 0, the stream scales only in response to traffic.
 func (c *Client) SetWarmThroughput(ctx context.Context, name string, mibps int) error {
 	return c.update(ctx, &runnelv1.UpdateStreamRequest{Stream: name, Change: &runnelv1.UpdateStreamRequest_WarmMibps{WarmMibps: count(mibps)}})
 }
 
-// SetAutoKeys has the cluster choose the shards of an on-demand stream's records, evenly
-// and in no order, or their partition keys again.
+// SetAutoKeys sets how an on-demand stream assigns records to shards. If auto is true, the cluster
+// spreads them evenly, with no ordering guarantee. Otherwise the partition key determines the
+// shard.
 func (c *Client) SetAutoKeys(ctx context.Context, name string, auto bool) error {
 	return c.update(ctx, &runnelv1.UpdateStreamRequest{Stream: name, Change: &runnelv1.UpdateStreamRequest_Distribution{Distribution: distribution(auto)}})
 }

@@ -13,11 +13,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// DefaultCredit is how many bytes of blocks a subscription lets the server have
-// under way.
+// DefaultCredit is a subscription's default flow-control window, in bytes. See WithCredit.
 const DefaultCredit = 4 << 20
 
-// A SubscribeOption changes how Subscribe and Follow read.
+// A SubscribeOption configures Subscribe or Follow.
 type SubscribeOption func(*subscribing)
 
 type subscribing struct {
@@ -30,16 +29,18 @@ type subscribing struct {
 	maxStale      time.Duration
 }
 
-// WithCredit bounds the bytes of blocks that wait, unread, on their way to this
-// subscription and in it. The default is DefaultCredit.
+// WithCredit sets the flow-control window: the maximum bytes of unread records, in flight or
+// buffered, per subscription. Lower it to save memory when reading many shards. The default is
+// DefaultCredit.
 func WithCredit(bytes int) SubscribeOption { return func(s *subscribing) { s.credit = bytes } }
 
-// WithIdle lets Next return empty batches, every few seconds, while nothing new
-// comes: they tell MillisBehind.
+// WithIdle makes Subscription.Next return an empty batch every few seconds while there are no new
+// records. Use it to keep track of MillisBehind on an idle shard. By default, Next blocks until
+// there are records.
 func WithIdle() SubscribeOption { return func(s *subscribing) { s.idle = true } }
 
-// Subscription reads a shard as it grows. One goroutine uses it at a time; Close
-// may be called by any.
+// Subscription is a continuous read of one shard. It is not safe for concurrent use, except that
+// any goroutine may call Close.
 type Subscription struct {
 	client *Client
 	name   string
@@ -70,10 +71,9 @@ type Subscription struct {
 	silence *time.Timer // rings when none has come for long
 }
 
-// Subscribe reads a shard from the place on, record by record as they are
-// stored. When the connection or the server is lost it goes on with the next
-// record as soon as there is a server again, however long that takes; ctx or
-// Close ends it.
+// Subscribe reads a shard starting at from; the server pushes records as they are stored. If the
+// connection or the node is lost, the subscription reconnects indefinitely and resumes at the next
+// record. It runs until ctx is canceled or Close is called.
 func (c *Client) Subscribe(ctx context.Context, name, shard string, from From, opts ...SubscribeOption) (*Subscription, error) {
 	s, err := c.subscription(ctx, name, shard, from, opts)
 	if err != nil {
@@ -102,16 +102,16 @@ func (c *Client) subscription(ctx context.Context, name, shard string, from From
 	return s, nil
 }
 
-// Position is where the subscription goes on: no record before it comes any more. Who
-// calls Next calls it.
+// Position returns the position at which the subscription continues. Pass it to AtPosition to
+// resume later. It must not be called concurrently with Next.
 func (s *Subscription) Position() stream.Position { return s.from.position }
 
 // Close ends the subscription.
 func (s *Subscription) Close() { s.cancel() }
 
-// Next waits for records. io.EOF follows the batch that had Ended set. An error
-// that may pass is not returned: the subscription then resumes. The end of ctx
-// ends only this call; the next one goes on with the same record.
+// Next waits for the next batch. After the batch with Ended set, it returns io.EOF. It does not
+// return retryable errors, but reconnects instead. Canceling ctx ends only this call; the next call
+// resumes at the same record.
 func (s *Subscription) Next(ctx context.Context) (*Batch, error) {
 	call := s.begin()
 	stop := context.AfterFunc(ctx, func() { s.interrupt(call) })
@@ -161,7 +161,7 @@ func (s *Subscription) recover(ctx context.Context, err error) error {
 	s.disconnect()
 	switch {
 	case ctx.Err() != nil:
-		return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the subscription was given up")
+		return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "stopped waiting for records")
 	case s.client.ctx.Err() != nil:
 		return closedError()
 	case s.ctx.Err() != nil:
@@ -356,7 +356,7 @@ func (s *Subscription) start(ctx context.Context) (runnelv1.RecordService_Subscr
 	}
 	started := resp.GetStarted()
 	if started == nil {
-		return nil, stream.Errorf(stream.CodeInternal, "the server did not say where the subscription starts")
+		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: the subscription did not begin with a started message")
 	}
 	s.of = shardOf{started.GetCreatedSec(), started.GetShard()}
 	s.from = AtPosition(stream.Position(started.GetNext()))

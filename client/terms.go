@@ -8,20 +8,22 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// AsConsumer reads as a consumer that is registered with the stream, which then has
-// 2 MiB/s of each shard for itself and reads it once at a time: whoever begins again five
-// seconds later takes its place, and the subscription that has lost it ends with
-// CodeInUse. One that is cut off goes on at once.
+// AsConsumer reads as a registered enhanced fan-out consumer, which has a dedicated 2 MiB/s per
+// shard. A consumer can have one subscription per shard. A new subscription replaces one that is
+// more than five seconds old, and the old one ends with stream.CodeInUse. A subscription that loses
+// its connection can reconnect immediately. By default, subscriptions are anonymous and have no
+// rate limit.
 func AsConsumer(name string) SubscribeOption { return func(s *subscribing) { s.consumer = name } }
 
-// Unlimited lifts the rate of AsConsumer, if the server allows that: otherwise the
-// subscription is refused with CodeAccessDenied.
+// Unlimited removes the rate limit of AsConsumer. If the server does not allow that, the
+// subscription fails with stream.CodeAccessDenied.
 func Unlimited() SubscribeOption { return func(s *subscribing) { s.unlimited = true } }
 
-// FromReplicas spreads subscriptions over the nodes that the client is connected with.
-// Each serves from its own replica, though another node leads the shard, as long as that
-// surely has all that was stored maxStale ago; a replica is about a second behind at worst,
-// and little while records flow. Batch.MillisStale tells how it is.
+// FromReplicas spreads subscriptions across the connected nodes to take read load off the shard
+// leaders. A follower serves from its own replica as long as it is at most maxStale behind;
+// maxStale can be up to one hour. A healthy follower is about a second behind at worst, and much
+// less while records are arriving. Batch.MillisStale reports the staleness. By default, the leader
+// serves all reads.
 func FromReplicas(maxStale time.Duration) SubscribeOption {
 	return func(s *subscribing) { s.maxStale = maxStale }
 }
@@ -29,11 +31,11 @@ func FromReplicas(maxStale time.Duration) SubscribeOption {
 func (s *subscribing) check() error {
 	switch {
 	case s.credit <= 0:
-		return stream.Errorf(stream.CodeValidation, "credit of %d bytes", s.credit)
+		return stream.Errorf(stream.CodeValidation, "WithCredit must be positive, got %d", s.credit)
 	case s.maxStale < 0 || s.maxStale > time.Hour:
-		return stream.Errorf(stream.CodeValidation, "what is %v old is no subscription's, allowed are 0 to %v", s.maxStale, time.Hour)
+		return stream.Errorf(stream.CodeValidation, "FromReplicas(%v) is invalid: maxStale must be between 0 and %v", s.maxStale, time.Hour)
 	case s.unlimited && s.consumer == "":
-		return stream.Errorf(stream.CodeValidation, "only consumers have a rate that can be lifted")
+		return stream.Errorf(stream.CodeValidation, "the Unlimited option requires AsConsumer")
 	}
 	return nil
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Status is where a stream is in its life.
+// Status is the lifecycle state of a stream.
 type Status string
 
-// Statuses of a stream. Records can be put and read in ACTIVE and UPDATING.
+// The stream statuses. A stream accepts reads and writes while it is ACTIVE or UPDATING.
 const (
 	StatusCreating Status = "CREATING"
 	StatusActive   Status = "ACTIVE"
@@ -17,24 +17,24 @@ const (
 	StatusDeleting Status = "DELETING"
 )
 
-// Mode is who counts the shards of a stream.
+// Mode is the capacity mode of a stream.
 type Mode string
 
-// Modes of a stream.
+// The capacity modes.
 const (
-	Provisioned Mode = "PROVISIONED" // its owner
-	OnDemand    Mode = "ON_DEMAND"   // the cluster, by the traffic
+	Provisioned Mode = "PROVISIONED" // you set the shard count
+	OnDemand    Mode = "ON_DEMAND"   // the cluster scales the shard count with traffic
 )
 
-// StreamSpec is what a new stream is to be. The zero value is a provisioned stream of
-// one shard that keeps records for a day.
+// StreamSpec describes a stream to create. The zero value is a provisioned stream with one shard
+// and 24 hours of retention.
 type StreamSpec struct {
-	Shards         int // 0: 1; of an on-demand stream always 0
-	RetentionHours int // 0: 24
-	Mode           Mode
-	MaxRecordKiB   int  // of data and key of one record, 1,024 to 10,240; 0: 1,024
-	WarmMiBps      int  // what an on-demand stream is to be ready for at once; 0: as it comes
-	AutoKeys       bool // the cluster chooses the shards of records, evenly; only on demand
+	Shards         int  // 0 means 1; must be 0 for an on-demand stream
+	RetentionHours int  // 0 means 24
+	Mode           Mode // "" means Provisioned
+	MaxRecordKiB   int  // maximum size of a record's data and key, 1,024 to 10,240; 0 means 1,024
+	WarmMiBps      int  // on-demand only: write throughput to keep capacity ready for; 0 for none
+	AutoKeys       bool // on-demand only: spread records evenly across shards, ignoring partition keys
 }
 
 // StreamInfo describes a stream.
@@ -47,10 +47,10 @@ type StreamInfo struct {
 	Created        time.Time
 	RetentionHours int
 	OpenShards     int
-	MaxRecordBytes int  // data and key of one record
-	WarmMiBps      int  // what an on-demand stream is kept ready for; 0: as it comes
-	AutoKeys       bool // the cluster chooses the shards of records, not their keys
-	Stale          bool // told without a leader: it may be otherwise by now
+	MaxRecordBytes int  // maximum size of a record's data and key
+	WarmMiBps      int  // see Client.SetWarmThroughput
+	AutoKeys       bool // see Client.SetAutoKeys
+	Stale          bool // the responding node had no leader, so this may be out of date
 }
 
 // ShardInfo describes a shard.
@@ -59,73 +59,74 @@ type ShardInfo struct {
 	Index          uint32
 	Range          stream.HashRange
 	Start          stream.Sequence
-	End            stream.Sequence // of a closed shard
+	End            stream.Sequence // ending sequence number; set only if Closed
 	Closed         bool
 	Parent         string // "" if none
 	AdjacentParent string // "" if none
 	Opened         time.Time
-	ClosedAt       time.Time // zero while open
-	Stale          bool      // as in StreamInfo
+	ClosedAt       time.Time // zero while the shard is open
+	Stale          bool      // see StreamInfo.Stale
 }
 
-// FilterKind chooses what ListShards lists.
+// FilterKind selects the shards that ListShards returns.
 type FilterKind uint8
 
-// The filters of ListShards. What the At filters list tiles the hash space.
+// The filters match the ShardFilter types of Kinesis. The shards returned by an At filter cover the
+// hash space without gaps or overlaps.
 const (
-	FilterNone FilterKind = iota // every shard that has not expired
-	FilterAfterShard
-	FilterAtTrimHorizon
-	FilterFromTrimHorizon
-	FilterAtLatest
-	FilterAtTimestamp
-	FilterFromTimestamp
+	FilterNone            FilterKind = iota // every shard that has not expired
+	FilterAfterShard                        // shards after ShardFilter.Shard
+	FilterAtTrimHorizon                     // shards that were open at the trim horizon
+	FilterFromTrimHorizon                   // shards that were open at or after the trim horizon
+	FilterAtLatest                          // shards that are open now
+	FilterAtTimestamp                       // shards that were open at ShardFilter.Time
+	FilterFromTimestamp                     // shards that were open at or after ShardFilter.Time
 )
 
-// ShardFilter is what ListShards lists; the zero value lists all.
+// ShardFilter restricts the result of ListShards. The zero value matches all shards.
 type ShardFilter struct {
 	Kind  FilterKind
 	Shard string    // for FilterAfterShard
-	Time  time.Time // for the filters with a timestamp
+	Time  time.Time // for FilterAtTimestamp and FilterFromTimestamp
 }
 
-// Record is a record to be put.
+// Record is a record to write.
 type Record struct {
-	// PartitionKey has up to 256 characters. Records of one key go to one shard, in order.
-	// It may be empty if the stream places records itself.
+	// PartitionKey determines the shard; records with the same key stay in order. It can have up to
+	// 256 characters, and may be empty if the stream uses AutoKeys.
 	PartitionKey string
-	// ExplicitHashKey overrides the MD5 of the key.
+	// ExplicitHashKey, if set, determines the shard instead of the MD5 hash of PartitionKey.
 	ExplicitHashKey *stream.HashKey
-	// Data is neither modified nor kept after the call.
+	// Data is the payload. Client methods do not modify it or retain it after they return.
 	Data []byte
 }
 
-// Size is what the limits count: data and key.
+// Size returns the size that counts against limits and quotas: data plus partition key, in bytes.
 func (r Record) Size() int { return len(r.PartitionKey) + len(r.Data) }
 
-// PutResult is what became of one record. If Err is nil it is stored and synced.
+// PutResult is the outcome of one record. If Err is nil, the record is stored and synced to disk.
 type PutResult struct {
 	Sequence stream.Sequence
-	Err      error // a *stream.Error
+	Err      error // nil or a *stream.Error
 }
 
-// Shard is the id of the shard that has the record.
+// Shard returns the ID of the shard that stored the record.
 func (r PutResult) Shard() string { return stream.ShardName(r.Sequence.Shard) }
 
-// StoredRecord is a record as it was read. Key and Data alias a larger buffer
-// that is never reused; a program that keeps few of many records copies them.
+// StoredRecord is a record read from a shard. PartitionKey and Data are safe to retain, but they
+// alias a larger buffer: copy them if you keep only a few of many records.
 type StoredRecord struct {
 	Sequence     stream.Sequence
 	PartitionKey string
 	Data         []byte
-	ArrivedMs    int64 // milliseconds since 1970
-	Encrypted    bool  // where it is stored
+	ArrivedMs    int64 // arrival time, in Unix milliseconds
+	Encrypted    bool  // the record is encrypted at rest
 }
 
-// Arrived is when the server took the record.
+// Arrived returns the time at which the server accepted the record.
 func (r StoredRecord) Arrived() time.Time { return time.UnixMilli(r.ArrivedMs) }
 
-// Child is a shard that follows a closed one.
+// Child is a shard created by splitting or merging a closed shard.
 type Child struct {
 	ID      string
 	Parents []string // one after a split, two after a merge

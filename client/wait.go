@@ -7,8 +7,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// WaitActive waits until the stream is ACTIVE and returns what it then is. A
-// stream that does not exist, or is being deleted, is an error at once.
+// WaitActive waits until the stream is ACTIVE and returns its description. It fails immediately if
+// the stream does not exist or is being deleted.
 func (c *Client) WaitActive(ctx context.Context, name string) (StreamInfo, error) {
 	return c.waitFor(ctx, name, func(info StreamInfo, err error) (bool, error) {
 		switch {
@@ -21,7 +21,7 @@ func (c *Client) WaitActive(ctx context.Context, name string) (StreamInfo, error
 	})
 }
 
-// WaitDeleted waits until there is no stream of that name.
+// WaitDeleted waits until the named stream no longer exists.
 func (c *Client) WaitDeleted(ctx context.Context, name string) error {
 	_, err := c.waitFor(ctx, name, func(_ StreamInfo, err error) (bool, error) {
 		if stream.CodeOf(err) == stream.CodeNotFound && err != nil {

@@ -8,19 +8,19 @@ import (
 	"unsafe"
 )
 
-// Record is what a producer put. An empty key means that it gave none.
+// Record is a partition key and its data. The key is empty if the producer gave none.
 type Record struct {
 	PartitionKey string
 	Data         []byte
 }
 
-// Size is what quotas and limits count: data plus UTF-8 key bytes.
+// Size returns the size that counts against quotas and limits: data plus UTF-8 key, in bytes.
 func (r Record) Size() int { return len(r.PartitionKey) + len(r.Data) }
 
-// BlockHeader is what a block says of all its records.
+// BlockHeader holds the fields shared by all records of a block.
 type BlockHeader struct {
-	First     Position // of the first record; the others follow without a gap
-	ArrivedMs int64    // epoch milliseconds, of all records
+	First     Position // position of the first record; the others are consecutive
+	ArrivedMs int64    // arrival time of all records, in Unix milliseconds
 	Count     uint32
 	Bytes     uint64 // sum of the records' sizes
 }
@@ -39,7 +39,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// BlockSize is the exact size of the records' block.
+// BlockSize returns the exact size of the block that encodes records.
 func BlockSize(records []Record) int {
 	n := blockHeaderSize + blockSumSize + blockEntrySize*len(records)
 	for i := range records {
@@ -48,19 +48,18 @@ func BlockSize(records []Record) int {
 	return n
 }
 
-// What a record costs in a block beside its own size, and what a block costs
-// beside its records.
+// The encoding overhead of a block in bytes: per record, and per block.
 const (
 	BlockRecordOverhead = blockEntrySize
 	BlockOverhead       = blockHeaderSize + blockSumSize
 )
 
-// AppendBlock appends the block of the records, at least one, to dst. It fills
-// Count and Bytes itself. Keys of 64 KiB and data of 4 GiB cannot be encoded;
-// callers have checked the limits of records, which are far below.
+// AppendBlock encodes one or more records as a block and appends it to dst. It computes h.Count and
+// h.Bytes itself. The caller must have enforced the record limits: keys of 64 KiB or data of 4 GiB
+// cannot be encoded.
 //
-// It costs one copy and one CRC32C, and allocates only if dst has no room for
-// BlockSize(records).
+// It costs one copy and one CRC32C, and allocates only if dst has less than BlockSize(records)
+// bytes of spare capacity.
 func AppendBlock(dst []byte, h BlockHeader, records []Record) []byte {
 	dst = slices.Grow(dst, BlockSize(records))
 	begin := len(dst)
@@ -104,31 +103,30 @@ func appendKeysAndData(dst []byte, records []Record) []byte {
 	return dst
 }
 
-// Block is an encoded block whose structure and checksum have been checked.
-// It keeps the bytes it was parsed from, which must not change while it or a
-// record that it yielded, partition keys included, is in use. The zero Block
-// has no records. Any number of goroutines may read one Block.
+// Block is an encoded block whose structure and checksum have been verified. It aliases the bytes
+// it was parsed from, which must not change while the Block or any of its records, including
+// partition keys, is in use. The zero Block has no records. A Block is safe for concurrent use.
 //
-// A sealed Block tells its header only, and yields no records: DataKey.Open makes
-// one that does.
+// A sealed (encrypted) Block exposes only its header and yields no records. Use DataKey.Open to
+// decrypt it.
 type Block struct {
 	header BlockHeader
 	b      []byte
 	key    uint32 // number of the data key that it is or was sealed with, if known
 }
 
-// ParseBlock checks version, structure and checksum of b, which must be one
-// whole block that readers get, and wraps it. It copies nothing, and allocates
-// only the error, whose code is CodeCorrupt.
+// ParseBlock verifies the version, structure and checksum of b, which must be exactly one block as
+// sent to readers, not a sealed one. It does not copy b, and allocates only on failure. Errors have
+// CodeCorrupt.
 func ParseBlock(b []byte) (Block, error) {
 	block, err := parse(b)
 	if err == nil && block.Sealed() {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is sealed", len(b))
+		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is still encrypted", len(b))
 	}
 	return block, err
 }
 
-// ParseStoredBlock is ParseBlock of a block as it is stored: it may be sealed.
+// ParseStoredBlock is like ParseBlock, for a block read from storage, which may be sealed.
 func ParseStoredBlock(b []byte) (Block, error) {
 	block, err := parse(b)
 	if err == nil && b[1] == formOpened {
@@ -138,12 +136,12 @@ func ParseStoredBlock(b []byte) (Block, error) {
 }
 
 func errStoredOpened(b []byte) error {
-	return Errorf(CodeCorrupt, "block of %d bytes was stored opened", len(b))
+	return Errorf(CodeCorrupt, "stored block of %d bytes is marked as decrypted", len(b))
 }
 
 func parse(b []byte) (block Block, err error) {
 	if len(b) < BlockOverhead {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is cut short", len(b))
+		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is truncated", len(b))
 	}
 	body := b[:len(b)-blockSumSize]
 	if binary.LittleEndian.Uint32(b[len(body):]) != crc32.Checksum(body, castagnoli) {
@@ -160,7 +158,7 @@ func (b *Block) wrap(encoded []byte) error {
 	b.b, b.key = encoded, 0
 	version, form := encoded[0], encoded[1]
 	if version != blockVersion || form > formOpened || encoded[2] != 0 || encoded[3] != 0 {
-		return Errorf(CodeCorrupt, "block of version %d and form %d is unknown", version, form)
+		return Errorf(CodeCorrupt, "block has unknown version %d or form %d", version, form)
 	}
 	h := &b.header
 	h.Count = binary.LittleEndian.Uint32(encoded[4:])
@@ -168,10 +166,10 @@ func (b *Block) wrap(encoded []byte) error {
 	h.ArrivedMs = int64(binary.LittleEndian.Uint64(encoded[16:]))
 	h.Bytes = binary.LittleEndian.Uint64(encoded[24:])
 	if h.First == 0 || h.First >= MaxPosition || uint64(h.Count) > uint64(MaxPosition-h.First) {
-		return Errorf(CodeCorrupt, "block of %d records begins at position %d", h.Count, h.First)
+		return Errorf(CodeCorrupt, "block of %d records has invalid first position %d", h.Count, h.First)
 	}
 	if h.ArrivedMs < 0 {
-		return Errorf(CodeCorrupt, "block arrived at %d", h.ArrivedMs)
+		return Errorf(CodeCorrupt, "block has invalid arrival time %d", h.ArrivedMs)
 	}
 	if form == formSealed {
 		return b.checkSealed()
@@ -183,7 +181,7 @@ func (b *Block) checkPlain() error {
 	h := &b.header
 	table, rest := uint64(h.Count)*blockEntrySize, uint64(len(b.b)-BlockOverhead)
 	if h.Count == 0 || table > rest || rest-table != h.Bytes {
-		return Errorf(CodeCorrupt, "block of %d bytes says %d records of %d bytes", len(b.b), h.Count, h.Bytes)
+		return Errorf(CodeCorrupt, "block of %d bytes does not match its header (%d records, %d bytes)", len(b.b), h.Count, h.Bytes)
 	}
 	var sum uint64
 	for i := range int(h.Count) {
@@ -191,7 +189,7 @@ func (b *Block) checkPlain() error {
 		sum += uint64(key) + uint64(data)
 	}
 	if sum != h.Bytes {
-		return Errorf(CodeCorrupt, "block's records have %d bytes, not %d", sum, h.Bytes)
+		return Errorf(CodeCorrupt, "block's records total %d bytes, but its header declares %d", sum, h.Bytes)
 	}
 	return nil
 }
@@ -201,20 +199,20 @@ func entry(b []byte, i int) (key, data int) {
 	return int(binary.LittleEndian.Uint16(b[at:])), int(binary.LittleEndian.Uint32(b[at+2:]))
 }
 
-// Header says what holds for all records.
+// Header returns the block's header.
 func (b Block) Header() BlockHeader { return b.header }
 
-// Sealed tells whether the records cannot be read.
+// Sealed reports whether the block must be decrypted before its records can be read.
 func (b Block) Sealed() bool { return len(b.b) > 0 && b.b[1] == formSealed }
 
-// Encrypted tells whether the records are encrypted where they are stored.
+// Encrypted reports whether the records are encrypted at rest. It remains true after DataKey.Open.
 func (b Block) Encrypted() bool { return len(b.b) > 0 && b.b[1] != formPlain }
 
-// KeyNumber is that of the data key with which the block is sealed, or was when it
-// was opened here; else 0.
+// KeyNumber returns the number of the data key that the block is sealed with, or that DataKey.Open
+// decrypted it with. Otherwise it returns 0.
 func (b Block) KeyNumber() uint32 { return b.key }
 
-// Last is the position of the last record, 0 if there is none.
+// Last returns the position of the last record, or 0 if the block is empty.
 func (b Block) Last() Position {
 	if b.header.Count == 0 {
 		return 0
@@ -222,13 +220,14 @@ func (b Block) Last() Position {
 	return b.header.First + Position(b.header.Count) - 1
 }
 
-// Encoded is the block as stored and sent.
+// Encoded returns the block's bytes, without copying them.
 func (b Block) Encoded() []byte { return b.b }
 
-// All yields the records in order. Keys and data alias the block.
+// All returns an iterator over the records, in order. Keys and data alias the block.
 func (b Block) All() iter.Seq2[Position, Record] { return b.From(0) }
 
-// From yields the records at and after p. It allocates nothing per record.
+// From returns an iterator over the records at or after position p. It does not allocate per
+// record.
 func (b Block) From(p Position) iter.Seq2[Position, Record] {
 	return func(yield func(Position, Record) bool) {
 		if b.Sealed() {

@@ -11,23 +11,24 @@ import (
 const (
 	denseVersion = 2
 
-	// DenseBlockOverhead is what a block costs in a dense pack beside its records and their
-	// BlockRecordOverhead, and DenseOverhead what the pack costs beside its blocks.
+	// DenseBlockOverhead is the overhead in bytes of a block in a dense pack, excluding its records
+	// and their BlockRecordOverhead. DenseOverhead is the fixed overhead of the pack.
 	DenseBlockOverhead = 8
 	DenseOverhead      = 28
-	// MaxDenseBytes is the most that a dense pack may have.
+	// MaxDenseBytes is the maximum size of a dense pack.
 	MaxDenseBytes = math.MaxUint16
 )
 
-// DensePacker makes dense packs, one after the other. The zero DensePacker is ready; it belongs
-// to one goroutine.
+// DensePacker builds dense packs, whose blocks share one header and checksum. The zero value is
+// ready to use, and can be reused after Finish. It is not safe for concurrent use.
 type DensePacker struct {
 	records, table []byte
 	bytes          int // of the records so far
 }
 
-// Append appends the records of a plain block, at least one, to dst, which ends with those of the block
-// before. Shards are as for Packer.Add. The caller keeps the pack within MaxDenseBytes.
+// Append appends one or more records to dst as an unencrypted block. dst must end with the previous
+// block's records, and shards must be ordered as for Packer.Add. The caller must keep the pack
+// within MaxDenseBytes.
 func (p *DensePacker) Append(dst []byte, shard uint32, records []Record) []byte {
 	p.bytes -= len(dst)
 	p.records, dst = appendTable(p.records, records), appendKeysAndData(dst, records)
@@ -38,8 +39,8 @@ func (p *DensePacker) Append(dst []byte, shard uint32, records []Record) []byte 
 	return dst
 }
 
-// Finish appends to dst, which ends with the records, what makes a pack of them. Their positions
-// follow each other from first on.
+// Finish completes the pack by appending its tables and trailer to dst, which must end with the
+// records. The records get consecutive positions starting at first.
 func (p *DensePacker) Finish(dst []byte, first Position, arrivedMs int64) []byte {
 	begin := len(dst) - p.bytes
 	dst = append(append(dst, p.records...), p.table...)
@@ -55,23 +56,23 @@ func (p *DensePacker) Finish(dst []byte, first Position, arrivedMs int64) []byte
 func parseDense(b []byte) (Pack, error) {
 	trailer := len(b) - DenseOverhead
 	if trailer < 0 || len(b) > MaxDenseBytes {
-		return Pack{}, Errorf(CodeCorrupt, "no dense pack has %d bytes", len(b))
+		return Pack{}, Errorf(CodeCorrupt, "dense pack has invalid size of %d bytes", len(b))
 	}
 	if body := b[:len(b)-blockSumSize]; binary.LittleEndian.Uint32(b[len(body):]) != crc32.Checksum(body, castagnoli) {
 		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes has a wrong checksum", len(b))
 	}
 	count := binary.LittleEndian.Uint32(b[len(b)-PackOverhead:])
 	if count == 0 || uint64(count)*DenseBlockOverhead > uint64(trailer) {
-		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes says %d blocks", len(b), count)
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes has invalid block count %d", len(b), count)
 	}
 	table := trailer - int(count)*DenseBlockOverhead
 	p := Pack{b: b, table: b[table:trailer], dense: true}
 	records, bytes := p.denseEnd(int(count) - 1)
 	if bytes+records*blockEntrySize != table {
-		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes says %d records of %d bytes", len(b), records, bytes)
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes does not match its table (%d records, %d bytes)", len(b), records, bytes)
 	}
 	if first, arrivedMs := p.denseBegin(); first == 0 || first > MaxPosition-Position(max(records, 1)) || arrivedMs < 0 {
-		return Pack{}, Errorf(CodeCorrupt, "pack of %d records begins at position %d and time %d", records, first, arrivedMs)
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d records has invalid first position %d or arrival time %d", records, first, arrivedMs)
 	}
 	if err := checkDenseTables(p.table, b[bytes:table]); err != nil {
 		return Pack{}, err
@@ -86,13 +87,13 @@ func checkDenseTables(blocks, records []byte) error {
 	for ; len(blocks) >= DenseBlockOverhead; blocks = blocks[DenseBlockOverhead:] {
 		shard, end := uint64(binary.LittleEndian.Uint32(blocks)), int(binary.LittleEndian.Uint16(blocks[4:]))*blockEntrySize
 		if shard < nextShard || end <= at || end > len(records) {
-			return Errorf(CodeCorrupt, "block of shard %d in a pack does not follow the one before", shard)
+			return Errorf(CodeCorrupt, "block of shard %d in a pack is out of order or out of bounds", shard)
 		}
 		for ; at < end; at += blockEntrySize {
 			bytes += uint64(binary.LittleEndian.Uint16(records[at:])) + uint64(binary.LittleEndian.Uint32(records[at+2:]))
 		}
 		if bytes != uint64(binary.LittleEndian.Uint16(blocks[6:])) {
-			return Errorf(CodeCorrupt, "records of shard %d in a pack do not end where their block does", shard)
+			return Errorf(CodeCorrupt, "record sizes of shard %d in a pack do not match the size of their block", shard)
 		}
 		nextShard = shard + 1
 	}

@@ -5,36 +5,35 @@ import (
 	"fmt"
 )
 
-// A Code is the kind of an error: what a program branches on.
+// A Code classifies an error. Programs should branch on the code, not on the message.
 type Code uint8
 
-// The catalogue. Edges map it to their protocols; nothing below them knows
-// other kinds.
+// The complete list of error codes. Each API maps them to the errors of its protocol.
 const (
-	CodeInternal           Code = iota // a fault of ours
-	CodeInvalidArgument                // the request makes no sense for the state it meets
-	CodeValidation                     // the request breaks a limit or pattern
-	CodeNotFound                       // no such stream or shard
-	CodeInUse                          // exists already, or is in a state that forbids the call
-	CodeLimitExceeded                  // an account limit or a control-plane rate
-	CodeThroughputExceeded             // a shard's quota
-	CodeExpiredIterator                // older than five minutes
-	CodeExpiredToken                   // page token older than five minutes
-	CodeUnavailable                    // no leader, closing: certainly not stored
-	CodeUnknownOutcome                 // may have been stored
-	CodeOverloaded                     // a memory or queue budget is used up: certainly not stored
-	CodeDiskFull                       // below the disk reserve: certainly not stored
-	CodeAccessDenied                   // the caller may not
-	CodeCorrupt                        // damage on disk was found: the data is not served
-	CodeKeyDisabled                    // the key that encrypts the stream's data keys is disabled
-	CodeKeyInvalidState                // it is there, but cannot be used as it is
-	CodeKeyAccessDenied                // this node may not use it
-	CodeKeyNotFound                    // there is none of that name
-	CodeKeyThrottled                   // who keeps it is asked too often, or does not answer
-	CodeKeyOptIn                       // who keeps it has to be subscribed to first
-	CodeFenced                         // the caller's lease or epoch has gone to another
-	CodeForgotten                      // an idempotent put older than what is remembered: may have been stored
-	CodeShardClosed                    // certainly not stored; the shard's children take the records
+	CodeInternal           Code = iota // a bug or unexpected failure in Runnel
+	CodeInvalidArgument                // the request is well formed but invalid for the current state
+	CodeValidation                     // the request violates a length, range or pattern constraint
+	CodeNotFound                       // the stream, shard or other resource does not exist
+	CodeInUse                          // the resource already exists, or its state forbids the call
+	CodeLimitExceeded                  // an account limit or control-plane rate limit was exceeded
+	CodeThroughputExceeded             // a shard's quota was exceeded
+	CodeExpiredIterator                // the shard iterator is older than five minutes
+	CodeExpiredToken                   // the pagination token is older than five minutes
+	CodeUnavailable                    // there is no leader, or the node is shutting down; nothing was stored
+	CodeUnknownOutcome                 // the write may or may not have been stored
+	CodeOverloaded                     // a memory or queue limit was reached; nothing was stored
+	CodeDiskFull                       // free disk space is below the reserve; nothing was stored
+	CodeAccessDenied                   // the caller is not authorized
+	CodeCorrupt                        // corruption was detected; the data is not served
+	CodeKeyDisabled                    // the master key that encrypts the stream's data keys is disabled
+	CodeKeyInvalidState                // the master key exists, but its state does not allow its use
+	CodeKeyAccessDenied                // the node is not authorized to use the master key
+	CodeKeyNotFound                    // the master key does not exist
+	CodeKeyThrottled                   // the key service is throttling requests or not responding
+	CodeKeyOptIn                       // the key service requires a subscription
+	CodeFenced                         // the caller's lease or epoch has been superseded
+	CodeForgotten                      // an idempotent put is too old to deduplicate; it may have been stored
+	CodeShardClosed                    // the shard is closed and nothing was stored; write to its children
 )
 
 var codeNames = [...]string{
@@ -48,6 +47,7 @@ var codeNames = [...]string{
 	CodeFenced: "Fenced", CodeForgotten: "Forgotten", CodeShardClosed: "ShardClosed",
 }
 
+// String returns the name of the code, such as "NotFound".
 func (c Code) String() string {
 	if int(c) < len(codeNames) {
 		return codeNames[c]
@@ -55,8 +55,8 @@ func (c Code) String() string {
 	return fmt.Sprintf("Code(%d)", uint8(c))
 }
 
-// Retryable tells whether the same request may succeed later. After
-// CodeUnknownOutcome a retry may store a record twice.
+// Retryable reports whether the same request may succeed later. Retrying after CodeUnknownOutcome
+// can store a record twice.
 func (c Code) Retryable() bool {
 	switch c {
 	case CodeLimitExceeded, CodeThroughputExceeded, CodeUnavailable, CodeUnknownOutcome, CodeOverloaded, CodeDiskFull,
@@ -67,15 +67,15 @@ func (c Code) Retryable() bool {
 	}
 }
 
-// Error is the only error type that crosses an API.
+// Error is the error type of all Runnel APIs.
 type Error struct {
 	Code    Code
-	Message string // for people; part of the Kinesis API where that defines it
-	Err     error  // the cause, may be nil; never shown to a remote caller
+	Message string // human-readable; matches the Kinesis text where the API defines one
+	Err     error  // the cause, or nil; never sent to a remote caller
 	told    bool   // Message tells the cause already
 }
 
-// Error is the message and the cause.
+// Error returns the message, followed by the cause if there is one.
 func (e *Error) Error() string {
 	if e.Err != nil && !e.told {
 		return e.Message + ": " + e.Err.Error()
@@ -83,19 +83,22 @@ func (e *Error) Error() string {
 	return e.Message
 }
 
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is matches by code, so that errors.Is(err, &Error{Code: c}) works.
+// Is reports whether target is an *Error with the same code, so that errors.Is(err, &Error{Code:
+// c}) works.
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Code == e.Code
 }
 
-// Retryable is that of the code.
+// Retryable reports whether the error's code is retryable.
 func (e *Error) Retryable() bool { return e.Code.Retryable() }
 
-// Errorf makes an Error as fmt.Errorf would. What %w wraps becomes the cause and
-// is part of Message, so it must be fit to be shown; see Wrap.
+// Errorf returns an Error with a message formatted as by fmt.Errorf. An error wrapped with %w
+// becomes both the cause and part of Message, which remote callers see. Use Wrap to keep the cause
+// private.
 func Errorf(c Code, format string, args ...any) *Error {
 	err := fmt.Errorf(format, args...)
 	e := &Error{Code: c, Message: err.Error()}
@@ -106,13 +109,14 @@ func Errorf(c Code, format string, args ...any) *Error {
 	return e
 }
 
-// Wrap makes an Error whose cause stays matchable.
+// Wrap returns an Error with the given cause. The cause is visible to errors.Is and errors.As, but
+// is not part of Message.
 func Wrap(c Code, cause error, message string) *Error {
 	return &Error{Code: c, Message: message, Err: cause}
 }
 
-// CodeOf returns the code of the first Error in err's chain, CodeInternal if
-// there is none.
+// CodeOf returns the code of the first *Error in err's chain. It returns CodeInternal if there is
+// none, including when err is nil.
 func CodeOf(err error) Code {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code

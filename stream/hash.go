@@ -8,13 +8,13 @@ import (
 	"math/bits"
 )
 
-// HashKey is a place in the hash space, a 128-bit unsigned integer.
+// HashKey is a point in the hash space, a 128-bit unsigned integer.
 type HashKey struct{ Hi, Lo uint64 }
 
-// MaxHashKey is the last place of the hash space, 2^128-1.
+// MaxHashKey is the largest hash key, 2^128-1.
 var MaxHashKey = HashKey{Hi: 1<<64 - 1, Lo: 1<<64 - 1}
 
-// HashOf is the MD5 of the partition key, read as a big-endian integer.
+// HashOf returns the hash key of a partition key: its MD5 sum as a big-endian integer.
 func HashOf(partitionKey string) HashKey {
 	sum := md5.Sum([]byte(partitionKey))
 	return HashKey{Hi: binary.BigEndian.Uint64(sum[:8]), Lo: binary.BigEndian.Uint64(sum[8:])}
@@ -22,7 +22,7 @@ func HashOf(partitionKey string) HashKey {
 
 const maxHashKeyDigits = 39
 
-// ParseHashKey reads a decimal number from 0 to 2^128-1 without leading zeros.
+// ParseHashKey parses a decimal number from 0 to 2^128-1 without leading zeros.
 func ParseHashKey(s string) (HashKey, error) {
 	if s == "" || len(s) > maxHashKeyDigits || len(s) > 1 && s[0] == '0' {
 		return HashKey{}, errHashKey(s)
@@ -42,7 +42,7 @@ func ParseHashKey(s string) (HashKey, error) {
 }
 
 func errHashKey(s string) error {
-	return Errorf(CodeInvalidArgument, "%.64q is not a hash key: a decimal number from 0 to %s", s, MaxHashKey)
+	return Errorf(CodeInvalidArgument, "%.64q is not a hash key: expected a decimal number from 0 to %s", s, MaxHashKey)
 }
 
 // mulAdd is k*m+a, if it fits.
@@ -54,7 +54,7 @@ func (k HashKey) mulAdd(m, a uint64) (HashKey, bool) {
 	return HashKey{Hi: hi, Lo: lo}, over == 0 && c == 0
 }
 
-// String is the decimal number.
+// String returns k in decimal.
 func (k HashKey) String() string {
 	var buf [maxHashKeyDigits]byte
 	i := len(buf)
@@ -70,7 +70,7 @@ func (k HashKey) String() string {
 	}
 }
 
-// Compare orders hash keys as numbers: -1, 0 or 1.
+// Compare returns -1, 0 or 1 if k is less than, equal to or greater than o.
 func (k HashKey) Compare(o HashKey) int {
 	if c := cmp.Compare(k.Hi, o.Hi); c != 0 {
 		return c
@@ -78,10 +78,10 @@ func (k HashKey) Compare(o HashKey) int {
 	return cmp.Compare(k.Lo, o.Lo)
 }
 
-// Next is k+1; the last key is followed by 0.
+// Next returns k+1, wrapping from MaxHashKey to 0.
 func (k HashKey) Next() HashKey { return k.add(HashKey{Lo: 1}) }
 
-// Prev is k-1; 0 is preceded by the last key.
+// Prev returns k-1, wrapping from 0 to MaxHashKey.
 func (k HashKey) Prev() HashKey { return k.sub(HashKey{Lo: 1}) }
 
 func (k HashKey) add(o HashKey) HashKey {
@@ -96,42 +96,42 @@ func (k HashKey) sub(o HashKey) HashKey {
 	return HashKey{Hi: hi, Lo: lo}
 }
 
-// HashRange is the hash keys from Start to End, both included.
+// HashRange is the range of hash keys from Start to End, inclusive.
 type HashRange struct{ Start, End HashKey }
 
-// Contains tells whether k is in r.
+// Contains reports whether k is in r.
 func (r HashRange) Contains(k HashKey) bool { return k.Compare(r.Start) >= 0 && k.Compare(r.End) <= 0 }
 
-// String is "start-end" in decimal.
+// String returns "start-end" in decimal.
 func (r HashRange) String() string { return fmt.Sprintf("%s-%s", r.Start, r.End) }
 
 // Split cuts r into [Start, at-1] and [at, End]. As in Kinesis, at must be
 // greater than Start+1 and less than End.
 func (r HashRange) Split(at HashKey) (lo, hi HashRange, err error) {
 	if at.Compare(r.Start) <= 0 || at.Prev() == r.Start || at.Compare(r.End) >= 0 {
-		return lo, hi, Errorf(CodeInvalidArgument, "hash key %s does not split %s", at, r)
+		return lo, hi, Errorf(CodeInvalidArgument, "hash key %s cannot split range %s: it must be greater than the start plus 1 and less than the end", at, r)
 	}
 	return HashRange{r.Start, at.Prev()}, HashRange{at, r.End}, nil
 }
 
-// Middle is the key at which Split makes halves. Of fewer than four keys it is
-// one that Split refuses.
+// Middle returns the key at which Split divides r in half. If r has fewer than four keys, Split
+// rejects that key.
 func (r HashRange) Middle() HashKey {
 	width := r.End.sub(r.Start)
 	half := HashKey{Hi: width.Hi >> 1, Lo: width.Hi<<63 | width.Lo>>1}
 	return r.Start.add(half).Next()
 }
 
-// Join is r together with the range right after it.
+// Join returns the union of r and next. It fails unless next starts immediately after r.
 func (r HashRange) Join(next HashRange) (HashRange, error) {
 	if r.End == MaxHashKey || r.End.Next() != next.Start {
-		return HashRange{}, Errorf(CodeInvalidArgument, "%s is not followed by %s", r, next)
+		return HashRange{}, Errorf(CodeInvalidArgument, "hash key range %s is not immediately followed by %s", r, next)
 	}
 	return HashRange{r.Start, next.End}, nil
 }
 
-// EvenRanges tiles the hash space with n ranges of floor(2^128/n) keys, the
-// last of which takes what remains. It is nil if n is not positive.
+// EvenRanges divides the hash space into n ranges of floor(2^128/n) keys; the last range also takes
+// the remainder. It returns nil if n is not positive.
 func EvenRanges(n int) []HashRange {
 	if n <= 0 {
 		return nil

@@ -20,11 +20,11 @@ const (
 	MaxRetentionHours     = 8760
 )
 
-// CheckName tells whether name may name a stream: 1 to 128 of a-z, A-Z, 0-9,
-// underscore, dot and hyphen.
+// CheckName returns an error unless name is a valid stream name: 1 to 128 characters from a-z, A-Z,
+// 0-9, underscore, dot and hyphen.
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxNameBytes {
-		return Errorf(CodeValidation, "stream name has %d bytes, allowed are 1 to %d", len(name), MaxNameBytes)
+		return Errorf(CodeValidation, "stream name has %d bytes; it must have 1 to %d", len(name), MaxNameBytes)
 	}
 	for i := range len(name) {
 		if !nameByte(name[i]) {

@@ -2,31 +2,31 @@ package stream
 
 import "time"
 
-// MaxOnceBytes is the most that a batch with a Once has, data and keys, unless it is a
-// single record: it goes into one entry of the log, whole.
+// MaxOnceBytes is the maximum size, in data and keys, of an idempotent batch with more than one
+// record. The batch must fit in a single Raft log entry.
 const MaxOnceBytes = 512 << 10
 
-// ProducerID tells producers apart. Whoever makes one takes it at random, or gives a new
-// life of a producer the id of the last one and a higher epoch.
+// ProducerID identifies a producer for deduplication. Choose it at random, or reuse a predecessor's
+// ID with a higher epoch to fence the predecessor.
 type ProducerID [16]byte
 
-// Once names a batch of records of one shard that is stored once, however often it is
-// put. A producer has one batch for a shard under way at a time, and puts it again,
-// unchanged, until it knows what became of it.
+// Once identifies an idempotent batch of records for one shard. The shard stores the batch at most
+// once, however often it is sent. A producer must have at most one batch in flight per shard, and
+// must resend it, changing only Age, until it learns the outcome.
 type Once struct {
-	Shard    uint32 // all records are for it, though its children may have their keys by now
+	Shard    uint32 // index of the shard that all records belong to, even if it has since closed
 	Producer ProducerID
-	Epoch    uint64 // of the producer's life: a lower one than the shard has seen is fenced
-	Sequence uint64 // of the batch, from 1; later ones have higher ones
-	// Age is for how long the batch may have been stored already: since it was first put.
-	// 0 when it is. It is what tells a batch that is new from one that is forgotten.
+	Epoch    uint64 // producer generation; the shard fences epochs lower than the highest it has seen
+	Sequence uint64 // batch number, from 1; must increase with each new batch
+	// Age is the time since the batch was first sent, or 0 on the first attempt. The shard uses it
+	// to distinguish a new batch from a retry whose deduplication state has expired.
 	Age time.Duration
 }
 
-// Check tells what makes no sense.
+// Check returns an error if Producer or Sequence is zero, or Age is negative.
 func (o *Once) Check() error {
 	if o.Producer == (ProducerID{}) || o.Sequence == 0 || o.Age < 0 {
-		return Errorf(CodeValidation, "a batch that is to be stored once needs a producer and a sequence from 1, not %x and %d", o.Producer, o.Sequence)
+		return Errorf(CodeValidation, "an idempotent batch needs a nonzero producer ID, a sequence of at least 1 and a non-negative age; got producer %x, sequence %d", o.Producer, o.Sequence)
 	}
 	return nil
 }

@@ -11,21 +11,21 @@ import (
 const (
 	packVersion = 1
 
-	// PackBlockOverhead is what a block costs in a pack beside its own size, and
-	// PackOverhead what a pack costs beside its blocks.
+	// PackBlockOverhead is the overhead in bytes of each block in a pack. PackOverhead is the fixed
+	// overhead of the pack.
 	PackBlockOverhead = 12
 	PackOverhead      = 12
 )
 
-// Packer makes packs, one after the other. The zero Packer is ready; it belongs to one
-// goroutine.
+// Packer builds packs. The zero value is ready to use, and can be reused after Finish. It is not
+// safe for concurrent use.
 type Packer struct {
 	table []byte
 	bytes int // of the blocks so far
 }
 
-// Add notes the block that has just been written behind the last one. Shards are those of
-// one stream, and come in the order of their indexes, each once.
+// Add records a block that the caller has just appended after the previous one. The shards must
+// belong to one stream and be added in increasing index order, each at most once.
 func (p *Packer) Add(shard uint32, block []byte) {
 	p.bytes += len(block)
 	p.table = binary.LittleEndian.AppendUint32(p.table, shard)
@@ -33,7 +33,8 @@ func (p *Packer) Add(shard uint32, block []byte) {
 	p.table = append(p.table, block[len(block)-blockSumSize:]...)
 }
 
-// Finish appends to dst, which ends with the blocks, what makes a pack of them.
+// Finish completes the pack by appending its table and trailer to dst, which must end with the
+// blocks.
 func (p *Packer) Finish(dst []byte) []byte {
 	begin := len(dst)
 	dst = append(dst, p.table...)
@@ -43,19 +44,20 @@ func (p *Packer) Finish(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[begin:], castagnoli))
 }
 
-// Pack is blocks of several shards of a stream that are stored together. Its table has
-// been checked; a block is when it is asked for, unless the pack is dense and was checked whole. It keeps the bytes it was parsed from,
-// which must not change. Any number of goroutines may read one Pack.
+// Pack holds blocks from several shards of one stream that are stored together. Its table has been
+// verified. Each block is verified on access, except in a dense pack, which is verified as a whole.
+// A Pack aliases the bytes it was parsed from, which must not change. It is safe for concurrent
+// use.
 type Pack struct {
 	b, table []byte
 	dense    bool
 }
 
-// ParsePack checks version, structure and checksum of the table of b, which must be one whole
-// pack, and all of a dense one. It copies nothing. The error's code is CodeCorrupt.
+// ParsePack verifies the version, structure and table checksum of b, which must be exactly one
+// pack. A dense pack is verified completely. ParsePack does not copy b. Errors have CodeCorrupt.
 func ParsePack(b []byte) (Pack, error) {
 	if len(b) < PackOverhead {
-		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes is cut short", len(b))
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes is truncated", len(b))
 	}
 	trailer := len(b) - PackOverhead
 	count, version := binary.LittleEndian.Uint32(b[trailer:]), binary.LittleEndian.Uint32(b[trailer+4:])
@@ -63,31 +65,31 @@ func ParsePack(b []byte) (Pack, error) {
 		return parseDense(b)
 	}
 	if count == 0 || uint64(count)*PackBlockOverhead > uint64(trailer) {
-		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes says %d blocks", len(b), count)
+		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes has invalid block count %d", len(b), count)
 	}
 	table := trailer - int(count)*PackBlockOverhead
 	if binary.LittleEndian.Uint32(b[trailer+8:]) != crc32.Checksum(b[table:trailer+8], castagnoli) {
 		return Pack{}, Errorf(CodeCorrupt, "pack of %d bytes has a wrong checksum", len(b))
 	}
 	if version != packVersion {
-		return Pack{}, Errorf(CodeCorrupt, "pack of version %d is unknown", version)
+		return Pack{}, Errorf(CodeCorrupt, "pack has unknown version %d", version)
 	}
 	p := Pack{b: b, table: b[table:trailer]}
 	var end, nextShard uint64
 	for row := p.table; len(row) >= PackBlockOverhead; row = row[PackBlockOverhead:] {
 		shard, begin := uint64(binary.LittleEndian.Uint32(row)), end
 		if end = uint64(binary.LittleEndian.Uint32(row[4:])); end < begin+BlockOverhead || shard < nextShard {
-			return Pack{}, Errorf(CodeCorrupt, "block at byte %d of a pack does not follow the one before", begin)
+			return Pack{}, Errorf(CodeCorrupt, "block at byte %d of a pack is out of order or too short", begin)
 		}
 		nextShard = shard + 1
 	}
 	if end != uint64(table) {
-		return Pack{}, Errorf(CodeCorrupt, "pack's blocks have %d bytes, not %d", end, table)
+		return Pack{}, Errorf(CodeCorrupt, "pack's table declares %d bytes of blocks, but the pack holds %d", end, table)
 	}
 	return p, nil
 }
 
-// Len is the number of blocks.
+// Len returns the number of blocks.
 func (p Pack) Len() int { return len(p.table) / p.rowSize() }
 
 func (p *Pack) rowSize() int {
@@ -97,13 +99,13 @@ func (p *Pack) rowSize() int {
 	return PackBlockOverhead
 }
 
-// Dense tells whether the blocks share one header and checksum.
+// Dense reports whether the blocks share one header and checksum.
 func (p Pack) Dense() bool { return p.dense }
 
-// Size is the length of the pack in bytes.
+// Size returns the length of the pack in bytes.
 func (p Pack) Size() int { return len(p.b) }
 
-// Shard is the index of the shard whose block is in place i.
+// Shard returns the shard index of block i.
 func (p Pack) Shard(i int) uint32 { return binary.LittleEndian.Uint32(p.table[i*p.rowSize():]) }
 
 func (p Pack) end(i int) uint64 {
@@ -115,14 +117,14 @@ func (p Pack) end(i int) uint64 {
 
 func (p Pack) sum(i int) uint32 { return binary.LittleEndian.Uint32(p.table[i*PackBlockOverhead+8:]) }
 
-// Find tells the place of a shard's block.
+// Find returns the index of a shard's block, and reports whether the pack has one.
 func (p Pack) Find(shard uint32) (i int, ok bool) {
 	i = sort.Search(p.Len(), func(i int) bool { return p.Shard(i) >= shard })
 	return i, i < p.Len() && p.Shard(i) == shard
 }
 
-// Block checks the block in place i as ParseStoredBlock does, and that it is the one that the
-// table names. That of a dense pack is a copy.
+// Block returns block i after verifying it as ParseStoredBlock does and comparing its checksum with
+// the pack's table. For a dense pack, the block is a copy.
 func (p Pack) Block(i int) (Block, error) {
 	if p.dense {
 		return p.denseBlock(i), nil
@@ -130,21 +132,21 @@ func (p Pack) Block(i int) (Block, error) {
 	b := p.b[p.end(i-1):p.end(i):p.end(i)]
 	block, err := ParseStoredBlock(b)
 	if err == nil && binary.LittleEndian.Uint32(b[len(b)-blockSumSize:]) != p.sum(i) {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes has another checksum than its pack says", len(b))
+		return Block{}, Errorf(CodeCorrupt, "checksum of a block of %d bytes does not match its pack's table", len(b))
 	}
 	return block, err
 }
 
-// Outline is what a block in a pack says of itself.
+// Outline summarizes one block of a pack.
 type Outline struct {
 	BlockHeader
-	Shard     uint32 // its index
-	KeyNumber uint32 // as Block tells it
-	Size      uint32 // of the block as it is encoded alone
+	Shard     uint32 // shard index
+	KeyNumber uint32 // see Block.KeyNumber
+	Size      uint32 // size of the block when encoded on its own
 }
 
-// Check checks all blocks as Block does, and appends their outlines to dst. It goes through memory
-// from one end to the other, which is faster than Block for each.
+// Check verifies all blocks as Block does and appends their outlines to dst. It makes one
+// sequential pass, which is faster than calling Block for each.
 func (p Pack) Check(dst []Outline) ([]Outline, error) {
 	if p.dense {
 		return p.denseOutlines(dst), nil
@@ -170,8 +172,9 @@ func (p Pack) Check(dst []Outline) ([]Outline, error) {
 	return dst, nil
 }
 
-// KeptBlock is Block for a pack that has passed Check some time ago. What has happened to its memory since
-// is noticed: by whoever checks the block, or here if that gets a new checksum.
+// KeptBlock is a cheaper Block for a pack that passed Check earlier. Memory corruption since then
+// is still detected: by the reader that verifies the block's checksum or, for a dense pack, whose
+// blocks get new checksums, by KeptBlock itself.
 func (p Pack) KeptBlock(i int) (block Block, err error) {
 	if p.dense {
 		if _, err := parseDense(p.b); err != nil {
@@ -185,7 +188,7 @@ func (p Pack) KeptBlock(i int) (block Block, err error) {
 	return block, nil
 }
 
-// CopyBlock is Block that keeps nothing of the pack.
+// CopyBlock is like Block, but the result does not alias the pack.
 func (p Pack) CopyBlock(i int) (Block, error) {
 	block, err := p.Block(i)
 	if !p.dense {

@@ -5,12 +5,11 @@ import (
 	"strings"
 )
 
-// Realm is whose a stream is and where: an account and a region. Streams of one name
-// in several realms have nothing to do with each other.
+// Realm is an account and a region. Each realm is a separate namespace for streams.
 type Realm struct{ Account, Region string }
 
-// Full is the name by which the cluster whose home is r knows a stream of another
-// realm, or of its own: there it is the plain name, elsewhere "account/region/name".
+// Full returns the full name of a stream that belongs to realm of, in a cluster whose home realm is
+// r. That is the plain name in the home realm, and "account/region/name" in any other.
 func (r Realm) Full(of Realm, name string) string {
 	if of == r {
 		return name
@@ -18,7 +17,7 @@ func (r Realm) Full(of Realm, name string) string {
 	return of.inFull(name)
 }
 
-// Split takes apart what Full has made.
+// Split reverses Full: it returns the realm and the plain name.
 func (r Realm) Split(full string) (of Realm, name string) {
 	account, rest, ok := strings.Cut(full, "/")
 	if !ok {
@@ -28,26 +27,28 @@ func (r Realm) Split(full string) (of Realm, name string) {
 	return Realm{account, region}, name
 }
 
-// ARN is the ARN of the stream of that full name, existing or not.
+// ARN returns the ARN for a stream's full name. The stream need not exist.
 func (r Realm) ARN(full string) string {
 	of, name := r.Split(full)
 	return "arn:aws:kinesis:" + of.Region + ":" + of.Account + ":stream/" + name
 }
 
-// DeliveryARN is the ARN of the delivery stream of that full name, existing or not.
+// DeliveryARN returns the ARN for a delivery stream's full name. The delivery stream need not
+// exist.
 func (r Realm) DeliveryARN(full string) string {
 	of, name := r.Split(full)
 	return "arn:aws:firehose:" + of.Region + ":" + of.Account + ":deliverystream/" + name
 }
 
-// CheckFullName tells whether a name is one that Full makes of a sound stream name.
+// CheckFullName returns an error unless full is a valid stream name, either plain or in the form
+// "account/region/name".
 func CheckFullName(full string) error {
 	parts := strings.Split(full, "/")
 	if len(parts) == 1 {
 		return CheckName(full)
 	}
 	if len(parts) != 3 || !isAccount(parts[0]) || !isRegion(parts[1]) {
-		return Errorf(CodeValidation, "stream %.300q: a full name is name or account/region/name", full)
+		return Errorf(CodeValidation, "invalid stream name %.300q: expected NAME or ACCOUNT/REGION/NAME", full)
 	}
 	return CheckName(parts[2])
 }
@@ -56,7 +57,8 @@ func CheckFullName(full string) error {
 // delivery streams, in the account of these. No shard there has a quota.
 const deliveryRegion = "firehose"
 
-// BehindDelivery tells whether a stream of that full name holds what was put into a delivery stream.
+// BehindDelivery reports whether full names the internal stream that buffers the records of a
+// direct-put delivery stream.
 func BehindDelivery(full string) bool {
 	const account, end = 12, 12 + len("/"+deliveryRegion+"/")
 	return len(full) > end && full[account:end] == "/"+deliveryRegion+"/"
@@ -65,30 +67,29 @@ func BehindDelivery(full string) bool {
 // channelMark begins the region of the delivery streams that are the channels of another.
 const channelMark = "channel-"
 
-// Channels is where the delivery streams are that are the channels of a realm.
+// Channels returns the internal realm of the delivery streams that implement r's channels.
 func (r Realm) Channels() Realm { return Realm{r.Account, channelMark + r.Region} }
 
-// IsChannel tells whether a delivery stream of that full name is a channel.
+// IsChannel reports whether full names a delivery stream that implements a channel.
 func IsChannel(full string) bool {
 	const account = 12
 	return len(full) > account && strings.HasPrefix(full[account:], "/"+channelMark)
 }
 
-// Hidden tells whether what has that full name is the cluster's own, of which callers must not
-// speak by this name.
+// Hidden reports whether full is an internal name, which API callers must not use.
 func Hidden(full string) bool { return BehindDelivery(full) || IsChannel(full) }
 
-// DeliveryGroup is the consumer group by which a delivery stream reads, of its full name and
-// its id. One that is made anew has another. Of a long name, which only channels have, it has
-// the beginning.
+// DeliveryGroup returns the name of the consumer group that a delivery stream reads with, given its
+// full name and ID. A recreated delivery stream has a new ID and therefore a new group. Names
+// longer than 64 bytes, which only channels have, are truncated.
 func DeliveryGroup(full string, id uint64) string {
 	const longest = 64
 	name := full[strings.LastIndexByte(full, '/')+1:]
 	return fmt.Sprintf("delivery.%s.%d", name[:min(len(name), longest)], id)
 }
 
-// BehindName is the full name of the stream behind the delivery stream of that name. The
-// mark tells streams apart that were behind delivery streams of one name.
+// BehindName returns the full name of the internal stream that buffers a delivery stream's records.
+// mark distinguishes successive delivery streams with the same name.
 func (r Realm) BehindName(delivery, mark string) string {
 	of, name := r.Split(delivery)
 	return Realm{of.Account, deliveryRegion}.inFull(of.Region + "." + name + "." + mark)

@@ -23,18 +23,18 @@ const (
 	checkSize        = 4
 	sealInfo         = "runnel block 1"
 
-	// SealOverhead is by how much a sealed block is longer than a plain one.
+	// SealOverhead is the number of bytes that encryption adds to a block.
 	SealOverhead = sealedHeaderSize - blockHeaderSize + tagSize
 
 	// saltBytes is how much is sealed under one salt.
 	saltBytes = 1 << 40
 )
 
-// DataKeySize is the length of a data key's secret.
+// DataKeySize is the length of a data key's secret in bytes.
 const DataKeySize = 32
 
-// A DataKey seals and opens the blocks of one stream. Any number of goroutines
-// may use it.
+// A DataKey encrypts (seals) and decrypts (opens) the blocks of one stream. It is safe for
+// concurrent use.
 type DataKey struct {
 	number uint32
 	secret [DataKeySize]byte
@@ -45,9 +45,9 @@ type DataKey struct {
 	opening [16]atomic.Pointer[salted] // by salt: blocks of one time have few
 }
 
-// NewDataKey makes the key with this number, from 1, in its stream. Salts are
-// drawn from random, which must be unpredictable and is read by one goroutine at
-// a time.
+// NewDataKey returns a data key. number identifies the key within its stream, starting at 1. Salts
+// are read from random, which must be cryptographically secure; the key never reads it
+// concurrently.
 func NewDataKey(number uint32, secret [DataKeySize]byte, random io.Reader) *DataKey {
 	return &DataKey{number: number, secret: secret, random: random}
 }
@@ -59,7 +59,7 @@ type salted struct {
 	aead  cipher.AEAD
 }
 
-// Seal seals blocks under one salt, each with a nonce of its own.
+// Seal encrypts blocks with the key derived from one salt, using a unique nonce for each block.
 type Seal struct {
 	salted
 	key   uint32
@@ -67,7 +67,7 @@ type Seal struct {
 	bytes atomic.Uint64
 }
 
-// KeyNumber is that of the data key, 0 of no seal.
+// KeyNumber returns the number of the data key, or 0 if s is nil.
 func (s *Seal) KeyNumber() uint32 {
 	if s == nil {
 		return 0
@@ -75,8 +75,8 @@ func (s *Seal) KeyNumber() uint32 {
 	return s.key
 }
 
-// Seal returns what seals the blocks of now. Ask again for each block or call:
-// it is replaced in time.
+// Seal returns the current Seal. Call it for each block or request instead of caching the result,
+// because the salt is rotated after a fixed amount of data.
 func (k *DataKey) Seal() (*Seal, error) {
 	if s := k.sealing.Load(); s != nil && s.bytes.Load() < saltBytes {
 		return s, nil
@@ -88,7 +88,7 @@ func (k *DataKey) Seal() (*Seal, error) {
 	}
 	var salt [saltSize]byte
 	if _, err := io.ReadFull(k.random, salt[:]); err != nil {
-		return nil, fmt.Errorf("draw a salt: %w", err)
+		return nil, fmt.Errorf("generate a salt: %w", err)
 	}
 	under, err := k.under(salt)
 	if err != nil {
@@ -137,9 +137,8 @@ func bind(header []byte, shard ShardID) *binding {
 	return c
 }
 
-// AppendSealedBlock is AppendBlock of a block that is stored sealed. It encrypts
-// in place, and allocates only if dst has no room for the block: SealOverhead more
-// than BlockSize.
+// AppendSealedBlock is like AppendBlock, but encrypts the block in place. It allocates only if dst
+// has less than BlockSize(records)+SealOverhead bytes of spare capacity.
 func AppendSealedBlock(dst []byte, h BlockHeader, records []Record, shard ShardID, seal *Seal) []byte {
 	size := BlockSize(records)
 	dst = slices.Grow(dst, size+SealOverhead)
@@ -158,12 +157,11 @@ func AppendSealedBlock(dst []byte, h BlockHeader, records []Record, shard ShardI
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[begin:], castagnoli))
 }
 
-// ErrOtherKey is wrapped by the error for a block that was sealed with another
-// data key than the one that is to open it.
-var ErrOtherKey = Errorf(CodeKeyInvalidState, "the records were encrypted with another data key than the stream has")
+// ErrOtherKey is returned for a block that was encrypted with a different data key.
+var ErrOtherKey = Errorf(CodeKeyInvalidState, "the records were encrypted with a data key that does not match the stream's")
 
-// Open returns the block of a shard as it was before it was sealed, in memory of its
-// own. Errors: ErrOtherKey, and CodeCorrupt for a block that was changed.
+// Open decrypts a sealed block of the given shard into newly allocated memory. It returns
+// ErrOtherKey if the key does not match, and an error with CodeCorrupt if the block was modified.
 func (k *DataKey) Open(b Block, shard ShardID) (Block, error) {
 	if !b.Sealed() || b.KeyNumber() != k.number {
 		return Block{}, ErrOtherKey
@@ -183,7 +181,7 @@ func (k *DataKey) Open(b Block, shard ShardID) (Block, error) {
 	out, err = under.aead.Open(out, c.nonce[:], body, c.data[:])
 	bindings.Put(c)
 	if err != nil {
-		return Block{}, Errorf(CodeCorrupt, "sealed block at position %d has been changed", b.header.First)
+		return Block{}, Errorf(CodeCorrupt, "encrypted block at position %d failed authentication", b.header.First)
 	}
 	var opened Block
 	if err := opened.wrap(binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))); err != nil {
@@ -198,10 +196,10 @@ func (b *Block) checkSealed() error {
 	h := &b.header
 	table, rest := uint64(h.Count)*blockEntrySize, uint64(max(len(b.b)-blockSumSize-sealedHeaderSize-tagSize, 0))
 	if h.Count == 0 || table > rest || rest-table != h.Bytes {
-		return Errorf(CodeCorrupt, "sealed block of %d bytes says %d records of %d bytes", len(b.b), h.Count, h.Bytes)
+		return Errorf(CodeCorrupt, "encrypted block of %d bytes does not match its header (%d records, %d bytes)", len(b.b), h.Count, h.Bytes)
 	}
 	if b.key = binary.LittleEndian.Uint32(b.b[32:]); b.key == 0 {
-		return Errorf(CodeCorrupt, "sealed block names no key")
+		return Errorf(CodeCorrupt, "encrypted block has no key number")
 	}
 	return nil
 }

@@ -5,19 +5,18 @@ import (
 	"math/bits"
 )
 
-// Sequence is the public number of a record in the layout of AWS: 188 bits,
-// from the highest
+// Sequence is a record's sequence number, in the layout that AWS uses. It has 188 bits, from the
+// most significant:
 //
 //	4 bits: 2 | 36: CreatedSec | 4: Shard's low bits | 64: Position | 8: 0 | 36: ArrivedSec | 32: Shard | 4: 2
 //
-// printed as 56 decimal digits. As CreatedSec stands first, the numbers of a
-// child are greater than its parents' if its CreatedSec is; within a shard
-// Position orders them.
+// It is printed as 56 decimal digits. Because CreatedSec comes first, a child shard with a later
+// CreatedSec has greater numbers than its parents. Within a shard, Position determines the order.
 type Sequence struct {
-	CreatedSec int64    // of the shard, seconds since 1970; orders numbers, and may run ahead of the clock
+	CreatedSec int64    // shard creation time in Unix seconds; may run ahead of the clock to keep numbers ordered
 	Position   Position // at most MaxPosition
-	ArrivedSec int64    // of the record, seconds since 1970
-	Shard      uint32
+	ArrivedSec int64    // record arrival time in Unix seconds
+	Shard      uint32   // shard index
 }
 
 const (
@@ -30,12 +29,12 @@ const (
 	chunk         = 1e19 // 10^chunkDigits, the greatest power of ten in 64 bits
 )
 
-// StartingSequence is less than the number of every record of the shard.
+// StartingSequence returns a sequence number that is less than that of every record in the shard.
 func StartingSequence(createdSec int64, shard uint32) Sequence {
 	return Sequence{CreatedSec: createdSec, ArrivedSec: createdSec, Shard: shard}
 }
 
-// EndingSequence is greater than the number of every record of the shard.
+// EndingSequence returns a sequence number that is greater than that of every record in the shard.
 func EndingSequence(createdSec, closedSec int64, shard uint32) Sequence {
 	return Sequence{CreatedSec: createdSec, Position: MaxPosition, ArrivedSec: closedSec, Shard: shard}
 }
@@ -47,7 +46,7 @@ func (s Sequence) Gap() Sequence {
 	return s
 }
 
-// Compare orders sequences as the numbers they print as: -1, 0 or 1.
+// Compare returns -1, 0 or 1 if s is numerically less than, equal to or greater than o.
 func (s Sequence) Compare(o Sequence) int {
 	return cmp.Or(
 		cmp.Compare(s.CreatedSec, o.CreatedSec),
@@ -85,13 +84,13 @@ func (s Sequence) AppendTo(dst []byte) []byte {
 	return append(dst, buf[len(buf)-sequenceDigits:]...)
 }
 
-// String is the 56 digits. Fields out of range are cut to their width.
+// String returns the 56 decimal digits. Fields that are out of range are truncated to their width.
 func (s Sequence) String() string {
 	var buf [sequenceDigits]byte
 	return string(s.AppendTo(buf[:0]))
 }
 
-// ParseSequence reads a number that String made, and nothing else.
+// ParseSequence parses the output of Sequence.String and rejects anything else.
 func ParseSequence(text string) (Sequence, error) {
 	hi, mid, lo, ok := parseLimbs(text)
 	if !ok {

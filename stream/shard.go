@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// StreamID is one incarnation of a stream. It is never used again in a
-// cluster: a stream that is made again under the same name shares nothing
-// with the old one.
+// StreamID identifies one incarnation of a stream. A cluster never reuses an ID, so a stream
+// recreated under the same name shares nothing with its predecessor.
 type StreamID uint64
 
-// ShardID names a shard for its whole life. Indexes count all shards ever
-// made in the stream, from 0.
+// ShardID identifies a shard within a cluster. Index numbers all shards ever created in the stream,
+// from 0.
 type ShardID struct {
 	Stream StreamID
 	Index  uint32
 }
 
-// Name is the shard's public id, unique in its stream only.
+// Name returns the shard's public ID, which is unique only within its stream.
 func (s ShardID) Name() string { return ShardName(s.Index) }
 
+// String returns the stream ID and the shard's public ID, separated by a slash.
 func (s ShardID) String() string { return fmt.Sprintf("%d/%s", s.Stream, s.Name()) }
 
-// ShardName is the public id of the shard with this index.
+// ShardName returns the public ID of the shard with the given index, such as shardId-000000000007.
 func ShardName(index uint32) string {
 	name := [20]byte([]byte("shardId-000000000000"))
 	for i := len(name) - 1; index > 0; i-- {
@@ -34,8 +34,8 @@ func ShardName(index uint32) string {
 	return string(name[:])
 }
 
-// ParseShardName reads a shard's public id as leniently as Kinesis does: what
-// follows the first hyphen, or all of it, must be digits up to 2^31-1.
+// ParseShardName returns the index in a shard's public ID. It is as lenient as Kinesis: the text
+// after the first hyphen, or the whole name if it has none, must be a number up to 2^31-1.
 func ParseShardName(name string) (uint32, error) {
 	digits := name
 	if _, after, found := strings.Cut(name, "-"); found {
@@ -48,9 +48,9 @@ func ParseShardName(name string) (uint32, error) {
 	return uint32(n), nil
 }
 
-// Position counts the records of a group from 1. Positions of one shard
-// increase, with gaps. 0 is before every record.
+// Position numbers the records of a Raft group, from 1. The positions within one shard increase but
+// can have gaps. Position 0 precedes every record.
 type Position uint64
 
-// MaxPosition belongs to the closing number of a shard; no record has it.
+// MaxPosition is reserved for a shard's ending sequence number; no record has it.
 const MaxPosition Position = 1<<63 - 1

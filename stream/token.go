@@ -9,31 +9,31 @@ import (
 	"strings"
 )
 
-// TokenLifeMs is how long iterators and page tokens are good for.
+// TokenLifeMs is the lifetime of shard iterators and pagination tokens, in milliseconds.
 const TokenLifeMs = 300_000
 
-// Errors of tokens. Edges say them in their protocol's words.
+// Token errors. Each API translates them into the errors of its protocol.
 var (
-	ErrInvalidToken = errors.New("token is not one of ours")
+	ErrInvalidToken = errors.New("token is malformed or was not issued by this cluster")
 	ErrExpiredToken = errors.New("token is older than five minutes")
 )
 
-// TokenKey authenticates tokens. ID 0 means that there is no such key.
+// TokenKey is a key that authenticates tokens. An ID of 0 means that the key is unset.
 type TokenKey struct {
 	ID     uint32
 	Secret [32]byte
 }
 
-// Keyring has the key that seals and the one before it, whose tokens are
-// still accepted. It is a value that any goroutine may use.
+// Keyring holds the key that signs new tokens and the previous key, whose tokens are still
+// accepted. It is safe for concurrent use.
 type Keyring struct{ Current, Previous TokenKey }
 
-// Iterator is a place to read from. It is all the state a polling reader has.
+// Iterator is the content of a shard iterator, which is the entire state of a polling reader.
 type Iterator struct {
 	Stream     StreamID
 	StreamName string
 	Shard      uint32
-	Position   Position // the next to read
+	Position   Position // next position to read
 	IssuedMs   int64
 }
 
@@ -43,13 +43,13 @@ const (
 	tokenOverhead = 1 + 4 + 8 // version, key, time
 	kindIterator  = "iterator"
 
-	// MaxTokenChars is the longest token that is looked at.
+	// MaxTokenChars is the maximum length of a token.
 	MaxTokenChars = 512
-	// MaxPagePayload is what a token of MaxTokenChars has room for.
+	// MaxPagePayload is the largest payload that fits in a token of MaxTokenChars.
 	MaxPagePayload = MaxTokenChars*3/4 - tokenOverhead - tokenSumSize
 )
 
-// SealIterator makes the token of it, at most 512 characters.
+// SealIterator encodes an iterator as a signed token of at most 512 characters.
 func (k Keyring) SealIterator(it Iterator) string {
 	p := binary.BigEndian.AppendUint64(nil, uint64(it.Stream))
 	p = binary.BigEndian.AppendUint32(p, it.Shard)
@@ -58,9 +58,9 @@ func (k Keyring) SealIterator(it Iterator) string {
 	return k.SealPage(kindIterator, it.IssuedMs, p)
 }
 
-// OpenIterator checks a token and reads it. The error is ErrInvalidToken for
-// anything that this keyring did not seal and ErrExpiredToken for what is too
-// old; then the iterator is returned too, since its age goes into the answer.
+// OpenIterator verifies and decodes an iterator token. It returns ErrInvalidToken if this keyring
+// did not sign the token. If the token is too old, it returns ErrExpiredToken along with the
+// iterator, so that the caller can report its age.
 func (k Keyring) OpenIterator(token string, nowMs int64) (Iterator, error) {
 	p, issued, err := k.OpenPage(kindIterator, token, nowMs)
 	if err != nil && !errors.Is(err, ErrExpiredToken) {
@@ -78,9 +78,9 @@ func (k Keyring) OpenIterator(token string, nowMs int64) (Iterator, error) {
 	}, err
 }
 
-// SealPage makes an authenticated token of one kind; a token of one kind never
-// opens as another. The payload, at most MaxPagePayload bytes, can be read by
-// its holder but not changed. Equal arguments make equal tokens.
+// SealPage returns a signed token that OpenPage accepts only with the same kind. The payload, at
+// most MaxPagePayload bytes, is authenticated but not encrypted. Equal arguments produce equal
+// tokens.
 func (k Keyring) SealPage(kind string, issuedMs int64, payload []byte) string {
 	b := make([]byte, 0, tokenOverhead+len(payload)+tokenSumSize)
 	b = append(b, tokenVersion)
@@ -90,9 +90,9 @@ func (k Keyring) SealPage(kind string, issuedMs int64, payload []byte) string {
 	return tokenText.EncodeToString(append(b, k.Current.sum(kind, b)...))
 }
 
-// OpenPage checks a token of this kind and returns its payload and when it was
-// issued. Both come with ErrExpiredToken too. A token from the future, sealed by
-// a clock that was set back since, is good.
+// OpenPage verifies a token of the given kind and returns its payload and issue time, even if the
+// error is ErrExpiredToken. It accepts an issue time in the future, because the clock may have been
+// set back.
 func (k Keyring) OpenPage(kind, token string, nowMs int64) (payload []byte, issuedMs int64, err error) {
 	if len(token) > MaxTokenChars || strings.ContainsAny(token, "\r\n") { // which base64 skips
 		return nil, 0, ErrInvalidToken

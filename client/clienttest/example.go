@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Example starts a node for an Example function, which has no testing.TB. The caller ends
-// it with Stop, after the clients. What fails panics.
+// Example starts a node for an Example function, which has no testing.TB. Failures panic. The
+// caller must close its clients and then call Stop.
 func Example(opts ...Option) *Node { return Start(exampleTB{}, opts...) }
 
 // exampleTB has what a Node calls.

@@ -14,13 +14,15 @@ type fault struct {
 	err   error
 }
 
-// Fail makes the next calls of a method fail with an error, most usefully a *stream.Error:
+// Fail makes the next calls to a method fail with err, the given number of times. Use a
+// *stream.Error to control the error code:
 //
 //	node.Fail("Put", 3, stream.Errorf(stream.CodeThroughputExceeded, "slow down"))
 //
-// Methods are named as in the gRPC services, DescribeStream for example; Put is every way to
-// store records, one call a batch. With stream.CodeUnknownOutcome records are stored and their answer
-// is lost. The client tries calls again that may succeed later, as it does with any node.
+// method is a gRPC method name, such as DescribeStream. "Put" matches every method that stores
+// records, and each batch counts as one call. With stream.CodeUnknownOutcome the node stores the
+// records and then returns the error, which simulates a lost response. The client retries retryable
+// errors as usual, so the code under test may not see every failure.
 func (n *Node) Fail(method string, times int, err error) {
 	n.faults.mu.Lock()
 	defer n.faults.mu.Unlock()

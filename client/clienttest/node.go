@@ -1,6 +1,6 @@
-// Package clienttest runs Runnel inside the tests of programs that use it: a real node,
-// with its real gRPC server, on a disk in memory. It starts in milliseconds, its clock can
-// be moved, and calls can be made to fail.
+// Package clienttest runs Runnel inside your tests. It starts a real node with a real gRPC server
+// on an in-memory disk. The node starts in milliseconds, and a test can advance its clock and
+// inject errors.
 //
 //	func TestBilling(t *testing.T) {
 //		node := clienttest.Start(t)
@@ -10,8 +10,8 @@
 //		node.Advance(25 * time.Hour) // the records have expired
 //	}
 //
-// Everything that a node promises holds, except that nothing survives the test. What it
-// brings into the program's module is used by tests only.
+// The node gives the same guarantees as any other, except that its data is discarded when the test
+// ends. The package imports the server, so import it from tests only.
 package clienttest
 
 import (
@@ -25,8 +25,8 @@ import (
 	"github.com/runnel-io/runnel/internal/testcluster"
 )
 
-// Node is a node of a test. Stop and Restart are called by one goroutine at a time, the
-// rest by any.
+// Node is an in-memory Runnel node. Stop and Restart must not be called concurrently; the other
+// methods are safe for concurrent use.
 type Node struct {
 	t      testing.TB
 	node   *testcluster.Node
@@ -37,14 +37,14 @@ type Node struct {
 	ahead time.Duration
 }
 
-// An Option changes what Start starts.
+// An Option configures the node that Start or Example starts.
 type Option func(*broker.Config)
 
-// WithQuotas turns on the rates of Kinesis: 1 MiB/s and 1,000 records/s into a shard, and
-// so on.
+// WithQuotas enforces the Kinesis rate limits, such as 1 MiB/s and 1,000 records/s of writes per
+// shard. Use it to test how a program handles throttling. Quotas are off by default.
 func WithQuotas() Option { return func(c *broker.Config) { c.Quotas = true } }
 
-// Start starts a node, which ends with the test.
+// Start starts a node and stops it when the test ends.
 func Start(t testing.TB, opts ...Option) *Node {
 	t.Helper()
 	n := &Node{t: t, begun: time.Now()}
@@ -56,16 +56,16 @@ func Start(t testing.TB, opts ...Option) *Node {
 	return n
 }
 
-// Addr is where the node serves, for programs that make a client by themselves.
+// Addr returns the node's gRPC address, for code that creates its own client.
 func (n *Node) Addr() string { return n.node.Addr() }
 
-// Client makes a client of the node, which is closed when the test ends.
+// Client returns a new client for the node. The client is closed when the test ends.
 func (n *Node) Client(opts ...client.Option) *client.Client {
 	n.t.Helper()
 	return n.node.Client(n.t, opts...)
 }
 
-// Create makes a stream and waits until it can be used.
+// Create creates a stream and waits until it is active.
 func (n *Node) Create(name string, shards int) {
 	n.t.Helper()
 	c, err := client.New(n.Addr())
@@ -76,22 +76,23 @@ func (n *Node) Create(name string, shards int) {
 	testcluster.Create(n.t, c, name, shards)
 }
 
-// Stop stops the node: nobody answers at its address.
+// Stop stops the node, to simulate an outage. The node keeps its data for Restart.
 func (n *Node) Stop() {
 	n.t.Helper()
 	n.node.Stop()
 }
 
-// Restart starts a node that was stopped, at the same address and with all that it had.
+// Restart starts a stopped node at the same address, with the same data.
 func (n *Node) Restart() {
 	n.t.Helper()
 	n.node.Restart()
 }
 
-// Now is the node's time.
+// Now returns the time on the node's clock.
 func (n *Node) Now() time.Time { return n.begun.Add(n.passed()).Round(0) }
 
-// Advance lets time pass for the node: records get older and expire, and so do iterators.
+// Advance moves the node's clock forward by d. Use it to expire records and iterators without
+// waiting.
 func (n *Node) Advance(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

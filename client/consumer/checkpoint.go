@@ -9,12 +9,13 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Record is a record as its handler gets it. Its key and data may be kept, and alias a
-// larger buffer; a program that keeps few of many records copies them.
+// Record is a record passed to a handler. The handler may retain its key and data, but they alias a
+// larger buffer: copy them if you keep only a few of many records.
 type Record struct {
 	client.StoredRecord
-	Shard string
-	// Place counts the records of a container from 0: all have its sequence number.
+	Shard string // ID of the record's shard
+	// Place is the record's index within its aggregated record, from 0. All records in one
+	// aggregate share a sequence number.
 	Place int
 
 	reader *reader
@@ -28,11 +29,13 @@ type mark struct {
 	next  stream.Position // where another would go on; within a container, at its start
 }
 
-// Checkpoint stores that this record is done, and all before it in its shard. It is for
-// WithManualCheckpoints, may be called after the handler has returned, and returns when
-// that is stored. A container is done with the last of its records, and only then is that
-// stored. An error with stream.CodeFenced says that the shard is another member's,
-// which handles the record again.
+// Checkpoint marks this record and all earlier records of its shard as processed, and returns once
+// the checkpoint is stored. Use it with WithManualCheckpoints. It may be called after the handler
+// has returned.
+//
+// The checkpoint moves past an aggregated record only when the last record inside it is marked. An
+// error with stream.CodeFenced means that the consumer has lost the shard; the next owner will
+// process the record again.
 func (r Record) Checkpoint(ctx context.Context) error {
 	r.reader.advance(r.mark)
 	return r.reader.store(ctx)
@@ -113,7 +116,7 @@ func (r *reader) await(ctx context.Context, done func() bool) error {
 		case <-settled:
 		case <-r.working.Done():
 		case <-ctx.Done():
-			return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the checkpoint was given up before it was stored")
+			return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "stopped waiting for the checkpoint, which may still be stored")
 		}
 	}
 }
@@ -124,7 +127,7 @@ func fenced(lost context.Context) error {
 	if stream.CodeOf(cause) == stream.CodeFenced {
 		return cause
 	}
-	return stream.Wrap(stream.CodeFenced, cause, "the member has the shard no longer")
+	return stream.Wrap(stream.CodeFenced, cause, "the consumer no longer owns the shard")
 }
 
 // unstored is the checkpoint that is to be made; ok is false if there is none.

@@ -20,7 +20,7 @@ type coordinator interface {
 	Checkpoint(ctx context.Context, name, group, member string, marks []client.ShardCheckpoint) ([]error, error)
 }
 
-// Consumer is a member of a group. Any goroutine may call its methods.
+// Consumer is one member of a consumer group. It is safe for concurrent use.
 type Consumer struct {
 	client *client.Client
 	groups coordinator
@@ -47,8 +47,8 @@ type Consumer struct {
 	reading  sync.WaitGroup
 }
 
-// New makes a member of a group of a stream. It does nothing before Run. The client may
-// serve others too, and is closed by the caller, after Run has returned.
+// New returns a consumer that reads the named stream as a member of group. It makes no requests
+// until Run is called. The client can be shared with other code; close it after Run returns.
 func New(c *client.Client, name, group string, opts ...Option) (*Consumer, error) {
 	cfg := defaults()
 	for _, o := range opts {
@@ -64,24 +64,26 @@ func New(c *client.Client, name, group string, opts ...Option) (*Consumer, error
 	}, nil
 }
 
-// ErrRan is returned by the second Run of a Consumer.
-var ErrRan = errors.New("a consumer runs once")
+// ErrRan is returned if Run or RunBatches is called more than once on a Consumer.
+var ErrRan = errors.New("consumer: Run was already called; create a new Consumer")
 
-// Run handles records, one at a time of each shard, until ctx ends; then it waits for
-// handlers, stores how far they have come, leaves the group and returns nil. An error is
-// why it could not go on: a *HandlerError, or a *stream.Error that says, for example, that
-// the stream was deleted, or (stream.CodeLimitExceeded) that the group has no room for
-// another member. An outage of the cluster is none: Run waits for its end.
+// Run joins the group and calls handle for each record: in order within a shard, and concurrently
+// across shards. When ctx is canceled, Run waits for running handlers, stores a final checkpoint,
+// leaves the group and returns nil.
+//
+// Run returns an error only if it cannot continue: a *HandlerError, or a *stream.Error, for example
+// if the stream was deleted or the group is full (stream.CodeLimitExceeded). A cluster outage is
+// not an error; Run waits until the cluster is back.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error) error {
 	return c.RunBatches(ctx, 1, func(ctx context.Context, records []Record) error { return handle(ctx, records[0]) })
 }
 
-// RunBatches is Run for handlers that take several records of a shard at once: as many as
-// there are, up to most. All of them are done when the handler returns nil; all are handled
-// again, or given up, when it does not.
+// RunBatches is like Run, but passes the handler a batch of records from one shard. A batch holds
+// the records that are available, up to most. A batch succeeds or fails as a whole: if the handler
+// returns an error, all of its records are retried or dead-lettered.
 func (c *Consumer) RunBatches(ctx context.Context, most int, handle func(context.Context, []Record) error) error {
 	if most < 1 {
-		return fmt.Errorf("consumer: batches of %d records", most)
+		return fmt.Errorf("consumer: RunBatches needs a batch size of at least 1, got %d", most)
 	}
 	c.mu.Lock()
 	ran := c.ran
@@ -101,26 +103,26 @@ func (c *Consumer) RunBatches(ctx context.Context, most int, handle func(context
 	return err
 }
 
-// Pause holds up the handling of shards, or of all if none is named. The member keeps
-// them, and those it gets later are paused too if they are named, or all are. Of all, some
-// can be resumed.
+// Pause stops calling the handler for the given shards, or for all shards if none are given. The
+// consumer keeps its leases, and the pause also applies to matching shards assigned later. After
+// pausing all shards, Resume can resume individual ones.
 func (c *Consumer) Pause(shards ...string) { c.gate.pause(shards, true) }
 
-// Resume ends Pause for shards, or for all if none is named.
+// Resume undoes Pause for the given shards, or for all shards if none are given.
 func (c *Consumer) Resume(shards ...string) { c.gate.pause(shards, false) }
 
-// ShardProgress tells how far a member has come in a shard that it has.
+// ShardProgress is the consumer's progress in a shard that it owns.
 type ShardProgress struct {
 	Shard string
-	// Next is the position behind the last record that is done.
+	// Next is the position after the last processed record.
 	Next stream.Position
-	// Behind is how much older what is handled is than the newest record, at most; 0: the
-	// member waits for records.
+	// Behind is an upper bound on how far processing lags behind the shard's newest record. It is 0
+	// when the consumer has caught up.
 	Behind time.Duration
 	Paused bool
 }
 
-// Progress tells of the shards that the member has now, by their id.
+// Progress returns the progress of each shard that the consumer currently owns, sorted by shard ID.
 func (c *Consumer) Progress() []ShardProgress {
 	var out []ShardProgress
 	for _, r := range c.all() {

@@ -1,5 +1,6 @@
-// Package consumer reads a stream together with others: members of a group share its
-// shards, and each record is handled by one of them.
+// Package consumer reads a stream as a member of a consumer group. The members divide the stream's
+// shards among themselves, so each record goes to one member. It takes the place of the Kinesis
+// Client Library.
 //
 //	c, err := client.New("")
 //	if err != nil { ... }
@@ -10,48 +11,50 @@
 //		return bill(ctx, r.Data)
 //	})
 //
-// Run joins the group by its name, which makes it if there is none, and handles records
-// until ctx ends. Every process that does the same gets its share of the shards, and gets
-// another share when members come or go, or when the stream is resharded. Nothing else
-// has to be set up: the cluster keeps members and checkpoints.
+// Run joins the named group, creating it if necessary, and processes records until ctx is canceled.
+// Shards are rebalanced when members join or leave and when the stream is resharded. The cluster
+// stores leases and checkpoints, so there is no lease table to set up.
 //
-// # What is handled when
+// # Ordering
 //
-// The records of a shard are handled one after the other, in order; different shards at
-// the same time. Those of a shard that came out of a reshard are handled when all of its
-// parents' are, whoever had those. So the records of one partition key are handled in the
-// order in which they were stored.
+// Records of one shard are processed sequentially and in order; different shards are processed
+// concurrently. After a reshard, a child shard starts only when all of its parents are finished,
+// even if other members owned them. Records with the same partition key are therefore processed in
+// the order in which they were stored.
 //
-// # Records that were packed
+// # Aggregated and compressed records
 //
-// Handlers get what was given to the producer: records that package producer, or the Kinesis
-// Producer Library, has put into containers come one by one, and those that package producer
-// has compressed as they were. A container is done when all its records are; when its shard
-// goes to another member before, all of them come again. See WithPacked.
+// Handlers receive the records that were passed to the producer. The consumer deaggregates records
+// written by package producer or the Kinesis Producer Library, and decompresses records that
+// package producer compressed. An aggregated record is checkpointed as a unit: if its shard moves
+// to another member partway through, all records in it are processed again. See [WithPacked].
 //
-// # How often
+// # Delivery guarantee
 //
-// At least once. A record is done when the handler returns nil. How far a member has come
-// is stored every second (WithCheckpoints), when it gives a shard to another, and when Run
-// ends: then nothing is handled twice. When a member dies, or is cut off from the cluster
-// for longer than its session (WithSession), others handle again what it had done since
-// its last checkpoint. A member that was taken for dead and is not may handle the record
-// it is at beside its successor; it can not store checkpoints any more, and the context
-// of its handler ends with a stream.CodeFenced error as its cause.
+// Delivery is at least once. A record counts as processed when the handler returns nil. The
+// consumer stores a checkpoint every second ([WithCheckpoints]), when it hands a shard over, and
+// when Run returns, so a clean handover or shutdown causes no duplicates.
 //
-// With WithManualCheckpoints a record is done when the program says so, by
-// Record.Checkpoint, and not before: for handlers that only begin to do something. One that
-// went to the stream of dead letters is done when all before it is.
+// If a member crashes, or cannot reach the cluster for longer than its session timeout
+// ([WithSession]), other members process the records after its last checkpoint again. A member
+// whose session has expired may still be handling one record while its successor starts. It can no
+// longer store checkpoints, and its handler's context is canceled with a stream.CodeFenced error as
+// the cause.
 //
-// # When a handler fails
+// If the handler only starts asynchronous work, use [WithManualCheckpoints]. A record then counts
+// as processed only after a call to [Record.Checkpoint]. A dead-lettered record counts as processed
+// once all earlier records do.
 //
-// The record is handled again, after a pause that grows; what is behind it in the shard
-// waits. See WithRetry. When that has no end in sight, Run ends with a *HandlerError, or
-// the record goes to another stream (WithDeadLetters) and the shard goes on.
+// # Handler errors
 //
-// # What it costs
+// If the handler returns an error, the record is retried with exponential backoff ([WithRetry])
+// while later records of the shard wait. After the last attempt, Run returns a [*HandlerError].
+// With [WithDeadLetters], the record is written to a dead-letter stream instead, and the shard
+// continues.
 //
-// A goroutine and a subscription for each shard that the member has, with at most
-// WithCredit bytes of records that wait; one heartbeat every few seconds, and one
-// checkpoint for all shards together.
+// # Resource use
+//
+// Each owned shard uses one goroutine, one subscription and up to [WithCredit] bytes of buffered
+// records. The consumer sends a heartbeat every few seconds and batches the checkpoints of all its
+// shards.
 package consumer

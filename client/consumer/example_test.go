@@ -11,7 +11,7 @@ import (
 )
 
 func Example() {
-	node := clienttest.Example() // `runnel dev` in a program of your own
+	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
 	defer node.Stop()
 	node.Create("orders", 1)
 
@@ -31,7 +31,7 @@ func Example() {
 	}
 	err = billing.Run(ctx, func(_ context.Context, r consumer.Record) error {
 		fmt.Printf("%s pays for %s\n", r.PartitionKey, r.Data)
-		stop() // else it goes on for ever
+		stop() // Run continues until ctx is canceled
 		return nil
 	})
 	if err != nil {

@@ -11,22 +11,26 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// HandlerError ends Run: a record, or the first of a batch, could not be handled.
+// HandlerError is returned by Run when the handler has failed on its last attempt and no
+// dead-letter stream is set. For a batch, Sequence identifies the first record.
 type HandlerError struct {
 	Shard    string
 	Sequence stream.Sequence
 	Attempts int
-	Err      error // what the handler returned at last
+	Err      error // the error from the last attempt
 }
 
+// Error describes the record and the handler's last error.
 func (e *HandlerError) Error() string {
-	return fmt.Sprintf("record %s of %s could not be handled in %d attempts: %v", e.Sequence, e.Shard, e.Attempts, e.Err)
+	return fmt.Sprintf("handler failed on record %s of %s after %d attempts: %v", e.Sequence, e.Shard, e.Attempts, e.Err)
 }
 
+// Unwrap returns the handler's last error.
 func (e *HandlerError) Unwrap() error { return e.Err }
 
-// Poison marks a handler's error as one that no other attempt can cure: the record is
-// given up at once.
+// Poison marks a handler error as permanent, so that the consumer skips the remaining attempts. Use
+// it for errors that a retry cannot fix, such as a malformed record. The record is dead-lettered
+// immediately, or Run returns a *HandlerError.
 func Poison(err error) error { return &poison{err} }
 
 type poison struct{ error }
@@ -66,7 +70,7 @@ func (r *reader) giveUp(records []Record, attempts int, why error) error {
 		if r.reading.Err() != nil {
 			return errAsked
 		}
-		err = fmt.Errorf("put a dead letter into %s: %w", r.c.cfg.deadLetters, err)
+		err = fmt.Errorf("write to dead-letter stream %s: %w", r.c.cfg.deadLetters, err)
 		r.c.fail(errors.Join(err, failed))
 		return err
 	}

@@ -6,35 +6,36 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// A Hook is told what a consumer does, for metrics, traces and logs. It has one or more of
-// the methods of AssignHook, ReleaseHook, HandleHook, CheckpointHook and DeadLetterHook.
-// They are called by several goroutines at once and hold up who calls them.
+// A Hook observes a consumer, for metrics, tracing or logging. It implements one or more of
+// AssignHook, ReleaseHook, HandleHook, CheckpointHook and DeadLetterHook. Hooks are called
+// synchronously from several goroutines, so they must be fast and safe for concurrent use.
 type Hook any
 
-// AssignHook is told of every shard that the member gets.
+// AssignHook is called when a shard is assigned to the consumer.
 type AssignHook interface{ OnAssign(shard string) }
 
-// ReleaseHook is told of every shard that the member has no longer. why is nil if all that
-// was done is stored: the shard was given back or is finished.
+// ReleaseHook is called when the consumer stops owning a shard. why is nil if the shard was handed
+// over or finished with all progress checkpointed.
 type ReleaseHook interface{ OnRelease(shard string, why error) }
 
-// HandleHook is called before each attempt to handle records: one, or a batch. The handler
-// gets the context that it returns; done, unless it is nil, is called with what the handler returned.
+// HandleHook is called before each attempt to handle a record or a batch. The handler receives the
+// returned context. If done is not nil, it is called with the handler's result.
 type HandleHook interface {
 	OnHandle(ctx context.Context, records []Record) (_ context.Context, done func(error))
 }
 
-// CheckpointHook is told of every checkpoint that was stored, or refused.
+// CheckpointHook is called for each checkpoint that is stored or permanently rejected.
 type CheckpointHook interface {
 	OnCheckpoint(shard string, next stream.Position, err error)
 }
 
-// DeadLetterHook is told of records that were put into the stream of dead letters, and why.
+// DeadLetterHook is called after records are written to the dead-letter stream. why is the
+// handler's last error.
 type DeadLetterHook interface {
 	OnDeadLetter(records []Record, why error)
 }
 
-// WithHooks adds hooks.
+// WithHooks adds hooks to the consumer. It can be given more than once.
 func WithHooks(h ...Hook) Option { return func(o *config) { o.hooks = append(o.hooks, h...) } }
 
 type hooks []Hook

@@ -93,7 +93,7 @@ func (c *Consumer) assign(held []client.HeldLease, leases []client.Lease) {
 			c.begin(l)
 		case r.lease.Epoch != l.Epoch:
 			r.then = &l
-			r.lose(stream.Errorf(stream.CodeFenced, "the group has gone to another place in shard %s, or had given it to another member", l.Shard))
+			r.lose(stream.Errorf(stream.CodeFenced, "lost the lease on shard %s: the group was reset or the shard was reassigned", l.Shard))
 		}
 	}
 	for shard, r := range c.readers {

@@ -34,50 +34,57 @@ func defaults() config {
 	}
 }
 
-// An Option changes how a Consumer works.
+// An Option configures a Consumer.
 type Option func(*config)
 
-// WithStart is where the group begins in shards of which it has no checkpoint. Only the
-// member that makes the group decides. The default is the oldest record that is kept.
+// WithStart sets where a new group starts reading in shards that have no checkpoint. It takes
+// effect only if this consumer creates the group; use client.Client.ResetGroup to move an existing
+// group. The default is client.Horizon, the oldest retained record.
 func WithStart(from client.From) Option { return func(o *config) { o.start = from } }
 
-// WithSession is how long the cluster waits for a sign of life before it gives the
-// member's shards to others: 3 s to 5 min; the default is 10 s.
+// WithSession sets how long the cluster waits for a heartbeat before it reassigns the consumer's
+// shards, from 3 s to 5 min. A short timeout recovers from a crash sooner; a long one tolerates
+// longer network interruptions. The default is 10 s.
 func WithSession(d time.Duration) Option { return func(o *config) { o.session = d } }
 
-// WithLabel tells people who the member is. The default is host name and process id.
+// WithLabel sets the name under which the consumer appears in `runnel group describe`. The default
+// is the host name and process ID.
 func WithLabel(label string) Option { return func(o *config) { o.label = label } }
 
-// WithCredit bounds the bytes of records that wait to be handled, for each shard that the
-// member has. The default is 1 MiB. A single record may be larger.
+// WithCredit limits the bytes of records buffered for each shard that the consumer owns. Lower it
+// to save memory when a consumer owns many shards. A record larger than the limit is still
+// delivered. The default is 1 MiB.
 func WithCredit(bytes int) Option { return func(o *config) { o.credit = bytes } }
 
-// WithGrace is how long a handler may go on when its shard is to go to another member, or
-// when the context of Run has ended, before its own context ends. The default is 10 s.
+// WithGrace sets how long a running handler may continue after its shard is revoked or Run's
+// context is canceled. After that, the handler's context is canceled. The default is 10 s.
 func WithGrace(d time.Duration) Option { return func(o *config) { o.grace = d } }
 
-// WithCheckpoints is how often it is stored how far the member has come; the default is a
-// second. With 0 that is done after every record or batch, and before the next one.
+// WithCheckpoints sets the interval between checkpoints. A shorter interval means fewer duplicates
+// after a crash but more synced writes. With 0, the consumer waits for a checkpoint after every
+// record or batch. The default is 1 s.
 func WithCheckpoints(every time.Duration) Option { return func(o *config) { o.every = every } }
 
-// WithManualCheckpoints leaves it to the program to say what is done: see
-// Record.Checkpoint.
+// WithManualCheckpoints disables automatic checkpoints: the program must call Record.Checkpoint.
+// Use it when work continues after the handler returns, for example when the handler buffers
+// records for a bulk write.
 func WithManualCheckpoints() Option { return func(o *config) { o.manual = true } }
 
-// WithRetry is how often a record is handled before it is given up, and the longest
-// pauses before the second attempt and before any. They double from one to the other; the
-// pause taken is random below. The default is 10 attempts, which last about half a
-// minute. 0 attempts: a record is never given up.
+// WithRetry sets the maximum number of attempts per record and the exponential backoff between
+// them. The backoff starts at base, doubles up to most, and uses full jitter. With 0 attempts, the
+// consumer retries forever. The default is 10 attempts with a backoff from 100 ms to 10 s, which
+// takes up to about half a minute.
 func WithRetry(attempts int, base, most time.Duration) Option {
 	return func(o *config) { o.attempts, o.base, o.max = attempts, base, most }
 }
 
-// WithDeadLetters puts records that are given up into another stream, with the same key
-// and data, compressed if it was, and goes on. Without it, Run ends with a *HandlerError.
+// WithDeadLetters writes records that fail their last attempt to the named stream and continues, so
+// that one bad record does not stop the consumer. Each record keeps its partition key and data, and
+// compressed data stays compressed. By default, Run returns a *HandlerError instead.
 func WithDeadLetters(name string) Option { return func(o *config) { o.deadLetters = name } }
 
-// WithPacked hands records over as they are stored: containers as one record, and compressed
-// data compressed. It is for those who pass them on.
+// WithPacked passes records to the handler as they are stored, without deaggregating or
+// decompressing them. Use it to forward records unchanged.
 func WithPacked() Option { return func(o *config) { o.packed = true } }
 
 func (c *config) validate(name, group string) error {
@@ -87,11 +94,11 @@ func (c *config) validate(name, group string) error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	bad(group == "", "the group has no name")
-	bad(c.session < 3*time.Second || c.session > 5*time.Minute, "session %v, allowed are 3 s to 5 min", c.session)
-	bad(c.credit <= 0, "credit of %d bytes", c.credit)
-	bad(c.grace < 0 || c.every < 0, "grace %v or time between checkpoints %v is negative", c.grace, c.every)
-	bad(c.attempts < 0 || c.base <= 0 || c.max < c.base, "%d attempts with pauses of %v to %v", c.attempts, c.base, c.max)
-	bad(c.deadLetters == name, "stream %s can not take its own dead letters", name)
+	bad(group == "", "the group name must not be empty")
+	bad(c.session < 3*time.Second || c.session > 5*time.Minute, "WithSession must be between 3s and 5m, got %v", c.session)
+	bad(c.credit <= 0, "WithCredit must be positive, got %d", c.credit)
+	bad(c.grace < 0 || c.every < 0, "WithGrace (%v) and WithCheckpoints (%v) must not be negative", c.grace, c.every)
+	bad(c.attempts < 0 || c.base <= 0 || c.max < c.base, "WithRetry(%d, %v, %v) is invalid: it requires attempts >= 0 and 0 < base <= most", c.attempts, c.base, c.max)
+	bad(c.deadLetters == name, "WithDeadLetters must name a stream other than %s, the one being consumed", name)
 	return errors.Join(errs...)
 }

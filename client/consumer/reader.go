@@ -42,10 +42,10 @@ func newReader(c *Consumer, l client.Lease) *reader {
 }
 
 // errAsked ends the reading of a shard that is asked back.
-var errAsked = errors.New("the shard was asked back")
+var errAsked = errors.New("the shard is being released")
 
 // errGrace ends a handler that took too long then.
-var errGrace = errors.New("the shard was asked back, and the time to end is over")
+var errGrace = errors.New("the shard is being released and the handler's grace period has expired")
 
 // giveBack lets the handler finish what it is at.
 func (r *reader) giveBack() {

@@ -26,7 +26,8 @@ var codec = sync.OnceValues(func() (*zstd.Encoder, *zstd.Decoder) {
 	return enc, dec
 })
 
-// Compress returns data smaller, or as it is if that can not be done.
+// Compress compresses data with zstd and adds a marker that Decompress recognizes. It returns data
+// unchanged if compression would not make it smaller.
 func Compress(data []byte) []byte {
 	if len(data) <= len(mark) {
 		return data
@@ -39,7 +40,7 @@ func Compress(data []byte) []byte {
 	return out
 }
 
-// Decompress undoes Compress. What was not compressed by it is returned as it is.
+// Decompress reverses Compress. Data without the marker is returned unchanged, even if it is zstd.
 func Decompress(data []byte) ([]byte, error) {
 	if !bytes.HasPrefix(data, mark) {
 		return data, nil
@@ -47,7 +48,7 @@ func Decompress(data []byte) ([]byte, error) {
 	_, dec := codec()
 	out, err := dec.DecodeAll(data[len(mark):], nil)
 	if err != nil {
-		return nil, stream.Wrap(stream.CodeCorrupt, err, "a record was not compressed as it says")
+		return nil, stream.Wrap(stream.CodeCorrupt, err, "cannot decompress a record that is marked as compressed")
 	}
 	return out, nil
 }

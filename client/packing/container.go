@@ -20,11 +20,13 @@ const (
 	keyTable, hashTable, recordList = 1, 2, 3
 	keyIndex, hashIndex, recordData = 1, 2, 3
 
-	// MaxOverhead is the most that a record adds to a container, beside its key and data.
+	// MaxOverhead is the maximum number of bytes that a record adds to a container, in addition to
+	// its key and data.
 	MaxOverhead = 32
-	// ContainerOverhead is what a container has beside its records.
+	// ContainerOverhead is the fixed size of a container in bytes, excluding its records.
 	ContainerOverhead = 4 + md5.Size
-	// HashOverhead is what an ExplicitHashKey adds at most: 39 digits and where they are.
+	// HashOverhead is the maximum number of bytes that an ExplicitHashKey adds: 39 digits plus
+	// framing.
 	HashOverhead = 48
 )
 
@@ -45,11 +47,12 @@ func (t *table) add(out []byte, value string) ([]byte, uint64) {
 	return out, place
 }
 
-// Join makes the data of a container of records, at least one. Its own key must lead to the
-// shard of all of them. Records with the same key share it.
+// Join aggregates one or more records and returns the data of the container. Repeated partition
+// keys are stored once. All records must belong to one shard, and the caller must put the container
+// with a key that maps to that shard.
 //
-// A record that goes elsewhere than its key says must have its ExplicitHashKey: the
-// Kinesis Client Library drops what does not belong to the shard it reads.
+// Set ExplicitHashKey on any record whose partition key does not map to that shard. The Kinesis
+// Client Library drops records that do not belong to the shard it is reading.
 func Join(records []client.Record) []byte {
 	size := ContainerOverhead
 	for _, r := range records {

@@ -1,17 +1,16 @@
-// Package packing puts many small records into one, and compresses what they hold, in
-// forms that others know too.
+// Package packing aggregates and compresses records in formats that other tools can read.
 //
-// Join makes the containers of the Kinesis Producer Library: the consumer libraries of AWS
-// and many others take them apart. Compress makes a zstd frame behind a mark that decoders of
-// zstd skip, in any language.
+// [Join] builds a container: an aggregated record in the format of the Kinesis Producer Library,
+// which the AWS consumer libraries and many others can deaggregate. [Compress] writes a zstd frame
+// preceded by a skippable marker frame, so any zstd decoder can read it.
 //
-// Package producer does both if it is told to, and package consumer undoes both. Others who
-// read such a stream do it with Open:
+// Package producer applies both when configured to, and package consumer reverses both
+// automatically. Other readers call [Open]:
 //
 //	for _, r := range records {
 //		opened, err := packing.Open(r)
 //		...
 //	}
 //
-// Records that are neither pass unchanged, so a reader may always use it.
+// Open returns ordinary records unchanged, so it is safe to call on every record.
 package packing

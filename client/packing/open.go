@@ -5,11 +5,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Record is a record as it was given to a producer.
+// Record is a deaggregated and decompressed record, as it was passed to the producer.
 type Record struct {
-	client.StoredRecord // of a container all have its number
-	// Place counts the records of a container from 0. With the number it tells every
-	// record of a shard from all others, in order.
+	client.StoredRecord // all records in a container share its sequence number
+	// Place is the record's index within its container, from 0. Sequence and Place together
+	// identify and order the records of a shard.
 	Place int
 }
 

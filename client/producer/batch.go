@@ -83,7 +83,7 @@ func (b *batch) put(records []*pending) {
 func (b *batch) result(sent []client.PutResult, i int) Result {
 	at := b.places[i]
 	if at.sent >= len(sent) {
-		return Result{Err: stream.Errorf(stream.CodeInternal, "the record has no result")}
+		return Result{Err: stream.Errorf(stream.CodeInternal, "the server returned no result for the record")}
 	}
 	return Result{Sequence: sent[at.sent].Sequence, Place: at.within, Err: sent[at.sent].Err}
 }

@@ -8,47 +8,53 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// ErrClosed is the cause of the error of records that a closed producer did
-// not store.
+// ErrClosed is wrapped by the errors of records that were rejected or abandoned because the
+// producer was closed.
 var ErrClosed = errors.New("the producer is closed")
 
-// Config is how a producer behaves. Zero fields stand for the defaults.
+// Config configures a Producer. Zero fields take their defaults.
 type Config struct {
-	// Lanes is how many batches may be under way at once for each shard; 2. Records of one
-	// key are always in one lane.
+	// Lanes is the maximum number of batches in flight per shard, from 1 to 256. Records with the
+	// same key always use the same lane, which keeps them in order. More lanes can raise throughput
+	// over a high-latency link. The default is 2.
 	Lanes int
-	// BufferBytes and BufferRecords are how much may be unanswered before the producer is
-	// full; 32 MiB and 50,000.
+	// BufferBytes and BufferRecords limit the records that have been accepted but have no result
+	// yet. When either limit is reached, Put blocks. BufferBytes must be at least 10 MiB. The
+	// defaults are 32 MiB and 50,000 records.
 	BufferBytes   int64
 	BufferRecords int
-	// RefuseWhenFull makes Put return stream.CodeOverloaded instead of waiting.
+	// RefuseWhenFull makes Put fail with stream.CodeOverloaded instead of blocking when the buffer
+	// is full. Use it if the caller should shed load rather than wait.
 	RefuseWhenFull bool
-	// BatchBytes is how much a batch carries at most, unless it is one record; 512 KiB.
+	// BatchBytes is the maximum size of a batch; a larger record is sent on its own. The default,
+	// which is also the maximum, is 512 KiB.
 	BatchBytes int
-	// Linger is how long a batch that is not full may wait for more; 0.
+	// Linger is how long a partial batch waits for more records. It trades latency for larger
+	// batches at low rates; under load, batches fill up without it. The default is 0.
 	Linger time.Duration
-	// Timeout is how long a record may be tried, from Put on, before its result
-	// is an error; 2 minutes.
+	// Timeout is how long the producer retries a record, measured from Put, before failing it. The
+	// default is 2 minutes.
 	Timeout time.Duration
 
-	// AtLeastOnce does without batches that are stored once: when an answer is lost, records
-	// may be stored twice. The cluster then chooses the shards, and Lanes, 4 by default, are
-	// those of the stream. It does not go with Aggregate.
+	// AtLeastOnce disables deduplication, so a lost response can cause duplicates. In return, the
+	// producer needs no permission to list shards, because the cluster routes the records. Lanes
+	// then applies to the whole stream and defaults to 4. AtLeastOnce cannot be combined with
+	// Aggregate.
 	AtLeastOnce bool
-	// ID and Epoch are for a program that takes the place of another one, which may be alive
-	// yet: with the same ID and Lanes and a higher Epoch, what the old one has under way is
-	// refused in each shard to which the new one has put something. They must not be used
-	// twice. Without an ID it is taken at random.
+	// ID and Epoch fence a predecessor that may still be running. Start the replacement with the
+	// same ID and Lanes and a higher Epoch: each shard rejects the old producer's batches once the
+	// new one has written to it. Never reuse an ID and Epoch pair. By default, the ID is random.
 	ID    stream.ProducerID
 	Epoch uint64
 
-	// Aggregate packs small records into containers as the Kinesis Producer Library does:
-	// a shard's rate counts each as one record. Package consumer undoes it, and other readers
-	// do with packing.Open. It does not go with AtLeastOnce: the records of a container must
-	// be of one shard.
+	// Aggregate packs small records into containers in the Kinesis Producer Library format. A
+	// container counts as one record against the shard's quota, so use it when the limit on records
+	// per second is the bottleneck. Package consumer deaggregates automatically; other readers call
+	// packing.Open. Aggregate cannot be combined with AtLeastOnce, because all records in a
+	// container must belong to one shard.
 	Aggregate bool
-	// Compress compresses the data of records that get smaller by it. It is undone in the
-	// same way.
+	// Compress compresses each record's data with zstd if that makes it smaller. Package consumer
+	// decompresses automatically; other readers call packing.Open.
 	Compress bool
 }
 
@@ -78,35 +84,35 @@ const maxLanes = 256
 
 func (c Config) validate() error {
 	if c.Lanes < 1 || c.Lanes > maxLanes || c.BufferBytes < stream.MaxRecordBytes || c.BufferRecords < 1 || c.Linger < 0 || c.Timeout < 0 {
-		return fmt.Errorf("producer: 1 to %d lanes, records and times must not be negative, and the buffer must hold a record: %+v", maxLanes, c)
+		return fmt.Errorf("producer: invalid Config: Lanes must be 1 to %d, BufferBytes at least 10 MiB, and BufferRecords, Linger and Timeout not negative; got %+v", maxLanes, c)
 	}
 	if c.BatchBytes < 1 || c.BatchBytes > stream.MaxOnceBytes {
-		return fmt.Errorf("producer: a batch has 1 to %d bytes, not %d", stream.MaxOnceBytes, c.BatchBytes)
+		return fmt.Errorf("producer: Config.BatchBytes must be between 1 and %d, got %d", stream.MaxOnceBytes, c.BatchBytes)
 	}
 	if c.ID == (stream.ProducerID{}) && c.Epoch != 0 {
-		return errors.New("producer: an epoch is that of an ID")
+		return errors.New("producer: Config.Epoch requires Config.ID")
 	}
 	if c.Aggregate && c.AtLeastOnce {
-		return errors.New("producer: Aggregate does not go with AtLeastOnce: a container has records of one shard, and only batches that are stored once know theirs")
+		return errors.New("producer: Config.Aggregate cannot be combined with Config.AtLeastOnce: aggregation needs the shard of each record, which AtLeastOnce leaves to the cluster")
 	}
 	return nil
 }
 
-// Result is what became of one record. If Err is nil it is stored and synced.
+// Result is the outcome of one record. If Err is nil, the record is stored and synced to disk.
 type Result struct {
-	// Sequence is that of the record, or of the container that it is in, where Place
-	// counts from 0.
+	// Sequence is the sequence number of the record or of its container. Place is the record's
+	// index within the container, from 0.
 	Sequence stream.Sequence
 	Place    int
-	Attempts int // batches that it was sent with
-	// Err is a *stream.Error. With the codes UnknownOutcome and Forgotten the record may be
-	// stored, with others it is not.
+	Attempts int // number of times the record was sent
+	// Err is nil or a *stream.Error. With stream.CodeUnknownOutcome or stream.CodeForgotten, the
+	// record may have been stored. With any other code, it was not.
 	Err error
 }
 
-// Summary counts what a producer did. Bytes are of data and keys.
+// Summary holds a producer's counters.
 type Summary struct {
-	Records, Bytes uint64 // stored
-	Retries        uint64 // records that were sent again, once for each time
-	Failed         uint64 // records given up
+	Records, Bytes uint64 // records stored, and the total size of their keys and data
+	Retries        uint64 // resends, counted once per record and retry
+	Failed         uint64 // records whose result was an error
 }

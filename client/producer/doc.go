@@ -1,20 +1,26 @@
-// Package producer puts many records into one stream: asynchronously, in
-// batches, with back-pressure, in order per partition key, and each once.
+// Package producer writes records to a stream asynchronously. It batches records, applies
+// backpressure, preserves the order of each partition key, and retries without creating duplicates.
 //
-// Every shard has a few lanes, over which keys are dealt by their hash. A lane sends one
-// batch at a time and does not go on before it knows what became of it. While a batch is
-// under way the next one gathers: there is no timer, no added latency when idle, and large
-// batches under load.
+// # Batching and ordering
 //
-// A batch whose answer is lost is put again, and the shard knows it: neither lost
-// connections nor a new leader leave a record twice. When a shard is split or merged, it
-// says of the last batch whether it is stored; what is not goes to the children before
-// anything that was put later. So the records of a key stay in order.
+// Each shard has a few lanes, and keys are assigned to lanes by hash. A lane has one batch in
+// flight and sends the next only when it knows the outcome. Meanwhile, new records accumulate in
+// the next batch. An idle producer therefore adds no latency, and a busy one sends large batches.
 //
-// What the cluster can not know it says. A record has an error of code UnknownOutcome if
-// Config.Timeout or Close ended while its batch was in doubt, and of code Forgotten if the
-// shard does not remember so far back, which takes an hour without a connection.
+// # Deduplication
 //
-// With access rules in force a producer needs to be allowed to put records and to list shards;
-// with Config.AtLeastOnce only the former.
+// If a response is lost, the producer resends the batch and the shard deduplicates it, even after a
+// leader change. After a split or merge, the closed shard reports whether it stored the last batch.
+// Records that it did not store go to the child shards ahead of any later records, so each key
+// stays in order.
+//
+// In two cases the producer cannot determine the outcome. A record fails with
+// stream.CodeUnknownOutcome if Config.Timeout expires, or Close gives up, while its batch is
+// unconfirmed. It fails with stream.CodeForgotten if the shard's deduplication state has expired,
+// which normally takes an hour without a connection.
+//
+// # Permissions
+//
+// When the cluster enforces policies, a producer needs permission to put records and to list
+// shards. With Config.AtLeastOnce, it needs only the first.
 package producer

@@ -13,9 +13,9 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Ten lines put records safely: batched, in order per key, and each stored once.
+// The producer batches records, keeps each key in order, and retries without creating duplicates.
 func Example() {
-	node := clienttest.Example() // `runnel dev` in a program of your own
+	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
 	defer node.Stop()
 	node.Create("clicks", 1)
 
@@ -46,9 +46,9 @@ func Example() {
 	// Output: 1000 clicks are stored
 }
 
-// A future is for those who want to wait for one record.
+// Send returns a future, which lets the caller wait for one record.
 func ExampleProducer_Send() {
-	node := clienttest.Example() // `runnel dev` in a program of your own
+	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
 	defer node.Stop()
 	node.Create("orders", 1)
 
@@ -76,9 +76,9 @@ func ExampleProducer_Send() {
 	// Output: stored in shard 0
 }
 
-// What a producer has packed, readers open.
+// Readers that do not use package consumer call packing.Open to deaggregate and decompress records.
 func ExampleConfig_aggregate() {
-	node := clienttest.Example() // `runnel dev` in a program of your own
+	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
 	defer node.Stop()
 	node.Create("metrics", 1)
 

@@ -7,13 +7,13 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Future is the result of a record that may not have one yet. Any goroutine may ask it.
+// Future is the pending result of a record. It is safe for concurrent use.
 type Future struct {
 	done   chan struct{}
 	result Result
 }
 
-// Send is Put with a future instead of a callback.
+// Send is like Put, but returns a Future instead of taking a callback.
 func (p *Producer) Send(ctx context.Context, r client.Record) (*Future, error) {
 	f := &Future{done: make(chan struct{})}
 	err := p.Put(ctx, r, func(res Result) {
@@ -26,16 +26,16 @@ func (p *Producer) Send(ctx context.Context, r client.Record) (*Future, error) {
 	return f, nil
 }
 
-// Done is closed when there is a result.
+// Done returns a channel that is closed when the result is available.
 func (f *Future) Done() <-chan struct{} { return f.done }
 
-// Wait returns the result when there is one. If ctx ends before, its error says that the
-// outcome is unknown; the record goes its way.
+// Wait blocks until the result is available and returns it. If ctx is canceled first, the result
+// has a stream.CodeUnknownOutcome error, and the producer keeps trying to store the record.
 func (f *Future) Wait(ctx context.Context) Result {
 	select {
 	case <-f.done:
 		return f.result
 	case <-ctx.Done():
-		return Result{Err: stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the record has no answer yet")}
+		return Result{Err: stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "stopped waiting for the result; the record may still be stored")}
 	}
 }

@@ -212,7 +212,7 @@ func (l *lane) drop(all bool) (dropped []*pending) {
 func (l *lane) giveUp() {
 	if b := l.unsure; b != nil {
 		l.unsure = nil
-		l.p.fail(b.records, stream.Wrap(stream.CodeUnknownOutcome, ErrClosed, "the record may be stored"))
+		l.p.fail(b.records, stream.Wrap(stream.CodeUnknownOutcome, ErrClosed, "the record may have been stored"))
 	}
 	l.p.mu.Lock()
 	dropped := l.queue

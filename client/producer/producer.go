@@ -14,8 +14,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Producer puts records into one stream. Any goroutine may call its methods;
-// the order of records of one key is the order of the calls of Put.
+// Producer writes records to one stream. It is safe for concurrent use. Records with the same key
+// are stored in the order of the calls to Put.
 type Producer struct {
 	client *client.Client
 	stream string
@@ -41,7 +41,7 @@ type Producer struct {
 	stored, storedBytes, retries, failed atomic.Uint64
 }
 
-// New makes a producer of a stream. Close it before the client.
+// New returns a producer for the named stream. Close the producer before closing the client.
 func New(c *client.Client, streamName string, cfg Config) (*Producer, error) {
 	if err := stream.CheckFullName(streamName); err != nil {
 		return nil, err
@@ -62,10 +62,12 @@ func New(c *client.Client, streamName string, cfg Config) (*Producer, error) {
 	return p, nil
 }
 
-// Put takes a record. If too much is unanswered it waits, or refuses, as the Config says.
-// done is called once, when the record is stored or given up; it must be quick and must not
-// call Put, Send, Flush or Close. If Put returns an error the record was not taken
-// and done is not called. The data is used until then.
+// Put queues a record and returns without waiting for it to be stored. If the buffer is full, Put
+// blocks until there is space or ctx is canceled; see Config.RefuseWhenFull.
+//
+// done is called exactly once, when the record is stored or has failed. It must not be nil, must
+// return quickly, and must not call Put, Send, Flush or Close. Do not modify r.Data until done is
+// called. If Put returns an error, the record was not queued and done is not called.
 func (p *Producer) Put(ctx context.Context, r client.Record, done func(Result)) error {
 	if err := r.Check(); err != nil {
 		return err
@@ -99,7 +101,7 @@ func (p *Producer) reserve(ctx context.Context, size int64) error {
 		p.records.Release(1)
 	}
 	if p.cfg.RefuseWhenFull {
-		return stream.Errorf(stream.CodeOverloaded, "the producer has too many records without an answer")
+		return stream.Errorf(stream.CodeOverloaded, "the producer's buffer is full; retry later, or raise Config.BufferBytes and Config.BufferRecords")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -161,7 +163,8 @@ func (p *Producer) refuse(why error) {
 	}
 }
 
-// Flush returns when every record put before has its result, or ctx ends.
+// Flush waits until every record queued before the call has a result. It returns an error only if
+// ctx is canceled first; failures of individual records go to their callbacks.
 func (p *Producer) Flush(ctx context.Context) error {
 	p.mu.Lock()
 	before := p.rounds.end()
@@ -175,12 +178,13 @@ func (p *Producer) Flush(ctx context.Context) error {
 	case <-before.over:
 		return nil
 	case <-ctx.Done():
-		return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "not every record has an answer yet")
+		return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the flush ended before every record had a result")
 	}
 }
 
-// Close takes no more records, flushes until ctx ends, gives what is then left an
-// error, and waits until every done was called. It may be called again.
+// Close stops accepting records and flushes the buffer. If ctx is canceled first, the remaining
+// records fail and Close returns an error. All callbacks have run by the time Close returns. It is
+// safe to call Close more than once.
 func (p *Producer) Close(ctx context.Context) error {
 	p.refuse(errClosed())
 	err := p.Flush(ctx)
@@ -189,7 +193,7 @@ func (p *Producer) Close(ctx context.Context) error {
 	return err
 }
 
-// Summary tells what was done so far.
+// Summary returns the producer's current counters.
 func (p *Producer) Summary() Summary {
 	return Summary{Records: p.stored.Load(), Bytes: p.storedBytes.Load(), Retries: p.retries.Load(), Failed: p.failed.Load()}
 }

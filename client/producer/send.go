@@ -112,7 +112,7 @@ func (p *Producer) forgetShards() {
 }
 
 func unknown(err error) error {
-	return stream.Wrap(stream.CodeUnknownOutcome, err, "the record may be stored")
+	return stream.Wrap(stream.CodeUnknownOutcome, err, "the record may have been stored")
 }
 
 // send sends a batch whose records may be stored twice. Once a record is refused, later ones

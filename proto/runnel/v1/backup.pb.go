@@ -75,11 +75,11 @@ func (x *FreezeStreamsRequest) GetHoldMs() uint32 {
 
 type FreezeStreamsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The cluster's identity in hex.
+	// The cluster ID, in hex.
 	Cluster string `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// Data groups, from 1; group 0 is the metadata.
+	// The number of data groups. They are numbered from 1; group 0 holds the metadata.
 	Groups uint32 `protobuf:"varint,2,opt,name=groups,proto3" json:"groups,omitempty"`
-	// Streams that are being changed still.
+	// The number of streams with a change still in progress.
 	Pending       uint32 `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -270,9 +270,9 @@ func (x *PinGroupRequest) GetGroup() uint32 {
 
 type PinGroupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node that keeps it.
+	// The node that holds the snapshot.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// Up to which the group's log was applied.
+	// The applied log index of the snapshot.
 	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -322,7 +322,7 @@ func (x *PinGroupResponse) GetIndex() uint64 {
 	return 0
 }
 
-// PinnedGroup names what was pinned.
+// PinnedGroup identifies a snapshot created by PinGroup.
 type PinnedGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
@@ -387,12 +387,12 @@ func (x *PinnedGroup) GetNode() string {
 type StoredSegment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Class uint32                 `protobuf:"varint,1,opt,name=class,proto3" json:"class,omitempty"`
-	// From 1.
+	// The segment number, from 1.
 	Segment uint64 `protobuf:"varint,2,opt,name=segment,proto3" json:"segment,omitempty"`
 	Last    uint64 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
 	Blocks  uint64 `protobuf:"varint,4,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	Size    uint64 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
-	// It takes no more blocks.
+	// True if the segment accepts no more blocks.
 	Closed        bool `protobuf:"varint,6,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -473,7 +473,7 @@ func (x *StoredSegment) GetClosed() bool {
 type ListSegmentsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group *PinnedGroup           `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// Those behind this one.
+	// List the segments after this class and segment number.
 	AfterClass    uint32 `protobuf:"varint,2,opt,name=after_class,json=afterClass,proto3" json:"after_class,omitempty"`
 	AfterSegment  uint64 `protobuf:"varint,3,opt,name=after_segment,json=afterSegment,proto3" json:"after_segment,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -587,9 +587,9 @@ type ReadRowsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group *PinnedGroup           `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	Class uint32                 `protobuf:"varint,2,opt,name=class,proto3" json:"class,omitempty"`
-	// 0 for all rows but those of segments.
+	// The segment to read, or 0 for all rows outside segments.
 	Segment uint64 `protobuf:"varint,3,opt,name=segment,proto3" json:"segment,omitempty"`
-	// Where to go on; empty at first.
+	// The next field of the previous response; empty on the first call.
 	From          []byte `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -655,9 +655,9 @@ func (x *ReadRowsRequest) GetFrom() []byte {
 
 type ReadRowsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Uvarint length of key, uvarint length of value, key, value; and so on.
+	// A sequence of rows, each encoded as uvarint key length, uvarint value length, key, value.
 	Rows []byte `protobuf:"bytes,1,opt,name=rows,proto3" json:"rows,omitempty"`
-	// Where to go on; empty if that was all.
+	// The continuation token; empty on the last page.
 	Next          []byte `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -31,21 +31,20 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// BackupService is what "runnel backup" uses. Any node serves any call. A token,
-// 16 random bytes, names a backup while it is taken.
+// BackupService is the API behind "runnel backup". Any node serves any call. A token of 16 random
+// bytes identifies a backup in progress.
 type BackupServiceClient interface {
-	// FreezeStreams holds off changes of streams for a while, or prolongs that.
+	// FreezeStreams blocks changes to streams for hold_ms, or extends an existing freeze.
 	FreezeStreams(ctx context.Context, in *FreezeStreamsRequest, opts ...grpc.CallOption) (*FreezeStreamsResponse, error)
-	// ThawStreams ends that. It fails if it has not held all the time.
+	// ThawStreams ends the freeze. It fails if the freeze lapsed at any point.
 	ThawStreams(ctx context.Context, in *ThawStreamsRequest, opts ...grpc.CallOption) (*ThawStreamsResponse, error)
-	// PinGroup has the leader of a group keep the group as it is, for the backup.
+	// PinGroup makes the leader of a Raft group hold a snapshot of the group for the backup.
 	PinGroup(ctx context.Context, in *PinGroupRequest, opts ...grpc.CallOption) (*PinGroupResponse, error)
 	// ListSegments pages through the segments of a pinned group.
 	ListSegments(ctx context.Context, in *ListSegmentsRequest, opts ...grpc.CallOption) (*ListSegmentsResponse, error)
-	// ReadRows pages through the rows of a segment, or through all others.
+	// ReadRows pages through the rows of one segment, or through all rows outside segments.
 	ReadRows(ctx context.Context, in *ReadRowsRequest, opts ...grpc.CallOption) (*ReadRowsResponse, error)
-	// ReleaseGroup lets go of a pinned group. What nobody reads for 15 minutes is
-	// let go of anyway.
+	// ReleaseGroup releases a pinned group. A pin also expires after 15 minutes without reads.
 	ReleaseGroup(ctx context.Context, in *ReleaseGroupRequest, opts ...grpc.CallOption) (*ReleaseGroupResponse, error)
 }
 
@@ -121,21 +120,20 @@ func (c *backupServiceClient) ReleaseGroup(ctx context.Context, in *ReleaseGroup
 // All implementations must embed UnimplementedBackupServiceServer
 // for forward compatibility.
 //
-// BackupService is what "runnel backup" uses. Any node serves any call. A token,
-// 16 random bytes, names a backup while it is taken.
+// BackupService is the API behind "runnel backup". Any node serves any call. A token of 16 random
+// bytes identifies a backup in progress.
 type BackupServiceServer interface {
-	// FreezeStreams holds off changes of streams for a while, or prolongs that.
+	// FreezeStreams blocks changes to streams for hold_ms, or extends an existing freeze.
 	FreezeStreams(context.Context, *FreezeStreamsRequest) (*FreezeStreamsResponse, error)
-	// ThawStreams ends that. It fails if it has not held all the time.
+	// ThawStreams ends the freeze. It fails if the freeze lapsed at any point.
 	ThawStreams(context.Context, *ThawStreamsRequest) (*ThawStreamsResponse, error)
-	// PinGroup has the leader of a group keep the group as it is, for the backup.
+	// PinGroup makes the leader of a Raft group hold a snapshot of the group for the backup.
 	PinGroup(context.Context, *PinGroupRequest) (*PinGroupResponse, error)
 	// ListSegments pages through the segments of a pinned group.
 	ListSegments(context.Context, *ListSegmentsRequest) (*ListSegmentsResponse, error)
-	// ReadRows pages through the rows of a segment, or through all others.
+	// ReadRows pages through the rows of one segment, or through all rows outside segments.
 	ReadRows(context.Context, *ReadRowsRequest) (*ReadRowsResponse, error)
-	// ReleaseGroup lets go of a pinned group. What nobody reads for 15 minutes is
-	// let go of anyway.
+	// ReleaseGroup releases a pinned group. A pin also expires after 15 minutes without reads.
 	ReleaseGroup(context.Context, *ReleaseGroupRequest) (*ReleaseGroupResponse, error)
 	mustEmbedUnimplementedBackupServiceServer()
 }

@@ -26,9 +26,9 @@ type NodeState int32
 const (
 	NodeState_NODE_STATE_UNSPECIFIED NodeState = 0
 	NodeState_NODE_STATE_ACTIVE      NodeState = 1
-	// It gives what it holds to others and gets nothing new.
+	// The node is moving its replicas to other nodes and receives no new ones.
 	NodeState_NODE_STATE_DRAINING NodeState = 2
-	// It is no member any more and never will be again.
+	// The node has left the cluster permanently.
 	NodeState_NODE_STATE_REMOVED NodeState = 3
 )
 
@@ -75,23 +75,23 @@ func (NodeState) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
-// ClusterNode is a member, or was one. Addresses are host:port as others reach
-// them; an empty one is not served.
+// ClusterNode is a current or former member. Addresses are the advertised host:port, or empty if
+// the node does not serve that protocol.
 type ClusterNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	State NodeState              `protobuf:"varint,2,opt,name=state,proto3,enum=runnel.v1.NodeState" json:"state,omitempty"`
-	// Replicas are spread over zones.
+	// The failure domain. Replicas are spread across zones.
 	Zone string `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`
-	// For other nodes.
+	// The address for traffic between nodes.
 	PeerAddress string `protobuf:"bytes,4,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
-	// The AWS protocol.
+	// The address of the AWS API.
 	HttpAddress  string `protobuf:"bytes,5,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"`
 	GrpcAddress  string `protobuf:"bytes,6,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
 	AdminAddress string `protobuf:"bytes,7,opt,name=admin_address,json=adminAddress,proto3" json:"admin_address,omitempty"`
-	// Milliseconds since 1970.
+	// Unix milliseconds.
 	JoinedMs int64 `protobuf:"varint,8,opt,name=joined_ms,json=joinedMs,proto3" json:"joined_ms,omitempty"`
-	// The newest version of formats that its program can use.
+	// The newest format version that the node's binary supports.
 	Supports      uint32 `protobuf:"varint,9,opt,name=supports,proto3" json:"supports,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -192,7 +192,7 @@ func (x *ClusterNode) GetSupports() uint32 {
 
 type GetTopologyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of whose shards to tell who leads them; at most 100.
+	// The streams whose shard leaders to return; at most 100.
 	Streams       []string `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -237,11 +237,11 @@ func (x *GetTopologyRequest) GetStreams() []string {
 
 type GetTopologyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The identity of the cluster, in hex.
+	// The cluster ID, in hex.
 	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// By id; those that were removed are not among them.
+	// Sorted by ID. Removed nodes are omitted.
 	Nodes []*ClusterNode `protobuf:"bytes,2,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// Of the streams that were asked for, as far as they take records.
+	// One map for each requested stream that accepts records.
 	Maps          []*ShardMap `protobuf:"bytes,3,rep,name=maps,proto3" json:"maps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -298,17 +298,17 @@ func (x *GetTopologyResponse) GetMaps() []*ShardMap {
 	return nil
 }
 
-// ShardMap tells which node leads the shard of a hash key. It saves a hop and
-// promises nothing: any node takes any record, and reads any shard.
+// ShardMap maps hash keys to shard leaders. It is only a hint that saves a network hop: any node
+// accepts writes and reads for any shard.
 type ShardMap struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	// The first hash key of each open shard, in order: its upper and its lower half.
+	// The starting hash key of each open shard, in order, as its upper and lower 64 bits.
 	StartsHi []uint64 `protobuf:"fixed64,2,rep,packed,name=starts_hi,json=startsHi,proto3" json:"starts_hi,omitempty"`
 	StartsLo []uint64 `protobuf:"fixed64,3,rep,packed,name=starts_lo,json=startsLo,proto3" json:"starts_lo,omitempty"`
-	// For each of them the place of its leader in nodes, from 1; 0 if it is not known.
+	// For each shard, the 1-based index of its leader in nodes, or 0 if unknown.
 	Leaders []uint32 `protobuf:"varint,4,rep,packed,name=leaders,proto3" json:"leaders,omitempty"`
-	// For each of them its index, by which readers know it. Closed shards are not told of.
+	// For each shard, its shard index. Closed shards are omitted.
 	Shards        []uint32 `protobuf:"varint,5,rep,packed,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -418,23 +418,23 @@ func (*GetClusterStatusRequest) Descriptor() ([]byte, []int) {
 type GetClusterStatusResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The node that tells.
+	// The ID of the responding node.
 	ToldBy string `protobuf:"bytes,2,opt,name=told_by,json=toldBy,proto3" json:"told_by,omitempty"`
-	// The node that leads the metadata group; empty if none does.
+	// The leader of the metadata group; empty if there is none.
 	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
-	// Nobody leads the metadata: this is what one node knows.
+	// True if the metadata group has no leader, so the status comes from one node's local copy.
 	Stale bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
-	// Every group has once had its replicas, and records are taken.
+	// True once every Raft group has had its replicas and the cluster accepts records.
 	Formed bool `protobuf:"varint,5,opt,name=formed,proto3" json:"formed,omitempty"`
-	// Version of formats in use.
+	// The format version in use.
 	Version uint32 `protobuf:"varint,6,opt,name=version,proto3" json:"version,omitempty"`
-	// How many nodes a cluster that is not formed waits for.
+	// The number of nodes that an unformed cluster is waiting for.
 	ExpectedNodes uint32 `protobuf:"varint,7,opt,name=expected_nodes,json=expectedNodes,proto3" json:"expected_nodes,omitempty"`
-	// Removed ones too.
+	// Includes removed nodes.
 	Nodes []*NodeStatus `protobuf:"bytes,8,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// Group 0 is that of the metadata.
+	// The Raft groups. Group 0 holds the metadata.
 	Groups []*GroupStatus `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
-	// What is going to be done, or can not be done and why.
+	// Planned changes, and blocked changes with their reasons.
 	Todo []string `protobuf:"bytes,10,rep,name=todo,proto3" json:"todo,omitempty"`
 	// How many replicas each group should have; 0 if the node does not report it.
 	Replication uint32 `protobuf:"varint,11,opt,name=replication,proto3" json:"replication,omitempty"`
@@ -567,16 +567,16 @@ func (x *GetClusterStatusResponse) GetPeerTls() bool {
 	return false
 }
 
-// NodeStatus is a member and what it tells of itself.
+// NodeStatus is a member and the state that it reported.
 type NodeStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  *ClusterNode           `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// It answered. If not, only node and lost_for_ms are set.
+	// True if the node responded. Otherwise only node and lost_for_ms are set.
 	Reached   bool  `protobuf:"varint,2,opt,name=reached,proto3" json:"reached,omitempty"`
 	LostForMs int64 `protobuf:"varint,3,opt,name=lost_for_ms,json=lostForMs,proto3" json:"lost_for_ms,omitempty"`
-	// By how much its clock is ahead of that of the node that tells.
+	// How far the node's clock is ahead of the responding node's.
 	ClockSkewMs int64 `protobuf:"varint,4,opt,name=clock_skew_ms,json=clockSkewMs,proto3" json:"clock_skew_ms,omitempty"`
-	// Why it does not serve; empty if it does.
+	// Why the node is not ready; empty if it is ready.
 	NotReady      string           `protobuf:"bytes,5,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
 	StartedMs     int64            `protobuf:"varint,6,opt,name=started_ms,json=startedMs,proto3" json:"started_ms,omitempty"`
 	Replicas      []*ReplicaStatus `protobuf:"bytes,7,rep,name=replicas,proto3" json:"replicas,omitempty"`
@@ -663,7 +663,7 @@ func (x *NodeStatus) GetReplicas() []*ReplicaStatus {
 	return nil
 }
 
-// ReplicaStatus is one node's copy of one group.
+// ReplicaStatus is the state of one node's replica of a Raft group.
 type ReplicaStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -671,11 +671,11 @@ type ReplicaStatus struct {
 	State  string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
 	Term   uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
-	// Of the log; 0 if it is empty.
+	// The first and last index of the Raft log; 0 if it is empty.
 	FirstIndex   uint64 `protobuf:"varint,5,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
 	LastIndex    uint64 `protobuf:"varint,6,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	AppliedIndex uint64 `protobuf:"varint,7,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// Why it is out of service; empty if it is not.
+	// Why the replica is quarantined; empty if it is not.
 	Quarantined   string `protobuf:"bytes,8,opt,name=quarantined,proto3" json:"quarantined,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -767,19 +767,19 @@ func (x *ReplicaStatus) GetQuarantined() string {
 	return ""
 }
 
-// GroupStatus is where a group is to be, and where it is.
+// GroupStatus is the desired and the actual placement of a Raft group.
 type GroupStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The nodes that are to hold it. Empty for the metadata: every node does.
+	// The nodes that should hold a replica. Empty for the metadata group, which is on every node.
 	WantedNodes []string `protobuf:"bytes,2,rep,name=wanted_nodes,json=wantedNodes,proto3" json:"wanted_nodes,omitempty"`
-	// Empty if nobody leads it.
+	// Empty if the group has no leader.
 	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
-	// As the leader knows them.
+	// The members as seen by the leader.
 	Members []*GroupMember `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
-	// The end of the leader's log.
+	// The last index of the leader's log.
 	LastIndex uint64 `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	// Open shards and those to come.
+	// The number of open and planned shards.
 	Shards        uint32 `protobuf:"varint,6,opt,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -860,7 +860,7 @@ func (x *GroupStatus) GetShards() uint32 {
 type GroupMember struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// It counts for the majority; others follow only.
+	// True if the member counts toward the quorum; false for a learner.
 	Voter         bool `protobuf:"varint,2,opt,name=voter,proto3" json:"voter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -912,7 +912,7 @@ func (x *GroupMember) GetVoter() bool {
 
 type ChangeClusterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Nodes are named by their id, or by the beginning of it that no other node has.
+	// A node is identified by its ID or a unique prefix of it.
 	//
 	// Types that are valid to be assigned to Change:
 	//
@@ -1142,7 +1142,7 @@ func (*ChangeClusterResponse) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
-// DrainNode moves everything off a node.
+// DrainNode moves all replicas off a node.
 type DrainNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -1187,7 +1187,7 @@ func (x *DrainNode) GetNode() string {
 	return ""
 }
 
-// ActivateNode ends the drain of a node.
+// ActivateNode lets a draining node receive replicas again.
 type ActivateNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -1232,7 +1232,7 @@ func (x *ActivateNode) GetNode() string {
 	return ""
 }
 
-// RemoveNode takes a node that holds nothing out of the cluster for ever.
+// RemoveNode permanently removes a node, which must hold no replicas.
 type RemoveNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -1277,11 +1277,11 @@ func (x *RemoveNode) GetNode() string {
 	return ""
 }
 
-// ReplaceNode gives what a node holds, or held, to another.
+// ReplaceNode moves the replicas of a running or lost node to another node.
 type ReplaceNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// Empty: whichever suits.
+	// The replacement node. If empty, the cluster chooses.
 	With          string `protobuf:"bytes,2,opt,name=with,proto3" json:"with,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1331,7 +1331,7 @@ func (x *ReplaceNode) GetWith() string {
 	return ""
 }
 
-// BalanceCluster evens out replicas and leaders at once instead of slowly.
+// BalanceCluster rebalances replicas and leaders at full speed instead of gradually.
 type BalanceCluster struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1368,7 +1368,7 @@ func (*BalanceCluster) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
-// TransferGroup hands the lead of a group to a node that has a replica of it.
+// TransferGroup transfers the leadership of a Raft group to a node that has a replica of it.
 type TransferGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -1421,8 +1421,7 @@ func (x *TransferGroup) GetNode() string {
 	return ""
 }
 
-// RebuildReplica removes a node's copy of a group, and has it made again from
-// the others.
+// RebuildReplica deletes a node's replica of a Raft group and recreates it from the other replicas.
 type RebuildReplica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -1475,10 +1474,12 @@ func (x *RebuildReplica) GetNode() string {
 	return ""
 }
 
-// FinalizeVersion uses newer formats. There is no way back to older programs.
+// FinalizeVersion switches the cluster to a newer format version. Afterwards, nodes cannot be
+// downgraded to binaries that do not support it.
 type FinalizeVersion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0: the newest that a node knows. It is refused unless all do.
+	// 0 means the newest version that any node supports. The call fails unless every node supports
+	// the version.
 	Version       uint32 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1521,10 +1522,10 @@ func (x *FinalizeVersion) GetVersion() uint32 {
 	return 0
 }
 
-// InviteNode tells a node that was started without a cluster where this one is.
+// InviteNode asks a node that was started without a cluster to join this one.
 type InviteNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its address for other nodes, host:port.
+	// The node's peer address, as host:port.
 	PeerAddress   string `protobuf:"bytes,1,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

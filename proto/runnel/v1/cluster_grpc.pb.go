@@ -28,16 +28,16 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ClusterService tells what a cluster consists of and how it does, and changes
-// it. Any member answers. A node that runs alone refuses all of it.
+// ClusterService reports a cluster's membership and health, and changes its membership. Any member
+// serves any call. A standalone node rejects all calls.
 type ClusterServiceClient interface {
-	// GetTopology tells where the nodes are. It is cheap: the node answers from what
-	// it knows, which may be a moment old.
+	// GetTopology returns the nodes and their addresses. It is cheap: the node responds from its
+	// local copy of the metadata, which may lag briefly.
 	GetTopology(ctx context.Context, in *GetTopologyRequest, opts ...grpc.CallOption) (*GetTopologyResponse, error)
-	// GetClusterStatus asks every node how it does.
+	// GetClusterStatus collects the status of every node.
 	GetClusterStatus(ctx context.Context, in *GetClusterStatusRequest, opts ...grpc.CallOption) (*GetClusterStatusResponse, error)
-	// ChangeCluster returns when the change has begun; GetClusterStatus tells how it
-	// goes on. Every change may be repeated.
+	// ChangeCluster returns once the change has started; GetClusterStatus reports its progress. Every
+	// change is safe to repeat.
 	ChangeCluster(ctx context.Context, in *ChangeClusterRequest, opts ...grpc.CallOption) (*ChangeClusterResponse, error)
 }
 
@@ -83,16 +83,16 @@ func (c *clusterServiceClient) ChangeCluster(ctx context.Context, in *ChangeClus
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// ClusterService tells what a cluster consists of and how it does, and changes
-// it. Any member answers. A node that runs alone refuses all of it.
+// ClusterService reports a cluster's membership and health, and changes its membership. Any member
+// serves any call. A standalone node rejects all calls.
 type ClusterServiceServer interface {
-	// GetTopology tells where the nodes are. It is cheap: the node answers from what
-	// it knows, which may be a moment old.
+	// GetTopology returns the nodes and their addresses. It is cheap: the node responds from its
+	// local copy of the metadata, which may lag briefly.
 	GetTopology(context.Context, *GetTopologyRequest) (*GetTopologyResponse, error)
-	// GetClusterStatus asks every node how it does.
+	// GetClusterStatus collects the status of every node.
 	GetClusterStatus(context.Context, *GetClusterStatusRequest) (*GetClusterStatusResponse, error)
-	// ChangeCluster returns when the change has begun; GetClusterStatus tells how it
-	// goes on. Every change may be repeated.
+	// ChangeCluster returns once the change has started; GetClusterStatus reports its progress. Every
+	// change is safe to repeat.
 	ChangeCluster(context.Context, *ChangeClusterRequest) (*ChangeClusterResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

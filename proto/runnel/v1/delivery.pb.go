@@ -7,12 +7,11 @@
 package runnelv1
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -22,23 +21,24 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Bucket is a destination: a bucket of S3, or of the directory that stands for it.
+// Bucket is an object storage destination: an S3 bucket, or a directory that stands in for one.
 type Bucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What names of objects begin with, and those of failed records; with expressions as in Firehose.
+	// The object name prefixes for delivered and for failed records. Both support Firehose prefix
+	// expressions.
 	Prefix      string `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	ErrorPrefix string `protobuf:"bytes,3,opt,name=error_prefix,json=errorPrefix,proto3" json:"error_prefix,omitempty"`
-	// Deliver when there is so much, or after so long.
+	// The buffer size and age; reaching either triggers a write.
 	BufferMib     uint32 `protobuf:"varint,4,opt,name=buffer_mib,json=bufferMib,proto3" json:"buffer_mib,omitempty"`
 	BufferSeconds uint32 `protobuf:"varint,5,opt,name=buffer_seconds,json=bufferSeconds,proto3" json:"buffer_seconds,omitempty"`
 	// UNCOMPRESSED, GZIP, ZIP, Snappy, HADOOP_SNAPPY or ZSTD.
 	Compression string `protobuf:"bytes,6,opt,name=compression,proto3" json:"compression,omitempty"`
-	// Instead of that of the compression.
+	// The file extension. Overrides the one implied by compression.
 	Extension string `protobuf:"bytes,7,opt,name=extension,proto3" json:"extension,omitempty"`
-	// Of times in names; empty for UTC.
+	// The time zone of timestamps in object names; empty for UTC.
 	TimeZone string `protobuf:"bytes,8,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
-	// That the store encrypts objects with; empty for none.
+	// The key for server-side encryption by the object store; empty for none.
 	KmsKey        string `protobuf:"bytes,9,opt,name=kms_key,json=kmsKey,proto3" json:"kms_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -142,15 +142,17 @@ type Delivery struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// CREATING, ACTIVE or DELETING.
 	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
-	// The stream that the records come from; empty if they are put.
+	// The source stream; empty for direct put.
 	Source string  `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	Bucket *Bucket `protobuf:"bytes,4,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// Of the destination, from 1.
+	// The version of the destination configuration, from 1.
 	Version   uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	CreatedMs int64  `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	// Any destination, as DescribeDeliveryStream of Firehose tells of it: a JSON object. Secrets are left out.
+	// The configuration of any type of destination, as a JSON object in the format of Firehose's
+	// DescribeDeliveryStream. Secrets are omitted.
 	Destination string `protobuf:"bytes,7,opt,name=destination,proto3" json:"destination,omitempty"`
-	// That records which are put are encrypted with while they wait; empty for none. Only DescribeDelivery tells it.
+	// The key that encrypts directly put records until they are delivered; empty for none. Only
+	// DescribeDelivery sets it.
 	Key string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
 	// Why delivery is paused, and how to resume it; empty if it is running.
 	Paused        string `protobuf:"bytes,9,opt,name=paused,proto3" json:"paused,omitempty"`
@@ -254,13 +256,14 @@ func (x *Delivery) GetPaused() string {
 type CreateDeliveryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// A stream to deliver, from now on; empty for records that are put.
+	// The stream whose new records to deliver; empty for direct put.
 	Source string  `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	Bucket *Bucket `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// In place of a bucket any destination: a JSON object with the one member of CreateDeliveryStream of
-	// Firehose that has the configuration, HttpEndpointDestinationConfiguration for example.
+	// An alternative to bucket for any type of destination: a JSON object that holds one destination
+	// member of a Firehose CreateDeliveryStream request, such as
+	// HttpEndpointDestinationConfiguration.
 	Destination string `protobuf:"bytes,4,opt,name=destination,proto3" json:"destination,omitempty"`
-	// That records which are put are encrypted with from the beginning on; empty for none.
+	// The key that encrypts directly put records, starting with the first; empty for none.
 	Key           string            `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	Tags          map[string]string `protobuf:"bytes,6,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
@@ -378,10 +381,11 @@ func (*CreateDeliveryResponse) Descriptor() ([]byte, []int) {
 type UpdateDeliveryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// That is replaced: the call fails with ERROR_CODE_FENCED if it is another by now.
+	// The current version. The call fails with ERROR_CODE_FENCED if it does not match.
 	Version uint32  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Bucket  *Bucket `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// In place of a bucket the same for UpdateDestination: what is not in it stays.
+	// An alternative to bucket: a JSON object that holds one destination member of a Firehose
+	// UpdateDestination request. Omitted settings keep their values.
 	Destination   string `protobuf:"bytes,4,opt,name=destination,proto3" json:"destination,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -616,9 +620,10 @@ func (x *DescribeDeliveryRequest) GetName() string {
 type DescribeDeliveryResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Delivery *Delivery              `protobuf:"bytes,1,opt,name=delivery,proto3" json:"delivery,omitempty"`
-	// Of the stream that the records come from.
+	// The progress in each shard of the source.
 	Shards []*DeliveryShard `protobuf:"bytes,2,rep,name=shards,proto3" json:"shards,omitempty"`
-	// On the node that was asked, since it started. Unset if it has no part in it.
+	// The responding node's statistics since it started. Unset if it takes no part in this delivery
+	// stream.
 	Node          *DeliveryNode `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -678,9 +683,9 @@ func (x *DescribeDeliveryResponse) GetNode() *DeliveryNode {
 type DeliveryShard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard string                 `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// The node that delivers it; empty for none at the moment.
+	// The node that delivers the shard; empty if it is unassigned.
 	Node string `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
-	// Records that are not delivered, at most, and how old the first of them is.
+	// An upper bound on the number of undelivered records, and the age of the oldest.
 	LagRecords    uint64 `protobuf:"varint,3,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
 	LagMs         int64  `protobuf:"varint,4,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	Finished      bool   `protobuf:"varint,5,opt,name=finished,proto3" json:"finished,omitempty"`
@@ -759,13 +764,13 @@ type DeliveryNode struct {
 	Bytes    uint64                 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Objects  uint64                 `protobuf:"varint,3,opt,name=objects,proto3" json:"objects,omitempty"`
 	Attempts uint64                 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	// 0 for never.
+	// Unix milliseconds, or 0 for never.
 	LastSuccessMs int64  `protobuf:"varint,5,opt,name=last_success_ms,json=lastSuccessMs,proto3" json:"last_success_ms,omitempty"`
 	LastFailureMs int64  `protobuf:"varint,6,opt,name=last_failure_ms,json=lastFailureMs,proto3" json:"last_failure_ms,omitempty"`
 	LastError     string `protobuf:"bytes,7,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// Records that were set aside, by the code of the error.
+	// The number of dead-lettered records, by error code.
 	Failed map[string]uint64 `protobuf:"bytes,8,rep,name=failed,proto3" json:"failed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// The last ten of them, the oldest first.
+	// The last ten dead-lettered records, oldest first.
 	Failures      []*DeliveryFailure `protobuf:"bytes,9,rep,name=failures,proto3" json:"failures,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -867,11 +872,11 @@ func (x *DeliveryNode) GetFailures() []*DeliveryFailure {
 type DeliveryFailure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	AtMs  int64                  `protobuf:"varint,1,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
-	// The record's sequence number, and its place in what a producer packed.
+	// The record's sequence number, and its index within an aggregated record.
 	Record  string `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
 	Code    string `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
 	Message string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
-	// The first 100 bytes of the record, as it was put.
+	// The first 100 bytes of the original record.
 	Data          []byte `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1076,7 +1081,7 @@ func (x *PutDeliveryRequest) GetRecords() [][]byte {
 
 type PutDeliveryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As many as there were records, in their order.
+	// One result per record, in request order.
 	Results       []*PutResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1122,13 +1127,13 @@ func (x *PutDeliveryResponse) GetResults() []*PutResult {
 type RetryDeliveryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Why records were set aside: processing-failed for example; empty for any reason.
+	// The failure type, such as processing-failed; empty for all types.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Objects whose first record arrived since then; 0 for all.
+	// Only objects whose first record arrived at or after this time, in Unix milliseconds; 0 for all.
 	SinceMs int64 `protobuf:"varint,3,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
-	// The object of the answer before; empty at first.
+	// The object from the previous response; empty on the first call.
 	After string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
-	// Count the records, and leave them where they are.
+	// Count the records without redelivering or deleting them.
 	DryRun        bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1201,10 +1206,11 @@ func (x *RetryDeliveryRequest) GetDryRun() bool {
 
 type RetryDeliveryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: there are no more.
+	// The object that was processed; empty if none remain.
 	Object  string `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`
 	Records uint64 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
-	// Of those, how many stay set aside, and why the last of them does.
+	// The number of records that failed again and stay in the error output, and the error of the last
+	// one.
 	Failed        uint64 `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1536,7 +1542,7 @@ func (x *ListDeliveryTagsResponse) GetTags() map[string]string {
 type StartDeliveryEncryptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The id of a key; empty for alias/aws/kinesis.
+	// A key ID; empty for alias/aws/kinesis.
 	Key           string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2111,51 +2117,49 @@ func file_runnel_v1_delivery_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_delivery_proto_rawDescData
 }
 
-var (
-	file_runnel_v1_delivery_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
-	file_runnel_v1_delivery_proto_goTypes  = []any{
-		(*Bucket)(nil),                          // 0: runnel.v1.Bucket
-		(*Delivery)(nil),                        // 1: runnel.v1.Delivery
-		(*CreateDeliveryRequest)(nil),           // 2: runnel.v1.CreateDeliveryRequest
-		(*CreateDeliveryResponse)(nil),          // 3: runnel.v1.CreateDeliveryResponse
-		(*UpdateDeliveryRequest)(nil),           // 4: runnel.v1.UpdateDeliveryRequest
-		(*UpdateDeliveryResponse)(nil),          // 5: runnel.v1.UpdateDeliveryResponse
-		(*ListDeliveriesRequest)(nil),           // 6: runnel.v1.ListDeliveriesRequest
-		(*ListDeliveriesResponse)(nil),          // 7: runnel.v1.ListDeliveriesResponse
-		(*DescribeDeliveryRequest)(nil),         // 8: runnel.v1.DescribeDeliveryRequest
-		(*DescribeDeliveryResponse)(nil),        // 9: runnel.v1.DescribeDeliveryResponse
-		(*DeliveryShard)(nil),                   // 10: runnel.v1.DeliveryShard
-		(*DeliveryNode)(nil),                    // 11: runnel.v1.DeliveryNode
-		(*DeliveryFailure)(nil),                 // 12: runnel.v1.DeliveryFailure
-		(*DeleteDeliveryRequest)(nil),           // 13: runnel.v1.DeleteDeliveryRequest
-		(*DeleteDeliveryResponse)(nil),          // 14: runnel.v1.DeleteDeliveryResponse
-		(*PutDeliveryRequest)(nil),              // 15: runnel.v1.PutDeliveryRequest
-		(*PutDeliveryResponse)(nil),             // 16: runnel.v1.PutDeliveryResponse
-		(*RetryDeliveryRequest)(nil),            // 17: runnel.v1.RetryDeliveryRequest
-		(*RetryDeliveryResponse)(nil),           // 18: runnel.v1.RetryDeliveryResponse
-		(*TagDeliveryRequest)(nil),              // 19: runnel.v1.TagDeliveryRequest
-		(*TagDeliveryResponse)(nil),             // 20: runnel.v1.TagDeliveryResponse
-		(*UntagDeliveryRequest)(nil),            // 21: runnel.v1.UntagDeliveryRequest
-		(*UntagDeliveryResponse)(nil),           // 22: runnel.v1.UntagDeliveryResponse
-		(*ListDeliveryTagsRequest)(nil),         // 23: runnel.v1.ListDeliveryTagsRequest
-		(*ListDeliveryTagsResponse)(nil),        // 24: runnel.v1.ListDeliveryTagsResponse
-		(*StartDeliveryEncryptionRequest)(nil),  // 25: runnel.v1.StartDeliveryEncryptionRequest
-		(*StartDeliveryEncryptionResponse)(nil), // 26: runnel.v1.StartDeliveryEncryptionResponse
-		(*StopDeliveryEncryptionRequest)(nil),   // 27: runnel.v1.StopDeliveryEncryptionRequest
-		(*StopDeliveryEncryptionResponse)(nil),  // 28: runnel.v1.StopDeliveryEncryptionResponse
-		(*PauseDeliveryRequest)(nil),            // 29: runnel.v1.PauseDeliveryRequest
-		(*PauseDeliveryResponse)(nil),           // 30: runnel.v1.PauseDeliveryResponse
-		(*ResumeDeliveryRequest)(nil),           // 31: runnel.v1.ResumeDeliveryRequest
-		(*ResumeDeliveryResponse)(nil),          // 32: runnel.v1.ResumeDeliveryResponse
-		(*ResumeAllDeliveriesRequest)(nil),      // 33: runnel.v1.ResumeAllDeliveriesRequest
-		(*ResumeAllDeliveriesResponse)(nil),     // 34: runnel.v1.ResumeAllDeliveriesResponse
-		nil,                                     // 35: runnel.v1.CreateDeliveryRequest.TagsEntry
-		nil,                                     // 36: runnel.v1.DeliveryNode.FailedEntry
-		nil,                                     // 37: runnel.v1.TagDeliveryRequest.TagsEntry
-		nil,                                     // 38: runnel.v1.ListDeliveryTagsResponse.TagsEntry
-		(*PutResult)(nil),                       // 39: runnel.v1.PutResult
-	}
-)
+var file_runnel_v1_delivery_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_runnel_v1_delivery_proto_goTypes = []any{
+	(*Bucket)(nil),                          // 0: runnel.v1.Bucket
+	(*Delivery)(nil),                        // 1: runnel.v1.Delivery
+	(*CreateDeliveryRequest)(nil),           // 2: runnel.v1.CreateDeliveryRequest
+	(*CreateDeliveryResponse)(nil),          // 3: runnel.v1.CreateDeliveryResponse
+	(*UpdateDeliveryRequest)(nil),           // 4: runnel.v1.UpdateDeliveryRequest
+	(*UpdateDeliveryResponse)(nil),          // 5: runnel.v1.UpdateDeliveryResponse
+	(*ListDeliveriesRequest)(nil),           // 6: runnel.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil),          // 7: runnel.v1.ListDeliveriesResponse
+	(*DescribeDeliveryRequest)(nil),         // 8: runnel.v1.DescribeDeliveryRequest
+	(*DescribeDeliveryResponse)(nil),        // 9: runnel.v1.DescribeDeliveryResponse
+	(*DeliveryShard)(nil),                   // 10: runnel.v1.DeliveryShard
+	(*DeliveryNode)(nil),                    // 11: runnel.v1.DeliveryNode
+	(*DeliveryFailure)(nil),                 // 12: runnel.v1.DeliveryFailure
+	(*DeleteDeliveryRequest)(nil),           // 13: runnel.v1.DeleteDeliveryRequest
+	(*DeleteDeliveryResponse)(nil),          // 14: runnel.v1.DeleteDeliveryResponse
+	(*PutDeliveryRequest)(nil),              // 15: runnel.v1.PutDeliveryRequest
+	(*PutDeliveryResponse)(nil),             // 16: runnel.v1.PutDeliveryResponse
+	(*RetryDeliveryRequest)(nil),            // 17: runnel.v1.RetryDeliveryRequest
+	(*RetryDeliveryResponse)(nil),           // 18: runnel.v1.RetryDeliveryResponse
+	(*TagDeliveryRequest)(nil),              // 19: runnel.v1.TagDeliveryRequest
+	(*TagDeliveryResponse)(nil),             // 20: runnel.v1.TagDeliveryResponse
+	(*UntagDeliveryRequest)(nil),            // 21: runnel.v1.UntagDeliveryRequest
+	(*UntagDeliveryResponse)(nil),           // 22: runnel.v1.UntagDeliveryResponse
+	(*ListDeliveryTagsRequest)(nil),         // 23: runnel.v1.ListDeliveryTagsRequest
+	(*ListDeliveryTagsResponse)(nil),        // 24: runnel.v1.ListDeliveryTagsResponse
+	(*StartDeliveryEncryptionRequest)(nil),  // 25: runnel.v1.StartDeliveryEncryptionRequest
+	(*StartDeliveryEncryptionResponse)(nil), // 26: runnel.v1.StartDeliveryEncryptionResponse
+	(*StopDeliveryEncryptionRequest)(nil),   // 27: runnel.v1.StopDeliveryEncryptionRequest
+	(*StopDeliveryEncryptionResponse)(nil),  // 28: runnel.v1.StopDeliveryEncryptionResponse
+	(*PauseDeliveryRequest)(nil),            // 29: runnel.v1.PauseDeliveryRequest
+	(*PauseDeliveryResponse)(nil),           // 30: runnel.v1.PauseDeliveryResponse
+	(*ResumeDeliveryRequest)(nil),           // 31: runnel.v1.ResumeDeliveryRequest
+	(*ResumeDeliveryResponse)(nil),          // 32: runnel.v1.ResumeDeliveryResponse
+	(*ResumeAllDeliveriesRequest)(nil),      // 33: runnel.v1.ResumeAllDeliveriesRequest
+	(*ResumeAllDeliveriesResponse)(nil),     // 34: runnel.v1.ResumeAllDeliveriesResponse
+	nil,                                     // 35: runnel.v1.CreateDeliveryRequest.TagsEntry
+	nil,                                     // 36: runnel.v1.DeliveryNode.FailedEntry
+	nil,                                     // 37: runnel.v1.TagDeliveryRequest.TagsEntry
+	nil,                                     // 38: runnel.v1.ListDeliveryTagsResponse.TagsEntry
+	(*PutResult)(nil),                       // 39: runnel.v1.PutResult
+}
 var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	0,  // 0: runnel.v1.Delivery.bucket:type_name -> runnel.v1.Bucket
 	0,  // 1: runnel.v1.CreateDeliveryRequest.bucket:type_name -> runnel.v1.Bucket

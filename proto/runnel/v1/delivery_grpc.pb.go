@@ -8,7 +8,6 @@ package runnelv1
 
 import (
 	context "context"
-
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
 	status "google.golang.org/grpc/status"
@@ -41,37 +40,38 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// DeliveryService keeps delivery streams, which carry records to where files are kept.
-// Firehose's own API at the AWS address does the same. Any node serves any call.
+// DeliveryService manages delivery streams, which write records to object storage and other
+// destinations. The Firehose API on the AWS endpoint manages the same delivery streams. Any node
+// serves any call.
 type DeliveryServiceClient interface {
-	// CreateDelivery makes a delivery stream. It runs when its status is ACTIVE.
+	// CreateDelivery creates a delivery stream. Delivery starts when its status is ACTIVE.
 	CreateDelivery(ctx context.Context, in *CreateDeliveryRequest, opts ...grpc.CallOption) (*CreateDeliveryResponse, error)
-	// UpdateDelivery replaces the destination.
+	// UpdateDelivery changes the destination configuration.
 	UpdateDelivery(ctx context.Context, in *UpdateDeliveryRequest, opts ...grpc.CallOption) (*UpdateDeliveryResponse, error)
-	// ListDeliveries lists all delivery streams behind a name, by name.
+	// ListDeliveries returns all delivery streams whose names sort after the given name, in name
+	// order.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
-	// DescribeDelivery tells what a delivery stream is, how far it has come, and how it does
-	// on the node that is asked.
+	// DescribeDelivery returns a delivery stream's configuration and progress, and the statistics of
+	// the responding node.
 	DescribeDelivery(ctx context.Context, in *DescribeDeliveryRequest, opts ...grpc.CallOption) (*DescribeDeliveryResponse, error)
-	// DeleteDelivery deletes a delivery stream, with the records that were put into it and
-	// are not delivered yet.
+	// DeleteDelivery deletes a delivery stream. Directly put records that have not been delivered are
+	// lost.
 	DeleteDelivery(ctx context.Context, in *DeleteDeliveryRequest, opts ...grpc.CallOption) (*DeleteDeliveryResponse, error)
-	// PutDelivery stores up to 500 records that are to be delivered. Each succeeds or fails
-	// for itself.
+	// PutDelivery stores up to 500 records for delivery. Each record succeeds or fails independently.
 	PutDelivery(ctx context.Context, in *PutDeliveryRequest, opts ...grpc.CallOption) (*PutDeliveryResponse, error)
-	// RetryDelivery delivers the records of one object that was set aside, and removes it. Call it with the
-	// object of the last answer until there is none. To repeat a call does no harm.
+	// RetryDelivery redelivers the records of one error output object and deletes that object. To
+	// process every object, call it with after set to the previous response's object until that is
+	// empty. It is safe to repeat a call.
 	RetryDelivery(ctx context.Context, in *RetryDeliveryRequest, opts ...grpc.CallOption) (*RetryDeliveryResponse, error)
-	// TagDelivery sets tags of a delivery stream, and leaves its others.
+	// TagDelivery adds or overwrites tags of a delivery stream. Other tags are unchanged.
 	TagDelivery(ctx context.Context, in *TagDeliveryRequest, opts ...grpc.CallOption) (*TagDeliveryResponse, error)
 	// UntagDelivery removes tags.
 	UntagDelivery(ctx context.Context, in *UntagDeliveryRequest, opts ...grpc.CallOption) (*UntagDeliveryResponse, error)
-	// ListDeliveryTags gives all tags of a delivery stream.
+	// ListDeliveryTags returns all tags of a delivery stream.
 	ListDeliveryTags(ctx context.Context, in *ListDeliveryTagsRequest, opts ...grpc.CallOption) (*ListDeliveryTagsResponse, error)
-	// StartDeliveryEncryption encrypts the records that are put from now on, while they wait to be
-	// delivered.
+	// StartDeliveryEncryption enables encryption at rest for records that are put after this call.
 	StartDeliveryEncryption(ctx context.Context, in *StartDeliveryEncryptionRequest, opts ...grpc.CallOption) (*StartDeliveryEncryptionResponse, error)
-	// StopDeliveryEncryption leaves them as they come.
+	// StopDeliveryEncryption disables encryption at rest for records that are put after this call.
 	StopDeliveryEncryption(ctx context.Context, in *StopDeliveryEncryptionRequest, opts ...grpc.CallOption) (*StopDeliveryEncryptionResponse, error)
 	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
 	PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error)
@@ -244,37 +244,38 @@ func (c *deliveryServiceClient) ResumeAllDeliveries(ctx context.Context, in *Res
 // All implementations must embed UnimplementedDeliveryServiceServer
 // for forward compatibility.
 //
-// DeliveryService keeps delivery streams, which carry records to where files are kept.
-// Firehose's own API at the AWS address does the same. Any node serves any call.
+// DeliveryService manages delivery streams, which write records to object storage and other
+// destinations. The Firehose API on the AWS endpoint manages the same delivery streams. Any node
+// serves any call.
 type DeliveryServiceServer interface {
-	// CreateDelivery makes a delivery stream. It runs when its status is ACTIVE.
+	// CreateDelivery creates a delivery stream. Delivery starts when its status is ACTIVE.
 	CreateDelivery(context.Context, *CreateDeliveryRequest) (*CreateDeliveryResponse, error)
-	// UpdateDelivery replaces the destination.
+	// UpdateDelivery changes the destination configuration.
 	UpdateDelivery(context.Context, *UpdateDeliveryRequest) (*UpdateDeliveryResponse, error)
-	// ListDeliveries lists all delivery streams behind a name, by name.
+	// ListDeliveries returns all delivery streams whose names sort after the given name, in name
+	// order.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
-	// DescribeDelivery tells what a delivery stream is, how far it has come, and how it does
-	// on the node that is asked.
+	// DescribeDelivery returns a delivery stream's configuration and progress, and the statistics of
+	// the responding node.
 	DescribeDelivery(context.Context, *DescribeDeliveryRequest) (*DescribeDeliveryResponse, error)
-	// DeleteDelivery deletes a delivery stream, with the records that were put into it and
-	// are not delivered yet.
+	// DeleteDelivery deletes a delivery stream. Directly put records that have not been delivered are
+	// lost.
 	DeleteDelivery(context.Context, *DeleteDeliveryRequest) (*DeleteDeliveryResponse, error)
-	// PutDelivery stores up to 500 records that are to be delivered. Each succeeds or fails
-	// for itself.
+	// PutDelivery stores up to 500 records for delivery. Each record succeeds or fails independently.
 	PutDelivery(context.Context, *PutDeliveryRequest) (*PutDeliveryResponse, error)
-	// RetryDelivery delivers the records of one object that was set aside, and removes it. Call it with the
-	// object of the last answer until there is none. To repeat a call does no harm.
+	// RetryDelivery redelivers the records of one error output object and deletes that object. To
+	// process every object, call it with after set to the previous response's object until that is
+	// empty. It is safe to repeat a call.
 	RetryDelivery(context.Context, *RetryDeliveryRequest) (*RetryDeliveryResponse, error)
-	// TagDelivery sets tags of a delivery stream, and leaves its others.
+	// TagDelivery adds or overwrites tags of a delivery stream. Other tags are unchanged.
 	TagDelivery(context.Context, *TagDeliveryRequest) (*TagDeliveryResponse, error)
 	// UntagDelivery removes tags.
 	UntagDelivery(context.Context, *UntagDeliveryRequest) (*UntagDeliveryResponse, error)
-	// ListDeliveryTags gives all tags of a delivery stream.
+	// ListDeliveryTags returns all tags of a delivery stream.
 	ListDeliveryTags(context.Context, *ListDeliveryTagsRequest) (*ListDeliveryTagsResponse, error)
-	// StartDeliveryEncryption encrypts the records that are put from now on, while they wait to be
-	// delivered.
+	// StartDeliveryEncryption enables encryption at rest for records that are put after this call.
 	StartDeliveryEncryption(context.Context, *StartDeliveryEncryptionRequest) (*StartDeliveryEncryptionResponse, error)
-	// StopDeliveryEncryption leaves them as they come.
+	// StopDeliveryEncryption disables encryption at rest for records that are put after this call.
 	StopDeliveryEncryption(context.Context, *StopDeliveryEncryptionRequest) (*StopDeliveryEncryptionResponse, error)
 	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
 	PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error)
@@ -296,59 +297,45 @@ type UnimplementedDeliveryServiceServer struct{}
 func (UnimplementedDeliveryServiceServer) CreateDelivery(context.Context, *CreateDeliveryRequest) (*CreateDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) UpdateDelivery(context.Context, *UpdateDeliveryRequest) (*UpdateDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveries not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) DescribeDelivery(context.Context, *DescribeDeliveryRequest) (*DescribeDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DescribeDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) DeleteDelivery(context.Context, *DeleteDeliveryRequest) (*DeleteDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) PutDelivery(context.Context, *PutDeliveryRequest) (*PutDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) RetryDelivery(context.Context, *RetryDeliveryRequest) (*RetryDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RetryDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) TagDelivery(context.Context, *TagDeliveryRequest) (*TagDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TagDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) UntagDelivery(context.Context, *UntagDeliveryRequest) (*UntagDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UntagDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) ListDeliveryTags(context.Context, *ListDeliveryTagsRequest) (*ListDeliveryTagsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveryTags not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) StartDeliveryEncryption(context.Context, *StartDeliveryEncryptionRequest) (*StartDeliveryEncryptionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StartDeliveryEncryption not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) StopDeliveryEncryption(context.Context, *StopDeliveryEncryptionRequest) (*StopDeliveryEncryptionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StopDeliveryEncryption not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PauseDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResumeDelivery not implemented")
 }
-
 func (UnimplementedDeliveryServiceServer) ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResumeAllDeliveries not implemented")
 }

@@ -4,8 +4,7 @@
 // 	protoc        (unknown)
 // source: runnel/v1/error.proto
 
-// Package runnel.v1 is the public gRPC interface of Runnel: streams made of
-// ordered shards, and the records in them.
+// Package runnel.v1 is Runnel's public gRPC API.
 
 package runnelv1
 
@@ -24,59 +23,59 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ErrorCode is the one catalogue of what can go wrong. It travels in Error,
-// and so it does in the details of every gRPC status that a server returns.
+// ErrorCode classifies a failure. Every gRPC error status that a server returns has an Error with
+// one of these codes in its details.
 type ErrorCode int32
 
 const (
 	ErrorCode_ERROR_CODE_UNSPECIFIED ErrorCode = 0
-	// An argument is well formed and cannot be served, for example a hash key outside of its shard.
+	// An argument is well formed but invalid, for example a hash key outside its shard.
 	ErrorCode_ERROR_CODE_INVALID_ARGUMENT ErrorCode = 1
-	// The request breaks a rule of form: a length, a range, a pattern.
+	// The request violates a length, range or pattern constraint.
 	ErrorCode_ERROR_CODE_VALIDATION ErrorCode = 2
-	// The stream or the shard does not exist.
+	// The stream, shard or other resource does not exist.
 	ErrorCode_ERROR_CODE_NOT_FOUND ErrorCode = 3
-	// The stream is not in a state in which this is allowed, or the name is taken.
+	// The resource already exists, or its state forbids the call.
 	ErrorCode_ERROR_CODE_IN_USE ErrorCode = 4
-	// A limit of the account or of the control plane was reached.
+	// An account limit or control-plane rate limit was exceeded.
 	ErrorCode_ERROR_CODE_LIMIT_EXCEEDED ErrorCode = 5
-	// The rate of a shard was exceeded. Nothing was stored; try again later.
+	// A shard's quota was exceeded. Nothing was stored; retry with backoff.
 	ErrorCode_ERROR_CODE_THROUGHPUT_EXCEEDED ErrorCode = 6
-	// The iterator is older than five minutes.
+	// The shard iterator is older than five minutes.
 	ErrorCode_ERROR_CODE_EXPIRED_ITERATOR ErrorCode = 7
-	// The page token is older than five minutes.
+	// The pagination token is older than five minutes.
 	ErrorCode_ERROR_CODE_EXPIRED_TOKEN ErrorCode = 8
-	// The server cannot serve this now. Nothing was stored.
+	// The server is temporarily unable to serve the request. Nothing was stored.
 	ErrorCode_ERROR_CODE_UNAVAILABLE ErrorCode = 9
-	// The records may be stored or not. A retry may store them twice.
+	// The records may or may not have been stored. A retry can store them twice.
 	ErrorCode_ERROR_CODE_UNKNOWN_OUTCOME ErrorCode = 10
-	// The server sheds load. Nothing was stored.
+	// The server is shedding load. Nothing was stored.
 	ErrorCode_ERROR_CODE_OVERLOADED ErrorCode = 11
-	// The disk has no space for writes. Nothing was stored.
+	// The disk is too full to accept writes. Nothing was stored.
 	ErrorCode_ERROR_CODE_DISK_FULL ErrorCode = 12
-	// The caller may not do this.
+	// The caller is not authorized.
 	ErrorCode_ERROR_CODE_ACCESS_DENIED ErrorCode = 13
-	// Stored data is damaged; it is named and never served.
+	// Stored data is corrupt. The message identifies it; corrupt data is never served.
 	ErrorCode_ERROR_CODE_CORRUPT ErrorCode = 14
-	// A fault of the server.
+	// A bug or unexpected failure in the server.
 	ErrorCode_ERROR_CODE_INTERNAL ErrorCode = 15
-	// The key that the stream is encrypted with is disabled.
+	// The stream's master key is disabled.
 	ErrorCode_ERROR_CODE_KEY_DISABLED ErrorCode = 16
-	// That key is there, but cannot be used as it is.
+	// The master key exists, but its state does not allow its use.
 	ErrorCode_ERROR_CODE_KEY_INVALID_STATE ErrorCode = 17
-	// The node may not use that key.
+	// The node is not authorized to use the master key.
 	ErrorCode_ERROR_CODE_KEY_ACCESS_DENIED ErrorCode = 18
-	// There is no such key.
+	// The master key does not exist.
 	ErrorCode_ERROR_CODE_KEY_NOT_FOUND ErrorCode = 19
-	// Whoever keeps the key is asked too often, or does not answer.
+	// The key service is throttling requests or not responding.
 	ErrorCode_ERROR_CODE_KEY_THROTTLED ErrorCode = 20
-	// Whoever keeps the key has to be subscribed to first.
+	// The key service requires a subscription.
 	ErrorCode_ERROR_CODE_KEY_OPT_IN ErrorCode = 21
-	// The lease or the epoch that the caller holds has gone to another.
+	// The caller's lease or epoch has been superseded.
 	ErrorCode_ERROR_CODE_FENCED ErrorCode = 22
-	// An idempotent put is older than what the server remembers: it may be stored or not.
+	// An idempotent put is too old to deduplicate. It may or may not have been stored.
 	ErrorCode_ERROR_CODE_FORGOTTEN ErrorCode = 23
-	// The shard has ended. Nothing was stored; its children take the records.
+	// The shard is closed. Nothing was stored; write to its children.
 	ErrorCode_ERROR_CODE_SHARD_CLOSED ErrorCode = 24
 )
 
@@ -165,7 +164,7 @@ func (ErrorCode) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_error_proto_rawDescGZIP(), []int{0}
 }
 
-// Error says what went wrong and whether the same request may succeed later.
+// Error describes a failure and whether the same request may succeed later.
 type Error struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          ErrorCode              `protobuf:"varint,1,opt,name=code,proto3,enum=runnel.v1.ErrorCode" json:"code,omitempty"`

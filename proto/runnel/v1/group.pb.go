@@ -24,22 +24,23 @@ const (
 type HeartbeatRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	// 1 to 128 of letters, digits, '_', '-' and '.'.
+	// 1 to 128 characters: letters, digits, '_', '-' and '.'.
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
-	// Chosen by the member, unique in the group, the same as long as it lives: a UUID does.
+	// An ID chosen by the member, such as a UUID. It must be unique in the group and constant for the
+	// member's lifetime.
 	Member string `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
-	// For people: host name and process, say.
+	// A display name, such as host name and process ID.
 	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	// Every lease that the member still works on, as it was given. What is not here is
-	// free for others at once. Empty at first.
+	// Every lease that the member is still working on, with its granted epoch. Omitting a lease
+	// releases it immediately. Empty in the first heartbeat.
 	Held []*HeldLease `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`
-	// The member goes; held is taken to be empty.
+	// Leave the group and release all leases; held is ignored.
 	Leave bool `protobuf:"varint,6,opt,name=leave,proto3" json:"leave,omitempty"`
-	// How long the group waits for the next heartbeat before it gives the member's shards
-	// away. 0: 10 s. 3 s to 5 min.
+	// The session timeout: how long the group waits for a heartbeat before it reassigns the member's
+	// shards. 3 s to 5 min; 0 means 10 s.
 	SessionMs uint32 `protobuf:"varint,7,opt,name=session_ms,json=sessionMs,proto3" json:"session_ms,omitempty"`
-	// Where to begin in shards that have no checkpoint and no finished parents. Unset: at
-	// the trim horizon. Only the member that makes the group decides.
+	// The starting position for shards with no checkpoint and no finished parents. The default is the
+	// trim horizon. It applies only if this heartbeat creates the group.
 	Start         *From `protobuf:"bytes,8,opt,name=start,proto3" json:"start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -131,7 +132,7 @@ func (x *HeartbeatRequest) GetStart() *From {
 	return nil
 }
 
-// HeldLease names a lease.
+// HeldLease identifies a lease.
 type HeldLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         string                 `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -186,12 +187,12 @@ func (x *HeldLease) GetEpoch() uint64 {
 
 type HeartbeatResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// All that the member is to read. A lease of held that is not here is to be given
-	// back: finish the record at hand, checkpoint, and leave it out of the next heartbeat.
+	// Every shard assigned to the member. The member must release any held lease that is missing
+	// here: finish the current record, checkpoint, and omit the lease from the next heartbeat.
 	Leases []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
-	// When to send the next one; sooner if a shard was finished or given back.
+	// The delay before the next heartbeat. Send it sooner after finishing or releasing a shard.
 	NextMs uint32 `protobuf:"varint,2,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
-	// Grows whenever members or shards change.
+	// Increases whenever members or shards change.
 	Generation    uint64 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -248,15 +249,16 @@ func (x *HeartbeatResponse) GetGeneration() uint64 {
 	return 0
 }
 
-// Lease is the right to checkpoint a shard until it is given back, expires or is reset.
+// Lease is the right to checkpoint a shard. It lasts until it is released, it expires or the group
+// is reset.
 type Lease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard string                 `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Fences: a later lease of the shard has a higher one.
+	// The fencing token. Each later lease of the shard has a higher epoch.
 	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Where to go on.
+	// Where to start reading.
 	From *From `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	// What the last checkpoint had as its note.
+	// The note stored with the last checkpoint.
 	Note          []byte `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -325,7 +327,7 @@ type CheckpointRequest struct {
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	Group  string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	Member string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
-	// 1 to 100 shards; each succeeds or fails for itself.
+	// 1 to 100 checkpoints. Each succeeds or fails independently.
 	Checkpoints   []*ShardCheckpoint `protobuf:"bytes,4,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -393,15 +395,13 @@ type ShardCheckpoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard string                 `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Epoch uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Everything before this position is done: one more than that of the last record that
-	// is. It must not be less than before.
+	// The position of the last processed record plus one. It must not decrease.
 	Next uint64 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`
-	// The shard is closed and everything in it is done. Its children are given out when
-	// all their parents are finished.
+	// True if the shard is closed and fully processed. A child shard is assigned once all of its
+	// parents are finished.
 	Finished bool `protobuf:"varint,4,opt,name=finished,proto3" json:"finished,omitempty"`
-	// At most 1 KiB that the group keeps with the checkpoint, in place of those before, and
-	// gives to whoever leases the shard next: what a member has begun behind next, say. A
-	// reset drops it.
+	// Up to 1 KiB of application state for the shard's next owner, such as work already started
+	// beyond next. It replaces the previous note. A reset discards it.
 	Note          []byte `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -474,7 +474,7 @@ func (x *ShardCheckpoint) GetNote() []byte {
 
 type CheckpointResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As many as there were checkpoints, in their order; an error without a code is none.
+	// One entry per checkpoint, in request order. ERROR_CODE_UNSPECIFIED means success.
 	Errors        []*Error `protobuf:"bytes,1,rep,name=errors,proto3" json:"errors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -520,7 +520,7 @@ func (x *CheckpointResponse) GetErrors() []*Error {
 type ListGroupsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	// Those behind this one.
+	// List the groups whose names sort after this one.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
 	// 1 to 1,000; 0 means 100.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -755,7 +755,7 @@ type DescribeGroupResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Group   *GroupSummary          `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	Members []*Member              `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	// In the order of their index; finished ones as long as their records are kept.
+	// Ordered by shard index. Finished shards are listed until their records expire.
 	Shards        []*GroupShard `protobuf:"bytes,3,rep,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -891,17 +891,17 @@ func (x *Member) GetLastHeartbeatMs() int64 {
 type GroupShard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard string                 `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// The id of a member; empty if nobody reads it now.
+	// The owner's member ID; empty if the shard is unassigned.
 	Owner string `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`
 	Epoch uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// 0 if there is no checkpoint.
+	// The checkpointed position, or 0 if there is no checkpoint.
 	Next           uint64 `protobuf:"varint,4,opt,name=next,proto3" json:"next,omitempty"`
 	CheckpointedMs int64  `protobuf:"varint,5,opt,name=checkpointed_ms,json=checkpointedMs,proto3" json:"checkpointed_ms,omitempty"`
 	Finished       bool   `protobuf:"varint,6,opt,name=finished,proto3" json:"finished,omitempty"`
-	// Its parents are not finished.
+	// True if the shard's parents are not finished yet.
 	Waiting bool `protobuf:"varint,7,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// Records between the checkpoint and the tail, at most, and how old the first of them
-	// is; 0 if there is none.
+	// An upper bound on the number of records after the checkpoint, and the age of the oldest. Both
+	// are 0 if there are none.
 	LagRecords    uint64 `protobuf:"varint,8,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
 	LagMs         int64  `protobuf:"varint,9,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1005,9 +1005,9 @@ type ResetGroupRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	Group  string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
-	// KIND_TRIM_HORIZON, KIND_LATEST, KIND_AT_TIMESTAMP; with one shard any kind.
+	// KIND_TRIM_HORIZON, KIND_LATEST or KIND_AT_TIMESTAMP. Other kinds require exactly one shard.
 	To *From `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
-	// Empty: all shards.
+	// The shards to reset; empty for all.
 	Shards        []string `protobuf:"bytes,4,rep,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

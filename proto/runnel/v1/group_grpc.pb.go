@@ -31,26 +31,26 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// GroupService shares the shards of a stream between the members of a consumer group
-// and keeps how far they have come. docs/consumer-groups.md tells how to write a member
-// in any language: it calls Heartbeat again and again, reads the shards that the answers
-// lease to it, and checkpoints. Any node serves any call.
+// GroupService divides the shards of a stream among the members of a consumer group and stores
+// their checkpoints. A member sends periodic heartbeats, reads the shards leased to it, and
+// checkpoints its progress. docs/consumer-groups.md explains how to write one in any language. Any
+// node serves any call.
 type GroupServiceClient interface {
-	// Heartbeat joins a group, stays in it, or leaves it. The answer has every shard that
-	// the member is to read. The first heartbeat makes the group.
+	// Heartbeat joins a group, renews the membership, or leaves the group. The response lists every
+	// shard assigned to the member. The first heartbeat creates the group.
 	Heartbeat(ctx context.Context, in *HeartbeatRequest, opts ...grpc.CallOption) (*HeartbeatResponse, error)
-	// Checkpoint stores how far a member has come in shards. One whose lease has gone to
-	// another, or was reset, is refused with ERROR_CODE_FENCED and stores nothing.
+	// Checkpoint stores a member's progress in one or more shards. A checkpoint whose lease was
+	// reassigned or reset is rejected with ERROR_CODE_FENCED.
 	Checkpoint(ctx context.Context, in *CheckpointRequest, opts ...grpc.CallOption) (*CheckpointResponse, error)
-	// ListGroups pages through the groups of a stream by name.
+	// ListGroups pages through the groups of a stream in name order.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
-	// DescribeGroup tells members, owners, checkpoints and lag.
+	// DescribeGroup returns the members, and the owner, checkpoint and lag of each shard.
 	DescribeGroup(ctx context.Context, in *DescribeGroupRequest, opts ...grpc.CallOption) (*DescribeGroupResponse, error)
-	// ResetGroup moves checkpoints. Members that are reading are told by their next
-	// heartbeat, and what they checkpoint until then is refused.
+	// ResetGroup moves a group's checkpoints. Active members learn of the reset from their next
+	// heartbeat; until then, their checkpoints are rejected.
 	ResetGroup(ctx context.Context, in *ResetGroupRequest, opts ...grpc.CallOption) (*ResetGroupResponse, error)
-	// DeleteGroup forgets a group and its checkpoints. One with living members is refused
-	// with ERROR_CODE_IN_USE, unless force is set.
+	// DeleteGroup deletes a group and its checkpoints. It fails with ERROR_CODE_IN_USE if the group
+	// has live members, unless force is set.
 	DeleteGroup(ctx context.Context, in *DeleteGroupRequest, opts ...grpc.CallOption) (*DeleteGroupResponse, error)
 }
 
@@ -126,26 +126,26 @@ func (c *groupServiceClient) DeleteGroup(ctx context.Context, in *DeleteGroupReq
 // All implementations must embed UnimplementedGroupServiceServer
 // for forward compatibility.
 //
-// GroupService shares the shards of a stream between the members of a consumer group
-// and keeps how far they have come. docs/consumer-groups.md tells how to write a member
-// in any language: it calls Heartbeat again and again, reads the shards that the answers
-// lease to it, and checkpoints. Any node serves any call.
+// GroupService divides the shards of a stream among the members of a consumer group and stores
+// their checkpoints. A member sends periodic heartbeats, reads the shards leased to it, and
+// checkpoints its progress. docs/consumer-groups.md explains how to write one in any language. Any
+// node serves any call.
 type GroupServiceServer interface {
-	// Heartbeat joins a group, stays in it, or leaves it. The answer has every shard that
-	// the member is to read. The first heartbeat makes the group.
+	// Heartbeat joins a group, renews the membership, or leaves the group. The response lists every
+	// shard assigned to the member. The first heartbeat creates the group.
 	Heartbeat(context.Context, *HeartbeatRequest) (*HeartbeatResponse, error)
-	// Checkpoint stores how far a member has come in shards. One whose lease has gone to
-	// another, or was reset, is refused with ERROR_CODE_FENCED and stores nothing.
+	// Checkpoint stores a member's progress in one or more shards. A checkpoint whose lease was
+	// reassigned or reset is rejected with ERROR_CODE_FENCED.
 	Checkpoint(context.Context, *CheckpointRequest) (*CheckpointResponse, error)
-	// ListGroups pages through the groups of a stream by name.
+	// ListGroups pages through the groups of a stream in name order.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
-	// DescribeGroup tells members, owners, checkpoints and lag.
+	// DescribeGroup returns the members, and the owner, checkpoint and lag of each shard.
 	DescribeGroup(context.Context, *DescribeGroupRequest) (*DescribeGroupResponse, error)
-	// ResetGroup moves checkpoints. Members that are reading are told by their next
-	// heartbeat, and what they checkpoint until then is refused.
+	// ResetGroup moves a group's checkpoints. Active members learn of the reset from their next
+	// heartbeat; until then, their checkpoints are rejected.
 	ResetGroup(context.Context, *ResetGroupRequest) (*ResetGroupResponse, error)
-	// DeleteGroup forgets a group and its checkpoints. One with living members is refused
-	// with ERROR_CODE_IN_USE, unless force is set.
+	// DeleteGroup deletes a group and its checkpoints. It fails with ERROR_CODE_IN_USE if the group
+	// has live members, unless force is set.
 	DeleteGroup(context.Context, *DeleteGroupRequest) (*DeleteGroupResponse, error)
 	mustEmbedUnimplementedGroupServiceServer()
 }

@@ -21,21 +21,21 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// AccessKey is a key without its secret. Times are milliseconds since 1970.
+// AccessKey describes a key, without its secret. Times are in Unix milliseconds.
 type AccessKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Twelve digits.
+	// The 12-digit account ID.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// Whose it is, in ARNs; empty for the id.
+	// The user name in ARNs; empty means the key ID.
 	User     string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	Disabled bool   `protobuf:"varint,4,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	// What its user may do, in JSON.
+	// IAM-style policy documents, in JSON.
 	Policies  []string `protobuf:"bytes,5,rep,name=policies,proto3" json:"policies,omitempty"`
 	CreatedMs int64    `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	// 0 for never.
+	// 0 if the key never expires.
 	ExpiresMs int64 `protobuf:"varint,7,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
-	// It is used with a session token.
+	// True if the key requires a session token.
 	Session       bool `protobuf:"varint,8,opt,name=session,proto3" json:"session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -127,12 +127,12 @@ func (x *AccessKey) GetSession() bool {
 	return false
 }
 
-// NewKey is a key with what only its user must know.
+// NewKey is a newly created key with its secrets.
 type NewKey struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Key    *AccessKey             `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Secret string                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	// Empty if it is used without one.
+	// Empty if the key needs no session token.
 	SessionToken  string `protobuf:"bytes,3,opt,name=session_token,json=sessionToken,proto3" json:"session_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -191,13 +191,13 @@ func (x *NewKey) GetSessionToken() string {
 
 type CreateKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty for the account of the cluster.
+	// Empty for the cluster's account.
 	Account  string   `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	User     string   `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
 	Policies []string `protobuf:"bytes,3,rep,name=policies,proto3" json:"policies,omitempty"`
-	// 0 for ever.
+	// The key's lifetime; 0 means that it never expires.
 	ExpiresAfterMs int64 `protobuf:"varint,4,opt,name=expires_after_ms,json=expiresAfterMs,proto3" json:"expires_after_ms,omitempty"`
-	// With a session token, as temporary credentials have.
+	// Also issue a session token, as temporary credentials have.
 	Session       bool `protobuf:"varint,5,opt,name=session,proto3" json:"session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -483,7 +483,7 @@ func (*SetKeyDisabledResponse) Descriptor() ([]byte, []int) {
 type RotateKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// How long the old key is good still.
+	// How long the old key remains valid.
 	OverlapMs     int64 `protobuf:"varint,2,opt,name=overlap_ms,json=overlapMs,proto3" json:"overlap_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

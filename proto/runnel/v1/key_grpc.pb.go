@@ -30,19 +30,19 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// KeyService makes and changes the access keys that callers sign with. It is for
-// operators; docs/access.md tells who is one. Any node serves any call.
+// KeyService manages the access keys that callers sign requests with. It requires operator access;
+// see docs/security.md. Any node serves any call.
 type KeyServiceClient interface {
-	// CreateKey makes a key. Its secret is told in the answer and never again.
+	// CreateKey creates a key. The response contains its secret, which cannot be retrieved later.
 	CreateKey(ctx context.Context, in *CreateKeyRequest, opts ...grpc.CallOption) (*CreateKeyResponse, error)
-	// ListKeys lists all keys, by id, without their secrets.
+	// ListKeys returns all keys, sorted by ID, without their secrets.
 	ListKeys(ctx context.Context, in *ListKeysRequest, opts ...grpc.CallOption) (*ListKeysResponse, error)
-	// SetKeyDisabled locks a key out, or lets it in again.
+	// SetKeyDisabled disables or re-enables a key.
 	SetKeyDisabled(ctx context.Context, in *SetKeyDisabledRequest, opts ...grpc.CallOption) (*SetKeyDisabledResponse, error)
-	// RotateKey makes a key for the same user that may do the same. The old one expires
-	// after a while.
+	// RotateKey creates a new key with the same user and policies. The old key expires after
+	// overlap_ms.
 	RotateKey(ctx context.Context, in *RotateKeyRequest, opts ...grpc.CallOption) (*RotateKeyResponse, error)
-	// DeleteKey removes a key for ever.
+	// DeleteKey permanently deletes a key.
 	DeleteKey(ctx context.Context, in *DeleteKeyRequest, opts ...grpc.CallOption) (*DeleteKeyResponse, error)
 }
 
@@ -108,19 +108,19 @@ func (c *keyServiceClient) DeleteKey(ctx context.Context, in *DeleteKeyRequest, 
 // All implementations must embed UnimplementedKeyServiceServer
 // for forward compatibility.
 //
-// KeyService makes and changes the access keys that callers sign with. It is for
-// operators; docs/access.md tells who is one. Any node serves any call.
+// KeyService manages the access keys that callers sign requests with. It requires operator access;
+// see docs/security.md. Any node serves any call.
 type KeyServiceServer interface {
-	// CreateKey makes a key. Its secret is told in the answer and never again.
+	// CreateKey creates a key. The response contains its secret, which cannot be retrieved later.
 	CreateKey(context.Context, *CreateKeyRequest) (*CreateKeyResponse, error)
-	// ListKeys lists all keys, by id, without their secrets.
+	// ListKeys returns all keys, sorted by ID, without their secrets.
 	ListKeys(context.Context, *ListKeysRequest) (*ListKeysResponse, error)
-	// SetKeyDisabled locks a key out, or lets it in again.
+	// SetKeyDisabled disables or re-enables a key.
 	SetKeyDisabled(context.Context, *SetKeyDisabledRequest) (*SetKeyDisabledResponse, error)
-	// RotateKey makes a key for the same user that may do the same. The old one expires
-	// after a while.
+	// RotateKey creates a new key with the same user and policies. The old key expires after
+	// overlap_ms.
 	RotateKey(context.Context, *RotateKeyRequest) (*RotateKeyResponse, error)
-	// DeleteKey removes a key for ever.
+	// DeleteKey permanently deletes a key.
 	DeleteKey(context.Context, *DeleteKeyRequest) (*DeleteKeyResponse, error)
 	mustEmbedUnimplementedKeyServiceServer()
 }

@@ -26,15 +26,16 @@ type From_Kind int32
 const (
 	From_KIND_UNSPECIFIED From_Kind = 0
 	// At the record with this sequence number.
-	From_KIND_AT_SEQUENCE    From_Kind = 1
+	From_KIND_AT_SEQUENCE From_Kind = 1
+	// After the record with this sequence number.
 	From_KIND_AFTER_SEQUENCE From_Kind = 2
-	// At the oldest record that is kept.
+	// At the oldest retained record.
 	From_KIND_TRIM_HORIZON From_Kind = 3
 	// After the newest record.
 	From_KIND_LATEST From_Kind = 4
-	// At the first record that arrived then or later.
+	// At the first record that arrived at or after timestamp_ms.
 	From_KIND_AT_TIMESTAMP From_Kind = 5
-	// At the first record with this position or a later one: how a reader resumes.
+	// At the first record at or after position. Use it to resume reading.
 	From_KIND_AT_POSITION From_Kind = 6
 )
 
@@ -87,15 +88,15 @@ func (From_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_record_proto_rawDescGZIP(), []int{9, 0}
 }
 
-// PutEntry is a record to be stored.
+// PutEntry is a record to write.
 type PutEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 256 characters. Only a record with an explicit hash key, or of a stream that
-	// places records itself, may have none.
+	// Up to 256 characters. It may be empty only if explicit_hash_key is set or the stream uses
+	// RECORD_DISTRIBUTION_AUTO.
 	PartitionKey string `protobuf:"bytes,1,opt,name=partition_key,json=partitionKey,proto3" json:"partition_key,omitempty"`
-	// Instead of the MD5 of the partition key.
+	// If set, determines the shard instead of the MD5 hash of the partition key.
 	ExplicitHashKey *HashKey `protobuf:"bytes,2,opt,name=explicit_hash_key,json=explicitHashKey,proto3" json:"explicit_hash_key,omitempty"`
-	// Together with the key at most what the stream allows (1 MiB by default).
+	// Data and key together must not exceed the stream's maximum record size (1 MiB by default).
 	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -152,32 +153,31 @@ func (x *PutEntry) GetData() []byte {
 	return nil
 }
 
-// Once makes a batch one that is stored once, however often it is put.
+// Once makes a batch idempotent: it is stored at most once, however often it is sent.
 //
-// All its records belong to one shard, which the producer names and the server never
-// changes. A producer has one batch for a shard under way at a time, and puts it again,
-// unchanged but for its age, until an answer tells what became of it:
+// All records must belong to the shard that the producer names; the server never reroutes them. A
+// producer must have at most one batch in flight per shard, and must resend it, changing only
+// age_ms, until it receives one of these final outcomes:
 //
-//   - sequences: it is stored there, now or since an earlier attempt
-//   - SHARD_CLOSED: it is not stored, and never will be. The shard's children take the
-//     records, as new batches
-//   - FENCED: a later epoch of the producer has put something; this one is to stop
-//   - FORGOTTEN: it may be stored or not. Shards remember the last batch of a producer
-//     for an hour, less if there are very many producers
+//   - Sequence numbers: this attempt or an earlier one stored the batch.
+//   - SHARD_CLOSED: the batch was not stored and never will be. Send the records to the
+//     shard's children as new batches.
+//   - FENCED: the producer has written with a later epoch. This instance must stop.
+//   - FORGOTTEN: the batch may or may not have been stored. A shard remembers a producer's
+//     last batch for an hour, or less if there are very many producers.
 //
-// Every other error speaks of its own attempt only. All records share one outcome.
+// Any other error describes only that attempt. All records share one outcome.
 type Once struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 16 bytes, chosen at random or kept from an earlier life of the producer.
+	// The producer ID: 16 bytes, either random or reused from a predecessor.
 	Producer []byte `protobuf:"bytes,1,opt,name=producer,proto3" json:"producer,omitempty"`
-	// Of the producer's life. It begins sequences anew, and fences lower ones.
+	// The producer generation. A higher epoch restarts the sequence and fences lower epochs.
 	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Of the batch, from 1. Each next batch for the shard has a higher one.
+	// The batch number, from 1. It must increase with each new batch for the shard.
 	Sequence uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// Index of the shard: 7 for shardId-000000000007.
+	// The shard index: 7 for shardId-000000000007.
 	Shard uint32 `protobuf:"varint,4,opt,name=shard,proto3" json:"shard,omitempty"`
-	// For how long the batch may have been stored already, in ms: since its first attempt,
-	// rounded up. 0 the first time.
+	// The milliseconds since the first attempt, rounded up; 0 on the first attempt.
 	AgeMs         uint64 `protobuf:"varint,5,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -248,7 +248,7 @@ func (x *Once) GetAgeMs() uint64 {
 	return 0
 }
 
-// PutResult is either a sequence or an error.
+// PutResult holds either a sequence number or an error.
 type PutResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      *Sequence              `protobuf:"bytes,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
@@ -401,7 +401,7 @@ type PutRecordsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Stream  string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	Records []*PutEntry            `protobuf:"bytes,2,rep,name=records,proto3" json:"records,omitempty"`
-	// If set, the records are one batch that is stored once: 512 KiB or one record.
+	// If set, the records form one idempotent batch of at most 512 KiB, or of a single record.
 	Once          *Once `protobuf:"bytes,3,opt,name=once,proto3" json:"once,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -460,7 +460,7 @@ func (x *PutRecordsRequest) GetOnce() *Once {
 
 type PutRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As many as there were records, in their order.
+	// One result per record, in request order.
 	Results       []*PutResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -505,17 +505,17 @@ func (x *PutRecordsResponse) GetResults() []*PutResult {
 
 type PutStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the client, unique among what it has in flight.
+	// Chosen by the client; must be unique among its batches in flight.
 	Id      uint64      `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Stream  string      `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
 	Records []*PutEntry `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`
-	// How many bytes the next message has. A message with it is no batch: nothing else
-	// is set, and nothing is answered. The next message must follow at once.
+	// The size of the next message in bytes. An announcement is not a batch: it sets no other field
+	// and gets no response. The announced message must follow immediately.
 	Announced uint32 `protobuf:"varint,4,opt,name=announced,proto3" json:"announced,omitempty"`
-	// If set, the records are one batch that is stored once: 512 KiB or one record.
+	// If set, the records form one idempotent batch of at most 512 KiB, or of a single record.
 	Once *Once `protobuf:"bytes,5,opt,name=once,proto3" json:"once,omitempty"`
-	// The traceparent of W3C Trace Context, if the put is part of a trace. Calls with one
-	// answer have it in their metadata.
+	// The W3C Trace Context traceparent, if the put is traced. Unary calls send it as metadata
+	// instead.
 	TraceParent   string `protobuf:"bytes,6,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -596,12 +596,12 @@ func (x *PutStreamRequest) GetTraceParent() string {
 type PutStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// As many as there were records, in their order; none if error is set.
+	// One result per record, in request order; empty if error is set.
 	Results []*PutResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
 	// Set if the batch failed as a whole.
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
-	// Records had to be forwarded to another node: ClusterService.GetTopology tells
-	// which takes them itself.
+	// True if records were forwarded to another node. Use ClusterService.GetTopology to find the
+	// leader and avoid the extra hop.
 	Forwarded     bool `protobuf:"varint,4,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -665,13 +665,13 @@ func (x *PutStreamResponse) GetForwarded() bool {
 	return false
 }
 
-// From is a place in a shard.
+// From is a starting position in a shard.
 type From struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  From_Kind              `protobuf:"varint,1,opt,name=kind,proto3,enum=runnel.v1.From_Kind" json:"kind,omitempty"`
-	// The 56-digit text.
+	// The sequence number, as 56 decimal digits.
 	Sequence string `protobuf:"bytes,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// Milliseconds since 1970.
+	// Unix milliseconds.
 	TimestampMs   int64  `protobuf:"varint,3,opt,name=timestamp_ms,json=timestampMs,proto3" json:"timestamp_ms,omitempty"`
 	Position      uint64 `protobuf:"varint,4,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -840,8 +840,8 @@ func (x *GetIteratorResponse) GetIterator() string {
 	return ""
 }
 
-// Block is the stored form of consecutive records. docs/format/block.md draws
-// it. Only records with first <= position <= last belong to the answer.
+// Block holds consecutive records in the encoding described in docs/format/block.md. The reader
+// must skip records outside first <= position <= last.
 type Block struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Encoded       []byte                 `protobuf:"bytes,1,opt,name=encoded,proto3" json:"encoded,omitempty"`
@@ -960,17 +960,18 @@ type ReadRecordsResponse struct {
 	Blocks []*Block               `protobuf:"bytes,1,rep,name=blocks,proto3" json:"blocks,omitempty"`
 	// Empty at the end of a closed shard.
 	NextIterator string `protobuf:"bytes,2,opt,name=next_iterator,json=nextIterator,proto3" json:"next_iterator,omitempty"`
-	// How far behind the tail this answer ends.
+	// How far the end of this response lags behind the shard's newest record.
 	MillisBehind int64 `protobuf:"varint,3,opt,name=millis_behind,json=millisBehind,proto3" json:"millis_behind,omitempty"`
-	// At the end of a closed shard: the shards that follow it.
+	// The shard's children; set at the end of a closed shard.
 	Children []*ChildShard `protobuf:"bytes,4,rep,name=children,proto3" json:"children,omitempty"`
-	// Of the shard, to make sequence numbers from positions.
+	// The shard's creation time and index, which are needed to build sequence numbers from positions.
 	CreatedSec int64  `protobuf:"varint,5,opt,name=created_sec,json=createdSec,proto3" json:"created_sec,omitempty"`
 	Shard      uint32 `protobuf:"varint,6,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Read from a replica while the shard had no leader: there may be more. Such an
-	// answer is never at the tail.
+	// True if the shard had no leader and a replica served the read, so newer records may exist. A
+	// stale response never reports that the reader has caught up.
 	Stale bool `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
-	// Another node was asked: ClusterService.GetTopology tells which has the shard itself.
+	// True if the read was forwarded to another node. Use ClusterService.GetTopology to find the
+	// leader and avoid the extra hop.
 	Forwarded     bool `protobuf:"varint,8,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1201,7 +1202,7 @@ type isSubscribeRequest_Request interface {
 }
 
 type SubscribeRequest_Start struct {
-	// The first message, and only that.
+	// Must be the first message, and must be sent only once.
 	Start *SubscribeStart `protobuf:"bytes,1,opt,name=start,proto3,oneof"`
 }
 
@@ -1218,12 +1219,12 @@ type SubscribeStart struct {
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	Shard  string                 `protobuf:"bytes,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	From   *From                  `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	// The first credit: bytes of encoded blocks.
+	// The initial credit, in bytes of encoded blocks.
 	Credit uint64 `protobuf:"varint,4,opt,name=credit,proto3" json:"credit,omitempty"`
-	// Who reads. Unset: nobody in particular, at no rate.
+	// The enhanced fan-out consumer. If unset, the subscription is anonymous and has no rate limit.
 	Consumer *SubscribeConsumer `protobuf:"bytes,5,opt,name=consumer,proto3" json:"consumer,omitempty"`
-	// Any node that has the shard may serve from what it has, as long as it surely has all
-	// that was stored so many milliseconds ago. 0: the shard's leader serves.
+	// Lets a follower serve the subscription while it is at most this many milliseconds behind. With
+	// 0, only the shard's leader serves it.
 	MaxStaleMs    uint32 `protobuf:"varint,6,opt,name=max_stale_ms,json=maxStaleMs,proto3" json:"max_stale_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1301,19 +1302,19 @@ func (x *SubscribeStart) GetMaxStaleMs() uint32 {
 	return 0
 }
 
-// SubscribeConsumer is a registered consumer of the stream, which reads a shard once at a
-// time, at 2 MiB/s of its own. A new subscription takes the place of one that is older than
-// five seconds; else it is refused, and the one that has lost its place ends, with
+// SubscribeConsumer identifies a registered enhanced fan-out consumer, which has one subscription
+// and a dedicated 2 MiB/s per shard. A new subscription replaces one that is more than five seconds
+// old, and is rejected otherwise. The replaced or rejected subscription ends with
 // ERROR_CODE_IN_USE.
 type SubscribeConsumer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Chosen by the subscriber and the same when it goes on after it was cut off: then it
-	// takes its own place at once. A UUID does.
+	// An ID chosen by the subscriber, such as a UUID. Reconnecting with the same holder replaces the
+	// previous subscription immediately.
 	Holder string `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`
-	// Grows with every try of the holder.
+	// Must increase with each connection attempt by the holder.
 	Attempt uint32 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// At no rate. ERROR_CODE_ACCESS_DENIED unless the server allows it.
+	// Removes the rate limit. Fails with ERROR_CODE_ACCESS_DENIED unless the server allows it.
 	Unlimited     bool `protobuf:"varint,4,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1522,12 +1523,12 @@ type SubscribeResponse_Blocks struct {
 }
 
 type SubscribeResponse_Starved struct {
-	// The next block is larger than the credit left: nothing comes until there is enough.
+	// The next block is larger than the remaining credit. The server waits for a grant.
 	Starved *SubscribeStarved `protobuf:"bytes,3,opt,name=starved,proto3,oneof"`
 }
 
 type SubscribeResponse_End struct {
-	// The last message: everything of a closed shard was sent.
+	// The last message: all records of a closed shard have been sent.
 	End *SubscribeEnd `protobuf:"bytes,4,opt,name=end,proto3,oneof"`
 }
 
@@ -1543,7 +1544,7 @@ type SubscribeStarted struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	CreatedSec int64                  `protobuf:"varint,1,opt,name=created_sec,json=createdSec,proto3" json:"created_sec,omitempty"`
 	Shard      uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Where the subscription starts. Who fails before the first block resumes here.
+	// The starting position. Resume here if the call fails before the first block.
 	Next          uint64 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1602,16 +1603,16 @@ func (x *SubscribeStarted) GetNext() uint64 {
 
 type SubscribeBlocks struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// None if nothing new has come for a while.
+	// Empty in a keepalive message, which is sent while the shard is idle.
 	Blocks []*Block `protobuf:"bytes,1,rep,name=blocks,proto3" json:"blocks,omitempty"`
-	// Where to resume after these blocks.
+	// The position at which to resume after these blocks.
 	Next         uint64 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`
 	MillisBehind int64  `protobuf:"varint,3,opt,name=millis_behind,json=millisBehind,proto3" json:"millis_behind,omitempty"`
-	// Not 0 if a node told this that does not lead the shard: what was stored in so many
-	// milliseconds before, it may not have known of.
+	// Nonzero if a follower sent this message. It may not account for records stored in the last
+	// stale_ms milliseconds.
 	StaleMs int64 `protobuf:"varint,4,opt,name=stale_ms,json=staleMs,proto3" json:"stale_ms,omitempty"`
-	// Another node was asked: ClusterService.GetTopology tells which has the shard itself. The
-	// subscription goes on as it is; one that begins there at next costs less.
+	// True if the blocks came through another node. The subscription keeps working, but it is cheaper
+	// to resubscribe at next on the leader, which ClusterService.GetTopology returns.
 	Forwarded     bool `protobuf:"varint,5,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1684,7 +1685,7 @@ func (x *SubscribeBlocks) GetForwarded() bool {
 
 type SubscribeStarved struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The credit that the next block takes.
+	// The credit required to send the next block.
 	Needed        uint64 `protobuf:"varint,1,opt,name=needed,proto3" json:"needed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

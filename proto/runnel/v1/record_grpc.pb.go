@@ -31,28 +31,28 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// RecordService puts records into streams and reads them.
+// RecordService writes and reads records.
 type RecordServiceClient interface {
-	// PutRecord stores one record and answers when it is durable.
+	// PutRecord stores one record and responds once it is durable.
 	PutRecord(ctx context.Context, in *PutRecordRequest, opts ...grpc.CallOption) (*PutRecordResponse, error)
-	// PutRecords stores up to 500 records. Each succeeds or fails for itself.
+	// PutRecords stores up to 500 records. Each record succeeds or fails independently.
 	PutRecords(ctx context.Context, in *PutRecordsRequest, opts ...grpc.CallOption) (*PutRecordsResponse, error)
-	// PutStream is PutRecords for many batches on one stream: the client sends
-	// without waiting, the server answers each by its id, in any order. Batches in
-	// flight together are not ordered; who needs order waits for the answer.
-	// A batch of more than 1 MiB comes behind a message that announces it, so that the
-	// server has memory for it before it reads it.
-	// A client must read answers while it sends. When the server ends the stream the
-	// trailer runnel-puts-read tells how many batches it has read: those sent behind
-	// them are not stored.
+	// PutStream is a pipelined PutRecords. The client sends batches without waiting, and the server
+	// responds to each by ID, in any order. The client must read responses while it sends. Batches in
+	// flight together are not ordered; to order two batches, wait for the first response.
+	//
+	// A batch larger than 1 MiB must be preceded by a message with announced set, so that the server
+	// can reserve memory before reading it.
+	//
+	// When the server ends the stream, the runnel-puts-read trailer gives the number of batches it
+	// read. Later batches were not stored.
 	PutStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PutStreamRequest, PutStreamResponse], error)
-	// GetIterator gives a token for a place in a shard. It is good for five minutes.
+	// GetIterator returns a shard iterator, which is valid for five minutes.
 	GetIterator(ctx context.Context, in *GetIteratorRequest, opts ...grpc.CallOption) (*GetIteratorResponse, error)
-	// ReadRecords reads at an iterator, and gives the next one.
+	// ReadRecords reads records at an iterator and returns the next iterator.
 	ReadRecords(ctx context.Context, in *ReadRecordsRequest, opts ...grpc.CallOption) (*ReadRecordsResponse, error)
-	// Subscribe pushes the blocks of a shard as they are stored. The client first
-	// sends start, then grants of credit; the server never has more bytes of
-	// blocks under way than it was granted.
+	// Subscribe pushes the blocks of a shard as they are stored. The client sends start, followed by
+	// grants of flow-control credit. The server never sends more bytes of blocks than it was granted.
 	Subscribe(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SubscribeRequest, SubscribeResponse], error)
 }
 
@@ -134,28 +134,28 @@ type RecordService_SubscribeClient = grpc.BidiStreamingClient[SubscribeRequest, 
 // All implementations must embed UnimplementedRecordServiceServer
 // for forward compatibility.
 //
-// RecordService puts records into streams and reads them.
+// RecordService writes and reads records.
 type RecordServiceServer interface {
-	// PutRecord stores one record and answers when it is durable.
+	// PutRecord stores one record and responds once it is durable.
 	PutRecord(context.Context, *PutRecordRequest) (*PutRecordResponse, error)
-	// PutRecords stores up to 500 records. Each succeeds or fails for itself.
+	// PutRecords stores up to 500 records. Each record succeeds or fails independently.
 	PutRecords(context.Context, *PutRecordsRequest) (*PutRecordsResponse, error)
-	// PutStream is PutRecords for many batches on one stream: the client sends
-	// without waiting, the server answers each by its id, in any order. Batches in
-	// flight together are not ordered; who needs order waits for the answer.
-	// A batch of more than 1 MiB comes behind a message that announces it, so that the
-	// server has memory for it before it reads it.
-	// A client must read answers while it sends. When the server ends the stream the
-	// trailer runnel-puts-read tells how many batches it has read: those sent behind
-	// them are not stored.
+	// PutStream is a pipelined PutRecords. The client sends batches without waiting, and the server
+	// responds to each by ID, in any order. The client must read responses while it sends. Batches in
+	// flight together are not ordered; to order two batches, wait for the first response.
+	//
+	// A batch larger than 1 MiB must be preceded by a message with announced set, so that the server
+	// can reserve memory before reading it.
+	//
+	// When the server ends the stream, the runnel-puts-read trailer gives the number of batches it
+	// read. Later batches were not stored.
 	PutStream(grpc.BidiStreamingServer[PutStreamRequest, PutStreamResponse]) error
-	// GetIterator gives a token for a place in a shard. It is good for five minutes.
+	// GetIterator returns a shard iterator, which is valid for five minutes.
 	GetIterator(context.Context, *GetIteratorRequest) (*GetIteratorResponse, error)
-	// ReadRecords reads at an iterator, and gives the next one.
+	// ReadRecords reads records at an iterator and returns the next iterator.
 	ReadRecords(context.Context, *ReadRecordsRequest) (*ReadRecordsResponse, error)
-	// Subscribe pushes the blocks of a shard as they are stored. The client first
-	// sends start, then grants of credit; the server never has more bytes of
-	// blocks under way than it was granted.
+	// Subscribe pushes the blocks of a shard as they are stored. The client sends start, followed by
+	// grants of flow-control credit. The server never sends more bytes of blocks than it was granted.
 	Subscribe(grpc.BidiStreamingServer[SubscribeRequest, SubscribeResponse]) error
 	mustEmbedUnimplementedRecordServiceServer()
 }

@@ -29,17 +29,17 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SchemaService keeps the schemas of tables, by which delivery streams write files. Glue's own
-// API at the AWS address does the same and more. Any node serves any call. A database of another
-// account or region is called account/region/name, as streams are.
+// SchemaService manages the table schemas that delivery streams use to write files. The Glue API on
+// the AWS endpoint manages the same tables and has more operations. Any node serves any call. Like
+// a stream, a database in another account or region is named account/region/name.
 type SchemaServiceClient interface {
-	// PutSchema replaces what is said of a table, or makes the table, and its database, if there
-	// is none.
+	// PutSchema creates or updates a table, creating its database if necessary.
 	PutSchema(ctx context.Context, in *PutSchemaRequest, opts ...grpc.CallOption) (*PutSchemaResponse, error)
+	// GetSchema returns one version of a table's schema.
 	GetSchema(ctx context.Context, in *GetSchemaRequest, opts ...grpc.CallOption) (*GetSchemaResponse, error)
-	// ListSchemas lists the tables of a database, or of all, by name.
+	// ListSchemas returns the tables of one database or of all databases, sorted by name.
 	ListSchemas(ctx context.Context, in *ListSchemasRequest, opts ...grpc.CallOption) (*ListSchemasResponse, error)
-	// DeleteSchema removes a table with its partitions. Files stay.
+	// DeleteSchema deletes a table and its partitions, but not its files.
 	DeleteSchema(ctx context.Context, in *DeleteSchemaRequest, opts ...grpc.CallOption) (*DeleteSchemaResponse, error)
 }
 
@@ -95,17 +95,17 @@ func (c *schemaServiceClient) DeleteSchema(ctx context.Context, in *DeleteSchema
 // All implementations must embed UnimplementedSchemaServiceServer
 // for forward compatibility.
 //
-// SchemaService keeps the schemas of tables, by which delivery streams write files. Glue's own
-// API at the AWS address does the same and more. Any node serves any call. A database of another
-// account or region is called account/region/name, as streams are.
+// SchemaService manages the table schemas that delivery streams use to write files. The Glue API on
+// the AWS endpoint manages the same tables and has more operations. Any node serves any call. Like
+// a stream, a database in another account or region is named account/region/name.
 type SchemaServiceServer interface {
-	// PutSchema replaces what is said of a table, or makes the table, and its database, if there
-	// is none.
+	// PutSchema creates or updates a table, creating its database if necessary.
 	PutSchema(context.Context, *PutSchemaRequest) (*PutSchemaResponse, error)
+	// GetSchema returns one version of a table's schema.
 	GetSchema(context.Context, *GetSchemaRequest) (*GetSchemaResponse, error)
-	// ListSchemas lists the tables of a database, or of all, by name.
+	// ListSchemas returns the tables of one database or of all databases, sorted by name.
 	ListSchemas(context.Context, *ListSchemasRequest) (*ListSchemasResponse, error)
-	// DeleteSchema removes a table with its partitions. Files stay.
+	// DeleteSchema deletes a table and its partitions, but not its files.
 	DeleteSchema(context.Context, *DeleteSchemaRequest) (*DeleteSchemaResponse, error)
 	mustEmbedUnimplementedSchemaServiceServer()
 }

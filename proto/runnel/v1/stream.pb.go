@@ -76,14 +76,14 @@ func (StreamStatus) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_stream_proto_rawDescGZIP(), []int{0}
 }
 
-// StreamMode is who counts the shards of a stream.
+// StreamMode is the capacity mode of a stream.
 type StreamMode int32
 
 const (
 	StreamMode_STREAM_MODE_UNSPECIFIED StreamMode = 0
-	// Its owner.
+	// The user sets the shard count.
 	StreamMode_STREAM_MODE_PROVISIONED StreamMode = 1
-	// The cluster, by the traffic.
+	// The cluster scales the shard count with traffic.
 	StreamMode_STREAM_MODE_ON_DEMAND StreamMode = 2
 )
 
@@ -128,14 +128,14 @@ func (StreamMode) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_stream_proto_rawDescGZIP(), []int{1}
 }
 
-// RecordDistribution is who chooses the shard of a record.
+// RecordDistribution determines how records are assigned to shards.
 type RecordDistribution int32
 
 const (
 	RecordDistribution_RECORD_DISTRIBUTION_UNSPECIFIED RecordDistribution = 0
-	// Its partition key.
+	// The partition key determines the shard.
 	RecordDistribution_RECORD_DISTRIBUTION_PARTITION_KEY RecordDistribution = 1
-	// The cluster, evenly and in no order. Only in on-demand streams.
+	// The cluster spreads records evenly, with no ordering guarantee. On-demand streams only.
 	RecordDistribution_RECORD_DISTRIBUTION_AUTO RecordDistribution = 2
 )
 
@@ -241,25 +241,25 @@ func (ShardFilter_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_stream_proto_rawDescGZIP(), []int{14, 0}
 }
 
-// Stream is one incarnation of a stream: id is never used again, a name may be.
+// Stream describes one incarnation of a stream. A name can be reused; an id never is.
 type Stream struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Id     uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Arn    string                 `protobuf:"bytes,3,opt,name=arn,proto3" json:"arn,omitempty"`
 	Status StreamStatus           `protobuf:"varint,4,opt,name=status,proto3,enum=runnel.v1.StreamStatus" json:"status,omitempty"`
-	// Milliseconds since 1970.
+	// Unix milliseconds.
 	CreatedMs      int64  `protobuf:"varint,5,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	RetentionHours uint32 `protobuf:"varint,6,opt,name=retention_hours,json=retentionHours,proto3" json:"retention_hours,omitempty"`
 	OpenShards     uint32 `protobuf:"varint,7,opt,name=open_shards,json=openShards,proto3" json:"open_shards,omitempty"`
 	// PROVISIONED or ON_DEMAND.
 	Mode string `protobuf:"bytes,8,opt,name=mode,proto3" json:"mode,omitempty"`
-	// The most bytes that data and key of one record may have together.
+	// The maximum size of a record, data and key combined.
 	MaxRecordBytes uint32 `protobuf:"varint,9,opt,name=max_record_bytes,json=maxRecordBytes,proto3" json:"max_record_bytes,omitempty"`
-	// What an on-demand stream is kept ready for; 0 if that is as it comes.
+	// The write throughput in MiB/s for which an on-demand stream keeps capacity ready; 0 for none.
 	WarmMibps    uint32             `protobuf:"varint,10,opt,name=warm_mibps,json=warmMibps,proto3" json:"warm_mibps,omitempty"`
 	Distribution RecordDistribution `protobuf:"varint,11,opt,name=distribution,proto3,enum=runnel.v1.RecordDistribution" json:"distribution,omitempty"`
-	// Told by a node that has heard no leader for a while: it may be otherwise by now.
+	// True if the responding node has not heard from a leader recently, so this may be out of date.
 	Stale         bool `protobuf:"varint,15,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -432,14 +432,14 @@ func (x *HashKey) GetLo() uint64 {
 	return 0
 }
 
-// Sequence is a sequence number in its parts. Numbers of one shard are ordered
-// by position. docs/format tells how its 56-digit text is made of it.
+// Sequence holds the fields of a sequence number. Within a shard, position determines the order.
+// docs/format describes the 56-digit decimal form.
 type Sequence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The second of creation of the shard, as its numbers say it.
+	// The shard's creation time as encoded in its sequence numbers, in Unix seconds.
 	CreatedSec int64  `protobuf:"varint,1,opt,name=created_sec,json=createdSec,proto3" json:"created_sec,omitempty"`
 	Position   uint64 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
-	// The second of arrival of the record.
+	// The record's arrival time, in Unix seconds.
 	ArrivedSec int64 `protobuf:"varint,3,opt,name=arrived_sec,json=arrivedSec,proto3" json:"arrived_sec,omitempty"`
 	// The index of the shard in its stream.
 	Shard         uint32 `protobuf:"varint,4,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -510,19 +510,19 @@ type Shard struct {
 	// For example shardId-000000000007.
 	Id    string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Index uint32 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// The range of hash keys, both ends included.
+	// The hash key range, inclusive.
 	StartHash *HashKey  `protobuf:"bytes,3,opt,name=start_hash,json=startHash,proto3" json:"start_hash,omitempty"`
 	EndHash   *HashKey  `protobuf:"bytes,4,opt,name=end_hash,json=endHash,proto3" json:"end_hash,omitempty"`
 	Start     *Sequence `protobuf:"bytes,5,opt,name=start,proto3" json:"start,omitempty"`
-	// Only meaningful in a closed shard.
+	// The ending sequence number. Only meaningful if the shard is closed.
 	End    *Sequence `protobuf:"bytes,6,opt,name=end,proto3" json:"end,omitempty"`
 	Closed bool      `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`
-	// The shards this one was made of, if any.
+	// The shards that were split or merged to create this one, if any.
 	Parent         *string `protobuf:"bytes,8,opt,name=parent,proto3,oneof" json:"parent,omitempty"`
 	AdjacentParent *string `protobuf:"bytes,9,opt,name=adjacent_parent,json=adjacentParent,proto3,oneof" json:"adjacent_parent,omitempty"`
 	OpenedMs       int64   `protobuf:"varint,10,opt,name=opened_ms,json=openedMs,proto3" json:"opened_ms,omitempty"`
 	ClosedMs       int64   `protobuf:"varint,11,opt,name=closed_ms,json=closedMs,proto3" json:"closed_ms,omitempty"`
-	// As in Stream.
+	// See Stream.stale.
 	Stale         bool `protobuf:"varint,15,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -645,16 +645,15 @@ func (x *Shard) GetStale() bool {
 type CreateStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// At least 1; of an on-demand stream 0, which begins with four.
+	// At least 1 for a provisioned stream. Must be 0 for an on-demand stream, which starts with four.
 	Shards uint32 `protobuf:"varint,2,opt,name=shards,proto3" json:"shards,omitempty"`
 	// 0 means 24.
 	RetentionHours uint32 `protobuf:"varint,3,opt,name=retention_hours,json=retentionHours,proto3" json:"retention_hours,omitempty"`
 	// Unspecified means provisioned.
 	Mode StreamMode `protobuf:"varint,4,opt,name=mode,proto3,enum=runnel.v1.StreamMode" json:"mode,omitempty"`
-	// The most that data and key of one record may have together, 1,024 to 10,240; 0 means
-	// 1,024.
+	// The maximum size of a record, data and key combined: 1,024 to 10,240. 0 means 1,024.
 	MaxRecordKib uint32 `protobuf:"varint,5,opt,name=max_record_kib,json=maxRecordKib,proto3" json:"max_record_kib,omitempty"`
-	// Of an on-demand stream: what it is to be ready for at once. 0: as it comes.
+	// On-demand streams only: the write throughput in MiB/s to keep capacity ready for; 0 for none.
 	WarmMibps uint32 `protobuf:"varint,6,opt,name=warm_mibps,json=warmMibps,proto3" json:"warm_mibps,omitempty"`
 	// Unspecified means by partition key.
 	Distribution  RecordDistribution `protobuf:"varint,7,opt,name=distribution,proto3,enum=runnel.v1.RecordDistribution" json:"distribution,omitempty"`
@@ -1114,7 +1113,7 @@ func (x *DescribeStreamResponse) GetStream() *Stream {
 
 type ListStreamsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names after this one.
+	// List the streams whose names sort after this one.
 	After string `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
 	// 1 to 10,000; 0 means 100.
 	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1218,13 +1217,13 @@ func (x *ListStreamsResponse) GetMore() bool {
 	return false
 }
 
-// ShardFilter chooses shards as the filter of the same name in Kinesis does.
+// ShardFilter selects shards, like the Kinesis filter of the same name.
 type ShardFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  ShardFilter_Kind       `protobuf:"varint,1,opt,name=kind,proto3,enum=runnel.v1.ShardFilter_Kind" json:"kind,omitempty"`
 	// For KIND_AFTER_SHARD_ID.
 	Shard string `protobuf:"bytes,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	// For the kinds with a time: milliseconds since 1970.
+	// For the timestamp kinds, in Unix milliseconds.
 	TimestampMs   int64 `protobuf:"varint,3,opt,name=timestamp_ms,json=timestampMs,proto3" json:"timestamp_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1286,7 +1285,7 @@ type ListShardsRequest struct {
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Without a filter all shards that still exist are listed.
 	Filter *ShardFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Shards whose index is greater. Absent means from the first.
+	// List the shards with a greater index. If unset, start at the first shard.
 	After *uint32 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	// 1 to 10,000; 0 means 1,000.
 	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1408,7 +1407,7 @@ type SplitShardRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	Shard  string                 `protobuf:"bytes,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Where the upper of the two new shards starts.
+	// The starting hash key of the upper child shard.
 	At            *HashKey `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1651,7 +1650,7 @@ func (x *UpdateShardCountRequest) GetTarget() uint32 {
 
 type UpdateShardCountResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of open shards before.
+	// The number of open shards before the change.
 	Current       uint32 `protobuf:"varint,1,opt,name=current,proto3" json:"current,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -38,23 +38,27 @@ const (
 // StreamService creates, changes and describes streams. Changes are
 // asynchronous: a stream is CREATING, UPDATING or DELETING until they are done.
 type StreamServiceClient interface {
-	// CreateStream returns when the stream is planned; it can be used when it is ACTIVE.
+	// CreateStream starts creating a stream, which is ready when its status is ACTIVE.
 	CreateStream(ctx context.Context, in *CreateStreamRequest, opts ...grpc.CallOption) (*CreateStreamResponse, error)
+	// DeleteStream starts deleting a stream and its records.
 	DeleteStream(ctx context.Context, in *DeleteStreamRequest, opts ...grpc.CallOption) (*DeleteStreamResponse, error)
+	// DescribeStream returns the settings and status of a stream.
 	DescribeStream(ctx context.Context, in *DescribeStreamRequest, opts ...grpc.CallOption) (*DescribeStreamResponse, error)
 	// ListStreams pages through all streams in the order of their names.
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 	// ListShards pages through the shards of a stream in the order of their index.
 	ListShards(ctx context.Context, in *ListShardsRequest, opts ...grpc.CallOption) (*ListShardsResponse, error)
-	// SplitShard replaces an open shard by two, cut at a hash key.
+	// SplitShard splits an open shard in two at a hash key.
 	SplitShard(ctx context.Context, in *SplitShardRequest, opts ...grpc.CallOption) (*SplitShardResponse, error)
-	// MergeShards replaces two adjacent open shards by one.
+	// MergeShards merges two adjacent open shards into one.
 	MergeShards(ctx context.Context, in *MergeShardsRequest, opts ...grpc.CallOption) (*MergeShardsResponse, error)
-	// UpdateShardCount splits and merges until the stream has that many open shards.
+	// UpdateShardCount splits and merges shards until the stream has the target number of open
+	// shards.
 	UpdateShardCount(ctx context.Context, in *UpdateShardCountRequest, opts ...grpc.CallOption) (*UpdateShardCountResponse, error)
+	// SetRetention sets the retention period of a stream.
 	SetRetention(ctx context.Context, in *SetRetentionRequest, opts ...grpc.CallOption) (*SetRetentionResponse, error)
-	// UpdateStream changes one setting. After most changes the stream is UPDATING for a
-	// while, in which others are refused with ERROR_CODE_IN_USE.
+	// UpdateStream changes one setting. After most changes the stream is briefly UPDATING, and
+	// further changes fail with ERROR_CODE_IN_USE until it is ACTIVE again.
 	UpdateStream(ctx context.Context, in *UpdateStreamRequest, opts ...grpc.CallOption) (*UpdateStreamResponse, error)
 }
 
@@ -173,23 +177,27 @@ func (c *streamServiceClient) UpdateStream(ctx context.Context, in *UpdateStream
 // StreamService creates, changes and describes streams. Changes are
 // asynchronous: a stream is CREATING, UPDATING or DELETING until they are done.
 type StreamServiceServer interface {
-	// CreateStream returns when the stream is planned; it can be used when it is ACTIVE.
+	// CreateStream starts creating a stream, which is ready when its status is ACTIVE.
 	CreateStream(context.Context, *CreateStreamRequest) (*CreateStreamResponse, error)
+	// DeleteStream starts deleting a stream and its records.
 	DeleteStream(context.Context, *DeleteStreamRequest) (*DeleteStreamResponse, error)
+	// DescribeStream returns the settings and status of a stream.
 	DescribeStream(context.Context, *DescribeStreamRequest) (*DescribeStreamResponse, error)
 	// ListStreams pages through all streams in the order of their names.
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	// ListShards pages through the shards of a stream in the order of their index.
 	ListShards(context.Context, *ListShardsRequest) (*ListShardsResponse, error)
-	// SplitShard replaces an open shard by two, cut at a hash key.
+	// SplitShard splits an open shard in two at a hash key.
 	SplitShard(context.Context, *SplitShardRequest) (*SplitShardResponse, error)
-	// MergeShards replaces two adjacent open shards by one.
+	// MergeShards merges two adjacent open shards into one.
 	MergeShards(context.Context, *MergeShardsRequest) (*MergeShardsResponse, error)
-	// UpdateShardCount splits and merges until the stream has that many open shards.
+	// UpdateShardCount splits and merges shards until the stream has the target number of open
+	// shards.
 	UpdateShardCount(context.Context, *UpdateShardCountRequest) (*UpdateShardCountResponse, error)
+	// SetRetention sets the retention period of a stream.
 	SetRetention(context.Context, *SetRetentionRequest) (*SetRetentionResponse, error)
-	// UpdateStream changes one setting. After most changes the stream is UPDATING for a
-	// while, in which others are refused with ERROR_CODE_IN_USE.
+	// UpdateStream changes one setting. After most changes the stream is briefly UPDATING, and
+	// further changes fail with ERROR_CODE_IN_USE until it is ACTIVE again.
 	UpdateStream(context.Context, *UpdateStreamRequest) (*UpdateStreamResponse, error)
 	mustEmbedUnimplementedStreamServiceServer()
 }
