@@ -22,7 +22,7 @@ type BlockHeader struct {
 	First     Position // position of the first record; the others are consecutive
 	ArrivedMs int64    // arrival time of all records, in Unix milliseconds
 	Count     uint32
-	Bytes     uint64 // sum of the records' sizes
+	Bytes     uint64 // total size of the records, as by Record.Size
 }
 
 // The layout is drawn in docs/format/block.md. All integers are little-endian.

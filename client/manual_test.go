@@ -1,0 +1,113 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"log"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/clienttest"
+	"github.com/runnel-io/runnel/client/consumer"
+	"github.com/runnel-io/runnel/client/producer"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// TestManualCodeCompiles checks that each Go block of docs/go-client.md also appears in this
+// file, where the compiler checks it.
+func TestManualCodeCompiles(t *testing.T) {
+	page, err := os.ReadFile("../docs/go-client.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := os.ReadFile("manual_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	normalize := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
+	if len(blocks) == 0 {
+		t.Fatal("docs/go-client.md has no Go blocks")
+	}
+	for _, block := range blocks {
+		if !strings.Contains(normalize(source), normalize(block[1])) {
+			t.Errorf("this block of docs/go-client.md is not in manual_test.go:\n%s", block[1])
+		}
+	}
+}
+
+var _ = func(ctx context.Context) error {
+	c, err := client.New("127.0.0.1:7070") // or several addresses, separated by commas
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+
+	if err := c.CreateStream(ctx, "orders", client.StreamSpec{Shards: 4}); err != nil {
+		return err
+	}
+	if _, err := c.WaitActive(ctx, "orders"); err != nil {
+		return err
+	}
+	_, err = c.Put(ctx, "orders", client.Record{PartitionKey: "customer-7", Data: []byte("a book")})
+	return err
+}
+
+var _ = func(ctx context.Context, c *client.Client, records []client.Record) error {
+	p, err := producer.New(c, "orders", producer.Config{})
+	if err != nil {
+		return err
+	}
+	for _, record := range records {
+		err := p.Put(ctx, record, func(r producer.Result) {
+			if r.Err != nil {
+				log.Printf("order of %s failed: %v", record.PartitionKey, r.Err)
+			}
+		})
+		if err != nil {
+			return errors.Join(err, p.Close(ctx))
+		}
+	}
+	return p.Close(ctx) // waits for every callback
+}
+
+var _ = func(ctx context.Context, c *client.Client, bill func(context.Context, string, []byte) error) error {
+	billing, err := consumer.New(c, "orders", "billing")
+	if err != nil {
+		return err
+	}
+	return billing.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		return bill(ctx, r.PartitionKey, r.Data)
+	})
+}
+
+var _ = func(ctx context.Context, c *client.Client) error {
+	f, err := c.Follow(ctx, "orders", client.Latest())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	for {
+		batch, err := f.Next(ctx)
+		if err != nil {
+			return err
+		}
+		for r := range batch.Records() {
+			log.Printf("%s: %s", r.PartitionKey, r.Data)
+		}
+	}
+}
+
+func TestPutSurvivesThrottling(t *testing.T) {
+	node := clienttest.Start(t)
+	node.Create("orders", 2)
+	node.Fail("Put", 3, stream.Errorf(stream.CodeThroughputExceeded, "slow down"))
+
+	_, err := node.Client().Put(t.Context(), "orders", client.Record{PartitionKey: "customer-7"})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
