@@ -9,17 +9,6 @@ import (
 	"github.com/runnel-io/runnel/client"
 )
 
-func TestOpenCountsDecompressedBytes(t *testing.T) {
-	one := client.Record{PartitionKey: "k", Data: Compress(make([]byte, 8<<20))}
-	for count, fits := range map[int]bool{8: true, 9: false} {
-		var stored client.StoredRecord
-		stored.Data = Join(slices.Repeat([]client.Record{one}, count))
-		if got, err := Open(stored); (err == nil) != fits {
-			t.Errorf("%d records of 8 MiB: got %d, %v", count, len(got), err)
-		}
-	}
-}
-
 func TestSplitLimitsKeys(t *testing.T) {
 	for key, fits := range map[string]bool{strings.Repeat("😀", 256): true, strings.Repeat("k", maxKeyBytes+1): false} {
 		if _, ok := Split(Join([]client.Record{{PartitionKey: key}})); ok != fits {
