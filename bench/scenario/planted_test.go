@@ -137,7 +137,7 @@ func TestVerifyCatches(t *testing.T) {
 			if !errors.Is(err, ErrBroken) || r.Checked.Broken[sin] == 0 || service.deleted {
 				t.Errorf("%v, %v, deleted: %v", err, r.Checked.Broken, service.deleted)
 			}
-			if !strings.Contains(err.Error(), "is left as it is") {
+			if !strings.Contains(err.Error(), "was kept for inspection") {
 				t.Errorf("nobody is told where to look: %v", err)
 			}
 		})

@@ -85,7 +85,7 @@ type Run struct {
 }
 
 // ErrBroken tells that a promise was broken: the report says which.
-var ErrBroken = errors.New("acknowledged records are not all there, once and in order")
+var ErrBroken = errors.New("verification failed: records were lost, duplicated, changed or reordered")
 
 // scenarios are what there is, by name.
 var scenarios = map[string]func(*Run, context.Context) error{
@@ -103,16 +103,16 @@ const mostPrepared = 1 << 30
 // New prepares a run of the scenario of that name.
 func New(name string, cfg Config) (*Run, error) {
 	if scenarios[name] == nil {
-		return nil, fmt.Errorf("there is no scenario %q", name)
+		return nil, fmt.Errorf("unknown scenario %q", name)
 	}
 	if _, can := cfg.Service.(Producing); cfg.Producer != nil && (!can || name != "produce" || cfg.Batch != 1) {
-		return nil, errors.New("a producer makes batches by itself, and there is one for loads that only produce, over gRPC")
+		return nil, errors.New("--producer requires bench produce with --protocol grpc, and cannot be combined with --batch")
 	}
 	if name == "soak" && cfg.Stream != "" {
-		return nil, errors.New("soak makes a new stream for each round and takes none that is there; verify does")
+		return nil, errors.New("soak creates a new stream for each round and does not accept --stream; use verify for an existing stream")
 	}
 	if least := load.LeastBytes(cfg.Callers, cfg.Batch, cfg.Sizes); name != "consume" && least > mostPrepared {
-		return nil, fmt.Errorf("%d callers with a batch of %d records each need %d MiB, %d are allowed: have fewer callers, or smaller batches or records",
+		return nil, fmt.Errorf("%d callers with a batch of %d records each need %d MiB, but the limit is %d MiB; lower --callers, --batch or the record size",
 			cfg.Callers, cfg.Batch, least>>20, mostPrepared>>20)
 	}
 	r := &Run{cfg: cfg, load: name, stream: cfg.Stream}
@@ -213,7 +213,7 @@ func (r *Run) onStream(ctx context.Context, do func(context.Context) error) erro
 	}
 	err := do(ctx)
 	if errors.Is(err, ErrBroken) {
-		return fmt.Errorf("%w; stream %s is left as it is", err, r.stream)
+		return fmt.Errorf("%w; stream %s was kept for inspection", err, r.stream)
 	}
 	r.say("deleting %s", r.stream)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
