@@ -52,6 +52,8 @@ type DeliveriesConfig struct {
 	Again func(ctx context.Context, name string, version int, which setaside.Which, look bool) (delivery.Again, error)
 	// Pauses pauses and resumes delivery streams. If it is nil, those calls are unimplemented.
 	Pauses Pauses
+	// AssignBucket makes an account the owner of a bucket. If it is nil, that call is unimplemented.
+	AssignBucket func(ctx context.Context, bucket, account string) error
 }
 
 // RegisterDeliveries serves delivery streams on s.

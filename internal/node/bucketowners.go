@@ -4,10 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
@@ -26,8 +25,13 @@ const (
 	claimVersion     = 1
 	maxClaims        = 1000 // per account
 	claimTimeout     = 15 * time.Second
-	bucketOfAnother  = "Access denied to bucket %s: it belongs to another account. Choose a bucket that is empty and that no other account uses."
+	bucketOfAnother  = "Access denied to bucket %s: it belongs to another account. Choose an empty bucket that no other account uses, or ask an operator to assign this one."
 	claimNotReadable = "The owner of bucket %s is stored in a format that this node cannot read. Upgrade the node."
+)
+
+var (
+	bucketName = regexp.MustCompile(`^[\w.-]{1,255}$`)
+	accountID  = regexp.MustCompile(`^[0-9]{12}$`)
 )
 
 type bucketClaim struct {
@@ -47,36 +51,47 @@ func claimant(doc *broker.Document) (string, error) {
 	return c.Account, nil
 }
 
-// bucketUsers caches which accounts' delivery streams name each bucket.
+// bucketUsers indexes the buckets that the active delivery streams and channels name. It is
+// immutable, and valid until changed is closed.
 type bucketUsers struct {
-	mu       sync.Mutex
-	changed  <-chan struct{} // identifies the list of delivery streams that accounts was built from
-	accounts map[string][]string
+	changed  <-chan struct{}
+	accounts map[string][]string // by bucket
+	streams  map[uint64]bucketUser
 }
 
-// usersOf returns the accounts that have an active delivery stream or channel that names a bucket.
-func (n *Node) usersOf(bucket string) []string {
-	active, changed := n.broker.ActiveDeliveries()
-	u := &n.bucketUsers
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.changed == changed {
-		return u.accounts[bucket]
+type bucketUser struct {
+	account string
+	buckets []string
+}
+
+func (n *Node) currentBucketUsers() *bucketUsers {
+	if u := n.bucketUsers.Load(); u != nil {
+		select {
+		case <-u.changed:
+		default:
+			return u
+		}
 	}
-	u.changed, u.accounts = changed, map[string][]string{}
+	active, changed := n.broker.ActiveDeliveries()
+	u := &bucketUsers{changed: changed, accounts: map[string][]string{}, streams: make(map[uint64]bucketUser, len(active))}
 	for i := range active {
 		d, err := definition.Decode(active[i].Definition)
 		if err != nil {
 			continue // it does not run either
 		}
 		realm, _ := n.home().Split(active[i].Name)
+		user := bucketUser{account: realm.Account}
 		for _, b := range d.Buckets() {
-			if b = strings.ToLower(b); !slices.Contains(u.accounts[b], realm.Account) {
-				u.accounts[b] = append(u.accounts[b], realm.Account)
+			b = strings.ToLower(b)
+			user.buckets = append(user.buckets, b)
+			if !slices.Contains(u.accounts[b], user.account) {
+				u.accounts[b] = append(u.accounts[b], user.account)
 			}
 		}
+		u.streams[active[i].ID] = user
 	}
-	return u.accounts[bucket]
+	n.bucketUsers.Store(u)
+	return u
 }
 
 // claimBuckets returns an error unless the account of the named delivery stream owns, or can
@@ -107,38 +122,60 @@ func (n *Node) claimBucket(ctx context.Context, account, bucket string) error {
 		return err
 	}
 	owner, err := claimant(doc)
-	if err != nil || owner == account || owner == "" && account == home {
+	if err != nil || owner == account {
 		return err
 	}
-	users := n.usersOf(folded)
-	if slices.ContainsFunc(users, func(user string) bool { return user != account }) {
+	users := n.currentBucketUsers().accounts[folded]
+	switch {
+	case owner == "" && account == home && (len(users) == 0 || slices.Contains(users, home)):
+		return nil
+	case slices.ContainsFunc(users, func(user string) bool { return user != account }):
 		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
-	// Without a claim, the account's own delivery stream was created outside strict mode.
-	if owner != "" || len(users) == 0 {
-		switch empty, err := n.bucketIsEmpty(ctx, bucket); {
-		case err != nil:
-			n.log.Warn("cannot list a bucket to decide which account owns it", "bucket", bucket, "error", err)
-			return stream.Errorf(stream.CodeAccessDenied, "Access denied to bucket %s: the server cannot check that it is empty. It must exist, and the nodes must be allowed to list it.", bucket)
-		case !empty:
-			return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
-		}
-	}
-	var version uint32
-	if doc != nil {
-		version = doc.Version
-	}
-	if account == home {
-		return n.broker.SetDocument(ctx, claimPrefix+folded, version, nil)
+	switch empty, err := n.bucketIsEmpty(ctx, bucket); {
+	case !empty && owner == "" && len(users) > 0:
+		// The account began to use the bucket without this check. It may go on, but it gets no
+		// claim, because the objects may be another account's.
+		return nil
+	case err != nil:
+		n.log.Warn("cannot list a bucket to decide which account owns it", "bucket", bucket, "error", err)
+		return stream.Errorf(stream.CodeAccessDenied, "Access denied to bucket %s: the server cannot check that it is empty. It must exist, and the nodes must be allowed to list it.", bucket)
+	case !empty:
+		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
 	if err := n.checkClaimLimit(ctx, account); err != nil {
 		return err
+	}
+	return n.setClaim(ctx, folded, doc, account)
+}
+
+// assignBucket gives a bucket to an account, whatever it holds and whoever uses it.
+func (n *Node) assignBucket(ctx context.Context, bucket, account string) error {
+	if !bucketName.MatchString(bucket) {
+		return stream.Errorf(stream.CodeInvalidArgument, "%.300q is not the name of a bucket", bucket)
+	}
+	if !accountID.MatchString(account) {
+		return stream.Errorf(stream.CodeInvalidArgument, "%.50q is not an account ID, which has 12 digits", account)
+	}
+	folded := strings.ToLower(bucket)
+	doc, err := n.broker.Document(ctx, claimPrefix+folded)
+	if err != nil {
+		return err
+	}
+	return n.setClaim(ctx, folded, doc, account)
+}
+
+// setClaim replaces the claim old, which is nil if there is none.
+func (n *Node) setClaim(ctx context.Context, bucket string, old *broker.Document, account string) error {
+	var version uint32
+	if old != nil {
+		version = old.Version
 	}
 	value, err := json.Marshal(bucketClaim{Version: claimVersion, Account: account})
 	if err != nil {
 		return err
 	}
-	return n.broker.SetDocument(ctx, claimPrefix+folded, version, value)
+	return n.broker.SetDocument(ctx, claimPrefix+bucket, version, value)
 }
 
 func (n *Node) checkClaimLimit(ctx context.Context, account string) error {
@@ -173,24 +210,23 @@ func (n *Node) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {
 	return true, nil
 }
 
-// checkBuckets returns an error if a delivery stream of another account names a bucket that is
-// not its own. It catches those that claimBuckets never saw, because they were created outside
-// strict mode. It does not block.
-func (n *Node) checkBuckets(name string, d *definition.Definition) error {
-	home := n.home().Account
-	realm, _ := n.home().Split(name)
-	if n.cfg.Auth != auth.Strict || realm.Account == home {
-		return nil
+// foreignBucket returns a bucket that the delivery stream with that ID names although another
+// account owns it, or "". This happens if claimBuckets never saw the delivery stream, or if an
+// operator has reassigned the bucket. It does not block.
+func (n *Node) foreignBucket(id uint64) string {
+	if n.cfg.Auth != auth.Strict {
+		return ""
 	}
-	for _, bucket := range d.Buckets() {
-		folded := strings.ToLower(bucket)
-		owner, err := claimant(n.broker.LocalDocument(claimPrefix + folded))
-		if err != nil {
-			return err
+	home, users := n.home().Account, n.currentBucketUsers()
+	user := users.streams[id]
+	for _, bucket := range user.buckets {
+		owner, err := claimant(n.broker.LocalDocument(claimPrefix + bucket))
+		if owner == "" && slices.Contains(users.accounts[bucket], home) {
+			owner = home
 		}
-		if owner != "" && owner != realm.Account || slices.Contains(n.usersOf(folded), home) {
-			return fmt.Errorf("bucket %s belongs to another account; update the destination", bucket)
+		if err != nil || owner != "" && owner != user.account {
+			return bucket
 		}
 	}
-	return nil
+	return ""
 }

@@ -66,15 +66,34 @@ func TestAccountsCannotShareBuckets(t *testing.T) {
 	remove(tenant, second+"unused")
 	create(home, "reclaimed", "squatted")
 
-	// A delivery stream that was created without the check does not deliver.
-	unchecked, err := (&definition.Definition{S3: &definition.S3{Bucket: "lake", BufferMiB: 1, Compression: pack.None}}).Encode()
-	n.must(err)
-	n.must(n.Broker().CreateDelivery(n.ctx, broker.DeliverySpec{Name: third + "unchecked", Definition: unchecked}))
-	stranger.await(third+"unchecked", anyStatus)
-	_, err = stranger.PutDelivery(n.ctx, third+"unchecked", [][]byte{[]byte("x")})
-	n.must(err)
-	d := stranger.await(third+"unchecked", func(s *client.DeliveryNode) bool { return s.Objects > 0 || s.LastError != "" })
-	if d.Node.Objects > 0 || !strings.Contains(d.Node.LastError, "belongs to another account") {
-		t.Errorf("status: %+v", d.Node)
+	// Delivery streams that were created without the check, as in the first release.
+	unchecked := func(name, bucket string) client.DeliveryInfo {
+		t.Helper()
+		d, err := (&definition.Definition{S3: &definition.S3{Bucket: bucket, BufferMiB: 1, Compression: pack.None}}).Encode()
+		n.must(err)
+		n.must(n.Broker().CreateDelivery(n.ctx, broker.DeliverySpec{Name: name, Definition: d}))
+		return stranger.await(name, anyStatus)
+	}
+	if d := unchecked(third+"intruder", "lake"); !strings.Contains(d.Paused, "belongs to another account") {
+		t.Errorf("in a bucket that the cluster's account uses, Paused = %q", d.Paused)
+	}
+	unchecked(third+"old", "legacy")
+	fill(stranger, third+"old")
+	n.must(stranger.UpdateDelivery(n.ctx, third+"old", 1, to("legacy")))
+	denied("an unclaimed bucket that another account uses", home.CreateDelivery(n.ctx, "c", "", to("legacy")))
+
+	operator := n.Client(t)
+	if err := stranger.AssignBucket(n.ctx, "lake", "333333333333"); stream.CodeOf(err) != stream.CodeAccessDenied {
+		t.Errorf("an account assigns a bucket to itself: %v", err)
+	}
+	for _, bad := range [][2]string{{"a/b", "222222222222"}, {"lake", "2"}} {
+		if err := operator.AssignBucket(n.ctx, bad[0], bad[1]); stream.CodeOf(err) != stream.CodeInvalidArgument {
+			t.Errorf("AssignBucket(%q): %v", bad, err)
+		}
+	}
+	n.must(operator.AssignBucket(n.ctx, "legacy", "222222222222"))
+	create(tenant, second+"heir", "legacy")
+	if d := stranger.await(third+"old", anyStatus); !strings.Contains(d.Paused, "belongs to another account") {
+		t.Errorf("after its bucket was reassigned, Paused = %q", d.Paused)
 	}
 }

@@ -38,14 +38,8 @@ func (n *Node) deliver(context.Context) error {
 	}
 	to := n.places()
 	to.Called = observe.NewFunctions(n.registry, n.delivers).Called
-	open := func(s *delivery.Stream, version int, d *definition.Definition) (*delivery.Route, error) {
-		if err := n.checkBuckets(s.Name, d); err != nil {
-			return nil, err
-		}
-		return to.Open(s, version, d)
-	}
 	e := delivery.New(delivery.Config{
-		Streams: &deliveries{n: n}, Source: n.deliverySource(c), Open: open, Paused: n.pauseReason, Node: n.id,
+		Streams: &deliveries{n: n}, Source: n.deliverySource(c), Open: to.Open, Paused: n.pauseReason, Node: n.id,
 		Incarnation: n.broker.Incarnation, Memory: n.budget.Delivery, Trace: n.cfg.Trace, Logger: n.log.With("part", "delivery"),
 	})
 	observe.RegisterDelivery(n.registry, e.Status, n.broker.GroupLags)

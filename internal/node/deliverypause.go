@@ -25,6 +25,9 @@ func (n *Node) pauseReason(id uint64) string {
 		return "the cluster has several nodes, and this one would write objects to its own data directory; " +
 			"restart all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://"
 	}
+	if bucket := n.foreignBucket(id); bucket != "" {
+		return "bucket " + bucket + ` belongs to another account; update the destination, or have an operator run "runnel delivery assign-bucket"`
+	}
 	doc := n.broker.LocalDocument(paused.Document)
 	if doc == nil {
 		return ""

@@ -125,7 +125,7 @@ type Node struct {
 	servers     *servers
 	delivery    atomic.Pointer[delivering] // nil if nothing is
 	pauses      atomic.Pointer[decodedPauses]
-	bucketUsers bucketUsers
+	bucketUsers atomic.Pointer[bucketUsers]
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when the node cannot go on

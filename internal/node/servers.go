@@ -80,7 +80,7 @@ func (n *Node) serveGRPC(s *servers) error {
 	grpcapi.RegisterGroups(s.grpc, n.broker)
 	grpcapi.RegisterDeliveries(s.grpc, n.broker, grpcapi.DeliveriesConfig{
 		Home: n.home(), Fits: n.fits, Configure: firehose.Configure, Describe: firehose.Describe, Status: n.deliveryStatus, Again: n.deliverAgain,
-		Pauses: deliveryPauses{n},
+		Pauses: deliveryPauses{n}, AssignBucket: n.assignBucket,
 		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
 			s.put.Used(firehose.UsageOf("PutDelivery", name, records, results))
 		},

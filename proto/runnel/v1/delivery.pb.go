@@ -1949,6 +1949,95 @@ func (x *ResumeAllDeliveriesResponse) GetResumed() uint32 {
 	return 0
 }
 
+type AssignBucketRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Bucket string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The 12-digit ID of the new owner.
+	Account       string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AssignBucketRequest) Reset() {
+	*x = AssignBucketRequest{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AssignBucketRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AssignBucketRequest) ProtoMessage() {}
+
+func (x *AssignBucketRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AssignBucketRequest.ProtoReflect.Descriptor instead.
+func (*AssignBucketRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *AssignBucketRequest) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *AssignBucketRequest) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+type AssignBucketResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AssignBucketResponse) Reset() {
+	*x = AssignBucketResponse{}
+	mi := &file_runnel_v1_delivery_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AssignBucketResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AssignBucketResponse) ProtoMessage() {}
+
+func (x *AssignBucketResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_delivery_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AssignBucketResponse.ProtoReflect.Descriptor instead.
+func (*AssignBucketResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_delivery_proto_rawDescGZIP(), []int{36}
+}
+
 var File_runnel_v1_delivery_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_delivery_proto_rawDesc = "" +
@@ -2084,8 +2173,11 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\x16ResumeDeliveryResponse\"\x1c\n" +
 	"\x1aResumeAllDeliveriesRequest\"7\n" +
 	"\x1bResumeAllDeliveriesResponse\x12\x18\n" +
-	"\aresumed\x18\x01 \x01(\rR\aresumed2\xdd\n" +
-	"\n" +
+	"\aresumed\x18\x01 \x01(\rR\aresumed\"G\n" +
+	"\x13AssignBucketRequest\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\"\x16\n" +
+	"\x14AssignBucketResponse2\xae\v\n" +
 	"\x0fDeliveryService\x12U\n" +
 	"\x0eCreateDelivery\x12 .runnel.v1.CreateDeliveryRequest\x1a!.runnel.v1.CreateDeliveryResponse\x12U\n" +
 	"\x0eUpdateDelivery\x12 .runnel.v1.UpdateDeliveryRequest\x1a!.runnel.v1.UpdateDeliveryResponse\x12U\n" +
@@ -2101,7 +2193,8 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\x16StopDeliveryEncryption\x12(.runnel.v1.StopDeliveryEncryptionRequest\x1a).runnel.v1.StopDeliveryEncryptionResponse\x12R\n" +
 	"\rPauseDelivery\x12\x1f.runnel.v1.PauseDeliveryRequest\x1a .runnel.v1.PauseDeliveryResponse\x12U\n" +
 	"\x0eResumeDelivery\x12 .runnel.v1.ResumeDeliveryRequest\x1a!.runnel.v1.ResumeDeliveryResponse\x12d\n" +
-	"\x13ResumeAllDeliveries\x12%.runnel.v1.ResumeAllDeliveriesRequest\x1a&.runnel.v1.ResumeAllDeliveriesResponseB\x99\x01\n" +
+	"\x13ResumeAllDeliveries\x12%.runnel.v1.ResumeAllDeliveriesRequest\x1a&.runnel.v1.ResumeAllDeliveriesResponse\x12O\n" +
+	"\fAssignBucket\x12\x1e.runnel.v1.AssignBucketRequest\x1a\x1f.runnel.v1.AssignBucketResponseB\x99\x01\n" +
 	"\rcom.runnel.v1B\rDeliveryProtoP\x01Z4github.com/runnel-io/runnel/proto/runnel/v1;runnelv1\xa2\x02\x03RXX\xaa\x02\tRunnel.V1\xca\x02\tRunnel\\V1\xe2\x02\x15Runnel\\V1\\GPBMetadata\xea\x02\n" +
 	"Runnel::V1b\x06proto3"
 
@@ -2117,7 +2210,7 @@ func file_runnel_v1_delivery_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_delivery_proto_rawDescData
 }
 
-var file_runnel_v1_delivery_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_runnel_v1_delivery_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_runnel_v1_delivery_proto_goTypes = []any{
 	(*Bucket)(nil),                          // 0: runnel.v1.Bucket
 	(*Delivery)(nil),                        // 1: runnel.v1.Delivery
@@ -2154,26 +2247,28 @@ var file_runnel_v1_delivery_proto_goTypes = []any{
 	(*ResumeDeliveryResponse)(nil),          // 32: runnel.v1.ResumeDeliveryResponse
 	(*ResumeAllDeliveriesRequest)(nil),      // 33: runnel.v1.ResumeAllDeliveriesRequest
 	(*ResumeAllDeliveriesResponse)(nil),     // 34: runnel.v1.ResumeAllDeliveriesResponse
-	nil,                                     // 35: runnel.v1.CreateDeliveryRequest.TagsEntry
-	nil,                                     // 36: runnel.v1.DeliveryNode.FailedEntry
-	nil,                                     // 37: runnel.v1.TagDeliveryRequest.TagsEntry
-	nil,                                     // 38: runnel.v1.ListDeliveryTagsResponse.TagsEntry
-	(*PutResult)(nil),                       // 39: runnel.v1.PutResult
+	(*AssignBucketRequest)(nil),             // 35: runnel.v1.AssignBucketRequest
+	(*AssignBucketResponse)(nil),            // 36: runnel.v1.AssignBucketResponse
+	nil,                                     // 37: runnel.v1.CreateDeliveryRequest.TagsEntry
+	nil,                                     // 38: runnel.v1.DeliveryNode.FailedEntry
+	nil,                                     // 39: runnel.v1.TagDeliveryRequest.TagsEntry
+	nil,                                     // 40: runnel.v1.ListDeliveryTagsResponse.TagsEntry
+	(*PutResult)(nil),                       // 41: runnel.v1.PutResult
 }
 var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	0,  // 0: runnel.v1.Delivery.bucket:type_name -> runnel.v1.Bucket
 	0,  // 1: runnel.v1.CreateDeliveryRequest.bucket:type_name -> runnel.v1.Bucket
-	35, // 2: runnel.v1.CreateDeliveryRequest.tags:type_name -> runnel.v1.CreateDeliveryRequest.TagsEntry
+	37, // 2: runnel.v1.CreateDeliveryRequest.tags:type_name -> runnel.v1.CreateDeliveryRequest.TagsEntry
 	0,  // 3: runnel.v1.UpdateDeliveryRequest.bucket:type_name -> runnel.v1.Bucket
 	1,  // 4: runnel.v1.ListDeliveriesResponse.deliveries:type_name -> runnel.v1.Delivery
 	1,  // 5: runnel.v1.DescribeDeliveryResponse.delivery:type_name -> runnel.v1.Delivery
 	10, // 6: runnel.v1.DescribeDeliveryResponse.shards:type_name -> runnel.v1.DeliveryShard
 	11, // 7: runnel.v1.DescribeDeliveryResponse.node:type_name -> runnel.v1.DeliveryNode
-	36, // 8: runnel.v1.DeliveryNode.failed:type_name -> runnel.v1.DeliveryNode.FailedEntry
+	38, // 8: runnel.v1.DeliveryNode.failed:type_name -> runnel.v1.DeliveryNode.FailedEntry
 	12, // 9: runnel.v1.DeliveryNode.failures:type_name -> runnel.v1.DeliveryFailure
-	39, // 10: runnel.v1.PutDeliveryResponse.results:type_name -> runnel.v1.PutResult
-	37, // 11: runnel.v1.TagDeliveryRequest.tags:type_name -> runnel.v1.TagDeliveryRequest.TagsEntry
-	38, // 12: runnel.v1.ListDeliveryTagsResponse.tags:type_name -> runnel.v1.ListDeliveryTagsResponse.TagsEntry
+	41, // 10: runnel.v1.PutDeliveryResponse.results:type_name -> runnel.v1.PutResult
+	39, // 11: runnel.v1.TagDeliveryRequest.tags:type_name -> runnel.v1.TagDeliveryRequest.TagsEntry
+	40, // 12: runnel.v1.ListDeliveryTagsResponse.tags:type_name -> runnel.v1.ListDeliveryTagsResponse.TagsEntry
 	2,  // 13: runnel.v1.DeliveryService.CreateDelivery:input_type -> runnel.v1.CreateDeliveryRequest
 	4,  // 14: runnel.v1.DeliveryService.UpdateDelivery:input_type -> runnel.v1.UpdateDeliveryRequest
 	6,  // 15: runnel.v1.DeliveryService.ListDeliveries:input_type -> runnel.v1.ListDeliveriesRequest
@@ -2189,23 +2284,25 @@ var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	29, // 25: runnel.v1.DeliveryService.PauseDelivery:input_type -> runnel.v1.PauseDeliveryRequest
 	31, // 26: runnel.v1.DeliveryService.ResumeDelivery:input_type -> runnel.v1.ResumeDeliveryRequest
 	33, // 27: runnel.v1.DeliveryService.ResumeAllDeliveries:input_type -> runnel.v1.ResumeAllDeliveriesRequest
-	3,  // 28: runnel.v1.DeliveryService.CreateDelivery:output_type -> runnel.v1.CreateDeliveryResponse
-	5,  // 29: runnel.v1.DeliveryService.UpdateDelivery:output_type -> runnel.v1.UpdateDeliveryResponse
-	7,  // 30: runnel.v1.DeliveryService.ListDeliveries:output_type -> runnel.v1.ListDeliveriesResponse
-	9,  // 31: runnel.v1.DeliveryService.DescribeDelivery:output_type -> runnel.v1.DescribeDeliveryResponse
-	14, // 32: runnel.v1.DeliveryService.DeleteDelivery:output_type -> runnel.v1.DeleteDeliveryResponse
-	16, // 33: runnel.v1.DeliveryService.PutDelivery:output_type -> runnel.v1.PutDeliveryResponse
-	18, // 34: runnel.v1.DeliveryService.RetryDelivery:output_type -> runnel.v1.RetryDeliveryResponse
-	20, // 35: runnel.v1.DeliveryService.TagDelivery:output_type -> runnel.v1.TagDeliveryResponse
-	22, // 36: runnel.v1.DeliveryService.UntagDelivery:output_type -> runnel.v1.UntagDeliveryResponse
-	24, // 37: runnel.v1.DeliveryService.ListDeliveryTags:output_type -> runnel.v1.ListDeliveryTagsResponse
-	26, // 38: runnel.v1.DeliveryService.StartDeliveryEncryption:output_type -> runnel.v1.StartDeliveryEncryptionResponse
-	28, // 39: runnel.v1.DeliveryService.StopDeliveryEncryption:output_type -> runnel.v1.StopDeliveryEncryptionResponse
-	30, // 40: runnel.v1.DeliveryService.PauseDelivery:output_type -> runnel.v1.PauseDeliveryResponse
-	32, // 41: runnel.v1.DeliveryService.ResumeDelivery:output_type -> runnel.v1.ResumeDeliveryResponse
-	34, // 42: runnel.v1.DeliveryService.ResumeAllDeliveries:output_type -> runnel.v1.ResumeAllDeliveriesResponse
-	28, // [28:43] is the sub-list for method output_type
-	13, // [13:28] is the sub-list for method input_type
+	35, // 28: runnel.v1.DeliveryService.AssignBucket:input_type -> runnel.v1.AssignBucketRequest
+	3,  // 29: runnel.v1.DeliveryService.CreateDelivery:output_type -> runnel.v1.CreateDeliveryResponse
+	5,  // 30: runnel.v1.DeliveryService.UpdateDelivery:output_type -> runnel.v1.UpdateDeliveryResponse
+	7,  // 31: runnel.v1.DeliveryService.ListDeliveries:output_type -> runnel.v1.ListDeliveriesResponse
+	9,  // 32: runnel.v1.DeliveryService.DescribeDelivery:output_type -> runnel.v1.DescribeDeliveryResponse
+	14, // 33: runnel.v1.DeliveryService.DeleteDelivery:output_type -> runnel.v1.DeleteDeliveryResponse
+	16, // 34: runnel.v1.DeliveryService.PutDelivery:output_type -> runnel.v1.PutDeliveryResponse
+	18, // 35: runnel.v1.DeliveryService.RetryDelivery:output_type -> runnel.v1.RetryDeliveryResponse
+	20, // 36: runnel.v1.DeliveryService.TagDelivery:output_type -> runnel.v1.TagDeliveryResponse
+	22, // 37: runnel.v1.DeliveryService.UntagDelivery:output_type -> runnel.v1.UntagDeliveryResponse
+	24, // 38: runnel.v1.DeliveryService.ListDeliveryTags:output_type -> runnel.v1.ListDeliveryTagsResponse
+	26, // 39: runnel.v1.DeliveryService.StartDeliveryEncryption:output_type -> runnel.v1.StartDeliveryEncryptionResponse
+	28, // 40: runnel.v1.DeliveryService.StopDeliveryEncryption:output_type -> runnel.v1.StopDeliveryEncryptionResponse
+	30, // 41: runnel.v1.DeliveryService.PauseDelivery:output_type -> runnel.v1.PauseDeliveryResponse
+	32, // 42: runnel.v1.DeliveryService.ResumeDelivery:output_type -> runnel.v1.ResumeDeliveryResponse
+	34, // 43: runnel.v1.DeliveryService.ResumeAllDeliveries:output_type -> runnel.v1.ResumeAllDeliveriesResponse
+	36, // 44: runnel.v1.DeliveryService.AssignBucket:output_type -> runnel.v1.AssignBucketResponse
+	29, // [29:45] is the sub-list for method output_type
+	13, // [13:29] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
 	13, // [13:13] is the sub-list for extension extendee
 	0,  // [0:13] is the sub-list for field type_name
@@ -2223,7 +2320,7 @@ func file_runnel_v1_delivery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_delivery_proto_rawDesc), len(file_runnel_v1_delivery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -34,6 +34,7 @@ const (
 	DeliveryService_PauseDelivery_FullMethodName           = "/runnel.v1.DeliveryService/PauseDelivery"
 	DeliveryService_ResumeDelivery_FullMethodName          = "/runnel.v1.DeliveryService/ResumeDelivery"
 	DeliveryService_ResumeAllDeliveries_FullMethodName     = "/runnel.v1.DeliveryService/ResumeAllDeliveries"
+	DeliveryService_AssignBucket_FullMethodName            = "/runnel.v1.DeliveryService/AssignBucket"
 )
 
 // DeliveryServiceClient is the client API for DeliveryService service.
@@ -80,6 +81,9 @@ type DeliveryServiceClient interface {
 	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
 	// It requires operator access.
 	ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error)
+	// AssignBucket makes an account the owner of a bucket. In strict mode, only the owner's delivery
+	// streams write to a bucket. It requires operator access.
+	AssignBucket(ctx context.Context, in *AssignBucketRequest, opts ...grpc.CallOption) (*AssignBucketResponse, error)
 }
 
 type deliveryServiceClient struct {
@@ -240,6 +244,16 @@ func (c *deliveryServiceClient) ResumeAllDeliveries(ctx context.Context, in *Res
 	return out, nil
 }
 
+func (c *deliveryServiceClient) AssignBucket(ctx context.Context, in *AssignBucketRequest, opts ...grpc.CallOption) (*AssignBucketResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AssignBucketResponse)
+	err := c.cc.Invoke(ctx, DeliveryService_AssignBucket_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DeliveryServiceServer is the server API for DeliveryService service.
 // All implementations must embed UnimplementedDeliveryServiceServer
 // for forward compatibility.
@@ -284,6 +298,9 @@ type DeliveryServiceServer interface {
 	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
 	// It requires operator access.
 	ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error)
+	// AssignBucket makes an account the owner of a bucket. In strict mode, only the owner's delivery
+	// streams write to a bucket. It requires operator access.
+	AssignBucket(context.Context, *AssignBucketRequest) (*AssignBucketResponse, error)
 	mustEmbedUnimplementedDeliveryServiceServer()
 }
 
@@ -338,6 +355,9 @@ func (UnimplementedDeliveryServiceServer) ResumeDelivery(context.Context, *Resum
 }
 func (UnimplementedDeliveryServiceServer) ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResumeAllDeliveries not implemented")
+}
+func (UnimplementedDeliveryServiceServer) AssignBucket(context.Context, *AssignBucketRequest) (*AssignBucketResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AssignBucket not implemented")
 }
 func (UnimplementedDeliveryServiceServer) mustEmbedUnimplementedDeliveryServiceServer() {}
 func (UnimplementedDeliveryServiceServer) testEmbeddedByValue()                         {}
@@ -630,6 +650,24 @@ func _DeliveryService_ResumeAllDeliveries_Handler(srv interface{}, ctx context.C
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DeliveryService_AssignBucket_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AssignBucketRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryServiceServer).AssignBucket(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryService_AssignBucket_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryServiceServer).AssignBucket(ctx, req.(*AssignBucketRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DeliveryService_ServiceDesc is the grpc.ServiceDesc for DeliveryService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -696,6 +734,10 @@ var DeliveryService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ResumeAllDeliveries",
 			Handler:    _DeliveryService_ResumeAllDeliveries_Handler,
+		},
+		{
+			MethodName: "AssignBucket",
+			Handler:    _DeliveryService_AssignBucket_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
