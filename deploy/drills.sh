@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The disasters of docs/operations.md, with real processes: each is made, mended with the commands that are told there,
+# The failures of docs/operations/troubleshooting.md, with real processes: each is caused, repaired with the commands given there,
 # and timed. Every acknowledged record is checked. The nodes have the addresses 10.0.0.1 to 10.0.0.6 in a network of their
 # own, which ends with this script. It needs root, curl, jq, openssl and iproute2.
 # Usage: deploy/drills.sh PROGRAM [node|zone|majority|disk|certificate|backup...]

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: runnel
-description: A cluster of durable streams made of ordered shards, as in Kinesis
+description: Self-hosted, replicated Amazon Kinesis Data Streams and Firehose
 type: application
 version: 0.2.0
 appVersion: 0.1.0

@@ -1,11 +1,11 @@
-# How many nodes. More of them share the work. Fewer are made by helm upgrade alone, which drains and removes those with the
-# highest numbers first, if tls.operator is set, and may take a while: --timeout 1h. Everything else that scales (helm rollback,
-# kubectl scale, Argo CD, helm template) drains nothing: do it before, as docs/operations.md says.
+# Number of nodes. When you lower it, helm upgrade first drains and removes the highest-numbered nodes. That requires
+# tls.operator and can take a while, so pass --timeout 1h. Other ways of scaling down (helm rollback, kubectl scale, Argo CD,
+# helm template) do not drain: do it yourself first, as described in docs/operations/maintenance.md.
 replicas: 3
-# Replicas are spread over zones from Kubernetes 1.35 on, which labels pods with theirs (1.33 and 1.34 do so with the feature gate
-# PodTopologyLabelsAdmission). Before, the replicas of a record may all lie in one zone, and be lost with it.
+# Replicas are spread over zones on Kubernetes 1.35 and later, which labels each pod with its zone (1.33 and 1.34 need the
+# feature gate PodTopologyLabelsAdmission). Without that label, all replicas of a record may be in one zone.
 
-# How many nodes found the cluster, and how many replicas each record has. They are fixed once it is founded.
+# Number of nodes that bootstrap the cluster, and number of replicas of each record. Neither can change after bootstrap.
 founders: 3
 replication: 3
 
@@ -16,73 +16,75 @@ updateStrategy: RollingUpdate
 
 image:
   repository: runnel
-  tag: "" # the chart's appVersion
+  tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Each node's data volume.
 storage:
   size: 100Gi
-  className: "" # the cluster's default
+  className: "" # default: the cluster's default storage class
 
 resources:
   requests: {cpu: "1", memory: 1Gi}
   limits: {memory: 2Gi}
 
-# Settings of `runnel server` by name, as in runnel.conf; `runnel server --help` lists them.
+# Settings of `runnel server`, named as in runnel.conf. `runnel server --help` lists them.
 settings:
   quotas: "on"
   auth: form
   log-format: json
 
-# Names of Secrets of type kubernetes.io/tls. `runnel cert` makes what they hold; they are read again when they change.
+# Names of Secrets of type kubernetes.io/tls. `runnel cert` creates the certificates. Nodes reload them when they change.
 tls:
-  peer: "" # with ca.crt: nodes know each other by it. The certificate's name is part of a node's identity
-  http: "" # the AWS protocol
-  grpc: "" # good for *.NAME-nodes.NAMESPACE.svc and localhost, too
-  operator: "" # with ca.crt, by which nodes know operators: the certificate that helm upgrade drains nodes with. It needs grpc
+  peer: "" # mutual TLS between nodes; must include ca.crt. The certificate's common name is part of a node's identity
+  http: "" # server certificate for the AWS API
+  grpc: "" # server certificate for gRPC; must also be valid for *.NAME-nodes.NAMESPACE.svc and localhost
+  operator: "" # client certificate for drains and backups; must include the ca.crt that signed it. Requires tls.grpc
 
-# Name of a Secret whose keyring.json has the keys that streams are encrypted with. Keep a copy apart from backups.
+# Name of a Secret whose keyring.json holds the keys for encryption at rest. Keep a copy, separate from your backups.
 keyring: ""
 
-# Where all nodes write the objects of delivery streams: s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME. With more than
-# one node, delivery to buckets needs this or deliveryClaim.
+# Object store for the buckets of delivery streams: s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME.
+# With more than one node, delivery to buckets requires either deliveryTo or deliveryClaim.
 deliveryTo: ""
-# Name of a Secret whose "credentials" is for S3 a file of the AWS CLI, as ~/.aws/credentials, for Google the JSON of a service
-# account, for Azure the key of the storage account.
+# Name of a Secret whose "credentials" key holds the credentials for deliveryTo: a file like ~/.aws/credentials for S3,
+# a service account's JSON key for Google Cloud Storage, or the storage account key for Azure.
 deliveryCredentials: ""
-deliveryClaim: "" # instead of a cloud: name of a PersistentVolumeClaim that is ReadWriteMany. Buckets are directories in it
+# Alternative to deliveryTo: name of a ReadWriteMany PersistentVolumeClaim. Each bucket is a directory on it.
+deliveryClaim: ""
 
-# Backups by a CronJob, if it is told where to; it needs tls.operator. docs/backup.md says more.
+# Scheduled backups. Setting backup.to creates a CronJob, and requires tls.operator. See docs/backup.md.
 backup:
-  to: "" # s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or a directory below /backups, which is the volume of claim
-  claim: "" # name of a PersistentVolumeClaim
-  credentials: "" # for S3: name of a Secret whose "credentials" is a file of the AWS CLI
-  schedule: "0 2 * * *" # every night
-  keep: 14 # so many, the newest, stay
-  rate: 0 # MiB a second that are read at most; 0: as fast as it goes
+  to: "" # s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or a directory under /backups, where backup.claim is mounted
+  claim: "" # name of a PersistentVolumeClaim for the backups
+  credentials: "" # for S3: name of a Secret whose "credentials" key holds a file like ~/.aws/credentials
+  schedule: "0 2 * * *" # every night at 02:00
+  keep: 14 # number of most recent backups to keep
+  rate: 0 # read limit in MiB per second; 0 is unlimited
 
 service:
   type: ClusterIP
   annotations: {}
 
-# For the Prometheus operator.
+# A ServiceMonitor for the Prometheus Operator.
 serviceMonitor:
   enabled: false
   interval: 15s
   labels: {}
 
-# The service account of the nodes and of backups, for example to give them a cloud role. The default is the namespace's own.
+# Service account of the nodes and backup jobs, for example to give them a cloud role. Default: the namespace's default account.
 serviceAccount:
   create: false
-  name: "" # of the one to create (default: the release's name), or of an existing one
-  annotations: {} # of the one to create, such as eks.amazonaws.com/role-arn
+  name: "" # name of the account to create (default: the release name), or of an existing account
+  annotations: {} # annotations of the created account, such as eks.amazonaws.com/role-arn
 
-# More volumes for the nodes, as in a pod's spec: for a private CA, or the directory of the setting delivery-secrets.
+# Additional volumes for the nodes, as in a pod spec: for example a private CA, or the delivery-secrets directory.
 extraVolumes: []
 extraVolumeMounts: []
 
-commonLabels: {} # on every object and pod
-podLabels: {} # on the pods of the nodes
+commonLabels: {} # added to every object and pod
+podLabels: {} # added to the nodes' pods only
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -1,15 +1,15 @@
-# Three nodes that speak nothing but TLS, over three volumes. With Docker alone:
+# A three-node cluster with TLS and one volume per node. Requires only Docker:
 #
 #   docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
-#   docker-compose -f deploy/compose/compose.yaml --profile watch up -d  # without the profile no Prometheus and Grafana
+#   docker-compose -f deploy/compose/compose.yaml --profile watch up -d  # the profile adds Prometheus and Grafana
 #
-# It is one machine: for real, run a node on each of three, see docs/operations.md.
+# All nodes share one machine. In production, use three machines: see docs/operations/deploy.md.
 version: "3.9"
 
 x-node: &node
   image: ${RUNNEL_IMAGE:-runnel}
   restart: unless-stopped
-  stop_grace_period: 60s # it hands over what it leads
+  stop_grace_period: 60s # time to transfer leadership
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -23,12 +23,12 @@ x-settings: &settings
   RUNNEL_ADMIN: 0.0.0.0:7071
   RUNNEL_PEER_CA: /etc/runnel/certs/node-ca.crt
   RUNNEL_GRPC_TLS_CLIENT_CA: /etc/runnel/certs/ca.crt
-  RUNNEL_TLS_CA: /etc/runnel/certs/ca.crt # of commands that are run in the container
-  RUNNEL_DELIVERY_TO: /var/lib/delivery # the buckets of delivery streams: of all nodes, for any of them delivers
+  RUNNEL_TLS_CA: /etc/runnel/certs/ca.crt # for commands run inside the container
+  RUNNEL_DELIVERY_TO: /var/lib/delivery # buckets of delivery streams; shared, because any node may deliver
 
 services:
-  # They make the certificates of a node that are missing, into the volume of that node alone. Nobody else has the
-  # keys that sign them.
+  # Each of these jobs creates one node's missing certificates in that node's volume. Only these jobs can read the
+  # CA keys.
   certificates-one: &certificates
     <<: *node
     restart: "no"
@@ -37,7 +37,7 @@ services:
     volumes: [authorities:/etc/runnel/authorities, certificates-one:/etc/runnel/certs]
   certificates-two:
     <<: *certificates
-    depends_on: &authorities # the first makes them
+    depends_on: &authorities # the first job creates the CAs
       certificates-one: {condition: service_completed_successfully}
     command: [cert, cluster, two, --cert-dir, /etc/runnel/authorities, --out, /etc/runnel/certs]
     volumes: [authorities:/etc/runnel/authorities, certificates-two:/etc/runnel/certs]

@@ -59,10 +59,10 @@ func TestDocumented(t *testing.T) {
 			t.Errorf("neither docs/metrics.md nor docs/backup.md explains %s", name)
 		}
 	}
-	operations := read("../../docs/operations.md")
+	operations := read("../../docs/operations/troubleshooting.md")
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(alerts, -1) {
 		if !strings.Contains(operations, "**"+m[1]+"**") {
-			t.Errorf("docs/operations.md does not say what to do about %s", m[1])
+			t.Errorf("docs/operations/troubleshooting.md does not say what to do about %s", m[1])
 		}
 	}
 }

@@ -3,45 +3,45 @@ package main
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 
 var cluster = board{"runnel-cluster", "Runnel: cluster", []row{
-	{"Is it well?", []graph{
+	{"Health", []graph{
 		{
-			"Nodes that answer", units.Short, "Fewer than there are: look at the process, the machine and the log of the one that is missing. A cluster of three takes records with two.",
+			"Nodes up", units.Short, "If a node is missing, check its process, machine and log. A three-node cluster accepts writes with two nodes up.",
 			[]line{{`sum(up{job="runnel"})`, "nodes"}},
 		},
 		{
-			"Groups without a leader", units.Short, "Above zero for more than seconds: their shards take no records. `runnel cluster status` says which nodes do not answer; bring back a majority.",
+			"Raft groups without a leader", units.Short, "The shards of these groups reject writes. If this lasts more than a few seconds, find the down nodes with `runnel cluster status` and restore quorum.",
 			[]line{{`count(max by (group) (runnel_group_leads) == 0) or vector(0)`, "groups"}},
 		},
 		{
-			"Replicas out of service", units.Short, "Above zero: a copy is damaged and serves nothing. `runnel cluster rebuild` makes it anew from the others; then look at that disk.",
+			"Quarantined replicas", units.Short, "A quarantined replica is corrupt and serves no requests. Run `runnel cluster rebuild`, then check that node's disk.",
 			[]line{{`sum(runnel_group_quarantined)`, "replicas"}},
 		},
 		{
-			"Elections in five minutes", units.Short, "Some are usual when nodes start and stop. Else a disk stalls, a processor is taken by others or a network drops packets: the logs say who lost the lead and why.",
-			[]line{{`max(changes(runnel_group_term[5m]))`, "in the group that has most"}},
+			"Elections in 5 minutes", units.Short, "Elections are normal when nodes start or stop. Otherwise suspect disk stalls, CPU contention or packet loss. The logs show which node lost leadership and why.",
+			[]line{{`max(changes(runnel_group_term[5m]))`, "highest of any group"}},
 		},
 	}},
-	{"Work", []graph{
+	{"Load", []graph{
 		{
-			"Records put", units.RecordsPerSecond, "By the node that takes them. One that takes much more than the others: `runnel cluster balance`.",
+			"Records written", units.RecordsPerSecond, "Counted on each shard's leader. If one node handles far more than the others, run `runnel cluster balance`.",
 			[]line{{`sum by (instance) (rate(runnel_shard_in_records_total[1m]) * on (instance, stream, shard) runnel_shard_leads)`, "{{instance}}"}},
 		},
 		{
-			"Groups led", units.Short, "A node that leads none has just started, is full or is being drained. `runnel cluster balance` spreads them.",
+			"Raft groups led", units.Short, "A node that leads no groups has just started, has a full disk or is draining. `runnel cluster balance` spreads leadership.",
 			[]line{{`sum by (instance) (runnel_group_leads)`, "{{instance}}"}},
 		},
 		{
-			"Entries behind the leader", units.Short, "Grows on one node: it is too slow for what is written. Look at its syncs, its processor and its network.",
+			"Replication lag in log entries", units.Short, "If this grows on one node, the node cannot keep up with writes. Check its sync latency, CPU and network.",
 			[]line{{`max by (instance) (max by (group) (runnel_group_last_index) - on (group) group_right () runnel_group_applied_index)`, "{{instance}}"}},
 		},
 	}},
 	{"Disk", []graph{
 		{
-			"Syncs, slowest of a hundred", units.Seconds, "Every put waits for a sync. Above tens of milliseconds: something else writes to this disk, or it is about to fail, or it is a network volume at its limit.",
+			"Sync latency, p99", units.Seconds, "Every put waits for a sync. Above tens of milliseconds, the disk is shared with another writer, is failing, or is a network volume at its limit.",
 			[]line{{`histogram_quantile(0.99, sum by (instance, le) (rate(runnel_log_sync_seconds_bucket[1m])))`, "{{instance}}"}},
 		},
 		{
-			"Written", units.BytesPerSecondSI, "By all nodes. Compactions that stay above ten times the log's bytes wear the disk: it is too slow or too full to keep up.",
+			"Disk writes", units.BytesPerSecondSI, "Total of all nodes. If compactions stay above ten times the log rate, they wear the disk, which is too slow or too full to keep up.",
 			[]line{
 				{`sum(rate(runnel_store_wal_bytes_total[1m]))`, "log"},
 				{`sum(rate(runnel_store_flushed_bytes_total[1m]))`, "flushes"},
@@ -49,25 +49,25 @@ var cluster = board{"runnel-cluster", "Runnel: cluster", []row{
 			},
 		},
 		{
-			"Spare", units.BytesIEC, "At zero the node refuses writes. Before that: enlarge the disk, add a node and `runnel cluster balance`, or shorten retentions.",
+			"Free space above the reserve", units.BytesIEC, "At zero the node rejects writes. Before then, enlarge the disk, shorten retention, or add a node and run `runnel cluster balance`.",
 			[]line{{`runnel_store_spare_bytes`, "{{instance}}"}},
 		},
 	}},
 	{"Process", []graph{
 		{
-			"Certificates expire in", units.Seconds, "Below 14 days: renew them with `runnel cert cluster`. Nodes take the new files without a restart; when one has expired, nobody can connect there.",
+			"Time to certificate expiry", units.Seconds, "Below 14 days, renew with `runnel cert cluster`. Nodes reload the files without a restart. New connections fail once a certificate has expired.",
 			[]line{{`min by (instance, setting) (runnel_certificate_expiry_timestamp_seconds) - time()`, "{{instance}} {{setting}}"}},
 		},
 		{
-			"Processor", units.PercentUnit, "100% is one processor. At as many as the machine has, or the container may use, everything waits: add nodes, or larger ones.",
+			"CPU", units.PercentUnit, "100% is one core. At the limit of the machine or container, all requests slow down: add nodes or use larger ones.",
 			[]line{{`rate(process_cpu_seconds_total{job="runnel"}[1m])`, "{{instance}}"}},
 		},
 		{
-			"Memory", units.BytesIEC, "Levels off below the limit of the container. If it grows for hours, keep a profile of the heap and report it.",
+			"Memory", units.BytesIEC, "Should level off below the container's limit. If it grows for hours, save a heap profile and report a bug.",
 			[]line{{`process_resident_memory_bytes{job="runnel"}`, "{{instance}}"}},
 		},
 		{
-			"Goroutines", units.Short, "Follows the number of shards and connections. If it grows while these do not, report it.",
+			"Goroutines", units.Short, "Tracks the number of shards and connections. If it grows while they do not, report a bug.",
 			[]line{{`go_goroutines{job="runnel"}`, "{{instance}}"}},
 		},
 	}},

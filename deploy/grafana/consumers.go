@@ -8,47 +8,47 @@ const ofOthers = `{consumer_group!~"delivery[.].+"}`
 var consumers = board{"runnel-consumers", "Runnel: consumers", []row{
 	{"Consumer groups", []graph{
 		{
-			"Behind", units.Seconds, "How old the first record is that a group has not finished. If it grows, the group needs more members, or one that works: `runnel group describe`.",
+			"Lag", units.Seconds, "Age of the oldest record that the group has not checkpointed. If it grows, the group needs more members or a member is stuck: see `runnel group describe`.",
 			[]line{{`max by (stream, consumer_group) (runnel_consumer_group_lag_seconds` + ofOthers + `)`, "{{stream}} {{consumer_group}}"}},
 		},
 		{
-			"Records behind", units.Short, "At most so many. Compare with the records put to see how long it takes to catch up.",
+			"Lag in records", units.Short, "An upper bound. Compare it with the write rate to estimate how long catching up will take.",
 			[]line{{`sum by (stream, consumer_group) (runnel_consumer_group_lag_records` + ofOthers + `)`, "{{stream}} {{consumer_group}}"}},
 		},
 		{
-			"Members", units.Short, "Fewer than processes that you run: one hangs or can not reach the cluster. More than the stream has shards: the rest is idle.",
+			"Members", units.Short, "If there are fewer members than consumer processes, one is hung or cannot reach the cluster. Members in excess of the shard count are idle.",
 			[]line{{`sum by (stream, consumer_group) (runnel_consumer_group_members` + ofOthers + `)`, "{{stream}} {{consumer_group}}"}},
 		},
 		{
-			"Changes of members and leases", units.Short, "In five minutes. Without deployments or reshards it is zero; else members die or are cut off: see their logs.",
+			"Rebalances in 5 minutes", units.Short, "Membership and lease changes. Outside deployments and resharding, these mean that members are crashing or losing their connection: check their logs.",
 			[]line{{`sum by (stream, consumer_group) (increase(runnel_consumer_group_rebalances_total` + ofOthers + `[5m]))`, "{{stream}} {{consumer_group}}"}},
 		},
 	}},
-	{"Subscriptions of registered consumers", []graph{
+	{"Enhanced fan-out", []graph{
 		{
-			"Behind", units.Milliseconds, "If it grows, the consumer takes records more slowly than they come: it needs more shards, or less work for each.",
+			"Lag", units.Milliseconds, "If this grows, the consumer is slower than the producers. Add shards or reduce the work per record.",
 			[]line{{`max by (stream_name, consumer_name) (aws_kinesis_subscribe_to_shard_event_millis_behind_latest)`, "{{stream_name}} {{consumer_name}}"}},
 		},
 		{
-			"Records pushed", units.RecordsPerSecond, "Nothing, while records are put: nobody is subscribed. See the log of the consumer.",
+			"Records pushed", units.RecordsPerSecond, "Zero while records are being written means that there is no subscription. Check the consumer's log.",
 			[]line{{`sum by (stream_name, consumer_name) (rate(aws_kinesis_subscribe_to_shard_event_records_total[1m]))`, "{{stream_name}} {{consumer_name}}"}},
 		},
 		{
-			"Subscriptions refused", units.RequestsPerSecond, "A consumer may begin once a second at a shard. Two processes with one name take the shard from each other: register a name for each.",
+			"Throttled subscriptions", units.RequestsPerSecond, "A consumer can subscribe to a shard once per second. Two processes with the same consumer name take the shard from each other: register one name for each.",
 			[]line{{`sum by (stream_name, consumer_name) (rate(aws_kinesis_subscribe_to_shard_rate_exceeded_total[1m]))`, "{{stream_name}} {{consumer_name}}"}},
 		},
 	}},
-	{"Everyone who reads", []graph{
+	{"All readers", []graph{
 		{
-			"Behind the tip", units.Seconds, "At the last read of the slowest. Near the stream's retention records are lost to it: lengthen that first, then repair the consumer.",
+			"Iterator age", units.Seconds, "The highest age among each shard's latest read. If it nears the retention period, the consumer will miss records: increase retention first, then fix the consumer.",
 			[]line{{`max by (stream) (runnel_shard_iterator_age_seconds` + ofStreams + `)`, "{{stream}}"}},
 		},
 		{
-			"Bytes read", units.BytesPerSecondSI, "Pushes included. Far more than is put: somebody reads the same records again and again.",
+			"Bytes read", units.BytesPerSecondSI, "Includes enhanced fan-out. A rate far above the write rate suggests that a consumer is rereading the same records.",
 			[]line{{`sum by (stream) (rate(runnel_shard_out_bytes_total` + ofStreams + `[1m]))`, "{{stream}}"}},
 		},
 		{
-			"Reads refused by the quota", units.RequestsPerSecond, "Those who poll share 2 MiB and five calls a second of each shard. Register consumers of their own, use a consumer group, or add shards.",
+			"Throttled reads", units.RequestsPerSecond, "Polling consumers share 2 MiB and five calls per second per shard. Use enhanced fan-out or a consumer group, or add shards.",
 			[]line{{`sum by (stream) (rate(runnel_shard_read_throttled_calls_total` + ofStreams + `[1m]))`, "{{stream}}"}},
 		},
 	}},

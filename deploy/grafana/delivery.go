@@ -7,63 +7,63 @@ const behind = `label_replace(max by (consumer_group) (runnel_consumer_group_lag
 	`"delivery_stream_name", "$1", "consumer_group", "delivery[.](.+)[.].+")`
 
 var deliveries = board{"runnel-delivery", "Runnel: delivery", []row{
-	{"Does it arrive?", []graph{
+	{"Freshness", []graph{
 		{
-			"Behind", units.Seconds, "How old the first record is that is not delivered. It saws up to the buffer's time. Above that: `runnel delivery status` has the last error; mend the destination before records expire.",
+			"Lag", units.Seconds, "Age of the oldest undelivered record. A sawtooth up to the buffer interval is normal. Above that, get the last error from `runnel delivery status` and fix the destination before records expire.",
 			[]line{{behind, "{{delivery_stream_name}}"}},
 		},
 		{
-			"Oldest record in a buffer", units.Seconds, "Of records that a node has read. Above the buffer's time: the destination is slow or refuses them, and they are tried again.",
+			"Age of the oldest buffered record", units.Seconds, "Covers records that a node has read but not delivered. Above the buffer interval, the destination is slow or is rejecting batches, which are retried.",
 			[]line{{`max by (delivery_stream_name) (runnel_delivery_oldest_seconds)`, "{{delivery_stream_name}}"}},
 		},
 		{
-			"Since the last success", units.Seconds, "Grows while nothing is put. If it grows and the stream is behind, nothing gets through: `runnel delivery status`. One that is not here has delivered nothing yet.",
+			"Time since the last delivery", units.Seconds, "Grows while the stream is idle. If lag grows too, delivery is failing: see `runnel delivery status`. A delivery stream appears here after its first delivery.",
 			[]line{{`time() - max by (delivery_stream_name) (runnel_delivery_last_success_timestamp_seconds)`, "{{delivery_stream_name}}"}},
 		},
 	}},
 	{"Delivered", []graph{
 		{
-			"Records", units.RecordsPerSecond, "Comes in bursts, as buffers fill. Less than what is put, for long: more shards deliver more at a time.",
+			"Records", units.RecordsPerSecond, "Bursts are normal as buffers fill. If this stays below the incoming rate, add shards to deliver more in parallel.",
 			[]line{{`sum by (delivery_stream_name) (rate(runnel_delivery_records_total[1m]))`, "{{delivery_stream_name}}"}},
 		},
 		{
-			"Bytes", units.BytesPerSecondSI, "Before compression.",
+			"Bytes", units.BytesPerSecondSI, "Measured before compression.",
 			[]line{{`sum by (delivery_stream_name) (rate(runnel_delivery_bytes_total[1m]))`, "{{delivery_stream_name}}"}},
 		},
 		{
-			"Bytes in a batch", units.BytesIEC, "Small objects cost readers much: let buffers be larger or wait longer with `runnel delivery update`.",
+			"Average batch size", units.BytesIEC, "Small objects are expensive to query. Increase the buffer size or interval with `runnel delivery update`.",
 			[]line{{
 				`sum by (delivery_stream_name) (rate(runnel_delivery_bytes_total[5m])) / sum by (delivery_stream_name) (rate(runnel_delivery_batches_total[5m]))`, "{{delivery_stream_name}}",
 			}},
 		},
 	}},
-	{"Trouble", []graph{
+	{"Errors", []graph{
 		{
-			"Records set aside, by reason", units.RecordsPerSecond, "They are kept with the reason. `runnel delivery status` shows the last; once it is mended, `runnel delivery retry` delivers them.",
+			"Dead-lettered records by error code", units.RecordsPerSecond, "These records are kept in the error output with the reason. `runnel delivery status` shows the latest. Fix the cause, then run `runnel delivery retry`.",
 			[]line{{`sum by (delivery_stream_name, error_code) (rate(runnel_delivery_failed_records_total[1m]))`, "{{delivery_stream_name}} {{error_code}}"}},
 		},
 		{
-			"Attempts that failed", units.OpsPerSecond, "They are repeated. For minutes: the destination is down, full or refuses the credentials.",
+			"Failed attempts", units.OpsPerSecond, "Failed attempts are retried. If they continue for minutes, the destination is down, is full or rejects the credentials.",
 			[]line{{
 				`clamp_min(sum by (delivery_stream_name) (rate(runnel_delivery_attempts_total[1m]) - rate(runnel_delivery_batches_total[1m])), 0)`, "{{delivery_stream_name}}",
 			}},
 		},
 		{
-			"Records lost, how often", units.Short, "Above zero: records expired before they were delivered. Lengthen the retention of the stream, then mend the destination.",
+			"Data loss events in 5 minutes", units.Short, "Above zero, records expired before they were delivered. Increase the source stream's retention, then fix the destination.",
 			[]line{{`sum by (delivery_stream_name) (increase(runnel_delivery_gaps_total[5m]))`, "{{delivery_stream_name}}"}},
 		},
 	}},
-	{"Put into delivery streams through the AWS protocol", []graph{
+	{"Direct PUT", []graph{
 		{
-			"Records put", units.RecordsPerSecond, "Falls to nothing while producers run: look at the failed calls on the board of the streams.",
+			"Incoming records", units.RecordsPerSecond, "If this drops to zero while producers are running, check the failed requests on the streams dashboard.",
 			[]line{{`sum by (delivery_stream_name) (rate(aws_firehose_incoming_records_total[1m]))`, "{{delivery_stream_name}}"}},
 		},
 		{
-			"Bytes put", units.BytesPerSecondSI, "More than is delivered, for long: the stream falls behind.",
+			"Incoming bytes", units.BytesPerSecondSI, "If this stays above the delivered rate, the delivery stream is falling behind.",
 			[]line{{`sum by (delivery_stream_name) (rate(aws_firehose_incoming_bytes_total[1m]))`, "{{delivery_stream_name}}"}},
 		},
 		{
-			"Records told to come again", units.RecordsPerSecond, "A quota or the cluster holds producers back; they try again. If it lasts, see the board of the cluster.",
+			"Throttled records", units.RecordsPerSecond, "A quota or the cluster is throttling producers, which must retry. If it persists, check the cluster dashboard.",
 			[]line{{`sum by (delivery_stream_name) (rate(aws_firehose_throttled_records_total[1m]))`, "{{delivery_stream_name}}"}},
 		},
 	}},

@@ -44,7 +44,7 @@ func main() {
 			err = os.WriteFile(filepath.Join("deploy", "grafana", b.uid+".json"), text, 0o600)
 		}
 		if err != nil {
-			fmt.Fprintln(os.Stderr, "write the dashboards from the top of the repository:", err)
+			fmt.Fprintln(os.Stderr, "cannot write the dashboards (run this from the repository root):", err)
 			os.Exit(1)
 		}
 	}

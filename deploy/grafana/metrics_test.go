@@ -31,7 +31,7 @@ func documented(t *testing.T, admins []string, deadline time.Time) {
 	if rows := strings.Count(string(text), "\n| `"); rows != len(told) {
 		t.Errorf("of %d rows %d have a name of their own, a unit and a meaning", rows, len(told))
 	}
-	usual, _, _ := strings.Cut(string(text), "\nThese are there once")
+	usual, _, _ := strings.Cut(string(text), "\nThe following metrics appear only")
 	always := maps.Clone(told)
 	maps.DeleteFunc(always, func(name string, _ bool) bool { return !strings.Contains(usual, "\n| `"+name+"`") })
 	for {

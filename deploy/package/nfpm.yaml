@@ -1,4 +1,4 @@
-# dist.sh makes packages of this. ${STAGE} has what was built for one platform.
+# dist.sh builds the packages from this file. ${STAGE} holds the build output for one platform.
 name: runnel
 arch: ${ARCH}
 platform: linux
@@ -6,7 +6,7 @@ version: ${VERSION}
 section: database
 maintainer: Runnel <runnel@runnel.io>
 description: |
-  Durable streams made of ordered shards, as in Kinesis, on your own machines.
+  Self-hosted, replicated Amazon Kinesis Data Streams and Firehose.
 homepage: https://github.com/runnel-io/runnel
 license: Apache-2.0
 contents:
@@ -19,7 +19,7 @@ contents:
   - {src: deploy/package/runnel-backup.service, dst: /lib/systemd/system/runnel-backup.service, file_info: {mode: 0644}}
   - {src: deploy/package/runnel-backup.timer, dst: /lib/systemd/system/runnel-backup.timer, file_info: {mode: 0644}}
   - {src: deploy/package/runnel.conf, dst: /etc/runnel/runnel.conf, type: config|noreplace, file_info: {mode: 0644}}
-  - {src: deploy/package/backup.conf, dst: /etc/runnel/backup.conf, type: config|noreplace, file_info: {mode: 0600}} # it may have keys
+  - {src: deploy/package/backup.conf, dst: /etc/runnel/backup.conf, type: config|noreplace, file_info: {mode: 0600}} # may contain credentials
   - {src: "${STAGE}/docs/", dst: /usr/share/doc/runnel/, type: tree, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/runnel/copyright, file_info: {mode: 0644}}
 scripts:

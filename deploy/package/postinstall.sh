@@ -6,6 +6,6 @@ fi
 install -d -o runnel -g runnel -m 0750 /var/lib/runnel
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	# An upgrade restarts a node that runs; a first installation starts none.
+	# An upgrade restarts a running node. A first installation does not start one.
 	systemctl try-restart runnel.service
 fi

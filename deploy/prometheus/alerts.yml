@@ -1,4 +1,4 @@
-# Every alert has its own paragraph in docs/operations.md, which tells what to do.
+# docs/operations/troubleshooting.md explains how to respond to each alert.
 groups:
   - name: runnel
     rules:
@@ -7,97 +7,97 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer. Writes go on as long as a majority of each group is up."
+          summary: "{{ $labels.instance }} is down. Writes continue as long as every Raft group has quorum."
 
-      - alert: RunnelClusterDown # without a node there is no series that could tell of a group
+      - alert: RunnelClusterDown # with every node down, there are no per-group series to alert on
         expr: absent(up{job="runnel"}) or count by (job) (up{job="runnel"} == 0) >= count by (job) (up{job="runnel"}) / 2
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Half or more of the nodes do not answer, or Prometheus knows none: there may be no majority that takes records."
+          summary: "At least half of the nodes are down, or Prometheus has no runnel targets. The cluster may have lost quorum."
 
-      - alert: RunnelNoLeader # also if all nodes that hold the group are down
+      - alert: RunnelNoLeader # also fires when all of the group's nodes are down
         expr: |
           max by (group) (runnel_group_leads) == 0
           or max by (group) (last_over_time(runnel_group_leads[6h])) unless max by (group) (runnel_group_leads)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Nobody leads group {{ $labels.group }}: its shards take no records."
+          summary: "Raft group {{ $labels.group }} has no leader. Its shards reject writes."
 
       - alert: RunnelReplicaQuarantined
         expr: runnel_group_quarantined == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has taken its copy of group {{ $labels.group }} out of service: it is damaged."
+          summary: "{{ $labels.instance }} has quarantined its corrupt replica of Raft group {{ $labels.group }}."
 
       - alert: RunnelReplicaBehind
         expr: max by (group) (runnel_group_last_index) - on (group) group_right () runnel_group_applied_index > 50000
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value }} entries behind in group {{ $labels.group }} and does not catch up."
+          summary: "{{ $labels.instance }} is {{ $value }} entries behind in Raft group {{ $labels.group }} and is not catching up."
 
       - alert: RunnelElections
         expr: max by (group) (changes(runnel_group_term[30m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has elected a leader {{ $value }} times in half an hour."
+          summary: "Raft group {{ $labels.group }} had {{ $value }} leader elections in 30 minutes."
 
       - alert: RunnelDiskFull
         expr: runnel_store_spare_bytes <= 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes: its disk is down to the reserve."
+          summary: "{{ $labels.instance }} rejects writes because its disk is full."
 
       - alert: RunnelDiskFilling
         expr: predict_linear(runnel_store_spare_bytes[6h], 86400) < 0 and runnel_store_spare_bytes > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} will be full within a day: {{ $value | humanize1024 }}B are spare then."
+          summary: "The disk of {{ $labels.instance }} will be full within 24 hours (projected spare space: {{ $value | humanize1024 }}B)."
 
       - alert: RunnelSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(runnel_log_sync_seconds_bucket[5m]))) > 0.25
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "One sync in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}; every put waits for one."
+          summary: "p99 disk sync latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}. Every put waits for a sync."
 
       - alert: RunnelCertificateExpires
         expr: runnel_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.setting }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Then nobody can connect there."
+          summary: "The {{ $labels.setting }} certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. New connections will then fail."
 
-      - alert: RunnelBackupOld # where docs/backup.md's metric is written
+      - alert: RunnelBackupOld # requires the backup job to export this metric; see docs/backup.md
         expr: time() - max(runnel_backup_last_success_timestamp_seconds) > 2 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The last backup that succeeded was {{ $value | humanizeDuration }} ago."
+          summary: "The last successful backup was {{ $value | humanizeDuration }} ago."
 
       - alert: RunnelReaderBehind
         expr: max by (stream) (runnel_shard_iterator_age_seconds) > 3600
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Who reads {{ $labels.stream }} is {{ $value | humanizeDuration }} behind. Records that expire unread are lost to him."
+          summary: "A consumer of {{ $labels.stream }} is {{ $value | humanizeDuration }} behind. It will miss records that expire before it reads them."
 
       - alert: RunnelWritesThrottled
         expr: sum by (stream) (rate(runnel_shard_write_throttled_records_total[5m])) > 10
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} records a second are refused by the quota of {{ $labels.stream }}: it needs more shards."
+          summary: "{{ $value | humanize }} records per second are throttled on stream {{ $labels.stream }}. It needs more shards."
 
       - alert: RunnelDeliveryBehind
         expr: max by (consumer_group) (runnel_consumer_group_lag_seconds{consumer_group=~"delivery[.].+"}) > 3600
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Delivery stream {{ $labels.consumer_group }} is {{ $value | humanizeDuration }} behind. Records that expire undelivered are lost, after 1 to 7 days if they were put into it."
+          summary: "Delivery stream {{ $labels.consumer_group }} is {{ $value | humanizeDuration }} behind. Undelivered records are lost when they expire (after 1 to 7 days for Direct PUT)."
 
       - alert: RunnelDeliveryPaused
         expr: max by (delivery_stream_name) (runnel_delivery_paused) == 1

@@ -12,7 +12,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, job: runnel, instance: a}
-            exp_annotations: {summary: "a does not answer. Writes go on as long as a majority of each group is up."}
+            exp_annotations: {summary: "a is down. Writes continue as long as every Raft group has quorum."}
 
   - interval: 1m
     input_series: # of three nodes one is lost, then another, then all come back
@@ -26,7 +26,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: critical, job: runnel}
-            exp_annotations: {summary: "Half or more of the nodes do not answer, or Prometheus knows none: there may be no majority that takes records."}
+            exp_annotations: {summary: "At least half of the nodes are down, or Prometheus has no runnel targets. The cluster may have lost quorum."}
       - {alertname: RunnelClusterDown, eval_time: 45m}
 
   - interval: 1m
@@ -40,13 +40,13 @@ tests:
         eval_time: 10m
         exp_alerts: &down
           - exp_labels: {severity: critical, job: runnel}
-            exp_annotations: {summary: "Half or more of the nodes do not answer, or Prometheus knows none: there may be no majority that takes records."}
+            exp_annotations: {summary: "At least half of the nodes are down, or Prometheus has no runnel targets. The cluster may have lost quorum."}
       - {alertname: RunnelClusterDown, eval_time: 30m, exp_alerts: *down}
       - alertname: RunnelNoLeader
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: critical, group: "1"}
-            exp_annotations: {summary: "Nobody leads group 1: its shards take no records."}
+            exp_annotations: {summary: "Raft group 1 has no leader. Its shards reject writes."}
 
   - interval: 5m
     input_series: # 14 days and an hour are left for a, and 60 days for b; the last of two backups is 47 hours old
@@ -60,13 +60,13 @@ tests:
         eval_time: 3h
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, setting: grpc-tls-cert}
-            exp_annotations: {summary: "The certificate of grpc-tls-cert on a expires in 13d 22h 0m 0s. Then nobody can connect there."}
+            exp_annotations: {summary: "The grpc-tls-cert certificate on a expires in 13d 22h 0m 0s. New connections will then fail."}
       - {alertname: RunnelBackupOld, eval_time: 50m}
       - alertname: RunnelBackupOld
         eval_time: 3h
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "The last backup that succeeded was 2d 2h 0m 0s ago."}
+            exp_annotations: {summary: "The last successful backup was 2d 2h 0m 0s ago."}
 
   - interval: 1m
     input_series: # group 1 loses its leader and has another at once, group 2 has none
@@ -80,7 +80,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, group: "2"}
-            exp_annotations: {summary: "Nobody leads group 2: its shards take no records."}
+            exp_annotations: {summary: "Raft group 2 has no leader. Its shards reject writes."}
 
   - interval: 1m
     input_series:
@@ -97,17 +97,17 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, group: "3", instance: a}
-            exp_annotations: {summary: "a has taken its copy of group 3 out of service: it is damaged."}
+            exp_annotations: {summary: "a has quarantined its corrupt replica of Raft group 3."}
       - alertname: RunnelReplicaBehind
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", instance: b}
-            exp_annotations: {summary: "b is 1.2e+06 entries behind in group 1 and does not catch up."}
+            exp_annotations: {summary: "b is 1.2e+06 entries behind in Raft group 1 and is not catching up."}
       - alertname: RunnelElections
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, group: "1"}
-            exp_annotations: {summary: "Group 1 has elected a leader 30 times in half an hour."}
+            exp_annotations: {summary: "Raft group 1 had 30 leader elections in 30 minutes."}
 
   - interval: 2m
     input_series: # 100 GiB go down by 10 an hour on a, and stay on b; c is below the reserve
@@ -119,12 +119,12 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, instance: c}
-            exp_annotations: {summary: "c refuses writes: its disk is down to the reserve."}
+            exp_annotations: {summary: "c rejects writes because its disk is full."}
       - alertname: RunnelDiskFilling
         eval_time: 2h
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "The disk of a will be full within a day: -160GiB are spare then."}
+            exp_annotations: {summary: "The disk of a will be full within 24 hours (projected spare space: -160GiB)."}
 
   - interval: 1m
     input_series:
@@ -140,17 +140,17 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "One sync in a hundred takes 990ms on a; every put waits for one."}
+            exp_annotations: {summary: "p99 disk sync latency is 990ms on a. Every put waits for a sync."}
       - alertname: RunnelReaderBehind
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, stream: s}
-            exp_annotations: {summary: "Who reads s is 2h 0m 0s behind. Records that expire unread are lost to him."}
+            exp_annotations: {summary: "A consumer of s is 2h 0m 0s behind. It will miss records that expire before it reads them."}
       - alertname: RunnelWritesThrottled
         eval_time: 50m
         exp_alerts:
           - exp_labels: {severity: warning, stream: s}
-            exp_annotations: {summary: "20 records a second are refused by the quota of s: it needs more shards."}
+            exp_annotations: {summary: "20 records per second are throttled on stream s. It needs more shards."}
 
   - interval: 1m
     input_series: # a consumer group of a user has its own alerts; a buffer of 15 minutes is no lag
@@ -164,7 +164,7 @@ tests:
         eval_time: 80m
         exp_alerts:
           - exp_labels: {severity: warning, consumer_group: delivery.lake.7}
-            exp_annotations: {summary: "Delivery stream delivery.lake.7 is 1h 20m 0s behind. Records that expire undelivered are lost, after 1 to 7 days if they were put into it."}
+            exp_annotations: {summary: "Delivery stream delivery.lake.7 is 1h 20m 0s behind. Undelivered records are lost when they expire (after 1 to 7 days for Direct PUT)."}
 
   - interval: 1m
     input_series:

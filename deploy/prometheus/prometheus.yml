@@ -1,4 +1,4 @@
-# For the nodes of deploy/compose; elsewhere name their admin addresses.
+# Scrapes the nodes of deploy/compose. For another cluster, list its nodes' admin addresses as targets.
 global: {scrape_interval: 5s, evaluation_interval: 15s}
 rule_files: [alerts.yml]
 scrape_configs:

@@ -11,7 +11,7 @@ import (
 func RegisterCertificates(reg prometheus.Registerer, expiries func() map[string]time.Time) {
 	reg.MustRegister(&source[time.Time]{
 		numbers: []scraped[time.Time]{
-			gauge("runnel_certificate_expiry_timestamp_seconds", "When a certificate of the node expires, in seconds since 1970.", []string{"setting"},
+			gauge("runnel_certificate_expiry_timestamp_seconds", "Expiry time of the certificate, in Unix seconds.", []string{"setting"},
 				func(t time.Time) float64 { return float64(t.Unix()) }),
 		},
 		things: func(yield func(time.Time, ...string)) {

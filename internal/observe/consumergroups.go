@@ -15,9 +15,9 @@ func RegisterConsumerGroups(reg prometheus.Registerer, lags func() []broker.Grou
 	ofShard, ofGroup := []string{"stream", "consumer_group", "shard"}, []string{"stream", "consumer_group"}
 	reg.MustRegister(&source[lag]{
 		numbers: []scraped[lag]{
-			gauge("runnel_consumer_group_lag_records", "Records behind the group's checkpoint in the shard, at most.", ofShard,
+			gauge("runnel_consumer_group_lag_records", "Upper bound on the number of records after the consumer group's checkpoint in the shard.", ofShard,
 				func(l lag) float64 { return float64(l.Records) }),
-			gauge("runnel_consumer_group_lag_seconds", "Age of the first record behind the group's checkpoint in the shard.", ofShard,
+			gauge("runnel_consumer_group_lag_seconds", "Age of the first record after the consumer group's checkpoint in the shard.", ofShard,
 				func(l lag) float64 { return float64(l.Ms) / 1000 }),
 		},
 		things: func(yield func(lag, ...string)) {
@@ -27,8 +27,8 @@ func RegisterConsumerGroups(reg prometheus.Registerer, lags func() []broker.Grou
 		},
 	}, &source[activity]{
 		numbers: []scraped[activity]{
-			gauge("runnel_consumer_group_members", "Members of the group.", ofGroup, func(a activity) float64 { return float64(a.Members) }),
-			counter("runnel_consumer_group_rebalances_total", "How often members or leases have changed since this node coordinates the group.", ofGroup,
+			gauge("runnel_consumer_group_members", "Members of the consumer group.", ofGroup, func(a activity) float64 { return float64(a.Members) }),
+			counter("runnel_consumer_group_rebalances_total", "Membership or lease changes since this node became the consumer group's coordinator.", ofGroup,
 				func(a activity) float64 { return float64(a.Rebalances) }),
 		},
 		things: func(yield func(activity, ...string)) {

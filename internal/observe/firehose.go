@@ -38,13 +38,13 @@ var (
 		counter("runnel_delivery_bytes_total", "Bytes delivered, before compression.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Bytes) }),
 		counter("runnel_delivery_batches_total", "Batches delivered.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Batches) }),
 		counter("runnel_delivery_attempts_total", "Attempts to deliver a batch.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Attempts) }),
-		gauge("runnel_delivery_oldest_seconds", "Seconds since the oldest record arrived that was read and is not delivered.", deliveryLabels, secondsWaiting),
-		counter("runnel_delivery_gaps_total", "Times that records had expired before they were delivered.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Gaps) }),
+		gauge("runnel_delivery_oldest_seconds", "Age in seconds of the oldest record that has been read but not delivered.", deliveryLabels, secondsWaiting),
+		counter("runnel_delivery_gaps_total", "Number of times records expired before they were delivered.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Gaps) }),
 		gauge("runnel_delivery_shards", "Shards that this node delivers.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Shards) }),
 		gauge("runnel_delivery_paused", "1 if delivery is paused on this node, otherwise 0.", deliveryLabels, isPaused),
 	}
-	lastSuccess   = prometheus.NewDesc("runnel_delivery_last_success_timestamp_seconds", "When this node last delivered a batch.", deliveryLabels, nil)
-	failedRecords = prometheus.NewDesc("runnel_delivery_failed_records_total", "Records that were set aside, by the code of the error.", []string{"delivery_stream_name", "error_code"}, nil)
+	lastSuccess   = prometheus.NewDesc("runnel_delivery_last_success_timestamp_seconds", "Time at which this node last delivered a batch, in Unix seconds.", deliveryLabels, nil)
+	failedRecords = prometheus.NewDesc("runnel_delivery_failed_records_total", "Records dead-lettered to the error output, by error code.", []string{"delivery_stream_name", "error_code"}, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -88,12 +88,12 @@ func deliveredTo(kind string) []scraped[*delivery.Status] {
 	return []scraped[*delivery.Status]{
 		counter(kind+"bytes_total", "Bytes delivered, before compression.", labels, func(s *delivery.Status) float64 { return float64(s.Bytes) }),
 		counter(kind+"records_total", "Records delivered.", labels, func(s *delivery.Status) float64 { return float64(s.Records) }),
-		counter(kind+"object_count_total", "Batches delivered: objects, if that is what they become.", labels, func(s *delivery.Status) float64 { return float64(s.Batches) }),
+		counter(kind+"object_count_total", "Batches delivered. For a bucket, this is the number of objects.", labels, func(s *delivery.Status) float64 { return float64(s.Batches) }),
 		counter(kind+"attempts_total", "Attempts to deliver a batch.", labels, func(s *delivery.Status) float64 { return float64(s.Attempts) }),
-		gauge(kind+"success", "Attempts that succeeded, as a part of all.", labels, func(s *delivery.Status) float64 {
+		gauge(kind+"success", "Fraction of delivery attempts that succeeded.", labels, func(s *delivery.Status) float64 {
 			return float64(s.Batches) / max(float64(s.Attempts), 1)
 		}),
-		gauge(kind+"data_freshness", "Seconds since the oldest record arrived that was read and is not delivered.", labels, secondsWaiting),
+		gauge(kind+"data_freshness", "Age in seconds of the oldest record that has been read but not delivered.", labels, secondsWaiting),
 	}
 }
 
@@ -127,10 +127,10 @@ func NewFirehose(reg prometheus.Registerer, exists func(delivery string) bool) *
 	labels := []string{"delivery_stream_name"}
 	reg.MustRegister(&source[*putCounts]{
 		numbers: []scraped[*putCounts]{
-			counter("aws_firehose_incoming_put_requests_total", "Calls that put records.", labels, func(c *putCounts) float64 { return float64(c.requests) }),
-			counter("aws_firehose_incoming_records_total", "Records that were put.", labels, func(c *putCounts) float64 { return float64(c.records) }),
-			counter("aws_firehose_incoming_bytes_total", "Bytes that were put.", labels, func(c *putCounts) float64 { return float64(c.bytes) }),
-			counter("aws_firehose_throttled_records_total", "Records that were told to come again.", labels, func(c *putCounts) float64 { return float64(c.throttled) }),
+			counter("aws_firehose_incoming_put_requests_total", "Put requests to the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.requests) }),
+			counter("aws_firehose_incoming_records_total", "Records put into the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.records) }),
+			counter("aws_firehose_incoming_bytes_total", "Bytes put into the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.bytes) }),
+			counter("aws_firehose_throttled_records_total", "Records rejected with a retryable error.", labels, func(c *putCounts) float64 { return float64(c.throttled) }),
 		},
 		things: f.each,
 	})

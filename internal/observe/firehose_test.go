@@ -33,13 +33,13 @@ aws_firehose_delivery_to_s3_records_total{delivery_stream_name="logs"} 4
 # HELP aws_firehose_data_read_from_kinesis_stream_bytes_total Bytes read from the source.
 # TYPE aws_firehose_data_read_from_kinesis_stream_bytes_total counter
 aws_firehose_data_read_from_kinesis_stream_bytes_total{delivery_stream_name="logs"} 50
-# HELP aws_firehose_kinesis_millis_behind_latest Age of the oldest record that is not delivered, in the shards of the source that this node leads.
+# HELP aws_firehose_kinesis_millis_behind_latest Age in milliseconds of the oldest undelivered record in the source shards that this node leads.
 # TYPE aws_firehose_kinesis_millis_behind_latest gauge
 aws_firehose_kinesis_millis_behind_latest{delivery_stream_name="logs"} 30
-# HELP runnel_delivery_failed_records_total Records that were set aside, by the code of the error.
+# HELP runnel_delivery_failed_records_total Records dead-lettered to the error output, by error code.
 # TYPE runnel_delivery_failed_records_total counter
 runnel_delivery_failed_records_total{delivery_stream_name="clicks",error_code="HttpEndpoint.RequestTimeout"} 2
-# HELP runnel_delivery_last_success_timestamp_seconds When this node last delivered a batch.
+# HELP runnel_delivery_last_success_timestamp_seconds Time at which this node last delivered a batch, in Unix seconds.
 # TYPE runnel_delivery_last_success_timestamp_seconds gauge
 runnel_delivery_last_success_timestamp_seconds{delivery_stream_name="logs"} 1.5
 # HELP runnel_delivery_records_total Records delivered.
@@ -62,10 +62,10 @@ func TestCallsOfFunctions(t *testing.T) {
 	f.Called("clicks", 500*time.Millisecond, errors.New("failed"))
 	f.Called("gone", time.Second, nil)
 	want := `
-# HELP aws_firehose_execute_processing_duration_milliseconds_total How long they took together.
+# HELP aws_firehose_execute_processing_duration_milliseconds_total Total duration of processing function invocations, in milliseconds.
 # TYPE aws_firehose_execute_processing_duration_milliseconds_total counter
 aws_firehose_execute_processing_duration_milliseconds_total{delivery_stream_name="clicks"} 2000
-# HELP aws_firehose_execute_processing_success Calls that succeeded, as a part of all.
+# HELP aws_firehose_execute_processing_success Fraction of processing function invocations that succeeded.
 # TYPE aws_firehose_execute_processing_success gauge
 aws_firehose_execute_processing_success{delivery_stream_name="clicks"} 0.5
 `

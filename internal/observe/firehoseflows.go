@@ -10,7 +10,7 @@ import (
 )
 
 var millisBehind = prometheus.NewDesc("aws_firehose_kinesis_millis_behind_latest",
-	"Age of the oldest record that is not delivered, in the shards of the source that this node leads.", deliveryLabels, nil)
+	"Age in milliseconds of the oldest undelivered record in the source shards that this node leads.", deliveryLabels, nil)
 
 // flow is a step that some delivery streams have.
 type flow struct {
@@ -28,7 +28,7 @@ func newFlow(name, what string, of func(*delivery.Flows) *delivery.Flow) flow {
 var deliveryFlows = []flow{
 	newFlow("data_read_from_kinesis_stream", "read from the source", func(f *delivery.Flows) *delivery.Flow { return f.Read }),
 	newFlow("backup_to_s3", "backed up", func(f *delivery.Flows) *delivery.Flow { return f.BackedUp }),
-	newFlow("succeed_processing", "that a function has processed", func(f *delivery.Flows) *delivery.Flow { return f.Transformed }),
+	newFlow("succeed_processing", "processed successfully by a function", func(f *delivery.Flows) *delivery.Flow { return f.Transformed }),
 	newFlow("succeed_conversion", "converted to Parquet or ORC", func(f *delivery.Flows) *delivery.Flow { return f.Converted }),
 	newFlow("failed_conversion", "that could not be converted", func(f *delivery.Flows) *delivery.Flow { return f.Unconverted }),
 }
@@ -71,10 +71,10 @@ func NewFunctions(reg prometheus.Registerer, exists func(delivery string) bool) 
 	type c = *functionCalls
 	reg.MustRegister(&source[c]{
 		numbers: []scraped[c]{
-			counter("aws_firehose_execute_processing_calls_total", "Calls of functions.", deliveryLabels, func(c c) float64 { return float64(c.calls) }),
-			counter("aws_firehose_execute_processing_duration_milliseconds_total", "How long they took together.", deliveryLabels,
+			counter("aws_firehose_execute_processing_calls_total", "Invocations of processing functions.", deliveryLabels, func(c c) float64 { return float64(c.calls) }),
+			counter("aws_firehose_execute_processing_duration_milliseconds_total", "Total duration of processing function invocations, in milliseconds.", deliveryLabels,
 				func(c c) float64 { return float64(c.took.Milliseconds()) }),
-			gauge("aws_firehose_execute_processing_success", "Calls that succeeded, as a part of all.", deliveryLabels,
+			gauge("aws_firehose_execute_processing_success", "Fraction of processing function invocations that succeeded.", deliveryLabels,
 				func(c c) float64 { return float64(c.calls-c.failed) / float64(c.calls) }),
 		},
 		things: f.each,

@@ -24,10 +24,10 @@ func NewLog(reg prometheus.Registerer) *Log {
 	seconds := prometheus.ExponentialBuckets(50e-6, 2, 18) // 50 µs to 6.5 s
 	l := &Log{
 		sync: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "runnel_log_sync_seconds", Help: "How long a synced write of the store took, waiting included.", Buckets: seconds,
+			Name: "runnel_log_sync_seconds", Help: "Latency of synced writes to the store, including queueing.", Buckets: seconds,
 		}),
 		written: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "runnel_log_write_seconds", Help: "How long it took to store and sync a batch of log entries.", Buckets: seconds,
+			Name: "runnel_log_write_seconds", Help: "Time to write and sync a batch of Raft log entries.", Buckets: seconds,
 		}, group),
 		entries: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "runnel_log_batch_entries", Help: "Log entries stored by one sync.", Buckets: prometheus.ExponentialBuckets(1, 2, 8),
@@ -36,7 +36,7 @@ func NewLog(reg prometheus.Registerer) *Log {
 			Name: "runnel_log_batch_bytes", Help: "Bytes of log entries stored by one sync.", Buckets: prometheus.ExponentialBuckets(256, 4, 9),
 		}, group),
 		applied: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "runnel_log_apply_seconds", Help: "How long it took to apply a batch of log entries.", Buckets: seconds,
+			Name: "runnel_log_apply_seconds", Help: "Time to apply a batch of Raft log entries.", Buckets: seconds,
 		}, group),
 	}
 	reg.MustRegister(l.sync, l.written, l.entries, l.bytes, l.applied)

@@ -23,15 +23,15 @@ func TestGroups(t *testing.T) {
 		return []raftlog.GroupStatus{{State: "leader", Term: 7, Last: 12, Applied: 11}, {ID: 3, State: "quarantined", Term: 2}}
 	})
 	want := `
-# HELP runnel_group_leads Whether this node leads the group.
+# HELP runnel_group_leads 1 if this node leads the Raft group, otherwise 0.
 # TYPE runnel_group_leads gauge
 runnel_group_leads{group="3"} 0
 runnel_group_leads{group="metadata"} 1
-# HELP runnel_group_quarantined Whether this node's copy of the group is out of service.
+# HELP runnel_group_quarantined 1 if this node's replica of the Raft group is quarantined, otherwise 0.
 # TYPE runnel_group_quarantined gauge
 runnel_group_quarantined{group="3"} 1
 runnel_group_quarantined{group="metadata"} 0
-# HELP runnel_group_term Term of the group; every election begins a new one.
+# HELP runnel_group_term Current Raft term of the group. Every election starts a new term.
 # TYPE runnel_group_term gauge
 runnel_group_term{group="3"} 2
 runnel_group_term{group="metadata"} 7
@@ -54,11 +54,11 @@ func TestShards(t *testing.T) {
 # TYPE runnel_shard_in_records_total counter
 runnel_shard_in_records_total{shard="shardId-000000000000",stream="a"} 2
 runnel_shard_in_records_total{shard="shardId-000000000001",stream="b"} 0
-# HELP runnel_shard_iterator_age_seconds How far behind the tip of the shard its last read was.
+# HELP runnel_shard_iterator_age_seconds How far the latest read was behind the tip of the shard, in seconds.
 # TYPE runnel_shard_iterator_age_seconds gauge
 runnel_shard_iterator_age_seconds{shard="shardId-000000000000",stream="a"} 1.5
 runnel_shard_iterator_age_seconds{shard="shardId-000000000001",stream="b"} 0
-# HELP runnel_shard_write_throttled_records_total Records refused because the shard's write quota was exceeded.
+# HELP runnel_shard_write_throttled_records_total Records rejected because the shard's write quota was exceeded.
 # TYPE runnel_shard_write_throttled_records_total counter
 runnel_shard_write_throttled_records_total{shard="shardId-000000000000",stream="a"} 0
 runnel_shard_write_throttled_records_total{shard="shardId-000000000001",stream="b"} 4

@@ -16,11 +16,11 @@ type Requests struct {
 func NewRequests(reg prometheus.Registerer) *Requests {
 	r := &Requests{
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "runnel_aws_request_seconds", Help: "How long calls of the AWS protocol took.",
+			Name: "runnel_aws_request_seconds", Help: "Latency of AWS API requests.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2.5, 12),
 		}, []string{"operation"}),
 		answers: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "runnel_aws_requests_total", Help: "Calls of the AWS protocol by operation and error code; \"OK\" is none.",
+			Name: "runnel_aws_requests_total", Help: "AWS API requests by operation and error code. The code \"OK\" means success.",
 		}, []string{"operation", "code"}),
 	}
 	reg.MustRegister(r.seconds, r.answers)

@@ -103,7 +103,7 @@ func (c *counts) report(p *period) {
 	c.mu.Unlock() // nobody counts in p any more
 	for k, n := range p.seen {
 		if n > sampleFirst {
-			r := slog.NewRecord(c.clock.now(), k.level, "equal records were left out", 0)
+			r := slog.NewRecord(c.clock.now(), k.level, "suppressed repeated log messages", 0)
 			r.AddAttrs(slog.String("message", k.message), slog.Int("records", n-sampleFirst))
 			_ = c.to.Handle(context.Background(), r) // as slog.Logger does
 		}

@@ -45,7 +45,7 @@ func TestSampler(t *testing.T) {
 		t.Errorf("others are missing:\n%s", out.String())
 	}
 	hand.pass(samplePeriod)
-	if n := logged(fmt.Sprintf(`level=WARN msg="equal records were left out" message=refused records=%d`, 100-sampleFirst)); n != 1 || logged("left out") != 1 {
+	if n := logged(fmt.Sprintf(`level=WARN msg="suppressed repeated log messages" message=refused records=%d`, 100-sampleFirst)); n != 1 || logged("left out") != 1 {
 		t.Errorf("%d right reports of %d:\n%s", n, logged("left out"), out.String())
 	}
 	out.Reset()

@@ -22,11 +22,11 @@ func RegisterShards(reg prometheus.Registerer, stats func() []broker.ShardStats)
 				func(s shard) float64 { return float64(s.OutRecords) }),
 			counter("runnel_shard_out_bytes_total", "Bytes read from the shard since the node started.", shardLabels,
 				func(s shard) float64 { return float64(s.OutBytes) }),
-			counter("runnel_shard_write_throttled_records_total", "Records refused because the shard's write quota was exceeded.", shardLabels,
+			counter("runnel_shard_write_throttled_records_total", "Records rejected because the shard's write quota was exceeded.", shardLabels,
 				func(s shard) float64 { return float64(s.WriteThrottles) }),
-			counter("runnel_shard_read_throttled_calls_total", "Reads refused because the shard's read quota was exceeded.", shardLabels,
+			counter("runnel_shard_read_throttled_calls_total", "Reads rejected because the shard's read quota was exceeded.", shardLabels,
 				func(s shard) float64 { return float64(s.ReadThrottles) }),
-			gauge("runnel_shard_iterator_age_seconds", "How far behind the tip of the shard its last read was.", shardLabels,
+			gauge("runnel_shard_iterator_age_seconds", "How far the latest read was behind the tip of the shard, in seconds.", shardLabels,
 				func(s shard) float64 { return float64(s.IteratorAgeMs) / 1000 }),
 		},
 		things: func(yield func(shard, ...string)) {
@@ -36,7 +36,7 @@ func RegisterShards(reg prometheus.Registerer, stats func() []broker.ShardStats)
 		},
 	}, &source[shard]{
 		numbers: []scraped[shard]{
-			gauge("runnel_shard_leads", "Whether this node takes the records of the open shard.", shardLabels, func(s shard) float64 {
+			gauge("runnel_shard_leads", "1 if this node leads the open shard, 0 if it is a follower.", shardLabels, func(s shard) float64 {
 				if s.Leads {
 					return 1
 				}

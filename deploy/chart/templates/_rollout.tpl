@@ -27,7 +27,7 @@ The argument has the root context and the checksum of the new pod template.
 {{- if or (not $ready) (dig "metadata" "deletionTimestamp" "" $pod) }}
 {{- $down = append $down $podName }}
 {{- else if and $down $outdated }}
-{{- fail (printf "not ready: %s. This upgrade would also restart %s, and the cluster could lose its majority. Nothing was changed. Upgrade when all pods are ready, or set updateStrategy: OnDelete and delete the pods yourself, those that are not ready first." (join ", " $down) $podName) }}
+{{- fail (printf "not ready: %s. This upgrade would also restart %s, and the cluster could lose quorum. Nothing was changed. Upgrade when all pods are ready, or set updateStrategy: OnDelete and delete the pods yourself, those that are not ready first." (join ", " $down) $podName) }}
 {{- end }}
 {{- end }}
 {{- end }}

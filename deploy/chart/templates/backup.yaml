@@ -8,12 +8,12 @@ metadata:
   labels: {{- include "runnel.labels" $ | nindent 4 }}
 spec:
   schedule: {{ .schedule | quote }}
-  concurrencyPolicy: Forbid # the next one goes on where one that failed was
+  concurrencyPolicy: Forbid # the next backup resumes a failed one
   startingDeadlineSeconds: 3600
   jobTemplate:
     spec:
       backoffLimit: 4
-      activeDeadlineSeconds: 86400 # one that hangs must not keep the next ones away for ever
+      activeDeadlineSeconds: 86400 # a hung job must not block later ones forever
       template:
         metadata:
           labels: {{- include "runnel.jobLabels" (list $ $name) | nindent 12 }}
@@ -31,7 +31,7 @@ spec:
           {{- $take := list "backup" .to "--rate" (toString (int .rate)) }}
           {{- $prune := list "backup" "prune" .to "--keep" (toString (int .keep)) }}
           {{- range $list, $args := dict "initContainers" $take "containers" $prune }}
-          {{ $list }}: # old ones go when the new one is whole
+          {{ $list }}: # prune only after the new backup is complete
             - name: {{ eq $list "containers" | ternary "prune" "take" }}
               image: {{ include "runnel.image" $ }}
               imagePullPolicy: {{ $.Values.image.pullPolicy }}

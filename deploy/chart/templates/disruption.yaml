@@ -1,4 +1,4 @@
-# Of three replicas one may be away.
+# A group of three replicas keeps quorum with one of them down.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

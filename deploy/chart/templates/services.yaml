@@ -1,5 +1,5 @@
 {{- $name := include "runnel.name" . }}
-# For programs: any node serves any call.
+# For clients: any node serves any request.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,7 +15,7 @@ spec:
     - {name: http, port: 4567, targetPort: http}
     - {name: grpc, port: 7070, targetPort: grpc}
 ---
-# For nodes: each has a name, before it is ready, too.
+# For peers: gives each node a DNS name, even before it is ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -14,7 +14,7 @@
 {{- end }}
 {{- end }}
 {{- $steps = append $steps (printf "  kubectl -n %s scale statefulset/%s --replicas %d" .Release.Namespace $name $replicas) }}
-{{- fail (printf "the nodes that run know no operator by tls.operator, so this upgrade can not drain those that are to go. Do it by hand, then upgrade again:\n%s\n" (join "\n" $steps)) }}
+{{- fail (printf "cannot scale down: draining nodes requires tls.operator, both in this upgrade and on the running nodes. Run these commands, then upgrade again:\n%s\n" (join "\n" $steps)) }}
 {{- end }}
 apiVersion: batch/v1
 kind: Job
@@ -25,7 +25,7 @@ metadata:
     helm.sh/hook: pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
-  backoffLimit: 20 # every step may be repeated
+  backoffLimit: 20 # every step is idempotent
   template:
     metadata:
       labels: {{- include "runnel.jobLabels" (list . (printf "%s-shrink" $name)) | nindent 8 }}

@@ -19,7 +19,7 @@ spec:
   {{- else }}
   updateStrategy: {type: RollingUpdate}
   {{- end }}
-  # Whoever scales this set may not have drained the nodes that go: their volumes may have the only majority of a record.
+  # Keep volumes: if the set is scaled down without a drain, they may be needed to restore quorum.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels: {{- include "runnel.selector" . | nindent 6 }}
@@ -44,7 +44,7 @@ spec:
         checksum/settings: {{ .Values.settings | toJson | sha256sum }}
         {{- with .Values.podAnnotations }}{{ include "runnel.strings" . | nindent 8 }}{{ end }}
     spec:
-      terminationGracePeriodSeconds: 60 # it hands over what it leads
+      terminationGracePeriodSeconds: 60 # time to transfer leadership
       securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       automountServiceAccountToken: false
       {{- with include "runnel.serviceAccount" . }}
@@ -62,7 +62,7 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      affinity: # two nodes on one machine would be lost together
+      affinity: # two nodes on one machine would fail together
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -111,7 +111,7 @@ spec:
             - {name: RUNNEL_GRPC_TLS_CLIENT_CA, value: /etc/runnel/operator/ca.crt}
             {{- end }}
             {{- if .Values.tls.grpc }}
-            - {name: RUNNEL_TLS_CA, value: /etc/runnel/grpc/tls.crt} # of commands that are run in the container
+            - {name: RUNNEL_TLS_CA, value: /etc/runnel/grpc/tls.crt} # for commands run inside the container
             {{- end }}
             {{- with .Values.keyring }}
             - {name: RUNNEL_KEYRING, value: /etc/runnel/keyring/keyring.json}

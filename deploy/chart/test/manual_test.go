@@ -8,14 +8,14 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manual is what docs/operations.md says of Kubernetes, and the values that it has the reader write.
+// manual is what docs/operations/deploy.md says of Kubernetes, and the values that it has the reader write.
 func manual(t *testing.T) (text string, set values) {
 	t.Helper()
-	all, err := os.ReadFile("../../../docs/operations.md")
+	all, err := os.ReadFile("../../../docs/operations/deploy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text, _ = strings.Cut(string(all), "\n## With Kubernetes\n")
+	_, text, _ = strings.Cut(string(all), "\n## Deploy on Kubernetes\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	_, file, _ := strings.Cut(text, "```yaml\n")
 	file, _, _ = strings.Cut(file, "```")
