@@ -11,6 +11,16 @@ import (
 	"github.com/runnel-io/runnel/internal/textfile"
 )
 
+// layout is what the first documents have shown about the input. It decides whether a line that
+// leaves a document open is continued or is a bad record.
+type layout int
+
+const (
+	undecided layout = iota
+	jsonLines        // every record is one line
+	documents        // records may span lines
+)
+
 // nextDocument reads JSON Lines, concatenated or pretty-printed documents, and arrays. It finds
 // the boundaries itself and leaves validation to encoding/json, whose Decoder has no size limit
 // and cannot resume after a bad line.
@@ -33,12 +43,15 @@ func (s *Scanner) nextDocument() (Record, error) {
 			if c, _ := s.skipSpace(true); c == ']' {
 				return Record{}, errors.New("not JSON: remove the trailing comma of the array")
 			}
-		case s.array == 0 && c == '[' && s.format != JSONKeepArrays:
+		case s.array == 0 && c == '[' && s.format != JSONKeepArrays && s.layout != jsonLines:
 			start := s.line
 			s.skipByte()
 			if c, _ := s.skipSpace(true); s.format == JSON || c == '{' || c == ']' {
-				s.array = start
+				s.array, s.layout = start, documents
 				continue
+			}
+			if s.line > start {
+				s.layout = documents
 			}
 			breaks := strings.Repeat("\n", int(min(s.line-start, int64(s.limit))))
 			return s.document(&value{text: []byte("[" + breaks), depth: 1, last: '['}, start)
@@ -60,7 +73,7 @@ func (s *Scanner) skipSpace(acrossLines bool) (byte, error) {
 			return 0, err
 		case b[0] == '\n' && acrossLines:
 			s.line++
-		case b[0] != ' ' && b[0] != '\t':
+		case b[0] != ' ' && b[0] != '\t' && b[0] != '\r':
 			return b[0], nil
 		}
 		s.skipByte()
@@ -105,6 +118,11 @@ func (s *Scanner) document(v *value, start int64) (Record, error) {
 		}
 		r.Text, r.Err = nil, &LineError{line, at.Err}
 		return r, nil
+	}
+	if !oneLine {
+		s.layout = documents
+	} else if s.layout == undecided && s.format != JSON && v.last == '}' {
+		s.layout = jsonLines
 	}
 	if !oneLine && !v.truncated {
 		var compact bytes.Buffer
@@ -156,11 +174,38 @@ func (s *Scanner) scanValue(v *value, start int64) error {
 // continues reports whether the line after the next byte, a line feed, belongs to the document
 // that the current line leaves open. If not, the current line is a truncated line of JSON Lines.
 func (s *Scanner) continues(v *value) bool {
-	if v.last == '[' || len(bytes.TrimSpace(v.text)) == 1 {
+	switch {
+	case s.layout == jsonLines:
+		return false
+	case !errors.Is(json.NewDecoder(bytes.NewReader(v.text)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF):
+		return false // nothing that follows can make it valid
+	case s.layout == documents || s.format == JSON:
 		return true
 	}
-	b, err := s.r.Peek(2)
-	return err == nil && strings.IndexByte(" \t\"}],:", b[1]) >= 0
+	return !s.recordsAhead()
+}
+
+// recordsAhead reports whether the input goes on like JSON Lines: with a line that is a complete
+// object, and then with another object or its end. It waits for no more input than it needs.
+func (s *Scanner) recordsAhead() bool {
+	start, end := -1, -1 // of the next line that is not blank
+	for n := 1; ; n++ {
+		b, err := s.r.Peek(n)
+		if err != nil {
+			return errors.Is(err, io.EOF) && (start < 0 || json.Valid(b[start:]))
+		}
+		switch c := b[n-1]; {
+		case start >= 0 && end < 0 && c == '\n':
+			if end = n; !json.Valid(b[start:end]) {
+				return false
+			}
+		case c <= ' ':
+		case start < 0 && c == '{':
+			start = n - 1
+		case start < 0 || end >= 0:
+			return c == '{'
+		}
+	}
 }
 
 // add reports whether c completes a string, an object or an array at depth 0.

@@ -61,6 +61,7 @@ type Scanner struct {
 
 	array     int64 // the line where the open top-level JSON array starts; 0 outside one
 	needComma bool  // an element of that array was read last
+	layout    layout
 }
 
 // NewScanner returns a Scanner for records of at most limit bytes.

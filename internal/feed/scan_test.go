@@ -55,7 +55,14 @@ func TestScanner(t *testing.T) {
 		{JSONObjects, "[1, 2]\n[\n3]\n[" + a + "]", []string{"[1, 2]", "[3]", a}},
 		{JSONKeepArrays, "[" + a + "]", []string{"[" + a + "]"}},
 
+		{JSON, "{\"k\":[1,\n" + a + ",\n2]}\n{\"k\":\n\n2}", []string{`{"k":[1,` + a + ",2]}", `{"k":2}`}},
+		{JSONObjects, "{\"k\":\n" + a + "\n}\n{\"k\":\n" + b + "\n}", []string{`{"k":` + a + "}", `{"k":` + b + "}"}},
+		{JSONObjects, "{\"k\":[1,\n" + a + ",\n2]}", []string{`{"k":[1,` + a + ",2]}"}},
+		{JSONObjects, a + "\r" + b + "\n", []string{a, b}},
+
 		// A bad line of JSON Lines costs only that line.
+		{JSONObjects, a + "\n{\"k\":[\n" + b + "\n{\n[\n[" + a + ",{\n" + b, []string{a, "bad line 2", b, "bad line 4", "bad line 5", "bad line 6", b}},
+		{JSONObjects, "{\"k\":[\n" + a + "\n" + b, []string{"bad line 1", a, b}},
 		{JSONObjects, "{\"k\":\n" + a + "\n{\"k\":\"cut\n" + b, []string{"bad line 1: not JSON", a, "bad line 3: not JSON", b}},
 		{JSONObjects, "[INFO] " + a + "\nplain text\n" + a + ",\n200 " + a + "\n}\n" + b, []string{"bad line 1", "bad line 2", "bad line 3", "bad line 4", "bad line 5", b}},
 		{JSON, "{\"k\":\"caf\xe9\"}\n" + b, []string{"bad line 1: byte 0xE9 is not valid UTF-8", b}},

@@ -120,13 +120,23 @@ func (s *sticky) Read(p []byte) (n int, err error) {
 	return n, s.err
 }
 
+const bzip2 = "compressed with bzip2" // its magic number includes the level
+
 // notText lists the formats that would otherwise be mistaken for lines.
 var notText = []struct{ magic, name string }{
 	{gzipMagic, "compressed twice with gzip"},
 	{"PK\x03\x04", "a ZIP archive or a spreadsheet"},
 	{"\x28\xb5\x2f\xfd", "compressed with zstd"},
 	{"\xfd7zXZ\x00", "compressed with xz"},
-	{"BZh91AY&SY", "compressed with bzip2"},
+	{"BZh11AY&SY", bzip2},
+	{"BZh21AY&SY", bzip2},
+	{"BZh31AY&SY", bzip2},
+	{"BZh41AY&SY", bzip2},
+	{"BZh51AY&SY", bzip2},
+	{"BZh61AY&SY", bzip2},
+	{"BZh71AY&SY", bzip2},
+	{"BZh81AY&SY", bzip2},
+	{"BZh91AY&SY", bzip2},
 	{"PAR1\x15", "a Parquet file"},
 }
 

@@ -124,6 +124,7 @@ func TestRejections(t *testing.T) {
 		gzipped(whole):                       "compressed twice",
 		gzipped(strings.Repeat("x", 1<<20)):  "longer than the limit of 100 bytes",
 		"PK\x03\x04rest":                     "ZIP archive",
+		"BZh11AY&SYrest":                     "bzip2",
 		"\xff\xfea\x00\n\x00b":               "line 2: the UTF-16 text ends in the middle",
 		"\xff\xfea\x00\n\x00\x00\xd8b\x00":   "line 2: bytes 00 D8 62 00 are not valid UTF-16",
 		"\xff\xfe\x00\x00\xff\xff\xff\xff\n": "not valid UTF-32",
