@@ -42,9 +42,10 @@ func (e *Encoder) lines(data []byte) (err error) {
 
 // skipHeader returns what follows the header of a record, or nil if the record is only a header.
 //
-// Redshift skips the first lines of each batch, and so drops data whenever a batch does not begin
-// with a header. Here the header belongs to the record. A record that has nothing after those
-// lines is data, as when a file is put line by line, unless its last line names the columns.
+// Redshift skips the first lines of each batch, whatever they hold. Here they are skipped if more
+// lines follow in the same record; otherwise they are data, as when a file is put line by line.
+// In any record, lines are also a header if the last of them names the columns, or if they repeat
+// the header of the batch.
 func (e *Encoder) skipHeader(record []byte) []byte {
 	rest, namesColumns := record, false
 	for n := 0; n < e.format.headerLines && len(rest) > 0; n++ {
@@ -61,13 +62,17 @@ func (e *Encoder) skipHeader(record []byte) []byte {
 			return record // the caller runs into the same error
 		}
 	}
-	switch {
-	case len(bytes.Trim(rest, "\r\n")) > 0:
-		return rest
-	case namesColumns:
-		return nil
+	header, more := string(record[:len(record)-len(rest)]), len(bytes.Trim(rest, "\r\n")) > 0
+	if more && e.records == 1 {
+		e.header = header
 	}
-	return record
+	switch {
+	case !namesColumns && header != e.header:
+		return record
+	case more:
+		return rest
+	}
+	return nil
 }
 
 // lettersAndDigits makes "User ID" equal to "user_id".

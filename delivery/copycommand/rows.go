@@ -38,6 +38,9 @@ type Encoder struct {
 	byLowerName map[string][]int // indexes of columns
 	paths       []jsonPath       // one for each column; nil without a JSONPaths file
 
+	records int    // of the batch, including the one being encoded
+	header  string // the lines that IGNOREHEADER skipped at the start of the batch
+
 	// The state of the record being encoded.
 	runs      []Run
 	remaining int // bytes that its rows may still take
@@ -110,6 +113,7 @@ const (
 // Encode returns the rows of a record, which holds any number of lines or one or more JSON values.
 // An error means that the record cannot be loaded.
 func (e *Encoder) Encode(record []byte) ([]Run, error) {
+	e.records++
 	e.runs, e.remaining = nil, max(maxRowsBytes, maxGrowth*len(record))
 	text, err := toUTF8(record, e.format.encoding)
 	if err == nil && e.format.JSON {
