@@ -217,7 +217,7 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 	// AWS reports a malformed body first. In strict mode a body is expanded only for a verified caller.
 	switch {
 	case h.guard.Decides() && op == nil:
-		a.fail(&Error{Code: CodeUnknownOperation})
+		a.fail(unknownOperation(r))
 		return nil, false
 	case h.guard.Decides() && denied != nil:
 		h.rejectCaller(a, req, op, denied)
@@ -233,7 +233,7 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 		a.fail(&Error{Code: CodeSerialization, Message: b.arena.Overflow()})
 		return nil, false
 	case op == nil:
-		a.fail(&Error{Code: CodeUnknownOperation})
+		a.fail(unknownOperation(r))
 		return nil, false
 	}
 	req.Struct = shape.StructOf(input, v)

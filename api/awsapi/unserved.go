@@ -85,3 +85,13 @@ func (a *answer) rejectAs(c *codec, media string, reply shape.Reply) {
 	a.begin(http.StatusBadRequest, media, e.Len())
 	_ = e.send(a, reply) // the client may have gone
 }
+
+// unknownOperation returns the error for an unknown operation of a served API. AWS sends no
+// message, but Runnel serves only a part of Glue, so there the operation may well exist on AWS.
+func unknownOperation(r *http.Request) *Error {
+	e := &Error{Code: CodeUnknownOperation}
+	if name, ok := strings.CutPrefix(r.Header.Get("X-Amz-Target"), "AWSGlue."); ok {
+		e.Message = fmt.Sprintf("Runnel does not serve the Glue operation %.100q. It serves the operations of the Data Catalog and the Schema Registry that docs/glue-api.md lists.", name)
+	}
+	return e
+}

@@ -67,3 +67,10 @@ func TestUnservedServiceReachesTheSDK(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestUnservedGlueOperationHasAMessage(t *testing.T) {
+	got := unknownOperation(request("POST", "", "{}", header{"X-Amz-Target": "AWSGlue.GetJobs"}))
+	if got.Code != CodeUnknownOperation || !strings.Contains(got.Message, `does not serve the Glue operation "GetJobs"`) {
+		t.Errorf("%+v", got)
+	}
+}
