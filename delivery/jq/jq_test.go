@@ -55,6 +55,20 @@ func TestQueries(t *testing.T) {
 	}
 }
 
+// jq 1.6 rejects these.
+func TestFromdateAppliesAnOffset(t *testing.T) {
+	q := compile(t, `{k: (.t | fromdate | todate), same: (.t | fromdate == fromdateiso8601)}`)
+	for _, text := range []string{"2024-03-01T01:00:00+02:00", "2024-03-01T01:00:00+0200", "2024-02-29T17:30:00-05:30"} {
+		found, err := q.Object(t.Context(), []byte(`{"t":"`+text+`"}`))
+		if err != nil || found["k"] != "2024-02-29T23:00:00Z" || found["same"] != true {
+			t.Errorf("%s: %v, %v", text, found, err)
+		}
+	}
+	if found, err := q.Object(t.Context(), []byte(`{"t":"2024-03-01T01:00:00"}`)); err == nil {
+		t.Errorf("a time without a zone gives %v", found)
+	}
+}
+
 func TestNow(t *testing.T) {
 	found, err := compile(t, `{k: now | todate}`).Batch().Object(t.Context(), []byte(`{}`), time.Unix(1535365800, 0))
 	if err != nil || found["k"] != "2018-08-27T10:30:00Z" {

@@ -97,7 +97,6 @@ def fromstream(events):
 def truncate_stream(events): . as $depth | null | events | select(.[0] | length > $depth) | .[0] |= .[$depth:];
 
 def todate: strftime("%Y-%m-%dT%H:%M:%SZ");
-def fromdate: strptime("%Y-%m-%dT%H:%M:%SZ") | mktime;
 def todateiso8601: todate;
 def fromdateiso8601: fromdate;
 

@@ -15,6 +15,7 @@ func timeBuiltins() map[string]builtin {
 		"gmtime/0":        ofInput(func(m *machine, in any) (any, error) { return gmtime(m, in, "gmtime") }),
 		"localtime/0":     ofInput(func(m *machine, in any) (any, error) { return gmtime(m, in, "localtime") }),
 		"mktime/0":        ofInput(mktime),
+		"fromdate/0":      ofInput(fromdate),
 		"strftime/1":      strftime("strftime"),
 		"strflocaltime/1": strftime("strflocaltime"),
 		"strptime/1":      withArgument(strptime),
@@ -126,6 +127,21 @@ func strptime(m *machine, in, arg any) (any, error) {
 		array[2], array[6], array[7] = 0.0, float64((t.Weekday()+6)%7), float64(t.YearDay()-2)
 	}
 	return array, nil
+}
+
+// fromdate also accepts a zone offset and applies it. That is an error in jq 1.6, but stored
+// queries rely on it.
+func fromdate(m *machine, in any) (any, error) {
+	if s, ok := in.(string); ok && len(s) <= len(time.RFC3339) && !strings.HasSuffix(s, "Z") {
+		if t, err := timefmt.Parse(s, "%Y-%m-%dT%H:%M:%S%z"); err == nil {
+			return float64(t.Unix()), nil
+		}
+	}
+	parsed, err := strptime(m, in, "%Y-%m-%dT%H:%M:%SZ")
+	if err != nil {
+		return nil, err
+	}
+	return mktime(m, parsed)
 }
 
 func hasConversion(format, verbs string) bool {

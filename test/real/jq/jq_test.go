@@ -147,3 +147,18 @@ func TestTimes(t *testing.T) {
 		return timeQueries(), several(50, g.seconds)
 	})
 }
+
+// This difference is intended: it turns an error of jq 1.6 into the right result.
+func TestFromdateWithAnOffsetDiffers(t *testing.T) {
+	const input = `"1970-01-01T02:00:07+02:00"`
+	if want, err := reference(t, []string{"fromdate"}, []string{input}); err != nil || want[0][0] != `["error"]` {
+		t.Errorf("jq 1.6 gives %v, %v", want, err)
+	}
+	q, err := jq.Compile("{k: " + outcome("fromdate") + "}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := q.Object(t.Context(), []byte(input)); err != nil || got["k"] != "[[7]]" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
