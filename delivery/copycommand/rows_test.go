@@ -74,32 +74,39 @@ func TestValues(t *testing.T) {
 		{"", "jsonb", `"{\"a\":1}"`, `{"a":1}`},
 
 		{"", "timestamp", `"2026-03-04T10:36:07+05:30"`, utc},
-		{"", "timestamptz", `"2026-03-04 05:06:07"`, utc},
+		{"timeformat 'auto'", "timestamptz", `"2026-03-04 05:06:07"`, utc},
+		// Without a format, the server's TimeZone and DateStyle apply.
+		{"", "timestamptz", `"2026-03-04 05:06:07"`, "2026-03-04 05:06:07"},
+		{"", "timestamptz", `"2026-03-04"`, "2026-03-04 00:00:00"},
+		{"", "timestamptz", `"2026-03-04 05:06:07 UTC"`, utc},
+		{"", "timestamptz", `"03/04/2026 05:06"`, "03/04/2026 05:06"},
+		{"", "date", `"03/04/2026"`, "03/04/2026"},
+		{"", "date", `"a\tb"`, `a\tb`},
 		{"", "timestamptz", `"2026-03-04 05:06:07.123456+00:00"`, "2026-03-04 05:06:07.123456+00"},
 		{"", "timestamptz", `"2026-03-03 21:06:07-08"`, utc},
 		{"", "timestamptz", `"2026-03-04 06:06:07 +0100 CET"`, utc},
 		{"", "timestamptz", `"2026-03-04 05:06:07 Europe/Berlin"`, "2026-03-04 05:06:07 Europe/Berlin"},
 		{"", "timestamp", `"2026-03-04 05:06:07 PST"`, "error: names a time zone"},
-		{"", "timestamp", `"2026-03-04 05:06:07 GMT+1"`, "error: recognized form"},
+		{"timeformat 'auto'", "timestamp", `"2026-03-04 05:06:07 GMT+1"`, "error: recognized form"},
 		{"", "timestamp", `"Wed, 04 Mar 2026 05:06:07 GMT"`, utc},
 		{"", "timestamp", `"Wed Mar 04 05:06:07 +0000 2026"`, utc},
 		{"", "timestamp", `"04/Mar/2026:06:06:07 +0100"`, utc},
-		{"", "timestamp", `"March 4, 2026 12:06 am"`, "2026-03-04 00:06:00+00"},
+		{"timeformat 'auto'", "timestamp", `"March 4, 2026 12:06 am"`, "2026-03-04 00:06:00+00"},
 		{"", "timestamp", `"20260304T050607Z"`, utc},
-		{"", "timestamp", `20260304050607`, utc},
-		{"", "timestamp", `"2026-03-04"`, "2026-03-04 00:00:00+00"},
+		{"timeformat 'auto'", "timestamp", `20260304050607`, utc},
+		{"timeformat 'auto'", "timestamp", `"2026-03-04"`, "2026-03-04 00:00:00+00"},
 		{"", "timestamp", `"infinity"`, "infinity"},
-		{"", "timestamp", `"now"`, "error: TIMEFORMAT"},
+		{"timeformat 'auto'", "timestamp", `"now"`, "error: TIMEFORMAT"},
 		{"timeformat 'auto'", "timestamp", `1772600767`, "error: TIMEFORMAT"},
-		{"", "timestamp", `"2026-03-04 25:00:00"`, "error: not a valid"},
+		{"timeformat 'auto'", "timestamp", `"2026-03-04 25:00:00"`, "error: not a valid"},
 		{"", "date", `"2026-03-04T01:00:00+05:30"`, "2026-03-04"},
 		{"", "date", `"2026/3/4"`, "2026-03-04"},
 		{"", "date", `"13.03.2026"`, "2026-03-13"},
 		{"", "date", `"03/13/2026"`, "2026-03-13"},
 		{"dateformat 'auto'", "date", `"04.03.2026"`, "error: ambiguous"},
-		{"", "date", `"26-03-04"`, "error: DATEFORMAT"},
-		{"", "date", `"2026-02-30"`, "error: not a valid"},
-		{"", "date", `"0000-00-00"`, "error: not a valid"},
+		{"dateformat 'auto'", "date", `"26-03-04"`, "error: DATEFORMAT"},
+		{"dateformat 'auto'", "date", `"2026-02-30"`, "error: not a valid"},
+		{"dateformat 'auto'", "date", `"0000-00-00"`, "error: not a valid"},
 		{"acceptanydate", "date", `"0000-00-00"`, `\N`},
 
 		{"timeformat 'epochsecs'", "timestamp", `1772600767`, utc},
@@ -125,7 +132,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// Without a format, a time in any usual layout is either read correctly or rejected.
+// With 'auto', a time in any usual layout is either read correctly or rejected.
 func TestNeverAnotherTime(t *testing.T) {
 	layouts := []string{
 		time.RFC3339Nano, time.RFC1123Z, time.RFC822Z, time.RubyDate, "2006-01-02 15:04:05 -0700 MST", "02.01.2006 15:04:05 -07:00", "1/2/2006 3:04:05 PM -0700",
@@ -134,7 +141,7 @@ func TestNeverAnotherTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		at := time.Unix(rapid.Int64Range(-1e9, 5e9).Draw(t, "seconds"), 0).In(time.FixedZone("XYZ", rapid.IntRange(-48, 56).Draw(t, "offset")*900))
 		for _, layout := range layouts {
-			got := encode("delimiter '|'", "", at.Format(layout), Column{Name: "a", Type: "timestamp"})
+			got := encode("delimiter '|' timeformat 'auto'", "", at.Format(layout), Column{Name: "a", Type: "timestamp"})
 			mayFail := !strings.Contains(layout, "2006") || strings.Contains(layout, ".2006") || strings.Contains(layout, "2/2006")
 			if got != at.UTC().Format("2006-01-02 15:04:05+00") && (!mayFail || !strings.HasPrefix(got, "error: ")) {
 				t.Fatalf("%s is read as %s", at.Format(layout), got)

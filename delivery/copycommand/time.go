@@ -13,14 +13,19 @@ import (
 // server's DateStyle and TimeZone, guesses the order of day and month, and ignores the offset of a
 // value for a timestamp column. Changing those settings for the session would also change what the
 // table's defaults and triggers compute.
+//
+// Without a DATEFORMAT or TIMEFORMAT, stored delivery streams rely on those settings. A time without
+// an offset is then sent without one, and text that is not recognized is left to the server.
 
-// timeFormat is a DATEFORMAT or TIMEFORMAT. The zero value is 'auto'.
+// timeFormat is a DATEFORMAT or TIMEFORMAT. The zero value means that the option is absent.
 type timeFormat struct {
+	given     bool
 	epochUnit time.Duration // for 'epochsecs' and 'epochmillisecs'
 	pattern   *timePattern
 }
 
 func parseTimeFormat(text string) (f timeFormat, err error) {
+	f.given = true
 	switch strings.ToLower(text) {
 	case "auto":
 	case "epochsecs":
@@ -42,14 +47,17 @@ func (f *Format) convertTime(columnType, text string) ([]byte, error) {
 	if columnType == "date" {
 		format, option = f.dates, "DATEFORMAT"
 	}
-	at, zoneName, err := format.parse(text)
+	at, zoneName, hasOffset, err := format.parse(text)
 	if columnType != "date" { // a date is the day as written, whatever the offset
 		at = at.UTC()
 	}
+	inRange := at.Year() >= 1 && at.Year() <= 9999
 	switch {
+	case (err != nil || !inRange) && !format.given && !f.acceptAnyDate:
+		return []byte(text), nil
 	case err != nil:
 		return nil, fmt.Errorf("%.100q %w; set %s in CopyOptions to match the data", text, err, option)
-	case at.Year() < 1 || at.Year() > 9999:
+	case !inRange:
 		return nil, fmt.Errorf("%.100q is not in the years 1 to 9999; check %s in CopyOptions", text, option)
 	case zoneName != "" && columnType == "timestamp":
 		return nil, fmt.Errorf("%.100q names a time zone; write an offset instead, or make the column a timestamptz", text)
@@ -57,31 +65,33 @@ func (f *Format) convertTime(columnType, text string) ([]byte, error) {
 		return append(at.AppendFormat(nil, "2006-01-02 15:04:05.999999999 "), zoneName...), nil
 	case columnType == "date":
 		return at.AppendFormat(nil, time.DateOnly), nil
+	case !hasOffset && !format.given:
+		return at.AppendFormat(nil, "2006-01-02 15:04:05.999999999"), nil
 	}
 	return at.AppendFormat(nil, "2006-01-02 15:04:05.999999999+00"), nil
 }
 
 // parse reads a time. If the text names a time zone, at is the wall clock time in that zone.
-func (f timeFormat) parse(text string) (at time.Time, zoneName string, err error) {
+func (f timeFormat) parse(text string) (at time.Time, zoneName string, hasOffset bool, err error) {
 	const longest = 100
 	var parts timeParts
 	switch {
 	case len(text) > longest:
-		return at, "", errNotATime
+		return at, "", false, errNotATime
 	case f.pattern != nil:
 		parts, err = f.pattern.split(text)
 	case f.epochUnit != 0 && decimal.MatchString(text):
-		return fromEpoch(text, f.epochUnit), "", nil
+		return fromEpoch(text, f.epochUnit), "", true, nil
 	default:
 		if at, err := time.Parse(time.RFC3339, text); err == nil { // the usual form, and much faster
-			return at, "", nil
+			return at, "", true, nil
 		}
 		parts, err = recognizeTime(text)
 	}
 	if err == nil {
 		at, err = parts.time()
 	}
-	return at, parts.zoneName, err
+	return at, parts.zoneName, parts.offset != "", err
 }
 
 // fromEpoch converts a text that matches decimal. One that is far out of range yields the year 10000.

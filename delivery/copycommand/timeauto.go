@@ -1,6 +1,7 @@
 package copycommand
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"strings"
@@ -30,7 +31,9 @@ func recognizeTime(text string) (p timeParts, err error) {
 	var fields []string
 	for _, word := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
 		switch {
-		case isWeekday(word), word == "UTC", word == "GMT":
+		case isWeekday(word):
+		case word == "UTC", word == "GMT":
+			p.offset = cmp.Or(p.offset, "Z")
 		case monthNamed(word) == 0 && p.hour != "" && p.zoneName == "" && zoneName.MatchString(word):
 			if p.offset == "" { // otherwise the name only repeats the offset
 				p.zoneName = word

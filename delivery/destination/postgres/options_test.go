@@ -38,7 +38,7 @@ func TestOptions(t *testing.T) {
 		"header as a record":          {`name text, home_city text`, "", "csv ignoreheader 1", []string{"Name,Home City", "Ann,Oslo", "Bo,Rome"}, "Ann|Oslo Bo|Rome", 0},
 		"epoch":                       {`at timestamp`, "", "json 'auto' timeformat 'epochsecs'", []string{`{"at":1772600767}`}, "2026-03-04 05:06:07", 0},
 		"day first":                   {`day date`, "", "json 'auto' dateformat 'DD.MM.YYYY'", []string{`{"day":"04.03.2026"}`}, "2026-03-04", 0},
-		"day or month first":          {`day date`, "", "json 'auto'", []string{`{"day":"04.03.2026"}`}, "", 1},
+		"day or month first":          {`day date`, "", "json 'auto' dateformat 'auto'", []string{`{"day":"04.03.2026"}`}, "", 1},
 		"offset":                      {`at timestamp`, "", "csv timeformat 'auto'", []string{"2026-03-04T05:06:07+05:30"}, "2026-03-03 23:36:07", 0},
 		"noshred":                     {`doc jsonb`, "", "json 'noshred'", []string{`{"a":[1]}`}, `{"a": [1]}`, 0},
 	} {
@@ -57,7 +57,8 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// The encoding, DateStyle and TimeZone of the database do not change what is loaded.
+// The encoding of the database does not change what is loaded. Its DateStyle and TimeZone apply,
+// because there is no TIMEFORMAT.
 func TestDatabaseSettings(t *testing.T) {
 	ask(t, "DROP DATABASE IF EXISTS latin WITH (FORCE)")
 	ask(t, "CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
@@ -69,14 +70,14 @@ func TestDatabaseSettings(t *testing.T) {
 		`{"s":"é","at":"2026-03-04 05:06:07"}`, `{"s":"ü","at":"March 3, 2026 21:06:07 PST"}`, `{"s":"漢"}`, `{"at":"漢🙂"}`, `{"at":"04/03/2026"}`,
 	})
 	first, err := d.Deliver(t.Context(), b)
-	if err != nil || len(first) != 3 {
+	if err != nil || len(first) != 2 {
 		t.Fatalf("%v, %+v", err, first)
 	}
 	if second, err := d.Deliver(t.Context(), b); err != nil || fmt.Sprint(second) != fmt.Sprint(first) {
 		t.Errorf("%v, %+v; at first %+v", err, second, first)
 	}
 	got := askServer(t, d.server, "SELECT encode(convert_to(s, 'LATIN1'), 'hex'), extract(epoch FROM at)::bigint, zone FROM t ORDER BY 1")
-	if want := []string{"e9|1772600767|Asia/Tokyo", "fc|1772600767|Asia/Tokyo"}; !slices.Equal(got, want) {
+	if want := []string{"e9|1772568367|Asia/Tokyo", "fc|1772600767|Asia/Tokyo", "NULL|1772550000|Asia/Tokyo"}; !slices.Equal(got, want) {
 		t.Errorf("rows %q, want %q", got, want)
 	}
 }
