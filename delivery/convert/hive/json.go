@@ -172,7 +172,9 @@ func (t *Table) container(n *node, v raw) (any, error) {
 func (t *Table) fields(n *node, v raw) (row []any, err error) {
 	m := n.matcher
 	defer clear(m.picks)
-	m.match(v)
+	if err := m.match(v); err != nil {
+		return nil, err
+	}
 	row = make([]any, len(n.fields))
 	for i := range row {
 		if p := &m.picks[i]; p.fit != noFit {

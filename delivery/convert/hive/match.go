@@ -52,10 +52,17 @@ func newMatcher(fields []Field, how *Reading, top bool) *matcher {
 		if !mapped {
 			key, mapped = mappings[lower]
 		}
+		joined := joinedName(f, fields)
+		if !mapped && joined != "" {
+			key, mapped = mappings[joined]
+		}
 		if !mapped {
 			m.add(candidate{i, name, exact}, candidate{i, bare(name), equivalent})
 			if how.OpenX {
 				m.add(candidate{i, lower, equivalent}) // the name as AWS Glue stores it
+			}
+			if joined != "" {
+				m.add(candidate{i, joined, equivalent})
 			}
 			continue
 		}
@@ -67,6 +74,16 @@ func newMatcher(fields []Field, how *Reading, top bool) *matcher {
 		}
 	}
 	return m
+}
+
+// joinedName returns the name of a struct's field without its white space, as the first release
+// matched it. It returns "" if that is the name of f itself or of another field.
+func joinedName(f Field, all []Field) string {
+	joined := strings.ToLower(strings.Join(strings.Fields(f.spelling), ""))
+	if joined == "" || joined == f.Name || slices.ContainsFunc(all, func(o Field) bool { return o.Name == joined }) {
+		return ""
+	}
+	return joined
 }
 
 // bare removes the quotes that DDL leaves around a name, and the invisible characters that come
@@ -109,7 +126,7 @@ func (m *matcher) fit(c candidate, key []byte) fit {
 }
 
 // match fills m.picks from an object, or by position from an array. The caller clears them.
-func (m *matcher) match(v raw) {
+func (m *matcher) match(v raw) error {
 	i := 0
 	for key, value := range v.items() {
 		if key != nil {
@@ -117,8 +134,11 @@ func (m *matcher) match(v raw) {
 		} else if i < len(m.picks) {
 			m.picks[i] = pick{value: value, fit: exact}
 			i++
+		} else {
+			return fmt.Errorf("the list has more elements than the %d fields of the struct", len(m.picks))
 		}
 	}
+	return nil
 }
 
 func (m *matcher) offer(key, value raw) {

@@ -37,7 +37,8 @@ func TestOpenXCoercions(t *testing.T) {
 		{"array<int>", `"x"`, "error", "error"},
 		{"array<string>", `""`, "[<nil>]", "error"},
 		{"array<string>", `" "`, "[[ ]]", "error"},
-		{"struct<a:string,b:int>", `["ann", 30, true]`, "[[ann 30]]", "error"},
+		{"struct<a:string,b:int>", `["ann", 30]`, "[[ann 30]]", "error"},
+		{"struct<a:string,b:int>", `["ann", 30, true]`, "error", "error"},
 		{"struct<a:string,b:int>", `["ann"]`, "[[ann <nil>]]", "error"},
 		{"struct<a:int>", `[]`, "[[<nil>]]", "error"},
 		{"struct<a:int>", `" "`, "[<nil>]", "error"},
@@ -72,6 +73,21 @@ func TestEverySpellingIsFilled(t *testing.T) {
 			object := fmt.Sprintf(`{"%s":1,"s":[{"%[1]s":2}]}`, key)
 			if got := rowOf(t, how, object, name+"=int", "s=ARRAY<\n\tSTRUCT< "+name+" : INT >>"); got != "[1 [[2]]]" {
 				t.Errorf("name %s with %+v: got %s", name, how, got)
+			}
+		}
+	}
+}
+
+func TestFieldWithASpaceMatchesBothSpellings(t *testing.T) {
+	for _, how := range []Reading{{}, {OpenX: true}, {OpenX: true, CaseSensitive: true}} {
+		for _, c := range [][3]string{
+			{"struct<first name:int>", `{"firstname":1}`, "[[1]]"},
+			{"struct<First Name:int>", `{"firstname":1}`, "[[1]]"},
+			{"struct<first name:int>", `{"first name":1,"firstname":2}`, "[[1]]"},
+			{"struct<first name:int,firstname:int>", `{"firstname":2}`, "[[<nil> 2]]"},
+		} {
+			if got := rowOf(t, how, `{"s":`+c[1]+`}`, "s="+c[0]); got != c[2] {
+				t.Errorf("%s into %s with %+v: got %s, want %s", c[1], c[0], how, got, c[2])
 			}
 		}
 	}

@@ -11,27 +11,32 @@ import (
 	"github.com/runnel-io/runnel/delivery/convert/joda"
 )
 
-// timeFormat parses one entry of TimestampFormats.
-type timeFormat func(text string) (time.Time, bool)
+// timeFormat is one entry of TimestampFormats.
+type timeFormat struct {
+	parse  func(text string) (time.Time, bool)
+	millis bool
+}
+
+func parseMillis(text string) (time.Time, bool) {
+	n, ok := parseEpoch(text)
+	if !ok {
+		return time.Time{}, false
+	}
+	return n.in(time.Millisecond)
+}
 
 func timeFormats(patterns []string) (formats []timeFormat, err error) {
 	for _, pattern := range patterns {
 		switch {
 		case strings.Trim(pattern, "'") == "": // matches no time, and stored configurations may have it
 		case strings.EqualFold(pattern, "millis"):
-			formats = append(formats, func(text string) (time.Time, bool) {
-				n, ok := parseEpoch(text)
-				if !ok {
-					return time.Time{}, false
-				}
-				return n.in(time.Millisecond)
-			})
+			formats = append(formats, timeFormat{parseMillis, true})
 		default:
 			p, err := joda.Compile(pattern)
 			if err != nil {
 				return nil, fmt.Errorf("timestamp format %.100q: %w", pattern, err)
 			}
-			formats = append(formats, p.Parse)
+			formats = append(formats, timeFormat{parse: p.Parse})
 		}
 	}
 	return formats, nil
@@ -40,13 +45,34 @@ func timeFormats(patterns []string) (formats []timeFormat, err error) {
 const timeRemedy = "send ISO 8601, such as 2026-03-04T05:06:07Z, or give HiveJsonSerDe the pattern in TimestampFormats"
 
 // written parses text with the configured formats in order, and then with the usual forms.
-func (t *Table) written(text string) (time.Time, bool) {
-	for _, parse := range t.times {
-		if at, ok := parse(text); ok && inRange(at) {
-			return at, true
+// It returns an error if only a pattern matches, and that match may be an accident.
+func (t *Table) written(text string, kind Kind) (at time.Time, ok bool, err error) {
+	for _, f := range t.times {
+		at, ok := f.parse(text)
+		switch {
+		case !ok || !inRange(at), f.millis && kind == Date && !surelyMillis(text):
+		case !f.millis && !plausible(at) && strings.Trim(text, "0123456789") == "":
+			// yyyyMMddHHmmss reads the milliseconds 1772101112123 as a time in 1772.
+			err = fmt.Errorf("%.100s is ambiguous: a pattern in TimestampFormats reads it as the year %d, but it could be a count since 1970; %s", text, at.Year(), timeRemedy)
+		default:
+			return at, true, nil
 		}
 	}
-	return usualTime(strings.TrimSpace(text))
+	if err != nil {
+		return at, false, err
+	}
+	at, ok = usualTime(strings.TrimSpace(text))
+	return at, ok, nil
+}
+
+// plausible reports whether digits that can be read as this time are likely to mean it.
+func plausible(at time.Time) bool { return at.Year() >= 1900 && at.Year() < 2200 }
+
+// surelyMillis reports whether a number for a date column cannot be a count of days, seconds or
+// microseconds, or a date without separators.
+func surelyMillis(text string) bool {
+	n, _ := parseEpoch(text)
+	return n.whole == "0" || len(n.whole) >= 11 && len(n.whole) <= 13 && !n.looksLikeDate(false)
 }
 
 // inRange reports whether a time has a year that ISO 8601 writes with four digits. Many readers
@@ -55,7 +81,9 @@ func inRange(at time.Time) bool { return at.Year() >= 0 && at.Year() <= 9999 }
 
 func (t *Table) timestamp(v raw) (any, error) {
 	text := v.text()
-	if at, ok := t.written(text); ok {
+	if at, ok, err := t.written(text, Timestamp); err != nil {
+		return nil, err
+	} else if ok {
 		return at.UnixMicro(), nil
 	}
 	n, ok := parseEpoch(text)
@@ -76,7 +104,10 @@ func (t *Table) timestamp(v raw) (any, error) {
 // date returns the day as it is written, whatever time and zone follow it.
 func (t *Table) date(v raw) (any, error) {
 	text := v.text()
-	at, ok := t.written(text)
+	at, ok, err := t.written(text, Date)
+	if err != nil {
+		return nil, err
+	}
 	if !ok {
 		if _, number := parseEpoch(text); number {
 			return nil, fmt.Errorf("%.100s is ambiguous: it could be a date without separators or a count since 1970; %s", v, timeRemedy)
@@ -163,27 +194,36 @@ func parseEpoch(text string) (n epoch, ok bool) {
 	return n, n.whole != "" && strings.Trim(n.whole+n.fraction, "0123456789") == ""
 }
 
-// unit infers the unit from the number of digits, or returns why it cannot. A string is more
-// likely than a JSON number to be a date without separators, so more strings are in doubt.
-func (n epoch) unit(quoted bool) (unit time.Duration, doubt string) {
+// looksLikeDate reports whether n could be a date without separators. A string is more likely
+// than a JSON number to be one, so more layouts apply.
+func (n epoch) looksLikeDate(quoted bool) bool {
 	layouts := []string{"20060102", "200601021504", "20060102150405"}
 	if quoted {
 		layouts = append(layouts, "2006010215", "060102150405")
 	}
-	looksLikeDate := slices.ContainsFunc(layouts, func(layout string) bool {
+	return !n.negative && slices.ContainsFunc(layouts, func(layout string) bool {
 		if len(layout) != len(n.whole) {
 			return false
 		}
 		at, err := time.Parse(layout, n.whole)
-		return err == nil && at.Year() >= 1900 && at.Year() < 2200
+		return err == nil && plausible(at)
 	})
+}
+
+// unit infers the unit from the number of digits, or returns why it cannot.
+func (n epoch) unit(quoted bool) (unit time.Duration, doubt string) {
 	switch digits := len(n.whole); {
-	case !n.negative && (looksLikeDate || quoted && n.whole != "0" && (digits < 9 || n.whole[0] == '0')):
+	case !n.negative && (n.looksLikeDate(quoted) || quoted && n.whole != "0" && (digits < 9 || n.whole[0] == '0')):
 		return 0, "it could be a date without separators or a count since 1970"
 	case digits <= 10:
 		return time.Second, ""
 	case digits == 12 || digits == 13:
 		return time.Millisecond, ""
+	case digits == 15:
+		if at, _ := n.in(time.Millisecond); at.Year() == 9999 {
+			return 0, "it could be microseconds since 1970, or the year 9999 in milliseconds, which often stands for never"
+		}
+		return time.Microsecond, ""
 	case digits == 16:
 		return time.Microsecond, ""
 	case digits == 19:

@@ -33,7 +33,7 @@ func TestUsualTimes(t *testing.T) {
 		"2026-03-04T00:00:00Z":        {`"2026-03-04"`, `"2026-3-4"`},
 		"1970-01-01T00:00:00Z":        {`0`, `"0"`},
 		"1969-12-31T23:59:58.5Z":      {`-1.5`},
-		"2000-01-01T00:00:00Z":        {`946684800`, `"946684800"`, `946684800000`, `"946684800000"`},
+		"2000-01-01T00:00:00Z":        {`946684800`, `"946684800"`, `946684800000`, `"946684800000"`, `946684800000000`, `"946684800000000"`},
 		"2034-03-15T10:26:45Z":        {`2026031205`}, // as a string it could be yyyyMMddHH
 	} {
 		for _, v := range values {
@@ -81,6 +81,17 @@ func TestFormatsAndDates(t *testing.T) {
 		{"date", `"20260304"`, "2026-03-04", []string{"yyyyMMdd"}},
 		{"date", `"20260304"`, "ambiguous", nil},
 		{"date", `20516`, "ambiguous", nil},
+		{"date", `"20260304"`, "ambiguous", []string{"millis"}},
+		{"date", `20516`, "ambiguous", []string{"millis"}},
+		{"date", `1772600767`, "ambiguous", []string{"millis"}},
+		{"date", `202603040506`, "ambiguous", []string{"millis"}},
+		{"date", `1772600767000`, "2026-03-04", []string{"millis"}},
+		{"date", `-31536000000`, "1969-01-01", []string{"millis"}},
+		{"date", `"20260304"`, "2026-03-04", []string{"millis", "yyyyMMdd"}},
+		{"timestamp", `1772101112123`, "2026-02-26T10:18:32.123Z", []string{"yyyyMMddHHmmss", "millis"}},
+		{"timestamp", `1772101112123`, "ambiguous", []string{"yyyyMMddHHmmss"}},
+		{"timestamp", `99991231`, "ambiguous", []string{"yyyyMMdd"}},
+		{"date", `"11.10.1772"`, "1772-10-11", []string{"dd.MM.yyyy"}},
 		{"date", `"2026-03-04T23:30:00-08:00"`, "2026-03-04", nil},
 		{"date", `"1969-12-31 23:59:59"`, "1969-12-31", nil},
 	} {
