@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/setaside"
 	"github.com/runnel-io/runnel/stream"
@@ -39,11 +41,12 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	if route.Failures == nil {
 		return Again{}, stream.Errorf(stream.CodeInvalidArgument, "what this delivery stream sets aside can not be read")
 	}
-	object, err := route.Failures.Next(ctx, which)
+	failures := route.Failures.SharedWith(e.namesake(s))
+	object, err := failures.Next(ctx, which)
 	if err != nil || object == "" {
 		return Again{}, err
 	}
-	b := destination.Batch{Shard: "set aside", Records: route.Failures.Records(ctx, object)}
+	b := destination.Batch{Shard: "set aside", Records: failures.Records(ctx, object)}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d again %s", s.ID, object))
 	b.ID = [16]byte(sum[:16])
 	out := Again{Object: object}
@@ -80,6 +83,25 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 		return Again{}, err
 	}
 	return out, route.Failures.Remove(ctx, object)
+}
+
+// namesake returns the full name of a delivery stream in another region or account that has the
+// name and the error bucket of s, or "" if there is none.
+func (e *Engine) namesake(s *Stream) string {
+	_, name := stream.Realm{}.Split(s.Name)
+	own := s.Definition.Aside()
+	sameBucket := func(d *definition.Definition) bool {
+		return d != nil && own != nil && d.Aside() != nil && d.Aside().Bucket == own.Bucket
+	}
+	all, _ := e.cfg.Streams.Running()
+	for i := range all {
+		other := &all[i]
+		_, otherName := stream.Realm{}.Split(other.Name)
+		if otherName == name && other.Name != s.Name && (sameBucket(other.Definition) || slices.ContainsFunc(other.Earlier, sameBucket)) {
+			return other.Name
+		}
+	}
+	return ""
 }
 
 // hearPatience is how long the engine may take to hear of what its node knows.

@@ -135,3 +135,26 @@ func TestDeliverAgainWaitsForItsVersion(t *testing.T) {
 		}
 	})
 }
+
+func TestRetryReportsLinesThatANamesakeMayOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, aside, s := newMemoryCluster(t, 1), newShelf(t), expanding(1, processor("Decompression"))
+		cluster.put(0, "not gzip") // its line gets no region, because the route has no owner
+		e, of, stop := startExpanding(cluster, &scale{t: t}, aside, 0, s)
+		defer stop()
+		time.Sleep(10 * time.Minute)
+		home := stream.Realm{Account: "000000000000", Region: "us-east-1"}
+		for bucket, ambiguous := range map[string]bool{s.Definition.S3.Bucket: true, "another": false} {
+			other := expanding(1)
+			other.ID, other.From, other.Definition.S3.Bucket = s.ID+1, "unused", bucket
+			other.Name = home.Full(stream.Realm{Account: home.Account, Region: "eu-west-1"}, s.Name)
+			of.mu.Lock()
+			of.streams = []Stream{s, other} // without a signal, so that the engine does not run it
+			of.mu.Unlock()
+			out, err := e.DeliverAgain(t.Context(), s.Name, 1, setaside.Which{}, true)
+			if err != nil || out.Records != 1 || (out.Failed == 1) != ambiguous || strings.Contains(out.Reason, other.Name) != ambiguous {
+				t.Errorf("with a namesake in bucket %s: %+v, %v", bucket, out, err)
+			}
+		}
+	})
+}

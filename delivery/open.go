@@ -22,14 +22,32 @@ func overLimit(id destination.ID) destination.Failure {
 	}
 }
 
+// maxAggregated is how many records a container may hold. An empty record takes two bytes there and
+// recordCost in a batch. A container with more is dead-lettered as a whole, also by a retry.
+const maxAggregated = 100_000
+
+func overfull(data []byte) bool {
+	return len(data) > 2*maxAggregated && packing.Count(data) > maxAggregated
+}
+
+// unopenedFailure returns why r is Unopened.
+func unopenedFailure(r *destination.Record) destination.Failure {
+	f := overLimit(r.ID)
+	if overfull(r.Data) {
+		f.Code = "Record.AggregationLimitExceeded"
+		f.Message = fmt.Sprintf("the stream record aggregates more than %d records; de-aggregate its rawData and put the records again", maxAggregated)
+	}
+	return f
+}
+
 // opened returns what users put, opening one record of the stream at a time. Records past
-// maxExpanded are marked Unopened.
+// maxExpanded, and overfull containers, are marked Unopened.
 func opened(stored []Record, packed bool) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
 		for i := range stored {
 			s := &stored[i]
 			one := destination.Record{ID: destination.ID{Sequence: s.Sequence}, Data: s.Data, PartitionKey: s.PartitionKey, ArrivedMs: s.ArrivedMs}
-			if !packed {
+			if one.Unopened = packed && overfull(s.Data); !packed || one.Unopened {
 				if !yield(one, nil) {
 					return
 				}
@@ -56,7 +74,7 @@ func opened(stored []Record, packed bool) destination.Records {
 // decompressed undoes the producer's compression of an Unopened record. Data that cannot be
 // decompressed stays as it is: it may only look like the producer's format.
 func decompressed(r destination.Record) destination.Record {
-	if r.Unopened {
+	if r.Unopened && !overfull(r.Data) {
 		if data, err := packing.Decompress(r.Data); err == nil {
 			r.Data = data
 		}
@@ -70,7 +88,7 @@ func rejectUnopened(_ context.Context, in destination.Records, fail func(destina
 	return func(yield func(destination.Record, error) bool) {
 		for r, err := range in {
 			if err == nil && r.Unopened {
-				fail(overLimit(r.ID))
+				fail(unopenedFailure(&r))
 			} else if !yield(r, err) {
 				return
 			}

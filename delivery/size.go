@@ -10,11 +10,12 @@ import (
 // resumes the batch measures nothing, so nodes need not agree on sizes or estimates.
 
 const (
-	// recordCost is the memory of a record or part beside its bytes.
-	recordCost = 88
+	// recordCost is the memory of a record or part beside its bytes, if it fails: the failure, its
+	// message, and its entries in the indexes that writing the error output takes.
+	recordCost = 512
 	// maxBatchRecords closes a batch of tiny records or parts. An attempt keeps an ID or a
-	// failure for each.
-	maxBatchRecords = 1_000_000
+	// failure for each. It must not exceed the limit on the parts of a batch in package processing.
+	maxBatchRecords = 200_000
 	// assumedGrowth is how much a function may enlarge records before it has been observed: its
 	// largest response divided by the default size of an event.
 	assumedGrowth = processing.MostBytes >> 20
@@ -51,13 +52,13 @@ func (m meter) decodes() bool { return m.packed || m.processors != nil }
 
 func (m meter) callsFunction() bool { return m.processors != nil && m.processors.CallsFunction() }
 
-// stored measures a record of the stream. What lies past maxExpanded is not decoded.
+// stored measures a record of the stream. What lies past maxExpanded or maxBatchRecords is not decoded.
 func (m meter) stored(r *Record) (total size) {
 	if !m.decodes() {
 		return size{int64(len(r.Data)), 1}
 	}
 	for one := range opened([]Record{*r}, m.packed) {
-		if one.Unopened || total.bytes >= maxExpanded {
+		if one.Unopened || total.reaches(maxExpanded) {
 			total = total.plus(size{int64(len(one.Data)), 1})
 		} else {
 			total = total.plus(m.one(one))

@@ -242,3 +242,40 @@ func TestRecordsPastTheExpansionLimitAreRetried(t *testing.T) {
 		})
 	}
 }
+
+func TestOverfullContainerIsDeadLetteredWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, to, aside := newMemoryCluster(t, 1), &scale{t: t}, newShelf(t)
+		cluster.put(0, string(container(maxAggregated+1, []byte("x"))))
+		cluster.put(0, string(container(maxAggregated, []byte("x"))))
+		e, _, stop := startExpanding(cluster, to, aside, 0, expanding(128))
+		defer stop()
+		to.expect(maxAggregated, maxAggregated)
+		if failed := e.Status()[0].Failed; failed["Record.AggregationLimitExceeded"] != 1 {
+			t.Errorf("dead-lettered: %v", failed)
+		}
+		if n, failed := again(t, e, setaside.Which{}, false); n != 1 || failed != 1 || len(aside.contents()) != 1 {
+			t.Errorf("retried %d records, of which %d failed", n, failed)
+		}
+	})
+}
+
+func TestBatchesAreBoundedByParts(t *testing.T) {
+	const each, records = 10_000, 22
+	data := bytes.Repeat([]byte("1 "), each)
+	for name, stored := range map[string][][]byte{"records": slices.Repeat([][]byte{data}, records), "container": {container(records, data)}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster, to := newMemoryCluster(t, 1), &scale{t: t}
+				for _, r := range stored {
+					cluster.put(0, string(r))
+				}
+				e, _, stop := startExpanding(cluster, to, newShelf(t), 0, expanding(128, processor("RecordDeAggregation", "SubRecordType", "DELIMITED", "Delimiter", "IA==")))
+				defer stop()
+				time.Sleep(10 * time.Minute)
+				again(t, e, setaside.Which{}, false)
+				to.expect(records*each, 200_000)
+			})
+		})
+	}
+}

@@ -98,11 +98,8 @@ const maxKeyBytes = 256 * utf8.UTFMax
 // container, is corrupt, has more than 1,048,576 records or keys, or has a key of more than
 // 1,024 bytes. The caller then treats data as one ordinary record.
 func Split(data []byte) (records []stream.Record, ok bool) {
-	if len(data) < ContainerOverhead || !bytes.HasPrefix(data, magic) {
-		return nil, false
-	}
-	message, sum := data[len(magic):len(data)-md5.Size], data[len(data)-md5.Size:]
-	if own := md5.Sum(message); !bytes.Equal(own[:], sum) {
+	message, ok := messageOf(data)
+	if !ok {
 		return nil, false
 	}
 	keyCount, recordCount, ok := measure(message)
@@ -188,4 +185,27 @@ func fields(msg []byte, each func(num protowire.Number, v uint64, b []byte)) err
 		msg = msg[n:]
 	}
 	return nil
+}
+
+// Count returns the number of records in a container without allocating them, or 0 if data is
+// not a container.
+func Count(data []byte) int {
+	message, ok := messageOf(data)
+	if !ok {
+		return 0
+	}
+	if _, records, ok := measure(message); ok {
+		return records
+	}
+	return 0
+}
+
+// messageOf returns the message of a container whose checksum matches.
+func messageOf(data []byte) (message []byte, ok bool) {
+	if len(data) < ContainerOverhead || !bytes.HasPrefix(data, magic) {
+		return nil, false
+	}
+	message, sum := data[len(magic):len(data)-md5.Size], data[len(data)-md5.Size:]
+	own := md5.Sum(message)
+	return message, bytes.Equal(own[:], sum)
 }

@@ -14,7 +14,6 @@ import (
 	"io"
 	"path"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/runnel-io/runnel/delivery/convert/hive"
@@ -176,11 +175,12 @@ func (c *Converter) Stage(ctx context.Context, in destination.Records, fail func
 			yield(destination.Record{}, err)
 			return
 		}
+		details := c.details(f)
 		for r, err := range in {
 			if err == nil {
 				made := &rows{form: f}
 				if made.all, err = table.Rows(r.Data); err != nil {
-					fail(c.failure(&r, f, err))
+					fail(failure(r.ID, details, err))
 					continue
 				}
 				r.Row = made
@@ -192,20 +192,19 @@ func (c *Converter) Stage(ctx context.Context, in destination.Records, fail func
 	}
 }
 
-func (c *Converter) failure(r *destination.Record, f *form, err error) destination.Failure {
+// details returns the Details that all failures of a batch share.
+func (c *Converter) details(f *form) map[string]any {
+	return map[string]any{"dataCatalogTable": map[string]string{
+		"catalogId": c.cfg.CatalogID, "databaseName": c.cfg.Database, "tableName": c.cfg.Table, "region": c.cfg.Region, "versionId": cmp.Or(c.cfg.Version, f.version),
+	}}
+}
+
+func failure(id destination.ID, details map[string]any, err error) destination.Failure {
 	code := "DataFormatConversion.MalformedData"
 	if errors.Is(err, hive.ErrSyntax) {
 		code = "DataFormatConversion.ParseError"
 	}
-	return destination.Failure{
-		Record: r.ID, Kind: destination.KindConversion, Code: code, Message: err.Error(),
-		Details: map[string]any{
-			"sequenceNumber": r.Sequence.String(), "subSequenceNumber": strconv.Itoa(r.Sub),
-			"dataCatalogTable": map[string]string{
-				"catalogId": c.cfg.CatalogID, "databaseName": c.cfg.Database, "tableName": c.cfg.Table, "region": c.cfg.Region, "versionId": cmp.Or(c.cfg.Version, f.version),
-			},
-		},
-	}
+	return destination.Failure{Record: id, Kind: destination.KindConversion, Code: code, Message: err.Error(), Details: details}
 }
 
 // Content writes records that Stage has given their rows. It is an objects.Content.

@@ -89,8 +89,11 @@ func TestConvert(t *testing.T) {
 	if !slices.Equal(got, []string{"map[n:1 text:a]", "map[n:2 text:<nil>]", "map[n:3 text:<nil>]"}) {
 		t.Errorf("the object has %q", got)
 	}
-	if len(failed) != 2 || failed[0].Kind != destination.KindConversion || failed[0].Again || !strings.Contains(failed[0].Message, "many") || failed[1].Details["sequenceNumber"] == "" {
-		t.Errorf("failed: %+v", failed)
+	if len(failed) != 2 || failed[0].Kind != destination.KindConversion || failed[0].Again || !strings.Contains(failed[0].Message, "many") || failed[1].Details["dataCatalogTable"] == nil {
+		t.Fatalf("failed: %+v", failed)
+	}
+	if fmt.Sprintf("%p", failed[0].Details) != fmt.Sprintf("%p", failed[1].Details) {
+		t.Error("each failure has its own Details, which take far more memory than a small record")
 	}
 	for record, want := range map[string]string{
 		`{"n":"many"}`: "MalformedData", `[1]`: "MalformedData", ` `: "MalformedData", `no JSON`: "ParseError", `{"n":1`: "ParseError", "\xff": "ParseError",

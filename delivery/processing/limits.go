@@ -15,14 +15,14 @@ const (
 // attempt to deliver the batch dead-letters the same ones.
 const (
 	batchBytes      = 256 << 20
-	batchBytesTimes = 100       // more for each byte of input
-	maxBatchParts   = 2_000_000 // the engine keeps an ID or a failure for each
+	batchBytesTimes = 100     // more for each byte of input
+	maxBatchParts   = 200_000 // the engine closes a batch there, so only a single container can have more
 )
 
 var (
 	errParts       = fmt.Errorf("the record has more than %d parts; put smaller records", mostParts)
 	errRecordParts = fmt.Errorf("the messages of the record have more than %d parts together; put smaller records", maxRecordParts)
-	errBatchParts  = fmt.Errorf("the batch already has %d parts; lower the buffer size, and retry this record", maxBatchParts)
+	errBatchParts  = fmt.Errorf("the batch already has %d parts; retry this record, and aggregate fewer records into one", maxBatchParts)
 	errBatchBytes  = fmt.Errorf("the batch has already expanded to %d MiB plus %d times its size; retry this record", batchBytes>>20, batchBytesTimes)
 )
 

@@ -8,8 +8,6 @@ func (p *Places) owner(name string) (o setaside.Owner) {
 	if realm.Account != p.Home.Account {
 		o.Account = realm.Account
 	}
-	if realm.Region != p.Home.Region {
-		o.Region = realm.Region
-	}
+	o.Region = realm.Region
 	return o
 }

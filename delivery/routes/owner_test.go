@@ -36,6 +36,9 @@ func TestRetryFindsOnlyItsOwnRegion(t *testing.T) {
 		}
 	}
 	for i, realm := range realms {
+		if o := p.owner(home.Full(realm, "d")); o.Region != realm.Region {
+			t.Errorf("%v marks its lines with %+v", realm, o)
+		}
 		failures := routes[i].Failures
 		if (failures != nil) != (realm.Account == home.Account) {
 			t.Fatalf("%v can retry: %v", realm, failures != nil)

@@ -43,6 +43,17 @@ func (o *Output) Next(ctx context.Context, w Which) (name string, err error) {
 
 var errForeign = errors.New("it belongs to a delivery stream of the same name in another region or account")
 
+// checkOwner returns an error unless a line with the given owner belongs to o.
+func (o *Output) checkOwner(line Owner) error {
+	switch {
+	case line.Account != o.owner.Account, line.Region != "" && line.Region != o.owner.Region:
+		return errForeign
+	case line.Region == "" && o.namesake != "":
+		return fmt.Errorf(`it has no region, and delivery stream %s uses the same bucket; add its owner's "region" to each line`, o.namesake)
+	}
+	return nil
+}
+
 // foreign reports whether an object is another owner's, or was removed by its owner after it was
 // listed. An object that cannot be read is not foreign, so that the caller reports it.
 func (o *Output) foreign(ctx context.Context, name string) bool {
@@ -73,7 +84,7 @@ func (o *Output) Records(ctx context.Context, name string) destination.Records {
 			return
 		}
 		defer in.Close()
-		for r, err := range read(in, &o.owner) {
+		for r, err := range read(in, o) {
 			if err != nil {
 				err = fmt.Errorf("%s: %w", name, err)
 			}
@@ -108,7 +119,7 @@ var (
 func Read(in io.Reader) destination.Records { return read(in, nil) }
 
 // read is Read, but a line of another owner is an error unless owner is nil.
-func read(in io.Reader, owner *Owner) destination.Records {
+func read(in io.Reader, owner *Output) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
 		limited := &io.LimitedReader{R: in}
 		documents := json.NewDecoder(limited)
@@ -133,8 +144,8 @@ func read(in io.Reader, owner *Owner) destination.Records {
 				return
 			case n > maxDocuments:
 				err = errDocuments
-			case err == nil && owner != nil && d.Owner != *owner:
-				err = errForeign
+			case err == nil && owner != nil:
+				err = owner.checkOwner(d.Owner)
 			}
 			r := destination.Record{Data: d.Data, PartitionKey: d.Key, ArrivedMs: d.ArrivedMs, Unopened: d.Unopened}
 			if err == nil {

@@ -39,3 +39,30 @@ func TestReadLimitsALine(t *testing.T) {
 		t.Errorf("errors %v", errs)
 	}
 }
+
+func TestOwnerOfALine(t *testing.T) {
+	o := New(nil, nil).OwnedBy(Owner{Region: "eu-west-1"})
+	for member, want := range map[string]error{
+		``: nil, `"region":"eu-west-1",`: nil, `"region":"us-east-1",`: errForeign, `"account":"111111111111","region":"eu-west-1",`: errForeign,
+	} {
+		text := "{" + member + line(destination.ID{}, "YQ==")[1:]
+		for _, err := range read(strings.NewReader(text), o) {
+			if !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", text, err, want)
+			}
+		}
+		for _, err := range read(strings.NewReader(text), o.SharedWith("other")) {
+			if ambiguous := err != nil && !errors.Is(err, errForeign); ambiguous != (member == "") {
+				t.Errorf("%s with a namesake: %v", text, err)
+			}
+		}
+	}
+}
+
+func TestConversionFailureHasItsPosition(t *testing.T) {
+	r := &destination.Record{ID: destination.ID{Sub: 3}}
+	d := New(nil, nil).document(r, destination.KindConversion, &destination.Failure{}, Try{})
+	if d["sequenceNumber"] != r.Sequence.String() || d["subSequenceNumber"] != "3" {
+		t.Errorf("the document is %v", d)
+	}
+}

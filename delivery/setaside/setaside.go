@@ -16,6 +16,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
@@ -29,10 +30,13 @@ type Output struct {
 	names  *objectname.Namer
 	source string
 	owner  Owner
+	// namesake is another delivery stream that may have written the lines without a region.
+	namesake string
 }
 
 // Owner distinguishes delivery streams of one name, whose error objects may share a bucket and
-// a prefix. A field is empty if it is that of the cluster.
+// a prefix. Account is empty if it is that of the cluster. Lines written by the first release
+// have neither field.
 type Owner struct {
 	Account string `json:"account"`
 	Region  string `json:"region"`
@@ -44,10 +48,26 @@ func New(store destination.Store, names *objectname.Namer) *Output {
 }
 
 // Of is an Output that also tells where each record is in the stream of that ARN.
-func (o *Output) Of(streamARN string) *Output { return &Output{o.store, o.names, streamARN, o.owner} }
+func (o *Output) Of(streamARN string) *Output {
+	c := *o
+	c.source = streamARN
+	return &c
+}
 
 // OwnedBy returns an Output that writes owner into each line, and reads only that owner's objects.
-func (o *Output) OwnedBy(owner Owner) *Output { return &Output{o.store, o.names, o.source, owner} }
+func (o *Output) OwnedBy(owner Owner) *Output {
+	c := *o
+	c.owner = owner
+	return &c
+}
+
+// SharedWith returns an Output for which a line without a region is an error, because it may
+// belong to the given delivery stream. With "" such lines are the owner's.
+func (o *Output) SharedWith(namesake string) *Output {
+	c := *o
+	c.namesake = namesake
+	return &c
+}
 
 // Try is what has been tried.
 type Try struct {
@@ -145,6 +165,7 @@ func (o *Output) document(r *destination.Record, kind string, f *destination.Fai
 	code, message := "errorCode", "errorMessage"
 	if kind == destination.KindConversion {
 		code, message = "lastErrorCode", "lastErrorMessage"
+		d["sequenceNumber"], d["subSequenceNumber"] = r.Sequence.String(), strconv.Itoa(r.Sub)
 	}
 	d[code], d[message] = f.Code, f.Message[:min(len(f.Message), longestText)]
 	if o.source != "" {
