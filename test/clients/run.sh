@@ -5,7 +5,7 @@
 # Needs micromamba, Go, Python 3, Node.js, a JDK and Maven, and installs those after Go that are missing
 # on Debian. Each client is pinned beside its tests and fetched from its registry once; what was fetched
 # stays in bin/clients and in the caches of npm and Maven. `all` adds the slow one, the Kinesis Client Library.
-# The README's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run.
+# The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=test/clients
@@ -107,7 +107,7 @@ tests() { "$python" -m pytest -q -p no:cacheprovider "$here" "$@"; }
 { on 1 "$here/terraform/run.sh" bin/clients/programs && on 3 "$here/terraform/run.sh" bin/clients/programs; } >bin/clients/terraform.log 2>&1 &
 terraform=$!
 step "boto3 and the AWS CLI, one node" tests
-step "boto3 and the AWS CLI, three nodes" tests --nodes 3 --ignore="$here/test_quotas.py" --ignore="$here/test_readme.py" --ignore="$here/test_restart.py" \
+step "boto3 and the AWS CLI, three nodes" tests --nodes 3 --ignore="$here/test_quotas.py" --ignore="$here/test_docs.py" --ignore="$here/test_restart.py" \
 	--ignore="$here/test_rolling.py" --ignore="$here/test_strict.py" --ignore="$here/test_wire.py"
 for nodes in 1 3; do
 	step "aws-sdk-go-v2, nodes: $nodes" env RUNNEL_NODES="$nodes" go test -tags clients -count=1 "./$here/..."

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestCompatibilityDocument checks that docs/compatibility.md has the state of every operation, and that
+// TestCompatibilityDocument checks that docs/compatibility.md lists every operation, and that
 // the tests which it names are there.
 func TestCompatibilityDocument(t *testing.T) {
 	const root = "../../.."
@@ -17,8 +17,10 @@ func TestCompatibilityDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, table, _ := strings.Cut(string(text), "\n## Operations\n")
+	table, _, _ = strings.Cut(table, "\n## ")
 	for _, op := range Service(&fake{t: t}, Config{}).Operations {
-		if strings.Count(string(text), "\n| "+op.Name+" | ") != 1 {
+		if len(regexp.MustCompile(`\b`+op.Name+`\b`).FindAllString(table, -1)) != 1 {
 			t.Errorf("%s is not in the table of operations once", op.Name)
 		}
 	}

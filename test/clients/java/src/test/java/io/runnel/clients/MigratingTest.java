@@ -17,9 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.kinesis.KinesisClient;
 import software.amazon.awssdk.services.kinesis.model.StreamStatus;
 
-/** The snippet of the README, as it stands there but for the address of the node. */
+/** Runs the snippet in docs/migrating.md, changing only the address of the node. */
 @Timeout(300)
-class ReadmeTest {
+class MigratingTest {
   private static final String ADDRESS = "http://127.0.0.1:4567";
   private static final String AROUND = """
       import java.net.URI;
@@ -55,7 +55,7 @@ class ReadmeTest {
   }
 
   private static String snippet() throws Exception {
-    var blocks = Pattern.compile("(?ms)^```java\n(.*?)^```").matcher(Files.readString(Path.of("../../../README.md"))).results().toList();
+    var blocks = Pattern.compile("(?ms)^```java\n(.*?)^```").matcher(Files.readString(Path.of("../../../docs/migrating.md"))).results().toList();
     assertEquals(1, blocks.size());
     String text = blocks.get(0).group(1);
     assertTrue(text.contains(ADDRESS), text);

@@ -1,6 +1,6 @@
-"""Snippets of the README, as they stand there but for addresses and paths: boto3, the AWS CLI and delivery.
+"""Runs the examples of the README and the guides, changing only addresses and paths.
 
-Those for Java and Terraform are run with the other tests of these clients."""
+The Java and Terraform examples run with the other tests of those clients."""
 
 import gzip
 import os
@@ -17,27 +17,18 @@ from conftest import until
 from iceberg.server import postgres
 from nodes import running
 from seaweedfs import seaweedfs
+from walkthrough import ROOT, blocks, follow, script
 
-ROOT = pathlib.Path(__file__).parents[2]
+STARTED = "docs/getting-started.md"
+MIGRATING = "docs/migrating.md"
 PROGRAMS = pathlib.Path(os.environ["RUNNEL_AWS_PYTHON"]).parents[1]
 CLICKS = list(range(1, 1001))
 
 
-def block(language, word, document="README.md"):
-    """The one block of code that has this word."""
-    blocks = re.findall(r"^```(\w+)\n(.*?)^```", (ROOT / document).read_text(), re.MULTILINE | re.DOTALL)
-    [found] = [text for of, text in blocks if of == language and word in text]
+def block(page, word):
+    """Returns the only shell block of a page that contains this word."""
+    [found] = [text for language, text in blocks(page) if language == "sh" and word in text]
     return found
-
-
-@pytest.fixture(scope="module")
-def snippet(node):
-    def find(language, word):
-        found = block(language, word)
-        assert "http://127.0.0.1:4567" in found
-        return found.replace("http://127.0.0.1:4567", node.endpoints[0])
-
-    return find
 
 
 def run(*command, **more):
@@ -46,19 +37,28 @@ def run(*command, **more):
     return done.stdout
 
 
-@pytest.fixture(scope="module")
-def metrics(snippet):
-    """What boto3's snippet prints. It makes the stream that the others use."""
-    return run(sys.executable, "-c", snippet("python", "import boto3"))
+def test_readme(tmp_path):
+    text = script("README.md")
+    assert "prints 1001 " in text
+    follow(text, tmp_path)
 
 
-def test_boto3(metrics):
-    assert "b'hello'" in metrics
+@pytest.mark.parametrize("lost", [1, 2, 3])
+def test_getting_started(tmp_path, lost):
+    text = script(STARTED)
+    assert "\nlost=1\n" in text and "prints 2000 " in text
+    build = block("README.md", "go build").splitlines()[0]
+    assert "b'hello'" in follow(build + "\n" + text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
 
 
-def test_aws_cli(metrics, snippet):
+def test_aws_cli():
+    text = block(MIGRATING, "aws kinesis")
+    assert "AWS_ENDPOINT_URL_KINESIS=http://127.0.0.1:4567" in text
     environment = {**os.environ, "PATH": f"{PROGRAMS / 'bin'}:{os.environ['PATH']}", "AWS_PAGER": ""}
-    assert '"StreamName": "metrics"' in run("bash", "-ec", snippet("sh", "aws --endpoint-url"), env=environment)
+    with running() as node:
+        node.client().create_stream(StreamName="metrics", ShardCount=1)
+        text = text.replace("http://127.0.0.1:4567", node.endpoint)
+        assert '"StreamName": "metrics"' in run("bash", "-ec", text, env=environment)
 
 
 def shell(node, *lines):
@@ -75,7 +75,7 @@ def shown(node, line):
 
 def flags_of(line):
     program, command, *flags = shlex.split(line, comments=True)
-    assert (program, command) == ("bin/runnel", "dev")
+    assert (program, command) == ("runnel", "dev")
     return flags
 
 
@@ -83,19 +83,12 @@ def numbers(text):
     return sorted(map(int, text.splitlines()))
 
 
-def test_files():
-    *deliver, show = block("sh", "delivery create clicks").splitlines()
-    with running() as node:
-        shell(node, *deliver)
-        until(lambda: numbers(shown(node, show)) == CLICKS)
-
-
 @pytest.mark.skipif(not shutil.which("weed"), reason="needs SeaweedFS: micromamba create -p DIR -c conda-forge seaweedfs")
 def test_s3():
-    start = block("sh", "--delivery-to 's3:").splitlines()[0]
-    flag, url = flags_of(start)
-    [own_server] = re.findall(r"# (&\w+=)http://", start)
-    *deliver, _ = block("sh", "delivery create clicks").splitlines()
+    page = (ROOT / STARTED).read_text()
+    [(flag, url)] = re.findall(r"`(--delivery-to) '(s3:.*?)'`", page)
+    [own_server] = re.findall(r"`(&\w+=)http://", page)
+    deliver = block(STARTED, "delivery create clicks").splitlines()[:2]
     with seaweedfs("lake") as s3, running(flag, url + own_server + s3.meta.endpoint_url) as node:
         def delivered():
             objects = s3.list_objects_v2(Bucket="lake", Prefix="clicks/").get("Contents", [])
@@ -112,15 +105,14 @@ def test_postgresql(tmp_path, monkeypatch):
             return run("psql", f"postgresql://{user}:{password}@{address}/{database}", "-Atc", text)
 
         query("postgres", "CREATE DATABASE shop")
-        shell(node, block("sh", "CREATE TABLE clicks").replace("127.0.0.1:5432", address))
+        shell(node, block(MIGRATING, "CREATE TABLE clicks").replace("127.0.0.1:5432", address))
         until(lambda: query("shop", "TABLE clicks") == "1|home\n")
 
 
 def test_function(tmp_path, monkeypatch):
-    """The README's commands, with the files and the record of the page that it points to."""
     monkeypatch.chdir(tmp_path)
-    start, create = block("sh", "--functions").splitlines()
-    install, *prepare, put, show = block("sh", "cat >capitals.json", "docs/delivery/processing.md").splitlines()
+    install, *prepare, put, show = block("docs/delivery/processing.md", "cat >capitals.json").splitlines()
+    start, create = [line for line in prepare if line.startswith("runnel ")]
     assert install.endswith("venv/bin/pip install awslambdaric")
     (tmp_path / "venv").symlink_to(sys.prefix)  # which has it, pinned
     run("bash", "-ec", "\n".join(line for line in prepare if not line.startswith("runnel ")))
