@@ -120,10 +120,10 @@ func decode(d *Document) (*content, error) {
 		return c, nil
 	}
 	if err := json.Unmarshal(d.Value, c); err != nil {
-		return nil, stream.Wrap(stream.CodeCorrupt, err, "read the document "+d.Name)
+		return nil, stream.Wrap(stream.CodeCorrupt, err, "read the catalog document "+d.Name)
 	}
 	if c.Format != format {
-		return nil, stream.Errorf(stream.CodeUnavailable, "the document %s has format %d: a newer version of this program wrote it", d.Name, c.Format)
+		return nil, stream.Errorf(stream.CodeUnavailable, "catalog document %s has format %d, written by a newer version of Runnel; upgrade this node", d.Name, c.Format)
 	}
 	return c, nil
 }
@@ -170,7 +170,7 @@ func (c *Catalog) change(ctx context.Context, name string, edit func(*content) e
 		var value []byte
 		if !now.empty() {
 			if value, err = json.Marshal(now); err != nil {
-				return stream.Wrap(stream.CodeInternal, err, "write a document")
+				return stream.Wrap(stream.CodeInternal, err, "write a catalog document")
 			}
 		} else if d.Version == 0 {
 			return nil

@@ -27,7 +27,7 @@ func ParseColumns(text string) (columns []Column, err error) {
 	case err != nil:
 		return nil, stream.Errorf(stream.CodeValidation, "%v", err)
 	case len(columns) == 0:
-		return nil, stream.Errorf(stream.CodeValidation, "there are no columns")
+		return nil, stream.Errorf(stream.CodeValidation, "no columns are defined")
 	}
 	return columns, nil
 }

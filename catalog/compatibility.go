@@ -36,7 +36,7 @@ func (c *Catalog) follows(ctx context.Context, of stream.Realm, s *Schema, defin
 	case len(s.Versions) >= maxSchemaVersions:
 		return stream.Errorf(stream.CodeLimitExceeded, "Schema %s has %d versions, which is the limit.", s.Name, maxSchemaVersions)
 	case s.Compatibility == OneVersion:
-		return stream.Errorf(stream.CodeInvalidArgument, "Schema %s has compatibility DISABLED: it gets no other version.", s.Name)
+		return stream.Errorf(stream.CodeInvalidArgument, "Schema %s has compatibility DISABLED, so no version can be added.", s.Name)
 	case s.Compatibility == AnyVersion:
 		return nil
 	}

@@ -51,7 +51,7 @@ func split(s string) (words []word, err error) {
 		case c == '\'' || c == '"' || c == '`':
 			end := strings.IndexByte(s[1:], c)
 			if end < 0 {
-				return nil, stream.Errorf(stream.CodeValidation, "Expression: the quote at %.100q has no end.", s)
+				return nil, stream.Errorf(stream.CodeValidation, "Expression: the quote at %.100q is not closed.", s)
 			}
 			w, s = word{'q', s[1 : end+1]}, s[end+2:]
 			if c == '`' {
@@ -102,7 +102,7 @@ func (p *filterParser) refused() error {
 	if len(p.words) > 0 {
 		at = p.words[0].text
 	}
-	return stream.Errorf(stream.CodeValidation, "Expression: %.100q is not available there. It may have comparisons (= <> < <= > >=) of a partition key with a value, joined by AND.", at)
+	return stream.Errorf(stream.CodeValidation, "Expression: unexpected %.100q. Only comparisons (= <> < <= > >=) of a partition key with a value, joined by AND, are supported.", at)
 }
 
 // maxParentheses bounds how deep they may be.
@@ -171,14 +171,14 @@ var numeric = []string{"tinyint", "smallint", "int", "integer", "bigint", "long"
 func compare(keys []Column, name, operator, value string) (comparison, error) {
 	at := slices.IndexFunc(keys, func(k Column) bool { return strings.EqualFold(k.Name, name) })
 	if at < 0 {
-		return comparison{}, stream.Errorf(stream.CodeValidation, "Expression: %.100q is no partition key of the table.", name)
+		return comparison{}, stream.Errorf(stream.CodeValidation, "Expression: %.100q is not a partition key of the table.", name)
 	}
 	c := comparison{key: at, text: value, operand: operator}
 	kind, _, _ := strings.Cut(strings.ToLower(keys[at].Type), "(")
 	if slices.Contains(numeric, kind) {
 		var ok bool
 		if c.number, ok = number(value); !ok {
-			return comparison{}, stream.Errorf(stream.CodeValidation, "Expression: %.100q is no number, as %s is.", value, name)
+			return comparison{}, stream.Errorf(stream.CodeValidation, "Expression: %.100q is not a number, but partition key %s is numeric.", value, name)
 		}
 	}
 	return c, nil

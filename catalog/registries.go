@@ -45,7 +45,7 @@ func (c *Catalog) CreateRegistry(ctx context.Context, of stream.Realm, r Registr
 		return err
 	}
 	if len(all) >= maxRegistries {
-		return stream.Errorf(stream.CodeLimitExceeded, "There are %d registries, which is the limit.", maxRegistries)
+		return stream.Errorf(stream.CodeLimitExceeded, "The limit of %d registries has been reached.", maxRegistries)
 	}
 	return c.change(ctx, exactly(registries, of, r.Name), func(now *content) error {
 		if now.Registry != nil {
@@ -123,5 +123,5 @@ func ParseSchemaARN(arn string) (of stream.Realm, registry, schema string, err e
 			return stream.Realm{Region: parts[3], Account: parts[4]}, names[1], names[2], nil
 		}
 	}
-	return of, "", "", stream.Errorf(stream.CodeInvalidArgument, "%.600q is not the ARN of a schema", arn)
+	return of, "", "", stream.Errorf(stream.CodeInvalidArgument, "%.600q is not a schema ARN", arn)
 }

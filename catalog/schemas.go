@@ -60,9 +60,9 @@ func (c *Catalog) CreateSchema(ctx context.Context, of stream.Realm, s Schema, d
 	case s.Name == "":
 		return s, stream.Errorf(stream.CodeValidation, "a schema needs a name")
 	case s.Format != schema.JSON && s.Format != schema.Avro:
-		return s, stream.Errorf(stream.CodeInvalidArgument, "DataFormat %.20s is not available: there are AVRO and JSON.", s.Format)
+		return s, stream.Errorf(stream.CodeInvalidArgument, "DataFormat %.20s is not supported. Use AVRO or JSON.", s.Format)
 	case !s.Compatibility.known():
-		return s, stream.Errorf(stream.CodeInvalidArgument, "Compatibility %.20s is not known.", s.Compatibility)
+		return s, stream.Errorf(stream.CodeInvalidArgument, "Compatibility %.20s is not a known mode.", s.Compatibility)
 	}
 	if err := checkTags(s.Tags); err != nil {
 		return s, err
@@ -110,7 +110,7 @@ type SchemaUpdate struct {
 // versions only.
 func (c *Catalog) UpdateSchema(ctx context.Context, of stream.Realm, registry, name string, u SchemaUpdate) error {
 	if u.Compatibility != "" && !u.Compatibility.known() {
-		return stream.Errorf(stream.CodeInvalidArgument, "Compatibility %.20s is not known.", u.Compatibility)
+		return stream.Errorf(stream.CodeInvalidArgument, "Compatibility %.20s is not a known mode.", u.Compatibility)
 	}
 	return c.change(ctx, exactly(schemas, of, registry, name), func(now *content) error {
 		s := now.Schema

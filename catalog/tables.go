@@ -42,7 +42,7 @@ func (h *history) shorten() error {
 	for i := len(h.Versions) - 1; i >= 0; i-- {
 		b, err := json.Marshal(&h.Versions[i])
 		if err != nil {
-			return stream.Wrap(stream.CodeInternal, err, "measure a version")
+			return stream.Wrap(stream.CodeInternal, err, "compute the size of a table version")
 		}
 		if size += len(b); i < len(h.Versions)-1 && (size > maxHistoryBytes || len(h.Versions)-i > maxVersions) {
 			h.Versions = slices.Delete(h.Versions, 0, i+1)
@@ -62,7 +62,7 @@ func checkTable(in *TableInput) error {
 	}
 	columns := slices.Concat(in.Columns(), in.PartitionKeys)
 	if len(columns) > maxColumns {
-		return stream.Errorf(stream.CodeValidation, "a table has at most %d columns, not %d", maxColumns, len(columns))
+		return stream.Errorf(stream.CodeValidation, "a table can have at most %d columns, not %d", maxColumns, len(columns))
 	}
 	names := make(map[string]bool, len(columns))
 	for _, col := range columns {
@@ -70,7 +70,7 @@ func checkTable(in *TableInput) error {
 		case name == "":
 			return stream.Errorf(stream.CodeValidation, "a column needs a name")
 		case names[name]:
-			return stream.Errorf(stream.CodeValidation, "Column %.300s is there more than once.", col.Name)
+			return stream.Errorf(stream.CodeValidation, "Column %.300s is defined more than once.", col.Name)
 		default:
 			names[name] = true
 		}
@@ -147,7 +147,7 @@ func (c *Catalog) UpdateTable(ctx context.Context, of stream.Realm, database str
 func (c *Catalog) unpartitioned(ctx context.Context, of stream.Realm, database, table, id string) error {
 	all, err := c.cfg.Store.Documents(ctx, place(partitions, of, database, table, id)+"/")
 	if err == nil && len(all) > 0 {
-		err = stream.Errorf(stream.CodeInvalidArgument, "Table %s has partitions, whose values are of its partition keys: these can not change.", table)
+		err = stream.Errorf(stream.CodeInvalidArgument, "The partition keys of table %s cannot change while it has partitions.", table)
 	}
 	return err
 }

@@ -104,7 +104,7 @@ func (a *attempt) deliver(ctx context.Context) ([]destination.Failure, error) {
 	b.Records = a.processed(ctx)
 	failed, err := a.route.To.Deliver(ctx, &b)
 	if err == nil && !a.whole {
-		err = errors.New("the destination has not looked at all records")
+		err = errors.New("the destination did not process all records of the batch")
 	}
 	return failed, err
 }
@@ -168,7 +168,7 @@ func (a *attempt) again(failed []destination.Failure) error {
 	if waits == 0 {
 		return nil
 	}
-	err := fmt.Errorf("%d of %d records have to come again: %s", waits, len(a.sent), reason)
+	err := fmt.Errorf("%d of %d records must be retried: %s", waits, len(a.sent), reason)
 	return &destination.Error{Refused: refused && waits == len(a.sent), Err: err}
 }
 
@@ -204,7 +204,7 @@ func (a *attempt) setAside(ctx context.Context, failed []destination.Failure) er
 	ctx, cancel := a.limited(ctx)
 	defer cancel()
 	if a.route.Aside == nil {
-		return fmt.Errorf("%d records fail, and there is no place for them: %s", len(failed), failed[0].Message)
+		return fmt.Errorf("%d records failed, and there is no error output for them: %s", len(failed), failed[0].Message)
 	}
 	for i := range failed {
 		if failed[i].Kind == "" {
@@ -213,7 +213,7 @@ func (a *attempt) setAside(ctx context.Context, failed []destination.Failure) er
 	}
 	if err := a.route.setAside(ctx, &a.batch, failed, setaside.Try{Attempts: a.progress.attempts, Ended: time.Now()}); err != nil {
 		// Others of the batch may have arrived: it can not be told that nothing is stored.
-		return fmt.Errorf("set aside %d records: %s", len(failed), err.Error())
+		return fmt.Errorf("dead-letter %d records: %s", len(failed), err.Error())
 	}
 	return nil
 }

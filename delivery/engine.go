@@ -182,9 +182,9 @@ func (s *Stream) forgot(version int) bool {
 func (s *Stream) of(version int) (*definition.Definition, error) {
 	switch {
 	case version > s.Version:
-		return nil, fmt.Errorf("a batch was begun by version %d, and this node knows %d so far", version, s.Version)
+		return nil, fmt.Errorf("a batch was started with configuration version %d, but this node has only seen version %d", version, s.Version)
 	case s.forgot(version):
-		return nil, fmt.Errorf("a batch was begun by version %d, which is kept no more", version)
+		return nil, fmt.Errorf("a batch was started with configuration version %d, which is no longer stored", version)
 	case version < s.Version:
 		return s.Earlier[s.Version-1-version], nil
 	}

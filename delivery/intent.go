@@ -34,19 +34,19 @@ func parseIntent(note []byte) (*intent, error) {
 		return nil, nil
 	}
 	if note[0] == 0 || note[0] > intentFormat {
-		return nil, fmt.Errorf("the shard's checkpoint has a note of format %d, which this program does not know", note[0])
+		return nil, fmt.Errorf("the shard's checkpoint note has unknown format %d; upgrade this node", note[0])
 	}
 	var v [5]uint64
 	rest := note[1:]
 	for i := range v[:3+note[0]] {
 		n := 0
 		if v[i], n = binary.Uvarint(rest); n <= 0 || v[i] > 1<<62 {
-			return nil, fmt.Errorf("the note of the shard's checkpoint is damaged: %x", note)
+			return nil, fmt.Errorf("the shard's checkpoint note is corrupted: %x", note)
 		}
 		rest = rest[n:]
 	}
 	if len(rest) > 0 || v[1] > v[2] {
-		return nil, fmt.Errorf("the note of the shard's checkpoint is damaged: %x", note)
+		return nil, fmt.Errorf("the shard's checkpoint note is corrupted: %x", note)
 	}
 	return &intent{version: int(v[0]), first: stream.Position(v[1]), last: stream.Position(v[2]), bytes: int(v[3]), begunMs: int64(v[4])}, nil
 }

@@ -123,7 +123,7 @@ func (p *pass) await(ctx context.Context) error {
 		return err
 	case <-p.timer.C:
 		if p.until != 0 {
-			return errors.New("the rest of a batch does not come; it may have expired")
+			return errors.New("the remaining records of a batch cannot be read; they may have expired")
 		}
 		p.due = true
 	case <-p.next.memory.pressed:

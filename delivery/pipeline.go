@@ -57,7 +57,7 @@ func (p *pipeline) run(ctx context.Context, failures int, done func()) {
 	if err != nil {
 		failures++
 		next = pause(failures)
-		p.failed(ctx, "the shards of a delivery stream are not given out", err)
+		p.failed(ctx, "cannot get shard leases for a delivery stream", err)
 	} else {
 		failures = 0
 	}
@@ -203,7 +203,7 @@ func (p *pipeline) leave(ctx context.Context) {
 	s := p.stream.Load()
 	_, err := p.engine.cfg.Source.Heartbeat(ctx, s.From, client.Heartbeat{Group: s.group(), Member: p.engine.cfg.Node, Leave: true, Session: session, Start: s.Start})
 	if err != nil { // they wait for the end of the session
-		p.engine.cfg.Logger.Debug("a node could not leave a delivery stream", "stream", s.Name, "error", err)
+		p.engine.cfg.Logger.Debug("cannot leave the consumer group of a delivery stream", "stream", s.Name, "error", err)
 	}
 }
 

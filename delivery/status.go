@@ -148,7 +148,7 @@ func (c *counts) setAside(f *destination.Failure) {
 		code = "other"
 	}
 	c.failed[code]++
-	c.lastError, c.lastFailure = short("a record was set aside: "+code+": "+f.Message), time.Now()
+	c.lastError, c.lastFailure = short("a record was dead-lettered: "+code+": "+f.Message), time.Now()
 }
 
 // short cuts a text that is told.
@@ -163,7 +163,7 @@ func (p *pipeline) expired(ctx context.Context, shard string, first, next stream
 	p.mu.Lock()
 	p.counts.gaps++
 	p.mu.Unlock()
-	p.failed(ctx, "records have expired before they were delivered", fmt.Errorf("%s: from position %d to before %d", shard, first, next))
+	p.failed(ctx, "records expired before they were delivered", fmt.Errorf("%s: from position %d to before %d", shard, first, next))
 }
 
 // failed notes what went wrong, unless it is that the node stops.

@@ -41,7 +41,7 @@ type worker struct {
 func (w *worker) start(ctx context.Context) {
 	var err error
 	if w.intent, err = parseIntent(w.lease.Note); err != nil {
-		w.p.failed(ctx, "a shard can not be delivered", err)
+		w.p.failed(ctx, "cannot start delivering a shard", err)
 		context.AfterFunc(ctx, w.end) // another node may know the format
 		return
 	}
@@ -75,7 +75,7 @@ func (w *worker) work(ctx context.Context) (idle bool) {
 		if gone {
 			failures = max(failures, w.p.missed(w.lease.Shard))
 		}
-		w.p.failed(ctx, "a shard is not delivered", fmt.Errorf("%s: %w", w.lease.Shard, err))
+		w.p.failed(ctx, "shard delivery failed", fmt.Errorf("%s: %w", w.lease.Shard, err))
 		// A stream that gets the name of one that is gone has other positions: it needs a new lease.
 		if sleep(ctx, pause(failures)) != nil || gone {
 			return false
@@ -95,7 +95,7 @@ func (w *worker) lane() *lane {
 // known yet.
 func (w *worker) checkpoint(ctx context.Context, next stream.Position, coming *intent, finished bool) error {
 	if w.p.incarnation() != w.source {
-		return stream.Errorf(stream.CodeFenced, "the lease is of a stream that is gone")
+		return stream.Errorf(stream.CodeFenced, "the lease belongs to a deleted stream")
 	}
 	mark := client.ShardCheckpoint{HeldLease: w.lease.HeldLease, Next: next, Finished: finished}
 	if coming != nil {

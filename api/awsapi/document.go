@@ -11,21 +11,21 @@ import (
 // WriteDocument writes what the operations of s take and answer, as Markdown.
 func WriteDocument(w io.Writer, title string, s Service) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s\n\nGenerated from the descriptions in the code; a test keeps it current. Requests go to `%s.<Operation>`.\n", title, s.Target)
+	fmt.Fprintf(&b, "# %s\n\nThis page is generated from the operation definitions in the code, and a test keeps it current.\nThe `X-Amz-Target` of a request is `%s.<Operation>`.\n", title, s.Target)
 	for _, op := range s.Operations {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", op.Name, op.Doc)
 		if len(op.Input.Members) == 0 {
-			b.WriteString("It takes nothing.\n")
+			b.WriteString("This operation has no parameters.\n")
 		} else {
-			b.WriteString("| Member | Type | Constraints | |\n|---|---|---|---|\n")
+			b.WriteString("| Member | Type | Constraints | Description |\n|---|---|---|---|\n")
 			documentMembers(&b, "", op.Input)
 		}
 		fmt.Fprintf(&b, "\nErrors: %s.\n", strings.Join(op.Errors, ", "))
 		if op.Exceptions != nil {
-			fmt.Fprintf(&b, "\nErrors as events: %s.\n", strings.Join(op.Exceptions, ", "))
+			fmt.Fprintf(&b, "\nErrors sent as events: %s.\n", strings.Join(op.Exceptions, ", "))
 		}
 		for _, note := range op.Notes {
-			fmt.Fprintf(&b, "\nHere: %s\n", note)
+			fmt.Fprintf(&b, "\nIn Runnel: %s\n", note)
 		}
 	}
 	_, err := io.WriteString(w, b.String())

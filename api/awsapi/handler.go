@@ -286,7 +286,7 @@ func (h *Handler) handle(ctx context.Context, a *answer, op *operation, req *Req
 		return err
 	}
 	if err := a.reply(http.StatusOK, reply); err != nil {
-		h.logger.Debug("answer not sent", "request", a.id, "operation", a.operation, "error", err)
+		h.logger.Debug("cannot send the response", "request", a.id, "operation", a.operation, "error", err)
 	}
 	return nil
 }

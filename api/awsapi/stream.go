@@ -69,7 +69,7 @@ func (h *Handler) stream(a *answer, r *http.Request, events Events) {
 	})
 	switch {
 	case f.err != nil:
-		h.logger.Debug("events not sent", "request", a.id, "operation", a.operation, "error", f.err)
+		h.logger.Debug("cannot send events", "request", a.id, "operation", a.operation, "error", f.err)
 	case err != nil && ctx.Err() == nil:
 		f.fail(h.told(a, err))
 	}

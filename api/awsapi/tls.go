@@ -22,7 +22,7 @@ type TLS struct{ CertFile, KeyFile string }
 func (t TLS) Load() (*tls.Certificate, error) {
 	c, err := textfile.LoadKeyPair(t.CertFile, t.KeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate of the AWS protocol: %w", err)
+		return nil, fmt.Errorf("load the TLS certificate for the AWS API: %w", err)
 	}
 	return &c, nil
 }
@@ -67,7 +67,7 @@ func (c *secureConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	var plain tls.RecordHeaderError
 	if errors.As(err, &plain) && plain.Conn != nil {
-		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nThis port speaks TLS: use https.\n") // he may have gone
+		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nThis port requires TLS: use https.\n") // he may have gone
 	}
 	return n, err
 }

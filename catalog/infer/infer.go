@@ -75,13 +75,13 @@ func (s *Schema) next(d *json.Decoder) error {
 		return err
 	}
 	if token != json.Delim('{') {
-		return fmt.Errorf("it is no JSON object: it begins with %.50v", token)
+		return fmt.Errorf("not a JSON object: it begins with %.50v", token)
 	}
 	if err := s.root.object(d, 0); err != nil {
 		return err
 	}
 	if s.root.kind == mapping {
-		return fmt.Errorf("there are more than %d members", maxColumns)
+		return fmt.Errorf("the records have more than %d distinct members", maxColumns)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (v *value) see(k kind) {
 // read takes the next value. The decoder refuses what is no JSON.
 func (v *value) read(d *json.Decoder, depth int) error {
 	if depth > maxNesting {
-		return fmt.Errorf("values are nested deeper than %d", maxNesting)
+		return fmt.Errorf("values are nested more than %d levels deep", maxNesting)
 	}
 	token, err := d.Token()
 	if err != nil {

@@ -30,7 +30,7 @@ func parseAvro(definition string) (Schema, error) {
 	root := parsed.Root().ExpandReferences()
 	s := &avroSchema{parsed: parsed, root: root}
 	if root.Type != "record" {
-		s.err = fmt.Errorf("the schema is of type %s, not of a record", root.Type)
+		s.err = fmt.Errorf("the schema's top-level type is %s; it must be a record", root.Type)
 		return s, nil
 	}
 	s.row, s.err = new(types).avro(root, 0)
@@ -49,15 +49,15 @@ func (s *avroSchema) Row(record []byte) ([]byte, error) {
 	}
 	// A few bytes can be many values, which take much more memory.
 	if _, err := skip(s.root, record, &budget{maxValues}); err != nil {
-		return nil, fmt.Errorf("it is not of the Avro schema: %w", err)
+		return nil, fmt.Errorf("the record does not match the Avro schema: %w", err)
 	}
 	var v any
 	rest, err := s.parsed.Decode(record, &v)
 	if err != nil {
-		return nil, fmt.Errorf("it is not of the Avro schema: %w", err)
+		return nil, fmt.Errorf("the record does not match the Avro schema: %w", err)
 	}
 	if len(rest) > 0 {
-		return nil, fmt.Errorf("it has %d bytes more than the Avro schema says", len(rest))
+		return nil, fmt.Errorf("the record has %d extra bytes after the Avro value", len(rest))
 	}
 	return json.Marshal(plain(s.row, v))
 }
@@ -121,7 +121,7 @@ func (c *types) avro(n *avro.SchemaNode, depth int) (*hive.Type, error) {
 			t.Fields = append(t.Fields, hive.Field{Name: f.Name, Type: inner})
 		}
 		if len(t.Fields) == 0 {
-			return nil, errors.New("a record has no fields")
+			return nil, errors.New("an Avro record without fields cannot be a column")
 		}
 		return t, nil
 	case "array":
@@ -138,7 +138,7 @@ func (c *types) avro(n *avro.SchemaNode, depth int) (*hive.Type, error) {
 	if kind, ok := avroTypes[n.Type]; ok {
 		return &hive.Type{Kind: kind}, nil
 	}
-	return nil, fmt.Errorf("type %.100q can not be a column", n.Type)
+	return nil, fmt.Errorf("type %.100q cannot be a column", n.Type)
 }
 
 // union is the type of the one branch that is not null.
@@ -149,12 +149,12 @@ func (c *types) union(n *avro.SchemaNode, depth int) (*hive.Type, error) {
 			continue
 		}
 		if one != nil {
-			return nil, errors.New("a union can be a column if it has one type and null")
+			return nil, errors.New("a union can be a column only if it has one type besides null")
 		}
 		one = &n.Branches[i]
 	}
 	if one == nil {
-		return nil, errors.New("it is always null")
+		return nil, errors.New("a type that is always null cannot be a column")
 	}
 	return c.avro(one, depth+1)
 }
@@ -174,5 +174,5 @@ func logicalType(n *avro.SchemaNode) (*hive.Type, error) {
 			return &hive.Type{Kind: hive.Decimal, Precision: n.Precision, Scale: n.Scale}, nil
 		}
 	}
-	return nil, fmt.Errorf("logical type %.100q can not be a column", n.LogicalType)
+	return nil, fmt.Errorf("logical type %.100q cannot be a column", n.LogicalType)
 }

@@ -23,7 +23,7 @@ const maxTypes = 10_000
 
 func (n *types) another(depth int) error {
 	if *n++; *n > maxTypes {
-		return fmt.Errorf("it has more than %d columns, with those in columns", maxTypes)
+		return fmt.Errorf("the schema has more than %d columns, including nested ones", maxTypes)
 	}
 	if depth > maxDepth {
 		return errDeep
@@ -34,7 +34,7 @@ func (n *types) another(depth int) error {
 func (c *columns) row() (*hive.Type, error) {
 	t, err := c.typeOf(c.root, 0)
 	if err == nil && t.Kind != hive.Struct {
-		err = errors.New("the schema is not of an object with properties")
+		err = errors.New("the schema must describe an object with properties")
 	}
 	return t, err
 }
@@ -48,14 +48,14 @@ func (c *columns) resolved(v *fastjson.Value) (*fastjson.Value, error) {
 		}
 		path, ok := strings.CutPrefix(ref, "#")
 		if !ok {
-			return nil, fmt.Errorf("%.100q leads out of the definition", ref)
+			return nil, fmt.Errorf("reference %.100q points outside the definition", ref)
 		}
 		v = c.root
 		for _, name := range strings.Split(path, "/")[1:] {
 			v = v.Get(strings.NewReplacer("~1", "/", "~0", "~").Replace(name))
 		}
 		if v == nil {
-			return nil, fmt.Errorf("%.100q leads nowhere", ref)
+			return nil, fmt.Errorf("reference %.100q cannot be resolved", ref)
 		}
 	}
 	return nil, errDeep
@@ -102,7 +102,7 @@ func (c *columns) typeOf(v *fastjson.Value, depth int) (t *hive.Type, err error)
 		return &hive.Type{Kind: hive.Boolean}, nil
 	case "array":
 		if v.Get("items").GetObject() == nil {
-			return nil, errors.New("a list says with items what is in it")
+			return nil, errors.New("an array needs \"items\" to define its element type")
 		}
 		t = &hive.Type{Kind: hive.Array}
 		t.Element, err = c.typeOf(v.Get("items"), depth+1)
@@ -127,7 +127,7 @@ func (c *columns) alternative(v *fastjson.Value, depth int) (*hive.Type, error) 
 		one = alternative
 	}
 	if one == nil {
-		return nil, errors.New("a column has one type, and maybe null")
+		return nil, errors.New("a column must have exactly one type, optionally with null")
 	}
 	return c.typeOf(one, depth+1)
 }
@@ -148,7 +148,7 @@ func (c *columns) object(v *fastjson.Value, depth int) (t *hive.Type, err error)
 		return t, err
 	}
 	if v.GetObject("additionalProperties") == nil {
-		return nil, errors.New("an object says with properties or additionalProperties what is in it")
+		return nil, errors.New("an object needs \"properties\" or \"additionalProperties\" to define its contents")
 	}
 	t = &hive.Type{Kind: hive.Map, Key: &hive.Type{Kind: hive.String}}
 	t.Element, err = c.typeOf(v.Get("additionalProperties"), depth+1)

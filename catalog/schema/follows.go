@@ -18,7 +18,7 @@ func (s *jsonSchema) Reads(older Schema) error {
 		return nil
 	}
 	if draftOf(c.older) != draftOf(c.newer) {
-		return errors.New("$schema has changed, and with it the meaning of the rest")
+		return errors.New("$schema has changed, which may change the meaning of the other keywords")
 	}
 	return c.reads(c.older, c.newer, 0)
 }
@@ -67,7 +67,7 @@ func (c *comparison) refers(s map[string]any, root any) (any, error) {
 	}
 	ref, _ := s["$ref"].(string)
 	if ref != "#" && !strings.HasPrefix(ref, "#/") || strings.Contains(ref, "%") || c.rebased {
-		return nil, fmt.Errorf("$ref %.100q can not be compared: only those that begin with #/, and without $id beside that of the whole", ref)
+		return nil, fmt.Errorf("$ref %.100q cannot be compared: references must begin with #/, and only the root may have an $id", ref)
 	}
 	at := root
 	for _, name := range strings.Split(ref, "/")[1:] {
@@ -75,7 +75,7 @@ func (c *comparison) refers(s map[string]any, root any) (any, error) {
 		at = inner[strings.NewReplacer("~1", "/", "~0", "~").Replace(name)]
 	}
 	if at == nil {
-		return nil, fmt.Errorf("$ref %.100q can not be compared", ref)
+		return nil, fmt.Errorf("$ref %.100q cannot be compared", ref)
 	}
 	return at, nil
 }
@@ -124,7 +124,7 @@ func (c *comparison) reads(older, newer any, depth int) error {
 	was, _ := older.(map[string]any) // true allows as much as an empty one
 	is, ok := newer.(map[string]any)
 	if !ok {
-		return errors.New("nothing is allowed any more")
+		return errors.New("no value is allowed any more")
 	}
 	pair := [2]uintptr{reflect.ValueOf(was).Pointer(), reflect.ValueOf(is).Pointer()}
 	if c.seen[pair] { // the first difference ends all, so that there is none yet
@@ -154,7 +154,7 @@ func (c *comparison) reads(older, newer any, depth int) error {
 	}
 	for word, other := range reach {
 		if was[word] != nil && is[other] != nil && !reflect.DeepEqual(was[word], is[word]) {
-			return fmt.Errorf("%s has changed, and %s may allow less", word, other)
+			return fmt.Errorf("%s has changed, so %s may accept fewer values", word, other)
 		}
 	}
 	for _, word := range slices.Sorted(maps.Keys(is)) {
@@ -179,7 +179,7 @@ func (c *comparison) referred(was, is map[string]any, depth int) error {
 	if is["$ref"] != nil {
 		for word := range is {
 			if word != "$ref" && !slices.Contains(notes, word) && changed(word, was, is) {
-				return fmt.Errorf("%.50s has changed beside a $ref, and may allow less", word)
+				return fmt.Errorf("%.50s has changed next to a $ref, and may accept fewer values", word)
 			}
 		}
 	}
@@ -217,7 +217,7 @@ func (c *comparison) same(word string, was, is map[string]any) error {
 		return errIncomparable
 	}
 	if changed(word, was, is) {
-		return fmt.Errorf("%.50s has changed, and may allow less", word)
+		return fmt.Errorf("%.50s has changed, and may accept fewer values", word)
 	}
 	inner, outer := references(is[word])
 	if !inner && !outer {
@@ -232,7 +232,7 @@ func (c *comparison) same(word string, was, is map[string]any) error {
 		}
 		_, leaves := references(newer[place])
 		if outer = outer || leaves; outer || !reflect.DeepEqual(older[place], newer[place]) {
-			return fmt.Errorf("%.50s refers to what may have changed, and may allow less", word)
+			return fmt.Errorf("%.50s refers to a schema that may have changed, and may accept fewer values", word)
 		}
 	}
 	return nil
@@ -266,7 +266,7 @@ func narrowed(was, is map[string]any) error {
 		now := listOf(is["type"])
 		before := listOf(was["type"])
 		if was["type"] == nil {
-			return errors.New("it has a type now")
+			return errors.New("a type constraint was added")
 		}
 		for _, t := range before {
 			if !slices.Contains(now, t) && (t != "integer" || !slices.Contains(now, any("number"))) {
@@ -277,7 +277,7 @@ func narrowed(was, is map[string]any) error {
 	if allowed := valuesOf(is); allowed != nil {
 		before := valuesOf(was)
 		if before == nil {
-			return errors.New("it has an enum now")
+			return errors.New("an enum constraint was added")
 		}
 		known := setOf(allowed)
 		for _, v := range before {
@@ -287,7 +287,7 @@ func narrowed(was, is map[string]any) error {
 		}
 	}
 	if is["uniqueItems"] == true && was["uniqueItems"] != true {
-		return errors.New("it has uniqueItems now")
+		return errors.New("a uniqueItems constraint was added")
 	}
 	for _, word := range slices.Concat(most, least) {
 		if is[word] == nil {
@@ -299,7 +299,7 @@ func narrowed(was, is map[string]any) error {
 			continue
 		}
 		if !reflect.DeepEqual(was[word], is[word]) {
-			return fmt.Errorf("%s allows less", word)
+			return fmt.Errorf("%s accepts fewer values", word)
 		}
 	}
 	return nil
@@ -339,7 +339,7 @@ func (c *comparison) properties(was, is map[string]any, depth int) error {
 	needed, _ := is["required"].([]any)
 	for _, name := range needed {
 		if !required[textOf(name)] {
-			return fmt.Errorf("property %.100v is required now", name)
+			return fmt.Errorf("property %.100v has become required", name)
 		}
 	}
 	before, _ := was["properties"].(map[string]any)
@@ -364,7 +364,7 @@ func (c *comparison) properties(was, is map[string]any, depth int) error {
 			continue
 		}
 		if err := c.reads(before[name], others, depth+1); err != nil {
-			return fmt.Errorf("property %.100s, which is gone: %w", name, err)
+			return fmt.Errorf("removed property %.100s: %w", name, err)
 		}
 	}
 	if err := c.reads(othersBefore, others, depth+1); err != nil {

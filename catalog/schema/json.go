@@ -33,7 +33,7 @@ const place = "schema:///definition"
 type nowhere struct{}
 
 func (nowhere) Load(url string) (any, error) {
-	return nil, fmt.Errorf("%.200s is not in the definition, which must be whole", url)
+	return nil, fmt.Errorf("%.200s is outside the definition; external references are not supported", url)
 }
 
 func parseJSON(definition string) (Schema, error) {
@@ -42,17 +42,17 @@ func parseJSON(definition string) (Schema, error) {
 	}
 	s := &jsonSchema{}
 	if err := json.Unmarshal([]byte(definition), &s.document); err != nil {
-		return nil, fmt.Errorf("it is not JSON: %w", err)
+		return nil, fmt.Errorf("not valid JSON: %w", err)
 	}
 	if _, ok := s.document.(map[string]any); !ok {
-		return nil, errors.New("it is not a JSON object")
+		return nil, errors.New("not a JSON object")
 	}
 	if err := guarded(s.compile); err != nil {
 		return nil, err
 	}
 	root, err := fastjson.Parse(definition)
 	if err != nil {
-		return nil, fmt.Errorf("it is not JSON: %w", err)
+		return nil, fmt.Errorf("not valid JSON: %w", err)
 	}
 	s.row, s.err = (&columns{root: root}).row()
 	return s, nil
@@ -85,7 +85,7 @@ func (s *jsonSchema) Row(record []byte) ([]byte, error) {
 	}
 	var v any // numbers as float64: those that would take long to compare are refused
 	if err := json.Unmarshal(record, &v); err != nil {
-		return nil, fmt.Errorf("it is not JSON: %w", err)
+		return nil, fmt.Errorf("not valid JSON: %w", err)
 	}
 	return record, s.check(v, len(record))
 }
@@ -98,7 +98,7 @@ const (
 	maxReasonBytes = 1 << 20 // of the record, which the reason may cite
 )
 
-var errUnfit = errors.New("it does not fit the schema")
+var errUnfit = errors.New("the record does not match the schema")
 
 func (s *jsonSchema) check(v any, size int) error {
 	s.mu.Lock()

@@ -33,10 +33,10 @@ func measure(text []byte, values, nesting int) error {
 			left--
 		}
 		if depth > nesting {
-			return fmt.Errorf("it is deeper than %d", nesting)
+			return fmt.Errorf("nested more than %d levels deep", nesting)
 		}
 		if left < 0 {
-			return fmt.Errorf("it has more than %d values", values)
+			return fmt.Errorf("contains more than %d values", values)
 		}
 	}
 	return nil
@@ -66,7 +66,7 @@ func weigh(v any) int {
 // budget is the work that one thing may take, of whatever kind.
 type budget struct{ left int }
 
-var errWork = errors.New("it takes too many steps")
+var errWork = errors.New("validation takes too many steps; simplify the schema or the record")
 
 func (b *budget) spend(steps int) error {
 	if steps > b.left || steps < 0 {

@@ -34,9 +34,9 @@ func guarded(do func() error) (err error) {
 		switch fault := recover().(type) {
 		case nil:
 		case error:
-			err = fmt.Errorf("the schema can not be used: %w", fault)
+			err = fmt.Errorf("the schema cannot be used: %w", fault)
 		default:
-			err = fmt.Errorf("the schema can not be used: %.200v", fault)
+			err = fmt.Errorf("the schema cannot be used: %.200v", fault)
 		}
 	}()
 	return do()
@@ -88,7 +88,7 @@ type parts struct {
 // add is called for each object that is a schema, when the library has read it.
 func (p *parts) add(ctx *jsonschema.CompilerContext, said map[string]any) (jsonschema.SchemaExt, error) {
 	if said["$dynamicRef"] != nil || said["$recursiveRef"] != nil {
-		return nil, errors.New("$dynamicRef and $recursiveRef are not available: $ref is")
+		return nil, errors.New("$dynamicRef and $recursiveRef are not supported; use $ref")
 	}
 	if cheap(said) {
 		return nil, nil
@@ -121,7 +121,7 @@ func (p *parts) insert() error {
 	known := map[*jsonschema.Schema]int{}
 	for _, s := range p.at {
 		if length(s, known) > maxChain {
-			return fmt.Errorf("its schemas refer to one another more than %d times for the same value, or without end", maxChain)
+			return fmt.Errorf("the definition has a reference cycle, or a chain of more than %d references for one value", maxChain)
 		}
 	}
 	for i, s := range p.at {

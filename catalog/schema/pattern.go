@@ -46,7 +46,7 @@ func (p *patterns) compile(text string) (jsonschema.Regexp, error) {
 	}
 	size := sizeOf(parsed)
 	if p.spend(size) != nil {
-		return nil, errors.New("the patterns of the definition are too large")
+		return nil, errors.New("the definition's patterns are too large")
 	}
 	compiled, err := regexp.Compile(text)
 	if err != nil {
@@ -58,7 +58,7 @@ func (p *patterns) compile(text string) (jsonschema.Regexp, error) {
 
 func parsePattern(text string) (*syntax.Regexp, error) {
 	if len(text) > maxPatternBytes {
-		return nil, fmt.Errorf("a pattern has more than %d bytes", maxPatternBytes)
+		return nil, fmt.Errorf("a pattern is longer than %d bytes", maxPatternBytes)
 	}
 	return syntax.Parse(text, syntax.Perl)
 }

@@ -38,10 +38,10 @@ func Parse(f Format, definition string) (Schema, error) {
 	case Avro:
 		return parseAvro(definition)
 	}
-	return nil, fmt.Errorf("data format %.20s is not available: there are JSON and AVRO", f)
+	return nil, fmt.Errorf("data format %.20s is not supported; use JSON or AVRO", f)
 }
 
 // maxDepth is how deep the types of columns may be.
 const maxDepth = 32
 
-var errDeep = fmt.Errorf("it is deeper than %d, or contains itself", maxDepth)
+var errDeep = fmt.Errorf("the schema is recursive or nested more than %d levels deep", maxDepth)

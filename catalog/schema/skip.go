@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/avro"
 )
 
-var errShort = errors.New("it ends too early")
+var errShort = errors.New("the data is truncated")
 
 // skip goes over a value in Avro's binary form, and counts the values in it.
 func skip(n *avro.SchemaNode, in []byte, work *budget) (rest []byte, err error) {
 	if work.spend(1) != nil {
-		return nil, fmt.Errorf("it has more than %d values", maxValues)
+		return nil, fmt.Errorf("contains more than %d values", maxValues)
 	}
 	switch n.Type {
 	case "null":
@@ -50,11 +50,11 @@ func skip(n *avro.SchemaNode, in []byte, work *budget) (rest []byte, err error) 
 	case "union":
 		at, rest, err := number(in)
 		if err != nil || at < 0 || at >= int64(len(n.Branches)) {
-			return nil, errors.New("a union has no such type")
+			return nil, errors.New("invalid union branch index")
 		}
 		return skip(&n.Branches[at], rest, work)
 	}
-	return nil, fmt.Errorf("type %.100q is not known", n.Type)
+	return nil, fmt.Errorf("unknown type %.100q", n.Type)
 }
 
 func number(in []byte) (n int64, rest []byte, err error) {

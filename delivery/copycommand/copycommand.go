@@ -38,7 +38,7 @@ func Parse(table, columns, options string) (*Command, error) {
 // names splits a list of names. As in SQL, those without quotes are in lower case.
 func names(text string, separator byte) (all []string, err error) {
 	if strings.ContainsRune(text, 0) || !utf8.ValidString(text) {
-		return nil, fmt.Errorf("%.100q is no text", text)
+		return nil, fmt.Errorf("%.100q is not valid text", text)
 	}
 	for rest := text; ; {
 		var name string
@@ -74,7 +74,7 @@ func first(text string, separator byte) (name, rest string, err error) {
 		name, rest = strings.ReplaceAll(text[1:end], `""`, `"`), strings.TrimSpace(text[end+1:])
 	}
 	if name == "" || rest != "" && rest[0] != separator || !strings.HasPrefix(text, `"`) && strings.Contains(name, `"`) {
-		return "", "", fmt.Errorf("%.100q is no list of names", text)
+		return "", "", fmt.Errorf("%.100q is not a list of names", text)
 	}
 	return name, rest, nil
 }

@@ -38,16 +38,16 @@ func (c *Channel) check(string) error {
 	const least, most = 300, 900
 	switch {
 	case c.ID == "":
-		return invalid("a channel has an id")
+		return invalid("a channel needs an ID")
 	case c.FreshnessSec < least || c.FreshnessSec > most:
-		return invalid("DataFreshnessInSeconds is from %d to %d, not %d", least, most, c.FreshnessSec)
+		return invalid("DataFreshnessInSeconds must be from %d to %d, not %d", least, most, c.FreshnessSec)
 	case c.Table != nil:
 		if err := c.Table.check(c.Format); err != nil {
 			return err
 		}
 		return c.Logging.check()
 	case !bucketPattern.MatchString(c.Bucket):
-		return invalid("%.300q is not the name of a bucket", c.Bucket)
+		return invalid("%.300q is not a valid bucket name", c.Bucket)
 	case !slices.Contains([]processing.Format{processing.JSON, processing.Text, processing.Bytes}, c.Format):
 		return invalid("RecordFormatType %.50s is not supported for this destination.", c.Format)
 	case !slices.Contains([]pack.Format{pack.None, pack.Gzip, pack.Zstd}, c.Compression):
@@ -73,7 +73,7 @@ func (d *Definition) checkChannel(name string) error {
 		return err
 	}
 	if d.Backup == nil || d.Processing.Enabled || d.BackupAll {
-		return invalid("a channel has a bucket for dead letters, no processors and no other backup")
+		return invalid("a channel needs a dead-letter bucket, and cannot have processors or a backup")
 	}
 	if d.Channel.Table != nil {
 		return nil

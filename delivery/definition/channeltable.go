@@ -24,9 +24,9 @@ var tableName = regexp.MustCompile(`^[0-9a-z_]{1,255}$`)
 func (t *ChannelTable) check(f processing.Format) error {
 	switch {
 	case t.Warehouse() == "" || t.Schema == "":
-		return invalid("a table is in a table bucket, and its records follow a schema")
+		return invalid("a table destination needs a table bucket and a record schema")
 	case !tableName.MatchString(t.Namespace) || !tableName.MatchString(t.Name):
-		return invalid("%.100q and %.100q are no names of a namespace and a table: they have lower-case letters, digits and underscores", t.Namespace, t.Name)
+		return invalid("invalid namespace %.100q or table name %.100q: use only lower-case letters, digits and underscores", t.Namespace, t.Name)
 	case !slices.Contains([]string{"NONE", "ZSTD", "SNAPPY"}, t.Compression):
 		return invalid("CompressionType %.50s is not supported for this destination.", t.Compression)
 	case f != processing.JSON && f != processing.Registered:

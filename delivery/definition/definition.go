@@ -122,7 +122,7 @@ var (
 // CheckName tells whether a delivery stream may have the name.
 func CheckName(name string) error {
 	if len(name) > maxNameBytes || !namePattern.MatchString(name) {
-		return stream.Errorf(stream.CodeValidation, "the name of a delivery stream has 1 to %d letters, digits and any of _.-, not %.100q", maxNameBytes, name)
+		return stream.Errorf(stream.CodeValidation, "a delivery stream name must have 1 to %d letters, digits or any of _.-, not %.100q", maxNameBytes, name)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (d *Definition) Check(name string) error {
 			return err
 		}
 	} else if d.Aside() == nil || d.BackupAll {
-		return invalid("S3Configuration, the bucket of the backup, must be provided.")
+		return invalid("S3Configuration, the backup bucket, must be provided.")
 	}
 	if err := d.checkPartitions(); err != nil || !d.Processing.Enabled {
 		return err
@@ -168,7 +168,7 @@ func (d *Definition) checkPartitions() error {
 	for namespace, processor := range map[string]string{"!{partitionKeyFromQuery:": "MetadataExtraction", "!{partitionKeyFromLambda:": "Lambda"} {
 		has := d.Processing.Enabled && slices.ContainsFunc(d.Processing.Processors, func(c processing.Config) bool { return c.Type == processor })
 		if strings.Contains(d.S3.Prefix, namespace) && !has {
-			return invalid("Prefix contains %s...}, and there is no processor %s", namespace, processor)
+			return invalid("Prefix contains %s...}, which requires the processor %s", namespace, processor)
 		}
 	}
 	return nil
@@ -177,17 +177,17 @@ func (d *Definition) checkPartitions() error {
 func (s *S3) check(name string) error {
 	switch {
 	case !bucketPattern.MatchString(s.Bucket):
-		return invalid("%.300q is not the name of a bucket", s.Bucket)
+		return invalid("%.300q is not a valid bucket name", s.Bucket)
 	case s.BufferMiB < 1 || s.BufferMiB > maxBufferMiB:
-		return invalid("SizeInMBs is from 1 to %d, not %d", maxBufferMiB, s.BufferMiB)
+		return invalid("SizeInMBs must be from 1 to %d, not %d", maxBufferMiB, s.BufferMiB)
 	case s.BufferSec < 0 || s.BufferSec > maxBufferSec:
-		return invalid("IntervalInSeconds is from 0 to %d, not %d", maxBufferSec, s.BufferSec)
+		return invalid("IntervalInSeconds must be from 0 to %d, not %d", maxBufferSec, s.BufferSec)
 	}
 	if err := s.Logging.check(); err != nil {
 		return err
 	}
 	if s.Compression != "" && !slices.Contains(pack.Formats(), s.Compression) {
-		return invalid("CompressionFormat: there is no compression %.50q; use one of %v", s.Compression, pack.Formats())
+		return invalid("CompressionFormat: unknown compression %.50q; use one of %v", s.Compression, pack.Formats())
 	}
 	if err := s.checkConversion(); err != nil {
 		return err
@@ -255,7 +255,7 @@ func Decode(b []byte) (*Definition, error) {
 		return nil, fmt.Errorf("decode the definition of a delivery stream: %w", err)
 	}
 	if len(d.kinds()) != 1 {
-		return nil, fmt.Errorf("the definition of a delivery stream has no destination that this program knows")
+		return nil, fmt.Errorf("the delivery stream's definition has no destination that this version of Runnel supports")
 	}
 	return d, nil
 }

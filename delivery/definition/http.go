@@ -29,10 +29,10 @@ func (h *HTTP) check(string) error {
 	}
 	const maxMiB, maxSec, maxAttributes = 64, 900, 50
 	if len(h.Attributes) > maxAttributes {
-		return invalid("There can be up to %d common attributes, not %d", maxAttributes, len(h.Attributes))
+		return invalid("At most %d common attributes are allowed, not %d", maxAttributes, len(h.Attributes))
 	}
 	if strings.ContainsFunc(string(h.AccessKey), unicode.IsControl) && h.AccessKey != Missing {
-		return invalid("The access key has control characters.")
+		return invalid("The access key must not contain control characters.")
 	}
 	if err := h.Kept.check(); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (h *HTTP) check(string) error {
 func checkURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil || u.Fragment != "" {
-		return invalid("The URL is none of a server: write https://host/path, without a user.") // it may have a password
+		return invalid("The URL is invalid. Use https://host/path, without a user name.") // it may have a password
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func checkBase(text string) error {
 		return err
 	}
 	if u, err := url.Parse(text); err != nil || u.RawQuery != "" || u.ForceQuery {
-		return invalid("The URL has a query: write https://host:port.")
+		return invalid("The URL must not have a query. Use https://host:port.")
 	}
 	return nil
 }

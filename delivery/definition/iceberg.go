@@ -23,7 +23,7 @@ var icebergName = regexp.MustCompile(`^[a-zA-Z0-9._]+$`)
 func (i *Iceberg) check(string) error {
 	for _, t := range i.Tables {
 		if !icebergName.MatchString(t.Database) || !icebergName.MatchString(t.Name) {
-			return invalid("%.100q and %.100q are no names of a database and a table: they have letters, digits, dots and underscores", t.Database, t.Name)
+			return invalid("invalid database name %.100q or table name %.100q: use only letters, digits, dots and underscores", t.Database, t.Name)
 		}
 	}
 	return i.checkCommon(maxBufferMiB, maxBufferSec)

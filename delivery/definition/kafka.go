@@ -37,11 +37,11 @@ func (k *Kafka) check(string) error {
 	case k.Topic == "":
 		return invalid("TopicName must be provided.")
 	case k.Compression != "" && !slices.Contains(KafkaCompressions, k.Compression):
-		return invalid("Kafka has no compression %.50q", k.Compression)
+		return invalid("unknown Kafka compression %.50q", k.Compression)
 	case k.Mechanism != "" && !slices.Contains(KafkaMechanisms, k.Mechanism):
-		return invalid("there is no SASL mechanism %.50q", k.Mechanism)
+		return invalid("unknown SASL mechanism %.50q", k.Mechanism)
 	case k.Mechanism != "" && !k.TLS && k.Mechanism == "PLAIN":
-		return invalid("PLAIN sends the password as it is: it needs TLS.")
+		return invalid("SASL PLAIN sends the password unencrypted, so it requires TLS.")
 	}
 	return k.checkCommon(maxMiB, maxSec)
 }
@@ -50,7 +50,7 @@ func (k *Kafka) check(string) error {
 func checkAddress(text string) error {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil || host == "" || port == "" {
-		return invalid("%.200q is no address: write host:port", text)
+		return invalid("%.200q is not a valid address; use host:port", text)
 	}
 	return nil
 }

@@ -103,11 +103,11 @@ const maxRetrySec = 7200
 func (c *Common) checkCommon(mostMiB, mostSec int) error {
 	switch {
 	case c.BufferMiB < 1 || c.BufferMiB > mostMiB:
-		return invalid("SizeInMBs is from 1 to %d for this destination, not %d", mostMiB, c.BufferMiB)
+		return invalid("SizeInMBs must be from 1 to %d for this destination, not %d", mostMiB, c.BufferMiB)
 	case c.BufferSec < 0 || c.BufferSec > mostSec:
-		return invalid("IntervalInSeconds is from 0 to %d for this destination, not %d", mostSec, c.BufferSec)
+		return invalid("IntervalInSeconds must be from 0 to %d for this destination, not %d", mostSec, c.BufferSec)
 	case c.RetrySec < 0 || c.RetrySec > maxRetrySec:
-		return invalid("DurationInSeconds is from 0 to %d, not %d", maxRetrySec, c.RetrySec)
+		return invalid("DurationInSeconds must be from 0 to %d, not %d", maxRetrySec, c.RetrySec)
 	}
 	return c.Logging.check()
 }

@@ -48,7 +48,7 @@ func (r *Redshift) Database() (d Database, err error) {
 	switch {
 	case err != nil || !jdbc || u.Scheme != "redshift" && u.Scheme != "postgresql" || u.User != nil || u.Fragment != "" || u.Port() == "",
 		!hostPattern.MatchString(u.Hostname()) || !databasePattern.MatchString(u.Path):
-		return d, invalid("ClusterJDBCURL is jdbc:redshift://HOST:PORT/DATABASE or jdbc:postgresql://HOST:PORT/DATABASE")
+		return d, invalid("ClusterJDBCURL must be jdbc:redshift://HOST:PORT/DATABASE or jdbc:postgresql://HOST:PORT/DATABASE")
 	}
 	d = Database{Redshift: u.Scheme == "redshift", Address: net.JoinHostPort(u.Hostname(), u.Port()), Name: u.Path[1:], TLS: "prefer"}
 	if d.Redshift {
@@ -95,21 +95,21 @@ func (r *Redshift) check(name string) error {
 	}
 	switch {
 	case r.RetrySec < 0 || r.RetrySec > maxRetrySec:
-		return invalid("DurationInSeconds is from 0 to %d, not %d", maxRetrySec, r.RetrySec)
+		return invalid("DurationInSeconds must be from 0 to %d, not %d", maxRetrySec, r.RetrySec)
 	case !r.Kept.Enabled && (r.User == "" || r.Password == ""):
 		return invalid("Username and Password must be provided, or a SecretsManagerConfiguration.")
 	case strings.ContainsRune(r.User+string(r.Password), 0) && r.Password != Missing:
-		return invalid("Username and Password are texts without a character 0.")
+		return invalid("Username and Password must be valid text without NUL characters.")
 	case !to.Redshift:
 		if _, err := command.Format(); err != nil {
 			return invalid("%v", err)
 		}
 	case r.Bucket.Compression != pack.None && r.Bucket.Compression != pack.Gzip:
-		return invalid("CompressionFormat of S3Configuration is GZIP or UNCOMPRESSED: Redshift reads no other.")
+		return invalid("CompressionFormat of S3Configuration must be GZIP or UNCOMPRESSED for Redshift.")
 	case (r.Bucket.Compression == pack.Gzip) != command.Has("gzip"):
-		return invalid("CompressionFormat GZIP and GZIP in CopyOptions come together.")
+		return invalid("CompressionFormat GZIP and the option GZIP in CopyOptions must be specified together.")
 	case strings.Contains(r.Bucket.Prefix, "!{") || r.Bucket.ErrorPrefix != "":
-		return invalid("S3Configuration of Redshift has a Prefix without expressions, and no ErrorOutputPrefix.")
+		return invalid("For Redshift, S3Configuration cannot have an ErrorOutputPrefix, or expressions in its Prefix.")
 	}
 	if err := r.Kept.check(); err != nil {
 		return err

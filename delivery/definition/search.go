@@ -47,15 +47,15 @@ func (s *Search) check(string) error {
 	const maxMiB, maxSec, maxIndex = 100, 900, 80
 	switch {
 	case len(s.Index) > maxIndex || !indexPattern.MatchString(s.Index):
-		return invalid("%.100q is not the name of an index: it has up to %d small letters, digits and any of -_+. behind the first", s.Index, maxIndex)
+		return invalid("%.100q is not a valid index name: use up to %d lower-case letters, digits and, except at the start, any of -_+.", s.Index, maxIndex)
 	case !slices.Contains([]string{"", HourlyRotation, DailyRotation, WeeklyRotation, MonthlyRotation}, s.Rotation):
 		return invalid("IndexRotationPeriod cannot be %.100q", s.Rotation)
 	case !slices.Contains([]string{Elasticsearch, OpenSearch, OpenSearchServerless}, s.Service):
-		return invalid("%.100q is no search service", s.Service)
+		return invalid("unknown search service %.100q", s.Service)
 	case strings.Contains(s.User, ":"):
-		return invalid("A Username has no colon.")
+		return invalid("Username must not contain a colon.")
 	case s.User == "" && s.Password != "":
-		return invalid("A Password needs a Username.")
+		return invalid("Password requires a Username.")
 	}
 	return s.checkCommon(maxMiB, maxSec)
 }

@@ -60,7 +60,7 @@ func (d *Definition) Whole() error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("backups have no secrets: set %s with UpdateDestination, as it was before the restore", strings.Join(missing, " and "))
+	return fmt.Errorf("backups do not contain secrets: set %s again with UpdateDestination", strings.Join(missing, " and "))
 }
 
 // eachSecret finds the secrets of all destinations, those that come later included. A name is

@@ -24,7 +24,7 @@ func (s *Splunk) check(string) error {
 	}
 	const maxMiB, maxSec, minAckSec, maxAckSec = 5, 60, 180, 600
 	if s.AckSec < minAckSec || s.AckSec > maxAckSec {
-		return invalid("HECAcknowledgmentTimeoutInSeconds is from %d to %d, not %d", minAckSec, maxAckSec, s.AckSec)
+		return invalid("HECAcknowledgmentTimeoutInSeconds must be from %d to %d, not %d", minAckSec, maxAckSec, s.AckSec)
 	}
 	if s.Token == "" && !s.Kept.Enabled {
 		return invalid("HECToken must be provided, or a SecretsManagerConfiguration.")
@@ -34,7 +34,7 @@ func (s *Splunk) check(string) error {
 	}
 	for _, c := range s.Token {
 		if unicode.IsControl(c) {
-			return invalid("HECToken has control characters.")
+			return invalid("HECToken must not contain control characters.")
 		}
 	}
 	return s.checkCommon(maxMiB, maxSec)

@@ -13,9 +13,9 @@ func CheckTag(key, value string) error {
 	const longestKey, longestValue = 128, 256
 	switch {
 	case key == "" || utf8.RuneCountInString(key) > longestKey || strings.HasPrefix(key, "aws:") || !tagPattern.MatchString(key):
-		return invalid("the key of a tag has 1 to %d letters, digits, spaces and any of _.:/=+-@%%, and does not begin with aws:; not %.200q", longestKey, key)
+		return invalid("a tag key must have 1 to %d letters, digits, spaces or any of _.:/=+-@%%, and must not begin with aws:; got %.200q", longestKey, key)
 	case utf8.RuneCountInString(value) > longestValue || !tagPattern.MatchString(value):
-		return invalid("the value of a tag has up to %d letters, digits, spaces and any of _.:/=+-@%%, not %.300q", longestValue, value)
+		return invalid("a tag value can have up to %d letters, digits, spaces or any of _.:/=+-@%%; got %.300q", longestValue, value)
 	}
 	return nil
 }

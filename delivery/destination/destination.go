@@ -87,7 +87,7 @@ type Terms struct {
 func ReadUpTo(r io.Reader, most int64) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, most+1))
 	if err == nil && int64(len(b)) > most {
-		return nil, fmt.Errorf("it has more than %d bytes", most)
+		return nil, fmt.Errorf("larger than the limit of %d bytes", most)
 	}
 	return b, err
 }

@@ -85,7 +85,7 @@ func (d *Directory) pool(program, name string) (*pool, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
-		return nil, errors.New("the node stops")
+		return nil, errors.New("the node is shutting down")
 	}
 	if d.pools[program] == nil {
 		d.pools[program] = &pool{cfg: &d.cfg, program: program, name: name, places: make(chan struct{}, mostProcesses)}

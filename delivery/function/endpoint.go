@@ -55,11 +55,11 @@ func (e *Endpoint) Invoke(ctx context.Context, f processing.Function, event []by
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, processing.MostBytes+1))
 	switch {
 	case err != nil:
-		return nil, outOfTime(ctx, fmt.Errorf("read the answer of the function: %w", err))
+		return nil, outOfTime(ctx, fmt.Errorf("read the function's response: %w", err))
 	case len(answer) > processing.MostBytes:
-		return nil, failed("the answer of the function has more than %d bytes", processing.MostBytes)
+		return nil, failed("the function's response is larger than %d bytes", processing.MostBytes)
 	case resp.StatusCode != http.StatusOK:
-		return nil, &processing.FunctionError{Code: codeOf(resp.StatusCode), Err: fmt.Errorf("the function was not called: %s: %.500s", resp.Status, answer)}
+		return nil, &processing.FunctionError{Code: codeOf(resp.StatusCode), Err: fmt.Errorf("cannot invoke the function: %s: %.500s", resp.Status, answer)}
 	case resp.Header.Get("X-Amz-Function-Error") != "":
 		return nil, failed("the function failed: %.500s", answer)
 	}
@@ -93,7 +93,7 @@ func (e *Endpoint) request(ctx context.Context, f processing.Function, event []b
 	}
 	key, err := e.Credentials.Retrieve(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("credentials for the function: %w", err)
+		return nil, fmt.Errorf("load credentials to invoke the function: %w", err)
 	}
 	sum := sha256.Sum256(event)
 	return r, v4.NewSigner().SignHTTP(ctx, key, r, hex.EncodeToString(sum[:]), "lambda", e.Region, time.Now())

@@ -53,13 +53,13 @@ func (all First) Close() error {
 }
 
 func missing(f processing.Function) error {
-	return &processing.FunctionError{Code: processing.CodeNoFunction, Err: fmt.Errorf("there is no function %s on this server", f.Name)}
+	return &processing.FunctionError{Code: processing.CodeNoFunction, Err: fmt.Errorf("function %s does not exist on this server", f.Name)}
 }
 
 // outOfTime tells a function that took too long from a caller who does not wait any more.
 func outOfTime(ctx context.Context, err error) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return &processing.FunctionError{Code: processing.CodeTimedOut, Err: errors.New("the function took too long")}
+		return &processing.FunctionError{Code: processing.CodeTimedOut, Err: errors.New("the function timed out")}
 	}
 	return err
 }

@@ -87,7 +87,7 @@ func (m *Modules) Invoke(ctx context.Context, f processing.Function, event []byt
 	case ctx.Err() != nil:
 		return nil, outOfTime(ctx, ctx.Err())
 	case answer.full:
-		return nil, failed("the answer of the function has more than %d bytes", processing.MostBytes)
+		return nil, failed("the function's response is larger than %d bytes", processing.MostBytes)
 	case err != nil:
 		return nil, failed("the function failed: %w", err)
 	}
@@ -99,7 +99,7 @@ func (m *Modules) load(ctx context.Context, f processing.Function) (wazero.Runti
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return nil, nil, errors.New("the node stops")
+		return nil, nil, errors.New("the node is shutting down")
 	}
 	info, err := os.Stat(m.file(f))
 	if err != nil {
@@ -120,7 +120,7 @@ func (m *Modules) load(ctx context.Context, f processing.Function) (wazero.Runti
 		}
 		compiled, err := m.runtime.CompileModule(ctx, code)
 		if err != nil {
-			return nil, nil, failed("the function is no WebAssembly that can run: %w", err)
+			return nil, nil, failed("the function is not a runnable WebAssembly module: %w", err)
 		}
 		known = &module{compiled, info.ModTime()}
 		m.compiled[f.Name] = known // the one before may be running

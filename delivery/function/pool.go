@@ -55,7 +55,7 @@ func (p *pool) take() (*process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		return nil, errors.New("the node stops")
+		return nil, errors.New("the node is shutting down")
 	}
 	now := changed(p.program)
 	for len(p.idle) > 0 {
@@ -97,7 +97,7 @@ func (p *pool) expire(worker *process) {
 		return
 	}
 	if err := p.end(worker); err != nil {
-		p.cfg.Logger.Warn("an idle function does not end", "function", p.name, "error", err)
+		p.cfg.Logger.Warn("cannot stop an idle function", "function", p.name, "error", err)
 	}
 }
 

@@ -120,9 +120,9 @@ func (p *process) invoke(ctx context.Context, f processing.Function, event []byt
 
 func (p *process) death() error {
 	if reason := p.api.initError.Load(); reason != nil {
-		return fmt.Errorf("the function can not begin: %s", *reason)
+		return fmt.Errorf("the function failed to initialize: %s", *reason)
 	}
-	return fmt.Errorf("the function has ended (%v); its output is in the log of the node, at level debug", p.err)
+	return fmt.Errorf("the function exited (%v); its output is in the node's log at level debug", p.err)
 }
 
 func (p *process) kill() error {
@@ -136,7 +136,7 @@ func (p *process) kill() error {
 func (p *process) end() (err error) {
 	p.ending.Do(func() {
 		if killed := p.kill(); killed != nil && !errors.Is(killed, syscall.ESRCH) {
-			err = fmt.Errorf("end a function: %w", killed)
+			err = fmt.Errorf("stop a function: %w", killed)
 		}
 		<-p.exited
 		err = errors.Join(err, p.server.Close())
@@ -165,7 +165,7 @@ func (l *lines) Write(b []byte) (int, error) {
 		if !found {
 			line, rest = l.cut, nil
 		}
-		l.log.Debug("a function says", "text", strings.ToValidUTF8(string(line[:min(len(line), longestLine)]), "?"))
+		l.log.Debug("function output", "text", strings.ToValidUTF8(string(line[:min(len(line), longestLine)]), "?"))
 		l.cut = rest
 	}
 }

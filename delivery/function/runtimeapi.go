@@ -90,15 +90,15 @@ func (a *runtimeAPI) finish(w http.ResponseWriter, r *http.Request, read func([]
 	c := a.current
 	if c == nil || c.id != r.PathValue("id") {
 		a.mu.Unlock()
-		http.Error(w, `{"errorType":"InvalidRequestID","errorMessage":"the process works on no such event"}`, http.StatusBadRequest)
+		http.Error(w, "{\"errorType\":\"InvalidRequestID\",\"errorMessage\":\"no invocation with this request ID is in progress\"}", http.StatusBadRequest)
 		return
 	}
 	a.current = nil
 	a.mu.Unlock()
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, processing.MostBytes))
 	if err != nil {
-		c.result <- result{err: failed("the answer of the function can not be read: %w", err)}
-		http.Error(w, `{"errorType":"RequestEntityTooLarge","errorMessage":"the answer is too large"}`, http.StatusRequestEntityTooLarge)
+		c.result <- result{err: failed("cannot read the function's response: %w", err)}
+		http.Error(w, "{\"errorType\":\"RequestEntityTooLarge\",\"errorMessage\":\"the response is too large\"}", http.StatusRequestEntityTooLarge)
 		return
 	}
 	c.result <- read(body)

@@ -53,7 +53,7 @@ func NewKeys(c KeyConfig) (*Keys, error) {
 	if extended {
 		given := keyEnd.FindStringSubmatch(end)
 		if given == nil {
-			return nil, badKeys("!{extension} or !{extension:.text} must be at its end, the text in lower case.")
+			return nil, badKeys("!{extension} or !{extension:.text} must come last, with the text in lower case.")
 		}
 		k.extension = cmp.Or(given[1], c.Extension)
 	}
@@ -66,7 +66,7 @@ func NewKeys(c KeyConfig) (*Keys, error) {
 	case bad != "":
 		return nil, badKeys("%q is not allowed.", bad)
 	case literals == stem && !extended:
-		return nil, badKeys("it must have a variable.")
+		return nil, badKeys("it must contain a variable.")
 	case strings.HasPrefix(stem, "/") || strings.HasSuffix(stem+end, "/") || strings.Contains(stem, "//") || strings.Contains(stem+end, ".."):
 		return nil, badKeys("it must neither begin nor end with /, nor contain // or two dots.")
 	}
@@ -85,7 +85,7 @@ func (k *Keys) fill(stem string, known map[string]string) (err error) {
 		case ok:
 			return value
 		case keyTimes[name] == "":
-			err = badKeys("there is no variable %q.", name)
+			err = badKeys("unknown variable %q.", name)
 		}
 		return variable
 	})

@@ -78,7 +78,7 @@ func zoneOf(name string) (*time.Location, error) {
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, invalid("CustomTimeZone: there is no time zone %.50q", name)
+		return nil, invalid("CustomTimeZone: unknown time zone %.50q", name)
 	}
 	return zone, nil
 }
@@ -108,7 +108,7 @@ var extension = regexp.MustCompile(`^(\.[0-9a-z!\-_.*'()]+)?$`)
 
 func checkExtension(text string) error {
 	if len(text) > 128 || !extension.MatchString(text) {
-		return invalid("FileExtension: %.128q is not a dot and up to 127 of 0-9, a-z and !-_.*'()", text)
+		return invalid("FileExtension: %.128q must be a dot followed by up to 127 characters from 0-9, a-z and !-_.*'()", text)
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (n *Namer) Keys() []string { return n.prefix.keys() }
 func (n *Namer) Records(b Batch) (string, error) {
 	for _, k := range n.prefix.keys() {
 		if b.Keys[k] == "" {
-			return "", fmt.Errorf("there is no %s", k)
+			return "", fmt.Errorf("the record has no value for %s", k)
 		}
 	}
 	name, err := n.name(n.prefix, b, "")
@@ -184,7 +184,7 @@ func (n *Namer) name(t template, b Batch, failure string) (string, error) {
 	at := b.Arrived.In(n.zone)
 	prefix := t.eval(values{time: at, seed: b.ID, failure: failure, keys: b.Keys})
 	if runes := utf8.RuneCountInString(prefix); runes > maxPrefixRunes {
-		return "", fmt.Errorf("a prefix has %d characters once its expressions are replaced, allowed are %d", runes, maxPrefixRunes)
+		return "", fmt.Errorf("a prefix has %d characters after its expressions are evaluated; the limit is %d", runes, maxPrefixRunes)
 	}
 	name := fmt.Sprintf("%s%s-%d-%s-%s", prefix, n.cfg.Stream, n.cfg.Version, at.Format("2006-01-02-15-04-05"), uuid(b.ID))
 	return name, Check(name)

@@ -41,7 +41,7 @@ func parseTemplate(text string) (template, error) {
 		inner, after, closed := strings.Cut(rest, "}")
 		space, value, ok := strings.Cut(inner, ":")
 		if !closed || !ok || value == "" {
-			return nil, fmt.Errorf("%q is no expression of the form !{namespace:value}", "!{"+inner)
+			return nil, fmt.Errorf("%q is not an expression of the form !{namespace:value}", "!{"+inner)
 		}
 		p, err := expression(space, value)
 		if err != nil {
@@ -60,11 +60,11 @@ func expression(space, value string) (piece, error) {
 		p.time, err = parseTimePattern(value)
 	case exprFirehose:
 		if value != valueRandom && value != valueFailureKind {
-			err = fmt.Errorf("there is no expression !{%s:%s}", space, value)
+			err = fmt.Errorf("unknown expression !{%s:%s}", space, value)
 		}
 	case exprFromQuery, exprFromLambda:
 	default:
-		err = fmt.Errorf("there is no namespace %q for expressions", space)
+		err = fmt.Errorf("unknown expression namespace %q", space)
 	}
 	return p, err
 }

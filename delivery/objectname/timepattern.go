@@ -39,7 +39,7 @@ func parseTimePattern(text string) (timePattern, error) {
 			p = append(p, f)
 			i += n
 		case strings.IndexByte("[]{}#", c) >= 0:
-			return nil, fmt.Errorf("the pattern %q has %q, which must stand in single quotes", text, string(c))
+			return nil, fmt.Errorf("the pattern %q contains %q, which must be in single quotes", text, string(c))
 		default:
 			p = append(p, timeField{literal: string(c)})
 			i++
@@ -67,7 +67,7 @@ func quoted(text string) (literal string, n int, err error) {
 		}
 		return b.String(), i + 1, nil
 	}
-	return "", 0, fmt.Errorf("the pattern has a quote that is not closed: %s", text)
+	return "", 0, fmt.Errorf("the pattern has an unclosed quote: %s", text)
 }
 
 // mostLetters is how often a letter may stand in a row.
@@ -79,7 +79,7 @@ var mostLetters = map[byte]int{
 
 func (f timeField) check() error {
 	if most, ok := mostLetters[f.letter]; !ok || f.count > most {
-		return fmt.Errorf("the time pattern %q is not known", strings.Repeat(string(f.letter), f.count))
+		return fmt.Errorf("unknown time pattern %q", strings.Repeat(string(f.letter), f.count))
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func NewWriter(w io.Writer, f Format, name string) (io.WriteCloser, error) {
 	case Zstd:
 		return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 	}
-	return nil, fmt.Errorf("there is no compression %.50q", string(f))
+	return nil, fmt.Errorf("unknown compression %.50q", string(f))
 }
 
 // open is a writer that has nothing to close.

@@ -32,7 +32,7 @@ func separator(c *Config) (func(data []byte) ([][]byte, error), error) {
 			return parts, nil
 		}, nil
 	default:
-		return nil, invalid("SubRecordType of processor %s is JSON or DELIMITED, not %.50q", c.Type, kind)
+		return nil, invalid("SubRecordType of processor %s must be JSON or DELIMITED, not %.50q", c.Type, kind)
 	}
 }
 

@@ -13,14 +13,14 @@ import (
 func gunzip(data []byte) ([]byte, error) {
 	in, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
-		return nil, fmt.Errorf("the record is not compressed by gzip: %w", err)
+		return nil, fmt.Errorf("the record is not gzip-compressed: %w", err)
 	}
 	unpacked, err := io.ReadAll(io.LimitReader(in, mostUnpacked+1))
 	if err != nil {
 		return unpacked, fmt.Errorf("the record cannot be decompressed: %w", err)
 	}
 	if len(unpacked) > mostUnpacked {
-		return unpacked, fmt.Errorf("the record has more than %d bytes when it is decompressed", mostUnpacked)
+		return unpacked, fmt.Errorf("the decompressed record is larger than %d bytes", mostUnpacked)
 	}
 	return unpacked, nil
 }

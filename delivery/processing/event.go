@@ -126,7 +126,7 @@ func (t *transformer) read(records []destination.Record, body []byte, attempts i
 		id := idOf(r.ID)
 		passes, err := found[id].apply(&r)
 		if twice[id] {
-			passes, err = false, &FunctionError{codeDuplicated, errors.New("the function has returned the record ID more than once")}
+			passes, err = false, &FunctionError{codeDuplicated, errors.New("the function returned the record ID more than once")}
 		}
 		if fault := new(FunctionError); errors.As(err, &fault) {
 			o.failed = append(o.failed, t.failure(r.ID, fault.Code, fault.Error(), attempts))
@@ -140,7 +140,7 @@ func (t *transformer) read(records []destination.Record, body []byte, attempts i
 // apply changes a record to what the function has made of it, and tells whether it goes on.
 func (a *answerRecord) apply(r *destination.Record) (passes bool, err error) {
 	if a == nil {
-		return false, &FunctionError{codeMissing, errors.New("the function has not returned the record ID")}
+		return false, &FunctionError{codeMissing, errors.New("the function did not return the record ID")}
 	}
 	switch a.Result {
 	case "Dropped":
@@ -149,13 +149,13 @@ func (a *answerRecord) apply(r *destination.Record) (passes bool, err error) {
 		return false, &FunctionError{codeRefused, errors.New("ProcessingFailed status set for record")}
 	case "Ok":
 	default:
-		return false, &FunctionError{codeWrongResult, fmt.Errorf("the result of a record is Ok, Dropped or ProcessingFailed, not %.50q", a.Result)}
+		return false, &FunctionError{codeWrongResult, fmt.Errorf("a record's result must be Ok, Dropped or ProcessingFailed, not %.50q", a.Result)}
 	}
 	if a.Data == nil {
-		return false, &FunctionError{codeWrongResult, errors.New("the record has the result Ok and no data")}
+		return false, &FunctionError{codeWrongResult, errors.New("the function returned the result Ok without data")}
 	}
 	if r.Data, err = base64.StdEncoding.DecodeString(*a.Data); err != nil {
-		return false, &FunctionError{codeWrongResult, fmt.Errorf("the data of the record is not base64: %w", err)}
+		return false, &FunctionError{codeWrongResult, fmt.Errorf("the record's data is not valid base64: %w", err)}
 	}
 	keys := make(map[string]string, len(a.Metadata.Keys))
 	for name, v := range a.Metadata.Keys {

@@ -57,7 +57,7 @@ var functionARN = regexp.MustCompile(`^arn:[a-z-]+:lambda:[a-z0-9-]+:\d{12}:func
 func parseFunction(arn string) (Function, error) {
 	m := functionARN.FindStringSubmatch(arn)
 	if m == nil {
-		return Function{}, invalid("LambdaArn: %.200q is not the ARN of a function", arn)
+		return Function{}, invalid("LambdaArn: %.200q is not a function ARN", arn)
 	}
 	return Function{ARN: arn, Name: m[1], Qualifier: m[2]}, nil
 }

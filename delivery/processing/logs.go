@@ -19,7 +19,7 @@ type logEnvelope struct {
 // messages returns the messages of the envelopes in data, each followed by lineEnd.
 func messages(data []byte, lineEnd string) (all [][]byte, err error) {
 	if err := checkValues(data, maxEnvelopeValues); err != nil {
-		return nil, fmt.Errorf("the record is too large for an envelope of CloudWatch Logs: %w", err)
+		return nil, fmt.Errorf("the record is too large for a CloudWatch Logs envelope: %w", err)
 	}
 	for envelopes := json.NewDecoder(bytes.NewReader(data)); ; {
 		var e logEnvelope
@@ -28,7 +28,7 @@ func messages(data []byte, lineEnd string) (all [][]byte, err error) {
 			return all, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the record is no envelope of CloudWatch Logs: %w", err)
+			return nil, fmt.Errorf("the record is not a CloudWatch Logs envelope: %w", err)
 		}
 		switch e.MessageType {
 		case "DATA_MESSAGE":
@@ -40,7 +40,7 @@ func messages(data []byte, lineEnd string) (all [][]byte, err error) {
 			}
 		case "CONTROL_MESSAGE": // tells that the subscription works
 		default:
-			return nil, errors.New("the record is no envelope of CloudWatch Logs: it has no messageType")
+			return nil, errors.New("the record is not a CloudWatch Logs envelope: messageType is missing")
 		}
 	}
 }

@@ -26,7 +26,7 @@ const (
 // extractMetadata finds out by a query which partition or table a record is for.
 func extractMetadata(c *Config, _ *Surroundings) (destination.Stage, error) {
 	if engine := c.keyword("JsonParsingEngine", "JQ-1.6"); engine != "JQ-1.6" {
-		return nil, invalid("JsonParsingEngine of processor %s can be JQ-1.6, not %.50q", c.Type, engine)
+		return nil, invalid("JsonParsingEngine of processor %s must be JQ-1.6, not %.50q", c.Type, engine)
 	}
 	q, err := jq.Compile(c.value("MetadataExtractionQuery", ""))
 	if err != nil {
@@ -53,7 +53,7 @@ func addMetadata(ctx context.Context, batch *jq.Batch, r *destination.Record) er
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		text, ok := jq.Text(found[name])
 		if !ok {
-			return fmt.Errorf("the query finds no text or number for %.100q", name)
+			return fmt.Errorf("the query returned no string or number for %.100q", name)
 		}
 		texts[name] = text
 		size += keyOverhead + len(name) + len(text)

@@ -112,7 +112,7 @@ func byType(all []Config) (map[string]*Config, error) {
 			return nil, invalid("Processor %s is not available on this server", c.Type)
 		}
 		if first := configs[c.Type]; first != nil && (c.Type == lambda || !first.includes(c) || !c.includes(first)) {
-			return nil, invalid("There can be one processor of type %s; remove the others", c.Type)
+			return nil, invalid("Only one processor of type %s is allowed; remove the others", c.Type)
 		}
 		configs[c.Type] = c
 		for _, p := range c.Parameters {

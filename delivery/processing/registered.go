@@ -95,11 +95,11 @@ func (p *pass) read(ctx context.Context, one *destination.Record) (fault *destin
 	id, packed, named := cutHeader(data)
 	by, err := p.version(ctx, id)
 	if err != nil {
-		return nil, fmt.Errorf("the schema %s: %w", p.reader.schema, err)
+		return nil, fmt.Errorf("load the schema %s: %w", p.reader.schema, err)
 	}
 	if named {
 		if by == nil {
-			return unfit(one, codeVersion, "The schema has no version "+id+", which the record names."), nil
+			return unfit(one, codeVersion, "The schema has no version "+id+", which the record refers to."), nil
 		}
 		if data, err = unpack(packed); err != nil {
 			return unfit(one, codeSchema, err.Error()), nil
@@ -212,13 +212,13 @@ func unpack(packed []byte) ([]byte, error) {
 	case zlibByte:
 		z, err := zlib.NewReader(bytes.NewReader(data))
 		if err != nil {
-			return nil, fmt.Errorf("it can not be unpacked: %w", err)
+			return nil, fmt.Errorf("cannot decompress the record: %w", err)
 		}
 		out, err := destination.ReadUpTo(z, min(maxUnpacked, alwaysUnpacked+maxUnpackedTimes*int64(len(data))))
 		if err != nil {
-			return nil, fmt.Errorf("it can not be unpacked: %w", err)
+			return nil, fmt.Errorf("cannot decompress the record: %w", err)
 		}
 		return out, nil
 	}
-	return nil, errors.New("its compression is not known")
+	return nil, errors.New("the record uses an unknown compression")
 }

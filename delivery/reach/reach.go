@@ -77,7 +77,7 @@ var informers = []netip.Addr{
 func own(a netip.Addr) (bool, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return false, fmt.Errorf("the addresses of this machine: %w", err)
+		return false, fmt.Errorf("list the addresses of this machine: %w", err)
 	}
 	return slices.ContainsFunc(all, func(one net.Addr) bool {
 		p, err := netip.ParsePrefix(one.String())

@@ -59,7 +59,7 @@ type Places struct {
 // name.
 func (p *Places) Check(name string, d *definition.Definition) error {
 	if d.S3 != nil && d.S3.Conversion != nil && p.Tables == nil {
-		return errors.New("there is no catalogue of tables")
+		return errors.New("no table catalog is available")
 	}
 	if d.Iceberg != nil || d.Channel != nil && d.Channel.Table != nil {
 		if err := p.catalogFor(name); err != nil {
@@ -201,7 +201,7 @@ func (p *Places) ownAccount(name string) bool {
 // for other accounts.
 func (p *Places) catalogFor(name string) error {
 	if p.Iceberg == nil {
-		return errors.New("there is no catalog of Iceberg: --iceberg-catalog says where one is")
+		return errors.New("no Iceberg catalog is configured; start the nodes with --iceberg-catalog")
 	}
 	if !p.ownAccount(name) {
 		return fmt.Errorf("only the cluster's own account, %s, can use the Iceberg catalog", p.Home.Account)

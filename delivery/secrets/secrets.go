@@ -40,11 +40,11 @@ const maxBytes = 64 << 10
 // behind "secret:", with or without the suffix of AWS. d may be nil.
 func (d *Directory) Read(arn string, members ...string) (values []string, err error) {
 	if d == nil {
-		return nil, errors.New("there are no secrets: --delivery-secrets names their directory, for delivery streams of the account of the nodes")
+		return nil, errors.New("secrets are not available: they require --delivery-secrets on the nodes, and a delivery stream in the cluster's own account")
 	}
 	parts := strings.SplitN(arn, ":", 7) // arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME
 	if len(parts) != 7 || parts[2] != "secretsmanager" || parts[5] != "secret" {
-		return nil, fmt.Errorf("%.300q is not the ARN of a secret", arn)
+		return nil, fmt.Errorf("%.300q is not a secret ARN", arn)
 	}
 	content, err := d.file(parts[6])
 	if errors.Is(err, os.ErrNotExist) && suffix.MatchString(parts[6]) {
@@ -55,7 +55,7 @@ func (d *Directory) Read(arn string, members ...string) (values []string, err er
 	}
 	var said map[string]any
 	if json.Unmarshal(content, &said) != nil { // whose error would quote it
-		return nil, fmt.Errorf("secret %.300q is no JSON object", parts[6])
+		return nil, fmt.Errorf("secret %.300q is not a JSON object", parts[6])
 	}
 	for _, name := range members {
 		text, ok := said[name].(string)
@@ -69,7 +69,7 @@ func (d *Directory) Read(arn string, members ...string) (values []string, err er
 
 func (d *Directory) file(name string) ([]byte, error) {
 	if !namePattern.MatchString(name) || !filepath.IsLocal(name) || strings.HasPrefix(name, ".") || strings.Contains(name, "/.") {
-		return nil, errors.New("this is no name of a secret")
+		return nil, errors.New("invalid secret name")
 	}
 	f, err := d.root.Open(name)
 	if err != nil {
@@ -78,7 +78,7 @@ func (d *Directory) file(name string) ([]byte, error) {
 	defer f.Close()
 	content, err := textfile.ReadAll(f, maxBytes)
 	if unreadable := new(os.PathError); err != nil && !errors.As(err, &unreadable) { // err may quote the secret
-		err = fmt.Errorf("the file has more than %d bytes, or is not text in UTF-8 or UTF-16", maxBytes)
+		err = fmt.Errorf("the file is larger than %d bytes, or is not UTF-8 or UTF-16 text", maxBytes)
 	}
 	return content, err
 }

@@ -11,17 +11,17 @@ import (
 // bucket for what they do not take.
 
 var (
-	retryOptions = input("RetryOptions", optional("DurationInSeconds", integer("RetryDurationInSeconds", 0, 7200), "how long to try"))
+	retryOptions = input("RetryOptions", optional("DurationInSeconds", integer("RetryDurationInSeconds", 0, 7200), "retry duration"))
 	processors   = input("ProcessingConfiguration",
-		optional("Enabled", boolean, "run them"),
-		optional("Processors", &shape.Shape{Kind: shape.List, Name: "ProcessorList", Element: processor}, "a repeated type runs once; they run in the order of Firehose"),
+		optional("Enabled", boolean, "whether the processors run"),
+		optional("Processors", &shape.Shape{Kind: shape.List, Name: "ProcessorList", Element: processor}, "processors run in Firehose's fixed order; a repeated type runs once"),
 	)
 	processor = input("Processor",
-		required("Type", &shape.Shape{Kind: shape.String, Name: "ProcessorType", Enum: processorTypes}, "what it does"),
+		required("Type", &shape.Shape{Kind: shape.String, Name: "ProcessorType", Enum: processorTypes}, "the processor type"),
 		optional("Parameters", &shape.Shape{Kind: shape.List, Name: "ProcessorParameterList", Element: input("ProcessorParameter",
 			required("ParameterName", text("ProcessorParameterName", 1, 100), "its name"),
 			required("ParameterValue", text("ProcessorParameterValue", 1, 5120), "its value"),
-		)}, "its settings"),
+		)}, "the processor's parameters"),
 	)
 	processorTypes = []string{
 		"RecordDeAggregation", "Decompression", "CloudWatchLogProcessing", "Lambda", "MetadataExtraction", "AppendDelimiterToRecord",
@@ -36,15 +36,15 @@ func commonMembers(update bool, mostMiB, mostSec int64, modes ...string) []shape
 		bucket, configuration = "S3Update", input("S3DestinationUpdate", s3Members(true)...)
 	}
 	return []shape.Member{
-		optional("RoleARN", roleARN, "kept and told"),
+		optional("RoleARN", roleARN, "stored and returned, but not used"),
 		optional("BufferingHints", input("BufferingHints",
-			optional("SizeInMBs", integer("SizeInMBs", 1, mostMiB), "deliver when there is so much"),
-			optional("IntervalInSeconds", integer("IntervalInSeconds", 0, mostSec), "or after so long")), "when to deliver"),
-		optional("RetryOptions", retryOptions, "how long a batch is tried before it is set aside"),
+			optional("SizeInMBs", integer("SizeInMBs", 1, mostMiB), "buffer size that triggers delivery"),
+			optional("IntervalInSeconds", integer("IntervalInSeconds", 0, mostSec), "buffer age that triggers delivery")), "when buffered records are delivered"),
+		optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered"),
 		optional("ProcessingConfiguration", processors, "processors"),
-		optional("S3BackupMode", enum("S3BackupMode", modes...), modes[0]+" by default; "+modes[1]+" backs up every record as it came"),
-		demand(update)(bucket, configuration, "the bucket for records that were not taken, and for the backup"),
-		optional("CloudWatchLoggingOptions", logging, "kept and told"),
+		optional("S3BackupMode", enum("S3BackupMode", modes...), modes[0]+" by default; "+modes[1]+" also backs up every source record"),
+		demand(update)(bucket, configuration, "the bucket for dead-lettered records and the backup"),
+		optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
 	}
 }
 

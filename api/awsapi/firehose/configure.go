@@ -48,13 +48,13 @@ func parse(document []byte, update bool) (*awsapi.Request, error) {
 	// Decode unescapes strings in place, and the document is read again below.
 	v, mismatch, err := json11.Decode(bytes.Clone(document), input, new(shape.Arena))
 	if err != nil {
-		return nil, stream.Errorf(stream.CodeInvalidArgument, "the destination is not JSON: %v", err)
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "the destination configuration is not valid JSON: %v", err)
 	}
 	if mismatch = cmp.Or(misfit(document, input), mismatch); mismatch == "" {
 		mismatch = shape.Validate(input, v, "")
 	}
 	if mismatch != "" {
-		return nil, stream.Errorf(stream.CodeInvalidArgument, "the destination: %s", mismatch)
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "invalid destination configuration: %s", mismatch)
 	}
 	return &awsapi.Request{Struct: shape.StructOf(input, v)}, nil
 }

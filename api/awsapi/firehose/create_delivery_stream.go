@@ -21,22 +21,22 @@ var deliveryType = enum("DeliveryStreamType", directPut, fromKinesis, "MSKAsSour
 
 func (s service) create() awsapi.Operation {
 	members := []shape.Member{
-		optional("DeliveryStreamType", deliveryType, "who sends the records: callers, by default, or a stream; the other types are refused"),
+		optional("DeliveryStreamType", deliveryType, "the source: DirectPut (the default) or KinesisStreamAsSource; other types are rejected"),
 		optional("DirectPutSourceConfiguration", input("DirectPutSourceConfiguration",
-			required("ThroughputHintInMBs", integer("ThroughputHintInMBs", 1, 100), "kept and told: throughput follows the load")), "of DirectPut"),
+			required("ThroughputHintInMBs", integer("ThroughputHintInMBs", 1, 100), "stored and returned; throughput scales with the load")), "for DirectPut"),
 		optional("KinesisStreamSourceConfiguration", input("KinesisStreamSourceConfiguration",
 			required("KinesisStreamARN", streamARN, "the stream"),
-			required("RoleARN", roleARN, "kept and told")), "of KinesisStreamAsSource"),
+			required("RoleARN", roleARN, "stored and returned, but not used")), "for KinesisStreamAsSource"),
 		missing("MSKSourceConfiguration"),
 		missing("DatabaseSourceConfiguration"),
-		optional(encryptionMember, encryptionInput, "encrypts records from the beginning on, while they wait to be delivered; of DirectPut"),
+		optional(encryptionMember, encryptionInput, "encrypts records while they wait for delivery; DirectPut only"),
 	}
-	members = append(append(members, destinationMembers(false)...), optional("Tags", tagList, "labels"))
+	members = append(append(members, destinationMembers(false)...), optional("Tags", tagList, "tags"))
 	return awsapi.Operation{
 		Name: "CreateDeliveryStream",
 		Doc:  "Creates a delivery stream. It is ACTIVE when the call returns, or CREATING for the lifecycle delay if one is set.",
 		Notes: []string{
-			"What is not available is refused with InvalidArgumentException and the name of the member that asks for it.",
+			"An unsupported feature is rejected with InvalidArgumentException, which names the member that requests it.",
 		},
 		Input:    named("CreateDeliveryStreamInput", members...),
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, codeInvalidKMSResource, awsapi.CodeValidation},
@@ -105,7 +105,7 @@ func (s service) sourceOf(r *awsapi.Request, to *definition.Source) (full string
 	to.StreamARN, to.Role = source.Text("KinesisStreamARN"), source.Text("RoleARN")
 	of, full := s.streamOf(to.StreamARN)
 	if of != r.Caller.Realm {
-		return "", awsapi.InvalidArgument(fmt.Sprintf("Kinesis stream %s is of another account or region.", to.StreamARN))
+		return "", awsapi.InvalidArgument(fmt.Sprintf("Kinesis stream %s belongs to another account or region.", to.StreamARN))
 	}
 	info, err := s.broker.Lookup(full)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 func (s service) delete() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeleteDeliveryStream",
-		Doc:      "Deletes a delivery stream. Records that were put into it and are not delivered yet are lost.",
-		Input:    named("DeleteDeliveryStreamInput", optional("AllowForceDelete", boolean, "ignored: nothing can hold a deletion up")),
+		Doc:      "Deletes a delivery stream. Records that were put into it and have not been delivered are lost.",
+		Input:    named("DeleteDeliveryStreamInput", optional("AllowForceDelete", boolean, "ignored: nothing can block a deletion")),
 		Errors:   []string{awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound, awsapi.CodeValidation},
 		Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -13,10 +13,10 @@ import (
 func (s service) describe() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeDeliveryStream",
-		Doc:  "Tells what a delivery stream is and whether it is ACTIVE.",
+		Doc:  "Returns the configuration and status of a delivery stream.",
 		Input: named("DescribeDeliveryStreamInput",
-			optional("Limit", pageLimit, "of destinations; there is one"),
-			optional("ExclusiveStartDestinationId", destinationID, "there is none behind the first"),
+			optional("Limit", pageLimit, "maximum number of destinations; a delivery stream has only one"),
+			optional("ExclusiveStartDestinationId", destinationID, "list destinations after this one; a delivery stream has only one"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeValidation},
 		Resource: s.resource,

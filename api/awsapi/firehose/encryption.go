@@ -22,8 +22,8 @@ var encryptionErrors = []string{
 const encryptionMember = "DeliveryStreamEncryptionConfigurationInput"
 
 var encryptionInput = input(encryptionMember,
-	required("KeyType", enum("KeyType", ownedByAWS, ownKey), "whose key it is"),
-	optional("KeyARN", kmsKeyARN, "the key, of CUSTOMER_MANAGED_CMK"),
+	required("KeyType", enum("KeyType", ownedByAWS, ownKey), "the type of key"),
+	optional("KeyARN", kmsKeyARN, "the key, for CUSTOMER_MANAGED_CMK"),
 )
 
 // keyOf is the key that a request names.
@@ -33,7 +33,7 @@ func keyOf(r *awsapi.Request) (string, error) {
 	case !r.Has(encryptionMember):
 		return serviceKey, nil
 	case c.Has("KeyARN") != (c.Text("KeyType") == ownKey):
-		return "", awsapi.InvalidArgument("KeyARN is required for CUSTOMER_MANAGED_CMK, and must not be there for AWS_OWNED_CMK.")
+		return "", awsapi.InvalidArgument("KeyARN is required for CUSTOMER_MANAGED_CMK, and must be omitted for AWS_OWNED_CMK.")
 	case c.Has("KeyARN"):
 		return c.Text("KeyARN"), nil
 	}
@@ -43,9 +43,9 @@ func keyOf(r *awsapi.Request) (string, error) {
 func (s service) startEncryption() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "StartDeliveryStreamEncryption",
-		Doc:  "Encrypts the records that wait to be delivered, from now on.",
+		Doc:  "Starts encrypting new records while they wait for delivery.",
 		Input: named("StartDeliveryStreamEncryptionInput",
-			optional(encryptionMember, encryptionInput, "by what; by default AWS_OWNED_CMK, which is alias/aws/kinesis here"),
+			optional(encryptionMember, encryptionInput, "the key to use; AWS_OWNED_CMK by default, which is alias/aws/kinesis in Runnel"),
 		),
 		Errors: encryptionErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -64,7 +64,7 @@ func (s service) startEncryption() awsapi.Operation {
 
 func (s service) stopEncryption() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "StopDeliveryStreamEncryption", Doc: "Leaves records that wait to be delivered as they come, from now on.",
+		Name: "StopDeliveryStreamEncryption", Doc: "Stops encrypting new records.",
 		Input:  named("StopDeliveryStreamEncryptionInput"),
 		Errors: encryptionErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

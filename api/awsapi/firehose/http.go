@@ -17,11 +17,11 @@ var (
 		Kind: shape.String, Name: "HttpEndpointUrl", Bounds: shape.Between(1, 1000), Pattern: shape.Regexp(`https?://.*`, "https://example.com/in", "example.com"),
 	}
 	requestConfiguration = input("HttpEndpointRequestConfiguration",
-		optional("ContentEncoding", enum("ContentEncoding", "NONE", "GZIP"), "of requests"),
+		optional("ContentEncoding", enum("ContentEncoding", "NONE", "GZIP"), "request compression"),
 		optional("CommonAttributes", &shape.Shape{Kind: shape.List, Name: "HttpEndpointCommonAttributesList", Bounds: shape.Between(0, 50), Element: input("HttpEndpointCommonAttribute",
 			required("AttributeName", text("HttpEndpointAttributeName", 1, 256), "its name"),
 			required("AttributeValue", text("HttpEndpointAttributeValue", 0, 1024), "its value"),
-		)}, "that come with every request"),
+		)}, "attributes sent with every request"),
 	)
 )
 
@@ -30,12 +30,12 @@ func isHTTP(d *definition.Definition) bool { return d.HTTP != nil }
 func httpMembers(update bool) []shape.Member {
 	return append([]shape.Member{
 		demand(update)("EndpointConfiguration", input("HttpEndpointConfiguration",
-			required("Url", endpointURL, "where to send; AWS takes https only. The CLI and gRPC describe it without its query"),
-			optional("Name", text("HttpEndpointName", 0, 256), "stored and described. It may be empty, which Terraform sends for no name"),
-			optional("AccessKey", text("HttpEndpointAccessKey", 0, 4096), "that comes with every request; never told"),
+			required("Url", endpointURL, "the endpoint's URL; AWS accepts only https. The CLI and gRPC describe it without its query"),
+			optional("Name", text("HttpEndpointName", 0, 256), "stored and returned. It may be empty, which is what Terraform sends for no name"),
+			optional("AccessKey", text("HttpEndpointAccessKey", 0, 4096), "sent with every request; never returned"),
 		), "the server"),
-		optional("RequestConfiguration", requestConfiguration, "how to send"),
-		optional("SecretsManagerConfiguration", storedSecret, "a secret with api_key, in place of AccessKey"),
+		optional("RequestConfiguration", requestConfiguration, "request encoding and attributes"),
+		optional("SecretsManagerConfiguration", storedSecret, "a secret that contains api_key, instead of AccessKey"),
 	}, commonMembers(update, 64, 900, failedData, allData)...)
 }
 

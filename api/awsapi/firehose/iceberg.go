@@ -11,8 +11,8 @@ var (
 	icebergName  = &shape.Shape{Kind: shape.String, Name: "StringWithLettersDigitsUnderscoresDots", Bounds: shape.Between(1, 255), Pattern: shape.Regexp(`[a-zA-Z0-9\.\_]+`, "events", "a b")}
 	icebergTable = input("DestinationTableConfiguration",
 		required("DestinationTableName", icebergName, "the table"),
-		required("DestinationDatabaseName", icebergName, "its namespace; levels have dots between them"),
-		optional("UniqueKeys", &shape.Shape{Kind: shape.List, Name: "ListOfNonEmptyStringsWithoutWhitespace", Bounds: shape.Between(0, 100), Element: text("NonEmptyStringWithoutWhitespace", 1, 1024)}, "kept and told: rows are only added"),
+		required("DestinationDatabaseName", icebergName, "the table's namespace, with levels separated by dots"),
+		optional("UniqueKeys", &shape.Shape{Kind: shape.List, Name: "ListOfNonEmptyStringsWithoutWhitespace", Bounds: shape.Between(0, 100), Element: text("NonEmptyStringWithoutWhitespace", 1, 1024)}, "stored and returned; rows are only appended"),
 		missing("PartitionSpec"), refused("S3ErrorOutputPrefix", text("ErrorOutputPrefix", 0, 1024)),
 	)
 )
@@ -27,12 +27,12 @@ func icebergMembers(update bool) []shape.Member {
 	}
 	return append([]shape.Member{
 		optional("CatalogConfiguration", input("CatalogConfiguration",
-			optional("CatalogARN", text("GlueDataCatalogARN", 1, 512), "kept and told: the catalog is that of the nodes"),
-			optional("WarehouseLocation", text("WarehouseLocation", 1, 2048), "the warehouse that the catalog is asked for"),
+			optional("CatalogARN", text("GlueDataCatalogARN", 1, 512), "stored and returned; the nodes' --iceberg-catalog is used"),
+			optional("WarehouseLocation", text("WarehouseLocation", 1, 2048), "the warehouse to request from the catalog"),
 		), "the catalog"),
 		optional("DestinationTableConfigurationList", &shape.Shape{Kind: shape.List, Name: "DestinationTableConfigurationList", Element: icebergTable},
-			"tables; a single one is for all records that name none"),
-		optional("AppendOnly", boolean, "kept and told: rows are only added"),
+			"destination tables; if there is only one, it receives all records that name no table"),
+		optional("AppendOnly", boolean, "stored and returned; rows are only appended"),
 		missing("SchemaEvolutionConfiguration"), missing("TableCreationConfiguration"),
 	}, common...)
 }

@@ -23,17 +23,17 @@ type kind struct {
 
 // kinds are all destinations. Firehose has two descriptions of a bucket.
 var kinds = []kind{
-	{"S3", "a bucket, in the words of 2015", s3Members, isS3, applyS3, describeS3},
+	{"S3", "a bucket, in the deprecated format of 2015", s3Members, isS3, applyS3, describeS3},
 	{"ExtendedS3", "a bucket", extendedMembers, isS3, applyExtended, describeExtended},
-	{"HttpEndpoint", "a server that takes what Firehose delivers", httpMembers, isHTTP, applyHTTP, describeHTTP},
-	{"Kafka", "a topic of Apache Kafka; not of AWS", kafkaMembers, isKafka, applyKafka, describeKafka},
-	{"Stream", "a stream of Runnel; not of AWS", streamMembers, isStream, applyStream, describeStream},
-	searchKind(definition.Elasticsearch, "an index of Elasticsearch"),
-	searchKind(definition.OpenSearch, "an index of OpenSearch"),
-	searchKind(definition.OpenSearchServerless, "an index of OpenSearch, with fewer options"),
-	{"Splunk", "an HTTP Event Collector of Splunk", splunkMembers, isSplunk, applySplunk, describeSplunk},
-	{"Redshift", "a table of Redshift, or of PostgreSQL", redshiftMembers, isRedshift, applyRedshift, describeRedshift},
-	{"Iceberg", "tables of Apache Iceberg", icebergMembers, isIceberg, applyIceberg, describeIceberg},
+	{"HttpEndpoint", "an HTTP endpoint that implements Firehose's delivery protocol", httpMembers, isHTTP, applyHTTP, describeHTTP},
+	{"Kafka", "an Apache Kafka topic; Runnel extension", kafkaMembers, isKafka, applyKafka, describeKafka},
+	{"Stream", "a Runnel stream; Runnel extension", streamMembers, isStream, applyStream, describeStream},
+	searchKind(definition.Elasticsearch, "an Elasticsearch index"),
+	searchKind(definition.OpenSearch, "an OpenSearch index"),
+	searchKind(definition.OpenSearchServerless, "an OpenSearch Serverless index, which has fewer options"),
+	{"Splunk", "a Splunk HTTP Event Collector", splunkMembers, isSplunk, applySplunk, describeSplunk},
+	{"Redshift", "a Redshift or PostgreSQL table", redshiftMembers, isRedshift, applyRedshift, describeRedshift},
+	{"Iceberg", "Apache Iceberg tables", icebergMembers, isIceberg, applyIceberg, describeIceberg},
 }
 
 // missingKinds are those that are not built.

@@ -10,11 +10,11 @@ import (
 func (s service) list() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListDeliveryStreams",
-		Doc:  "Lists the names of delivery streams, in their order.",
+		Doc:  "Lists the names of delivery streams in alphabetical order.",
 		Input: input("ListDeliveryStreamsInput",
-			optional("Limit", integer("ListDeliveryStreamsInputLimit", 1, 10_000), "at most so many, 10 by default"),
-			optional("DeliveryStreamType", deliveryType, "only those of a type"),
-			optional("ExclusiveStartDeliveryStreamName", deliveryName, "those behind this one"),
+			optional("Limit", integer("ListDeliveryStreamsInputLimit", 1, 10_000), "page size, 10 by default"),
+			optional("DeliveryStreamType", deliveryType, "list only delivery streams of this type"),
+			optional("ExclusiveStartDeliveryStreamName", deliveryName, "start after this name"),
 		),
 		Errors: []string{awsapi.CodeValidation, awsapi.CodeLimitExceeded},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -15,13 +15,13 @@ func isKafka(d *definition.Definition) bool { return d.Kafka != nil }
 
 func kafkaMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("BootstrapServers", anyText("BootstrapServers"), "host:port, several separated by commas"),
+		demand(update)("BootstrapServers", anyText("BootstrapServers"), "comma-separated list of host:port"),
 		demand(update)("TopicName", text("TopicName", 1, 249), "the topic"),
-		optional("CompressionType", enum("CompressionType", definition.KafkaCompressions...), "of batches"),
-		optional("TLS", boolean, "connect by TLS, with the authorities that the node trusts"),
-		optional("SASLMechanism", enum("SASLMechanism", definition.KafkaMechanisms...), "how to sign in"),
-		optional("Username", anyText("Username"), "who signs in"),
-		optional("Password", anyText("Password"), "never told"),
+		optional("CompressionType", enum("CompressionType", definition.KafkaCompressions...), "batch compression"),
+		optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
+		optional("SASLMechanism", enum("SASLMechanism", definition.KafkaMechanisms...), "the SASL authentication mechanism"),
+		optional("Username", anyText("Username"), "the SASL user name"),
+		optional("Password", anyText("Password"), "never returned"),
 	}, commonMembers(update, 16, 900, failedData, allData)...)
 }
 
@@ -75,11 +75,11 @@ func isStream(d *definition.Definition) bool { return d.Stream != nil }
 
 func streamMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("Endpoint", anyText("Endpoint"), "host:port of the gRPC API of a cluster"),
-		demand(update)("StreamName", anyText("StreamName"), "the stream there"),
-		optional("TLS", boolean, "connect by TLS, with the authorities that the node trusts"),
-		optional("AccessKeyId", anyText("AccessKeyId"), "an access key there"),
-		optional("SecretAccessKey", anyText("SecretAccessKey"), "never told"),
+		demand(update)("Endpoint", anyText("Endpoint"), "host:port of the target cluster's gRPC API"),
+		demand(update)("StreamName", anyText("StreamName"), "the target stream"),
+		optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
+		optional("AccessKeyId", anyText("AccessKeyId"), "an access key of the target cluster"),
+		optional("SecretAccessKey", anyText("SecretAccessKey"), "never returned"),
 	}, commonMembers(update, 16, 900, failedData, allData)...)
 }
 

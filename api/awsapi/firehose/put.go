@@ -45,7 +45,7 @@ var putErrors = []string{
 func (s service) putRecord() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "PutRecord",
-		Doc:      "Takes a record that is to be delivered. When the call returns, it is on disk.",
+		Doc:      "Puts one record into a delivery stream. The record is on disk when the call returns.",
 		Input:    named("PutRecordInput", required("Record", record, "the record")),
 		Errors:   putErrors,
 		Resource: s.resource,
@@ -70,7 +70,7 @@ func (s service) putRecord() awsapi.Operation {
 func (s service) putRecordBatch() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "PutRecordBatch",
-		Doc:  "Takes up to 500 records, 4 MiB together. Each is taken or refused for itself.",
+		Doc:  "Puts up to 500 records, 4 MiB in total. Each record succeeds or fails individually.",
 		Input: named("PutRecordBatchInput", required("Records", &shape.Shape{
 			Kind: shape.List, Name: "PutRecordBatchRequestEntryList", Bounds: shape.Between(1, 500), Element: record,
 		}, "the records")),

@@ -12,9 +12,9 @@ var (
 		Pattern: shape.Regexp(`jdbc:(redshift|postgresql)://.+:\d{1,5}/.+`, "jdbc:postgresql://db.example.com:5432/example", "example.com"),
 	}
 	copyCommand = input("CopyCommand",
-		required("DataTableName", text("DataTableName", 1, 512), "the table, perhaps with its schema"),
-		optional("DataTableColumns", text("DataTableColumns", 0, 10240), "a list with commas; by default all"),
-		optional("CopyOptions", text("CopyOptions", 0, 10240), "the options of COPY; docs/delivery/postgresql.md lists those that PostgreSQL supports"),
+		required("DataTableName", text("DataTableName", 1, 512), "TABLE or SCHEMA.TABLE"),
+		optional("DataTableColumns", text("DataTableColumns", 0, 10240), "comma-separated column names; all columns by default"),
+		optional("CopyOptions", text("CopyOptions", 0, 10240), "COPY options; docs/delivery/postgresql.md lists those supported for PostgreSQL"),
 	)
 )
 
@@ -27,18 +27,18 @@ func redshiftMembers(update bool) []shape.Member {
 		bucket, backup, configuration = "S3Update", "S3BackupUpdate", input("S3DestinationUpdate", s3Members(true)...)
 	}
 	return []shape.Member{
-		member("RoleARN", roleARN, "by which Redshift reads the bucket"),
-		member("ClusterJDBCURL", jdbcURL, "the database; AWS takes that of Redshift only. Another one needs the Password again"),
-		member("CopyCommand", copyCommand, "how to load"),
-		optional("Username", text("Username", 1, 512), "of the database"),
-		optional("Password", text("Password", 6, 512), "never told"),
-		optional("SecretsManagerConfiguration", storedSecret, "a secret with username and password, in place of both"),
-		optional("RetryOptions", retryOptions, "how long a batch is tried before it is set aside, 3600 by default"),
-		member(bucket, configuration, "the bucket that Redshift loads from, and for records that were not taken; its BufferingHints count"),
+		member("RoleARN", roleARN, "the role that Redshift uses to read the bucket"),
+		member("ClusterJDBCURL", jdbcURL, "the database URL; AWS accepts only Redshift. Changing the server requires Password again"),
+		member("CopyCommand", copyCommand, "the target table and COPY options"),
+		optional("Username", text("Username", 1, 512), "the database user"),
+		optional("Password", text("Password", 6, 512), "never returned"),
+		optional("SecretsManagerConfiguration", storedSecret, "a secret that contains username and password, instead of Username and Password"),
+		optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered, 3600 s by default"),
+		member(bucket, configuration, "the bucket for Redshift's staging objects and for dead-lettered records; its BufferingHints apply"),
 		optional("ProcessingConfiguration", processors, "processors"),
-		optional("S3BackupMode", enum("S3BackupMode", disabled, enabled), "Enabled backs up every record as it came, for good"),
-		optional(backup, configuration, "the bucket of the backup"),
-		optional("CloudWatchLoggingOptions", logging, "kept and told"),
+		optional("S3BackupMode", enum("S3BackupMode", disabled, enabled), "Enabled also backs up every source record, and cannot be disabled later"),
+		optional(backup, configuration, "the backup bucket"),
+		optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
 	}
 }
 

@@ -11,22 +11,22 @@ const (
 // The shapes of a bucket as a destination.
 var (
 	bufferingHints = input("BufferingHints",
-		optional("SizeInMBs", integer("SizeInMBs", 1, 128), "deliver when there is so much, 5 by default"),
-		optional("IntervalInSeconds", integer("IntervalInSeconds", 0, 900), "or after so long, 300 by default"),
+		optional("SizeInMBs", integer("SizeInMBs", 1, 128), "buffer size that triggers delivery, 5 by default"),
+		optional("IntervalInSeconds", integer("IntervalInSeconds", 0, 900), "buffer age that triggers delivery, 300 by default"),
 	)
 	compression = enum("CompressionFormat", "UNCOMPRESSED", "GZIP", "ZIP", "Snappy", "HADOOP_SNAPPY", "ZSTD")
 	encryption  = input("EncryptionConfiguration",
 		optional("NoEncryptionConfig", enum("NoEncryptionConfig", noEncryption), "objects are not encrypted"),
-		optional("KMSEncryptionConfig", input("KMSEncryptionConfig", required("AWSKMSKeyARN", kmsKeyARN, "the key")), "the store encrypts them"),
+		optional("KMSEncryptionConfig", input("KMSEncryptionConfig", required("AWSKMSKeyARN", kmsKeyARN, "the key")), "the object store encrypts objects with a KMS key"),
 	)
 	logging = input("CloudWatchLoggingOptions",
-		optional("Enabled", boolean, "kept and told: errors are in the status and in the log of the node"),
-		optional("LogGroupName", text("LogGroupName", 0, 512), "kept and told"),
-		optional("LogStreamName", text("LogStreamName", 0, 512), "kept and told"),
+		optional("Enabled", boolean, "stored and returned; errors appear in the delivery status and the node's log"),
+		optional("LogGroupName", text("LogGroupName", 0, 512), "stored and returned, but not used"),
+		optional("LogStreamName", text("LogStreamName", 0, 512), "stored and returned, but not used"),
 	)
 	partitioning = input("DynamicPartitioningConfiguration",
-		optional("Enabled", boolean, "the prefix has keys of records"),
-		optional("RetryOptions", retryOptions, "kept and told: buckets are tried for as long as there are records"),
+		optional("Enabled", boolean, "use partition keys from the records in the prefix"),
+		optional("RetryOptions", retryOptions, "stored and returned; writes to a bucket are retried until the records expire"),
 	)
 	extension = &shape.Shape{
 		Kind: shape.String, Name: "FileExtension", Bounds: shape.Between(0, 128), Pattern: shape.Regexp(`^$|\.[0-9a-z!\-_.*'()]+`, ".json.gz", "gz"),
@@ -40,14 +40,14 @@ var (
 func s3Members(update bool) []shape.Member {
 	member := demand(update)
 	return []shape.Member{
-		member("RoleARN", roleARN, "kept and told: the node's own credentials are used"),
+		member("RoleARN", roleARN, "stored and returned; the node's own credentials are used"),
 		member("BucketARN", bucketARN, "the bucket"),
-		optional("Prefix", prefix, "what names of objects begin with, with expressions"),
-		optional("ErrorOutputPrefix", prefix, "the same for records that failed"),
-		optional("BufferingHints", bufferingHints, "when to deliver"),
-		optional("CompressionFormat", compression, "of objects; ZSTD is not of AWS"),
-		optional("EncryptionConfiguration", encryption, "by the store"),
-		optional("CloudWatchLoggingOptions", logging, "kept and told"),
+		optional("Prefix", prefix, "prefix of object names; may contain expressions"),
+		optional("ErrorOutputPrefix", prefix, "prefix of the objects that hold dead-lettered records"),
+		optional("BufferingHints", bufferingHints, "when buffered records are delivered"),
+		optional("CompressionFormat", compression, "object compression; ZSTD is a Runnel extension"),
+		optional("EncryptionConfiguration", encryption, "server-side encryption by the object store"),
+		optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
 	}
 }
 
@@ -59,11 +59,11 @@ func extendedMembers(update bool) []shape.Member {
 	}
 	return append(s3Members(update),
 		optional("ProcessingConfiguration", processors, "processors"),
-		optional("S3BackupMode", enum("S3BackupMode", disabled, enabled), "Enabled backs up every record as it came, for good"),
-		optional(backup, configuration, "the bucket of the backup"),
-		optional("DataFormatConversionConfiguration", conversion, "objects are files of a table's rows"),
-		optional("DynamicPartitioningConfiguration", partitioning, "an object for each partition: at creation only"),
-		optional("FileExtension", extension, "what names end with, instead of the extension of the compression"),
-		optional("CustomTimeZone", timeZone, "of times in names, UTC by default"),
+		optional("S3BackupMode", enum("S3BackupMode", disabled, enabled), "Enabled also backs up every source record, and cannot be disabled later"),
+		optional(backup, configuration, "the backup bucket"),
+		optional("DataFormatConversionConfiguration", conversion, "converts records to Parquet or ORC"),
+		optional("DynamicPartitioningConfiguration", partitioning, "writes one object per partition; can be enabled only at creation"),
+		optional("FileExtension", extension, "suffix of object names; replaces the compression format's extension"),
+		optional("CustomTimeZone", timeZone, "time zone for timestamps in object names, UTC by default"),
 	)
 }

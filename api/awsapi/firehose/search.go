@@ -21,7 +21,7 @@ var (
 		Kind: shape.String, Name: "ClusterEndpoint", Bounds: shape.Between(1, 512), Pattern: shape.Regexp(`https?:.*`, "https://search.example.com:9200", "example.com"),
 	}
 	documentIDs = input("DocumentIdOptions", required("DefaultDocumentIdFormat", enum("DefaultDocumentIdFormat", recordIDs, noIDs),
-		recordIDs+" by default: a record that comes again writes the same document"))
+		recordIDs+" by default: a retried record overwrites the same document"))
 	domainARN = text("DomainARN", 1, 512)
 )
 
@@ -46,19 +46,19 @@ func endpointOf(service string) string {
 
 func searchMembers(service string, update bool) []shape.Member {
 	members := []shape.Member{
-		optional(endpointOf(service), searchURL, "the server, needed; AWS takes https only"),
+		optional(endpointOf(service), searchURL, "the server's URL, required; AWS accepts only https"),
 		demand(update)("IndexName", text("IndexName", 1, 80), "the index"),
-		optional("Username", text("Username", 1, 512), "for servers that ask for one; never told. AWS does not have it"),
-		optional("Password", text("Password", 0, 4096), "that of the user; never told. AWS does not have it"),
+		optional("Username", text("Username", 1, 512), "user for basic authentication; never returned. Runnel extension"),
+		optional("Password", text("Password", 0, 4096), "password for basic authentication; never returned. Runnel extension"),
 	}
 	if service != definition.OpenSearchServerless {
 		members = append(members,
-			optional("DomainARN", domainARN, "not available: give ClusterEndpoint"),
-			optional("TypeName", text("TypeName", 0, 100), "of documents, for Elasticsearch before 7"),
+			optional("DomainARN", domainARN, "not supported: use ClusterEndpoint"),
+			optional("TypeName", text("TypeName", 0, 100), "the document type, for Elasticsearch before version 7"),
 			optional("IndexRotationPeriod", enum("IndexRotationPeriod",
 				noRotation, definition.HourlyRotation, definition.DailyRotation, definition.WeeklyRotation, definition.MonthlyRotation),
-				definition.DailyRotation+" by default: the time when a record arrived is added to the name of the index"),
-			optional("DocumentIdOptions", documentIDs, "ids of documents"),
+				definition.DailyRotation+" by default: the record's arrival time is appended to the index name"),
+			optional("DocumentIdOptions", documentIDs, "how document IDs are assigned"),
 		)
 	}
 	if !update {
@@ -129,7 +129,7 @@ func sameServer(a, b string) bool {
 // applyDomain changes what collections do not have.
 func applyDomain(to *definition.Search, r shape.Struct) error {
 	if r.Has("DomainARN") {
-		return awsapi.InvalidArgument("DomainARN is not available on this server, which cannot look up where a domain is. Provide ClusterEndpoint, its URL, instead.")
+		return awsapi.InvalidArgument("DomainARN is not available on this server, which cannot look up domains. Provide the domain's URL as ClusterEndpoint instead.")
 	}
 	if r.Has("TypeName") {
 		to.Type = r.Text("TypeName")

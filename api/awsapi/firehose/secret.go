@@ -7,13 +7,13 @@ import (
 
 // storedSecret names a secret that the operator keeps.
 var storedSecret = input("SecretsManagerConfiguration",
-	required("Enabled", boolean, "use it"),
+	required("Enabled", boolean, "whether the secret is used"),
 	optional("SecretARN", &shape.Shape{
 		Kind: shape.String, Name: "SecretARN", Bounds: shape.Between(1, 2048),
 		Pattern: shape.Regexp(`arn:.*:secretsmanager:[a-zA-Z0-9\-]+:\d{12}:secret:[a-zA-Z0-9\-/_+=.@]+`,
 			"arn:aws:secretsmanager:us-east-1:000000000000:secret:example", "example"),
-	}, "its name is that of a file of the nodes"),
-	optional("RoleARN", roleARN, "kept and told"),
+	}, "the secret's name selects a file in the nodes' --delivery-secrets directory"),
+	optional("RoleARN", roleARN, "stored and returned, but not used"),
 )
 
 func applySecret(to *definition.StoredSecret, r shape.Struct) {

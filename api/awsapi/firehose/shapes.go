@@ -34,7 +34,7 @@ var (
 	version = &shape.Shape{
 		Kind: shape.String, Name: "DeliveryStreamVersionId", Bounds: shape.Between(1, 50), Pattern: shape.Regexp(`[0-9]+`, "1", "one"),
 	}
-	record = input("Record", required("Data", data, "what is delivered"))
+	record = input("Record", required("Data", data, "the record's data"))
 )
 
 func input(name string, members ...shape.Member) *shape.Shape {
@@ -73,7 +73,7 @@ func missing(name string) shape.Member { return refused(name, input(name)) }
 // refused is a member of any kind by which a request is refused: the kind must be the right one,
 // or callers hear of that instead.
 func refused(name string, s *shape.Shape) shape.Member {
-	return shape.Member{Name: name, Shape: s, Missing: true, Doc: "not available: a request with it is refused"}
+	return shape.Member{Name: name, Shape: s, Missing: true, Doc: "not supported: a request that sets it is rejected"}
 }
 
 // built refuses a request that asks for what is not there. path has a dot at its end.

@@ -20,7 +20,7 @@ var (
 	}
 	tagList = &shape.Shape{
 		Kind: shape.List, Name: "TagDeliveryStreamInputTagList", Bounds: shape.Between(1, 50),
-		Element: input("Tag", required("Key", tagKey, "of the tag"), optional("Value", tagValue, "of the tag")),
+		Element: input("Tag", required("Key", tagKey, "the tag's value"), optional("Value", tagValue, "the tag's key")),
 	}
 	tagKeys = &shape.Shape{Kind: shape.List, Name: "TagKeyList", Bounds: shape.Between(1, 50), Element: tagKey}
 
@@ -38,7 +38,7 @@ func tagsOf(r *awsapi.Request) ([]broker.Tag, error) {
 	for _, t := range r.List("Tags") {
 		key := t.Text("Key")
 		if slices.ContainsFunc(tags, func(t broker.Tag) bool { return t.Key == key }) {
-			return nil, awsapi.InvalidArgument("Tag key " + key + " is there more than once.")
+			return nil, awsapi.InvalidArgument("Tag key " + key + " is given more than once.")
 		}
 		tags = append(tags, broker.Tag{Key: key, Value: t.Text("Value")})
 	}
@@ -47,7 +47,7 @@ func tagsOf(r *awsapi.Request) ([]broker.Tag, error) {
 
 func (s service) tag() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "TagDeliveryStream", Doc: "Adds tags to a delivery stream, or overwrites them.",
+		Name: "TagDeliveryStream", Doc: "Adds tags to a delivery stream, or replaces their values.",
 		Input:  named("TagDeliveryStreamInput", required("Tags", tagList, "the tags")),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -62,8 +62,8 @@ func (s service) tag() awsapi.Operation {
 
 func (s service) untag() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "UntagDeliveryStream", Doc: "Removes tags of a delivery stream.",
-		Input:  named("UntagDeliveryStreamInput", required("TagKeys", tagKeys, "their keys")),
+		Name: "UntagDeliveryStream", Doc: "Removes tags from a delivery stream.",
+		Input:  named("UntagDeliveryStreamInput", required("TagKeys", tagKeys, "the tag keys")),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var keys []string
@@ -77,10 +77,10 @@ func (s service) untag() awsapi.Operation {
 
 func (s service) listTags() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "ListTagsForDeliveryStream", Doc: "Lists the tags of a delivery stream by key.",
+		Name: "ListTagsForDeliveryStream", Doc: "Lists the tags of a delivery stream, sorted by key.",
 		Input: named("ListTagsForDeliveryStreamInput",
-			optional("ExclusiveStartTagKey", tagKey, "those behind this one"),
-			optional("Limit", integer("ListTagsForDeliveryStreamInputLimit", 1, 50), "at most so many, 50 by default"),
+			optional("ExclusiveStartTagKey", tagKey, "start after this name"),
+			optional("Limit", integer("ListTagsForDeliveryStreamInputLimit", 1, 50), "page size, 50 by default"),
 		),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -16,13 +16,13 @@ const theDestination = "destinationId-000000000001"
 func (s service) update() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateDestination",
-		Doc:  "Changes the destination of an ACTIVE delivery stream. Members that are not given stay as they are.",
+		Doc:  "Updates the destination of an ACTIVE delivery stream. Omitted members keep their values.",
 		Notes: []string{
-			"The caller also needs kinesis:GetRecords on the source stream, and glue:GetTable on the table that records are converted by. " +
-				"Sending a secret of SecretsManagerConfiguration to another address, or naming another secret, needs firehose:CreateDeliveryStream.",
+			"The caller also needs kinesis:GetRecords on the source stream, and glue:GetTable on the table used for format conversion. " +
+				"Naming another secret in SecretsManagerConfiguration, or sending the secret to another address, requires firehose:CreateDeliveryStream.",
 		},
 		Input: named("UpdateDestinationInput", append([]shape.Member{
-			required("CurrentDeliveryStreamVersionId", version, "the version that is changed"),
+			required("CurrentDeliveryStreamVersionId", version, "the current version, from DescribeDeliveryStream"),
 			required("DestinationId", destinationID, "the destination"),
 		}, destinationMembers(true)...)...),
 		Errors: []string{

@@ -9,10 +9,10 @@ import (
 )
 
 var databaseInput = input("DatabaseInput",
-	required("Name", name, "of the database; it is kept in lower case"),
-	optional("Description", text, "for people"),
-	optional("LocationUri", &shape.Shape{Kind: shape.String, Name: "URI", Bounds: shape.Between(1, 1024)}, "kept and told"),
-	optional("Parameters", parameters, "kept and told"),
+	required("Name", name, "the database name, stored in lower case"),
+	optional("Description", text, "free text"),
+	optional("LocationUri", &shape.Shape{Kind: shape.String, Name: "URI", Bounds: shape.Between(1, 1024)}, "stored and returned, but not used"),
+	optional("Parameters", parameters, "stored and returned, but not used"),
 	optional("CreateTableDefaultPermissions", list("PrincipalPermissionsList", input("PrincipalPermissions",
 		optional("Principal", input("DataLakePrincipal", optional("DataLakePrincipalIdentifier", name, "its name or ARN")), "a principal"),
 		optional("Permissions", list("PermissionList", name, 100), "its permissions"),
@@ -31,7 +31,7 @@ func describeDatabase(r *awsapi.Request, d *catalog.Database) any {
 
 func (s service) createDatabase() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "CreateDatabase", Doc: "Makes a database, which holds tables.",
+		Name: "CreateDatabase", Doc: "Creates a database, which holds tables.",
 		Input: input("CreateDatabaseRequest",
 			required("DatabaseInput", databaseInput, "the database"), optional("Tags", tagMap, "tags of the database"),
 		),
@@ -55,8 +55,8 @@ func (s service) createDatabase() awsapi.Operation {
 
 func (s service) updateDatabase() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "UpdateDatabase", Doc: "Replaces the settings of a database. Its tags and tables stay.",
-		Input:  input("UpdateDatabaseRequest", required("Name", name, "the database"), required("DatabaseInput", databaseInput, "all its settings; the name cannot change")),
+		Name: "UpdateDatabase", Doc: "Replaces the settings of a database. Its tags and tables are kept.",
+		Input:  input("UpdateDatabaseRequest", required("Name", name, "the database"), required("DatabaseInput", databaseInput, "the complete new settings; the name cannot change")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in catalog.DatabaseInput
@@ -70,7 +70,7 @@ func (s service) updateDatabase() awsapi.Operation {
 
 func (s service) getDatabase() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetDatabase", Doc: "Tells of a database.",
+		Name: "GetDatabase", Doc: "Returns a database.",
 		Input:  input("GetDatabaseRequest", required("Name", name, "the database")),
 		Errors: []string{codeEntityNotFound}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -86,7 +86,7 @@ func (s service) getDatabase() awsapi.Operation {
 func (s service) getDatabases() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
-		Name: "GetDatabases", Doc: "Lists databases by name.",
+		Name: "GetDatabases", Doc: "Lists databases, sorted by name.",
 		Input:    input("GetDatabasesRequest", paging(most)...),
 		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -101,7 +101,7 @@ func (s service) getDatabases() awsapi.Operation {
 
 func (s service) deleteDatabase() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "DeleteDatabase", Doc: "Removes a database with its tables. The files stay.",
+		Name: "DeleteDatabase", Doc: "Deletes a database and its tables. Data files are not deleted.",
 		Input:  input("DeleteDatabaseRequest", required("Name", name, "the database")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

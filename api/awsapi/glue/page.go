@@ -10,8 +10,8 @@ import (
 // paging are the members of operations that answer in pages.
 func paging(most int64) []shape.Member {
 	return []shape.Member{
-		optional("NextToken", token, "of the page before: what comes behind it"),
-		optional("MaxResults", &shape.Shape{Kind: shape.Integer, Name: "PageSize", Bounds: shape.Between(1, most)}, "at most so many, and by default"),
+		optional("NextToken", token, "the token from the previous page"),
+		optional("MaxResults", &shape.Shape{Kind: shape.Integer, Name: "PageSize", Bounds: shape.Between(1, most)}, "page size; the maximum is the default"),
 	}
 }
 
@@ -21,7 +21,7 @@ func paged[T any](r *awsapi.Request, all []T, most int64, key func(*T) string, b
 	if r.Has("NextToken") {
 		last, err := base64.RawURLEncoding.DecodeString(r.Text("NextToken"))
 		if err != nil {
-			return nil, "", &awsapi.Error{Code: codeInvalidInput, Message: "NextToken is none of ours."}
+			return nil, "", &awsapi.Error{Code: codeInvalidInput, Message: "NextToken is invalid. Use the token from the previous response."}
 		}
 		for len(all) > 0 && !behind(key(&all[0]), string(last)) {
 			all = all[1:]

@@ -33,7 +33,7 @@ func (s service) createPartition() awsapi.Operation {
 
 func (s service) batchCreatePartition() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "BatchCreatePartition", Doc: "Adds partitions to a table. Each succeeds or fails for itself.",
+		Name: "BatchCreatePartition", Doc: "Adds partitions to a table. Each succeeds or fails individually.",
 		Input: input("BatchCreatePartitionRequest", database, table,
 			required("PartitionInputList", list("PartitionInputList", partitionInput, 100), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
@@ -48,7 +48,7 @@ func (s service) batchCreatePartition() awsapi.Operation {
 			}
 			return faults(in, failed)
 		},
-		Notes: []string{"A request has up to 32,768 values: leave out the columns of partitions that are those of the table."},
+		Notes: []string{"A request can contain up to 32,768 values. Omit a partition's columns if they are the same as the table's."},
 	}
 }
 
@@ -68,8 +68,8 @@ func faults(of []catalog.Partition, failed []error) (shape.Reply, error) {
 
 func (s service) deletePartition() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "DeletePartition", Doc: "Removes a partition from a table. The files stay.",
-		Input:  input("DeletePartitionRequest", database, table, required("PartitionValues", values, "its values")),
+		Name: "DeletePartition", Doc: "Deletes a partition of a table. Data files are not deleted.",
+		Input:  input("DeletePartitionRequest", database, table, required("PartitionValues", values, "the partition's values")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var of []string
@@ -83,9 +83,9 @@ func (s service) deletePartition() awsapi.Operation {
 
 func (s service) batchDeletePartition() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "BatchDeletePartition", Doc: "Removes partitions from a table. Each succeeds or fails for itself.",
+		Name: "BatchDeletePartition", Doc: "Deletes partitions of a table. Each succeeds or fails individually.",
 		Input: input("BatchDeletePartitionRequest", database, table,
-			required("PartitionsToDelete", list("BatchDeletePartitionValueList", input("PartitionValueList", required("Values", values, "its values")), 25), "the partitions")),
+			required("PartitionsToDelete", list("BatchDeletePartitionValueList", input("PartitionValueList", required("Values", values, "the partition's values")), 25), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in []catalog.Partition
@@ -105,19 +105,19 @@ func (s service) batchDeletePartition() awsapi.Operation {
 }
 
 var segment = input("Segment",
-	required("SegmentNumber", &shape.Shape{Kind: shape.Integer, Name: "NonNegativeInteger", Bounds: shape.AtLeast(0)}, "which, from 0"),
-	required("TotalSegments", &shape.Shape{Kind: shape.Integer, Name: "TotalSegmentsInteger", Bounds: shape.Between(1, 10)}, "of so many"),
+	required("SegmentNumber", &shape.Shape{Kind: shape.Integer, Name: "NonNegativeInteger", Bounds: shape.AtLeast(0)}, "the segment to return, counted from 0"),
+	required("TotalSegments", &shape.Shape{Kind: shape.Integer, Name: "TotalSegmentsInteger", Bounds: shape.Between(1, 10)}, "the number of segments"),
 )
 
 func (s service) getPartitions() awsapi.Operation {
 	const most = 1000
 	return awsapi.Operation{
-		Name: "GetPartitions", Doc: "Lists the partitions of a table by their values.",
+		Name: "GetPartitions", Doc: "Lists the partitions of a table, sorted by their values.",
 		Input: input("GetPartitionsRequest", append([]shape.Member{
 			database, table,
 			optional("Expression", filter, "comparisons of partition keys with values, joined by AND: `year = '2026' AND month >= '11'`"),
-			optional("Segment", segment, "a part of them, so that several may read at once"),
-			optional("ExcludeColumnSchema", boolean, "leave out the columns"),
+			optional("Segment", segment, "one segment of the partitions, for reading in parallel"),
+			optional("ExcludeColumnSchema", boolean, "omit the columns from the response"),
 		}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -138,7 +138,7 @@ func (s service) getPartitions() awsapi.Operation {
 			}
 			return answerPage("Partitions", told(page, &t, r.Bool("ExcludeColumnSchema")), next)
 		},
-		Notes: []string{"A partition without a StorageDescriptor of its own has that of its table. OR, IN, LIKE, BETWEEN and NOT are refused in Expression."},
+		Notes: []string{"A partition without its own StorageDescriptor inherits the table's. Expression does not support OR, IN, LIKE, BETWEEN or NOT."},
 	}
 }
 

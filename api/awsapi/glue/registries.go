@@ -23,9 +23,9 @@ func wholeCatalog(r *awsapi.Request) (string, error) { return catalog.ARN(r.Call
 
 func (s service) createRegistry() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "CreateRegistry", Doc: "Makes a registry, which holds schemas of records.",
+		Name: "CreateRegistry", Doc: "Creates a registry, which holds record schemas.",
 		Input: input("CreateRegistryInput",
-			required("RegistryName", registryName, "of the registry"), optional("Description", text, "for people"), optional("Tags", tagMap, "kept and told")),
+			required("RegistryName", registryName, "the registry's name"), optional("Description", text, "free text"), optional("Tags", tagMap, "stored and returned, but not used")),
 		Errors: []string{codeAlreadyExists, codeNumberLimitExceeded, codeConcurrentModification},
 		Resource: func(r *awsapi.Request) (string, error) {
 			return catalog.RegistryARN(r.Caller.Realm, r.Text("RegistryName")), nil
@@ -42,7 +42,7 @@ func (s service) createRegistry() awsapi.Operation {
 				"RegistryName": made.Name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, made.Name), "Description": said(made.Description), "Tags": made.Tags,
 			})
 		},
-		Notes: []string{"An account has up to 100 registries in a region."},
+		Notes: []string{"An account can have up to 100 registries per region."},
 	}
 }
 
@@ -55,7 +55,7 @@ func describeRegistry(r *awsapi.Request, one *catalog.Registry) map[string]any {
 
 func (s service) getRegistry() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetRegistry", Doc: "Tells of a registry.",
+		Name: "GetRegistry", Doc: "Returns a registry.",
 		Input:  input("GetRegistryInput", required("RegistryId", registryID, "the registry")),
 		Errors: []string{codeEntityNotFound}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -93,7 +93,7 @@ func (s service) updateRegistry() awsapi.Operation {
 func (s service) listRegistries() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
-		Name: "ListRegistries", Doc: "Lists registries by name.",
+		Name: "ListRegistries", Doc: "Lists registries, sorted by name.",
 		Input: input("ListRegistriesInput", paging(most)...), Resource: wholeCatalog,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			all, err := s.catalog.Registries(ctx, r.Caller.Realm)
@@ -107,7 +107,7 @@ func (s service) listRegistries() awsapi.Operation {
 
 func (s service) deleteRegistry() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "DeleteRegistry", Doc: "Removes a registry with its schemas.",
+		Name: "DeleteRegistry", Doc: "Deletes a registry and its schemas.",
 		Input:  input("DeleteRegistryInput", required("RegistryId", registryID, "the registry")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -22,9 +22,9 @@ var (
 		Kind: shape.Map, Name: "TagsMap", Bounds: shape.Between(0, 50), Key: &shape.Shape{Kind: shape.String, Name: "TagKey", Bounds: shape.Between(1, 128)},
 		Element: &shape.Shape{Kind: shape.String, Name: "TagValue", Bounds: shape.Between(0, 256)},
 	}
-	registryID = input("RegistryId", optional("RegistryName", registryName, "its name"), optional("RegistryArn", glueARN, "or its ARN"))
+	registryID = input("RegistryId", optional("RegistryName", registryName, "its name"), optional("RegistryArn", glueARN, "the registry's ARN, instead of its name"))
 	schemaID   = input("SchemaId",
-		optional("SchemaArn", glueARN, "its ARN"), optional("SchemaName", registryName, "or its name"), optional("RegistryName", registryName, "with that of its registry"))
+		optional("SchemaArn", glueARN, "its ARN"), optional("SchemaName", registryName, "the schema's name, instead of its ARN"), optional("RegistryName", registryName, "the registry's name, required with SchemaName"))
 	definition = &shape.Shape{Kind: shape.String, Name: "SchemaDefinitionString", Bounds: shape.Between(1, 170_000), Pattern: &shape.Pattern{
 		Text: `.*\S.*`, Match: func(b []byte) bool { return len(bytes.TrimSpace(b)) > 0 }, Good: "{}", Bad: " ",
 	}}
@@ -35,7 +35,7 @@ var (
 		Pattern: shape.Regexp(`[a-f0-9]{8}-[a-f0-9]{4}-[a-f0-9]{4}-[a-f0-9]{4}-[a-f0-9]{12}`, "b7b4a7f0-9c96-4e4a-a687-fb5de9ef0c63", "b7b4a7f0-9c96-4e4a-a687-fb5de9ef0c6g"),
 	}
 	versionNumber = input("SchemaVersionNumber",
-		optional("LatestVersion", boolean, "the latest"), optional("VersionNumber", &shape.Shape{Kind: shape.Integer, Name: "VersionLongNumber", Bounds: shape.Between(1, 100_000)}, "or this one"))
+		optional("LatestVersion", boolean, "selects the latest version"), optional("VersionNumber", &shape.Shape{Kind: shape.Integer, Name: "VersionLongNumber", Bounds: shape.Between(1, 100_000)}, "a version number, instead of LatestVersion"))
 )
 
 func enum(name string, values ...string) *shape.Shape {
@@ -52,10 +52,10 @@ var registryPattern = regexp.MustCompile(`^arn:[a-z-]+:glue:([a-z0-9-]+):(\d{12}
 func namesOf(caller stream.Realm, kind, arn string) (registry, schema string, err error) {
 	parts := registryPattern.FindStringSubmatch(arn)
 	if parts == nil || parts[3] != kind || (parts[5] == "") != (kind == "registry") {
-		return "", "", invalidInput("The ARN is not that of a " + kind + ": " + arn)
+		return "", "", invalidInput("The ARN does not identify a " + kind + ": " + arn)
 	}
 	if caller != (stream.Realm{Account: parts[2], Region: parts[1]}) {
-		return "", "", &awsapi.Error{Code: codeEntityNotFound, Message: "It is in another account or region: " + arn}
+		return "", "", &awsapi.Error{Code: codeEntityNotFound, Message: "The resource is in another account or region: " + arn}
 	}
 	return parts[4], parts[5], nil
 }

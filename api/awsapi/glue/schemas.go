@@ -32,14 +32,14 @@ func newSchema(r *awsapi.Request) (s catalog.Schema, err error) {
 
 func (s service) createSchema() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "CreateSchema", Doc: "Makes a schema of records, and its first version if there is a definition.",
+		Name: "CreateSchema", Doc: "Creates a record schema, and its first version if a definition is given.",
 		Input: input("CreateSchemaInput",
-			optional("RegistryId", registryID, "the registry; by default default-registry, which is made"),
-			required("SchemaName", registryName, "of the schema"),
-			required("DataFormat", dataFormat, "what the records are; PROTOBUF is refused"),
-			optional("Compatibility", mode, "which versions may follow; by default BACKWARD"),
-			optional("Description", text, "for people"), optional("Tags", tagMap, "kept and told"),
-			optional("SchemaDefinition", definition, "the first version"),
+			optional("RegistryId", registryID, "the registry; default-registry by default, which is created if needed"),
+			required("SchemaName", registryName, "the schema's name"),
+			required("DataFormat", dataFormat, "the schema format; PROTOBUF is not supported"),
+			optional("Compatibility", mode, "the compatibility mode for new versions; BACKWARD by default"),
+			optional("Description", text, "free text"), optional("Tags", tagMap, "stored and returned, but not used"),
+			optional("SchemaDefinition", definition, "the definition of the first version"),
 		),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded, codeConcurrentModification},
 		Resource: func(r *awsapi.Request) (string, error) {
@@ -62,9 +62,9 @@ func (s service) createSchema() awsapi.Operation {
 			return reply(answer)
 		},
 		Notes: []string{
-			"JSON is JSON Schema, of draft 7 if it does not say which; a definition must be whole: references out of it are refused. " +
-				"Its compatibility is decided keyword by keyword: a change that may allow less is taken to be none that is compatible, but for new properties.",
-			"A schema has up to 1000 versions.",
+			"JSON means JSON Schema, draft 7 unless the definition names another. " +
+				"A definition must be self-contained: external references are rejected. Compatibility is checked keyword by keyword: any change that might accept fewer values counts as incompatible, except for adding properties.",
+			"A schema can have up to 1000 versions.",
 		},
 	}
 }
@@ -89,7 +89,7 @@ func summary(r *awsapi.Request, one *catalog.Schema) map[string]any {
 
 func (s service) getSchema() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetSchema", Doc: "Tells of a schema, without its definitions.",
+		Name: "GetSchema", Doc: "Returns a schema, without its definitions.",
 		Input:  input("GetSchemaInput", required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -142,8 +142,8 @@ func (s service) updateSchema() awsapi.Operation {
 func (s service) listSchemas() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
-		Name: "ListSchemas", Doc: "Lists the schemas of a registry, or of all.",
-		Input:  input("ListSchemasInput", append([]shape.Member{optional("RegistryId", registryID, "the registry; by default all")}, paging(most)...)...),
+		Name: "ListSchemas", Doc: "Lists the schemas of one registry or of all registries.",
+		Input:  input("ListSchemasInput", append([]shape.Member{optional("RegistryId", registryID, "the registry; all registries by default")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound},
 		Resource: func(r *awsapi.Request) (string, error) {
 			if !r.Has("RegistryId") {
@@ -170,7 +170,7 @@ func (s service) listSchemas() awsapi.Operation {
 
 func (s service) deleteSchema() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "DeleteSchema", Doc: "Removes a schema with its versions.",
+		Name: "DeleteSchema", Doc: "Deletes a schema and its versions.",
 		Input:  input("DeleteSchemaInput", required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -188,13 +188,13 @@ func (s service) deleteSchema() awsapi.Operation {
 
 func (s service) checkSchema() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "CheckSchemaVersionValidity", Doc: "Tells whether a definition is sound.",
-		Input:    input("CheckSchemaVersionValidityInput", required("DataFormat", dataFormat, "what the records are; PROTOBUF is refused"), required("SchemaDefinition", definition, "the definition")),
+		Name: "CheckSchemaVersionValidity", Doc: "Checks whether a definition is valid.",
+		Input:    input("CheckSchemaVersionValidityInput", required("DataFormat", dataFormat, "the schema format; PROTOBUF is not supported"), required("SchemaDefinition", definition, "the definition")),
 		Resource: wholeCatalog,
 		Handle: func(_ context.Context, r *awsapi.Request) (shape.Reply, error) {
 			format := schema.Format(r.Text("DataFormat"))
 			if format != schema.JSON && format != schema.Avro {
-				return nil, invalidInput("DataFormat " + string(format) + " is not available: there are AVRO and JSON.")
+				return nil, invalidInput("DataFormat " + string(format) + " is not supported. Use AVRO or JSON.")
 			}
 			if _, err := schema.Parse(format, r.Text("SchemaDefinition")); err != nil {
 				return reply(map[string]any{"Valid": false, "Error": fmt.Sprintf("%.4000v", err)})

@@ -70,7 +70,7 @@ func ofCatalog(op *awsapi.Operation) {
 	handle := op.Handle
 	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 		if id := r.Text("CatalogId"); id != "" && id != r.Caller.Account {
-			return nil, &awsapi.Error{Code: codeEntityNotFound, Message: "Catalog " + id + " not found: a caller has that of his account."}
+			return nil, &awsapi.Error{Code: codeEntityNotFound, Message: "Catalog " + id + " not found. CatalogId must be the caller's account ID, or empty."}
 		}
 		return handle(ctx, r)
 	}

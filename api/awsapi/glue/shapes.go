@@ -34,63 +34,63 @@ var (
 		Element: &shape.Shape{Kind: shape.String, Name: "ParametersMapValue"},
 	}
 	column = input("Column",
-		required("Name", name, "of the column"),
-		optional("Type", hiveType, "as in Hive: `bigint`, `array<string>`, `struct<a:int,b:double>`"),
-		optional("Comment", comment, "for people"),
+		required("Name", name, "the column's name"),
+		optional("Type", hiveType, "a Hive type: `bigint`, `array<string>`, `struct<a:int,b:double>`"),
+		optional("Comment", comment, "free text"),
 		missing("Parameters", shape.Map),
 	)
 	columns = list("ColumnList", column, 999)
 
 	descriptor = input("StorageDescriptor",
-		optional("Columns", columns, "without the partition keys"),
-		optional("Location", location, "where the files are"),
-		optional("AdditionalLocations", list("LocationStringList", location, 999), "where others are"),
-		optional("InputFormat", format, "a class of Hadoop"),
-		optional("OutputFormat", format, "a class of Hadoop"),
-		optional("Compressed", boolean, "kept and told"),
-		optional("NumberOfBuckets", integer, "kept and told"),
+		optional("Columns", columns, "the columns, excluding partition keys"),
+		optional("Location", location, "the location of the data files"),
+		optional("AdditionalLocations", list("LocationStringList", location, 999), "further locations of data files"),
+		optional("InputFormat", format, "a Hadoop class name"),
+		optional("OutputFormat", format, "a Hadoop class name"),
+		optional("Compressed", boolean, "stored and returned, but not used"),
+		optional("NumberOfBuckets", integer, "stored and returned, but not used"),
 		optional("SerdeInfo", input("SerDeInfo",
-			optional("Name", name, "kept and told"),
-			optional("SerializationLibrary", name, "a class of Hive"),
-			optional("Parameters", parameters, "its settings"),
-		), "how files are read"),
-		optional("BucketColumns", list("NameStringList", name, 999), "kept and told"),
+			optional("Name", name, "stored and returned, but not used"),
+			optional("SerializationLibrary", name, "a Hive class name"),
+			optional("Parameters", parameters, "the processor's parameters"),
+		), "the serializer and deserializer of the files"),
+		optional("BucketColumns", list("NameStringList", name, 999), "stored and returned, but not used"),
 		optional("SortColumns", list("OrderList", input("Order", required("Column", name, "its name"), required("SortOrder", &shape.Shape{
 			Kind: shape.Integer, Name: "IntegerFlag", Bounds: shape.Between(0, 1),
-		}, "1 is ascending")), 999), "kept and told"),
-		optional("Parameters", parameters, "kept and told"),
+		}, "1 is ascending")), 999), "stored and returned, but not used"),
+		optional("Parameters", parameters, "stored and returned, but not used"),
 		optional("SkewedInfo", input("SkewedInfo",
-			optional("SkewedColumnNames", list("NameStringList", name, 999), "kept and told"),
-			optional("SkewedColumnValues", list("ColumnValueStringList", token, 999), "kept and told"),
-			optional("SkewedColumnValueLocationMaps", parameters, "kept and told"),
-		), "kept and told"),
-		optional("StoredAsSubDirectories", boolean, "kept and told"),
+			optional("SkewedColumnNames", list("NameStringList", name, 999), "stored and returned, but not used"),
+			optional("SkewedColumnValues", list("ColumnValueStringList", token, 999), "stored and returned, but not used"),
+			optional("SkewedColumnValueLocationMaps", parameters, "stored and returned, but not used"),
+		), "stored and returned, but not used"),
+		optional("StoredAsSubDirectories", boolean, "stored and returned, but not used"),
 		missing("SchemaReference", shape.Structure),
 	)
 
 	tableInput = input("TableInput",
-		required("Name", name, "of the table"),
-		optional("Description", text, "for people"),
-		optional("Owner", name, "kept and told"),
-		optional("LastAccessTime", timestamp, "kept and told"),
-		optional("LastAnalyzedTime", timestamp, "kept and told"),
-		optional("Retention", &shape.Shape{Kind: shape.Integer, Name: "NonNegativeInteger", Bounds: shape.AtLeast(0)}, "kept and told"),
-		optional("StorageDescriptor", descriptor, "what its files are like"),
-		optional("PartitionKeys", columns, "columns whose values are in the names of files"),
-		optional("ViewOriginalText", viewText, "kept and told"),
-		optional("ViewExpandedText", viewText, "kept and told"),
+		required("Name", name, "the table's name"),
+		optional("Description", text, "free text"),
+		optional("Owner", name, "stored and returned, but not used"),
+		optional("LastAccessTime", timestamp, "stored and returned, but not used"),
+		optional("LastAnalyzedTime", timestamp, "stored and returned, but not used"),
+		optional("Retention", &shape.Shape{Kind: shape.Integer, Name: "NonNegativeInteger", Bounds: shape.AtLeast(0)}, "stored and returned, but not used"),
+		optional("StorageDescriptor", descriptor, "the columns, location and format of the data files"),
+		optional("PartitionKeys", columns, "columns whose values are encoded in file paths"),
+		optional("ViewOriginalText", viewText, "stored and returned, but not used"),
+		optional("ViewExpandedText", viewText, "stored and returned, but not used"),
 		optional("TableType", tableType, "such as EXTERNAL_TABLE"),
-		optional("Parameters", parameters, "kept and told"),
+		optional("Parameters", parameters, "stored and returned, but not used"),
 		missing("TargetTable", shape.Structure), missing("ViewDefinition", shape.Structure),
 	)
 
 	values         = list("ValueStringList", &shape.Shape{Kind: shape.String, Name: "ValueString", Bounds: shape.Between(1, 1024)}, 100)
 	partitionInput = input("PartitionInput",
-		required("Values", values, "of the partition keys, in their order"),
-		optional("LastAccessTime", timestamp, "kept and told"),
-		optional("LastAnalyzedTime", timestamp, "kept and told"),
-		optional("StorageDescriptor", descriptor, "what its files are like, if not as the table says"),
-		optional("Parameters", parameters, "kept and told"),
+		required("Values", values, "the values of the partition keys, in order"),
+		optional("LastAccessTime", timestamp, "stored and returned, but not used"),
+		optional("LastAnalyzedTime", timestamp, "stored and returned, but not used"),
+		optional("StorageDescriptor", descriptor, "the columns, location and format of the data files, if they differ from the table's"),
+		optional("Parameters", parameters, "stored and returned, but not used"),
 	)
 )
 
@@ -119,7 +119,7 @@ func missing(name string, kind shape.Kind) shape.Member {
 	if kind == shape.Map {
 		s.Key, s.Element, s.Bounds = token, token, shape.Between(0, 50)
 	}
-	return optional(name, s, "not available: a request with it is refused")
+	return optional(name, s, "not supported: a request that sets it is rejected")
 }
 
 const unavailable = "Unavailable"

@@ -35,8 +35,8 @@ func describeTable(r *awsapi.Request, t *catalog.Table) any {
 
 func (s service) createTable() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "CreateTable", Doc: "Makes a table.",
-		Input: input("CreateTableRequest", database, required("TableInput", tableInput, "the table; its name is kept in lower case"),
+		Name: "CreateTable", Doc: "Creates a table.",
+		Input: input("CreateTableRequest", database, required("TableInput", tableInput, "the table; its name is stored in lower case"),
 			optional("PartitionIndexes", partitionIndexes, "stored and returned by GetPartitionIndexes"), missing("OpenTableFormatInput", shape.Structure)),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded}, Resource: inputARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -50,16 +50,16 @@ func (s service) createTable() awsapi.Operation {
 			}
 			return nothing(s.catalog.CreateIndexedTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, indexes))
 		},
-		Notes: []string{"A table has up to 999 columns, and about 300 KiB with the versions before."},
+		Notes: []string{"A table can have up to 999 columns. Together with its earlier versions it can take about 300 KiB."},
 	}
 }
 
 func (s service) updateTable() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "UpdateTable", Doc: "Replaces what is said of a table.",
-		Input: input("UpdateTableRequest", database, required("TableInput", tableInput, "the whole table, by its name"),
-			optional("SkipArchive", boolean, "keep the version before no longer"),
-			optional("VersionId", version, "the version that is replaced: refused if there is another"),
+		Name: "UpdateTable", Doc: "Replaces the definition of a table.",
+		Input: input("UpdateTableRequest", database, required("TableInput", tableInput, "the complete new definition; its name selects the table"),
+			optional("SkipArchive", boolean, "do not keep the replaced version"),
+			optional("VersionId", version, "the expected current version; the update is rejected if it differs"),
 			missing("UpdateOpenTableFormatInput", shape.Structure),
 		),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification, codeNumberLimitExceeded}, Resource: inputARN,
@@ -71,13 +71,13 @@ func (s service) updateTable() awsapi.Operation {
 			how := catalog.Update{Version: r.Text("VersionId"), Forget: r.Bool("SkipArchive")}
 			return nothing(s.catalog.UpdateTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, how))
 		},
-		Notes: []string{"Partition keys can not change while there are partitions. Of a table's versions the last 100 are kept, fewer if they are large."},
+		Notes: []string{"Partition keys cannot change while the table has partitions. The last 100 versions of a table are kept, or fewer if they are large."},
 	}
 }
 
 func (s service) getTable() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetTable", Doc: "Tells of a table.",
+		Name: "GetTable", Doc: "Returns a table.",
 		Input:  input("GetTableRequest", database, required("Name", name, "the table")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -107,9 +107,9 @@ func namePattern(expression string) (*regexp.Regexp, error) {
 func (s service) getTables() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
-		Name: "GetTables", Doc: "Lists the tables of a database by name.",
+		Name: "GetTables", Doc: "Lists the tables of a database, sorted by name.",
 		Input: input("GetTablesRequest", append([]shape.Member{
-			database, optional("Expression", filter, "a regular expression that the whole name fits, or text with `*` for any other: `web_*`"),
+			database, optional("Expression", filter, "a regular expression that matches the whole name, or text with `*` as a wildcard: `web_*`"),
 		}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: databaseARN("DatabaseName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -137,7 +137,7 @@ func (s service) getTableVersions() awsapi.Operation {
 		return err == nil && a < b
 	}
 	return awsapi.Operation{
-		Name: "GetTableVersions", Doc: "Lists the versions of a table that are kept, the latest first.",
+		Name: "GetTableVersions", Doc: "Lists the retained versions of a table, newest first.",
 		Input:  input("GetTableVersionsRequest", append([]shape.Member{database, required("TableName", name, "the table")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -160,7 +160,7 @@ func (s service) getTableVersions() awsapi.Operation {
 
 func (s service) deleteTable() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "DeleteTable", Doc: "Removes a table with its versions and partitions. The files stay.",
+		Name: "DeleteTable", Doc: "Deletes a table with its versions and partitions. Data files are not deleted.",
 		Input:  input("DeleteTableRequest", database, required("Name", name, "the table")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: tableARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -76,7 +76,7 @@ func (s service) tagResource() awsapi.Operation {
 func (s service) untagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UntagResource", Doc: "Removes tags from a resource.",
-		Input:  input("UntagResourceRequest", resourceMember, required("TagsToRemove", list("TagKeysList", tagMap.Key, 50), "their keys; unknown keys are ignored")),
+		Input:  input("UntagResourceRequest", resourceMember, required("TagsToRemove", list("TagKeysList", tagMap.Key, 50), "the tag keys; unknown keys are ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var remove []string

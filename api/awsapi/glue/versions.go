@@ -11,7 +11,7 @@ import (
 
 func (s service) registerVersion() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "RegisterSchemaVersion", Doc: "Gives a schema another version, or tells which has that definition already.",
+		Name: "RegisterSchemaVersion", Doc: "Adds a version to a schema, or returns the existing version that has the same definition.",
 		Input:  input("RegisterSchemaVersionInput", required("SchemaId", schemaID, "the schema"), required("SchemaDefinition", definition, "the version")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -25,7 +25,7 @@ func (s service) registerVersion() awsapi.Operation {
 			}
 			return reply(map[string]any{"SchemaVersionId": made.ID, "VersionNumber": made.Number, "Status": available})
 		},
-		Notes: []string{"A definition that is not compatible is refused with InvalidInputException, which says why: there are no versions with status FAILURE."},
+		Notes: []string{"An incompatible definition is rejected with InvalidInputException, which gives the reason. No version ever has the status FAILURE."},
 	}
 }
 
@@ -66,10 +66,10 @@ func numberOf(r *awsapi.Request) (int, error) {
 
 func (s service) getVersion() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetSchemaVersion", Doc: "Tells what a version of a schema says.",
+		Name: "GetSchemaVersion", Doc: "Returns a schema version with its definition.",
 		Input: input("GetSchemaVersionInput",
-			optional("SchemaId", schemaID, "the schema"), optional("SchemaVersionNumber", versionNumber, "with a version of it"),
-			optional("SchemaVersionId", versionID, "or the id of the version, which records name")),
+			optional("SchemaId", schemaID, "the schema"), optional("SchemaVersionNumber", versionNumber, "the version, required with SchemaId"),
+			optional("SchemaVersionId", versionID, "the version ID that records carry, instead of SchemaId")),
 		Errors: []string{codeEntityNotFound},
 		Resource: func(r *awsapi.Request) (string, error) {
 			if !r.Has("SchemaId") {
@@ -86,14 +86,14 @@ func (s service) getVersion() awsapi.Operation {
 			answer["SchemaDefinition"], answer["VersionNumber"] = found.Text, found.Number
 			return reply(answer)
 		},
-		Notes: []string{"With SchemaVersionId alone a policy must allow it for `*`, as in AWS."},
+		Notes: []string{"A request with only SchemaVersionId needs a policy that allows the action on `*`, as on AWS."},
 	}
 }
 
 func (s service) getByDefinition() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetSchemaByDefinition", Doc: "Tells which version of a schema has a definition.",
-		Input:  input("GetSchemaByDefinitionInput", required("SchemaId", schemaID, "the schema"), required("SchemaDefinition", definition, "the definition; space makes no difference")),
+		Name: "GetSchemaByDefinition", Doc: "Returns the schema version that has the given definition.",
+		Input:  input("GetSchemaByDefinitionInput", required("SchemaId", schemaID, "the schema"), required("SchemaDefinition", definition, "the definition; white space is ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
@@ -116,7 +116,7 @@ func (s service) listVersions() awsapi.Operation {
 		catalog.SchemaVersion
 	}
 	return awsapi.Operation{
-		Name: "ListSchemaVersions", Doc: "Lists the versions of a schema, the first one first.",
+		Name: "ListSchemaVersions", Doc: "Lists the versions of a schema, oldest first.",
 		Input:  input("ListSchemaVersionsInput", append([]shape.Member{required("SchemaId", schemaID, "the schema")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

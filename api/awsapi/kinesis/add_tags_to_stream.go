@@ -10,7 +10,7 @@ import (
 func (s service) addTagsToStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "AddTagsToStream",
-		Doc:      "Adds tags to a stream, or gives new values to those that it has. It can have 50.",
+		Doc:      "Adds tags to a stream, or replaces their values. A stream can have 50 tags.",
 		Input:    addressed("AddTagsToStreamInput", required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutStream,

@@ -68,7 +68,7 @@ func inRegion(r *awsapi.Request, member string, of stream.Realm) error {
 	if of.Region == r.Caller.Region {
 		return nil
 	}
-	return awsapi.InvalidArgument(fmt.Sprintf("%s is of region %s, and the request was made to %s.", member, of.Region, r.Caller.Region))
+	return awsapi.InvalidArgument(fmt.Sprintf("%s belongs to region %s, but the request was sent to %s.", member, of.Region, r.Caller.Region))
 }
 
 func invalidARN(member, text string) error {

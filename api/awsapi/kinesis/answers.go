@@ -27,7 +27,7 @@ type answers struct{ free *semaphore.Weighted }
 
 func newAnswers(bytes int64) *answers { return &answers{semaphore.NewWeighted(bytes)} }
 
-var errBusy = stream.Errorf(stream.CodeOverloaded, "too many records are being read")
+var errBusy = stream.Errorf(stream.CodeOverloaded, "too many records are being read at once; retry later")
 
 // room waits until there is memory for an answer and tells how much; leave gives it
 // back. record is how large one record may be.

@@ -55,7 +55,7 @@ type describedChannel struct {
 func describedAs(d broker.Delivery) (describedChannel, error) {
 	asked, err := definition.Decode(d.Definition)
 	if err == nil && asked.Channel == nil {
-		err = stream.Errorf(stream.CodeInternal, "%s is no channel", d.Name)
+		err = stream.Errorf(stream.CodeInternal, "%s is not a channel", d.Name)
 	}
 	return describedChannel{d, asked, d.Status.String()}, err
 }

@@ -21,7 +21,7 @@ func inPartition(arn string) string {
 // applyToTable writes down what S3TablesDestinationConfiguration says.
 func applyToTable(d *definition.Definition, name string, r *awsapi.Request) error {
 	if r.Has("EncryptionConfiguration") {
-		return awsapi.InvalidArgument("EncryptionConfiguration is not available for S3TablesDestinationConfiguration: the store encrypts the files of tables as it is set up.")
+		return awsapi.InvalidArgument("EncryptionConfiguration is not available for S3TablesDestinationConfiguration. Configure encryption of table files in the object store.")
 	}
 	to, asked := d.Channel, r.Inner("S3TablesDestinationConfiguration")
 	to.FreshnessSec = int(asked.Int("DataFreshnessInSeconds", definition.DefaultBufferSec))

@@ -16,23 +16,23 @@ import (
 func (s service) createChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateChannel",
-		Doc:  "Has the records of an ON_DEMAND stream delivered to object storage, or to a table of Apache Iceberg.",
+		Doc:  "Creates a channel, which delivers an ON_DEMAND stream to object storage or to an Apache Iceberg table.",
 		Notes: []string{
-			"Tables are in the catalog of the nodes (--iceberg-catalog). Without one S3TablesDestinationConfiguration is refused with InvalidArgumentException, which says so.",
-			"The caller also needs the right to kinesis:GetRecords of the stream, and to glue:GetSchemaVersion of the schema.",
+			"Tables are created in the nodes' catalog (--iceberg-catalog). Without a catalog, S3TablesDestinationConfiguration is rejected with InvalidArgumentException.",
+			"The caller also needs kinesis:GetRecords on the stream and glue:GetSchemaVersion on the schema.",
 		},
 		Input: input("CreateChannelInput",
 			required("ChannelName", channelName, "unique in the account and region"),
-			required("ServiceExecutionRoleARN", roleARN, "kept and told: the nodes have rights of their own"),
+			required("ServiceExecutionRoleARN", roleARN, "stored and returned; the nodes use their own credentials"),
 			required("StreamConfigurationList", one("ChannelStreamConfigurationList", channelStream), "the stream"),
 			optional("S3DestinationConfiguration", toS3, "a bucket"),
-			optional("S3TablesDestinationConfiguration", toTables, "or a table"),
+			optional("S3TablesDestinationConfiguration", toTables, "a table, instead of a bucket"),
 			optional("EncryptionConfiguration", input("ChannelEncryptionConfiguration",
-				required("EncryptionType", enum("ChannelEncryptionType", "KMS"), "the only one there is"),
+				required("EncryptionType", enum("ChannelEncryptionType", "KMS"), "only one value is supported"),
 				required("KeyId", anyText, "the key"),
-			), "how what is delivered is encrypted"),
-			optional("LoggingConfiguration", channelLogging, "a log of the delivery"),
-			optional("Tags", tagMap, "labels"),
+			), "encryption of the delivered objects"),
+			optional("LoggingConfiguration", channelLogging, "delivery logging; stored and returned, but not used"),
+			optional("Tags", tagMap, "tags"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutNewChannel,
@@ -107,7 +107,7 @@ func (s service) channelSpec(r *awsapi.Request) (spec broker.DeliverySpec, err e
 		return spec, err
 	}
 	if s.fits == nil {
-		return spec, awsapi.InvalidArgument("This server delivers nothing.")
+		return spec, awsapi.InvalidArgument("Delivery is not enabled on this server.")
 	}
 	if err := s.fits(spec.Name, d); err != nil {
 		return spec, err
@@ -161,7 +161,7 @@ func (s service) channelSource(r *awsapi.Request, arn string) (broker.StreamInfo
 		return broker.StreamInfo{}, err
 	}
 	if s.account(name) != r.Caller.Account {
-		return broker.StreamInfo{}, awsapi.InvalidArgument(fmt.Sprintf("StreamARN %s is of another account.", arn))
+		return broker.StreamInfo{}, awsapi.InvalidArgument(fmt.Sprintf("StreamARN %s belongs to another account.", arn))
 	}
 	info, err := s.broker.Lookup(name)
 	if err == nil && info.Mode != broker.ModeOnDemand {

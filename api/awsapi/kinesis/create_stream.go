@@ -21,7 +21,7 @@ const (
 
 var (
 	streamMode = input("StreamModeDetails",
-		required("StreamMode", enum("StreamMode", provisioned, onDemand), "who counts the shards: the owner, or the service"))
+		required("StreamMode", enum("StreamMode", provisioned, onDemand), "PROVISIONED: you set the shard count; ON_DEMAND: the service does"))
 	distribution = enum("RecordDistributionStrategy", autoKeys, userKeys)
 )
 
@@ -31,16 +31,16 @@ func (s service) createStream() awsapi.Operation {
 		Doc:  "Creates a stream. It is ACTIVE when the call returns, or CREATING for the lifecycle delay if one is set.",
 		Notes: []string{
 			"Without ShardCount and StreamModeDetails the stream is ON_DEMAND.",
-			"An ON_DEMAND stream begins with 4 shards, whatever ShardCount says.",
+			"An ON_DEMAND stream starts with 4 shards, regardless of ShardCount.",
 		},
 		Input: input("CreateStreamInput",
 			required("StreamName", streamName, "unique in the account and region"),
-			optional("ShardCount", shardCount, "how many shards divide the hash keys evenly, of PROVISIONED streams"),
+			optional("ShardCount", shardCount, "number of shards, which divide the hash key range evenly; for PROVISIONED streams"),
 			optional("StreamModeDetails", streamMode, "the capacity mode"),
-			optional("Tags", tagMap, "labels, up to 50"),
-			optional("WarmThroughputMiBps", mibps, "what the stream is ready to take at once, of ON_DEMAND streams"),
-			optional("MaxRecordSizeInKiB", maxRecordKiB, "of data and key"),
-			optional("RecordDistributionStrategy", distribution, "who chooses a record's shard; AUTO is for ON_DEMAND streams"),
+			optional("Tags", tagMap, "up to 50 tags"),
+			optional("WarmThroughputMiBps", mibps, "write throughput to keep available; for ON_DEMAND streams"),
+			optional("MaxRecordSizeInKiB", maxRecordKiB, "maximum size of a record's data plus its partition key"),
+			optional("RecordDistributionStrategy", distribution, "how records are assigned to shards; AUTO requires an ON_DEMAND stream"),
 		),
 		Errors:   []string{awsapi.CodeResourceInUse, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument, awsapi.CodeValidation},
 		Resource: s.aboutNewStream,

@@ -10,7 +10,7 @@ import (
 func (s service) deleteChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeleteChannel",
-		Doc:      "Deletes a channel. It is gone when the call returns, or DELETING if a lifecycle delay is set. What was delivered stays.",
+		Doc:      "Deletes a channel. It is gone when the call returns, or DELETING if a lifecycle delay is set. Delivered data is kept.",
 		Input:    input("DeleteChannelInput", required("ChannelARN", channelARN, "the channel")),
 		Errors:   settingErrors[:4],
 		Resource: s.aboutChannel,

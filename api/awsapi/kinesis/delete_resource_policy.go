@@ -11,7 +11,7 @@ import (
 func (s service) deleteResourcePolicy() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeleteResourcePolicy",
-		Doc:      "Removes the policy of a stream or consumer, which must have one.",
+		Doc:      "Deletes the resource policy of a stream or consumer. Fails if there is none.",
 		Input:    ofResource("DeleteResourcePolicyInput"),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,

@@ -10,9 +10,9 @@ import (
 func (s service) deleteStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteStream",
-		Doc:  "Deletes a stream with all its records. It is gone when the call returns, or DELETING for the lifecycle delay if one is set. One that has a channel is refused.",
+		Doc:  "Deletes a stream and all its records. It is gone when the call returns, or DELETING for the lifecycle delay if one is set. A stream that has a channel cannot be deleted.",
 		Input: addressed("DeleteStreamInput",
-			optional("EnforceConsumerDeletion", boolean, "delete registered consumers with it"),
+			optional("EnforceConsumerDeletion", boolean, "also delete the stream's registered consumers"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,

@@ -10,7 +10,7 @@ import (
 func (s service) deregisterConsumer() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeregisterStreamConsumer",
-		Doc:      "Removes a consumer and ends its subscriptions. It is gone when the call returns, or DELETING for the lifecycle delay if one is set.",
+		Doc:      "Deregisters a consumer and ends its subscriptions. It is gone when the call returns, or DELETING for the lifecycle delay if one is set.",
 		Input:    ofConsumer("DeregisterStreamConsumerInput"),
 		Errors:   consumerErrors,
 		Resource: s.aboutConsumer,

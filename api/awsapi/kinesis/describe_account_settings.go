@@ -11,8 +11,8 @@ import (
 func (s service) describeAccountSettings() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DescribeAccountSettings",
-		Doc:      "Tells whether the account is committed to a minimum throughput.",
-		Notes:    []string{"Nothing is billed. The commitment allows warm throughput and 50 consumers for each stream, as in AWS."},
+		Doc:      "Returns the status of the account's minimum throughput billing commitment.",
+		Notes:    []string{"Nothing is billed. As on AWS, the commitment enables warm throughput and 50 consumers per stream."},
 		Input:    input("DescribeAccountSettingsInput"),
 		Errors:   []string{awsapi.CodeLimitExceeded},
 		Resource: wholeAccount,

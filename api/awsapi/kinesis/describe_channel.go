@@ -10,7 +10,7 @@ import (
 func (s service) describeChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DescribeChannel",
-		Doc:      "Tells what a channel is and whether it is ACTIVE.",
+		Doc:      "Returns the configuration and status of a channel.",
 		Input:    input("DescribeChannelInput", required("ChannelARN", channelARN, "the channel")),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: s.aboutChannel,

@@ -10,8 +10,8 @@ import (
 func (s service) describeLimits() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DescribeLimits",
-		Doc:      "Tells how many shards, ON_DEMAND streams and channels there are, and can be.",
-		Notes:    []string{"They are counted over all accounts and regions of the cluster."},
+		Doc:      "Returns the current numbers of shards, ON_DEMAND streams and channels, and their limits.",
+		Notes:    []string{"The counts cover all accounts and regions of the cluster."},
 		Input:    input("DescribeLimitsInput"),
 		Errors:   []string{awsapi.CodeLimitExceeded},
 		Resource: wholeAccount,

@@ -16,10 +16,10 @@ const maxDescribed = 100
 func (s service) describeStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeStream",
-		Doc:  "Describes a stream and, page by page, its shards in the order of their ids. While CREATING it has none.",
+		Doc:  "Describes a stream and returns a page of its shards, sorted by ID. A CREATING stream has no shards.",
 		Input: addressed("DescribeStreamInput",
-			optional("Limit", pageLimit, "shards in a page; more than 100 are 100, as are none"),
-			optional("ExclusiveStartShardId", shardID, "begin after this shard"),
+			optional("Limit", pageLimit, "shards per page; 100 by default, and larger values are reduced to 100"),
+			optional("ExclusiveStartShardId", shardID, "start after this shard"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,
@@ -71,7 +71,7 @@ func startAfter(r *awsapi.Request) (int64, error) {
 	name := r.Text("ExclusiveStartShardId")
 	index, err := stream.ParseShardName(name)
 	if err != nil {
-		return 0, awsapi.InvalidArgument(fmt.Sprintf("ExclusiveStartShardId %s is not the id of a shard.", name))
+		return 0, awsapi.InvalidArgument(fmt.Sprintf("ExclusiveStartShardId %s is not a valid shard ID.", name))
 	}
 	return int64(index), nil
 }

@@ -12,7 +12,7 @@ func (s service) describeStreamSummary() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DescribeStreamSummary",
 		Doc:      "Describes a stream without its shards.",
-		Notes:    []string{"StreamId is absent, which tells clients to address streams as before."},
+		Notes:    []string{"The response has no StreamId, so clients keep addressing streams by name or ARN."},
 		Input:    addressed("DescribeStreamSummaryInput"),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,

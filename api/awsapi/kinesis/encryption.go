@@ -21,12 +21,12 @@ var kmsErrors = []string{
 
 func (s service) startEncryption() awsapi.Operation {
 	return s.changeEncryption("StartStreamEncryption", s.broker.StartEncryption, slices.Concat(settingErrors[:4], kmsErrors),
-		"Encrypts the records that are put from now on, or does so with another key. The stream is UPDATING meanwhile.")
+		"Starts encrypting new records, or changes the key. The stream is UPDATING during the change.")
 }
 
 func (s service) stopEncryption() awsapi.Operation {
 	return s.changeEncryption("StopStreamEncryption", s.broker.StopEncryption, settingErrors[:4],
-		"Leaves the records that are put from now on unencrypted. Older ones stay as they are. The stream is UPDATING meanwhile.")
+		"Stops encrypting new records. Existing records stay encrypted. The stream is UPDATING during the change.")
 }
 
 func (s service) changeEncryption(name string, change func(ctx context.Context, name, keyID string) error, errors []string, doc string) awsapi.Operation {
@@ -36,7 +36,7 @@ func (s service) changeEncryption(name string, change func(ctx context.Context, 
 		Input: addressed(name+"Input",
 			required("EncryptionType", enum("EncryptionType", notEncrypted, encrypted), "KMS"),
 			required("KeyId", &shape.Shape{Kind: shape.String, Name: "KeyId", Bounds: shape.Between(1, 2048)},
-				"the key: its id or ARN, an alias' ARN, or alias/ and its name"),
+				"a key ID, key ARN, alias ARN or alias/NAME"),
 		),
 		Errors:   errors,
 		Resource: s.aboutStream,

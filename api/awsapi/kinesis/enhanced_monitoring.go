@@ -14,18 +14,18 @@ var metricNames = &shape.Shape{
 }
 
 func (s service) enableMonitoring() awsapi.Operation {
-	return s.monitoring("EnableEnhancedMonitoring", true, "Has metrics of a stream counted for each of its shards.")
+	return s.monitoring("EnableEnhancedMonitoring", true, "Enables shard-level metrics for a stream.")
 }
 
 func (s service) disableMonitoring() awsapi.Operation {
-	return s.monitoring("DisableEnhancedMonitoring", false, "Has metrics of a stream no longer counted for each of its shards.")
+	return s.monitoring("DisableEnhancedMonitoring", false, "Disables shard-level metrics for a stream.")
 }
 
 func (s service) monitoring(name string, enable bool, doc string) awsapi.Operation {
 	return awsapi.Operation{
 		Name:     name,
 		Doc:      doc,
-		Input:    addressed(name+"Input", required("ShardLevelMetrics", metricNames, "which; ALL is every one")),
+		Input:    addressed(name+"Input", required("ShardLevelMetrics", metricNames, "the metrics; ALL selects every one")),
 		Errors:   settingErrors[:4],
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

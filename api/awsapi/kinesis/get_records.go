@@ -13,14 +13,14 @@ import (
 func (s service) getRecords() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetRecords",
-		Doc: "Returns the records at an iterator, up to 10 MiB (1 MiB while many are being read), and the next iterator: none, but ChildShards, " +
-			"at the end of a closed shard.",
+		Doc: "Returns records from a shard iterator, up to 10 MiB (1 MiB under heavy read load), and the next iterator. " +
+			"At the end of a closed shard it returns ChildShards instead of an iterator.",
 		Input: input("GetRecordsInput",
-			required("ShardIterator", &shape.Shape{Kind: shape.String, Name: "ShardIterator", Bounds: shape.Between(1, 512)}, "the place"),
-			optional("Limit", pageLimit, "how many records at most"),
+			required("ShardIterator", &shape.Shape{Kind: shape.String, Name: "ShardIterator", Bounds: shape.Between(1, 512)}, "the position to read from"),
+			optional("Limit", pageLimit, "maximum number of records"),
 			optional("StreamARN", streamARN, "the stream that the iterator belongs to"),
 			optional("StreamId", streamID, "reserved, ignored"),
-			optional("DryRun", boolean, "check the request only"),
+			optional("DryRun", boolean, "only validate the request"),
 		),
 		Errors:   append([]string{awsapi.CodeExpiredIterator}, readErrors...),
 		Resource: s.aboutIterator,

@@ -30,13 +30,13 @@ var readErrors = []string{
 func (s service) getShardIterator() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetShardIterator",
-		Doc:  "Names a place in a shard for GetRecords. The iterator is good for five minutes, any number of times.",
+		Doc:  "Returns an iterator for a position in a shard, for use with GetRecords. It is valid for five minutes and can be reused.",
 		Input: addressed("GetShardIteratorInput",
 			required("ShardId", shardID, "the shard, open or closed"),
-			required("ShardIteratorType", iteratorType(), "how the place is named"),
-			optional("StartingSequenceNumber", sequenceNumber, "of AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
-			optional("Timestamp", timestamp, "of AT_TIMESTAMP"),
-			optional("DryRun", boolean, "check the request only"),
+			required("ShardIteratorType", iteratorType(), "how the position is specified"),
+			optional("StartingSequenceNumber", sequenceNumber, "for AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
+			optional("Timestamp", timestamp, "for AT_TIMESTAMP"),
+			optional("DryRun", boolean, "only validate the request"),
 		),
 		Errors:   readErrors,
 		Resource: s.aboutStream,

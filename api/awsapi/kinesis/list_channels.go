@@ -13,14 +13,14 @@ const channelsPage = "ListChannels"
 func (s service) listChannels() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListChannels",
-		Doc:  "Lists the channels of the account and region, or those of some streams.",
+		Doc:  "Lists the channels of the account and region, optionally only those of given streams.",
 		Input: input("ListChannelsInput",
-			optional("MaxResults", pageLimit, "channels in a page; more than 100 are 100, as are none"),
-			optional("NextToken", nextToken, "go on where the page that gave it ended"),
+			optional("MaxResults", pageLimit, "channels per page; 100 by default, and larger values are reduced to 100"),
+			optional("NextToken", nextToken, "the token from the previous page"),
 			optional("StreamFilter", &shape.Shape{Kind: shape.List, Name: "StreamFilterList", Element: input("StreamFilter",
 				required("StreamARN", streamARN, "a stream"),
-				optional("StreamCreationTimestamp", timestamp, "tells streams of one name apart"),
-			)}, "only the channels of these"),
+				optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
+			)}, "list only the channels of these streams"),
 		),
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeExpiredNextToken},
 		Resource: wholeAccount,
@@ -92,7 +92,7 @@ func (s service) channelsAfter(r *awsapi.Request) (string, error) {
 		return "", err
 	}
 	if of, _ := s.home.Split(string(payload)); of != s.realmOf(r).Channels() {
-		return "", awsapi.InvalidArgument("NextToken is of another account or region.")
+		return "", awsapi.InvalidArgument("NextToken belongs to another account or region.")
 	}
 	return string(payload), nil
 }

@@ -15,12 +15,12 @@ const consumersPage = "ListStreamConsumers"
 func (s service) listConsumers() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListStreamConsumers",
-		Doc:  "Lists the consumers of a stream by name.",
+		Doc:  "Lists the consumers of a stream, sorted by name.",
 		Input: input("ListStreamConsumersInput",
 			required("StreamARN", streamARN, "the stream"),
-			optional("NextToken", nextToken, "go on where the page that gave it ended"),
-			optional("MaxResults", pageLimit, "consumers in a page; more than 100 are 100, as are none"),
-			optional("StreamCreationTimestamp", timestamp, "tells streams of one name apart"),
+			optional("NextToken", nextToken, "the token from the previous page"),
+			optional("MaxResults", pageLimit, "consumers per page; 100 by default, and larger values are reduced to 100"),
+			optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
 			optional("StreamId", streamID, "reserved, ignored"),
 		),
 		Errors: []string{
@@ -72,7 +72,7 @@ func (s service) consumersAfter(r *awsapi.Request) (name, after string, err erro
 	}
 	of, after, _ := strings.Cut(string(payload), " ")
 	if of != name {
-		return "", "", awsapi.InvalidArgument("NextToken is of another stream than StreamARN.")
+		return "", "", awsapi.InvalidArgument("NextToken belongs to a different stream than StreamARN.")
 	}
 	return name, after, nil
 }

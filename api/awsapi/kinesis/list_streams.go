@@ -15,11 +15,11 @@ const streamsPage = "ListStreams"
 func (s service) listStreams() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListStreams",
-		Doc:  "Lists the streams of the account and region by name.",
+		Doc:  "Lists the streams of the account and region, sorted by name.",
 		Input: input("ListStreamsInput",
-			optional("Limit", pageLimit, "streams in a page; more than 100 are 100, as are none"),
-			optional("ExclusiveStartStreamName", streamName, "begin after this name"),
-			optional("NextToken", nextToken, "go on where the page that gave it ended; it comes before ExclusiveStartStreamName"),
+			optional("Limit", pageLimit, "streams per page; 100 by default, and larger values are reduced to 100"),
+			optional("ExclusiveStartStreamName", streamName, "start after this name"),
+			optional("NextToken", nextToken, "the token from the previous page; takes precedence over ExclusiveStartStreamName"),
 		),
 		Errors:   []string{awsapi.CodeLimitExceeded, awsapi.CodeExpiredNextToken, awsapi.CodeInvalidArgument},
 		Resource: wholeAccount,
@@ -70,7 +70,7 @@ func (s service) streamsAfter(realm stream.Realm, r *awsapi.Request) (string, er
 		return "", err
 	}
 	if of, _ := s.home.Split(string(payload)); of != realm {
-		return "", awsapi.InvalidArgument("NextToken is of another account or region.")
+		return "", awsapi.InvalidArgument("NextToken belongs to another account or region.")
 	}
 	return string(payload), nil
 }

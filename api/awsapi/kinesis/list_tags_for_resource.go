@@ -10,7 +10,7 @@ import (
 func (s service) listTagsForResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "ListTagsForResource",
-		Doc:      "Lists the tags of a stream or consumer by key.",
+		Doc:      "Lists the tags of a stream or consumer, sorted by key.",
 		Input:    ofResource("ListTagsForResourceInput"),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,

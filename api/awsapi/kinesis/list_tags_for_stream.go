@@ -15,10 +15,10 @@ const maxTags = 50
 func (s service) listTagsForStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListTagsForStream",
-		Doc:  "Lists the tags of a stream by key.",
+		Doc:  "Lists the tags of a stream, sorted by key.",
 		Input: addressed("ListTagsForStreamInput",
-			optional("ExclusiveStartTagKey", tagKey, "begin after this key"),
-			optional("Limit", &shape.Shape{Kind: shape.Integer, Name: "Limit", Bounds: shape.Between(1, maxTags)}, "tags in a page"),
+			optional("ExclusiveStartTagKey", tagKey, "start after this key"),
+			optional("Limit", &shape.Shape{Kind: shape.Integer, Name: "Limit", Bounds: shape.Between(1, maxTags)}, "tags per page"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: s.aboutStream,

@@ -10,10 +10,10 @@ import (
 func (s service) mergeShards() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "MergeShards",
-		Doc:  "Makes one shard of two open neighbours. The stream is UPDATING until it has taken their place.",
+		Doc:  "Merges two adjacent open shards. The stream is UPDATING until the new shard has replaced them.",
 		Input: addressed("MergeShardsInput",
 			required("ShardToMerge", shardID, "the shard with the lower hash keys"),
-			required("AdjacentShardToMerge", shardID, "the shard that begins where the other ends"),
+			required("AdjacentShardToMerge", shardID, "the shard whose hash key range starts where that of ShardToMerge ends"),
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,

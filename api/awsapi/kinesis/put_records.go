@@ -11,21 +11,21 @@ import (
 )
 
 var putEntry = input("PutRecordsRequestEntry",
-	required("Data", data, "the record; with its key up to the size that the stream allows"),
-	optional("PartitionKey", partitionKey, "records of one key go to one shard; it must be there unless the stream is AUTO"),
-	optional("ExplicitHashKey", hashKey, "the hash key, instead of that of the partition key"),
+	required("Data", data, "the data; together with the partition key, at most the stream's maximum record size"),
+	optional("PartitionKey", partitionKey, "records with the same key go to the same shard; required unless the stream uses AUTO distribution"),
+	optional("ExplicitHashKey", hashKey, "overrides the hash of the partition key"),
 )
 
 func (s service) putRecords() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "PutRecords",
-		Doc:  "Stores up to 500 records, 10 MiB in all. Each is on disk or refused when the call returns; FailedRecordCount counts the refused ones.",
+		Doc:  "Writes up to 500 records, 10 MiB in total. When the call returns, each record is either on disk or rejected; FailedRecordCount counts the rejected ones.",
 		Notes: []string{
-			"Records of one shard keep their order; once one is refused, the later ones of that shard in the call are refused too.",
+			"Records for the same shard keep their order: once one is rejected, the later records of the request for that shard are rejected too.",
 		},
 		Input: addressed("PutRecordsInput",
 			required("Records", &shape.Shape{Kind: shape.List, Name: "Records", Bounds: shape.Between(1, stream.MaxPutRecords), Element: putEntry}, "the records"),
-			optional("DryRun", boolean, "check the request and store nothing"),
+			optional("DryRun", boolean, "only validate the request; nothing is written"),
 		),
 		Errors:   putErrors,
 		Resource: s.aboutStream,

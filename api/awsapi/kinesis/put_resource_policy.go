@@ -17,8 +17,8 @@ var policyErrors = []string{
 func (s service) putResourcePolicy() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "PutResourcePolicy",
-		Doc:      "Attaches a policy to a stream or consumer, in the place of the one that it has.",
-		Notes:    []string{"A policy has up to 20 KiB. What would be overlooked in it is refused."},
+		Doc:      "Attaches a resource policy to a stream or consumer, replacing any existing one.",
+		Notes:    []string{"A policy can be up to 20 KiB. Elements that Runnel would not evaluate are rejected."},
 		Input:    ofResource("PutResourcePolicyInput", required("Policy", &shape.Shape{Kind: shape.String, Name: "Policy"}, "a JSON document")),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
@@ -39,7 +39,7 @@ func (s service) putResourcePolicy() awsapi.Operation {
 // checkPolicy refuses what cannot be a policy, and what would not be understood.
 func checkPolicy(text []byte) error {
 	if len(text) > policy.MaxBytes {
-		return awsapi.InvalidArgument(fmt.Sprintf("Policy is too long. It can have up to %d bytes.", policy.MaxBytes))
+		return awsapi.InvalidArgument(fmt.Sprintf("Policy is too long. The limit is %d bytes.", policy.MaxBytes))
 	}
 	if _, err := policy.ParseResource(string(text)); err != nil {
 		return awsapi.InvalidArgument("Policy is not a valid policy document: " + err.Error())

@@ -10,13 +10,13 @@ import (
 func (s service) registerConsumer() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "RegisterStreamConsumer",
-		Doc: "Registers a consumer, which reads 2 MiB a second of every shard for itself by SubscribeToShard. The response says CREATING; " +
-			"the consumer is ACTIVE at once, or after the lifecycle delay if one is set. A stream can have 20, and 50 while the account is committed to a minimum throughput.",
+		Doc: "Registers an enhanced fan-out consumer, which gets its own 2 MiB/s per shard through SubscribeToShard. " +
+			"The response says CREATING; the consumer is ACTIVE immediately, or after the lifecycle delay if one is set. A stream can have 20 consumers, or 50 while the account has a minimum throughput commitment.",
 		Input: input("RegisterStreamConsumerInput",
 			required("StreamARN", streamARN, "the stream"),
 			required("ConsumerName", consumerName, "unique in the stream"),
 			optional("StreamId", streamID, "reserved, ignored"),
-			optional("Tags", tagMap, "labels of the consumer"),
+			optional("Tags", tagMap, "tags of the consumer"),
 		),
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound},
 		Resource: s.aboutStreamARN,

@@ -10,8 +10,8 @@ import (
 func (s service) removeTagsFromStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "RemoveTagsFromStream",
-		Doc:      "Removes tags from a stream. Keys that it does not have are no error.",
-		Input:    addressed("RemoveTagsFromStreamInput", required("TagKeys", tagKeys, "which")),
+		Doc:      "Removes tags from a stream. Unknown keys are ignored.",
+		Input:    addressed("RemoveTagsFromStreamInput", required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -10,12 +10,12 @@ import (
 
 func (s service) increaseRetention() awsapi.Operation {
 	return s.retention("IncreaseStreamRetentionPeriod", broker.RetentionIncrease,
-		"Keeps records longer, those included that are there. The same as before is accepted.")
+		"Increases the retention period, also for existing records. The current value is accepted.")
 }
 
 func (s service) decreaseRetention() awsapi.Operation {
 	return s.retention("DecreaseStreamRetentionPeriod", broker.RetentionDecrease,
-		"Keeps records for less long. Older ones are out of reach when the call returns. The same as before is accepted.")
+		"Decreases the retention period. Older records are unreadable when the call returns. The current value is accepted.")
 }
 
 func (s service) retention(name string, direction broker.RetentionChange, doc string) awsapi.Operation {

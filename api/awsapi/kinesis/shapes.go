@@ -88,7 +88,7 @@ func input(name string, members ...shape.Member) *shape.Shape {
 func addressed(name string, members ...shape.Member) *shape.Shape {
 	return input(name, append([]shape.Member{
 		optional("StreamName", streamName, "the stream's name"),
-		optional("StreamARN", streamARN, "the stream's ARN, beside or instead of its name"),
+		optional("StreamARN", streamARN, "the stream's ARN, in addition to or instead of its name"),
 		optional("StreamId", streamID, "reserved, ignored"),
 	}, members...)...)
 }
@@ -104,9 +104,9 @@ func ofResource(name string, members ...shape.Member) *shape.Shape {
 // ofConsumer is the input of an operation on a consumer.
 func ofConsumer(name string) *shape.Shape {
 	return input(name,
-		optional("StreamARN", streamARN, "its stream, with ConsumerName"),
-		optional("ConsumerName", consumerName, "its name, with StreamARN"),
-		optional("ConsumerARN", consumerARN, "the consumer, beside or instead of these"),
+		optional("StreamARN", streamARN, "the consumer's stream, used with ConsumerName"),
+		optional("ConsumerName", consumerName, "the consumer's name, used with StreamARN"),
+		optional("ConsumerARN", consumerARN, "the consumer's ARN, in addition to or instead of StreamARN and ConsumerName"),
 		optional("StreamId", streamID, "reserved, ignored"),
 	)
 }

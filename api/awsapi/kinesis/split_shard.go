@@ -12,10 +12,10 @@ import (
 func (s service) splitShard() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "SplitShard",
-		Doc:  "Divides an open shard in two at a hash key. The stream is UPDATING until they have taken its place.",
+		Doc:  "Splits an open shard in two at a hash key. The stream is UPDATING until the new shards have replaced it.",
 		Input: addressed("SplitShardInput",
 			required("ShardToSplit", shardID, "the shard"),
-			required("NewStartingHashKey", hashKey, "where the second of the new shards begins"),
+			required("NewStartingHashKey", hashKey, "the first hash key of the second new shard"),
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,

@@ -14,18 +14,18 @@ import (
 func (s service) subscribeToShard() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "SubscribeToShard",
-		Doc: "Sends the records of a shard to a registered consumer as they come, for five minutes. Each event tells the number from which a new " +
-			"subscription goes on; the last event of a closed shard tells its children instead.",
+		Doc: "Pushes a shard's records to an enhanced fan-out consumer as they arrive, for five minutes. " +
+			"Each event has the sequence number from which a new subscription can continue; the last event of a closed shard has its child shards instead.",
 		Input: input("SubscribeToShardInput",
-			required("ConsumerARN", consumerARN, "who reads"),
+			required("ConsumerARN", consumerARN, "the registered consumer"),
 			required("ShardId", shardID, "the shard, open or closed"),
 			required("StartingPosition", input("StartingPosition",
-				required("Type", iteratorType(), "how the place is named"),
-				optional("SequenceNumber", sequenceNumber, "of AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
-				optional("Timestamp", timestamp, "of AT_TIMESTAMP"),
-			), "where to begin"),
+				required("Type", iteratorType(), "how the position is specified"),
+				optional("SequenceNumber", sequenceNumber, "for AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
+				optional("Timestamp", timestamp, "for AT_TIMESTAMP"),
+			), "the position to start from"),
 			optional("StreamId", streamID, "reserved, ignored"),
-			optional("DryRun", boolean, "check the request only"),
+			optional("DryRun", boolean, "only validate the request"),
 		),
 		Errors: []string{
 			awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeResourceInUse, awsapi.CodeLimitExceeded, awsapi.CodeDryRun,

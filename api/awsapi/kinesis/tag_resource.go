@@ -10,7 +10,7 @@ import (
 func (s service) tagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "TagResource",
-		Doc:      "Adds tags to a stream or consumer, or gives new values to those that it has. It can have 50.",
+		Doc:      "Adds tags to a stream or consumer, or replaces their values. A resource can have 50 tags.",
 		Input:    ofResource("TagResourceInput", required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,

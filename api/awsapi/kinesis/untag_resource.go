@@ -10,8 +10,8 @@ import (
 func (s service) untagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "UntagResource",
-		Doc:      "Removes tags from a stream or consumer. Keys that it does not have are no error.",
-		Input:    ofResource("UntagResourceInput", required("TagKeys", tagKeys, "which")),
+		Doc:      "Removes tags from a stream or consumer. Unknown keys are ignored.",
+		Input:    ofResource("UntagResourceInput", required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

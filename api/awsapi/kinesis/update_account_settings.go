@@ -11,18 +11,18 @@ import (
 func (s service) updateAccountSettings() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateAccountSettings",
-		Doc:  "Commits the account to a minimum throughput, or ends that: a day after it began at the earliest.",
+		Doc:  "Enables or disables the account's minimum throughput billing commitment. It ends no earlier than one day after it began.",
 		Input: input("UpdateAccountSettingsInput",
 			required("MinimumThroughputBillingCommitment", input("MinimumThroughputBillingCommitmentInput",
-				required("Status", enum("MinimumThroughputBillingCommitmentInputStatus", "ENABLED", "DISABLED"), "committed or not")),
+				required("Status", enum("MinimumThroughputBillingCommitmentInputStatus", "ENABLED", "DISABLED"), "whether the commitment is enabled")),
 				"the commitment"),
 		),
-		Notes:    []string{"The commitment holds for the whole cluster: only callers of its own account (`--account`) may change it, others get AccessDeniedException."},
+		Notes:    []string{"The commitment applies to the whole cluster. Only callers in the cluster's own account (`--account`) may change it; others get AccessDeniedException."},
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeValidation, awsapi.CodeLimitExceeded},
 		Resource: wholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			if r.Caller.Account != s.home.Account {
-				return nil, stream.Errorf(stream.CodeAccessDenied, "The commitment holds for the whole cluster: only account %s may change it.", s.home.Account)
+				return nil, stream.Errorf(stream.CodeAccessDenied, "The commitment applies to the whole cluster, so only account %s may change it.", s.home.Account)
 			}
 			c, err := s.broker.SetCommitment(ctx, r.Inner("MinimumThroughputBillingCommitment").Text("Status") == "ENABLED")
 			if err != nil {

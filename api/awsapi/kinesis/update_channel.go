@@ -13,14 +13,14 @@ import (
 func (s service) updateChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateChannel",
-		Doc:  "Changes how soon a channel delivers, or its log.",
+		Doc:  "Changes the data freshness or logging configuration of a channel.",
 		Input: input("UpdateChannelInput",
 			required("ChannelARN", channelARN, "the channel"),
 			optional("S3DestinationConfiguration", input("S3DestinationUpdateInput",
-				required("DataFreshnessInSeconds", freshness, "how old records may get before they are delivered")), "of a channel to a bucket"),
+				required("DataFreshnessInSeconds", freshness, "how long records may be buffered before delivery")), "for a channel that delivers to a bucket"),
 			optional("S3TablesDestinationConfiguration", input("S3TablesDestinationUpdateInput",
-				required("DataFreshnessInSeconds", freshness, "how old records may get before they are delivered")), "of a channel to a table"),
-			optional("LoggingConfiguration", channelLogging, "a log of the delivery"),
+				required("DataFreshnessInSeconds", freshness, "how long records may be buffered before delivery")), "for a channel that delivers to a table"),
+			optional("LoggingConfiguration", channelLogging, "delivery logging; stored and returned, but not used"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutChannel,
@@ -57,7 +57,7 @@ func (s service) reviseChannel(ctx context.Context, r *awsapi.Request, name stri
 		place, own, other = "table", other, own
 	}
 	if r.Has(other) {
-		return awsapi.InvalidArgument(fmt.Sprintf("Channel %s delivers to a %s: %s changes it.", s.plain(name), place, own))
+		return awsapi.InvalidArgument(fmt.Sprintf("Channel %s delivers to a %s. Use %s to update it.", s.plain(name), place, own))
 	}
 	to.FreshnessSec = int(r.Inner(own).Int("DataFreshnessInSeconds", int64(to.FreshnessSec)))
 	applyChannelLogging(to, s.plain(name), r)

@@ -10,11 +10,11 @@ import (
 func (s service) updateMaxRecordSize() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateMaxRecordSize",
-		Doc:  "Changes how large a record of a stream may be. The stream is UPDATING meanwhile.",
+		Doc:  "Changes the maximum record size of a stream. The stream is UPDATING during the change.",
 		Input: input("UpdateMaxRecordSizeInput",
-			optional("StreamARN", streamARN, "the stream; it must be there"),
+			optional("StreamARN", streamARN, "the stream; required"),
 			optional("StreamId", streamID, "reserved, ignored"),
-			required("MaxRecordSizeInKiB", maxRecordKiB, "of data and key"),
+			required("MaxRecordSizeInKiB", maxRecordKiB, "maximum size of a record's data plus its partition key"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,

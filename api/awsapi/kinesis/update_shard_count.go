@@ -15,10 +15,10 @@ var reshardErrors = []string{
 func (s service) updateShardCount() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateShardCount",
-		Doc:  "Splits and merges shards until the stream has as many as wanted, of even size. The stream is UPDATING meanwhile.",
+		Doc:  "Splits and merges shards until the stream has the target number of equal-sized shards. The stream is UPDATING during the change.",
 		Input: addressed("UpdateShardCountInput",
-			required("TargetShardCount", shardCount, "from half to double of the open shards"),
-			required("ScalingType", enum("ScalingType", "UNIFORM_SCALING"), "the only one there is"),
+			required("TargetShardCount", shardCount, "between half and double the number of open shards"),
+			required("ScalingType", enum("ScalingType", "UNIFORM_SCALING"), "only one value is supported"),
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,

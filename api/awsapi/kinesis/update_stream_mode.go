@@ -15,12 +15,12 @@ var settingErrors = []string{
 func (s service) updateStreamMode() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateStreamMode",
-		Doc:  "Changes who counts the shards of a stream, twice a day at most. It keeps its shards, and is UPDATING meanwhile.",
+		Doc:  "Switches a stream between PROVISIONED and ON_DEMAND, at most twice a day. The stream keeps its shards and is UPDATING during the change.",
 		Input: input("UpdateStreamModeInput",
 			required("StreamARN", streamARN, "the stream"),
 			optional("StreamId", streamID, "reserved, ignored"),
 			required("StreamModeDetails", streamMode, "the capacity mode"),
-			optional("WarmThroughputMiBps", mibps, "what the stream is ready to take at once, if it becomes ON_DEMAND"),
+			optional("WarmThroughputMiBps", mibps, "write throughput to keep available, when switching to ON_DEMAND"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,

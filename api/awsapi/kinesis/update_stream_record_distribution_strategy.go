@@ -10,11 +10,10 @@ import (
 func (s service) updateDistribution() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateStreamRecordDistributionStrategy",
-		Doc: "Changes who chooses the shards of an ON_DEMAND stream's records, from now on: with USER_PARTITION_KEY their keys, with AUTO the " +
-			"service, which spreads them evenly and in no order.",
+		Doc:  "Changes how an ON_DEMAND stream assigns new records to shards: by partition key (USER_PARTITION_KEY), or evenly and without ordering (AUTO).",
 		Input: input("UpdateStreamRecordDistributionStrategyInput",
 			required("StreamARN", streamARN, "the stream"),
-			required("RecordDistributionStrategy", distribution, "who chooses"),
+			required("RecordDistributionStrategy", distribution, "how records are assigned to shards"),
 			optional("StreamId", streamID, "reserved, ignored"),
 		),
 		Errors:   settingErrors,

@@ -10,10 +10,9 @@ import (
 
 func (s service) updateWarmThroughput() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "UpdateStreamWarmThroughput",
-		Doc: "Changes what an ON_DEMAND stream is ready to take at once. The account must be committed to a minimum throughput. " +
-			"The stream is UPDATING meanwhile.",
-		Input:    addressed("UpdateStreamWarmThroughputInput", required("WarmThroughputMiBps", mibps, "what the stream is ready to take at once")),
+		Name:     "UpdateStreamWarmThroughput",
+		Doc:      "Changes the warm throughput of an ON_DEMAND stream. The account must have a minimum throughput commitment. The stream is UPDATING during the change.",
+		Input:    addressed("UpdateStreamWarmThroughputInput", required("WarmThroughputMiBps", mibps, "write throughput to keep available")),
 		Errors:   settingErrors,
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -55,7 +55,7 @@ func newColumn(t *hive.Type, next *uint64) *column {
 	return c
 }
 
-var errNullKey = errors.New("a key of a map is null")
+var errNullKey = errors.New("a map key is null")
 
 func (c *column) add(v any) error {
 	c.present.add(v != nil)

@@ -31,7 +31,7 @@ type Format struct{ cfg Config }
 // New makes a Format.
 func New(cfg Config) (*Format, error) {
 	if _, ok := compressions[cfg.Compression]; !ok {
-		return nil, fmt.Errorf("there is no compression %.50q of ORC", cfg.Compression)
+		return nil, fmt.Errorf("unknown ORC compression %.50q", cfg.Compression)
 	}
 	return &Format{cfg}, nil
 }

@@ -78,7 +78,7 @@ func node(t *hive.Type, required bool) (n parquet.Node, err error) {
 			return nil, err
 		}
 	default:
-		return nil, fmt.Errorf("type %d can not be written", t.Kind)
+		return nil, fmt.Errorf("type %d cannot be written", t.Kind)
 	}
 	if required {
 		return parquet.Required(n), nil
@@ -97,7 +97,7 @@ func structNode(t *hive.Type) (parquet.Node, error) {
 	fields, names := parquet.Group{}, []string(nil)
 	for _, f := range t.Fields {
 		if _, twice := fields[f.Name]; twice {
-			return nil, fmt.Errorf("there are two columns %.100q", f.Name)
+			return nil, fmt.Errorf("column %.100q is defined twice", f.Name)
 		}
 		n, err := node(f.Type, f.Required)
 		if err != nil {

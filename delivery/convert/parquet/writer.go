@@ -39,7 +39,7 @@ func New(cfg Config) (*Format, error) {
 		return nil, err
 	}
 	if codecs[cfg.Compression] == nil {
-		return nil, fmt.Errorf("there is no compression %.50q of Parquet", cfg.Compression)
+		return nil, fmt.Errorf("unknown Parquet compression %.50q", cfg.Compression)
 	}
 	return &Format{cfg, parquet.NewSchema("runnel", root)}, nil
 }
@@ -185,7 +185,7 @@ func (s *shredder) group(t *hive.Type, fields []any, at place) {
 func (s *shredder) value(t *hive.Type, v any, at place, required bool) {
 	switch {
 	case v == nil && required:
-		s.err = errors.New("a value that must be there is null")
+		s.err = errors.New("a required value is null")
 		return
 	case v == nil:
 		s.nothing(t, at)

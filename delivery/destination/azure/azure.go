@@ -82,7 +82,7 @@ func about(container, name string, err error) error {
 	err = destination.Cause(err)
 	var said *azcore.ResponseError
 	if errors.As(err, &said) {
-		err = fmt.Errorf("the server answers %d %.100s", said.StatusCode, said.ErrorCode)
+		err = fmt.Errorf("the server returned %d %.100s", said.StatusCode, said.ErrorCode)
 		if refused(said) {
 			err = &destination.Error{Refused: true, Err: err}
 		}

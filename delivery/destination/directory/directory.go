@@ -78,7 +78,7 @@ func (s *Store) Put(ctx context.Context, o destination.Object) error {
 		return err
 	}
 	if within(o.Name, unfinished) {
-		return fmt.Errorf("%.100q is no name for an object of a directory", o.Name)
+		return fmt.Errorf("%.100q is not a valid object name in a directory", o.Name)
 	}
 	temporary := path.Join(unfinished, rand.Text())
 	err := s.write(ctx, temporary, o.Write)

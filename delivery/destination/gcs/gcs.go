@@ -90,7 +90,7 @@ type answerError struct {
 }
 
 func (e *answerError) Error() string {
-	return fmt.Sprintf("Google Cloud Storage answers %d: %s", e.status, e.text)
+	return fmt.Sprintf("Google Cloud Storage returned %d: %s", e.status, e.text)
 }
 
 func isStatus(err error, status int) bool {
@@ -100,7 +100,7 @@ func isStatus(err error, status int) bool {
 
 // errLost tells that an upload is not known any more. It may have been completed, its answer
 // being lost.
-var errLost = errors.New("the upload is gone")
+var errLost = errors.New("the upload session no longer exists")
 
 // refused tells whether the server has said that it will not store the object. Throttling is
 // none of that.
@@ -197,7 +197,7 @@ func (u *upload) send(last bool) error {
 			return err
 		}
 		if u.session = said.Get("Location"); u.session == "" {
-			return errors.New("the server does not say where the upload is")
+			return errors.New("the server did not return the upload's location")
 		}
 	}
 	end := u.sent + int64(u.part.Len())
@@ -213,7 +213,7 @@ func (u *upload) send(last bool) error {
 		return err
 	}
 	if has := said.Get("Range"); !last && has != fmt.Sprintf("bytes=0-%d", end-1) {
-		return fmt.Errorf("of %d bytes that were sent the server has %.100q", end, has)
+		return fmt.Errorf("sent %d bytes, but the server confirmed the range %.100q", end, has)
 	}
 	u.sent = end
 	u.part.Reset()

@@ -186,7 +186,7 @@ func (d *Destination) send(ctx context.Context, b *destination.Batch, group []de
 	case err != nil:
 		return &failure{code: codeConnect, message: err.Error()}
 	case len(text) > maxAnswerBytes:
-		return &failure{code: codeTooLarge, message: "the answer is longer than 1 MiB"}
+		return &failure{code: codeTooLarge, message: "the response is larger than 1 MiB"}
 	}
 	return judge(answer, text, id)
 }
@@ -201,11 +201,11 @@ func judge(answer *http.Response, text []byte, id string) *failure {
 	err := json.Unmarshal(text, &said)
 	switch {
 	case media != "application/json":
-		err = fmt.Errorf("the answer is %.100q, not application/json", media)
+		err = fmt.Errorf("the response has content type %.100q, not application/json", media)
 	case err == nil && said.RequestID != id:
-		err = fmt.Errorf("the answer is for request %.100q, not %q", said.RequestID, id)
+		err = fmt.Errorf("the response is for request %.100q, not %q", said.RequestID, id)
 	case err == nil && said.Timestamp == 0:
-		err = errors.New("the answer has no timestamp")
+		err = errors.New("the response has no timestamp")
 	}
 	if err != nil {
 		return &failure{code: codeAnswer, message: fmt.Sprintf("%.*s", maxQuotedBytes, err)}

@@ -84,7 +84,7 @@ func (w *rows) parse(data []byte) (_ []any, err error) {
 		return nil, err
 	}
 	if len(all) != 1 {
-		return nil, fmt.Errorf("it has %d JSON objects, not one", len(all))
+		return nil, fmt.Errorf("the record has %d JSON objects; it must have exactly one", len(all))
 	}
 	return all[0], nil
 }
@@ -167,7 +167,7 @@ func (d *Destination) commit(ctx context.Context, w *rows, manifest file) error 
 				return err
 			}
 			if m.UUID != uuid || m.Format != w.table.meta.Format {
-				return errors.New("it has been replaced meanwhile")
+				return errors.New("the table was replaced during the write")
 			}
 			if m.has(w.batch) {
 				w.unknown = false
@@ -227,7 +227,7 @@ func (d *Destination) snapshot(ctx context.Context, m *metadata, w *rows, manife
 		s.Parent, before = &parent.ID, parent.Summary
 		var err error
 		if list, err = d.files.read(ctx, parent.ManifestList); err != nil {
-			return nil, fmt.Errorf("the manifests of the last snapshot: %w", err)
+			return nil, fmt.Errorf("read the manifests of the last snapshot: %w", err)
 		}
 	}
 	files, size := int64(len(w.data)), int64(0)
@@ -237,7 +237,7 @@ func (d *Destination) snapshot(ctx context.Context, m *metadata, w *rows, manife
 	numbers(s.Summary, before, map[string]int64{"records": w.count, "data-files": files, "files-size": size})
 	list, err := listOf(list, s, w.table, manifest, w.data)
 	if err != nil {
-		return nil, fmt.Errorf("the manifests of the last snapshot: %w", err)
+		return nil, fmt.Errorf("read the manifests of the last snapshot: %w", err)
 	}
 	s.ManifestList = fmt.Sprintf("%s/snap-%d-%s.avro", directoryOf(m, "write.metadata.path", "metadata"), s.ID, w.batch)
 	return s, d.files.write(ctx, s.ManifestList, list)

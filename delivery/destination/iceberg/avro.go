@@ -47,7 +47,7 @@ func appendValue(b []byte, schema, v any) ([]byte, error) {
 		}
 		return appendValue(b, s["type"], v)
 	}
-	return nil, fmt.Errorf("%v is no type", schema)
+	return nil, fmt.Errorf("%v is not an Avro type", schema)
 }
 
 func appendPrimitive(b []byte, kind string, v any) ([]byte, error) {
@@ -83,13 +83,13 @@ func appendRecord(b []byte, schema map[string]any, v any) (_ []byte, err error) 
 	values, ok := v.(record)
 	fields, isList := schema["fields"].([]any)
 	if !ok || !isList {
-		return nil, fmt.Errorf("a %T is no record", v)
+		return nil, fmt.Errorf("a %T is not an Avro record", v)
 	}
 	for _, f := range fields {
 		field, _ := f.(map[string]any)
 		id, ok := field["field-id"].(float64)
 		if !ok {
-			return nil, errors.New("a field has no id")
+			return nil, errors.New("a field has no ID")
 		}
 		if b, err = appendValue(b, field["type"], values[int(id)]); err != nil {
 			return nil, fmt.Errorf("field %v: %w", field["name"], err)
@@ -101,7 +101,7 @@ func appendRecord(b []byte, schema map[string]any, v any) (_ []byte, err error) 
 func appendArray(b []byte, schema map[string]any, v any) (_ []byte, err error) {
 	all, ok := v.([]any)
 	if !ok {
-		return nil, fmt.Errorf("a %T is no array", v)
+		return nil, fmt.Errorf("a %T is not an array", v)
 	}
 	if len(all) > 0 {
 		b = binary.AppendVarint(b, int64(len(all)))
@@ -124,7 +124,7 @@ type container struct {
 
 const magic = "Obj\x01"
 
-var errDamaged = errors.New("it is no Avro file, or a damaged one")
+var errDamaged = errors.New("not an Avro file, or corrupted")
 
 // parseContainer takes a file apart, without a look into its blocks.
 func parseContainer(file []byte) (*container, error) {
@@ -177,7 +177,7 @@ func parseContainer(file []byte) (*container, error) {
 func (c *container) add(r record) error {
 	if c.schema == nil {
 		if err := json.Unmarshal([]byte(c.meta["avro.schema"]), &c.schema); err != nil {
-			return fmt.Errorf("the schema of an Avro file: %w", err)
+			return fmt.Errorf("read the schema of an Avro file: %w", err)
 		}
 	}
 	data, err := appendValue(nil, c.schema, r)

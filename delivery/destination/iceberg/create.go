@@ -24,10 +24,10 @@ type NewTable struct {
 }
 
 // ErrExists tells that there is such a table.
-var ErrExists = errors.New("there is such a table already")
+var ErrExists = errors.New("the table already exists")
 
 // errReadOnly is why no table is made in a database. It is not retryable.
-var errReadOnly = errors.New("the catalog is a database, in which nodes make no tables: channels need one that speaks REST")
+var errReadOnly = errors.New("cannot create tables in a PostgreSQL catalog; channels require a REST catalog")
 
 // Create makes a table to which a Destination can append. Its namespace must be there.
 func (c *Catalog) Create(ctx context.Context, t *NewTable) error {
@@ -126,7 +126,7 @@ func (t *NewTable) describe() (schema object, partitions []object, err error) {
 			}
 		}
 		if source == 0 {
-			return nil, nil, fmt.Errorf("%.100q is no column with times of a zone, by whose hours a table could be partitioned", name)
+			return nil, nil, fmt.Errorf("cannot partition by the hour of %.100q: it is not a column of timestamps with a time zone", name)
 		}
 		partitions = append(partitions, object{"source-id": source, "field-id": firstPartition + i, "name": name + "_hour", "transform": "hour"})
 	}
@@ -174,5 +174,5 @@ func wordOf(t *hive.Type, ids *int) (any, error) {
 			return word, nil
 		}
 	}
-	return nil, fmt.Errorf("it has a type that Iceberg does not have")
+	return nil, fmt.Errorf("the column's type has no Iceberg equivalent")
 }

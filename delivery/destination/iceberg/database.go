@@ -52,11 +52,11 @@ func (c *database) load(ctx context.Context, t destination.Table) (*metadata, er
 	found, err := c.ask(ctx, find, t.Database, t.Name, c.name)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("look into the catalog: %w", err)
+		return nil, fmt.Errorf("query the catalog: %w", err)
 	case len(found.Rows) == 0:
 		return nil, errNoTable
 	case len(found.Rows) > 1:
-		return nil, errors.New("the database has several catalogs with such a table: name one as WarehouseLocation")
+		return nil, errors.New("several catalogs in the database have this table; select one with WarehouseLocation")
 	}
 	m := &metadata{catalog: string(found.Rows[0][0]), file: string(found.Rows[0][1])}
 	text, err := c.metadata(ctx, m.file)
@@ -64,10 +64,10 @@ func (c *database) load(ctx context.Context, t destination.Table) (*metadata, er
 		err = json.Unmarshal(text, m)
 	}
 	if err == nil && m.UUID == "" {
-		err = errors.New("it is that of no table")
+		err = errors.New("the table UUID is missing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the metadata of the table: %w", err)
+		return nil, fmt.Errorf("read the table's metadata: %w", err)
 	}
 	return m, nil
 }
@@ -89,11 +89,11 @@ func (c *database) metadata(ctx context.Context, location string) ([]byte, error
 func (c *database) commit(ctx context.Context, t destination.Table, m *metadata, s *snapshot) error {
 	before, err := c.metadata(ctx, m.file)
 	if err != nil {
-		return fmt.Errorf("the metadata of the table: %w", err)
+		return fmt.Errorf("read the table's metadata: %w", err)
 	}
 	text, err := m.with(before, s)
 	if err != nil {
-		return fmt.Errorf("the metadata of the table: %w", err)
+		return fmt.Errorf("read the table's metadata: %w", err)
 	}
 	location := fmt.Sprintf("%s/%05d-%s.metadata.json", directoryOf(m, "write.metadata.path", "metadata"), versionOf(m.file)+1, uuidOf(s))
 	if err := c.files.write(ctx, location, text); err != nil {

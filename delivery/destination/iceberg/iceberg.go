@@ -65,8 +65,8 @@ type catalog interface {
 }
 
 var (
-	errNoTable  = errors.New("there is no such table")
-	errConflict = errors.New("somebody else has changed the table")
+	errNoTable  = errors.New("the table does not exist")
+	errConflict = errors.New("another writer changed the table concurrently")
 )
 
 // refused tells whether the catalog has surely changed nothing.
@@ -125,7 +125,7 @@ func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) (failed
 		to := all[at]
 		if to == nil {
 			if len(all) == mostTables {
-				failed = append(failed, destination.Failure{Record: r.ID, Again: true, Refused: true, Message: "there are 100 tables before this one"})
+				failed = append(failed, destination.Failure{Record: r.ID, Again: true, Refused: true, Message: "the batch has reached the limit of 100 tables"})
 				continue
 			}
 			to = d.begin(ctx, at, b)
@@ -167,9 +167,9 @@ func (d *Destination) tableOf(r *destination.Record) (destination.Table, *destin
 	}
 	switch {
 	case t.Database == "" || t.Name == "":
-		return t, &destination.Failure{Record: r.ID, Code: codeName, Message: "nothing says which table the record is for"}
+		return t, &destination.Failure{Record: r.ID, Code: codeName, Message: "no destination table is specified for the record"}
 	case t.Operation != "" && t.Operation != "insert":
-		return t, &destination.Failure{Record: r.ID, Code: codeOperation, Message: fmt.Sprintf("operation %.50q is not available: rows are only added", t.Operation)}
+		return t, &destination.Failure{Record: r.ID, Code: codeOperation, Message: fmt.Sprintf("operation %.50q is not supported: rows can only be appended", t.Operation)}
 	}
 	t.Operation = ""
 	return t, nil

@@ -104,7 +104,7 @@ func manifestOf(t *table, data []file) ([]byte, error) {
 	return c.bytes(), nil
 }
 
-var errOldList = errors.New("the table's last snapshot was written as format 1: have another program write one")
+var errOldList = errors.New("the table's last snapshot has format version 1; write a new snapshot with another Iceberg writer")
 
 // listOf is the list of manifests of a new snapshot: those of the list before, which is nil for
 // an empty table, and the new manifest of the given data files.

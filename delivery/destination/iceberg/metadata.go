@@ -115,7 +115,7 @@ type table struct {
 // open finds out whether a table is one that can be appended to.
 func open(m *metadata) (*table, error) {
 	if m.Format != 2 {
-		return nil, fmt.Errorf("the table has format %d; only 2 can be written", m.Format)
+		return nil, fmt.Errorf("the table has format version %d; only version 2 can be written", m.Format)
 	}
 	t := &table{meta: m, spec: []json.RawMessage{}}
 	for _, s := range m.Specs {
@@ -129,7 +129,7 @@ func open(m *metadata) (*table, error) {
 			structType
 		}
 		if err := json.Unmarshal(s, &said); err != nil {
-			return nil, fmt.Errorf("the schema of the table: %w", err)
+			return nil, fmt.Errorf("read the table's schema: %w", err)
 		}
 		if said.ID == nil || *said.ID != m.SchemaID {
 			continue
@@ -182,7 +182,7 @@ func (s *structType) hive(depth int) (*hive.Type, error) {
 // typeOf is a type in the words of package hive.
 func typeOf(text json.RawMessage, depth int) (*hive.Type, error) {
 	if depth > maxDepth {
-		return nil, fmt.Errorf("it is deeper than %d", maxDepth)
+		return nil, fmt.Errorf("nested more than %d levels deep", maxDepth)
 	}
 	var word string
 	if json.Unmarshal(text, &word) == nil {
@@ -217,11 +217,11 @@ func typeOf(text json.RawMessage, depth int) (*hive.Type, error) {
 			t.Element, err = typeOf(said.Value, depth+1)
 		}
 		if err == nil && t.Key.Kind >= hive.Array {
-			err = errors.New("keys of a map are no lists, maps or structs")
+			err = errors.New("a map key cannot be a list, map or struct")
 		}
 		return t, err
 	}
-	return nil, fmt.Errorf("type %.50q can not be written", said.Type)
+	return nil, fmt.Errorf("type %.50q cannot be written", said.Type)
 }
 
 var simple = map[string]hive.Type{
@@ -242,5 +242,5 @@ func simpleType(word string) (*hive.Type, error) {
 			return &hive.Type{Kind: hive.Decimal, Precision: p, Scale: s}, nil
 		}
 	}
-	return nil, fmt.Errorf("type %.50q can not be written", word)
+	return nil, fmt.Errorf("type %.50q cannot be written", word)
 }

@@ -42,18 +42,18 @@ func partitioningOf(spec []json.RawMessage, columns *hive.Type) (partitioning, e
 			Transform string `json:"transform"`
 		}
 		if err := json.Unmarshal(text, &said); err != nil {
-			return p, fmt.Errorf("the partitions of the table: %w", err)
+			return p, fmt.Errorf("read the table's partition spec: %w", err)
 		}
 		path, column := find(columns, said.Source)
 		if column == nil && said.Transform == "void" { // a removed partition field whose column was dropped
 			column = &hive.Type{Kind: hive.Int}
 		}
 		if column == nil {
-			return p, fmt.Errorf("the table has partitions by the column %d, which can not be found", said.Source)
+			return p, fmt.Errorf("the table is partitioned by column %d, which is not in its schema", said.Source)
 		}
 		of, typ, err := transform(said.Transform, column)
 		if err != nil {
-			return p, fmt.Errorf("the table has partitions by %.50s, which %w", said.Transform, err)
+			return p, fmt.Errorf("the table is partitioned by the transform %.50s, which %w", said.Transform, err)
 		}
 		p.fields = append(p.fields, partitionField{said.ID, path, of, typ})
 		if !avroName.MatchString(said.Name) { // who reads the file goes by the id
@@ -125,8 +125,8 @@ func (p *partitioning) summaries(data []file) any {
 
 var (
 	errTruncated = errors.New("the truncated value is below the range of the column's type")
-	errTransform = errors.New("is not known here")
-	errColumn    = errors.New("is not for such a column")
+	errTransform = errors.New("is not supported")
+	errColumn    = errors.New("does not apply to the column's type")
 	avroName     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	withNumber   = regexp.MustCompile(`^(bucket|truncate)\[([0-9]{1,10})\]$`)
 )

@@ -36,7 +36,7 @@ type answerError struct {
 }
 
 func (e *answerError) Error() string {
-	return fmt.Sprintf("the catalog answers %d: %s", e.status, e.text)
+	return fmt.Sprintf("the catalog returned %d: %s", e.status, e.text)
 }
 
 // Is tells what an answer means.
@@ -61,7 +61,7 @@ func (c *rest) do(ctx context.Context, method, to string, body, out any) error {
 	if c.token != nil {
 		token, err := c.token()
 		if err != nil {
-			return fmt.Errorf("the token for the catalog: %w", err)
+			return fmt.Errorf("read the catalog token: %w", err)
 		}
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -79,10 +79,10 @@ func (c *rest) do(ctx context.Context, method, to string, body, out any) error {
 	case answer.StatusCode != http.StatusOK:
 		return &answerError{answer.StatusCode, reason(said)}
 	case len(said) > maxAnswerBytes:
-		return errors.New("the answer of the catalog is longer than 128 MiB: expire snapshots of the table")
+		return errors.New("the catalog's response is larger than 128 MiB; expire snapshots of the table")
 	}
 	if err := json.Unmarshal(said, out); err != nil {
-		return fmt.Errorf("the answer of the catalog: %w", err)
+		return fmt.Errorf("read the catalog's response: %w", err)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (c *rest) configured(ctx context.Context) (string, error) {
 	}
 	var said struct{ Defaults, Overrides map[string]string }
 	if err := c.do(ctx, http.MethodGet, to, nil, &said); err != nil {
-		return "", fmt.Errorf("the configuration of the catalog: %w", err)
+		return "", fmt.Errorf("read the catalog's configuration: %w", err)
 	}
 	prefix, ok := said.Overrides["prefix"]
 	if !ok {
@@ -152,7 +152,7 @@ func (c *rest) load(ctx context.Context, t destination.Table) (*metadata, error)
 		return nil, err
 	}
 	if said.Metadata == nil {
-		return nil, errors.New("the answer of the catalog has no metadata")
+		return nil, errors.New("the catalog's response has no metadata")
 	}
 	return said.Metadata, nil
 }

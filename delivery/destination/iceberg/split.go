@@ -37,13 +37,13 @@ type part struct {
 	records [][]byte
 }
 
-var errPartitions = errors.New("there are 500 partitions in the batch before this one")
+var errPartitions = errors.New("the batch has reached the limit of 500 partitions")
 
 // of finds the partition of a row.
 func (s *split) of(by *partitioning, row []any) (*part, error) {
 	values, key, err := by.values(row)
 	if err != nil {
-		return nil, fmt.Errorf("its partition: %w", err)
+		return nil, fmt.Errorf("compute the record's partition: %w", err)
 	}
 	p := s.parts[key]
 	if p == nil {

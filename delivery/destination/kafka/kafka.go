@@ -73,7 +73,7 @@ func NewWithTLS(to *definition.Kafka, dial *net.Dialer, config *tls.Config) (*De
 	}
 	c, err := kgo.NewClient(options...)
 	if err != nil {
-		return nil, fmt.Errorf("a client of Kafka: %w", err)
+		return nil, fmt.Errorf("create the Kafka client: %w", err)
 	}
 	return &Destination{c, semaphore.NewWeighted(allCalls)}, nil
 }

@@ -110,7 +110,7 @@ func (s *sorting) add(r destination.Record) *destination.Failure {
 	p := s.partitions[at.partition]
 	if p == nil {
 		if len(s.partitions) == mostPartitions {
-			return &destination.Failure{Record: r.ID, Kind: destination.KindProcessing, Code: codeTooMany, Message: "there are 500 partitions before this one"}
+			return &destination.Failure{Record: r.ID, Kind: destination.KindProcessing, Code: codeTooMany, Message: "the batch has reached the limit of 500 partitions"}
 		}
 		p = &partition{keys: r.Keys, id: sha256.New()}
 		s.partitions[at.partition] = p

@@ -149,7 +149,7 @@ func (d *Destination) make(ctx context.Context, c *pgconn.PgConn) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("make the table %s, which has one row for each batch: %w", d.notes, err)
+		return fmt.Errorf("create the table %s, which has one row for each batch: %w", d.notes, err)
 	}
 	return nil
 }

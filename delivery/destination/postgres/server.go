@@ -49,7 +49,7 @@ func (s *Server) Connect(ctx context.Context) (*pgconn.PgConn, error) {
 	}
 	cfg, err := pgconn.ParseConfig(u.String())
 	if err != nil {
-		return nil, &destination.Error{Code: codeConnect, Refused: true, Err: errors.New("the URL of the database is not understood")} // its own error has the URL
+		return nil, &destination.Error{Code: codeConnect, Refused: true, Err: errors.New("cannot parse the database URL")} // its own error has the URL
 	}
 	cfg.DialFunc = pgconn.DialFunc(s.Dial)
 	cfg.MaxProtocolMessageBodyLen = maxResponseBytes

@@ -100,7 +100,7 @@ func (d *Destination) manifest(ctx context.Context, b *destination.Batch, below 
 
 func (d *Destination) load(ctx context.Context, manifest string) error {
 	if strings.ContainsAny(manifest+d.cfg.Role, `'\`) { // both mean something in a text of Redshift
-		return &destination.Error{Code: "Redshift.SyntaxError", Refused: true, Err: fmt.Errorf("a text of Redshift can not have the name %s", manifest)}
+		return &destination.Error{Code: "Redshift.SyntaxError", Refused: true, Err: fmt.Errorf("the manifest name %s or the role contains a quote or backslash, which COPY cannot take", manifest)}
 	}
 	c, err := d.cfg.Server.Connect(ctx)
 	if err != nil {
@@ -128,7 +128,7 @@ func (a *Aside) Put(ctx context.Context, b *destination.Batch, failed []destinat
 		case failed[i].Kind != Kind:
 			rest = append(rest, failed[i])
 		case !fromDatabase(failed[i].Code):
-			return fmt.Errorf("the bucket does not have what Redshift is to load: %s", failed[i].Message)
+			return fmt.Errorf("cannot stage the records in the bucket for Redshift: %s", failed[i].Message)
 		}
 	}
 	if len(rest) > 0 {

@@ -49,7 +49,7 @@ func (d *Destination) send(ctx context.Context, documents []document, create boo
 	if answer.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(answer.Body, maxReasonBytes)) // the status is enough
 		return nil, &refusal{
-			status: answer.StatusCode, reason: fmt.Sprintf("the server answers %.100s: %s", answer.Status, text),
+			status: answer.StatusCode, reason: fmt.Sprintf("the server returned %.100s: %s", answer.Status, text),
 			needsCreate: answer.StatusCode == http.StatusBadRequest && bytes.Contains(text, []byte(createOnly)),
 		}
 	}
@@ -72,7 +72,7 @@ func readResults(r io.Reader, n int, create bool) ([]*refusal, error) {
 	}
 	items := json.NewDecoder(bytes.NewReader(response.Items))
 	if first, _ := items.Token(); first != json.Delim('[') {
-		return nil, errors.New("it has no list of items")
+		return nil, errors.New("the list of items is missing")
 	}
 	results := make([]*refusal, 0, n)
 	for items.More() && len(results) < n {
@@ -83,7 +83,7 @@ func readResults(r io.Reader, n int, create bool) ([]*refusal, error) {
 		results = append(results, cmp.Or(item.Index, item.Create).refusal(create))
 	}
 	if items.More() || len(results) < n {
-		return nil, fmt.Errorf("it does not have one item for each of the %d documents", n)
+		return nil, fmt.Errorf("expected one item for each of the %d documents", n)
 	}
 	return results, nil
 }

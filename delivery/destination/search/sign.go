@@ -37,11 +37,11 @@ func (s *signer) sign(r *http.Request, body []byte) error {
 		return nil
 	}
 	if s.credentials == nil {
-		return errors.New("this server has no credentials of AWS")
+		return errors.New("this node has no AWS credentials")
 	}
 	keys, err := s.credentials.Retrieve(r.Context())
 	if err != nil {
-		return fmt.Errorf("credentials of AWS: %w", err)
+		return fmt.Errorf("load AWS credentials: %w", err)
 	}
 	sum := sha256.Sum256(body)
 	hash := hex.EncodeToString(sum[:])

@@ -65,7 +65,7 @@ func (d *Destination) post(ctx context.Context, channel string, group []destinat
 	case f != nil:
 		return nil, f
 	case said.AckID == nil:
-		return nil, &fault{code: codeAckDisabled, message: "the server has taken the records, but the token has no indexer acknowledgement: enable it"}
+		return nil, &fault{code: codeAckDisabled, message: "Splunk accepted the records, but indexer acknowledgement is disabled for the token; enable it"}
 	}
 	taken.number, taken.cookies = *said.AckID, cookies
 	return taken, nil
@@ -87,7 +87,7 @@ func (d *Destination) await(ctx context.Context, r *request) *fault {
 		}
 		select {
 		case <-ctx.Done():
-			return &fault{again: true, code: codeAckTimeout, message: "the server has not acknowledged the records in time: " + last}
+			return &fault{again: true, code: codeAckTimeout, message: "Splunk did not acknowledge the records in time: " + last}
 		case <-time.After(pause):
 		}
 	}
@@ -124,14 +124,14 @@ func (d *Destination) ask(ctx context.Context, path string, r *request, body []b
 		return nil, nil, d.refusal(a.StatusCode, &said, text)
 	}
 	if err != nil {
-		return nil, nil, &fault{code: codeServer, message: fmt.Sprintf("the answer cannot be read: %v", err)}
+		return nil, nil, &fault{code: codeServer, message: fmt.Sprintf("cannot read the response: %v", err)}
 	}
 	return &said, a.Cookies(), nil
 }
 
 // refusal says why a server has not taken a request, by the codes of its documentation.
 func (d *Destination) refusal(status int, said *answer, text []byte) *fault {
-	f := &fault{code: codeServer, message: fmt.Sprintf("the server answers %d: %.1000s", status, text)}
+	f := &fault{code: codeServer, message: fmt.Sprintf("the server returned %d: %.1000s", status, text)}
 	switch {
 	case status == http.StatusRequestEntityTooLarge:
 		f.code, f.data = codeData, true
