@@ -98,7 +98,7 @@ func (p *filterParser) next(kind byte) (string, bool) {
 }
 
 func (p *filterParser) refused() error {
-	at := "its end"
+	at := "end of expression"
 	if len(p.words) > 0 {
 		at = p.words[0].text
 	}

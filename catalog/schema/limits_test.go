@@ -39,7 +39,7 @@ func doubling(levels int) string {
 
 func TestColumnsAreBounded(t *testing.T) {
 	for definition, words := range map[string]string{
-		`{"type": "object", "properties": {"l": {"$ref": "#"}, "r": {"$ref": "#"}}}`: "contains itself",
+		`{"type": "object", "properties": {"l": {"$ref": "#"}, "r": {"$ref": "#"}}}`: "is recursive",
 		doubling(30): "more than 10000 columns",
 	} {
 		c := &columns{root: fastjson.MustParse(definition)}
@@ -66,9 +66,9 @@ func TestRecordsAreBounded(t *testing.T) {
 		words      string
 	}{
 		{list, zeros(8 << 20), 1, "more than 100000 values"},
-		{list, zeros(90_000), 100, "it does not fit the schema"}, // nobody collects 90,000 reasons
+		{list, zeros(90_000), 100, "the record does not match the schema"}, // nobody collects 90,000 reasons
 		{list, zeros(100), 1, "at '/tags/0': got number, want string"},
-		{`{}`, []byte(strings.Repeat("[", 9000) + strings.Repeat("]", 9000)), 1, "deeper than 64"},
+		{`{}`, []byte(strings.Repeat("[", 9000) + strings.Repeat("]", 9000)), 1, "more than 64 levels deep"},
 		{`{"items": {"anyOf": [` + strings.Repeat(`{"type": "string"}, `, 2000) + `false]}}`, zeros(90_000)[8 : 8+2*90_000+1], 1000, "too many steps"},
 		{`{"pattern": "^(a|b|ab){500}$"}`, []byte(`"` + strings.Repeat("ab", 1<<20) + `"`), 20, "too many steps"},
 		{`{"uniqueItems": true, "allOf": [` + strings.Repeat(`{"uniqueItems": true}, `, 1000) + `true]}`, zeros(50_000)[8 : 8+2*50_000+1], 100, "fit"},
@@ -90,13 +90,13 @@ func TestDefinitionsAreBounded(t *testing.T) {
 		chain = append(chain, fmt.Sprintf(`"d%d": {"allOf": [{"$ref": "#/definitions/d%d"}]}`, i, i+1))
 	}
 	for _, c := range []struct{ definition, words string }{
-		{`{"properties": {` + strings.Join(patterns, ", ") + `}}`, "patterns of the definition are too large"},
-		{`{"pattern": "` + strings.Repeat(`\\pL`, 20_000) + `"}`, "more than 4000 bytes"},
-		{`{"$ref": "#/definitions/d0", "definitions": {` + strings.Join(chain, ", ") + `, "d2000": {"properties": {"a": {"$ref": "#"}}}}}`, "more than 50 times"},
-		{`{"allOf": [{"anyOf": [{"$ref": "#"}]}]}`, "without end"},
-		{strings.Repeat(`{"not": `, 9000) + `{}` + strings.Repeat("}", 9000), "deeper than"},
+		{`{"properties": {` + strings.Join(patterns, ", ") + `}}`, "definition's patterns are too large"},
+		{`{"pattern": "` + strings.Repeat(`\\pL`, 20_000) + `"}`, "longer than 4000 bytes"},
+		{`{"$ref": "#/definitions/d0", "definitions": {` + strings.Join(chain, ", ") + `, "d2000": {"properties": {"a": {"$ref": "#"}}}}}`, "more than 50 references"},
+		{`{"allOf": [{"anyOf": [{"$ref": "#"}]}]}`, "reference cycle"},
+		{strings.Repeat(`{"not": `, 9000) + `{}` + strings.Repeat("}", 9000), "levels deep"},
 		{`{"enum": [0` + strings.Repeat(",0", 50_000) + `]}`, "more than 10000 values"},
-		{`{"$schema": "https://json-schema.org/draft/2020-12/schema", "$dynamicRef": "#"}`, "not available"},
+		{`{"$schema": "https://json-schema.org/draft/2020-12/schema", "$dynamicRef": "#"}`, "not supported"},
 	} {
 		refused(t, 100<<20, c.words, func() error { _, err := Parse(JSON, c.definition); return err })
 	}
@@ -142,10 +142,10 @@ func TestReferencesAreCompared(t *testing.T) {
 		return `{"properties": {"a": {"$ref": "` + ref + `"}}, "definitions": {"d": {"$id": "#foo", "type": "` + kind + `"}}}`
 	}
 	for _, c := range []struct{ older, newer, words string }{
-		{to("#foo", "string"), to("#foo", "integer"), "can not be compared"},
-		{to("definition#/definitions/d", "string"), to("definition#/definitions/d", "integer"), "can not be compared"},
+		{to("#foo", "string"), to("#foo", "integer"), "cannot be compared"},
+		{to("definition#/definitions/d", "string"), to("definition#/definitions/d", "integer"), "cannot be compared"},
 		{to("#foo", "string"), to("#foo", "string"), ""},
-		{`{` + at2020 + `"properties": {"a": {"$ref": "#/$defs/d"}}, "$defs": {"d": {}}}`, `{` + at2020 + `"properties": {"a": {"$ref": "#/$defs/d", "type": "string"}}, "$defs": {"d": {}}}`, "beside a $ref"},
+		{`{` + at2020 + `"properties": {"a": {"$ref": "#/$defs/d"}}, "$defs": {"d": {}}}`, `{` + at2020 + `"properties": {"a": {"$ref": "#/$defs/d", "type": "string"}}, "$defs": {"d": {}}}`, "next to a $ref"},
 		{`{"not": {"$ref": "#/properties/a"}, "properties": {"a": {"type": "string"}}}`, `{"not": {"$ref": "#/properties/a"}, "properties": {"a": {}}}`, "not refers"},
 		{`{"items": [{}], "pattern": "a"}`, `{"items": [{}], "pattern": "b"}`, "pattern"},
 		{`{"items": [{}]}`, `{` + at2020 + `"items": {}}`, "$schema"},

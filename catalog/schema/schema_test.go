@@ -67,14 +67,14 @@ func TestColumns(t *testing.T) {
 	}
 	for definition, words := range map[string]string{
 		`{"type": "object"}`:                          "properties",
-		`{"type": "string"}`:                          "not of an object",
+		`{"type": "string"}`:                          "must describe an object",
 		`{"type": "object", "properties": {"a": {}}}`: `"a": a column has one type`,
 		`{"type": "object", "properties": {"a": {"type": ["string", "integer"]}}}`:              "one type",
 		`{"type": "object", "properties": {"a": {"type": "array"}}}`:                            "items",
-		`{"type": "object", "properties": {"a": {"$ref": "#"}}}`:                                "contains itself",
-		`{"type": "record", "name": "r", "fields": [{"name": "a", "type": ["null", "r"]}]}`:     "can not be a column",
-		`{"type": "record", "name": "r", "fields": [{"name": "a", "type": ["int", "string"]}]}`: "one type and null",
-		`"string"`: "not of a record",
+		`{"type": "object", "properties": {"a": {"$ref": "#"}}}`:                                "is recursive",
+		`{"type": "record", "name": "r", "fields": [{"name": "a", "type": ["null", "r"]}]}`:     "cannot be a column",
+		`{"type": "record", "name": "r", "fields": [{"name": "a", "type": ["int", "string"]}]}`: "one type besides null",
+		`"string"`: "must be a record",
 	} {
 		f := JSON
 		if strings.Contains(definition, "record") || strings.HasPrefix(definition, `"`) {
@@ -91,13 +91,13 @@ func TestParseFaults(t *testing.T) {
 		format            Format
 		definition, words string
 	}{
-		{JSON, `{`, "not JSON"},
+		{JSON, `{`, "not valid JSON"},
 		{JSON, `[]`, "not a JSON object"},
 		{JSON, `{"type": "text"}`, "type"},
-		{JSON, `{"$ref": "file:///etc/passwd"}`, "must be whole"},
-		{JSON, `{"$schema": "http://example.com/mine"}`, "must be whole"},
+		{JSON, `{"$ref": "file:///etc/passwd"}`, "outside the definition"},
+		{JSON, `{"$schema": "http://example.com/mine"}`, "outside the definition"},
 		{Avro, `{"type": "record", "name": "r"}`, "fields"},
-		{"PROTOBUF", `syntax = "proto3";`, "PROTOBUF is not available"},
+		{"PROTOBUF", `syntax = "proto3";`, "PROTOBUF is not supported"},
 	} {
 		if _, err := Parse(c.format, c.definition); err == nil || !strings.Contains(err.Error(), c.words) {
 			t.Errorf("%s: %v, want %s", c.definition, err, c.words)
@@ -110,7 +110,7 @@ func TestRows(t *testing.T) {
 	if got, err := s.Row([]byte(`{"id": 9007199254740993}`)); err != nil || string(got) != `{"id": 9007199254740993}` {
 		t.Errorf("%s, %v", got, err)
 	}
-	for record, words := range map[string]string{`{"id": 0}`: "/id", `{}`: "id", `{"id": "1"}`: "integer", `{"id": 1`: "not JSON", `{"id": 1e999999}`: "not JSON", `{"id": 1, "price": "x"}`: "want number"} {
+	for record, words := range map[string]string{`{"id": 0}`: "/id", `{}`: "id", `{"id": "1"}`: "integer", `{"id": 1`: "not valid JSON", `{"id": 1e999999}`: "not valid JSON", `{"id": 1, "price": "x"}`: "want number"} {
 		if _, err := s.Row([]byte(record)); err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%s: %v, want %s", record, err, words)
 		}
@@ -164,16 +164,16 @@ func TestReads(t *testing.T) {
 		{order, order, ""},
 		{object(`"properties": {"a": {"type": "integer"}}`), object(`"properties": {"a": {"type": "number"}, "b": {"type": "string"}}`), ""},
 		{object(`"properties": {"a": {"type": "number"}}`), object(`"properties": {"a": {"type": "integer"}}`), "property a: type number"},
-		{object(`"properties": {"a": {"type": "string"}}`), object(`"properties": {"a": {"type": "string"}}, "required": ["a"]`), "a is required now"},
+		{object(`"properties": {"a": {"type": "string"}}`), object(`"properties": {"a": {"type": "string"}}, "required": ["a"]`), "a has become required"},
 		{object(`"required": ["a"]`), object(`"required": []`), ""},
 		{object(`"properties": {"a": {"type": "string"}}`), object(`"properties": {}`), ""},
-		{object(`"properties": {"a": {}}, "additionalProperties": false`), object(`"additionalProperties": false`), "property a, which is gone"},
+		{object(`"properties": {"a": {}}, "additionalProperties": false`), object(`"additionalProperties": false`), "removed property a"},
 		{object(`"properties": {"a": {}}`), object(`"properties": {"a": {}}, "additionalProperties": false`), "additionalProperties"},
 		{`{"enum": [1, 2]}`, `{"enum": [1, 2, 3]}`, ""},
 		{`{"enum": [1, 2]}`, `{"const": 1}`, "value 2"},
 		{`{"maximum": 5}`, `{"maximum": 6}`, ""},
-		{`{"maximum": 5}`, `{"maximum": 4}`, "maximum allows less"},
-		{`{}`, `{"minLength": 4}`, "minLength allows less"},
+		{`{"maximum": 5}`, `{"maximum": 4}`, "maximum accepts fewer values"},
+		{`{}`, `{"minLength": 4}`, "minLength accepts fewer values"},
 		{`{"items": {"type": "string"}}`, `{"items": {"type": "boolean"}}`, "items: type string"},
 		{`{"pattern": "a"}`, `{"pattern": "b"}`, "pattern has changed"},
 		{`{"pattern": "a"}`, `{}`, ""},

@@ -44,7 +44,7 @@ func TestSchemaCommands(t *testing.T) {
 		{"", "runnel schema list", []string{"get", "web.users"}, exitNotFound},
 		{"", "runnel stream list", []string{"infer", "--from", "missing"}, exitNotFound},
 		{"id", `line 1: column "id": expected a type such as bigint`, []string{"put", "web.users"}, exitUsage},
-		{"[1]", "no JSON object", []string{"infer"}, exitUsage},
+		{"[1]", "not a JSON object", []string{"infer"}, exitUsage},
 		{"", "DATABASE.TABLE", []string{"get", "users"}, exitUsage},
 	} {
 		if o := call(t, c.in, append([]string{"schema"}, c.args...)...); o.code != c.code || !strings.Contains(o.err, c.hint) || o.out != "" {

@@ -99,7 +99,7 @@ func (r *Redshift) check(name string) error {
 	case !r.Kept.Enabled && (r.User == "" || r.Password == ""):
 		return invalid("Username and Password must be provided, or a SecretsManagerConfiguration.")
 	case strings.ContainsRune(r.User+string(r.Password), 0) && r.Password != Missing:
-		return invalid("Username and Password must be valid text without NUL characters.")
+		return invalid("Username and Password must not contain NUL characters.")
 	case !to.Redshift:
 		if _, err := command.Format(); err != nil {
 			return invalid("%v", err)

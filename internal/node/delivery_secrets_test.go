@@ -102,7 +102,7 @@ func TestSecretsAreNeverTold(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil || len(told) < 2+len(secretive)+fail || strings.Count(told["log"], "is not delivered") < fail || !strings.Contains(told["metrics"], "runnel_delivery_failed_records") {
+	if err != nil || len(told) < 2+len(secretive)+fail || strings.Count(told["log"], "shard delivery failed") < fail || !strings.Contains(told["metrics"], "runnel_delivery_failed_records") {
 		t.Errorf("there is too little to look at: %d texts, %v, and the log\n%s", len(told), err, told["log"])
 	}
 	if put := `aws_firehose_incoming_records_total{delivery_stream_name="http"} 1`; !strings.Contains(told["metrics"], put) {

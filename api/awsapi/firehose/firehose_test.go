@@ -176,7 +176,7 @@ func TestRefusedConfigurations(t *testing.T) {
 		create(`"ExtendedS3DestinationConfiguration": {`+bucket+`, `+rest+`}`, words)
 	}
 	extended(`"ProcessingConfiguration": {"Enabled": true, "Processors": [{"Type": "AppendDelimiterToRecord"}, {"Type": "AppendDelimiterToRecord", "Parameters": [{"ParameterName": "Delimiter", "ParameterValue": "|"}]}]}`, "one processor")
-	extended(`"S3BackupMode": "Enabled"`, "the bucket of the backup")
+	extended(`"S3BackupMode": "Enabled"`, "the backup bucket")
 	extended(`"BufferingHints": {"SizeInMBs": 5}`, "together")
 	extended(`"Prefix": "!{timestamp:yyyy}/"`, "ErrorOutputPrefix cannot be null or empty when Prefix contains expressions")
 	extended(`"CloudWatchLoggingOptions": {"Enabled": true}`, "LogGroupName")

@@ -18,12 +18,12 @@ func TestDynamicPartitioning(t *testing.T) {
 		return `{"DeliveryStreamName": "` + name + `", "ExtendedS3DestinationConfiguration": {` + strings.Join(append(parts, bucket), ", ") + `}}`
 	}
 	for words, body := range map[string]string{
-		"Prefix must contain":               create("a", enabled, query),
-		"when Dynamic Partitioning is enab": create("a", prefixes, query),
-		"no processor MetadataExtraction":   create("a", enabled, prefixes),
-		"at least 64":                       create("a", enabled, prefixes, query, small),
-		"ErrorOutputPrefix cannot be null":  create("a", enabled, query, `"Prefix": "!{partitionKeyFromQuery:c}/"`),
-		"ErrorOutputPrefix cannot contain":  create("a", enabled, query, `"Prefix": "!{partitionKeyFromQuery:c}/", "ErrorOutputPrefix": "!{partitionKeyFromQuery:c}/!{firehose:error-output-type}/"`),
+		"Prefix must contain":                       create("a", enabled, query),
+		"when Dynamic Partitioning is enab":         create("a", prefixes, query),
+		"requires the processor MetadataExtraction": create("a", enabled, prefixes),
+		"at least 64":                               create("a", enabled, prefixes, query, small),
+		"ErrorOutputPrefix cannot be null":          create("a", enabled, query, `"Prefix": "!{partitionKeyFromQuery:c}/"`),
+		"ErrorOutputPrefix cannot contain":          create("a", enabled, query, `"Prefix": "!{partitionKeyFromQuery:c}/", "ErrorOutputPrefix": "!{partitionKeyFromQuery:c}/!{firehose:error-output-type}/"`),
 	} {
 		c.refused("CreateDeliveryStream", body, "InvalidArgumentException", words)
 	}

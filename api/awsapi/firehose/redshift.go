@@ -28,7 +28,7 @@ func redshiftMembers(update bool) []shape.Member {
 	}
 	return []shape.Member{
 		member("RoleARN", roleARN, "the role that Redshift uses to read the bucket"),
-		member("ClusterJDBCURL", jdbcURL, "the database URL; AWS accepts only Redshift. Changing the server requires Password again"),
+		member("ClusterJDBCURL", jdbcURL, "the database URL; AWS accepts only Redshift. Another database requires Password again"),
 		member("CopyCommand", copyCommand, "the target table and COPY options"),
 		optional("Username", text("Username", 1, 512), "the database user"),
 		optional("Password", text("Password", 6, 512), "never returned"),

@@ -46,11 +46,11 @@ func TestSearch(t *testing.T) {
 		}
 		for change, words := range map[string]string{
 			`{"S3BackupMode": "AllDocuments"}`:               "S3BackupMode",
-			`{"DomainARN": "arn:aws:es:r:1:domain/logs"}`:    "Provide ClusterEndpoint",
+			`{"DomainARN": "arn:aws:es:r:1:domain/logs"}`:    "URL as ClusterEndpoint",
 			`{"ClusterEndpoint": "https://evil.example"}`:    "Password must be provided again",
 			`{"ClusterEndpoint": "http://example.com"}`:      "Password must be provided again",
 			`{"ClusterEndpoint": "https://u:p@example.com"}`: "",
-			`{"IndexName": "Upper"}`:                         "name of an index",
+			`{"IndexName": "Upper"}`:                         "not a valid index name",
 		} {
 			c.refused("UpdateDestination", updateOf(kind, change), "InvalidArgumentException", words)
 		}
@@ -67,7 +67,7 @@ func TestSearch(t *testing.T) {
 func TestSearchRefused(t *testing.T) {
 	c := newClient(t)
 	for configuration, words := range map[string]string{
-		`"DomainARN": "arn:aws:es:r:1:domain/logs"`:                              "Provide ClusterEndpoint",
+		`"DomainARN": "arn:aws:es:r:1:domain/logs"`:                              "URL as ClusterEndpoint",
 		`"RoleARN": "arn:aws:iam::000000000000:role/r"`:                          "ClusterEndpoint must be provided",
 		`"ClusterEndpoint": "https://example.com", "VpcConfiguration": {}`:       "VpcConfiguration",
 		`"ClusterEndpoint": "https://example.com?a=b"`:                           "query",

@@ -173,8 +173,8 @@ func TestRegistry(t *testing.T) {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
 	c.refused("CreateRegistry", `{"RegistryName": "web"}`, "AlreadyExistsException", "")
-	c.refused("CreateSchema", `{"SchemaName": "Orders", "DataFormat": "PROTOBUF"}`, "InvalidInputException", "PROTOBUF is not available")
-	c.refused("CreateSchema", `{"SchemaName": "Orders", "DataFormat": "JSON", "SchemaDefinition": "{"}`, "InvalidInputException", "not JSON")
+	c.refused("CreateSchema", `{"SchemaName": "Orders", "DataFormat": "PROTOBUF"}`, "InvalidInputException", "PROTOBUF is not supported")
+	c.refused("CreateSchema", `{"SchemaName": "Orders", "DataFormat": "JSON", "SchemaDefinition": "{"}`, "InvalidInputException", "not valid JSON")
 	const id = "a5614527-0ce6-83be-bd1d-d012b7394867"
 	want := `{"Compatibility":"BACKWARD","CreatedTime":"1970-01-01T00:00:01.500Z","DataFormat":"JSON","LatestSchemaVersion":1,"NextSchemaVersion":2,` +
 		`"RegistryArn":"arn:aws:glue:us-east-1:000000000000:registry/web","RegistryName":"web","SchemaArn":"arn:aws:glue:us-east-1:000000000000:schema/web/Orders",` +
@@ -186,7 +186,7 @@ func TestRegistry(t *testing.T) {
 	if got := c.do("RegisterSchemaVersion", `{`+arn+`, `+one+`}`); got != want {
 		t.Errorf("registered again: %s", got)
 	}
-	c.refused("RegisterSchemaVersion", `{`+of+`, `+dear+`}`, "InvalidInputException", "property a is required now")
+	c.refused("RegisterSchemaVersion", `{`+of+`, `+dear+`}`, "InvalidInputException", "property a has become required")
 	c.refused("GetSchemaByDefinition", `{`+of+`, `+dear+`}`, "EntityNotFoundException", "Schema version is not found.")
 	c.refused("GetSchemaByDefinition", `{"SchemaId": {"SchemaName": "Orders"}, `+dear+`}`, "EntityNotFoundException", "Schema is not found.")
 	for _, which := range []string{`"SchemaVersionId": "` + id + `"`, of + `, "SchemaVersionNumber": {"LatestVersion": true}`, arn + `, "SchemaVersionNumber": {"VersionNumber": 1}`} {

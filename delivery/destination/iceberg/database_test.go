@@ -172,7 +172,7 @@ func TestSeveralCatalogs(t *testing.T) {
 	if failed, err := toTable(c).Deliver(context.Background(), batch); err != nil || len(failed) > 0 {
 		t.Errorf("the catalog that is named: %v, %+v", err, failed)
 	}
-	for warehouse, want := range map[string]string{"": "several catalogs", "other": "no table", "none": "no such table"} {
+	for warehouse, want := range map[string]string{"": "several catalogs", "other": "UUID is missing", "none": "table does not exist"} {
 		d := New(&definition.Iceberg{Warehouse: warehouse, Tables: []definition.IcebergTable{{Database: "db", Name: "t"}}}, "arn", c)
 		failed, err := d.Deliver(t.Context(), batch)
 		if err != nil || len(failed) != 1 || !failed[0].Again || !strings.Contains(failed[0].Message, want) {
