@@ -129,8 +129,9 @@ fuzz: ## every fuzz target for FUZZTIME
 tools: ## developer tools, at the versions of tools/go.mod
 	cd tools && $(GO) build -o $(TOOLS)/ tool
 
-generate: tools ## generated code from proto/
+generate: tools ## generated code from proto/, and docs/cli-reference.md
 	PATH="$(TOOLS):$$PATH" buf generate
+	UPDATE_GOLDEN=1 $(GO) test -count=1 -run '^TestReference$$' ./cmd/runnel
 
 lint: tools
 	GO="$(GO)" TOOLS="$(TOOLS)" .ci/lint

@@ -5,8 +5,8 @@
 # came out. About 30 s.
 #
 # usage: demo/run.sh [path to runnel]
-#        demo/run.sh PATH AWS GRPC DIRECTORY   the same through a cluster that runs, of which none is
-#                                              killed; it has these addresses, and delivers to DIRECTORY
+#        demo/run.sh PATH AWS GRPC DIRECTORY   use a running cluster at these addresses that
+#                                              delivers to DIRECTORY; no node is killed
 set -euo pipefail
 runnel=$(realpath "${1:-bin/runnel}")
 aws=${2-} grpc=${3-} delivered_to=${4-}
@@ -55,7 +55,7 @@ until_lines() {
 		[ "$(wc -l <"$1")" -ge "$2" ] && return
 		sleep 0.1
 	done
-	die "$(basename "$1") shows $(wc -l <"$1") of $2 records after a minute"
+	die "$(basename "$1") has only $(wc -l <"$1") of $2 records after a minute"
 }
 
 # follow STREAM shows it from its start into a file, in the background.
@@ -81,7 +81,7 @@ shop() {
 }
 
 if [ -z "$aws" ]; then
-	tell "A node starts: a Kinesis on this machine, its data in a directory"
+	tell "Start a local node with a temporary data directory"
 	start_node --http 127.0.0.1:0 --grpc 127.0.0.1:0 --admin 127.0.0.1:0
 	show <"$dir/node.out"
 	aws=$(awk '$1 == "AWS" { print $2 }' "$dir/node.out")
@@ -91,20 +91,20 @@ if [ -z "$aws" ]; then
 fi
 export RUNNEL_ENDPOINT=$grpc
 
-tell "Two streams"
+tell "Create two streams"
 "$runnel" stream create metrics_stream --shards 1 | show
 "$runnel" stream create machine_log --shards 2 | show
 follow metrics_stream
 follow machine_log
 
-tell "A delivery stream, as Amazon Data Firehose has them: metrics_stream goes to compressed files, after 1 MiB or 5 s"
+tell "Create a Firehose delivery stream that writes metrics_stream to gzip files every 1 MiB or 5 s"
 "$runnel" delivery create metrics-archive --from metrics_stream --to lake/metrics/ --buffer-size 1 --buffer-for 5s --compression GZIP | show
 lake=$delivered_to/lake
 
 if python3 -c 'import boto3' 2>/dev/null; then
-	tell "A shop reports its metrics with an unmodified boto3 script"
+	tell "Put a shop's metrics with an unmodified boto3 script"
 else
-	tell "A shop reports its metrics (no boto3 in this Python, so through the CLI)"
+	tell "Put a shop's metrics with the CLI (boto3 is not installed)"
 fi
 shop 12
 until_lines "$dir/metrics_stream.tail" 12
@@ -115,10 +115,10 @@ for f in /var/log/dpkg.log /var/log/syslog /var/log/messages /var/log/system.log
 	if [ -s "$f" ] && [ -r "$f" ]; then log=$f && break; fi
 done
 if [ -n "$log" ]; then
-	tell "A log file of this machine is piped in: $log"
+	tell "Put the first half of a log file: $log"
 	tail -n 4000 "$log" >"$dir/log"
 else
-	tell "This machine keeps no log to read, so a listing of its programs is piped in"
+	tell "Put the first half of a file listing (no readable log file was found)"
 	find /usr/bin /bin -maxdepth 1 2>/dev/null | head -n 4000 >"$dir/log"
 fi
 lines=$(wc -l <"$dir/log")
@@ -126,34 +126,34 @@ half=$((lines / 2))
 head -n "$half" "$dir/log" | "$runnel" put machine_log --random-key | show
 
 if [ -n "$node" ]; then
-	tell "kill -9 in the middle. The node starts again on the same directory"
+	tell "Kill the node with SIGKILL and restart it on the same data directory"
 	kill -9 "$node"
 	wait "$node" 2>/dev/null || true
 	start_node --http "${aws#http://}" --grpc "$grpc" --admin "${admin#http://}"
 	tail -n 1 "$dir/node.out" | show
 fi
 
-tell "The log gets twice as many shards, and its second half follows"
+tell "Reshard the log stream from 2 to 4 shards and put the second half"
 "$runnel" stream reshard machine_log --shards 4 | show
 tail -n +$((half + 1)) "$dir/log" | "$runnel" put machine_log --random-key | show
 shop 8
 until_lines "$dir/machine_log.tail" "$lines"
 until_lines "$dir/metrics_stream.tail" 20
 
-tell "What came out at the other end, followed all the time: through ${node:+the crash and }the reshard"
-echo "the shop's newest report, and its four counts as columns:" | show
+tell "Check what the readers received across ${node:+the crash and }the reshard"
+echo "the shop's latest report, and the totals of all reports:" | show
 tail -n 1 "$dir/metrics_stream.tail" | show
 sed 's/.*churnUsers": "\([^"]*\)".*/\1/' "$dir/metrics_stream.tail" | awk -F, '
 	{ r += $1; u += $2; o += $3; c += $4 }
 	END { printf "%d reports: %d requests, %d new users, %d new orders, %d users lost\n", NR, r, u, o, c }' | show
 if cmp -s <(sort "$dir/log") <(sort "$dir/machine_log.tail"); then
-	echo "the log: all $lines lines came back, byte for byte, none twice" | show
+	echo "the log: all $lines lines were read back unchanged, with no duplicates" | show
 else
-	die "the log that came back is not the log that went in"
+	die "the lines that were read differ from the lines that were put"
 fi
 "$runnel" stream describe machine_log | show
 
-tell "What the delivery stream wrote meanwhile"
+tell "Check the files that the delivery stream wrote"
 delivered() { # the records of all files, a line each: there they have nothing between them
 	find "$lake" -name '*.gz' -exec gzip -dc {} + 2>/dev/null | awk '{ gsub(/[}][{]/, "}\n{"); print }'
 }
@@ -163,15 +163,15 @@ for _ in $(seq 200); do
 done
 (cd "$lake" && find . -name '*.gz' -exec wc -c {} +) | show
 if cmp -s <(delivered | sort) <(sort "$dir/metrics_stream.tail"); then
-	echo "the files have all 20 reports, none twice" | show
+	echo "the files contain all 20 reports, with no duplicates" | show
 else
-	die "the files do not have the reports that were put"
+	die "the delivered files differ from the reports that were put"
 fi
 
 if [ -n "$node" ]; then
-	tell "The node stops cleanly, and its directory is checked"
+	tell "Stop the node and verify its data directory"
 	kill -TERM "$node"
-	wait "$node" || die "the node ended with exit code $?"
+	wait "$node" || die "the node exited with code $?"
 	node=''
 	"$runnel" inspect "$dir/data" | show
 fi

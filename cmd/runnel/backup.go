@@ -20,31 +20,31 @@ func newBackup(std stdio) *cobra.Command {
 	var rate int
 	var patience time.Duration
 	r.settings.Add(config.Setting{
-		Name: "rate", Usage: "read at most `MIB` a second; 0 is as fast as it goes", Default: "0", Parse: config.Int(&rate, 0, 1<<20),
+		Name: "rate", Usage: "maximum read rate in `MIB` per second; 0 means no limit", Default: "0", Parse: config.Int(&rate, 0, 1<<20),
 	})
 	r.settings.Add(config.Setting{
-		Name: "patience", Usage: "`DURATION` to wait for changes of streams that are under way", Default: "10m",
+		Name: "patience", Usage: "maximum `DURATION` to wait for stream changes in progress to finish", Default: "10m",
 		Parse: config.Duration(&patience, time.Second, 24*time.Hour),
 	})
 	cmd := &cobra.Command{
 		Use:     "backup DEST",
-		Short:   "Back up a cluster, and see what backups there are",
+		Short:   "Back up a cluster; list, verify and prune backups",
 		GroupID: "use",
-		Long: `Back up the streams of a running cluster to DEST, a directory or s3://BUCKET/PREFIX. Everything that was acknowledged before
-the command began is in the backup. Puts and reads go on; while the groups are pinned, which takes a moment, streams can not be
-created, deleted, resharded or change their retention.
+		Long: `Back up the streams of a running cluster to DEST, a directory or s3://BUCKET/PREFIX. The backup contains everything
+that was acknowledged before the command started. Puts and reads continue. For a moment, while the Raft groups are
+pinned, streams cannot be created, deleted or resharded, and their retention cannot change.
 
-What earlier backups of the cluster in DEST have is not written again. A backup that was interrupted counts for nothing; the
-next one goes on where it was.
+Backups are incremental: data in earlier backups of the same cluster in DEST is not written again. An interrupted
+backup cannot be restored, but the next backup reuses its files.
 
-An S3 DEST takes ?region=R and, for other stores that speak its protocol, ?endpoint=URL. Credentials are found as the AWS CLI finds
-them.`,
+An S3 URL accepts ?region=NAME and, for S3-compatible stores, ?endpoint=URL. Credentials are looked up as in the AWS
+CLI.`,
 		Example: `  runnel backup /mnt/backups
   runnel backup s3://my-bucket/runnel --endpoint 10.0.0.1:7070 --rate 50
   runnel backup list /mnt/backups
   runnel backup prune /mnt/backups --keep 14
   runnel restore /mnt/backups --data-dir /var/lib/runnel`,
-		Args: oneArg("name where the backup goes: a directory, or s3://BUCKET/PREFIX"),
+		Args: oneArg("specify the backup destination: a directory or s3://BUCKET/PREFIX"),
 	}
 	r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		to, err := placeOf(ctx, args[0])
@@ -107,7 +107,7 @@ func (r *remote) backup(ctx context.Context, c *client.Client, to backup.Place, 
 	if r.json() {
 		return printJSON(r.std.out, backupViewOf(m))
 	}
-	r.say("backup %s: %s of %s, %s of them new, in %s", m.ID, plural(len(m.Groups)-1, "group"), size(m.Bytes()), size(m.Written), took(time.Since(begun)))
+	r.say("backup %s: %s, %s in total, %s new, in %s", m.ID, plural(len(m.Groups)-1, "group"), size(m.Bytes()), size(m.Written), took(time.Since(begun)))
 	return nil
 }
 
@@ -136,9 +136,9 @@ func backupFailure(err error) error {
 	case errors.Is(err, backup.ErrDamaged):
 		return &failure{exitCorrupt, err, ""}
 	case errors.Is(err, backup.ErrNotFound):
-		return &failure{exitNotFound, err, `"runnel backup list" shows the backups there are.`}
+		return &failure{exitNotFound, err, `Run "runnel backup list" to see the available backups.`}
 	case errors.Is(err, backup.ErrBusy):
-		return &failure{exitFailed, err, `If nothing is at work there any more, "runnel backup prune --interrupted" removes the note.`}
+		return &failure{exitFailed, err, `If no backup or prune is running there, run "runnel backup prune --interrupted" to remove the stale marker.`}
 	}
 	return err
 }
@@ -162,12 +162,12 @@ func offline(std stdio, cmd *cobra.Command, s *config.Settings, do func(ctx cont
 func newBackupList(std stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "`FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
 	cmd := &cobra.Command{
 		Use:     "list DEST",
-		Short:   "List the backups in a place",
+		Short:   "List the backups in a directory or bucket",
 		Example: "  runnel backup list s3://my-bucket/runnel",
-		Args:    oneArg("name where the backups are: a directory, or s3://BUCKET/PREFIX"),
+		Args:    oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
 	}
 	return offline(std, cmd, s, func(ctx context.Context, from backup.Place) error {
 		complete, interrupted, err := backup.List(ctx, from)
@@ -209,7 +209,7 @@ func listTable(std stdio, complete []backup.Entry, interrupted []string) error {
 		return err
 	}
 	for _, id := range interrupted {
-		fmt.Fprintf(std.err, "%s was interrupted, or is being taken, and is no backup; the next one uses what it has written\n", id)
+		fmt.Fprintf(std.err, "backup %s is incomplete (interrupted or still running); the next backup reuses its files\n", id)
 	}
 	return errors.Join(errs...)
 }
@@ -220,11 +220,11 @@ func newBackupVerify(std stdio) *cobra.Command {
 	addID(s, &id)
 	cmd := &cobra.Command{
 		Use:   "verify DEST",
-		Short: "Read a whole backup and check it",
+		Short: "Verify that a backup can be restored",
 		Long: `Check that a backup can be restored. This runs a restore with all of its checks, but writes nothing to disk. Exit code 7
 means that the backup is corrupt; the error names each corrupt file.`,
 		Example: "  runnel backup verify /mnt/backups",
-		Args:    oneArg("name where the backups are: a directory, or s3://BUCKET/PREFIX"),
+		Args:    oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
 	}
 	return offline(std, cmd, s, func(ctx context.Context, from backup.Place) error {
 		m, err := backup.Load(ctx, from, id)
@@ -239,14 +239,14 @@ means that the backup is corrupt; the error names each corrupt file.`,
 		})
 		bar.finish()
 		if err == nil {
-			fmt.Fprintf(std.out, "backup %s: %s, no damage found\n", m.ID, size(m.Bytes()))
+			fmt.Fprintf(std.out, "backup %s: %s, no corruption found\n", m.ID, size(m.Bytes()))
 		}
 		return err
 	})
 }
 
 func addID(s *config.Settings, id *string) {
-	s.Add(config.Setting{Name: "backup", Usage: "`ID` of the backup; the newest if none is named", Parse: anyText(id)})
+	s.Add(config.Setting{Name: "backup", Usage: "`ID` of the backup (default: the newest)", Parse: anyText(id)})
 }
 
 func anyText(p *string) func(string) error {

@@ -24,12 +24,12 @@ func placeOf(ctx context.Context, text string) (backup.Place, error) {
 	case "s3":
 		return bucketOf(ctx, text)
 	}
-	return nil, usage("%s://: a backup goes to a directory or to s3://BUCKET/PREFIX", scheme)
+	return nil, usage("unsupported backup location %s://; use a directory or s3://BUCKET/PREFIX", scheme)
 }
 
 func dirOf(path string) (backup.Place, error) {
 	if path == "" {
-		return nil, usage("name a directory, or s3://BUCKET/PREFIX")
+		return nil, usage("specify a directory or s3://BUCKET/PREFIX")
 	}
 	abs, err := filepath.Abs(path)
 	return backup.Dir(abs), err
@@ -38,7 +38,7 @@ func dirOf(path string) (backup.Place, error) {
 func bucketOf(ctx context.Context, text string) (backup.Place, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil {
-		return nil, usage("write s3://BUCKET/PREFIX; credentials are found as the AWS CLI finds them")
+		return nil, usage("invalid S3 URL: use s3://BUCKET/PREFIX without credentials, which are looked up as in the AWS CLI")
 	}
 	client, err := s3Client(ctx, "s3://", u.Query())
 	if err != nil {

@@ -16,22 +16,22 @@ func newBackupPrune(std stdio) *cobra.Command {
 	var keep int
 	var interrupted bool
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "keep", Usage: "`COUNT` of backups of each cluster that stay, the newest", Default: "7", Parse: config.Int(&keep, 1, 1<<20)})
+	s.Add(config.Setting{Name: "keep", Usage: "keep the newest `COUNT` backups of each cluster", Default: "7", Parse: config.Int(&keep, 1, 1<<20)})
 	s.Add(config.Setting{
-		Name: "interrupted", Usage: "`on|off`: no backup and no prune is running, whatever notes in the place say", Default: "off", Bool: true,
+		Name: "interrupted", Usage: "`on|off`: remove markers left by a killed backup or prune; use only if neither is running", Default: "off", Bool: true,
 		Parse: config.Switch(&interrupted),
 	})
 	cmd := &cobra.Command{
 		Use:   "prune DEST",
-		Short: "Remove old backups, and files that no backup needs",
-		Long: `Remove all but the newest backups of each cluster, and then every file that no backup needs that stays. It may be
-interrupted at any time: the backups that stay are whole, and the next one goes on.
+		Short: "Delete old backups and unreferenced files",
+		Long: `Delete all but the newest backups of each cluster, then every file that no remaining backup references. Pruning is
+safe to interrupt: the remaining backups stay complete, and the next run finishes the work.
 
-It refuses to begin while a backup is taken there, and a backup while it runs. One that was killed leaves a note that looks the same:
---interrupted removes it. Nothing is removed if there is a backup whose manifest can not be read.`,
+A prune and a backup cannot run in the same location at the same time. A killed run leaves a marker that blocks
+later runs; --interrupted removes it. Nothing is deleted if the manifest of any backup cannot be read.`,
 		Example: `  runnel backup prune /mnt/backups --keep 14
   runnel backup prune s3://my-bucket/runnel --keep 2 --interrupted`,
-		Args: oneArg("name where the backups are: a directory, or s3://BUCKET/PREFIX"),
+		Args: oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
 	}
 	return offline(std, cmd, s, func(ctx context.Context, in backup.Place) error {
 		bar := newProgress(std.err, 1, "removing", false)

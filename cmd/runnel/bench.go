@@ -53,51 +53,54 @@ type benchLoad struct {
 
 var benchLoads = []benchLoad{
 	{
-		name: "produce", short: "Put at a rate, or as fast as it goes", duration: "30s",
-		long: `Put records and tell how long each call took. With a rate, latency counts from the moment at which a call was due, not from that
-at which it was begun: a node that stalls can not hide it by holding up the load.
+		name: "produce", short: "Measure put throughput and latency", duration: "30s",
+		long: `Put records and report the latency of each request. At a fixed --rate, latency is measured from the time a request
+was scheduled, not from when it was sent, so a stalled node cannot hide its delay (coordinated omission).
 
-With --producer records go through the client's producer, as in programs that do not wait for each: it batches, tries again and stores each
-once. The latency of a record is then until it was acknowledged.`,
+With --producer, records go through the Go client's asynchronous producer, which batches, retries and deduplicates
+them. Latency is then measured per record, until it is acknowledged.`,
 		example: `  runnel bench produce
   runnel bench produce --rate max --batch 500 --callers 16 --html report.html
   runnel bench produce --producer --rate max --callers 20000 --linger 5ms
   runnel bench produce --protocol cbor --rate 20000 --ramp 1m --keys zipf --duration 5m`,
 	},
 	{
-		name: "consume", short: "Read a stream from its start, again and again", readers: 1, duration: "30s",
-		long: `Read every shard from its oldest record to its newest, again and again. Without --stream a stream is filled first.`,
+		name: "consume", short: "Measure read throughput by replaying a stream", readers: 1, duration: "30s",
+		long: `Repeatedly read every shard from its oldest record to its newest. Without --stream, a temporary stream is filled
+first.`,
 		example: `  runnel bench consume --fill 256
   runnel bench consume --stream orders --push
   runnel bench consume --protocol json --readers 4`,
 	},
 	{
-		name: "fanout", short: "Put, and push every record to many subscribers", readers: 10, push: true, duration: "30s",
-		long: `Put records while subscribers of every shard are sent them, and tell how long each record took from the moment at which it was due to each
-subscriber. With the AWS protocol these are registered consumers and SubscribeToShard.`,
+		name: "fanout", short: "Measure fan-out latency to many subscribers", readers: 10, push: true, duration: "30s",
+		long: `Put records while subscribers receive them from every shard. Reports the latency from each record's scheduled put to
+its arrival at each subscriber. Over the AWS API, the subscribers use enhanced fan-out (SubscribeToShard).`,
 		example: `  runnel bench fanout --shards 1 --readers 100
   runnel bench fanout --protocol json --readers 5`,
 	},
 	{
-		name: "mixed", short: "Put, and read at the same time", readers: 1, duration: "30s",
-		long: `Put records while others read the stream at its end, and tell how long each record took from the moment at which it was due to each reader.`,
+		name: "mixed", short: "Measure end-to-end latency with concurrent puts and reads", readers: 1, duration: "30s",
+		long: `Put records while readers follow the end of the stream. Reports the latency from each record's scheduled put to its
+arrival at each reader.`,
 		example: `  runnel bench mixed --rate 2000 --readers 2
   runnel bench mixed --push --keys hot:0.8`,
 	},
 	{
-		name: "verify", short: "Check that nothing acknowledged is lost, doubled or out of order", readers: 1, duration: "1m",
-		long: `Put records that are known again, read them as they come, and at the end read everything back. Do your worst meanwhile: kill nodes, cut the
-network, reshard. Every acknowledged record has to be there, once, unchanged and in order; what was refused must not be; and no
-reader may have seen anything else. Exit code 7 tells that a promise was broken. The stream is then left as it is.
+		name: "verify", short: "Check that no acknowledged record is lost, duplicated or reordered", readers: 1, duration: "1m",
+		long: `Put identifiable records, read them as they arrive, and read the whole stream again at the end. Meanwhile you can
+kill nodes, partition the network or reshard. Every acknowledged record must be present exactly once, unchanged and
+in order; rejected records must be absent; and no reader may have seen anything else. On a violation the exit code
+is 7 and the stream is kept for inspection.
 
-At most a million records are remembered; the load then ends by itself. "runnel bench soak" goes on for as long as you like.`,
-		example: `  runnel bench verify --duration 10m --rate 500       # and kill what you like
+The run ends after at most one million records. Use "runnel bench soak" for longer runs.`,
+		example: `  runnel bench verify --duration 10m --rate 500       # kill nodes meanwhile
   runnel bench verify --endpoint 127.0.0.1:7070 --duration 0s   # until Ctrl-C`,
 	},
 	{
-		name: "soak", short: "Verify one stream after the other, for as long as you like", readers: 1, duration: "0s",
-		long: `Do what verify does for a minute, with a new stream each time, until the time is over or Ctrl-C. Memory does not grow. The first broken
-promise ends it, with exit code 7.`,
+		name: "soak", short: "Run verify repeatedly, for a long time", readers: 1, duration: "0s",
+		long: `Run "runnel bench verify" in one-minute rounds, each on a new stream, until --duration has passed or you press
+Ctrl-C. Memory use stays constant. The first violation ends the run with exit code 7.`,
 		example: `  runnel bench soak --html soak.html
   runnel bench soak --duration 72h --rate 2000`,
 	},
@@ -106,12 +109,13 @@ promise ends it, with exit code 7.`,
 func newBench(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "bench",
-		Short:   "Load a node or a cluster, and check that it keeps its promises",
+		Short:   "Load-test a node or cluster and verify its guarantees",
 		GroupID: "use",
-		Long: `Load a node or a cluster and tell how it did. Without --stream a load makes a stream of its own and removes it at the end.
+		Long: `Generate load on a node or cluster and report throughput and latency. Without --stream, a run creates a temporary
+stream and deletes it at the end. Ctrl-C stops the load and still prints the report.
 
-Ctrl-C ends the load, not the report. Several processes, on one machine or many, load one stream together with --stream; "runnel bench merge"
-makes one report of theirs.`,
+To generate load from several processes or machines, give them the same --stream and combine their reports with
+"runnel bench merge".`,
 		Example: `  runnel bench produce
   runnel bench verify --duration 5m
   runnel bench compare before.json after.json`,
@@ -145,13 +149,13 @@ func newBenchLoad(std stdio, l benchLoad) *cobra.Command {
 // where adds the settings that say what is loaded and how it is spoken to.
 func (b *bench) where() {
 	s := b.settings
-	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: Runnel's own, or that of AWS in one of its encodings", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
-	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS protocol", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
-	s.Add(config.Setting{Name: "http2", Usage: "`on|off`: speak HTTP/2 there", Default: "off", Bool: true, Parse: config.Switch(&b.http2)})
-	s.Add(config.Setting{Name: "http2-push", Usage: "`on|off`: speak it for subscriptions at least", Default: "off", Bool: true, Parse: config.Switch(&b.http2Push)})
-	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections to each node, for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
-	s.Add(config.Setting{Name: "stream", Usage: "`NAME` of a stream that is there; by default one is made, and removed at the end", Parse: optional(&b.run.Stream)})
-	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards of a stream that is made", Default: "4", Parse: config.Int(&b.run.Shards, 1, 10_000)})
+	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: use Runnel's gRPC API, or the AWS API with JSON or CBOR encoding", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
+	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
+	s.Add(config.Setting{Name: "http2", Usage: "`on|off`: use HTTP/2 for all AWS API requests", Default: "off", Bool: true, Parse: config.Switch(&b.http2)})
+	s.Add(config.Setting{Name: "http2-push", Usage: "`on|off`: use HTTP/2 for SubscribeToShard even without --http2", Default: "off", Bool: true, Parse: config.Switch(&b.http2Push)})
+	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections per node for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
+	s.Add(config.Setting{Name: "stream", Usage: "`NAME` of an existing stream to use (default: a temporary stream)", Parse: optional(&b.run.Stream)})
+	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards in the temporary stream", Default: "4", Parse: config.Int(&b.run.Shards, 1, 10_000)})
 	s.Check(func() error {
 		if b.run.Stream == "" {
 			return nil
@@ -163,10 +167,10 @@ func (b *bench) where() {
 // what adds the settings that say what is put and for how long.
 func (b *bench) what(l benchLoad) {
 	s, run, size := b.settings, &b.run, 0
-	s.Add(config.Setting{Name: "duration", Usage: "`DURATION` of the load; 0s is until Ctrl-C", Default: l.duration, Parse: config.Duration(&run.Duration, 0, 10*365*24*time.Hour)})
-	s.Add(config.Setting{Name: "size", Usage: "`BYTES` of data in a record", Default: "1024", Parse: config.Int(&size, 0, stream.MaxRecordBytes-256)})
-	s.Add(config.Setting{Name: "sizes", Usage: "`FILE` with a histogram of sizes, instead: lines of bytes and weight", Parse: optional(&b.sizes)})
-	s.Add(config.Setting{Name: "keys", Usage: "`KEYS`: uniform, zipf or hot; uniform:1000 is of so many, zipf:1.5 steeper, hot:0.9 has nine of ten records on one key", Default: "uniform", Parse: func(text string) (err error) {
+	s.Add(config.Setting{Name: "duration", Usage: "`DURATION` of the run; 0s runs until Ctrl-C", Default: l.duration, Parse: config.Duration(&run.Duration, 0, 10*365*24*time.Hour)})
+	s.Add(config.Setting{Name: "size", Usage: "data size of each record in `BYTES`", Default: "1024", Parse: config.Int(&size, 0, stream.MaxRecordBytes-256)})
+	s.Add(config.Setting{Name: "sizes", Usage: "`FILE` with a histogram of record sizes, one \"BYTES WEIGHT\" pair per line; overrides --size", Parse: optional(&b.sizes)})
+	s.Add(config.Setting{Name: "keys", Usage: "distribution of partition `KEYS`: uniform, zipf or hot; uniform:1000 uses 1000 keys, zipf:1.5 sets the exponent, hot:0.9 gives 90% of the records one key", Default: "uniform", Parse: func(text string) (err error) {
 		run.Keys, err = load.ParseKeys(text)
 		return err
 	}})
@@ -175,13 +179,13 @@ func (b *bench) what(l benchLoad) {
 		return err
 	})
 	if l.name == "consume" {
-		s.Add(config.Setting{Name: "fill", Usage: "`MIB` that are put first into a stream that is made", Default: "16", Parse: config.Int(&b.fill, 1, 1<<20)})
+		s.Add(config.Setting{Name: "fill", Usage: "`MIB` of records to put into the temporary stream before reading", Default: "16", Parse: config.Int(&b.fill, 1, 1<<20)})
 		return
 	}
-	s.Add(config.Setting{Name: "rate", Usage: "`RECORDS` a second that are due, whatever becomes of those before; max: each caller puts when it has its answer", Default: "1000", Parse: benchRate(&run.Pace.Rate)})
-	s.Add(config.Setting{Name: "ramp", Usage: "`DURATION` in which the rate rises from nothing, or the callers begin", Default: "0s", Parse: config.Duration(&run.Pace.Ramp, 0, 24*time.Hour)})
-	s.Add(config.Setting{Name: "callers", Usage: "most `PUTS` under way at once", Default: "64", Parse: config.Int(&run.Callers, 1, 100_000)})
-	s.Add(config.Setting{Name: "batch", Usage: "`RECORDS` in a put", Default: "1", Parse: config.Int(&run.Batch, 1, stream.MaxPutRecords)})
+	s.Add(config.Setting{Name: "rate", Usage: "`RECORDS` per second to schedule, regardless of responses; with max, each caller sends its next put when the previous one returns", Default: "1000", Parse: benchRate(&run.Pace.Rate)})
+	s.Add(config.Setting{Name: "ramp", Usage: "`DURATION` over which the rate rises from zero or, with --rate max, the callers start", Default: "0s", Parse: config.Duration(&run.Pace.Ramp, 0, 24*time.Hour)})
+	s.Add(config.Setting{Name: "callers", Usage: "maximum number of concurrent `PUTS`", Default: "64", Parse: config.Int(&run.Callers, 1, 100_000)})
+	s.Add(config.Setting{Name: "batch", Usage: "number of `RECORDS` per put", Default: "1", Parse: config.Int(&run.Batch, 1, stream.MaxPutRecords)})
 	if l.name == "produce" {
 		b.throughProducer()
 	}
@@ -190,14 +194,14 @@ func (b *bench) what(l benchLoad) {
 // throughProducer adds the settings of the client's producer.
 func (b *bench) throughProducer() {
 	s, cfg := b.settings, &b.lingering
-	s.Add(config.Setting{Name: "producer", Usage: "`on|off`: put through the client's producer, which makes batches by itself", Default: "off", Bool: true, Parse: config.Switch(&b.producer)})
-	s.Add(config.Setting{Name: "linger", Usage: "`DURATION` for which the producer's batches wait for more", Default: "0s", Parse: config.Duration(&cfg.Linger, 0, time.Minute)})
-	s.Add(config.Setting{Name: "batch-bytes", Usage: "`BYTES` in the producer's batches, at most", Default: strconv.Itoa(stream.MaxOnceBytes), Parse: config.Int(&cfg.BatchBytes, 1, stream.MaxOnceBytes)})
+	s.Add(config.Setting{Name: "producer", Usage: "`on|off`: put through the Go client's batching producer", Default: "off", Bool: true, Parse: config.Switch(&b.producer)})
+	s.Add(config.Setting{Name: "linger", Usage: "`DURATION` that a batch waits for more records; requires --producer", Default: "0s", Parse: config.Duration(&cfg.Linger, 0, time.Minute)})
+	s.Add(config.Setting{Name: "batch-bytes", Usage: "maximum batch size in `BYTES`; requires --producer", Default: strconv.Itoa(stream.MaxOnceBytes), Parse: config.Int(&cfg.BatchBytes, 1, stream.MaxOnceBytes)})
 	s.Check(func() error {
 		if b.producer {
 			b.run.Producer = cfg
 		} else if cfg.Linger != 0 || cfg.BatchBytes != stream.MaxOnceBytes {
-			return errors.New("--linger and --batch-bytes are those of --producer")
+			return errors.New("--linger and --batch-bytes require --producer")
 		}
 		return nil
 	})
@@ -209,13 +213,13 @@ func (b *bench) readers(l benchLoad) {
 	if l.name == "verify" || l.name == "soak" {
 		return
 	}
-	s.Add(config.Setting{Name: "readers", Usage: "`COUNT` of readers of each shard", Default: strconv.Itoa(l.readers), Parse: config.Int(&run.Readers, 1, 10_000)})
+	s.Add(config.Setting{Name: "readers", Usage: "`COUNT` of readers per shard", Default: strconv.Itoa(l.readers), Parse: config.Int(&run.Readers, 1, 10_000)})
 	if l.push {
 		run.Push = true
 		return
 	}
-	s.Add(config.Setting{Name: "push", Usage: "`on|off`: readers subscribe, instead of asking again and again", Default: "off", Bool: true, Parse: config.Switch(&run.Push)})
-	s.Add(config.Setting{Name: "idle", Usage: "`DURATION` between two questions of a reader who has everything", Default: "200ms", Parse: config.Duration(&run.Idle, 0, time.Minute)})
+	s.Add(config.Setting{Name: "push", Usage: "`on|off`: read by subscription instead of polling", Default: "off", Bool: true, Parse: config.Switch(&run.Push)})
+	s.Add(config.Setting{Name: "idle", Usage: "`DURATION` between polls of a reader that has caught up", Default: "200ms", Parse: config.Duration(&run.Idle, 0, time.Minute)})
 }
 
 func benchRate(p *float64) func(string) error {
@@ -226,7 +230,7 @@ func benchRate(p *float64) func(string) error {
 		}
 		v, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(v > 0) || v > 1e9 || math.IsInf(v, 0) {
-			return fmt.Errorf("%q is neither a number of records a second nor max", text)
+			return fmt.Errorf("%q is not a rate: use a number of records per second, or max", text)
 		}
 		*p = v
 		return nil
@@ -369,7 +373,7 @@ func benchOutcome(r *figures.Report, err error) error {
 	case err != nil:
 		return err
 	case r.Put != nil && r.Put.Records == 0 && len(r.Put.Errors) > 0:
-		return &failure{code: exitFailed, err: errors.New("no record was stored"), hint: "The report has the reasons."}
+		return &failure{code: exitFailed, err: errors.New("no record was stored"), hint: "See the errors in the report."}
 	}
 	return nil
 }

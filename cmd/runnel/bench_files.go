@@ -25,9 +25,9 @@ type benchFile struct {
 
 func (b *benchFiles) add(s *config.Settings) {
 	*b = benchFiles{
-		{name: "json", usage: "`FILE` for the report, which compare and merge read", write: (*figures.Report).WriteJSON},
-		{name: "csv", usage: "`FILE` for its figures over time", write: (*figures.Report).WriteCSV},
-		{name: "html", usage: "`FILE` for it as a page with plots", write: (*figures.Report).WriteHTML},
+		{name: "json", usage: "write the report as JSON to `FILE`, for bench compare and bench merge", write: (*figures.Report).WriteJSON},
+		{name: "csv", usage: "write the report's time series as CSV to `FILE`", write: (*figures.Report).WriteCSV},
+		{name: "html", usage: "write the report as an HTML page with charts to `FILE`", write: (*figures.Report).WriteHTML},
 	}
 	for _, f := range *b {
 		s.Add(config.Setting{Name: f.name, Usage: f.usage, Parse: optional(&f.path)})
@@ -85,13 +85,14 @@ func readReport(path string) (*figures.Report, error) {
 func newBenchCompare(std stdio) *cobra.Command {
 	return &cobra.Command{
 		Use:   "compare A B",
-		Short: "Show the figures of two reports beside each other",
-		Long:  `Show the figures of two reports, written by --json, beside each other, with the ratio of B to A, and the settings in which they differ.`,
+		Short: "Compare two reports side by side",
+		Long: `Compare two reports written with --json. Shows their figures side by side, the ratio of B to A, and the settings
+that differ.`,
 		Example: `  runnel bench compare before.json after.json
   runnel bench produce --json after.json && runnel bench compare before.json after.json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return usage("name two reports")
+				return usage("specify two reports")
 			}
 			return nil
 		},
@@ -115,14 +116,14 @@ func newBenchMerge(std stdio) *cobra.Command {
 	files.add(s)
 	cmd := &cobra.Command{
 		Use:   "merge REPORT...",
-		Short: "Make one report of those of several processes",
-		Long: `Make one report of those, written by --json, of processes that loaded one stream together. Their histograms are added, so that percentiles
-are those of all calls.`,
+		Short: "Merge the reports of several processes",
+		Long: `Merge the --json reports of processes that loaded the same stream at the same time. Their histograms are added, so
+the percentiles cover all requests.`,
 		Example: `  runnel bench merge 1.json 2.json 3.json --html all.html
   for i in 1 2 3; do runnel bench produce --stream load --json $i.json & done; wait`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("name the reports")
+				return usage("specify the reports to merge")
 			}
 			return nil
 		},

@@ -83,7 +83,7 @@ func (v *liveView) show(p scenario.Progress) {
 func ratesLine(r *figures.Rates) string {
 	text := fmt.Sprintf("%s/s, %.1f MB/s, p50 %s, p99 %s", figures.Grouped(r.Records), r.Bytes/1e6, figures.Took(r.Median), figures.Took(r.P99))
 	if r.Failed > 0 {
-		text += fmt.Sprintf(", %s refused so far", number(r.Failed))
+		text += fmt.Sprintf(", %s failed so far", number(r.Failed))
 	}
 	return text
 }

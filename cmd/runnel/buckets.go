@@ -56,11 +56,11 @@ func directories(path string) (node.Buckets, error) {
 	}
 	all, err := directory.Open(abs)
 	if err != nil {
-		return nil, fmt.Errorf("the directory of delivery streams: %w", err)
+		return nil, fmt.Errorf("open the delivery directory: %w", err)
 	}
 	return func(bucket, kmsKey string) (destination.Store, error) {
 		if kmsKey != "" {
-			return nil, errors.New("a directory does not encrypt objects with a key")
+			return nil, errors.New("a KMS key cannot be used when buckets are local directories")
 		}
 		return destination.Under(all, bucket), nil
 	}, nil
@@ -77,7 +77,7 @@ func s3Client(ctx context.Context, place string, q url.Values, options ...func(*
 	}
 	cfg, err := awsconfig.LoadDefaultConfig(ctx, options...)
 	if err != nil {
-		return nil, fmt.Errorf("configuration of AWS: %w", err)
+		return nil, fmt.Errorf("load the AWS configuration: %w", err)
 	}
 	return awss3.NewFromConfig(cfg, func(o *awss3.Options) {
 		o.DisableLogOutputChecksumValidationSkipped = true // a line on the terminal for each object that has none

@@ -17,14 +17,18 @@ import (
 func newCert(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "cert",
-		Short:   "Make certificates for TLS and see when they expire",
+		Short:   "Create, renew and inspect TLS certificates",
 		GroupID: "node",
-		Long: `Make the certificates of a cluster and see when they expire.
+		Long: `Create, renew and inspect the TLS certificates of a cluster.
 
-"cluster" makes all that the nodes of a cluster need, in one go. The other commands make one thing each.
+"runnel cert cluster" creates everything that the nodes need in one step. The other commands create one item each.
 
-"ca" makes two authorities, once: ca.crt, by which clients know the servers and servers know operators, and node-ca.crt, by which
-nodes know each other. The .key files beside them make certificates: keep them off the nodes. No file is written over, but by "cluster", which renews.`,
+"runnel cert ca" creates two certificate authorities (CAs): ca.crt signs server and operator certificates, and
+node-ca.crt signs the certificates that nodes present to each other. The CAs' .key files can issue certificates, so
+keep them off the nodes.
+
+No certificate outlives its CA. Only "runnel cert cluster" overwrites files, to renew them; the other commands exit
+with code 10 if a file exists.`,
 		Example: `  runnel cert cluster one two three
   runnel cert ca
   runnel cert node one
@@ -35,9 +39,9 @@ nodes know each other. The .key files beside them make certificates: keep them o
 	cmd.AddCommand(
 		newCertCluster(std),
 		newCertAuthorities(std),
-		newCertMake(std, cert.Node, "Make the certificate by which others know a node (--peer-cert)"),
-		newCertMake(std, cert.Server, "Make the certificate by which clients know a node (--grpc-tls-cert, --http-tls-cert)"),
-		newCertMake(std, cert.Operator, "Make the certificate of an operator (--tls-cert)"),
+		newCertMake(std, cert.Node, "Create a node's certificate for peer connections (--peer-cert)"),
+		newCertMake(std, cert.Server, "Create a node's server certificate (--grpc-tls-cert, --http-tls-cert)"),
+		newCertMake(std, cert.Operator, "Create an operator's client certificate (--tls-cert)"),
 		newCertShow(std),
 	)
 	return cmd
@@ -52,12 +56,12 @@ type certSettings struct {
 }
 
 func (s *certSettings) addDir() {
-	s.Add(config.Setting{Name: "cert-dir", Usage: "`DIR` of the authorities", Default: "certs", Parse: config.Text(&s.dir)})
+	s.Add(config.Setting{Name: "cert-dir", Usage: "`DIR` that holds the CA certificates and keys", Default: "certs", Parse: config.Text(&s.dir)})
 }
 
 func (s *certSettings) addDays(deflt string) {
 	const century = 36_500
-	s.Add(config.Setting{Name: "days", Usage: "`NUMBER` of days after which it expires", Default: deflt, Parse: config.Int(&s.days, 1, century)})
+	s.Add(config.Setting{Name: "days", Usage: "`NUMBER` of days for which the certificate is valid", Default: deflt, Parse: config.Int(&s.days, 1, century)})
 }
 
 func (s *certSettings) addHosts(to *string, usage string) {
@@ -65,7 +69,7 @@ func (s *certSettings) addHosts(to *string, usage string) {
 }
 
 func (s *certSettings) addOut(to *string) {
-	s.Add(config.Setting{Name: "out", Usage: "`DIR` to write to, if it is not --cert-dir", Default: "", Parse: anyText(to)})
+	s.Add(config.Setting{Name: "out", Usage: "`DIR` to write the new files to (default: --cert-dir)", Default: "", Parse: anyText(to)})
 }
 
 func (s *certSettings) life() time.Duration { return time.Duration(s.days) * 24 * time.Hour }
@@ -79,7 +83,7 @@ func (s *certSettings) bind(cmd *cobra.Command, do func(args []string) error) *c
 		}
 		err := do(args)
 		if errors.Is(err, fs.ErrExist) {
-			return &failure{exitInUse, err, "No file is written over. Write elsewhere with --out, and move the files when they are to be used."}
+			return &failure{exitInUse, err, "Existing files are not overwritten. Write to another directory with --out, then move the files into place."}
 		}
 		return err
 	}
@@ -92,7 +96,7 @@ func newCertAuthorities(std stdio) *cobra.Command {
 	s.addDays("3650")
 	cmd := &cobra.Command{
 		Use:     "ca",
-		Short:   "Make the authorities that sign all others",
+		Short:   "Create the certificate authorities of a cluster",
 		Example: "  runnel cert ca\n  runnel cert ca --cert-dir /media/vault/runnel",
 		Args:    cobra.NoArgs,
 	}
@@ -100,7 +104,7 @@ func newCertAuthorities(std stdio) *cobra.Command {
 		if err := cert.MakeAuthorities(s.dir, s.life(), time.Now()); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(std.out, "made %s and %s, and their keys\n", filepath.Join(s.dir, cert.Authority+".crt"), filepath.Join(s.dir, cert.NodeAuthority+".crt"))
+		_, err := fmt.Fprintf(std.out, "created %s and %s, and their keys\n", filepath.Join(s.dir, cert.Authority+".crt"), filepath.Join(s.dir, cert.NodeAuthority+".crt"))
 		return err
 	})
 }
@@ -113,16 +117,16 @@ func newCertMake(std stdio, kind cert.Kind, short string) *cobra.Command {
 	s.addOut(&out)
 	example := "  runnel cert " + string(kind) + " one"
 	if kind == cert.Server {
-		s.addHosts(&hosts, "`NAMES` and addresses by which clients reach the node, by commas; this machine's localhost is always among them")
+		s.addHosts(&hosts, "comma-separated host `NAMES` and IP addresses that clients use for the node; localhost is always included")
 		example += " --hosts one.example.com,10.0.0.1"
 	}
 	cmd := &cobra.Command{
 		Use:     string(kind) + " NAME",
 		Short:   short,
-		Example: example + "\n" + example + " --out renewed   # to take the place of one that expires",
+		Example: example + "\n" + example + " --out renewed   # to replace an expiring certificate",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one %s", kind)
+				return usage("specify one %s name", kind)
 			}
 			return nil
 		},
@@ -137,12 +141,12 @@ func newCertMake(std stdio, kind cert.Kind, short string) *cobra.Command {
 		}
 		files, err := cert.Make(s.dir, out, spec, time.Now())
 		if errors.Is(err, fs.ErrNotExist) {
-			return &failure{exitUsage, err, "Make the authorities first, with \"runnel cert ca\", or name their directory with --cert-dir."}
+			return &failure{exitUsage, err, `Create the CAs first with "runnel cert ca", or specify their directory with --cert-dir.`}
 		}
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(std.out, "made %s and %s\n", files.Cert, files.Key)
+		_, err = fmt.Fprintf(std.out, "created %s and %s\n", files.Cert, files.Key)
 		return err
 	})
 }

@@ -17,25 +17,29 @@ func newCertCluster(std stdio) *cobra.Command {
 	s.addDir()
 	s.addDays("365")
 	s.addOut(&out)
-	s.addHosts(&hosts, "`NAMES` and addresses by which clients reach any of the nodes, by commas, besides its own name and localhost")
+	s.addHosts(&hosts, "comma-separated host `NAMES` and IP addresses to add to every server certificate, besides the node's name and localhost")
 	cmd := &cobra.Command{
 		Use:   "cluster NAME...",
-		Short: "Make all certificates that nodes of these names need, and renew them",
-		Long: `Make the certificates by which a cluster speaks nothing but TLS, and renew them: run it again at any time. What is there and good is kept. A
-certificate is renewed when it expires within 30 days, or lacks a name; running nodes read it again by themselves. Clients reach a node by
-its NAME, which may be an address.
+		Short: "Create or renew all certificates for the named nodes",
+		Long: `Create all certificates that a cluster needs to use TLS on every connection. NAME is the host name or IP address
+that clients use for a node.
 
-Give the node NAME of these files:
+Run the command again at any time to renew. It keeps valid certificates and replaces those that expire within 30
+days or lack a requested name. Running nodes reload the files automatically.
+
+Start node NAME with:
   --peer-ca node-ca.crt --peer-cert node-NAME.crt --peer-key node-NAME.key
   --grpc-tls-cert server-NAME.crt --grpc-tls-key server-NAME.key --grpc-tls-client-ca ca.crt
   --http-tls-cert server-NAME.crt --http-tls-key server-NAME.key
-and clients ca.crt, as --tls-ca or $AWS_CA_BUNDLE. ca.key and node-ca.key make certificates: they are for you alone. With --out they are in
---cert-dir, and all that others need is in the other directory.`,
+
+Give clients ca.crt, as --tls-ca or $AWS_CA_BUNDLE. Keep ca.key and node-ca.key private: they can issue
+certificates. With --out, those two keys stay in --cert-dir, and everything that nodes and clients need is written
+to --out.`,
 		Example: "  runnel cert cluster one two three\n  runnel cert cluster 10.0.0.1 10.0.0.2 10.0.0.3 --hosts runnel.example.com\n" +
 			"  runnel cert cluster one two three --cert-dir /media/vault/runnel --out certs",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("name the nodes, as one two three")
+				return usage("specify the node names, for example: one two three")
 			}
 			return nil
 		},

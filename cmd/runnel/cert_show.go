@@ -27,18 +27,18 @@ func newCertShow(std stdio) *cobra.Command {
 	s := &certSettings{}
 	var output string
 	s.addDir()
-	s.Add(config.Setting{Name: "output", Usage: "`FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
 	cmd := &cobra.Command{
 		Use:     "show [FILE...]",
-		Short:   "Show whose certificates are, and when they expire",
-		Long:    "Show the certificates in the files, by default all of --cert-dir, and when they expire.",
+		Short:   "Show the names and expiry dates of certificates",
+		Long:    "Show the names and expiry dates of the certificates in the given files, or of all certificates in --cert-dir.",
 		Example: "  runnel cert show\n  runnel cert show /etc/runnel/server-one.crt --output json",
 	}
 	return s.bind(cmd, func(files []string) error {
 		if len(files) == 0 {
 			var err error
 			if files, err = filepath.Glob(filepath.Join(s.dir, "*.crt")); err != nil || len(files) == 0 {
-				return usage("there are no certificates in %s: name files, or a directory with --cert-dir", s.dir)
+				return usage("no certificates in %s: specify files, or another directory with --cert-dir", s.dir)
 			}
 		}
 		views := []certView{}

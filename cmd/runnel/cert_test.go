@@ -11,7 +11,7 @@ import (
 func TestCertCluster(t *testing.T) {
 	isolate(t)
 	t.Setenv("RUNNEL_CERT_DIR", filepath.Join(t.TempDir(), "certs"))
-	if o := call(t, "", "cert", "cluster"); o.code != exitUsage || !strings.Contains(o.err, "name the nodes") {
+	if o := call(t, "", "cert", "cluster"); o.code != exitUsage || !strings.Contains(o.err, "specify the node names") {
 		t.Errorf("without names: %+v", o)
 	}
 	const node = "server-10.0.0.1.crt  expires in 364 days"

@@ -35,7 +35,7 @@ type openBucket func(bucket, kmsKey string) (iceberg.Store, error)
 func cloudOf(ctx context.Context, place string, roots *x509.CertPool) (*url.URL, openBucket, error) {
 	u, err := url.Parse(place)
 	if err != nil || u.User != nil || u.Fragment != "" || u.Host == "" && strings.Trim(u.Path, "/") != "" {
-		return nil, nil, usage("--delivery-to: write s3://, gs:// or azblob://, with a bucket and a prefix if all are to be there, and parameters")
+		return nil, nil, usage("--delivery-to: invalid URL; use s3://, gs:// or azblob://, optionally followed by BUCKET/PREFIX and ?parameters, without credentials")
 	}
 	place = "--delivery-to " + u.Scheme + "://" // the rest may have a secret, and is in no message
 	var open openBucket
@@ -47,7 +47,7 @@ func cloudOf(ctx context.Context, place string, roots *x509.CertPool) (*url.URL,
 	case "azblob":
 		open, err = containersOfAzure(place, u.Query(), operatorClient(roots))
 	default:
-		err = usage("%s: name a directory, s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME", place)
+		err = usage("%s: unsupported scheme; use a directory, s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME", place)
 	}
 	return u, open, err
 }
@@ -57,7 +57,7 @@ func cloudOf(ctx context.Context, place string, roots *x509.CertPool) (*url.URL,
 func only(place string, q url.Values, known ...string) error {
 	for name := range q {
 		if !slices.Contains(known, name) {
-			return usage("%s: there is no parameter %q; there are: %s", place, name, strings.Join(known, ", "))
+			return usage("%s: unknown parameter %q; valid parameters: %s", place, name, strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -74,7 +74,7 @@ func bucketsOfS3(ctx context.Context, place string, q url.Values, roots *x509.Ce
 	return func(bucket, kmsKey string) (iceberg.Store, error) { return s3.New(client, bucket, kmsKey), nil }, err
 }
 
-var errNoKey = errors.New("objects are encrypted with the key of their bucket, and with no other")
+var errNoKey = errors.New("a KMS key cannot be used with this object store; objects are encrypted with their bucket's key")
 
 func bucketsOfGoogle(ctx context.Context, place string, q url.Values, client *http.Client) (openBucket, error) {
 	if err := only(place, q, "endpoint"); err != nil {
@@ -99,7 +99,7 @@ func signInToGoogle(ctx context.Context, client *http.Client) error {
 	ctx = context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, &http.Client{Transport: client.Transport, Timeout: 30 * time.Second}) // it asks for tokens
 	found, err := google.FindDefaultCredentials(ctx, gcs.Scope)
 	if err != nil {
-		return fmt.Errorf("credentials of Google: %w", err)
+		return fmt.Errorf("load Google Cloud credentials: %w", err)
 	}
 	client.Transport = &oauth2.Transport{Source: found.TokenSource, Base: client.Transport}
 	return nil
@@ -116,12 +116,12 @@ func containersOfAzure(place string, q url.Values, transport *http.Client) (open
 	}
 	account := accountIn(q)
 	if account == "" {
-		return nil, usage("%s: write azblob://?account=NAME, or set AZURE_STORAGE_ACCOUNT", place)
+		return nil, usage("%s: no storage account; use azblob://?account=NAME, or set AZURE_STORAGE_ACCOUNT", place)
 	}
 	endpoint := strings.TrimSuffix(cmp.Or(q.Get("endpoint"), "https://"+account+".blob.core.windows.net"), "/")
 	client, err := azureClient(account, transport)
 	if err != nil {
-		return nil, fmt.Errorf("credentials of Azure: %w", err)
+		return nil, fmt.Errorf("load Azure credentials: %w", err)
 	}
 	return func(name, kmsKey string) (iceberg.Store, error) {
 		if kmsKey != "" {

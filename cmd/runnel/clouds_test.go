@@ -114,8 +114,8 @@ func TestDeliveryToAzure(t *testing.T) {
 func TestPlacesThatAreNone(t *testing.T) {
 	t.Setenv("AZURE_STORAGE_ACCOUNT", "")
 	for to, want := range map[string]string{
-		"ftp://host": "ftp://", "gs:///path": "gs://", "gs://?region=SECRET": `gs://: there is no parameter "region"`, "azblob://": "AZURE_STORAGE_ACCOUNT",
-		"azblob://?account=a&key=SECRET": `azblob://: there is no parameter "key"`, "s3://?account=a": `s3://: there is no parameter "account"`,
+		"ftp://host": "ftp://", "gs:///path": "gs://", "gs://?region=SECRET": `gs://: unknown parameter "region"`, "azblob://": "AZURE_STORAGE_ACCOUNT",
+		"azblob://?account=a&key=SECRET": `azblob://: unknown parameter "key"`, "s3://?account=a": `s3://: unknown parameter "account"`,
 		"gs://user@bucket": "gs://", "s3://key:SECRET@bucket": "s3://", "s3://key:SEC RET/SECRET@bucket": "s3://",
 	} {
 		_, err := bucketsOf(t.Context(), &config.Node{DeliveryTo: to}, nil)

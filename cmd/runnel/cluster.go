@@ -15,16 +15,21 @@ import (
 func newCluster(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "cluster",
-		Short:   "Look at a cluster and change it",
+		Short:   "Show and change the nodes and Raft groups of a cluster",
 		GroupID: "use",
-		Long: `Look at the nodes and groups of a cluster and change them. Any node of the cluster may be asked (--endpoint).
+		Long: `Show and change the nodes and Raft groups of a cluster. These commands require operator access, and --endpoint can
+be any node.
 
-A node is named by its id or the beginning of it that no other node has. Every change may be repeated: one that is done, or
-under way, is left as it is. Changes that take a while are awaited; stopping the command, or --wait=off, leaves them to go on.
-Exit code 10 tells that the cluster is in a state that forbids the change, and the message why.`,
+NODE is a node ID, a unique prefix of one, or the node's --peer address. GROUP is a group number or "metadata".
+
+All changes are idempotent. Commands wait for a change to finish, for at most --timeout (then the exit code is 3).
+The change continues after a timeout, Ctrl-C or --wait=off. With --output json, a finished change prints the
+resulting cluster status.
+
+Exit code 10 means that the state of the cluster does not allow the change; the message gives the reason.`,
 		Example: `  runnel cluster status
-  runnel cluster drain 4f1d          # before a node is taken out or repaired
-  runnel cluster replace 4f1d        # a node that is lost`,
+  runnel cluster drain 4f1d          # before removing or repairing a node
+  runnel cluster replace 4f1d        # after losing a node`,
 	}
 	cmd.AddCommand(
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
@@ -64,11 +69,11 @@ func clusterFailure(err error) error {
 	}
 	switch e.Code {
 	case stream.CodeNotFound:
-		return &failure{exitNotFound, err, `"runnel cluster status" shows the nodes there are.`}
+		return &failure{exitNotFound, err, `Run "runnel cluster status" to list the nodes.`}
 	case stream.CodeInvalidArgument, stream.CodeInUse:
 		return &failure{exitInUse, err, ""}
 	case stream.CodeUnknownOutcome:
-		return &failure{exitFailed, err, `It may have been done or not: look with "runnel cluster status". It does no harm to repeat the command.`}
+		return &failure{exitFailed, err, `The outcome is unknown. Check "runnel cluster status", or repeat the command, which is safe.`}
 	}
 	return err
 }
@@ -109,8 +114,8 @@ func (r *clusterCmd) follow(ctx context.Context, c *client.Client, what string, 
 				return s, context.Cause(parent)
 			}
 			return s, &failure{
-				exitUnavailable, fmt.Errorf("%s: not done after %s: %s", what, r.wait.timeout, left),
-				`The change goes on. Look with "runnel cluster status", or wait longer with --timeout.`,
+				exitUnavailable, fmt.Errorf("%s: timed out after %s: %s", what, r.wait.timeout, left),
+				`The change continues in the background. Check "runnel cluster status", or use a longer --timeout.`,
 			}
 		}
 	}
@@ -150,9 +155,9 @@ func nodeOf(s *client.ClusterStatus, name string) (client.NodeStatus, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return client.NodeStatus{}, stream.Errorf(stream.CodeNotFound, "there is no node %s in the cluster", name)
+		return client.NodeStatus{}, stream.Errorf(stream.CodeNotFound, "node %s not found in the cluster", name)
 	}
-	return client.NodeStatus{}, stream.Errorf(stream.CodeInvalidArgument, "%q is the beginning of %d nodes", name, len(found))
+	return client.NodeStatus{}, stream.Errorf(stream.CodeInvalidArgument, "%q matches %d nodes; use a longer prefix", name, len(found))
 }
 
 // lookUp asks for the status and finds a node in it.
@@ -167,7 +172,7 @@ func lookUp(ctx context.Context, c *client.Client, name string) (client.ClusterS
 
 func oneNode(_ *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
-		return usage("name one node")
+		return usage("specify one node")
 	}
 	return nil
 }

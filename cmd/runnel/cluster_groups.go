@@ -13,12 +13,12 @@ import (
 )
 
 func newClusterBalance(std stdio) *cobra.Command {
-	r := newClusterCmd(std, "nothing moves any more")
+	r := newClusterCmd(std, "the cluster is balanced")
 	cmd := &cobra.Command{
 		Use:   "balance",
-		Short: "Even out replicas and leaders at once",
-		Long: `Have replicas and leaders spread evenly over the nodes now. The cluster does so by itself, but slowly, one move at a time with
-pauses; this takes the pauses away for a minute.`,
+		Short: "Rebalance replicas and leaders immediately",
+		Long: `Spread replicas and leaders evenly over the nodes immediately. The cluster also rebalances automatically, one move
+at a time with pauses in between; this command removes the pauses for one minute.`,
 		Example: "  runnel cluster balance",
 		Args:    cobra.NoArgs,
 	}
@@ -27,7 +27,7 @@ pauses; this takes the pauses away for a minute.`,
 			return err
 		}
 		if !r.wait.wait {
-			return r.done(nil, "the cluster evens out replicas and leaders")
+			return r.done(nil, "rebalancing started")
 		}
 		last, since := "", time.Now()
 		s, err := r.follow(ctx, c, "balancing", func(s *client.ClusterStatus) string {
@@ -38,7 +38,7 @@ pauses; this takes the pauses away for a minute.`,
 			case len(s.Todo) > 0:
 				return s.Todo[0]
 			case time.Since(since) < settled:
-				return "looking whether anything moves"
+				return "waiting for further moves"
 			}
 			return ""
 		})
@@ -61,7 +61,7 @@ func arrangement(s *client.ClusterStatus) string {
 // groupAndNode reads the arguments of commands about one replica.
 func groupAndNode(_ *cobra.Command, args []string) error {
 	if len(args) != 2 || args[1] == "" {
-		return usage("name a group and a node")
+		return usage("specify a group and a node")
 	}
 	_, err := groupID(args[0])
 	return err
@@ -73,18 +73,18 @@ func groupID(text string) (uint32, error) {
 	}
 	id, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, usage("%q is no group: name its number, or metadata", text)
+		return 0, usage(`invalid group %q: use a group number or "metadata"`, text)
 	}
 	return uint32(id), nil
 }
 
 func newClusterTransfer(std stdio) *cobra.Command {
-	r := newClusterCmd(std, "the node leads")
+	r := newClusterCmd(std, "the node is the leader")
 	cmd := &cobra.Command{
 		Use:   "transfer GROUP NODE",
-		Short: "Hand the lead of a group to a node",
-		Long: `Hand the lead of a group to a node that has a replica of it and has caught up. GROUP is a number, or "metadata". Writes to the
-group pause for a moment. The cluster may move the lead on later to even it out.`,
+		Short: "Transfer the leadership of a Raft group to a node",
+		Long: `Transfer the leadership of a Raft group to a node that has an up-to-date replica of it. GROUP is a number or
+"metadata". Writes to the group pause briefly. Automatic rebalancing may move the leadership again later.`,
 		Example: "  runnel cluster transfer 2 4f1d\n  runnel cluster transfer metadata 4f1d",
 		Args:    groupAndNode,
 	}
@@ -98,19 +98,19 @@ group pause for a moment. The cluster may move the lead on later to even it out.
 			return err
 		}
 		if g, ok := s.Group(group); !ok {
-			return &failure{exitNotFound, fmt.Errorf("there is no group %d", group), `"runnel cluster status" shows the groups there are.`}
+			return &failure{exitNotFound, fmt.Errorf("group %d not found", group), `Run "runnel cluster status" to list the groups.`}
 		} else if g.Leader == n.ID {
-			return r.done(&s, "node %s leads group %s already", n.ID, groupName(group))
+			return r.done(&s, "node %s already leads group %s", n.ID, groupName(group))
 		} else if m, member := g.Member(n.ID); !member || !m.Voter {
-			return &failure{exitInUse, fmt.Errorf("node %s has no vote in group %s and can not lead it", n.ID, groupName(group)), `"runnel cluster status" shows who has replicas of it.`}
+			return &failure{exitInUse, fmt.Errorf("node %s is not a voter in group %s and cannot lead it", n.ID, groupName(group)), `Run "runnel cluster status" to list the group's replicas.`}
 		}
 		if err := c.Transfer(ctx, group, n.ID); err != nil {
 			return err
 		}
 		if !r.wait.wait {
-			return r.done(nil, "the lead of group %s is handed to node %s", groupName(group), n.ID)
+			return r.done(nil, "transferring the leadership of group %s to node %s", groupName(group), n.ID)
 		}
-		s, err = r.follow(ctx, c, "handing over group "+groupName(group), func(s *client.ClusterStatus) string {
+		s, err = r.follow(ctx, c, "transferring the leadership of group "+groupName(group), func(s *client.ClusterStatus) string {
 			if g, _ := s.Group(group); g.Leader != n.ID {
 				return "led by " + dash(g.Leader)
 			}
@@ -124,12 +124,13 @@ group pause for a moment. The cluster may move the lead on later to even it out.
 }
 
 func newClusterRebuild(std stdio) *cobra.Command {
-	r := newClusterCmd(std, "the copy is complete")
+	r := newClusterCmd(std, "the replica has caught up")
 	cmd := &cobra.Command{
 		Use:   "rebuild GROUP NODE",
-		Short: "Make a node's copy of a group again from the others",
-		Long: `Remove a node's copy of a group, which is damaged or stands still, and have it made again from the other replicas. The node must not
-lead the group. Until the copy is complete the group has one replica fewer. A node whose metadata is damaged is replaced instead.`,
+		Short: "Rebuild a node's replica of a group from the other replicas",
+		Long: `Delete a node's corrupt or stuck replica of a Raft group and copy it again from the other replicas. The node must
+not be the group's leader. The group has one replica fewer until the copy is complete. If a node's metadata replica
+is corrupt, use "runnel cluster replace" instead.`,
 		Example: "  runnel cluster rebuild 2 4f1d",
 		Args:    groupAndNode,
 	}
@@ -143,13 +144,13 @@ lead the group. Until the copy is complete the group has one replica fewer. A no
 			return err
 		}
 		if _, ok := s.Group(group); !ok {
-			return &failure{exitNotFound, fmt.Errorf("there is no group %d", group), `"runnel cluster status" shows the groups there are.`}
+			return &failure{exitNotFound, fmt.Errorf("group %d not found", group), `Run "runnel cluster status" to list the groups.`}
 		}
 		if err := c.Rebuild(ctx, group, n.ID); err != nil {
 			return err
 		}
 		if !r.wait.wait {
-			return r.done(nil, "the copy of group %d on node %s is made again", group, n.ID)
+			return r.done(nil, "rebuilding the replica of group %d on node %s", group, n.ID)
 		}
 		s, err = r.follow(ctx, c, fmt.Sprintf("rebuilding group %d on %s", group, n.ID), func(s *client.ClusterStatus) string {
 			return unfit(s, group, n.ID)
@@ -157,7 +158,7 @@ lead the group. Until the copy is complete the group has one replica fewer. A no
 		if err != nil {
 			return err
 		}
-		return r.done(&s, "node %s has a complete copy of group %d", n.ID, group)
+		return r.done(&s, "node %s has a complete replica of group %d", n.ID, group)
 	})
 }
 
@@ -172,9 +173,9 @@ func unfit(s *client.ClusterStatus, group uint32, node string) string {
 	r, here := n.Replica(group)
 	switch {
 	case !member, !here:
-		return "waiting for the new copy"
+		return "waiting for the new replica"
 	case r.Quarantined != "":
-		return "the copy is out of service"
+		return "the replica is quarantined"
 	case !m.Voter, r.Applied+closeBehind < g.Last:
 		return number(g.Last-min(r.Applied, g.Last)) + " entries behind"
 	}
@@ -185,13 +186,13 @@ func newClusterFinalize(std stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	var version int
 	r.settings.Add(config.Setting{
-		Name: "format-version", Usage: "`NUMBER` of the version to use; 0 is the newest that a node knows", Default: "0", Parse: config.Int(&version, 0, 1<<20),
+		Name: "format-version", Usage: "format version `NUMBER` to switch to; 0 selects the newest that any node supports", Default: "0", Parse: config.Int(&version, 0, 1<<20),
 	})
 	cmd := &cobra.Command{
 		Use:   "finalize",
-		Short: "Use the newest formats, after an upgrade of all nodes",
-		Long: `Use the formats of entries, wire and disk that an upgrade has brought. It is refused while a node runs an older program. Until
-then a node may be taken back to the older program; afterwards there is no way back.`,
+		Short: "Switch to the newest formats after upgrading all nodes",
+		Long: `Switch the cluster to the log, wire and disk formats of the new release. The command is rejected while any node runs
+an older release. You can downgrade nodes before finalizing, but not afterwards.`,
 		Example: "  runnel cluster finalize",
 		Args:    cobra.NoArgs,
 	}
@@ -203,6 +204,6 @@ then a node may be taken back to the older program; afterwards there is no way b
 		if err != nil {
 			return err
 		}
-		return r.done(&s, "the cluster uses version %d", s.Version)
+		return r.done(&s, "the cluster uses format version %d", s.Version)
 	})
 }

@@ -12,16 +12,16 @@ import (
 )
 
 func newClusterAdd(std stdio) *cobra.Command {
-	r := newClusterCmd(std, "it has joined")
+	r := newClusterCmd(std, "the node has joined")
 	cmd := &cobra.Command{
 		Use:   "add HOST:PORT",
-		Short: "Invite a node that waits for a cluster",
-		Long: `Tell a node that was started without a cluster where this one is; HOST:PORT is its --peer address. It joins, and gets replicas
-by itself. Nodes normally need no invitation: "runnel server --join" with the address of any member joins by itself.`,
+		Short: "Add a node that was started without --join",
+		Long: `Invite a node that is waiting for a cluster. HOST:PORT is its --peer address. The node joins and receives replicas
+automatically. A node started with "runnel server --join" and the address of any member does not need this command.`,
 		Example: "  runnel server --data-dir /var/lib/runnel --peer 10.0.0.4:7072   # on the new machine\n  runnel cluster add 10.0.0.4:7072",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one address, HOST:PORT")
+				return usage("specify one address as HOST:PORT")
 			}
 			if err := config.Address(new(string))(args[0]); err != nil {
 				return usage("%w", err)
@@ -35,7 +35,7 @@ by itself. Nodes normally need no invitation: "runnel server --join" with the ad
 			return err
 		}
 		if !r.wait.wait {
-			return r.done(nil, "the node at %s is invited", addr)
+			return r.done(nil, "invited the node at %s", addr)
 		}
 		joined := ""
 		s, err := r.follow(ctx, c, "waiting until "+addr+" has joined", func(s *client.ClusterStatus) string {
@@ -85,13 +85,15 @@ func join(words []string) string {
 }
 
 func newClusterDrain(std stdio) *cobra.Command {
-	r := newClusterCmd(std, "it holds nothing")
+	r := newClusterCmd(std, "the node holds no replicas")
 	cmd := &cobra.Command{
 		Use:   "drain NODE",
-		Short: "Move everything off a node",
-		Long: `Move every replica and every lead off a node, each copied to another node before it goes. The node stays a member and serves
-calls; "runnel cluster undrain" gives it work again, "runnel cluster remove" lets it go for good. Refused unless the other nodes
-can hold every replica.`,
+		Short: "Move all replicas off a node",
+		Long: `Move all replicas and leaderships off a node. Each replica is copied to another node before it is removed. The
+command is rejected unless the other nodes can hold all replicas.
+
+The node remains a member and still serves requests. Afterwards, return it to service with "runnel cluster undrain"
+or remove it permanently with "runnel cluster remove".`,
 		Example: "  runnel cluster drain 4f1d",
 		Args:    oneNode,
 	}
@@ -101,7 +103,7 @@ can hold every replica.`,
 			return err
 		}
 		if n.State == client.NodeRemoved {
-			return r.done(&now, "node %s is no member any more", n.ID)
+			return r.done(&now, "node %s has been removed", n.ID)
 		}
 		if err := c.Drain(ctx, n.ID); err != nil {
 			return err
@@ -113,7 +115,7 @@ can hold every replica.`,
 		if err != nil {
 			return err
 		}
-		return r.done(&s, "node %s holds nothing any more; it can be stopped, or removed with \"runnel cluster remove %s\"", n.ID, n.ID)
+		return r.done(&s, `node %s is drained; you can stop it, or remove it with "runnel cluster remove %s"`, n.ID, n.ID)
 	})
 }
 
@@ -121,7 +123,7 @@ can hold every replica.`,
 func (r *clusterCmd) empty(ctx context.Context, c *client.Client, what, node string) (client.ClusterStatus, error) {
 	return r.follow(ctx, c, what, func(s *client.ClusterStatus) string {
 		if s.Stale {
-			return "the metadata has no leader"
+			return "the metadata group has no leader"
 		}
 		return held(s, node)
 	})
@@ -131,8 +133,8 @@ func newClusterUndrain(std stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	cmd := &cobra.Command{
 		Use:     "undrain NODE",
-		Short:   "End the drain of a node",
-		Long:    "Let a node that drains, or was drained, hold replicas and lead again. They come slowly; \"runnel cluster balance\" hurries.",
+		Short:   "Return a drained node to service",
+		Long:    "Allow a draining or drained node to hold replicas and lead groups again. Replicas move back gradually;\n\"runnel cluster balance\" speeds this up.",
 		Example: "  runnel cluster undrain 4f1d",
 		Args:    oneNode,
 	}
@@ -152,9 +154,11 @@ func newClusterRemove(std stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Let a node that holds nothing leave for ever",
-		Long: `Take a drained node out of the cluster. It is refused while the node holds a replica or votes, so it loses nothing; drain the node
-first, or replace one that is lost. A removed node never comes back: to use the machine again, give it an empty data directory.`,
+		Short: "Permanently remove a drained node",
+		Long: `Permanently remove a drained node from the cluster. The command is rejected while the node holds a replica or is a
+voter, so it cannot lose data. Drain the node first, or use "runnel cluster replace" for a lost node.
+
+A removed node cannot rejoin. To reuse the machine, start it with an empty data directory.`,
 		Example: "  runnel cluster drain 4f1d && runnel cluster remove 4f1d",
 		Args:    oneNode,
 	}
@@ -166,6 +170,6 @@ first, or replace one that is lost. A removed node never comes back: to use the 
 		if err != nil {
 			return err
 		}
-		return r.done(&s, "node %s is no member any more", n.ID)
+		return r.done(&s, "node %s has been removed", n.ID)
 	})
 }

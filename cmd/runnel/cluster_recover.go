@@ -20,10 +20,10 @@ func newClusterRecover(std stdio) *cobra.Command {
 	r := &recoverCmd{std: std}
 	s := &config.Settings{}
 	s.Add(config.Setting{
-		Name: "data-dir", Usage: "`DIRECTORY` of the stopped node that is to go on", Default: config.DefaultDataDir("server"), Parse: config.Text(&r.dir),
+		Name: "data-dir", Usage: "data `DIRECTORY` of the stopped node to recover from", Default: config.DefaultDataDir("server"), Parse: config.Text(&r.dir),
 	})
 	s.Add(config.Setting{
-		Name: "survivors", Usage: "data `DIRECTORIES` of other stopped nodes, or copies, separated by commas; each group is taken from the node that has most of it",
+		Name: "survivors", Usage: "comma-separated data `DIRECTORIES` of other stopped nodes, or copies of them; each group is taken from its most up-to-date replica",
 		Parse: func(text string) error {
 			r.survivors = strings.FieldsFunc(text, func(c rune) bool { return c == ',' })
 			return nil
@@ -33,26 +33,27 @@ func newClusterRecover(std stdio) *cobra.Command {
 		name, usage string
 		to          *bool
 	}{
-		{"unsafe", "`on|off`: do it, and lose what only others had", &r.unsafe},
-		{"yes", "`on|off`: do not ask", &r.yes},
+		{"unsafe", "`on|off`: perform the recovery, and lose the data that only the lost nodes had", &r.unsafe},
+		{"yes", "`on|off`: skip the confirmation prompt", &r.yes},
 	} {
 		s.Add(config.Setting{Name: b.name, Usage: b.usage, Default: "off", Bool: true, Parse: config.Switch(b.to)})
 	}
-	s.Add(config.Setting{Name: "output", Usage: "`FORMAT`: table or json", Default: "table", Parse: config.OneOf(&r.output, "table", "json")})
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&r.output, "table", "json")})
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Go on with one node when a majority is lost for good",
-		Long: `The last resort. It makes the node in --data-dir, which must be stopped, a cluster of one node with a new identity; the others are
-removed for ever, and new nodes join it afterwards. What the others had and this node has not is lost, acknowledged records too.
-While a majority can be brought back, bring it back; a backup may have more.
+		Short: "Recover from one node after a permanent loss of quorum",
+		Long: `Turn the stopped node in --data-dir into a single-node cluster with a new cluster ID. All other nodes are removed
+permanently, and data that only they had is lost, including acknowledged records. This is a last resort: bring back
+a quorum if you can, and check whether a backup has more data.
 
-Without --unsafe it changes nothing and shows what the node has. Look at every node that is left, and go on with the one that has
-most of the metadata. Name the others with --survivors: with more nodes than replicas none has all groups. Then start it as before,
-and new nodes with empty data directories and --join with its address. It may be repeated if it was interrupted.
+Without --unsafe, the command changes nothing and shows what the node has. Run it on every surviving node and choose
+the one with the most up-to-date metadata group. Pass the other nodes' data directories with --survivors: in a
+cluster with more nodes than replicas, no single node has every group.
 
-No sequence number that the lost nodes may have given is given again to another record.`,
-		Example: `  runnel cluster recover --data-dir /var/lib/runnel            # what would be kept
-  runnel cluster recover --data-dir /var/lib/runnel --unsafe   # go on with that`,
+Afterwards, start the node as usual, then start new nodes with empty data directories and --join. An interrupted
+recovery can be repeated. Sequence numbers that the lost nodes may have assigned are never reused.`,
+		Example: `  runnel cluster recover --data-dir /var/lib/runnel            # show what would be kept
+  runnel cluster recover --data-dir /var/lib/runnel --unsafe   # recover`,
 		Args: cobra.NoArgs,
 	}
 	s.Bind(cmd)
@@ -88,7 +89,7 @@ func (r *recoverCmd) run() error {
 		}
 	}
 	if !r.unsafe {
-		fmt.Fprintln(r.std.out, "\nNothing was changed. To go on with this node alone, add --unsafe.")
+		fmt.Fprintln(r.std.out, "\nNothing was changed. To recover from this node, add --unsafe.")
 		return nil
 	}
 	if err := r.confirm(plan.Node); err != nil {
@@ -101,7 +102,7 @@ func (r *recoverCmd) run() error {
 	if r.output == "json" {
 		return printJSON(r.std.out, viewOfPlan(&plan, cluster))
 	}
-	fmt.Fprintf(r.std.out, "\nnode %s is cluster %s now. Start it as before; then start new nodes with empty data directories and --join with its --peer address.\n", plan.Node, cluster)
+	fmt.Fprintf(r.std.out, "\nnode %s is now the only member of cluster %s. Start it as usual, then start new nodes with empty data directories and --join set to its --peer address.\n", plan.Node, cluster)
 	return nil
 }
 
@@ -111,12 +112,12 @@ func (r *recoverCmd) confirm(node string) error {
 		return nil
 	}
 	if !terminal(r.std.in) {
-		return usage("nobody can be asked: add --yes to go on without a question")
+		return usage("cannot ask for confirmation: standard input is not a terminal; add --yes")
 	}
-	fmt.Fprintf(r.std.err, "\nEverything that only other nodes have will be lost. Type the id of this node to go on: ")
+	fmt.Fprintf(r.std.err, "\nData that only the other nodes have will be lost. Type this node's ID to continue: ")
 	line, _ := bufio.NewReader(r.std.in).ReadString('\n')
 	if strings.TrimSpace(line) != node {
-		return &failure{exitFailed, errors.New("that is not the node's id; nothing was changed"), ""}
+		return &failure{exitFailed, errors.New("the ID does not match; nothing was changed"), ""}
 	}
 	return nil
 }
@@ -124,17 +125,17 @@ func (r *recoverCmd) confirm(node string) error {
 func (r *recoverCmd) failure(err error) error {
 	switch {
 	case errors.Is(err, recovery.ErrSurvivor):
-		return &failure{exitFailed, err, "--survivors takes the data directories of other nodes of this cluster, which are stopped. One that is damaged can be left out."}
+		return &failure{exitFailed, err, "--survivors takes the data directories of other stopped nodes of this cluster. Leave out any that is corrupt."}
 	case errors.Is(err, storage.ErrLocked):
-		return &failure{exitLocked, fmt.Errorf("a process uses %s", r.dir), "Stop the node first."}
+		return &failure{exitLocked, fmt.Errorf("%s is in use by another process", r.dir), "Stop the node first."}
 	case errors.Is(err, storage.ErrCorrupt):
-		return &failure{exitCorrupt, err, "A damaged node can not go on. Look at the other nodes that are left, or restore a backup."}
+		return &failure{exitCorrupt, err, "A corrupt node cannot be recovered. Try another surviving node, or restore a backup."}
 	case errors.Is(err, storage.ErrNotFound):
-		return &failure{exitNotFound, fmt.Errorf("%s holds no data of a node", r.dir), "Name the --data-dir that \"runnel server\" was started with."}
+		return &failure{exitNotFound, fmt.Errorf("%s is not a node's data directory", r.dir), `Specify the --data-dir that "runnel server" was started with.`}
 	case errors.Is(err, recovery.ErrIncomplete):
-		return &failure{exitInUse, err, "Name the data directories of other nodes that are left with --survivors, or restore a backup."}
+		return &failure{exitInUse, err, "Pass the data directories of the other surviving nodes with --survivors, or restore a backup."}
 	case errors.Is(err, recovery.ErrNoMember), errors.Is(err, recovery.ErrAlone):
-		return &failure{exitInUse, err, "Start it as it is."}
+		return &failure{exitInUse, err, "Start the node without recovery."}
 	}
 	return err
 }
@@ -158,9 +159,9 @@ func (r *recoverCmd) show(p *recovery.Plan) error {
 		return err
 	}
 	for _, replica := range p.PassedOver {
-		fmt.Fprintln(r.std.out, "not taken:", replica)
+		fmt.Fprintln(r.std.out, "skipped:", replica)
 	}
-	fmt.Fprintln(r.std.out, "\nThese nodes are removed for ever, and what they have behind the entries above is lost:")
+	fmt.Fprintln(r.std.out, "\nRecovery permanently removes these nodes and loses any entries they have beyond those above:")
 	t = newTable(r.std.out)
 	for _, n := range p.Lost {
 		t.row("  "+n.ID, dash(n.Zone), dash(n.Peer))

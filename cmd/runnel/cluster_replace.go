@@ -13,12 +13,12 @@ import (
 )
 
 func newClusterReplace(std stdio) *cobra.Command {
-	r := newClusterCmd(std, "it is replaced")
+	r := newClusterCmd(std, "the node is replaced")
 	var with string
-	r.settings.Add(config.Setting{Name: "with", Usage: "`NODE` that takes over; any suitable node if not given", Parse: anyText(&with)})
+	r.settings.Add(config.Setting{Name: "with", Usage: "`NODE` that takes over the replicas (default: any suitable node)", Parse: anyText(&with)})
 	cmd := &cobra.Command{
 		Use:   "replace NODE",
-		Short: "Give what a node holds, or held, to another, and remove it",
+		Short: "Move a node's replicas to another node, then remove it",
 		Long: `Copy the replicas of a lost node from the remaining replicas to another node, then remove the lost node. Start the new node
 with an empty data directory and --join with the address of any member. A node that still responds is replaced in the same way,
 and can be stopped at the end.
@@ -58,7 +58,7 @@ func (r *clusterCmd) replace(ctx context.Context, c *client.Client, name, with s
 		return err
 	}
 	if !r.wait.wait {
-		return r.done(nil, "what node %s holds is going to others; then remove it with \"runnel cluster remove %s\"", old.ID, old.ID)
+		return r.done(nil, `moving the replicas of node %s; when it is empty, remove it with "runnel cluster remove %s"`, old.ID, old.ID)
 	}
 	s, err = r.follow(ctx, c, "replacing "+old.ID, func(s *client.ClusterStatus) string { return replacementLeft(&before, s, old.ID) })
 	if err == nil {
@@ -67,7 +67,7 @@ func (r *clusterCmd) replace(ctx context.Context, c *client.Client, name, with s
 	if err != nil {
 		return err
 	}
-	return r.done(&s, "node %s is replaced and no member any more", old.ID)
+	return r.done(&s, "node %s has been replaced and removed", old.ID)
 }
 
 // nodeOrNamesake is nodeOf for an address that two members may share, because a new
@@ -123,7 +123,7 @@ func successorMissing(s *client.ClusterStatus, old, with string) string {
 // the operator can safely stop another node.
 func replacementLeft(before, now *client.ClusterStatus, old string) string {
 	if now.Stale {
-		return "the metadata has no leader"
+		return "the metadata group has no leader"
 	}
 	if left := held(now, old); left != "" {
 		return left

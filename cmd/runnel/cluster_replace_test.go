@@ -35,7 +35,7 @@ func TestClusterReplaceWaitsForTheNewNode(t *testing.T) {
 	<-waiting.written
 	addr := freeAddr(t)
 	runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--join", old.Peer, "--log-level", "error")
-	if c := <-code; c != exitOK || !strings.Contains(out.String(), "is replaced") {
+	if c := <-code; c != exitOK || !strings.Contains(out.String(), "has been replaced and removed") {
 		t.Fatalf("replace: code %d, %q", c, out.String())
 	}
 	v := clusterNow(t)

@@ -16,10 +16,10 @@ func newClusterStatus(std stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show nodes, groups and what is to be done",
-		Long: `Ask every node how it does, and show it: who is lost and for how long, whose clock differs, who leads and holds what, which
-replicas are behind, and what the cluster is about to do or can not do. Without a leader of the metadata the node that
-is asked tells what it knows, marked stale.`,
+		Short: "Show nodes, Raft groups and pending actions",
+		Long: `Show the health and clock skew of every node, the leader and replicas of every Raft group, replication lag, and
+actions that are pending or blocked. If the metadata group has no leader, the output is the queried node's own view
+and is marked STALE.`,
 		Example: "  runnel cluster status\n  runnel cluster status --output json | jq '.nodes[] | select(.reached | not) | .id'",
 		Args:    cobra.NoArgs,
 	}
@@ -37,12 +37,12 @@ is asked tells what it knows, marked stale.`,
 
 // picture shows a cluster to a person.
 func (r *clusterCmd) picture(s *client.ClusterStatus) error {
-	state := "takes records"
+	state := "accepting records"
 	switch {
 	case s.Stale:
-		state = "STALE: the metadata has no leader, a majority of the nodes must run; this is what node " + s.ToldBy + " knows"
+		state = "STALE: the metadata group has no leader; start a majority of the nodes. This is the view of node " + s.ToldBy + " only"
 	case !s.Formed:
-		state = fmt.Sprintf("forming: waits for %s", plural(s.Expected, "node"))
+		state = fmt.Sprintf("bootstrapping: waiting for %s", plural(s.Expected, "node"))
 	}
 	fmt.Fprintf(r.std.out, "cluster %s, format version %d, %s\n\n", s.Cluster, s.Version, state)
 	t := newTable(r.std.out, "NODE", "STATE", "ZONE", "HEALTH", "CLOCK", "LEADS", "HOLDS", "PEER", "AWS", "GRPC", "ADMIN")
@@ -160,7 +160,7 @@ func replicas(s *client.ClusterStatus, g *client.GroupStatus, name func(string) 
 	}
 	for _, id := range g.Wanted {
 		if _, ok := g.Member(id); !ok {
-			out = append(out, name(id)+" (to come)")
+			out = append(out, name(id)+" (planned)")
 		}
 	}
 	return out
@@ -179,9 +179,9 @@ func orphans(s *client.ClusterStatus, g *client.GroupStatus, name func(string) s
 		case !n.Reached:
 			text += " (LOST)"
 		case !here:
-			text += " (not there yet)"
+			text += " (not created yet)"
 		case r.Quarantined != "":
-			text += " (OUT OF SERVICE)"
+			text += " (QUARANTINED)"
 		default:
 			text += fmt.Sprintf(" (up to %d)", max(r.Last, r.Applied))
 		}
@@ -198,14 +198,14 @@ func replicaNote(s *client.ClusterStatus, g *client.GroupStatus, m client.GroupM
 	case !n.Reached:
 		notes = append(notes, "LOST")
 	case !here:
-		notes = append(notes, "not there yet")
+		notes = append(notes, "not created yet")
 	case r.Quarantined != "":
-		notes = append(notes, "OUT OF SERVICE")
+		notes = append(notes, "QUARANTINED")
 	case m.Node != g.Leader && g.Last > max(r.Last, r.Applied):
 		notes = append(notes, number(g.Last-max(r.Last, r.Applied))+" behind")
 	}
 	if !m.Voter {
-		notes = append(notes, "no vote")
+		notes = append(notes, "non-voter")
 	}
 	return strings.Join(notes, ", ")
 }
@@ -223,21 +223,21 @@ func alarms(s *client.ClusterStatus) []string {
 		}
 		switch {
 		case !n.Reached && s.Stale: // without a majority nothing can be replaced
-			out = append(out, fmt.Sprintf("node %s does not answer at %s: start it again", n.ID, dash(n.Peer)))
+			out = append(out, fmt.Sprintf("node %s does not respond at %s: restart it", n.ID, dash(n.Peer)))
 		case !n.Reached:
-			out = append(out, fmt.Sprintf("node %s does not answer at %s: start it again, or replace it with \"runnel cluster replace %s\"", n.ID, dash(n.Peer), n.ID))
+			out = append(out, fmt.Sprintf(`node %s does not respond at %s: restart it, or replace it with "runnel cluster replace %s"`, n.ID, dash(n.Peer), n.ID))
 		case n.NotReady != "":
 			out = append(out, "node "+n.ID+" is not ready: "+n.NotReady)
 		}
 		if n.ClockSkew.Abs() > worryingSkew {
-			out = append(out, fmt.Sprintf("the clock of node %s differs by %d ms: see to its time synchronisation", n.ID, n.ClockSkew.Milliseconds()))
+			out = append(out, fmt.Sprintf("the clock of node %s is off by %d ms: check its time synchronization", n.ID, n.ClockSkew.Milliseconds()))
 		}
 		for _, r := range n.Replicas {
 			switch {
 			case r.Quarantined != "" && r.Group == 0:
-				out = append(out, fmt.Sprintf("the metadata of node %s are out of service (%s): replace the node with \"runnel cluster replace %s\"", n.ID, r.Quarantined, n.ID))
+				out = append(out, fmt.Sprintf(`the metadata replica of node %s is quarantined (%s): replace the node with "runnel cluster replace %s"`, n.ID, r.Quarantined, n.ID))
 			case r.Quarantined != "":
-				out = append(out, fmt.Sprintf("group %d on node %s is out of service (%s): \"runnel cluster rebuild %d %s\"", r.Group, n.ID, r.Quarantined, r.Group, n.ID))
+				out = append(out, fmt.Sprintf(`group %d on node %s is quarantined (%s): run "runnel cluster rebuild %d %s"`, r.Group, n.ID, r.Quarantined, r.Group, n.ID))
 			}
 		}
 	}

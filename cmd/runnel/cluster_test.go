@@ -48,7 +48,7 @@ func TestClusterCommands(t *testing.T) {
 			t.Errorf("node %+v in\n%s", n, out)
 		}
 	}
-	if !strings.Contains(out, "takes records") || !strings.Contains(out, "metadata") {
+	if !strings.Contains(out, "accepting records") || !strings.Contains(out, "metadata") {
 		t.Errorf("status:\n%s", out)
 	}
 
@@ -67,14 +67,14 @@ func TestClusterCommands(t *testing.T) {
 	refused(exitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
 	refused(exitInUse, "is the leader of group 1; transfer leadership first", "rebuild", "1", leader)
 	refused(exitNotFound, "node zz not found", "drain", "zz")
-	refused(exitNotFound, "there is no group 9", "transfer", "9", other)
+	refused(exitNotFound, "group 9 not found", "transfer", "9", other)
 	refused(exitUnavailable, "is not responding", "add", freeAddr(t))
 
 	if out := must(t, "", "cluster", "transfer", "1", other[:6]); !strings.Contains(out, "leads group 1") {
 		t.Errorf("transfer says %q", out)
 	}
 	follower := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.ID != clusterNow(t).Groups[1].Leader })].ID
-	if out := must(t, "", "cluster", "rebuild", "1", follower); !strings.Contains(out, "has a complete copy of group 1") {
+	if out := must(t, "", "cluster", "rebuild", "1", follower); !strings.Contains(out, "has a complete replica of group 1") {
 		t.Errorf("rebuild says %q", out)
 	}
 	must(t, "", "cluster", "finalize")
@@ -108,20 +108,20 @@ func TestClusterReplacesANode(t *testing.T) {
 		t.Fatalf("add: %+v", o)
 	}
 	must(t, "", "cluster", "add", addr)
-	if out := must(t, "", "cluster", "drain", gone.Peer); !strings.Contains(out, "holds nothing any more") {
+	if out := must(t, "", "cluster", "drain", gone.Peer); !strings.Contains(out, "is drained") {
 		t.Errorf("drain says %q", out)
 	}
 	must(t, "", "cluster", "undrain", leaves)
-	if out := must(t, "", "cluster", "replace", leaves, "--with", addr, "--wait=off"); !strings.Contains(out, "is going to others") {
+	if out := must(t, "", "cluster", "replace", leaves, "--with", addr, "--wait=off"); !strings.Contains(out, "moving the replicas of node") {
 		t.Errorf("replace without waiting says %q", out)
 	}
 	must(t, "", "cluster", "replace", leaves)
 	must(t, "", "cluster", "remove", leaves)
-	if out := must(t, "", "cluster", "replace", gone.Peer); !strings.Contains(out, "is replaced and no member any more") {
+	if out := must(t, "", "cluster", "replace", gone.Peer); !strings.Contains(out, "has been replaced and removed") {
 		t.Errorf("replace of a node that was removed: %q", out)
 	}
 	for _, again := range []string{"drain", "remove"} {
-		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "is no member any more") {
+		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "has been removed") {
 			t.Errorf("%s of a node that was removed, by its address: %q", again, out)
 		}
 	}
@@ -144,7 +144,7 @@ func TestClusterOfOneThatIsNone(t *testing.T) {
 	isolate(t)
 	startDev(t, t.TempDir())
 	for _, args := range [][]string{{"cluster", "status"}, {"cluster", "balance"}} {
-		if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `started with "runnel server"`) {
+		if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
 			t.Errorf("runnel %v: %+v", args, o)
 		}
 	}

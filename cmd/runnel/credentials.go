@@ -38,7 +38,7 @@ func clientTLS(cfg *config.Client) (*tls.Config, error) {
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, usage("--tls-ca: %s holds no certificate", cfg.CA)
+			return nil, usage("--tls-ca: %s contains no PEM certificate", cfg.CA)
 		}
 	}
 	if cfg.Cert != "" {
@@ -57,7 +57,7 @@ func accessKeyOf(file string, env func(string) string) (k keyView, err error) {
 	if file == "" {
 		k.ID, k.Secret, k.SessionToken = env("AWS_ACCESS_KEY_ID"), env("AWS_SECRET_ACCESS_KEY"), env("AWS_SESSION_TOKEN")
 		if (k.ID == "") != (k.Secret == "") {
-			return k, usage("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY come together")
+			return k, usage("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set together")
 		}
 		return k, nil
 	}
@@ -66,7 +66,7 @@ func accessKeyOf(file string, env func(string) string) (k keyView, err error) {
 		err = json.Unmarshal(text, &k)
 	}
 	if err == nil && (k.ID == "" || k.Secret == "") {
-		err = fmt.Errorf("%s has no id and secret", file)
+		err = fmt.Errorf(`%s must contain "id" and "secret", as printed by "runnel key create --output json"`, file)
 	}
 	if err != nil {
 		return k, usage("--key: %w", err)

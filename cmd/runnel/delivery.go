@@ -14,10 +14,11 @@ import (
 func newDelivery(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "delivery",
-		Short:   "Create, list, describe, fill, change and delete delivery streams",
+		Short:   "Manage Firehose delivery streams",
 		GroupID: "use",
-		Long: `Delivery streams carry records to buckets and other places: those of a stream, or those that are put into them. It is what Amazon Data
-Firehose does, whose API the node serves too. Where buckets are is a setting of the node, --delivery-to.`,
+		Long: `Manage delivery streams, which write records to buckets and other destinations, as in Amazon Data Firehose. A
+delivery stream either reads from a source stream or accepts direct puts. Nodes also serve the Firehose API. The
+node's --delivery-to setting selects where buckets are stored.`,
 		Example: `  runnel delivery create clicks --to lake/clicks/ --compression GZIP
   runnel delivery create archive --from orders --to archive --buffer-for 60s
   tail -F app.log | runnel delivery put clicks
@@ -31,7 +32,7 @@ Firehose does, whose API the node serves too. Where buckets are is a setting of 
 // deliveryName takes the one argument of a command, a delivery stream's name.
 func deliveryName(cmd *cobra.Command, args []string) error {
 	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
-		return usage("name one delivery stream")
+		return usage("specify one delivery stream")
 	}
 	return checkDelivery(args[0])
 }
@@ -129,7 +130,7 @@ func newDeliveryList(std stdio) *cobra.Command {
 
 func newDeliveryDescribe(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
-	cmd := &cobra.Command{Use: "describe NAME", Short: "Tell what a delivery stream is", Example: "  runnel delivery describe clicks", Args: deliveryName}
+	cmd := &cobra.Command{Use: "describe NAME", Short: "Show the configuration of a delivery stream", Example: "  runnel delivery describe clicks", Args: deliveryName}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		d, err := c.DescribeDelivery(ctx, args[0])
 		if err != nil {
@@ -153,7 +154,7 @@ func newDeliveryDescribe(std stdio) *cobra.Command {
 			t.row("delivers", "after "+v.BufferFor+" or "+size(int64(v.BufferMiB)<<20))
 			t.row("compression", v.Compression)
 		}
-		for _, more := range [][2]string{{"errors to", v.ErrorPrefix}, {"extension", v.Extension}, {"time zone", v.TimeZone}, {"encrypted with", v.KMSKey}} {
+		for _, more := range [][2]string{{"error prefix", v.ErrorPrefix}, {"extension", v.Extension}, {"time zone", v.TimeZone}, {"encrypted with", v.KMSKey}} {
 			if more[1] != "" {
 				t.row(more[0], more[1])
 			}
@@ -170,7 +171,7 @@ func newDeliveryDescribe(std stdio) *cobra.Command {
 func newDeliveryDelete(std stdio) *cobra.Command {
 	r := newRemote(std)
 	cmd := &cobra.Command{
-		Use: "delete NAME", Short: "Delete a delivery stream; what was put into it and is not delivered is lost",
+		Use: "delete NAME", Short: "Delete a delivery stream and its undelivered direct puts",
 		Example: "  runnel delivery delete clicks", Args: deliveryName,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {

@@ -23,23 +23,28 @@ func newDeliveryCreate(std stdio) *cobra.Command {
 		formats = append(formats, string(f))
 	}
 	for _, s := range []config.Setting{
-		{Name: "from", Usage: "`STREAM` whose records are delivered from now on; without it, those that are put into the delivery stream", Parse: optional(&from)},
-		{Name: "to", Usage: "`BUCKET/PREFIX`, with or without s3://; the prefix may have expressions like !{timestamp:yyyy/MM/}, and gets yyyy/MM/dd/HH/ if it has no time", Parse: bucketAndPrefix(&to)},
+		{Name: "from", Usage: "source `STREAM` whose new records are delivered (default: accept direct puts)", Parse: optional(&from)},
+		{Name: "to", Usage: "destination `BUCKET/PREFIX`, with or without s3://; the prefix may contain expressions such as !{timestamp:yyyy/MM/}, and yyyy/MM/dd/HH/ is appended if it has no timestamp", Parse: bucketAndPrefix(&to)},
 		{Name: "destination", Usage: "`FILE` with a Firehose CreateDeliveryStream request in JSON, or only its destination; - is standard input", Parse: optional(&destination)},
-		{Name: "error-prefix", Usage: "`PREFIX` of records that failed, needed with expressions in that of --to", Parse: optional(&b.ErrorPrefix)},
-		{Name: "buffer-size", Usage: "deliver when there are so many `MIB`", Default: "5", Parse: config.Int(&b.BufferMiB, 1, 128)},
-		{Name: "buffer-for", Usage: "or after a `DURATION`", Default: "5m", Parse: config.Duration(&b.BufferFor, 0, 15*time.Minute)},
-		{Name: "compression", Usage: "`FORMAT` of objects: " + strings.Join(formats, ", "), Default: string(pack.None), Parse: compression(&b.Compression, formats)},
-		{Name: "extension", Usage: "`TEXT` that names end with, instead of that of the compression", Parse: optional(&b.Extension)},
-		{Name: "time-zone", Usage: "`ZONE` of times in names, like Europe/Berlin", Parse: optional(&b.TimeZone)},
-		{Name: "kms-key", Usage: "`ARN` of a key that the store encrypts objects with", Parse: optional(&b.KMSKey)},
+		{Name: "error-prefix", Usage: "`PREFIX` for failed records (the error output); required if the --to prefix contains expressions", Parse: optional(&b.ErrorPrefix)},
+		{Name: "buffer-size", Usage: "deliver when this many `MIB` are buffered, even before --buffer-for has passed", Default: "5", Parse: config.Int(&b.BufferMiB, 1, 128)},
+		{Name: "buffer-for", Usage: "deliver after buffering for `DURATION`, even if --buffer-size is not reached", Default: "5m", Parse: config.Duration(&b.BufferFor, 0, 15*time.Minute)},
+		{Name: "compression", Usage: "compression `FORMAT` of objects: " + strings.Join(formats, ", "), Default: string(pack.None), Parse: compression(&b.Compression, formats)},
+		{Name: "extension", Usage: "`TEXT` to append to object names instead of the compression format's extension", Parse: optional(&b.Extension)},
+		{Name: "time-zone", Usage: "time `ZONE` of the timestamps in object names, e.g. Europe/Berlin", Parse: optional(&b.TimeZone)},
+		{Name: "kms-key", Usage: "`ARN` of the KMS key with which the object store encrypts objects", Parse: optional(&b.KMSKey)},
 	} {
 		r.settings.Add(s)
 	}
-	wait.add(r.settings, "it runs")
+	wait.add(r.settings, "the delivery stream is ACTIVE")
 	cmd := &cobra.Command{
 		Use:   "create NAME --to BUCKET/PREFIX | --destination FILE",
 		Short: "Create a delivery stream",
+		Long: `Create a delivery stream that writes to a bucket (--to) or to any Firehose destination (--destination).
+
+The --destination file holds a CreateDeliveryStream request, as for "aws firehose --cli-input-json", or only its
+destination member. The request's source stream, tags and encryption apply; the source's RoleARN and
+ThroughputHintInMBs are ignored. NAME and --from override the file. Unknown members are errors.`,
 		Example: `  runnel delivery create clicks --to lake/clicks/ --compression GZIP
   runnel delivery create archive --from orders --to 'archive/!{timestamp:yyyy-MM}/' --error-prefix 'failed/!{firehose:error-output-type}/'
   runnel delivery create events --destination endpoint.json`,
@@ -47,7 +52,7 @@ func newDeliveryCreate(std stdio) *cobra.Command {
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		if (to == "") == (destination == "") {
-			return usage("say where to deliver: --to BUCKET/PREFIX or --destination FILE")
+			return usage("specify either --to BUCKET/PREFIX or --destination FILE")
 		}
 		source, err := r.fullName(ctx, c, from)
 		if err == nil && to != "" {

@@ -37,7 +37,7 @@ After a restore, first make sure that the original cluster has stopped deliverin
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case all == (len(args) > 0):
-				return usage("name one delivery stream, or use --all")
+				return usage("specify one delivery stream, or use --all")
 			case all:
 				return nil
 			}

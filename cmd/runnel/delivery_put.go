@@ -28,7 +28,7 @@ objects have one record per line. A record whose response is lost is sent again,
 		Example: "  runnel delivery put clicks clicks.jsonl\n  tail -F app.log | runnel delivery put logs",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 2 {
-				return usage("name one delivery stream, and at most one file")
+				return usage("specify one delivery stream and at most one file")
 			}
 			return checkDelivery(args[0])
 		},

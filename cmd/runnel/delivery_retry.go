@@ -18,14 +18,15 @@ func newDeliveryRetry(std stdio) *cobra.Command {
 		since string
 	)
 	cmd := &cobra.Command{
-		Use: "retry NAME", Short: "Deliver again what a delivery stream has set aside",
-		Long: `Deliver the records that a delivery stream has set aside below its error prefix, object by object, to the destination that it has now. An
-object is removed when its records have arrived; those that fail again stay set aside. What is interrupted goes on when it is called again.`,
+		Use: "retry NAME", Short: "Redeliver failed records from the error output",
+		Long: `Redeliver the failed records under a delivery stream's error prefix to its current destination, one object at a
+time. An object is deleted once its records are delivered; records that fail again stay in the error output. If the
+command is interrupted, run it again to continue.`,
 		Example: "  runnel delivery retry clicks --dry-run\n  runnel delivery retry clicks --kind processing-failed --since 24h", Args: deliveryName,
 	}
-	cmd.Flags().StringVar(&which.Kind, "kind", "", "only what was set aside for this reason, the last word of its prefix: processing-failed for example")
-	cmd.Flags().StringVar(&since, "since", "", "only objects whose first record arrived since then: a time like 2026-11-26T08:00:00Z, or a duration like 10m")
-	cmd.Flags().BoolVar(&which.DryRun, "dry-run", false, "tell what would be delivered")
+	cmd.Flags().StringVar(&which.Kind, "kind", "", "retry only this error `TYPE`, the last part of the error prefix, e.g. processing-failed")
+	cmd.Flags().StringVar(&since, "since", "", "retry only objects whose first record arrived after `TIME`: a timestamp such as 2026-11-26T08:00:00Z, or a duration ago such as 10m")
+	cmd.Flags().BoolVar(&which.DryRun, "dry-run", false, "show what would be delivered, without delivering it")
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
 		if which.Since, err = sinceWhen(since, time.Now()); err != nil {
 			return err
@@ -68,7 +69,7 @@ func retryAll(ctx context.Context, r *remote, c *client.Client, name string, whi
 		tries, which.After = 1, o.Name
 		records, failed = records+uint64(o.Records), failed+uint64(o.Failed)
 		if o.Failed > 0 {
-			r.say("%s: %s, of which %d stay set aside: %s", o.Name, plural(uint64(o.Records), "record"), o.Failed, o.Reason)
+			r.say("%s: %s, of which %d failed again: %s", o.Name, plural(uint64(o.Records), "record"), o.Failed, o.Reason)
 		} else {
 			r.say("%s: %s", o.Name, plural(uint64(o.Records), "record"))
 		}
@@ -77,7 +78,7 @@ func retryAll(ctx context.Context, r *remote, c *client.Client, name string, whi
 	case which.DryRun:
 		r.say("%s would be delivered", plural(records, "record"))
 	case failed > 0:
-		return fmt.Errorf("%s delivered, %d failed again and stay set aside", plural(records-failed, "record"), failed)
+		return fmt.Errorf("%s delivered, %d failed again and remain in the error output", plural(records-failed, "record"), failed)
 	default:
 		r.say("%s delivered", plural(records, "record"))
 	}

@@ -19,18 +19,18 @@ func newDeliveryTag(std stdio) *cobra.Command {
 		Example: "  runnel delivery tag clicks\n  runnel delivery tag clicks team=web cost=7 --remove owner",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("name one delivery stream")
+				return usage("specify one delivery stream")
 			}
 			return checkDelivery(args[0])
 		},
 	}
-	cmd.Flags().StringSliceVar(&remove, "remove", nil, "`KEYS` of tags to remove, with commas between them")
+	cmd.Flags().StringSliceVar(&remove, "remove", nil, "comma-separated `KEYS` of the tags to remove")
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		set := map[string]string{}
 		for _, tag := range args[1:] {
 			key, value, ok := strings.Cut(tag, "=")
 			if !ok {
-				return usage("write a tag as KEY=VALUE, not %q", tag)
+				return usage("invalid tag %q: use KEY=VALUE", tag)
 			}
 			set[key] = value
 		}
@@ -68,15 +68,15 @@ func newDeliveryEncrypt(std stdio) *cobra.Command {
 	var key string
 	var off bool
 	cmd := &cobra.Command{
-		Use: "encrypt NAME", Short: "Encrypt the records that wait in a delivery stream, or do not any more",
+		Use: "encrypt NAME", Short: "Turn encryption of a delivery stream's buffered records on or off",
 		Example: "  runnel delivery encrypt clicks\n  runnel delivery encrypt clicks --off", Args: deliveryName,
 	}
-	cmd.Flags().StringVar(&key, "kms-key", "", "`ID` of the key; alias/aws/kinesis without it")
-	cmd.Flags().BoolVar(&off, "off", false, "leave records as they come from now on")
+	cmd.Flags().StringVar(&key, "kms-key", "", "`ID` of the encryption key (default alias/aws/kinesis)")
+	cmd.Flags().BoolVar(&off, "off", false, "stop encrypting new records")
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		switch {
 		case off && key != "":
-			return usage("--off needs no --kms-key")
+			return usage("--off cannot be combined with --kms-key")
 		case off:
 			return c.StopDeliveryEncryption(ctx, args[0])
 		}

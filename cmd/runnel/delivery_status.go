@@ -52,9 +52,10 @@ type deliveryFailureView struct {
 func newDeliveryStatus(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	cmd := &cobra.Command{
-		Use: "status NAME", Short: "Tell how far a delivery stream has come, and what went wrong last",
-		Long: `Tell how many records of each shard wait to be delivered and how old they are, on all nodes; and what the node at --endpoint has
-delivered since it started: how many records it has set aside and why, and the last of them with their first 100 bytes.`,
+		Use: "status NAME", Short: "Show the backlog and recent errors of a delivery stream",
+		Long: `Show the number and age of the undelivered records in each shard, across all nodes. For the node at --endpoint, also
+show what it has delivered since it started, how many records it sent to the error output and why, and the first 100
+bytes of the latest failed records.`,
 		Example: "  runnel delivery status clicks", Args: deliveryName,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
@@ -96,7 +97,7 @@ func (v *deliveryNodeView) failures(r *remote) error {
 	if len(v.SetAside) == 0 {
 		return nil
 	}
-	codes := newTable(r.std.out, "SET ASIDE", "RECORDS")
+	codes := newTable(r.std.out, "ERROR CODE", "RECORDS")
 	for _, code := range slices.Sorted(maps.Keys(v.SetAside)) {
 		codes.row(code, number(v.SetAside[code]))
 	}

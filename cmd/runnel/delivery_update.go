@@ -22,20 +22,24 @@ func newDeliveryUpdate(std stdio) *cobra.Command {
 		formats = append(formats, string(f))
 	}
 	for _, s := range []config.Setting{
-		{Name: "to", Usage: "`BUCKET/PREFIX`, with or without s3://", Parse: bucketAndPrefix(&to)},
+		{Name: "to", Usage: "destination `BUCKET/PREFIX`, with or without s3://", Parse: bucketAndPrefix(&to)},
 		{Name: "destination", Usage: "`FILE` with a Firehose UpdateDestination request in JSON, or only its destination update; - is standard input", Parse: optional(&destination)},
-		{Name: "error-prefix", Usage: "`PREFIX` of records that failed", Parse: optional(&set.ErrorPrefix)},
-		{Name: "buffer-size", Usage: "deliver when there are so many `MIB`", Parse: optionalValue(config.Int(&set.BufferMiB, 1, 128))},
-		{Name: "buffer-for", Usage: "or after a `DURATION`", Parse: optionalValue(config.Duration(&set.BufferFor, 0, 15*time.Minute))},
-		{Name: "compression", Usage: "`FORMAT` of objects: " + strings.Join(formats, ", "), Parse: optionalValue(compression(&set.Compression, formats))},
-		{Name: "extension", Usage: "`TEXT` that names end with", Parse: optional(&set.Extension)},
-		{Name: "time-zone", Usage: "`ZONE` of times in names", Parse: optional(&set.TimeZone)},
-		{Name: "kms-key", Usage: "`ARN` of a key that the store encrypts objects with", Parse: optional(&set.KMSKey)},
+		{Name: "error-prefix", Usage: "`PREFIX` for failed records (the error output)", Parse: optional(&set.ErrorPrefix)},
+		{Name: "buffer-size", Usage: "deliver when this many `MIB` are buffered, even before --buffer-for has passed", Parse: optionalValue(config.Int(&set.BufferMiB, 1, 128))},
+		{Name: "buffer-for", Usage: "deliver after buffering for `DURATION`, even if --buffer-size is not reached", Parse: optionalValue(config.Duration(&set.BufferFor, 0, 15*time.Minute))},
+		{Name: "compression", Usage: "compression `FORMAT` of objects: " + strings.Join(formats, ", "), Parse: optionalValue(compression(&set.Compression, formats))},
+		{Name: "extension", Usage: "`TEXT` to append to object names", Parse: optional(&set.Extension)},
+		{Name: "time-zone", Usage: "time `ZONE` of the timestamps in object names", Parse: optional(&set.TimeZone)},
+		{Name: "kms-key", Usage: "`ARN` of the KMS key with which the object store encrypts objects", Parse: optional(&set.KMSKey)},
 	} {
 		r.settings.Add(s)
 	}
 	cmd := &cobra.Command{
-		Use: "update NAME", Short: "Change where and how a delivery stream writes; what is not given stays",
+		Use: "update NAME", Short: "Change the destination settings of a delivery stream",
+		Long: `Change the given destination settings of a delivery stream and keep the others.
+
+The --destination file holds an UpdateDestination request, as for "aws firehose --cli-input-json", or only its
+destination member. If it has a CurrentDeliveryStreamVersionId, the update applies only to that version.`,
 		Example: "  runnel delivery update clicks --compression ZSTD --buffer-for 60s", Args: deliveryName,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
@@ -46,7 +50,7 @@ func newDeliveryUpdate(std stdio) *cobra.Command {
 		next := changed(d.Bucket, to, set)
 		switch {
 		case (next == d.Bucket) == (destination == ""):
-			return usage("say what changes: of a bucket, or --destination FILE; see \"runnel delivery update --help\"")
+			return usage(`specify either bucket settings to change or --destination FILE; see "runnel delivery update --help"`)
 		case destination == "":
 			err = c.UpdateDelivery(ctx, args[0], d.Version, next)
 		default:

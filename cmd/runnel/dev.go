@@ -37,24 +37,26 @@ func newDev(std stdio) *cobra.Command {
 	settings := cfg.Settings()
 	cmd := &cobra.Command{
 		Use:     "dev",
-		Short:   "Run a node on this machine",
+		Short:   "Run a local node or cluster for development",
 		GroupID: "node",
-		Long: `Run one node: a durable Kinesis for development and for small jobs.
+		Long: `Run a single durable node for development and small workloads.
 
-It serves the AWS protocol for boto3, the AWS CLI and the AWS SDKs (any credentials are accepted), gRPC for Runnel's own
-clients, and health, readiness and Prometheus metrics. Every acknowledged record is synced to disk. The data directory keeps
-everything between runs. When the node serves it prints its addresses and a line that begins with "ready".
+The node serves the AWS API for the AWS CLI and SDKs (any credentials are accepted by default), the gRPC API for
+Runnel's own clients, and health checks and Prometheus metrics. Every record is synced to disk before it is
+acknowledged, and data persists in the data directory. After startup the node prints its addresses and a line that
+begins with "ready". Port 0 selects a free port.
 
-With --nodes 3 it is a cluster in one process: each node has a directory below the data directory, and ports 10 above those of
-the one before. Any of them serves any call. The cluster and a single node keep separate data, even in one data directory.
+--nodes 3 runs a cluster in one process. The nodes use the subdirectories node-1, node-2 and so on, and each node's
+ports are 10 above the previous node's. Any node serves any request. The cluster and a single node keep separate
+data, even in the same data directory.
 
-SIGTERM and SIGINT stop it cleanly. Exit codes: 4 the data directory is in use, 5 the disk is full, 6 the disk failed to sync,
-7 damage was found in the data.`,
+SIGTERM or SIGINT shuts the node down within 10 seconds; requests in flight get 3 seconds to finish. Exit codes: 4
+data directory in use, 5 disk full, 6 disk write or sync failed, 7 corrupt data.`,
 		Example: `  runnel dev
   runnel dev --nodes 3                              # three nodes, three replicas, one process
   runnel dev --data-dir /var/lib/runnel --quotas off
   runnel dev --http 127.0.0.1:0 --grpc 127.0.0.1:0 --admin 127.0.0.1:0 --data-dir "$(mktemp -d)"
-  RUNNEL_LIFECYCLE_DELAY=2s runnel dev              # streams take their time, as in AWS`,
+  RUNNEL_LIFECYCLE_DELAY=2s runnel dev              # stream changes take time, as in AWS`,
 		Args: cobra.NoArgs,
 	}
 	settings.Bind(cmd)
@@ -216,13 +218,13 @@ func openAudit(nc *node.Config, name string) error {
 		return &failure{code: exitUsage, err: fmt.Errorf("--audit-log: %w", err)}
 	}
 	logger := nc.Logger
-	nc.Audit = auth.NewAudit(f, func(err error) { logger.Error("a line of the audit log is lost", "error", err) })
+	nc.Audit = auth.NewAudit(f, func(err error) { logger.Error("cannot write to the audit log; an entry was lost", "error", err) })
 	return nil
 }
 
 func makeDataDir(cfg *config.Node) error {
 	if err := storage.MakeDir(storage.OSFS(), cfg.DataDir); err != nil {
-		return &failure{code: exitUsage, err: fmt.Errorf("data directory: %w", err), hint: "Name another with --data-dir."}
+		return &failure{code: exitUsage, err: fmt.Errorf("data directory: %w", err), hint: "Choose another directory with --data-dir."}
 	}
 	return nil
 }
@@ -254,7 +256,7 @@ func listen(all []listening) error {
 	}
 	return &failure{
 		code: exitUsage, err: errors.Join(faults...),
-		hint: "Another node may be running. Choose other ports with --http, --grpc and --admin; port 0 takes any free one.",
+		hint: "Another node may be running. Choose other ports with --http, --grpc and --admin; port 0 selects a free port.",
 	}
 }
 
@@ -302,7 +304,7 @@ func awsURL(cfg *config.Node, addr string) string {
 // credentials says what callers of the AWS protocol need.
 func credentials(mode string) string {
 	if auth.Mode(mode) == auth.Strict {
-		return `keys of "runnel key create"`
+		return `keys from "runnel key create"`
 	}
 	return "any credentials"
 }
@@ -320,18 +322,18 @@ func stopped(cfg *config.Node, err error) error {
 	case errors.As(err, &f):
 		return err
 	case errors.Is(err, storage.ErrLocked):
-		return &failure{exitLocked, fmt.Errorf("another process uses the data directory %s", cfg.DataDir), "Stop it, or name another directory with --data-dir."}
+		return &failure{exitLocked, fmt.Errorf("the data directory %s is in use by another process", cfg.DataDir), "Stop that process, or choose another directory with --data-dir."}
 	case errors.Is(err, storage.ErrDiskFull):
-		return &failure{exitDiskFull, fmt.Errorf("the disk of %s is full: %w", cfg.DataDir, err), "Nothing acknowledged is lost. Free space and start again."}
+		return &failure{exitDiskFull, fmt.Errorf("the disk of %s is full: %w", cfg.DataDir, err), "No acknowledged data was lost. Free disk space and restart the node."}
 	case errors.Is(err, storage.ErrCorrupt):
 		return &failure{
-			exitCorrupt, fmt.Errorf("damage in %s: %w", cfg.DataDir, err),
-			"Nothing was changed. See what is damaged with \"runnel inspect " + cfg.DataDir + "\", and restore the directory from a copy.",
+			exitCorrupt, fmt.Errorf("corrupt data in %s: %w", cfg.DataDir, err),
+			`Nothing was changed. Find the corruption with "runnel inspect ` + cfg.DataDir + "\", and restore the directory from a copy.",
 		}
 	case errors.Is(err, node.ErrOtherCluster), errors.Is(err, node.ErrRefused):
 		return &failure{code: exitUsage, err: err}
 	case errors.Is(err, node.ErrDisk):
-		return &failure{exitSync, fmt.Errorf("the disk of %s failed: %w", cfg.DataDir, err), "Nothing acknowledged is lost. See the machine's log for faults of the disk, then start again."}
+		return &failure{exitSync, fmt.Errorf("the disk of %s failed: %w", cfg.DataDir, err), "No acknowledged data was lost. Check the system log for disk errors, then restart the node."}
 	}
 	return err
 }

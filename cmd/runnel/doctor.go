@@ -26,29 +26,29 @@ func newDoctor(std stdio) *cobra.Command {
 	settings := node.Settings()
 	var look string
 	r.settings.Add(config.Setting{
-		Name: "look", Usage: "`all|configuration|cluster`: at what", Default: "all", Parse: config.OneOf(&look, "all", "configuration", "cluster"),
+		Name: "look", Usage: "`all|configuration|cluster`: what to check; configuration contacts no node", Default: "all", Parse: config.OneOf(&look, "all", "configuration", "cluster"),
 	})
 	cmd := &cobra.Command{
 		Use:     "doctor",
-		Short:   "Find what is wrong with a configuration and a running cluster",
+		Short:   "Diagnose problems in a node's configuration and a running cluster",
 		GroupID: "node",
-		Long: `Look at the configuration of a node and at a running cluster, and say what to change. Nothing is changed.
+		Long: `Check a node's configuration and a running cluster, and suggest fixes. Nothing is changed.
 
-The configuration is what "runnel server" would read: the same file, variables and flags. Its settings are held against each other, against the
-files that they name, and against this machine: its limits, the disk of the data directory, and how long that takes to sync. Run
-it as the user that the node runs as.
+The configuration checks read the same file, environment variables and flags as "runnel server". They cover
+conflicting settings, the files that the settings name, and this machine's limits, disk space and sync latency. Run
+the command as the node's user.
 
-The cluster is that of --endpoint: whether every node answers, its clocks, quorums, replicas, versions, disks and certificates.
-It warns about a group with fewer replicas than the replication factor, and about --auth strict without peer certificates.
+The cluster checks use --endpoint. They cover node health, clock skew, quorums, replica counts, format versions,
+disks, certificates, and --auth strict without peer certificates.
 
-The exit code is 1 if something fails. Warnings do not change it.`,
+The exit code is 1 if any check fails. Warnings do not affect it.`,
 		Example: `  runnel doctor --config /etc/runnel/runnel.conf
   runnel doctor --look configuration --data-dir /var/lib/runnel      # before the first start
   runnel doctor --look cluster --json | jq '.findings[] | select(.result != "ok")'`,
 		Args: cobra.NoArgs,
 	}
 	settings.Bind(cmd)
-	asJSON := cmd.Flags().Bool("json", false, "the same as --output json")
+	asJSON := cmd.Flags().Bool("json", false, "same as --output json")
 	cmd = r.bind(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
 		var all []doctor.Finding
 		err := settings.Load(sources(cmd), config.Known()...)
@@ -87,7 +87,7 @@ func (r *remote) diagnosis(all []doctor.Finding, asJSON bool) error {
 		fmt.Fprintf(r.std.out, "\n%s, %s, %s\n", plural(len(all), "finding"), plural(v.Warnings, "warning"), plural(v.Failures, "failure"))
 	}
 	if v.Failures > 0 {
-		return &failure{code: exitFailed, err: fmt.Errorf("%s to mend", plural(v.Failures, "failure"))}
+		return &failure{code: exitFailed, err: fmt.Errorf("found %s", plural(v.Failures, "failure"))}
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ func classify(cmd *cobra.Command, err error) (code int, hint string) {
 	case errors.As(err, &f):
 		return f.code, f.hint
 	case errors.As(err, &faults):
-		return exitUsage, fmt.Sprintf("Every setting is listed by %q.", cmd.CommandPath()+" --help")
+		return exitUsage, fmt.Sprintf("Run %q to list all settings.", cmd.CommandPath()+" --help")
 	case errors.As(err, &signal):
 		return exitInterrupted, ""
 	case errors.Is(err, context.Canceled):
@@ -91,28 +91,28 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 		return exitUnavailable, unreachable(cmd)
 	case stream.CodeNotFound:
 		if cmd.HasParent() && cmd.Parent().Name() == "delivery" && cmd.Name() != "create" {
-			return exitNotFound, `"runnel delivery list" shows the delivery streams there are.`
+			return exitNotFound, `Run "runnel delivery list" to list the delivery streams.`
 		}
 		if cmd.HasParent() && cmd.Parent().Name() == "schema" && cmd.Name() != "infer" {
-			return exitNotFound, `"runnel schema list" shows the tables there are.`
+			return exitNotFound, `Run "runnel schema list" to list the tables.`
 		}
-		return exitNotFound, `"runnel stream list" shows the streams there are.`
+		return exitNotFound, `Run "runnel stream list" to list the streams.`
 	case stream.CodeInUse:
 		return exitInUse, ""
 	case stream.CodeValidation, stream.CodeInvalidArgument:
 		return exitUsage, ""
 	case stream.CodeAccessDenied:
-		return exitFailed, "Give an access key with --key, or $AWS_ACCESS_KEY_ID and its secret, and a certificate with --tls-cert."
+		return exitFailed, "Pass an access key with --key or $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or an operator certificate with --tls-cert."
 	case stream.CodeDiskFull:
-		return exitUnavailable, "The node's disk is full. Free space on it, or delete streams; writes then go on by themselves."
+		return exitUnavailable, "The node's disk is full. Free disk space or delete streams; writes then resume automatically."
 	case stream.CodeCorrupt:
-		return exitCorrupt, "The node's log names the damage. Stop the node and run \"runnel inspect\" on its data directory."
+		return exitCorrupt, `The node's log identifies the corrupt data. Stop the node and run "runnel inspect" on its data directory.`
 	case stream.CodeLimitExceeded, stream.CodeThroughputExceeded:
 		return exitFailed, "Try again later, or run the node with --quotas off."
 	case stream.CodeKeyDisabled, stream.CodeKeyInvalidState, stream.CodeKeyAccessDenied, stream.CodeKeyNotFound:
-		return exitFailed, "The node's key ring has to have the key, enabled; see \"runnel keyring --help\"."
+		return exitFailed, `The key must be in the node's key ring and enabled; see "runnel keyring --help".`
 	case stream.CodeUnknownOutcome:
-		return exitFailed, "The change may have been made or not; look before you try again."
+		return exitFailed, "The outcome is unknown. Check whether the change was applied before you retry."
 	}
 	return exitFailed, ""
 }
@@ -122,5 +122,5 @@ func unreachable(cmd *cobra.Command) string {
 	if f == nil {
 		return ""
 	}
-	return fmt.Sprintf("Is a node running? Start one with \"runnel dev\", or name another with --endpoint or $%sENDPOINT.\nOne that speaks TLS is reached with --tls-ca.", config.EnvPrefix)
+	return fmt.Sprintf("Is a node running? Start one with \"runnel dev\", or set its address with --endpoint or $%sENDPOINT.\nIf the node uses TLS, add --tls-ca.", config.EnvPrefix)
 }

@@ -39,7 +39,7 @@ func functionsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool, lo
 func endpointOf(ctx context.Context, text string, client *http.Client) (*function.Endpoint, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, usage("--lambda-endpoint: write http://HOST:PORT or https://HOST")
+		return nil, usage("--lambda-endpoint: invalid URL; use http://HOST:PORT or https://HOST")
 	}
 	e := &function.Endpoint{Client: client, Region: u.Query().Get("region")}
 	u.RawQuery = ""
@@ -49,7 +49,7 @@ func endpointOf(ctx context.Context, text string, client *http.Client) (*functio
 	}
 	found, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(e.Region))
 	if err != nil {
-		return nil, fmt.Errorf("configuration of AWS: %w", err)
+		return nil, fmt.Errorf("load the AWS configuration: %w", err)
 	}
 	e.Credentials = found.Credentials
 	return e, nil

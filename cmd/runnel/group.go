@@ -18,7 +18,8 @@ func newGroup(std stdio) *cobra.Command {
 		GroupID: "use",
 		Long: `List, describe, reset and delete the consumer groups of a stream.
 
-The members of a consumer group share the shards of a stream, and the group keeps how far they have come. The first member makes it.`,
+The members of a consumer group divide the stream's shards among themselves, and the group stores their checkpoints.
+A group is created when its first member joins.`,
 		Example: `  runnel group list orders
   runnel group describe orders billing
   runnel group reset orders billing --to 2h`,
@@ -30,7 +31,7 @@ The members of a consumer group share the shards of a stream, and the group keep
 // streamAndGroup takes the two arguments of a command: a stream and one of its groups.
 func streamAndGroup(_ *cobra.Command, args []string) error {
 	if len(args) != 2 || args[1] == "" {
-		return usage("name a stream and one of its groups")
+		return usage("specify a stream and a consumer group")
 	}
 	return stream.CheckFullName(args[0])
 }
@@ -107,16 +108,17 @@ func newGroupReset(std stdio) *cobra.Command {
 	r := newRemote(std)
 	var to, shard string
 	r.settings.Add(config.Setting{
-		Name: "to", Usage: "`PLACE` to go on: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), how long ago (2h, 2d) or a sequence number, which is for its shard only",
+		Name: "to", Usage: "`PLACE` to resume from: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), a duration ago (2h, 2d), or a sequence number, which resets only its shard",
 		Parse: optional(&to),
 	})
-	r.settings.Add(config.Setting{Name: "shard", Usage: "`ID` of the one shard to reset (default all)", Parse: optional(&shard)})
+	r.settings.Add(config.Setting{Name: "shard", Usage: "reset only the shard with this `ID` (default: all shards)", Parse: optional(&shard)})
 	cmd := &cobra.Command{
 		Use:   "reset STREAM GROUP --to PLACE",
-		Short: "Have a consumer group go on at another place",
-		Long: `Have a consumer group go on at another place.
+		Short: "Move a consumer group's checkpoints to another position",
+		Long: `Move a consumer group's checkpoints to another position in the stream.
 
-Members need not be stopped: they hear of it by their next heartbeat, and what they checkpoint until then is refused.`,
+Members can keep running. They learn of the reset with their next heartbeat, and their checkpoints are rejected
+until then.`,
 		Example: `  runnel group reset orders billing --to horizon
   runnel group reset orders billing --to 2026-11-26T08:00:00Z
   runnel group reset orders billing --to latest --shard shardId-000000000003`,
@@ -124,14 +126,14 @@ Members need not be stopped: they hear of it by their next heartbeat, and what t
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		if to == "" {
-			return usage("--to says where the group is to go on")
+			return usage("specify the new position with --to")
 		}
 		from, of, err := parsePlace("--to", to, time.Now())
 		if err != nil {
 			return err
 		}
 		if of != "" && shard != "" && of != shard {
-			return usage("--to: the sequence number is of %s, and --shard names %s", of, shard)
+			return usage("--to: the sequence number belongs to %s, but --shard is %s", of, shard)
 		}
 		var shards []string
 		if one := max(of, shard); one != "" {
@@ -140,7 +142,7 @@ Members need not be stopped: they hear of it by their next heartbeat, and what t
 		if err := c.ResetGroup(ctx, args[0], args[1], from, shards...); err != nil {
 			return err
 		}
-		r.say("group %s of stream %s goes on at %s", args[1], args[0], to)
+		r.say("group %s of stream %s reset to %s", args[1], args[0], to)
 		return nil
 	})
 }
@@ -149,7 +151,7 @@ func newGroupDelete(std stdio) *cobra.Command {
 	r := newRemote(std)
 	var force bool
 	r.settings.Add(config.Setting{
-		Name: "force", Usage: "`on|off`: delete it under its members, whose next heartbeats make it anew",
+		Name: "force", Usage: "`on|off`: delete the group even if it has members; their next heartbeat creates it again",
 		Default: "off", Bool: true, Parse: config.Switch(&force),
 	})
 	cmd := &cobra.Command{

@@ -14,7 +14,7 @@ func newGroupDescribe(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	cmd := &cobra.Command{
 		Use:     "describe STREAM GROUP",
-		Short:   "Show who reads what in a consumer group, and how far behind it is",
+		Short:   "Show a consumer group's members, shard assignments and lag",
 		Example: "  runnel group describe orders billing\n  runnel group describe orders billing --output json | jq '[.shards[].lagRecords] | add'",
 		Args:    streamAndGroup,
 	}

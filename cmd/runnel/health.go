@@ -19,14 +19,15 @@ const healthPatience = 5 * time.Second
 func newHealth(std stdio) *cobra.Command {
 	var admin string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "admin", Usage: "`ADDRESS` of the node's health", Default: "127.0.0.1:7071", Parse: config.Address(&admin)})
+	s.Add(config.Setting{Name: "admin", Usage: "admin `ADDRESS` of the node", Default: "127.0.0.1:7071", Parse: config.Address(&admin)})
 	cmd := &cobra.Command{
 		Use:     "health",
-		Short:   "Tell whether a node takes records",
+		Short:   "Check whether a node is ready",
 		GroupID: "node",
-		Long: `Ask the node on this machine whether it takes records, and has those that were put while it was away. If not, it says why, and
-the exit code is 3. This is the health check of containers; the same is served at /readyz of the admin address, and /healthz tells
-whether the process runs at all.`,
+		Long: `Check whether the node at --admin accepts records and has caught up after a restart. If it is not ready, the command
+prints the reason and exits with code 3. Use it as a container health check.
+
+The admin address serves the same check at /readyz, and a liveness check at /healthz.`,
 		Example: "  runnel health\n  runnel health --admin 10.0.0.1:7071",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -55,12 +56,12 @@ func askReady(ctx context.Context, admin string) (string, error) {
 	}
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return "", fmt.Errorf("no node answers: %w", err)
+		return "", fmt.Errorf("cannot reach the node: %w", err)
 	}
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 4096))
 	if err != nil {
-		return "", fmt.Errorf("read what %s says: %w", admin, err)
+		return "", fmt.Errorf("read the response from %s: %w", admin, err)
 	}
 	said := strings.TrimSpace(string(body))
 	if res.StatusCode != http.StatusOK {

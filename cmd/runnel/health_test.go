@@ -32,7 +32,7 @@ func TestHealth(t *testing.T) {
 		t.Errorf("of one that is not: %+v", o)
 	}
 	node.Close()
-	if o := call(t, "", "health", "--admin", admin); o.code != exitUnavailable || !strings.Contains(o.err, "no node answers") {
+	if o := call(t, "", "health", "--admin", admin); o.code != exitUnavailable || !strings.Contains(o.err, "cannot reach the node") {
 		t.Errorf("without a node: %+v", o)
 	}
 }

@@ -54,10 +54,10 @@ func catalogOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (*ic
 func databaseOf(place string, password func() (string, error)) (*postgres.Server, error) {
 	u, err := url.Parse(place)
 	if err != nil {
-		return nil, usage("--iceberg-catalog: it is no URL")
+		return nil, usage("--iceberg-catalog: invalid URL")
 	}
 	if _, has := u.User.Password(); has || u.User.Username() == "" || strings.Trim(u.Path, "/") == "" {
-		return nil, usage("--iceberg-catalog: write postgresql://USER@HOST/DATABASE, and the password into the file of --iceberg-token")
+		return nil, usage("--iceberg-catalog: use postgresql://USER@HOST/DATABASE, and put the password in the --iceberg-token file")
 	}
 	if err := only("--iceberg-catalog", u.Query(), "sslmode"); err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func locationsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (f
 		return func(url string) (iceberg.Store, string, error) {
 			bucket, name, ok := locationIn(cloud, url)
 			if !ok {
-				return nil, "", fmt.Errorf("%s is not in the %s:// where the nodes write (--delivery-to)", url, scheme)
+				return nil, "", fmt.Errorf("%s is outside the %s:// store that the nodes write to (--delivery-to)", url, scheme)
 			}
 			store, err := open(bucket, "")
 			return store, name, err
@@ -97,7 +97,7 @@ func locationsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool) (f
 	return func(url string) (iceberg.Store, string, error) {
 		name, ok := strings.CutPrefix(strings.TrimPrefix(strings.TrimPrefix(url, "file:"), "//"), place+"/")
 		if !ok {
-			return nil, "", fmt.Errorf("%s is not below %s, where the nodes write (--delivery-to)", url, place)
+			return nil, "", fmt.Errorf("%s is outside %s, the directory that the nodes write to (--delivery-to)", url, place)
 		}
 		return all, name, nil
 	}, err

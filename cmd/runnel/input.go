@@ -40,7 +40,7 @@ func (r *remote) open(name string) (input io.ReadCloser, length int64, err error
 	length = -1
 	switch info, err := file.Stat(); {
 	case err == nil && info.IsDir():
-		return nil, 0, errors.Join(usage("%s is a directory; name a file", name), file.Close())
+		return nil, 0, errors.Join(usage("%s is a directory; specify a file", name), file.Close())
 	case err == nil && info.Mode().IsRegular():
 		length = info.Size()
 	}

@@ -17,17 +17,29 @@ import (
 func newInspect(std stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "`FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
 	cmd := &cobra.Command{
 		Use:     "inspect DIR",
-		Short:   "Look at a stopped node's data and verify it",
+		Short:   "Inspect and verify the data directory of a stopped node",
 		GroupID: "node",
-		Long: `Show what the data directory of a stopped node holds (shards, segments, positions, sizes), and check every block
-against its checksum and its place. Nothing is changed. Exit code 7 tells that damage was found; each finding is named.`,
+		Long: `Show the Raft groups, logs, shards and segments in the data directory of a stopped node, and verify them. Every
+block is checked against its checksum, its key, the segment directory and its shard's index and counters. Each
+group's log, term and vote are checked as at startup. Nothing is changed.
+
+Exit code 7 means that corruption was found, or that the store cannot be opened. The findings are:
+  bad-block         a block fails its checksum or does not match its key; its records are not served
+  bad-row           a row has an unknown kind of key, or a shard's index is malformed or skips a block
+  bad-table         a store file fails its checksum; the rest of that segment was not checked
+  bad-state         a group's state cannot be read; the group will not start
+  bad-identity      the node's identity is missing or corrupt
+  bad-log           a group's log, term or vote is corrupt, has a gap or lacks synced entries; the group will not start
+  missing-records   a shard has fewer records than its counter says
+  orphan-block      a block is in an unlisted segment, or beyond the last assigned position
+  overlapping-runs  a position was assigned twice`,
 		Example: "  runnel inspect " + home(config.DefaultDataDir("dev")) + "\n  runnel inspect /var/lib/runnel --output json | jq .findings",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one data directory")
+				return usage("specify one data directory")
 			}
 			return nil
 		},
@@ -52,11 +64,11 @@ func inspectDir(ctx context.Context, std stdio, dir string, asJSON bool) error {
 	bar.finish()
 	switch {
 	case errors.Is(err, storage.ErrLocked):
-		return &failure{exitLocked, fmt.Errorf("a process uses %s", dir), "Stop the node first; only a stopped node's data can be inspected."}
+		return &failure{exitLocked, fmt.Errorf("%s is in use by another process", dir), "Stop the node first; only a stopped node's data can be inspected."}
 	case errors.Is(err, storage.ErrCorrupt):
 		return &failure{exitCorrupt, fmt.Errorf("the store cannot be opened: %w", err), ""}
 	case errors.Is(err, storage.ErrNotFound):
-		return &failure{exitNotFound, fmt.Errorf("%s holds no data of a node", dir), "Name the directory that \"runnel dev\" prints as data."}
+		return &failure{exitNotFound, fmt.Errorf("%s is not a node's data directory", dir), `Specify the directory that "runnel dev" prints as "data", or the --data-dir of "runnel server".`}
 	case err != nil:
 		return err
 	}
@@ -66,7 +78,7 @@ func inspectDir(ctx context.Context, std stdio, dir string, asJSON bool) error {
 		err = printReport(std, report)
 	}
 	if err == nil && len(report.Findings) > 0 {
-		err = &failure{code: exitCorrupt, err: fmt.Errorf("damage: %s", plural(len(report.Findings), "finding"))}
+		err = &failure{code: exitCorrupt, err: fmt.Errorf("corruption detected: %s", plural(len(report.Findings), "finding"))}
 	}
 	return err
 }
@@ -100,13 +112,13 @@ func printReport(std stdio, r *inspect.Report) error {
 	fmt.Fprintf(std.out, "\nverified %s with %s in %s, %s\n", plural(r.Verified.Blocks, "block"), plural(r.Verified.Records, "record"),
 		plural(r.Verified.Rows, "row"), bytesOf(r.Verified.Bytes))
 	if r.Verified.Unapplied > 0 {
-		fmt.Fprintf(std.out, "%s of the log not applied yet; the next start does\n", plural(r.Verified.Unapplied, "block"))
+		fmt.Fprintf(std.out, "%s in the log not applied yet; they are applied at the next start\n", plural(r.Verified.Unapplied, "block"))
 	}
 	for _, f := range r.Findings {
 		fmt.Fprintln(std.out, f)
 	}
 	if len(r.Findings) == 0 {
-		fmt.Fprintln(std.out, "no damage found")
+		fmt.Fprintln(std.out, "no corruption found")
 	}
 	return nil
 }

@@ -19,12 +19,12 @@ func TestInspectDamage(t *testing.T) {
 	if o := dev.stop(); o.code != exitOK {
 		t.Fatalf("dev: %+v", o)
 	}
-	if out := must(t, "", "inspect", good); !strings.Contains(out, "no damage found") || !strings.Contains(out, "metadata: log 1 to") {
+	if out := must(t, "", "inspect", good); !strings.Contains(out, "no corruption found") || !strings.Contains(out, "metadata: log 1 to") {
 		t.Errorf("good data:\n%s", out)
 	}
 	for _, c := range []struct{ file, out, err string }{
-		{"store/identity", "bad-identity: file identity: corruption in identity", "damage: 1 finding"},
-		{"meta/raft.db", "bad-log: metadata: the Raft log is corrupt: raft.db: meta page 0", "damage: 1 finding"},
+		{"store/identity", "bad-identity: file identity: corruption in identity", "corruption detected: 1 finding"},
+		{"meta/raft.db", "bad-log: metadata: the Raft log is corrupt: raft.db: meta page 0", "corruption detected: 1 finding"},
 		{"store/MANIFEST-*", "", "the store cannot be opened: corruption in"},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")

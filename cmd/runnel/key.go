@@ -16,12 +16,13 @@ import (
 func newKey(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "key",
-		Short:   "Make access keys, list them and lock them out",
+		Short:   "Manage access keys",
 		GroupID: "use",
-		Long: `Make access keys, list them and lock them out.
+		Long: `Create, list, rotate, disable and delete access keys.
 
-A node that runs with --auth strict lets in who signs with one of them. Keys belong to the cluster: whichever node is asked, all
-know them. This is for operators: run it on the machine of a node, or see docs/access.md for other ways.`,
+With --auth strict, a node accepts only requests signed with one of these keys. Keys are replicated to all nodes of
+the cluster. These commands require operator access: run them on a node's machine, or see docs/security.md for
+remote access.`,
 		Example: `  runnel key create --user billing
   runnel key list
   runnel key rotate RNLABCDEFGHIJKLMNOPQ --overlap 24h`,
@@ -39,7 +40,7 @@ func bindKey(r *remote, cmd *cobra.Command, do func(ctx context.Context, c *clie
 			return err
 		}
 		if e.Code == stream.CodeNotFound {
-			return &failure{exitNotFound, err, `"runnel key list" shows the keys there are.`}
+			return &failure{exitNotFound, err, `Run "runnel key list" to list the access keys.`}
 		}
 		return err
 	})
@@ -47,7 +48,7 @@ func bindKey(r *remote, cmd *cobra.Command, do func(ctx context.Context, c *clie
 
 func oneKey(cmd *cobra.Command, args []string) error {
 	if err := cobra.ExactArgs(1)(cmd, args); err != nil || args[0] == "" {
-		return usage("name one access key by its id")
+		return usage("specify one access key ID")
 	}
 	return nil
 }
@@ -110,7 +111,7 @@ func (r *remote) tell(k *client.NewKey) error {
 	if err := t.flush(); err != nil {
 		return err
 	}
-	fmt.Fprintln(r.std.err, "Keep the secret: it is not shown again.")
+	fmt.Fprintln(r.std.err, "Save the secret now: it cannot be shown again.")
 	return nil
 }
 
@@ -135,7 +136,7 @@ func newKeyList(std stdio) *cobra.Command {
 			return printJSON(r.std.out, views)
 		}
 		if len(views) == 0 {
-			r.say("There are no access keys. Make one with \"runnel key create\".")
+			r.say(`There are no access keys. Create one with "runnel key create".`)
 			return nil
 		}
 		t := newTable(r.std.out, "ACCESS KEY", "ACCOUNT", "USER", "STATUS", "CREATED", "EXPIRES")
@@ -149,7 +150,7 @@ func newKeyList(std stdio) *cobra.Command {
 func newKeyDisable(std stdio) *cobra.Command {
 	return newKeySwitch(std, true, &cobra.Command{
 		Use:     "disable ID",
-		Short:   "Lock an access key out, on every node within a second",
+		Short:   "Disable an access key on all nodes, within a second",
 		Example: "  runnel key disable RNLABCDEFGHIJKLMNOPQ",
 	})
 }
@@ -157,7 +158,7 @@ func newKeyDisable(std stdio) *cobra.Command {
 func newKeyEnable(std stdio) *cobra.Command {
 	return newKeySwitch(std, false, &cobra.Command{
 		Use:     "enable ID",
-		Short:   "Let an access key in again",
+		Short:   "Enable a disabled access key",
 		Example: "  runnel key enable RNLABCDEFGHIJKLMNOPQ",
 	})
 }
@@ -182,13 +183,13 @@ func newKeyRotate(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json", "env")
 	var overlap time.Duration
 	r.settings.Add(config.Setting{
-		Name: "overlap", Usage: "`DURATION` for which the old key is good still", Default: "24h", Parse: config.Duration(&overlap, 0, 10*365*24*time.Hour),
+		Name: "overlap", Usage: "`DURATION` for which the old key remains valid", Default: "24h", Parse: config.Duration(&overlap, 0, 10*365*24*time.Hour),
 	})
 	cmd := &cobra.Command{
 		Use:     "rotate ID",
-		Short:   "Make a key that takes another's place",
-		Long:    "Make a key for the same user that may do the same as another, which expires after a while.",
-		Example: "  runnel key rotate RNLABCDEFGHIJKLMNOPQ\n  runnel key rotate RNLABCDEFGHIJKLMNOPQ --overlap 0s   # the old one is known to others",
+		Short:   "Replace an access key with a new one",
+		Long:    "Create a new access key with the same user and policies, and show its secret once. The old key expires after --overlap.",
+		Example: "  runnel key rotate RNLABCDEFGHIJKLMNOPQ\n  runnel key rotate RNLABCDEFGHIJKLMNOPQ --overlap 0s   # the old key has leaked",
 		Args:    oneKey,
 	}
 	return bindKey(r, cmd, func(ctx context.Context, c *client.Client, args []string) error {
@@ -204,7 +205,7 @@ func newKeyDelete(std stdio) *cobra.Command {
 	r := newRemote(std)
 	cmd := &cobra.Command{
 		Use:     "delete ID",
-		Short:   "Remove an access key for ever",
+		Short:   "Permanently delete an access key",
 		Example: "  runnel key delete RNLABCDEFGHIJKLMNOPQ",
 		Args:    oneKey,
 	}

@@ -27,25 +27,26 @@ func newKeyCreate(std stdio) *cobra.Command {
 	text := func(p *string) func(string) error {
 		return func(s string) error { *p = s; return nil }
 	}
-	r.settings.Add(config.Setting{Name: "user", Usage: "`NAME` of whose key it is, in ARNs and policies; without it the key's id", Default: "", Parse: text(&spec.User)})
-	r.settings.Add(config.Setting{Name: "for-account", Usage: "twelve `DIGITS` of the account that it belongs to; without them the cluster's", Default: "", Parse: text(&spec.Account)})
-	r.settings.Add(config.Setting{Name: "policy", Usage: "`FILES` of policies, by commas; without them the key may do everything with the streams of its account", Default: "", Parse: text(&files)})
+	r.settings.Add(config.Setting{Name: "user", Usage: "user `NAME` in ARNs and policies (default: the key ID)", Default: "", Parse: text(&spec.User)})
+	r.settings.Add(config.Setting{Name: "for-account", Usage: "account ID of the key, twelve `DIGITS` (default: the cluster's account)", Default: "", Parse: text(&spec.Account)})
+	r.settings.Add(config.Setting{Name: "policy", Usage: "comma-separated IAM policy `FILES` (default: full access to the streams of the key's account)", Default: "", Parse: text(&files)})
 	r.settings.Add(config.Setting{
-		Name: "expires", Usage: "`DURATION` after which it expires; 0s is never", Default: "0s", Parse: config.Duration(&spec.ExpiresAfter, 0, 10*365*24*time.Hour),
+		Name: "expires", Usage: "`DURATION` after which the key expires; 0s means never", Default: "0s", Parse: config.Duration(&spec.ExpiresAfter, 0, 10*365*24*time.Hour),
 	})
 	r.settings.Add(config.Setting{
-		Name: "session", Usage: "`on|off`: with a session token, as temporary credentials have", Default: "off", Bool: true, Parse: config.Switch(&spec.Session),
+		Name: "session", Usage: "`on|off`: also issue a session token, as for temporary AWS credentials", Default: "off", Bool: true, Parse: config.Switch(&spec.Session),
 	})
 	var operator bool
 	r.settings.Add(config.Setting{
-		Name: "operator", Usage: "`on|off`: without policies, the key may also make keys, change nodes and take backups", Default: "off", Bool: true, Parse: config.Switch(&operator),
+		Name: "operator", Usage: "`on|off`: also allow managing keys, nodes and backups; cannot be combined with --policy", Default: "off", Bool: true, Parse: config.Switch(&operator),
 	})
 	cmd := &cobra.Command{
 		Use:   "create",
-		Short: "Make an access key",
-		Long: `Make an access key and show its secret, this once.
+		Short: "Create an access key",
+		Long: `Create an access key and show its secret. The secret cannot be shown again; --output env prints it as shell
+variables.
 
-What its user may do is said by policies in the language of IAM. Without any he may do everything with the streams of his account.`,
+IAM-style policies define what the key may do. Without --policy, it has full access to the streams of its account.`,
 		Example: `  runnel key create --user billing
   runnel key create --user reports --policy read-only.json
   runnel key create --user admin --operator
@@ -55,7 +56,7 @@ What its user may do is said by policies in the language of IAM. Without any he 
 	return bindKey(r, cmd, func(ctx context.Context, c *client.Client, _ []string) error {
 		var err error
 		if operator && files != "" {
-			return usage("--operator is for keys without --policy: let the policy allow runnel:*")
+			return usage("--operator cannot be combined with --policy; allow runnel:* in the policy instead")
 		}
 		if spec.Policies, err = readPolicies(files, operator); err != nil {
 			return err

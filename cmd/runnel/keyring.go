@@ -18,13 +18,14 @@ import (
 func newKeyring(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "keyring",
-		Short:   "Keep the keys that streams are encrypted with",
+		Short:   "Manage the keys for stream encryption",
 		GroupID: "node",
-		Long: `Make and change a key ring: a file with the keys that encrypt the data keys of streams (StartStreamEncryption). Every node of a
-cluster needs a copy of the same file (runnel server --keyring FILE), and reads it again when it changes. "runnel dev" makes one by
-itself.
+		Long: `Manage a key ring: the file of master keys that encrypt the data keys of streams (StartStreamEncryption). Every node
+needs a copy of the same file (runnel server --keyring FILE) and reloads it when it changes. "runnel dev" creates a
+key ring automatically.
 
-Keep a copy of the file apart from backups: without it nobody can read the records of encrypted streams, and with it everybody can.`,
+Keep a copy of the file, separate from your backups. Encrypted records cannot be read without it, and anyone who has
+it can decrypt them.`,
 		Example: `  runnel keyring create --keyring /etc/runnel/keyring.json
   runnel keyring create --keyring /etc/runnel/keyring.json --alias orders
   runnel keyring rotate --keyring /etc/runnel/keyring.json alias/orders
@@ -38,7 +39,7 @@ Keep a copy of the file apart from backups: without it nobody can read the recor
 func ringCommand(cmd *cobra.Command, s *config.Settings, run func(path string, args []string) error) *cobra.Command {
 	var path string
 	s.Add(config.Setting{
-		Name: "keyring", Usage: "`FILE` of the key ring", Default: config.DefaultKeyring(config.DefaultDataDir("dev")), Parse: config.Text(&path),
+		Name: "keyring", Usage: "key ring `FILE`", Default: config.DefaultKeyring(config.DefaultDataDir("dev")), Parse: config.Text(&path),
 	})
 	s.Bind(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -53,13 +54,13 @@ func ringCommand(cmd *cobra.Command, s *config.Settings, run func(path string, a
 func ringFailure(path string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return &failure{exitNotFound, fmt.Errorf("there is no key ring %s", home(path)), "Make one with \"runnel keyring create\", or name another with --keyring."}
+		return &failure{exitNotFound, fmt.Errorf("key ring %s not found", home(path)), `Create it with "runnel keyring create", or specify another file with --keyring.`}
 	case errors.Is(err, keyring.ErrExists):
-		return &failure{exitInUse, err, "Name another with --alias."}
+		return &failure{exitInUse, err, "Choose another name with --alias."}
 	case errors.Is(err, keyring.ErrName):
 		return &failure{code: exitUsage, err: err}
 	case errors.Is(err, keyring.ErrDamaged):
-		return &failure{exitCorrupt, err, "Put a copy of the file in its place."}
+		return &failure{exitCorrupt, err, "Restore the file from a copy."}
 	case errors.Is(err, keyring.ErrBusy):
 		return &failure{code: exitLocked, err: err}
 	}
@@ -69,10 +70,10 @@ func ringFailure(path string, err error) error {
 func newKeyringCreate(std stdio) *cobra.Command {
 	var alias string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "alias", Usage: "`NAME` of the key, with or without alias/", Default: keyring.DefaultAlias, Parse: config.Text(&alias)})
+	s.Add(config.Setting{Name: "alias", Usage: "alias `NAME` of the key, with or without the alias/ prefix", Default: keyring.DefaultAlias, Parse: config.Text(&alias)})
 	cmd := &cobra.Command{
 		Use:     "create",
-		Short:   "Make a key, and the key ring if there is none",
+		Short:   "Create a key, and the key ring if it does not exist",
 		Example: "  runnel keyring create --keyring /etc/runnel/keyring.json --alias orders",
 		Args:    cobra.NoArgs,
 	}
@@ -83,7 +84,7 @@ func newKeyringCreate(std stdio) *cobra.Command {
 			return err
 		})
 		if errors.Is(err, fs.ErrNotExist) {
-			return usage("the directory of %s is not there", home(path))
+			return usage("the directory of %s does not exist", home(path))
 		}
 		if err == nil {
 			fmt.Fprintf(std.out, "created key %s, alias/%s, in %s\n", made.ID, made.Aliases[0], home(path))
@@ -100,7 +101,7 @@ func changeKey(path, name string, change func(*keyring.Key)) (id string, err err
 	return id, keyring.Update(path, func(r *keyring.Ring) error {
 		k, err := r.Find(name)
 		if stream.CodeOf(err) == stream.CodeKeyNotFound {
-			return &failure{exitNotFound, err, "\"runnel keyring list\" shows the keys there are."}
+			return &failure{exitNotFound, err, `Run "runnel keyring list" to list the keys.`}
 		}
 		if err == nil {
 			id = k.ID
@@ -110,14 +111,14 @@ func changeKey(path, name string, change func(*keyring.Key)) (id string, err err
 	})
 }
 
-const nameKey = "name one key: its id, or alias/NAME"
+const nameKey = "specify one key by its ID or as alias/NAME"
 
 func newKeyringRotate(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate KEY",
-		Short: "Give a key a new secret",
-		Long: `Give a key a new secret, with which data keys are encrypted from now on. Older secrets stay in the ring, and what they encrypted stays
-readable. Copy the file to every node before the next start of encryption.`,
+		Short: "Add a new secret to a key",
+		Long: `Add a new secret to a key. New data keys are encrypted with it. Older secrets stay in the key ring, so existing data
+remains readable. Copy the file to every node before the next StartStreamEncryption request.`,
 		Example: "  runnel keyring rotate --keyring /etc/runnel/keyring.json alias/orders",
 		Args:    oneArg(nameKey),
 	}
@@ -128,7 +129,7 @@ readable. Copy the file to every node before the next start of encryption.`,
 			secrets = len(k.Versions)
 		})
 		if err == nil {
-			fmt.Fprintf(std.out, "key %s has its %s\n", id, plural(secrets, "secret"))
+			fmt.Fprintf(std.out, "rotated key %s; it now has %s\n", id, plural(secrets, "secret"))
 		}
 		return err
 	})
@@ -137,14 +138,14 @@ readable. Copy the file to every node before the next start of encryption.`,
 func newKeyringState(std stdio, to keyring.State) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "disable KEY",
-		Short: "Stop the use of a key",
-		Long: `Stop the use of a key: within half a minute after a node has the file, puts to streams that are encrypted with it, and reads of records that
-were, fail with KMSDisabledException. Nothing is lost: "runnel keyring enable" takes it back.`,
+		Short: "Disable a key",
+		Long: `Disable a key. Within 30 seconds after a node receives the file, puts to streams that use the key and reads of
+records encrypted with it fail with KMSDisabledException. No data is lost: "runnel keyring enable" restores access.`,
 		Example: "  runnel keyring disable --keyring /etc/runnel/keyring.json alias/orders",
 		Args:    oneArg(nameKey),
 	}
 	if to == keyring.Enabled {
-		cmd.Use, cmd.Short, cmd.Long = "enable KEY", "Let a disabled key be used again", ""
+		cmd.Use, cmd.Short, cmd.Long = "enable KEY", "Enable a disabled key", ""
 		cmd.Example = "  runnel keyring enable --keyring /etc/runnel/keyring.json alias/orders"
 	}
 	return ringCommand(cmd, &config.Settings{}, func(path string, args []string) error {
@@ -169,7 +170,7 @@ type ringKeyView struct {
 func newKeyringList(std stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "`FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the keys, without their secrets",

@@ -172,7 +172,7 @@ func TestALife(t *testing.T) {
 		t.Errorf("inspect of a running node: %+v", o)
 	}
 	second := call(t, "", "dev", "--data-dir", dev.dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
-	if second.code != exitLocked || !strings.Contains(second.err, "another process uses the data directory") {
+	if second.code != exitLocked || !strings.Contains(second.err, "is in use by another process") {
 		t.Errorf("a second node: %+v", second)
 	}
 	if o := dev.stop(); o.code != exitOK || strings.Count(o.out, "ready") != 1 || !strings.Contains(o.out, "stopped") {
@@ -180,7 +180,7 @@ func TestALife(t *testing.T) {
 	}
 
 	out := must(t, "", "inspect", dev.dir)
-	if !strings.Contains(out, "1,001 records") || !strings.Contains(out, "no damage found") {
+	if !strings.Contains(out, "1,001 records") || !strings.Contains(out, "no corruption found") {
 		t.Errorf("inspect:\n%s", out)
 	}
 	startDev(t, dev.dir)
@@ -230,7 +230,7 @@ func TestPutAndTail(t *testing.T) {
 
 	// Keys from fields, and lines that cannot be sent.
 	o := call(t, "{\"id\": 7}\n{\"no\": 1}\n", "put", "s", "--key-field", "$.id")
-	if o.code != exitPartial || !strings.Contains(o.err, `line 2: $.id: the line has no member "id" there`) ||
+	if o.code != exitPartial || !strings.Contains(o.err, `line 2: $.id: the record has no member "id"`) ||
 		!strings.Contains(o.err, "Every line up to 1 is stored") {
 		t.Errorf("a line without a key: %+v", o)
 	}
@@ -256,10 +256,10 @@ func TestStreamCommandsTwice(t *testing.T) {
 	if o := call(t, "", "stream", "create", "s"); o.code != exitInUse || !strings.Contains(o.err, "--if-not-exists") {
 		t.Errorf("create twice: %+v", o)
 	}
-	if out := must(t, "", "stream", "create", "s", "--if-not-exists"); !strings.Contains(out, "was there already: ACTIVE, 2 shards, keeps records 48 hours") {
+	if out := must(t, "", "stream", "create", "s", "--if-not-exists"); !strings.Contains(out, "already exists: ACTIVE, 2 shards, retention 48 hours") {
 		t.Errorf("create if it does not exist: %q", out)
 	}
-	if out := must(t, "", "stream", "reshard", "s", "--shards", "2"); !strings.Contains(out, "has 2 open shards already") {
+	if out := must(t, "", "stream", "reshard", "s", "--shards", "2"); !strings.Contains(out, "already has 2 open shards") {
 		t.Errorf("reshard to the same: %q", out)
 	}
 	if o := call(t, "", "stream", "create", "large", "--shards", "6"); o.code != exitFailed || o.err == "" {

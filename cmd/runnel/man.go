@@ -18,7 +18,7 @@ func newMan() *cobra.Command {
 		Hidden:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil { //nolint:gosec // manual pages are for everybody
-				return fmt.Errorf("make the directory: %w", err)
+				return fmt.Errorf("create the directory: %w", err)
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true // a date would make each build another

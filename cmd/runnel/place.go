@@ -22,7 +22,7 @@ func parsePlace(flag, text string, now time.Time) (from client.From, shard strin
 	}
 	seq, err := stream.ParseSequence(text)
 	if err != nil {
-		return from, "", usage("%s: %q is neither horizon, latest, a time like 2026-11-26 or 2026-11-26T08:00:00Z, a duration like 10m, nor a sequence number", flag, text)
+		return from, "", usage("%s: invalid position %q; use horizon, latest, a time like 2026-11-26 or 2026-11-26T08:00:00Z, a duration like 10m, or a sequence number", flag, text)
 	}
 	return client.At(seq), stream.ShardName(seq.Shard), nil
 }

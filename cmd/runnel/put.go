@@ -30,11 +30,11 @@ type put struct {
 func newPut(std stdio) *cobra.Command {
 	p := &put{remote: newRemote(std, "table", "json")}
 	s := p.settings
-	s.Add(config.Setting{Name: "partition-key", Usage: "one `KEY` for all: one shard, in order", Parse: optional(&p.key)})
-	s.Add(config.Setting{Name: "key-field", Usage: "`JSONPATH` of the key in each JSON record, like id or $.user.id", Parse: optional(&p.keyField)})
-	s.Add(config.Setting{Name: "random-key", Usage: "`on|off`: a key of its own for each line", Default: "off", Bool: true, Parse: config.Switch(&p.random)})
+	s.Add(config.Setting{Name: "partition-key", Usage: "use this partition `KEY` for all records, which sends them to one shard in order", Parse: optional(&p.key)})
+	s.Add(config.Setting{Name: "key-field", Usage: "take each record's partition key from this `JSONPATH`, e.g. id or $.user.id", Parse: optional(&p.keyField)})
+	s.Add(config.Setting{Name: "random-key", Usage: "`on|off`: give each record a random partition key", Default: "off", Bool: true, Parse: config.Switch(&p.random)})
 	s.Add(config.Setting{
-		Name: "skip-bad", Usage: "`on|off`: skip and report lines that cannot be sent, instead of stopping",
+		Name: "skip-bad", Usage: "`on|off`: report and skip invalid or oversized records instead of stopping",
 		Default: "off", Bool: true, Parse: config.Switch(&p.skipBad),
 	})
 	p.input.add(s)
@@ -47,10 +47,12 @@ func newPut(std stdio) *cobra.Command {
 
 ` + recordInputHelp + `
 
-Records are sent in batches and retried when a shard's rate is exceeded. Each shard gets its records in the order of the input.
-Say where keys come from with one of --partition-key, --key-field and --random-key. --key-field reads the input as JSON.
+Records are sent in batches and retried when a shard is throttled. Each shard receives its records in input order.
+Choose the partition keys with exactly one of --partition-key, --key-field and --random-key. --key-field reads the
+input as JSON.
 
-An interrupt (Ctrl-C) stops the reading, waits for what is under way, and says up to which line everything is stored.`,
+After an error or Ctrl-C, the command waits for the records in flight and prints the --skip-records value with which
+to resume.`,
 		Example: `  runnel put orders orders.jsonl --key-field customer.id
   runnel put orders export.csv.gz --random-key --skip-records 1
   tail -F app.log | runnel put logs --random-key
@@ -67,7 +69,7 @@ func optional(p *string) func(string) error {
 
 func putArgs(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 && len(args) != 2 {
-		return usage("name one stream, and at most one file")
+		return usage("specify one stream and at most one file")
 	}
 	return stream.CheckFullName(args[0])
 }
@@ -82,7 +84,7 @@ func (p *put) oneKey() error {
 	}
 	switch n {
 	case 0:
-		return errors.New("say where partition keys come from: --partition-key KEY, --key-field JSONPATH or --random-key")
+		return errors.New("specify the partition keys with --partition-key KEY, --key-field JSONPATH or --random-key")
 	case 1:
 		return nil
 	}
@@ -185,7 +187,7 @@ func (p *put) outcome(sum feed.Summary, err error) error {
 	}
 	hint += "."
 	if open := sum.Unanswered + sum.Failed; open > 0 {
-		hint += fmt.Sprintf("\nOf %s it is not known that they are stored.", plural(open, "record"))
+		hint += fmt.Sprintf("\nThe outcome of %s is unknown.", plural(open, "record"))
 	}
 	hint += resumeHint(sum.Done) + p.input.formatHint(err)
 	var signal *interrupted

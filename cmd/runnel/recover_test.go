@@ -107,7 +107,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 		t.Errorf("recover without an answer: %+v", o)
 	}
 	for range 2 { // it may be repeated
-		if out := must(t, "", "cluster", "recover", "--data-dir", left.dir, "--unsafe", "--yes"); !strings.Contains(out, "is cluster") {
+		if out := must(t, "", "cluster", "recover", "--data-dir", left.dir, "--unsafe", "--yes"); !strings.Contains(out, "is now the only member of cluster") {
 			t.Errorf("recover says %q", out)
 		}
 	}

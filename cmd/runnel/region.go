@@ -18,7 +18,7 @@ import (
 func regionName(p *string) func(string) error {
 	return func(text string) error {
 		if probe := "000000000000/" + text + "/name"; text != "" && (stream.CheckFullName(probe) != nil || stream.Hidden(probe)) {
-			return fmt.Errorf("%q is not a region; write for example eu-west-1", text)
+			return fmt.Errorf("invalid region %q: use a name such as eu-west-1", text)
 		}
 		*p = text
 		return nil
@@ -138,6 +138,6 @@ func explainNotFound(ctx context.Context, c *client.Client, about subject, full 
 			hints = append(hints, fmt.Sprintf("A %s of that name exists in %s of account %s: use the name %s.", about, of.Region, of.Account, match))
 		}
 	}
-	list := fmt.Sprintf(`"runnel %s list" shows the %ss there are.`, strings.Fields(string(about))[0], about)
+	list := fmt.Sprintf(`Run "runnel %s list" to list the %ss.`, strings.Fields(string(about))[0], about)
 	return &failure{exitNotFound, fmt.Errorf("in region %s: %w", searched.Region, err), cmp.Or(strings.Join(hints, "\n"), list)}
 }

@@ -20,27 +20,28 @@ func newRestore(std stdio) *cobra.Command {
 	var id, dir string
 	s := &config.Settings{}
 	addID(s, &id)
-	s.Add(config.Setting{Name: "data-dir", Usage: "`DIRECTORY` of the new node, which must be empty", Parse: anyText(&dir)})
+	s.Add(config.Setting{Name: "data-dir", Usage: "data `DIRECTORY` of the new node; it must be empty or not exist", Parse: anyText(&dir)})
 	cmd := &cobra.Command{
 		Use:     "restore SRC",
-		Short:   "Make a new cluster of a backup",
+		Short:   "Create a new cluster from a backup",
 		GroupID: "node",
-		Long: `Make of a backup in SRC, a directory or s3://BUCKET/PREFIX, the data directory of a node: the first of a new cluster. Start it
-with "runnel server --data-dir DIRECTORY --bootstrap-expect 1" (or "runnel dev"); others join it as they join any cluster.
+		Long: `Restore a backup from SRC, a directory or s3://BUCKET/PREFIX, into the data directory of the first node of a new
+cluster. Start that node with "runnel server --data-dir DIRECTORY --bootstrap-expect 1" (or "runnel dev"), then add
+nodes with --join.
 
-The new cluster has an identity of its own, and never gives a record a number that the old one may have given after the
-backup. It has as many groups as the old one, on as many nodes as you like. Everything is checked before it says done; what an
-interrupted restore leaves in the directory is removed by the next one.
+The new cluster has its own ID and never reuses a sequence number that the original may have assigned after the
+backup. It has the same number of Raft groups, on any number of nodes. All data is verified during the restore. An
+interrupted restore is cleaned up by the next one.
 
-Delivery streams and channels are restored paused, so that a copy does not write to the live destinations.
-Resume them with "runnel delivery resume --all".`,
+Delivery streams and channels are restored paused, so that a copy does not write to the live destinations. Resume
+them with "runnel delivery resume --all".`,
 		Example: `  runnel restore /mnt/backups --data-dir /var/lib/runnel
   runnel restore s3://my-bucket/runnel --backup 20260131T235959.999Z-0a1b2c3d --data-dir /var/lib/runnel`,
-		Args: oneArg("name where the backups are: a directory, or s3://BUCKET/PREFIX"),
+		Args: oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
 	}
 	return offline(std, cmd, s, func(ctx context.Context, from backup.Place) error {
 		if dir == "" {
-			return usage("name the directory of the new node with --data-dir")
+			return usage("specify the new node's data directory with --data-dir")
 		}
 		return restoreTo(ctx, std, from, id, dir)
 	})
@@ -66,7 +67,7 @@ func restoreTo(ctx context.Context, std stdio, from backup.Place, id, dir string
 	})
 	bar.finish()
 	if errors.Is(err, restore.ErrNotEmpty) {
-		return &failure{exitInUse, err, "A restore makes a new node: name a directory that is empty or not there yet."}
+		return &failure{exitInUse, err, "A restore creates a new node: specify a directory that is empty or does not exist."}
 	}
 	if err != nil {
 		return err

@@ -12,10 +12,13 @@ import (
 func newRoot(std stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "runnel",
-		Short: "Durable streams made of ordered shards, as in Kinesis, on your own machine",
-		Long: `Runnel is a self-hosted, durable Kinesis. "runnel dev" serves the AWS protocol, so that boto3, the AWS CLI
-and every AWS SDK work with only the endpoint changed; the other commands use a node or look at its data.`,
-		Example: `  runnel dev                                     # a node on this machine, data kept between runs
+		Short: "Self-hosted, replicated Kinesis Data Streams and Firehose",
+		Long: `Runnel is a self-hosted, replicated implementation of Amazon Kinesis Data Streams and Amazon Data Firehose. Start a
+node with "runnel dev", then point the AWS CLI or any AWS SDK at http://127.0.0.1:4567.
+
+A flag whose help shows a [$VARIABLE] can also be set through that environment variable or in the configuration
+file.`,
+		Example: `  runnel dev                                     # run a local node; data persists between runs
   runnel stream create orders --shards 4
   tail -F app.log | runnel put orders --random-key
   runnel tail orders --from horizon`,
@@ -24,8 +27,8 @@ and every AWS SDK work with only the endpoint changed; the other commands use a 
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 	}
-	root.PersistentFlags().String("config", "", "configuration `FILE` of lines name = value [$RUNNEL_CONFIG, else "+
-		home(config.DefaultFile())+" if it is there]")
+	root.PersistentFlags().String("config", "", "configuration `FILE` with one \"name = value\" per line [$RUNNEL_CONFIG, else "+
+		home(config.DefaultFile())+" if it exists]")
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetIn(std.in)
 	root.SetOut(std.out)
@@ -33,7 +36,7 @@ and every AWS SDK work with only the endpoint changed; the other commands use a 
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return &failure{code: exitUsage, err: err, hint: `See "` + cmd.CommandPath() + ` --help".`}
 	})
-	root.AddGroup(&cobra.Group{ID: "node", Title: "A node:"}, &cobra.Group{ID: "use", Title: "Using one:"})
+	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
 		newDev(std), newServer(std), newHealth(std), newDoctor(std), newCert(std), newKeyring(std), newInspect(std), newRestore(std),
 		newStream(std), newGroup(std), newDelivery(std), newSchema(std), newKey(std), newCluster(std), newBackup(std),
@@ -71,7 +74,7 @@ func checkArgs(cmd *cobra.Command) {
 }
 
 func unknownCommand(cmd *cobra.Command, name string) error {
-	text := "there is no command \"" + name + "\""
+	text := `unknown command "` + name + "\""
 	cmd.SuggestionsMinimumDistance = 2
 	if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		text += "; did you mean \"" + strings.Join(near, `" or "`) + "\"?"

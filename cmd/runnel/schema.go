@@ -21,10 +21,10 @@ import (
 func newSchema(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "schema",
-		Short:   "Keep the columns of tables, by which files are written",
+		Short:   "Manage table schemas for record format conversion",
 		GroupID: "use",
-		Long: `A schema says which columns a table has, with the types of Hive. Tables are in databases: DATABASE.TABLE. It is what the Data Catalog of AWS Glue
-keeps, whose API the node serves too.`,
+		Long: `Manage table schemas, which delivery streams use to convert records. A schema lists a table's columns with their
+Hive types. Tables are named DATABASE.TABLE. Nodes also serve the schemas through the AWS Glue Data Catalog API.`,
 		Example: `  runnel schema infer clicks.jsonl > clicks.columns
   runnel schema put web.clicks clicks.columns
   runnel schema get web.clicks
@@ -37,7 +37,7 @@ keeps, whose API the node serves too.`,
 // tableName takes the one argument of a command, a table.
 func tableName(cmd *cobra.Command, args []string) error {
 	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
-		return usage("name one table: DATABASE.TABLE")
+		return usage("specify one table as DATABASE.TABLE")
 	}
 	_, _, err := splitTable(args[0])
 	return err
@@ -48,7 +48,7 @@ func tableName(cmd *cobra.Command, args []string) error {
 func splitTable(name string) (database, table string, err error) {
 	database, table, _ = strings.Cut(name, ".")
 	if database == "" || table == "" {
-		return "", "", usage("%q should be a table in a database: DATABASE.TABLE", name)
+		return "", "", usage("invalid table name %q: use DATABASE.TABLE", name)
 	}
 	return database, table, nil
 }
@@ -90,20 +90,22 @@ func viewOfSchema(s client.Schema) schemaView {
 func newSchemaPut(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	var keys, location string
-	r.settings.Add(config.Setting{Name: "partition-keys", Usage: "`COLUMNS` whose values are in the names of files, like \"year int, month int\"", Parse: optional(&keys)})
-	r.settings.Add(config.Setting{Name: "location", Usage: "`URL` of the files, like s3://lake/clicks/", Parse: optional(&location)})
+	r.settings.Add(config.Setting{Name: "partition-keys", Usage: "partition `COLUMNS`, whose values appear in object names, e.g. \"year int, month int\"", Parse: optional(&keys)})
+	r.settings.Add(config.Setting{Name: "location", Usage: "`URL` of the table's files, e.g. s3://lake/clicks/", Parse: optional(&location)})
 	cmd := &cobra.Command{
 		Use:   "put DATABASE.TABLE [FILE|-]",
-		Short: "Set the columns of a table, which is made if it is not there",
-		Long: `Set the columns of a table to those of a file, or of standard input. The table, and its database, are made if they are not there; a table that is there gets a new version.
+		Short: "Create a table or replace its columns",
+		Long: `Set a table's columns from a file or standard input. The table and its database are created if needed; an existing
+table gets a new version.
 
-The file has a column on each line, its name and its type: "price decimal(10,2)". What stands between the parentheses of CREATE TABLE will do, with commas and
-COMMENT 'text', and so will JSON: [{"Name": "price", "Type": "decimal(10,2)"}], as Glue has it.`,
+The input has one column name and type per line, such as "price decimal(10,2)". The column list of a CREATE TABLE
+statement, with commas and COMMENT 'text', is also accepted, as is Glue's JSON: [{"Name": "price", "Type":
+"decimal(10,2)"}].`,
 		Example: `  runnel schema put web.clicks clicks.columns --partition-keys 'year int, month int' --location s3://lake/clicks/
   printf 'id bigint\nname string\n' | runnel schema put shop.customers`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 2 {
-				return usage("name one table, and at most one file")
+				return usage("specify one table and at most one file")
 			}
 			return tableName(cmd, args[:1])
 		},
@@ -143,7 +145,7 @@ COMMENT 'text', and so will JSON: [{"Name": "price", "Type": "decimal(10,2)"}], 
 func newSchemaGet(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	var version string
-	r.settings.Add(config.Setting{Name: "table-version", Usage: "an earlier `VERSION`, instead of the latest", Parse: optional(&version)})
+	r.settings.Add(config.Setting{Name: "table-version", Usage: "table `VERSION` to show (default: the latest)", Parse: optional(&version)})
 	cmd := &cobra.Command{
 		Use: "get DATABASE.TABLE", Short: "Show the columns of a table", Args: tableName,
 		Example: `  runnel schema get web.clicks
@@ -175,7 +177,7 @@ func newSchemaGet(std stdio) *cobra.Command {
 func newSchemaList(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	cmd := &cobra.Command{
-		Use: "list [DATABASE]", Short: "List the tables of a database, or of all",
+		Use: "list [DATABASE]", Short: "List the tables of one database or of all databases",
 		Example: "  runnel schema list", Args: cobra.MaximumNArgs(1),
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
@@ -191,7 +193,7 @@ func newSchemaList(std stdio) *cobra.Command {
 			return printJSON(r.std.out, views)
 		}
 		if len(views) == 0 {
-			r.say("There are no tables. Make one with \"runnel schema put DATABASE.TABLE FILE\".")
+			r.say(`There are no tables. Create one with "runnel schema put DATABASE.TABLE FILE".`)
 			return nil
 		}
 		t := newTable(r.std.out, "TABLE", "COLUMNS", "VERSION", "LOCATION", "UPDATED")
@@ -205,7 +207,7 @@ func newSchemaList(std stdio) *cobra.Command {
 func newSchemaDelete(std stdio) *cobra.Command {
 	r := newRemote(std)
 	cmd := &cobra.Command{
-		Use: "delete DATABASE.TABLE", Short: "Delete a table with its versions and partitions; files stay",
+		Use: "delete DATABASE.TABLE", Short: "Delete a table with its versions and partitions, but not its files",
 		Example: "  runnel schema delete web.clicks", Args: tableName,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
@@ -225,20 +227,20 @@ func newSchemaInfer(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	var from string
 	var limit int
-	r.settings.Add(config.Setting{Name: "from", Usage: "look at the records of a `STREAM` instead, from the oldest", Parse: optional(&from)})
-	r.settings.Add(config.Setting{Name: "limit", Usage: "at most so many `RECORDS` of the stream", Default: "10000", Parse: config.Int(&limit, 1, 1<<31-1)})
+	r.settings.Add(config.Setting{Name: "from", Usage: "read records from the start of `STREAM` instead of from a file", Parse: optional(&from)})
+	r.settings.Add(config.Setting{Name: "limit", Usage: "maximum number of `RECORDS` to read with --from", Default: "10000", Parse: config.Int(&limit, 1, 1<<31-1)})
 	cmd := &cobra.Command{
 		Use:   "infer [FILE|-]",
-		Short: "Propose columns for records of JSON",
-		Long: `Look at JSON objects and propose columns that fit all of them, in the form that "runnel schema put" takes. Look at the proposal before you use it: a number that never had a
-fraction is a bigint, a time is a string, and what has values of several types is a string, too.`,
+		Short: "Infer columns from JSON records",
+		Long: `Read JSON objects and print columns that fit all of them, in the format that "runnel schema put" accepts. Review the
+result: numbers that never have a fraction become bigint, and timestamps and fields of mixed types become string.`,
 		Example: `  runnel schema infer clicks.jsonl
   runnel schema infer --from orders --limit 1000 | runnel schema put shop.orders`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		if from != "" && len(args) > 0 {
-			return usage("name a file or --from, not both")
+			return usage("specify a file or --from, not both")
 		}
 		var s infer.Schema
 		var records int
@@ -256,7 +258,7 @@ fraction is a bigint, a time is a string, and what has values of several types i
 			return err
 		}
 		if len(s.Columns()) == 0 {
-			return usage("%s have no members: nothing can be said of their columns", plural(records, "record"))
+			return usage("cannot infer columns: no fields found in %s", plural(records, "record"))
 		}
 		if r.json() {
 			return printJSON(r.std.out, s.Columns())

@@ -23,18 +23,18 @@ func newServer(std stdio) *cobra.Command {
 		Use:     "server",
 		Short:   "Run a node of a cluster",
 		GroupID: "node",
-		Long: `Run one node of a cluster. Records are synced on a majority of three replicas before they are acknowledged; any node serves
-any call.
+		Long: `Run one node of a cluster. A record is acknowledged after a quorum of its replicas (two of three by default) has
+synced it to disk. Any node serves any request.
 
-A new cluster is founded by as many nodes as --bootstrap-expect says, all started with the same --join and --bootstrap-expect; it
-takes records when all of them are there. Further nodes are started with --join alone. A node that has been a member finds its
-cluster again, whatever the flags say, also at new addresses. Nothing founds a cluster twice: a node with an empty data directory
-that meets a cluster joins it.
+To bootstrap a cluster, start --bootstrap-expect nodes with the same --join and --bootstrap-expect. The cluster
+accepts records once all of them are running. Start additional nodes with --join only. A member rejoins its cluster
+after a restart regardless of these flags, even at a new address. A node with an empty data directory joins an
+existing cluster if it finds one, instead of bootstrapping another.
 
-Give nodes certificates (--peer-ca, --peer-cert, --peer-key) wherever their network is not yours alone. The common name of a
+Set --peer-ca, --peer-cert and --peer-key unless the network between the nodes is private. The common name of a
 node's certificate becomes part of its identity.
 
-SIGTERM hands leadership over and stops the node cleanly. Exit codes are those of "runnel dev".`,
+SIGTERM transfers the node's leaderships and shuts it down cleanly. The exit codes are those of "runnel dev".`,
 		Example: `  runnel server --data-dir /var/lib/runnel --peer 10.0.0.1:7072 --join 10.0.0.1:7072,10.0.0.2:7072,10.0.0.3:7072 --bootstrap-expect 3
   runnel server --config /etc/runnel/runnel.conf
   runnel server --data-dir /var/lib/runnel --peer 10.0.0.4:7072 --join 10.0.0.1:7072   # a fourth node`,
@@ -87,7 +87,7 @@ func server(ctx context.Context, std stdio, cfg *config.Server) error {
 	n, err := startNode(ctx, std, &cfg.Node, nc, listener)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-			fmt.Fprintln(std.out, "stopped before the cluster was found")
+			fmt.Fprintln(std.out, "stopped before joining a cluster")
 			return nil
 		}
 		return stopped(&cfg.Node, err)

@@ -27,7 +27,7 @@ func newStream(std stdio) *cobra.Command {
 // streamName takes the one argument of a command, a stream's name.
 func streamName(cmd *cobra.Command, args []string) error {
 	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
-		return usage("name one stream")
+		return usage("specify one stream")
 	}
 	return stream.CheckFullName(args[0])
 }
@@ -98,7 +98,7 @@ type waitSettings struct {
 func (w *waitSettings) add(s *config.Settings, until string) {
 	s.Add(config.Setting{Name: "wait", Usage: "`on|off`: wait until " + until, Default: "on", Bool: true, Parse: config.Switch(&w.wait)})
 	s.Add(config.Setting{
-		Name: "timeout", Usage: "longest `DURATION` to wait", Default: "5m",
+		Name: "timeout", Usage: "maximum `DURATION` to wait for the change", Default: "5m",
 		Parse: config.Duration(&w.timeout, time.Second, 24*time.Hour),
 	})
 }

@@ -19,22 +19,23 @@ func newStreamCreate(std stdio) *cobra.Command {
 	var ifNotExists bool
 	var set streamSettings
 	var wait waitSettings
-	shardsSet := shardCount(&shards, "`NUMBER` of shards, 1 if it is not given; of an on-demand stream none", "")
+	shardsSet := shardCount(&shards, "`NUMBER` of shards of a provisioned stream (default: 1); not allowed with --mode on-demand", "")
 	shardsSet.Parse = optionalValue(shardsSet.Parse)
 	r.settings.Add(shardsSet)
 	set.add(r.settings)
 	r.settings.Add(config.Setting{
-		Name: "retention", Usage: "`DURATION` that records are kept, 24h to 365d in whole hours", Default: "24h", Parse: hours(&retention),
+		Name: "retention", Usage: "retention period, a `DURATION` of whole hours from 24h to 365d", Default: "24h", Parse: hours(&retention),
 	})
 	r.settings.Add(config.Setting{
-		Name: "if-not-exists", Usage: "`on|off`: succeed if a stream of that name is there, whatever its shards",
+		Name: "if-not-exists", Usage: "`on|off`: succeed if the stream already exists, even with different settings",
 		Default: "off", Bool: true, Parse: config.Switch(&ifNotExists),
 	})
-	wait.add(r.settings, "it can be used")
+	wait.add(r.settings, "the stream is ACTIVE")
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a stream",
-		Long: `Create a stream and wait until it can be used.
+		Long: `Create a stream and wait until it is ACTIVE. By default it is provisioned, has one shard and accepts records of up
+to 1 MiB.
 
 A name has 1 to 128 letters, digits, dots, hyphens and underscores.`,
 		Example: `  runnel stream create orders
@@ -52,7 +53,7 @@ A name has 1 to 128 letters, digits, dots, hyphens and underscores.`,
 		existed := err != nil && stream.CodeOf(err) == stream.CodeInUse
 		switch {
 		case existed && !ifNotExists:
-			return &failure{code: exitInUse, err: err, hint: "Use it as it is with --if-not-exists, or see \"runnel stream describe " + name + "\"."}
+			return &failure{code: exitInUse, err: err, hint: `Add --if-not-exists to accept the existing stream, or run "runnel stream describe ` + name + "\"."}
 		case err != nil && !existed:
 			return err
 		}
@@ -76,9 +77,9 @@ func (r *remote) created(ctx context.Context, c *client.Client, name string, exi
 	}
 	did := "created"
 	if existed {
-		did = "was there already"
+		did = "already exists"
 	}
-	r.say("stream %s %s: %s, %s, keeps records %d hours", name, did, info.Status, plural(info.OpenShards, "shard"), info.RetentionHours)
+	r.say("stream %s %s: %s, %s, retention %d hours", name, did, info.Status, plural(info.OpenShards, "shard"), info.RetentionHours)
 	return nil
 }
 

@@ -15,10 +15,10 @@ func newStreamDelete(std stdio) *cobra.Command {
 	var ifExists bool
 	var wait waitSettings
 	r.settings.Add(config.Setting{
-		Name: "if-exists", Usage: "`on|off`: succeed if there is no such stream",
+		Name: "if-exists", Usage: "`on|off`: succeed if the stream does not exist",
 		Default: "off", Bool: true, Parse: config.Switch(&ifExists),
 	})
-	wait.add(r.settings, "it is gone")
+	wait.add(r.settings, "the stream is deleted")
 	cmd := &cobra.Command{
 		Use:     "delete NAME",
 		Short:   "Delete a stream with all its records",
@@ -29,7 +29,7 @@ func newStreamDelete(std stdio) *cobra.Command {
 		name := args[0]
 		switch err := c.DeleteStream(ctx, name); {
 		case err != nil && stream.CodeOf(err) == stream.CodeNotFound && ifExists:
-			r.say("there was no stream %s", name)
+			r.say("stream %s does not exist", name)
 			return nil
 		case err != nil:
 			return err

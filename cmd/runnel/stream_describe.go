@@ -48,11 +48,11 @@ func (r *remote) describe(v streamView) error {
 	t.row("mode", v.Mode)
 	t.row("created", v.Created)
 	t.row("retention", retention(v.RetentionHours))
-	t.row("largest record", size(int64(v.MaxRecordBytes)))
+	t.row("max record size", size(int64(v.MaxRecordBytes)))
 	if v.WarmMiBps > 0 {
-		t.row("kept ready for", fmt.Sprintf("%d MiB/s", v.WarmMiBps))
+		t.row("warm throughput", fmt.Sprintf("%d MiB/s", v.WarmMiBps))
 	}
-	t.row("records go by", v.Distribution)
+	t.row("distribution", v.Distribution)
 	t.row("open shards", v.OpenShards)
 	if err := t.flush(); err != nil || len(v.Shards) == 0 {
 		return err

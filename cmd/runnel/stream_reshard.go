@@ -12,13 +12,14 @@ func newStreamReshard(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	var shards int
 	var wait waitSettings
-	r.settings.Add(shardCount(&shards, "`NUMBER` of open shards to have", ""))
-	wait.add(r.settings, "it is done")
+	r.settings.Add(shardCount(&shards, "target `NUMBER` of open shards", ""))
+	wait.add(r.settings, "the stream is ACTIVE again")
 	cmd := &cobra.Command{
 		Use:   "reshard NAME --shards N",
 		Short: "Change the number of open shards of a stream",
-		Long: `Split and merge shards until the stream has N open ones of equal size. Puts and reads go on meanwhile.
-The shards that were replaced stay readable until their records expire. At most twice or half as many at a time.`,
+		Long: `Split and merge shards until the stream has N open shards of equal size. N must be between half and twice the
+current number. Puts and reads continue during resharding, and closed shards stay readable until their records
+expire.`,
 		Example: "  runnel stream reshard orders --shards 8",
 		Args:    streamName,
 	}
@@ -46,7 +47,7 @@ The shards that were replaced stay readable until their records expire. At most 
 			return printJSON(r.std.out, viewOf(info))
 		}
 		if before == shards {
-			r.say("stream %s has %s already", name, plural(shards, "open shard"))
+			r.say("stream %s already has %s", name, plural(shards, "open shard"))
 		} else {
 			r.say("stream %s: from %s to %d, %s", name, plural(before, "open shard"), shards, info.Status)
 		}

@@ -20,11 +20,11 @@ type streamSettings struct {
 }
 
 func (s *streamSettings) add(to *config.Settings) {
-	to.Add(config.Setting{Name: "mode", Usage: "`provisioned|on-demand`: who counts the shards, you or the cluster by the traffic", Default: "", Parse: s.parseMode})
-	to.Add(config.Setting{Name: "max-record-size", Usage: "`SIZE` that data and key of a record may have, 1MiB to 10MiB", Default: "", Parse: s.parseSize})
-	to.Add(config.Setting{Name: "warm-throughput", Usage: "`MIB` a second that an on-demand stream is kept ready for", Default: "", Parse: s.parseWarm})
+	to.Add(config.Setting{Name: "mode", Usage: "`provisioned|on-demand`: capacity mode; an on-demand stream scales its shards with the traffic", Default: "", Parse: s.parseMode})
+	to.Add(config.Setting{Name: "max-record-size", Usage: "maximum `SIZE` of a record's data and partition key, 1MiB to 10MiB", Default: "", Parse: s.parseSize})
+	to.Add(config.Setting{Name: "warm-throughput", Usage: "write throughput in `MIB` per second for which an on-demand stream keeps shards open", Default: "", Parse: s.parseWarm})
 	to.Add(config.Setting{
-		Name: "distribution", Usage: "`partition-key|auto`: records go to the shard of their key, or, on demand, to any", Default: "",
+		Name: "distribution", Usage: "`partition-key|auto`: route records by partition key, or spread them over all shards (on-demand streams only)", Default: "",
 		Parse: optionalValue(config.OneOf(&s.distribution, "partition-key", "auto")),
 	})
 }

@@ -17,14 +17,14 @@ func newStreamUpdate(std stdio) *cobra.Command {
 	var wait waitSettings
 	set.add(r.settings)
 	r.settings.Add(config.Setting{
-		Name: "retention", Usage: "`DURATION` that records are kept, 24h to 365d in whole hours", Default: "", Parse: optionalValue(hours(&retention)),
+		Name: "retention", Usage: "retention period, a `DURATION` of whole hours from 24h to 365d", Default: "", Parse: optionalValue(hours(&retention)),
 	})
-	wait.add(r.settings, "it is done")
+	wait.add(r.settings, "the stream is ACTIVE again")
 	cmd := &cobra.Command{
 		Use:   "update NAME",
 		Short: "Change settings of a stream",
-		Long: `Change settings of a stream, those that are given. Puts and reads go on meanwhile. The number of shards is changed by
-"runnel stream reshard".`,
+		Long: `Change the given settings of a stream and keep the others. Puts and reads continue during the change. Use "runnel
+stream reshard" to change the number of shards.`,
 		Example: `  runnel stream update orders --mode on-demand
   runnel stream update orders --max-record-size 10MiB --retention 168h`,
 		Args: streamName,
@@ -35,7 +35,7 @@ func newStreamUpdate(std stdio) *cobra.Command {
 			steps = append(steps, func(ctx context.Context) error { return c.SetRetention(ctx, args[0], int(retention.Hours())) })
 		}
 		if len(steps) == 0 {
-			return usage("say what to change; see \"runnel stream update --help\"")
+			return usage(`specify a setting to change; see "runnel stream update --help"`)
 		}
 		return r.update(ctx, c, args[0], steps, wait)
 	})

@@ -36,8 +36,8 @@ func late(ctx context.Context, err error, name string, limit time.Duration) erro
 	}
 	return &failure{
 		code: exitUnavailable,
-		err:  stream.Errorf(stream.CodeUnavailable, "%s is not done after %s", name, limit),
-		hint: "The change goes on. Look with \"runnel stream describe " + name + "\", or wait longer with --timeout.",
+		err:  stream.Errorf(stream.CodeUnavailable, "timed out waiting for %s after %s", name, limit),
+		hint: `The change continues in the background. Check "runnel stream describe ` + name + `", or use a longer --timeout.`,
 	}
 }
 

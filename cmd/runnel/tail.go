@@ -32,26 +32,26 @@ func newTail(std stdio) *cobra.Command {
 	t := &tail{remote: newRemote(std, "raw", "json")}
 	s := t.settings
 	s.Add(config.Setting{
-		Name: "from", Usage: "`PLACE` to begin: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), how long ago (10m, 2d) or a sequence number (default latest, with --no-follow horizon)",
+		Name: "from", Usage: "`PLACE` to start from: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), a duration ago (10m, 2d), or a sequence number, which also selects its shard (default: latest, or horizon with --no-follow)",
 		Parse: optional(&t.from),
 	})
-	s.Add(config.Setting{Name: "shard", Usage: "only this shard, by `ID`, and the shards that follow it", Parse: shardID(&t.shard)})
-	s.Add(config.Setting{Name: "no-follow", Usage: "`on|off`: end when everything stored so far is shown", Default: "off", Bool: true, Parse: config.Switch(&t.noFollow)})
-	s.Add(config.Setting{Name: "limit", Usage: "end after so many `RECORDS`; 0 for no limit", Default: "0", Parse: config.Int(&t.limit, 0, 1<<31-1)})
-	s.Add(config.Setting{Name: "consumer", Usage: "read as this registered consumer, by `NAME`, at its own rate", Parse: optional(&t.consumer)})
+	s.Add(config.Setting{Name: "shard", Usage: "read only the shard with this `ID` and its descendants", Parse: shardID(&t.shard)})
+	s.Add(config.Setting{Name: "no-follow", Usage: "`on|off`: exit after printing the records stored so far", Default: "off", Bool: true, Parse: config.Switch(&t.noFollow)})
+	s.Add(config.Setting{Name: "limit", Usage: "exit after this many `RECORDS`; 0 means no limit", Default: "0", Parse: config.Int(&t.limit, 0, 1<<31-1)})
+	s.Add(config.Setting{Name: "consumer", Usage: "read with enhanced fan-out as the registered consumer `NAME`, at 2 MiB/s per shard; takes over a subscription that is at least 5s old", Parse: optional(&t.consumer)})
 	s.Add(config.Setting{
-		Name: "max-stale", Usage: "let any node serve what it has, if that was all such a `TIME` ago at most, like 5s; 0 for the shards' leaders only",
+		Name: "max-stale", Usage: "allow reads from followers that are at most `DURATION` behind, e.g. 5s; 0 reads from leaders only",
 		Default: "0s", Parse: config.Duration(&t.maxStale, 0, time.Hour),
 	})
 	cmd := &cobra.Command{
 		Use:     "tail STREAM",
-		Short:   "Show the records of a stream as they come",
+		Short:   "Print the records of a stream as they arrive",
 		GroupID: "use",
-		Long: `Show the records of a stream, those of one shard in their order. After a reshard the new shards are
-followed, each when everything before it was shown.
+		Long: `Print the records of a stream. Shards are interleaved, and each shard's records are in order. After a reshard, a
+child shard is read once its parents are finished.
 
-Output raw is the data of each record and a line feed; json is an object a line, with the data as text, or as
-base64 under dataBase64 if it is not UTF-8.`,
+--output raw prints each record's data and a line feed. --output json prints one object per line, with the data as
+text in "data", or as base64 in "dataBase64" if it is not UTF-8.`,
 		Example: `  runnel tail orders
   runnel tail orders --from horizon --no-follow > orders.txt
   runnel tail orders --from 2026-11-26T08:00:00Z --output json | jq .partitionKey
@@ -123,7 +123,7 @@ func (t *tail) place(now time.Time) (client.From, error) {
 		return from, err
 	}
 	if t.shard != "" && t.shard != shard {
-		return client.From{}, usage("--from: the sequence number is of %s, and --shard names %s", shard, t.shard)
+		return client.From{}, usage("--from: the sequence number belongs to %s, but --shard is %s", shard, t.shard)
 	}
 	t.shard = shard
 	return from, nil
@@ -165,7 +165,7 @@ func (t *tail) ended(b *client.Batch) {
 	for _, c := range b.Children {
 		ids = append(ids, c.ID)
 	}
-	fmt.Fprintf(t.std.err, "-- %s is closed; its records go on in %s\n", b.Shard, strings.Join(ids, " and "))
+	fmt.Fprintf(t.std.err, "-- %s is closed; continuing with %s\n", b.Shard, strings.Join(ids, " and "))
 }
 
 type recordView struct {

@@ -88,7 +88,7 @@ func golden(t *testing.T, name string, makeAnew func() string) string {
 }
 
 // varying are the columns of runnel top whose numbers differ from run to run.
-var varying = []string{"PUT/S", "MIB/S", "READ/S", "REFUSED/S", "SYNC MS", "SPARE GIB", "USED"}
+var varying = []string{"PUT/S", "MIB/S", "READ/S", "THROTTLED", "SYNC MS", "SPARE GIB", "USED"}
 
 var inTitle = regexp.MustCompile(`[0-9]*\.?[0-9]*[1-9][0-9]*(/s| MiB)`)
 
@@ -144,7 +144,7 @@ func TestTopOnATerminal(t *testing.T) {
 	})
 	p.shows("the screen of testdata/top.txt, where # is any number but zero:\n"+want, func(s string) bool { return steady(s) == want })
 	p.tmux("send-keys", "s")
-	p.text("now by reads")
+	p.text("sort order (reads)")
 	p.tmux("send-keys", "q")
 	if screen := p.text("the terminal is as it was"); !strings.HasPrefix(screen, "exit code 0\n") {
 		t.Errorf("after q:\n%s", screen)

@@ -30,24 +30,25 @@ func newTop(std stdio) *cobra.Command {
 		orders[i] = string(o)
 	}
 	s := t.settings
-	s.Add(config.Setting{Name: "admin", Usage: "`ADDRESS` of the metrics of a node that runs alone; a cluster tells where its own are", Default: "127.0.0.1:7071", Parse: config.Address(&t.admin)})
-	s.Add(config.Setting{Name: "every", Usage: "`DURATION` between looks", Default: "2s", Parse: config.Duration(&t.every, 100*time.Millisecond, time.Hour)})
-	s.Add(config.Setting{Name: "sort", Usage: "`" + strings.Join(orders, "|") + "`: what comes first", Default: orders[0], Parse: config.OneOf(&t.by, orders...)})
-	s.Add(config.Setting{Name: "once", Usage: "`on|off`: look twice, print what happened between, and end", Default: "off", Bool: true, Parse: config.Switch(&t.once)})
+	s.Add(config.Setting{Name: "admin", Usage: "admin `ADDRESS` of a standalone node; the addresses of a cluster's nodes are discovered automatically", Default: "127.0.0.1:7071", Parse: config.Address(&t.admin)})
+	s.Add(config.Setting{Name: "every", Usage: "`DURATION` between samples", Default: "2s", Parse: config.Duration(&t.every, 100*time.Millisecond, time.Hour)})
+	s.Add(config.Setting{Name: "sort", Usage: "`" + strings.Join(orders, "|") + "`: sort order of streams and shards", Default: orders[0], Parse: config.OneOf(&t.by, orders...)})
+	s.Add(config.Setting{Name: "once", Usage: "`on|off`: take two samples, print the rates between them, and exit", Default: "off", Bool: true, Parse: config.Switch(&t.once)})
 	s.Check(func() error {
 		if t.json() && !t.once {
-			return errors.New("--output json goes with --once")
+			return errors.New("--output json requires --once")
 		}
 		return nil
 	})
 	cmd := &cobra.Command{
 		Use:     "top",
-		Short:   "Watch streams, hot shards, leaders, throttles and lag",
+		Short:   "Monitor throughput, hot shards, throttling and consumer lag",
 		GroupID: "use",
-		Long: `Show what a cluster does now: what its nodes and streams take and give, which shards are used most, measured by what Kinesis lets a
-shard take, who leads them, what is refused, and which consumer groups are behind. q or Ctrl-C ends it, s sorts by something else.
+		Long: `Show live put and read rates of nodes, streams and shards, with shard leaders, throttling and consumer group lag.
+USED is a shard's load as a percentage of the Kinesis write limit. Press s to change the sort order, and q or Ctrl-C
+to quit.
 
-It reads the metrics at the admin addresses of the nodes, which have to be reachable from here.`,
+The command reads metrics from the admin address of every node, so those addresses must be reachable.`,
 		Example: "  runnel top\n  runnel top --sort lag --every 5s\n  runnel top --once --output json | jq '.shards[:3]'",
 		Args:    cobra.NoArgs,
 	}
@@ -61,7 +62,7 @@ func (t *topCmd) run(ctx context.Context, c *client.Client) error {
 	}
 	screen, restore, err := top.Terminal(t.std.in, t.std.out)
 	if errors.Is(err, top.ErrNoTerminal) {
-		return &failure{exitUsage, err, "--once prints one view."}
+		return &failure{exitUsage, err, "Use --once to print a single snapshot."}
 	}
 	if err != nil {
 		return err

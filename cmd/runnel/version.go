@@ -32,7 +32,7 @@ func versionText() string {
 func newVersion(std stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "`FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
 	cmd := &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",

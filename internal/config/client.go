@@ -22,18 +22,18 @@ const SystemCA = "system"
 func (c *Client) Settings(outputs ...string) *Settings {
 	s := &Settings{}
 	s.Add(Setting{Name: "endpoint", Usage: "`ADDRESS` of a node's gRPC API, or several separated by commas", Default: "127.0.0.1:7070", Parse: endpoints(&c.Endpoint)})
-	s.Add(Setting{Name: "tls-ca", Usage: "`FILE` of the certificates that sign the node's (PEM), or system for those of this machine: speak TLS", Default: "", Parse: optional(&c.CA)})
-	s.Add(Setting{Name: "tls-cert", Usage: "`FILE` of an operator's certificate (PEM)", Default: "", Parse: optional(&c.Cert)})
-	s.Add(Setting{Name: "tls-key", Usage: "`FILE` of its key (PEM)", Default: "", Parse: optional(&c.Key)})
+	s.Add(Setting{Name: "tls-ca", Usage: "connect with TLS and trust the CA certificates in this PEM `FILE`; \"system\" uses this machine's CAs", Default: "", Parse: optional(&c.CA)})
+	s.Add(Setting{Name: "tls-cert", Usage: "PEM `FILE` with an operator's client certificate", Default: "", Parse: optional(&c.Cert)})
+	s.Add(Setting{Name: "tls-key", Usage: "PEM `FILE` with the private key for --tls-cert", Default: "", Parse: optional(&c.Key)})
 	s.Check(func() error {
 		if given := c.Cert != ""; given != (c.Key != "") || given && c.CA == "" {
-			return errors.New("--tls-cert and --tls-key come together, and with --tls-ca")
+			return errors.New("--tls-cert and --tls-key must be set together, and require --tls-ca")
 		}
 		return nil
 	})
-	s.Add(Setting{Name: "key", Usage: "`FILE` of an access key, as key create --output json shows it; without one $AWS_ACCESS_KEY_ID and its secret", Default: "", Parse: optional(&c.AccessKey)})
+	s.Add(Setting{Name: "key", Usage: "access key `FILE`, as printed by \"runnel key create --output json\" (default: $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY)", Default: "", Parse: optional(&c.AccessKey)})
 	if len(outputs) > 0 {
-		s.Add(Setting{Name: "output", Usage: "`FORMAT`: " + join(outputs), Default: outputs[0], Parse: OneOf(&c.Output, outputs...)})
+		s.Add(Setting{Name: "output", Usage: "output `FORMAT`: " + join(outputs), Default: outputs[0], Parse: OneOf(&c.Output, outputs...)})
 	}
 	return s
 }

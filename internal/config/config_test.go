@@ -74,8 +74,8 @@ func TestAllFaultsAtOnce(t *testing.T) {
 	}
 	for _, want := range []string{
 		"runnel.conf:1: write `name = value`",
-		`runnel.conf:2: there is no setting "shard_limit"; did you mean "shard-limit"?`,
-		"runnel.conf:4: region is set in line 3 already",
+		`runnel.conf:2: unknown setting "shard_limit"; did you mean "shard-limit"?`,
+		"runnel.conf:4: region is already set in line 3",
 		"runnel.conf:5: log-format: \"xml\" is not one of text, json",
 		`RUNNEL_QUOTAS: "perhaps" is neither on nor off`,
 		`--grpc: "localhost" is not an address`,
@@ -115,7 +115,7 @@ func TestListenersThatCollide(t *testing.T) {
 }
 
 func TestCertificateNeedsItsKey(t *testing.T) {
-	if _, err := load(t, "", nil, "--http-tls-cert", "cert.pem"); err == nil || !strings.Contains(err.Error(), "come together") {
+	if _, err := load(t, "", nil, "--http-tls-cert", "cert.pem"); err == nil || !strings.Contains(err.Error(), "must be set together") {
 		t.Errorf("got %v", err)
 	}
 	d, err := load(t, "http-tls-key = key.pem", nil, "--http-tls-cert", "cert.pem")

@@ -57,91 +57,91 @@ type Node struct {
 
 // add adds the settings that fill d.
 func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
-	s.Add(Setting{Name: "data-dir", Usage: "`DIR` that keeps everything between runs", Default: dataDir, Parse: Text(&d.DataDir)})
-	s.Add(Setting{Name: "http", Usage: "`ADDRESS` of the AWS protocol", Default: "127.0.0.1:4567", Parse: Address(&d.HTTP)})
-	s.Add(Setting{Name: "http-tls-cert", Usage: "`FILE` of a certificate (PEM): the AWS protocol is served through TLS", Default: "", Parse: optional(&d.HTTPCert)})
-	s.Add(Setting{Name: "http-tls-key", Usage: "`FILE` of its key (PEM)", Default: "", Parse: optional(&d.HTTPKey)})
+	s.Add(Setting{Name: "data-dir", Usage: "`DIR` in which the node stores its data", Default: dataDir, Parse: Text(&d.DataDir)})
+	s.Add(Setting{Name: "http", Usage: "listen `ADDRESS` of the AWS API (HTTP/1.1 and HTTP/2)", Default: "127.0.0.1:4567", Parse: Address(&d.HTTP)})
+	s.Add(Setting{Name: "http-tls-cert", Usage: "PEM `FILE` with the server certificate of the AWS API; enables TLS and is reloaded when it changes", Default: "", Parse: optional(&d.HTTPCert)})
+	s.Add(Setting{Name: "http-tls-key", Usage: "PEM `FILE` with the private key for --http-tls-cert", Default: "", Parse: optional(&d.HTTPKey)})
 	s.Check(func() error {
 		if (d.HTTPCert != "") != (d.HTTPKey != "") {
-			return errors.New("--http-tls-cert and --http-tls-key come together")
+			return errors.New("--http-tls-cert and --http-tls-key must be set together")
 		}
 		return nil
 	})
-	s.Add(Setting{Name: "grpc-tls-cert", Usage: "`FILE` of a certificate (PEM): gRPC is served through TLS", Default: "", Parse: optional(&d.GRPCCert)})
-	s.Add(Setting{Name: "grpc-tls-key", Usage: "`FILE` of its key (PEM)", Default: "", Parse: optional(&d.GRPCKey)})
-	s.Add(Setting{Name: "grpc-tls-client-ca", Usage: "`FILE` of the certificates that sign those of operators (PEM)", Default: "", Parse: optional(&d.GRPCClientCA)})
+	s.Add(Setting{Name: "grpc-tls-cert", Usage: "PEM `FILE` with the server certificate of the gRPC API; enables TLS and is reloaded when it changes", Default: "", Parse: optional(&d.GRPCCert)})
+	s.Add(Setting{Name: "grpc-tls-key", Usage: "PEM `FILE` with the private key for --grpc-tls-cert", Default: "", Parse: optional(&d.GRPCKey)})
+	s.Add(Setting{Name: "grpc-tls-client-ca", Usage: "PEM `FILE` with the CA certificates that sign operators' client certificates", Default: "", Parse: optional(&d.GRPCClientCA)})
 	s.Check(func() error {
 		if given := d.GRPCCert != ""; given != (d.GRPCKey != "") || !given && d.GRPCClientCA != "" {
-			return errors.New("--grpc-tls-cert and --grpc-tls-key come together, and --grpc-tls-client-ca with them")
+			return errors.New("--grpc-tls-cert and --grpc-tls-key must be set together, and --grpc-tls-client-ca requires both")
 		}
 		return nil
 	})
-	s.Add(Setting{Name: "grpc", Usage: "`ADDRESS` of the gRPC API", Default: "127.0.0.1:7070", Parse: Address(&d.GRPC)})
-	s.Add(Setting{Name: "admin", Usage: "`ADDRESS` of health, readiness and metrics", Default: "127.0.0.1:7071", Parse: Address(&d.Admin)})
-	s.Add(Setting{Name: "quotas", Usage: "`on|off`: enforce the rates of Kinesis", Default: "on", Parse: Switch(&d.Quotas)})
+	s.Add(Setting{Name: "grpc", Usage: "listen `ADDRESS` of the gRPC API", Default: "127.0.0.1:7070", Parse: Address(&d.GRPC)})
+	s.Add(Setting{Name: "admin", Usage: "listen `ADDRESS` for /healthz, /readyz and /metrics", Default: "127.0.0.1:7071", Parse: Address(&d.Admin)})
+	s.Add(Setting{Name: "quotas", Usage: "`on|off`: enforce the Kinesis rate limits of shards and of the control plane", Default: "on", Parse: Switch(&d.Quotas)})
 	s.Add(Setting{
-		Name: "unlimited-consumers", Usage: "`on|off`: registered consumers may subscribe at no rate, over gRPC", Default: "off", Bool: true,
+		Name: "unlimited-consumers", Usage: "`on|off`: let enhanced fan-out consumers on gRPC ask to exceed 2 MiB/s per shard", Default: "off", Bool: true,
 		Parse: Switch(&d.Unlimited),
 	})
 	s.Add(Setting{
-		Name: "lifecycle-delay", Usage: "least `DURATION` of CREATING, UPDATING and DELETING", Default: "0s",
+		Name: "lifecycle-delay", Usage: "minimum `DURATION` of the CREATING, UPDATING and DELETING states", Default: "0s",
 		Parse: Duration(&d.LifecycleDelay, 0, time.Hour),
 	})
 	s.Add(Setting{
-		Name: "shard-limit", Usage: "most open `SHARDS` of the account", Default: "20000",
+		Name: "shard-limit", Usage: "maximum number of open `SHARDS` per account", Default: "20000",
 		Parse: Int(&d.ShardLimit, 1, 1_000_000),
 	})
-	s.Add(Setting{Name: "region", Usage: "`NAME` of the region in ARNs", Default: "us-east-1", Parse: Text(&d.Region)})
-	s.Add(Setting{Name: "account", Usage: "twelve `DIGITS` of the account in ARNs", Default: "000000000000", Parse: account(&d.Account)})
+	s.Add(Setting{Name: "region", Usage: "`NAME` of the default region in ARNs", Default: "us-east-1", Parse: Text(&d.Region)})
+	s.Add(Setting{Name: "account", Usage: "default account ID in ARNs, twelve `DIGITS`", Default: "000000000000", Parse: account(&d.Account)})
 	s.Add(Setting{Name: "keyring", Usage: keyringUsage, Default: "", Parse: optional(&d.Keyring)})
 	s.Add(Setting{
-		Name: "auth", Usage: "`off|form|strict`: callers of the AWS protocol need no signature, any, or that of an access key; strict is for gRPC, too", Default: "form",
+		Name: "auth", Usage: "`off|form|strict`: authentication; off requires no signature, form requires an AWS API signature but does not verify it, strict requires a valid access key, also for gRPC", Default: "form",
 		Parse: OneOf(&d.Auth, "off", "form", "strict"),
 	})
 	s.Add(Setting{
 		Name: "cors-origin", Usage: "comma-separated `ORIGINS` of web pages that may call from a browser, e.g. https://app.example.com, or * for all; loopback origins are always allowed",
 		Default: "", Parse: origins(&d.CORSOrigins),
 	})
-	s.Add(Setting{Name: "audit-log", Usage: "`FILE` to which calls of the control plane are appended, a line of JSON each", Default: "", Parse: optional(&d.AuditLog)})
+	s.Add(Setting{Name: "audit-log", Usage: "append control-plane requests to `FILE`, one JSON object per line", Default: "", Parse: optional(&d.AuditLog)})
 	s.Add(Setting{
-		Name: "delivery-to", Usage: "`PLACE` of the buckets of delivery streams: a directory, s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME; by default delivery in the data directory",
+		Name: "delivery-to", Usage: "`PLACE` where delivery streams store buckets: a directory, s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME (default: \"delivery\" in the data directory)",
 		Default: "", Parse: optional(&d.DeliveryTo),
 	})
-	s.Add(Setting{Name: "delivery-memory", Usage: "most `MIB` of records on their way there", Default: "256", Parse: Int(&d.DeliveryMemory, 16, 1<<20)})
+	s.Add(Setting{Name: "delivery-memory", Usage: "maximum `MIB` of memory for records that are being delivered", Default: "256", Parse: Int(&d.DeliveryMemory, 16, 1<<20)})
 	s.Add(Setting{
-		Name: "delivery-local", Usage: "`on|off`: delivery streams may connect to this machine and to link-local addresses", Default: deliveryLocal, Bool: true,
+		Name: "delivery-local", Usage: "`on|off`: allow delivery streams to connect to this machine and to link-local addresses", Default: deliveryLocal, Bool: true,
 		Parse: Switch(&d.DeliveryLocal),
 	})
 	s.Add(Setting{
-		Name: "delivery-ca", Usage: "`FILE` of CA certificates (PEM) that delivery streams trust in addition to the system's, for every destination",
+		Name: "delivery-ca", Usage: "PEM `FILE` with CA certificates to trust, besides the system's, for delivery destinations, object stores, the Iceberg catalog and --lambda-endpoint",
 		Default: "", Parse: optional(&d.DeliveryCA),
 	})
-	s.Add(Setting{Name: "functions", Usage: "`DIR` of the functions that delivery streams may call: programs that run on this machine", Default: "", Parse: optional(&d.Functions)})
+	s.Add(Setting{Name: "functions", Usage: "`DIR` of transformation functions for delivery streams: executables, which run on this machine, and WebAssembly modules", Default: "", Parse: optional(&d.Functions)})
 	s.Add(Setting{
-		Name: "lambda-endpoint", Usage: "`URL` of a server that speaks the API of AWS Lambda and has more of them; requests are signed if it ends with ?region=NAME",
+		Name: "lambda-endpoint", Usage: "`URL` of a Lambda-compatible server for functions that are not in --functions; append ?region=NAME to sign requests",
 		Default: "", Parse: optional(&d.LambdaEndpoint),
 	})
 	s.Add(Setting{
-		Name: "iceberg-catalog", Usage: "`URL` of a catalog of Apache Iceberg, whose tables delivery streams append to: one that speaks REST, or postgresql://USER@HOST/DATABASE",
+		Name: "iceberg-catalog", Usage: "`URL` of the Apache Iceberg catalog for delivery streams: a REST catalog, or postgresql://USER@HOST/DATABASE",
 		Default: "", Parse: optionalURL(&d.IcebergCatalog, "http", "https", "postgresql", "postgres"),
 	})
-	s.Add(Setting{Name: "iceberg-token", Usage: "`FILE` of the bearer token or password that it asks for; it may change", Default: "", Parse: optional(&d.IcebergToken)})
+	s.Add(Setting{Name: "iceberg-token", Usage: "`FILE` with the bearer token or password for --iceberg-catalog; changes apply to the next request", Default: "", Parse: optional(&d.IcebergToken)})
 	s.Add(Setting{
-		Name: "delivery-secrets", Usage: "`DIR` of the secrets that they may name: a file for each, with the JSON that Firehose has", Default: "", Parse: optional(&d.DeliverySecrets),
+		Name: "delivery-secrets", Usage: "`DIR` of secrets for delivery streams: one JSON file per secret, in the format Firehose reads from Secrets Manager", Default: "", Parse: optional(&d.DeliverySecrets),
 	})
 	s.Add(Setting{
-		Name: "trim-after-clock-jump", Usage: "`on|off`: trim although the clock jumped more than an hour forward while the node was down",
+		Name: "trim-after-clock-jump", Usage: "`on|off`: delete expired records even if the clock jumped forward by more than an hour while the node was down",
 		Default: "off", Bool: true, Parse: Switch(&d.TrimAfterClockJump),
 	})
 	s.Add(Setting{
-		Name: "pack-from", Usage: "`BLOCKS` a second and group from which a stream is stored in packs: cheaper to write, small blocks slower to replay. 2 KiB of large ones count as one; 0 is never",
+		Name: "pack-from", Usage: "store a stream in packs above this many `BLOCKS` per second per Raft group, which makes writes cheaper and replay of small blocks slower; in a cluster, each 2 KiB of a large block counts as one block; 0 disables packs",
 		Default: "2000", Parse: Int(&d.PackFrom, 0, 1e6),
 	})
-	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), as http://127.0.0.1:4318; without one nothing is traced", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
-	s.Add(Setting{Name: "trace-sample", Usage: "`PART` of the calls to trace, up to 1; those that are part of a trace are traced if that is", Default: "0.01", Parse: part(&d.TraceSample)})
+	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), e.g. http://127.0.0.1:4318 (default: no tracing)", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
+	s.Add(Setting{Name: "trace-sample", Usage: "`FRACTION` of requests to trace, 0 to 1; a request with a traceparent follows its parent's sampling decision", Default: "0.01", Parse: part(&d.TraceSample)})
 	s.Add(Setting{Name: "pprof", Usage: "`on|off`: serve /debug/pprof at the admin address", Default: "off", Bool: true, Parse: Switch(&d.Pprof)})
-	s.Add(Setting{Name: "log-level", Usage: "least `LEVEL` to log: debug, info, warn or error", Default: "info", Parse: Level(&d.LogLevel)})
-	s.Add(Setting{Name: "log-format", Usage: "`text|json` on standard error", Default: "text", Parse: OneOf(&d.LogFormat, "text", "json")})
+	s.Add(Setting{Name: "log-level", Usage: "minimum log `LEVEL`: debug, info, warn or error; except at debug, identical messages are limited to 20 per second", Default: "info", Parse: Level(&d.LogLevel)})
+	s.Add(Setting{Name: "log-format", Usage: "`text|json`: format of the log on standard error", Default: "text", Parse: OneOf(&d.LogFormat, "text", "json")})
 }
 
 // listeners are the settings that say where to listen.
@@ -160,7 +160,7 @@ func distinct(listeners []listener) error {
 			continue
 		}
 		if other, ok := taken[l.addr]; ok {
-			faults = append(faults, fmt.Errorf("--%s and --%s are both %s", other, l.name, l.addr))
+			faults = append(faults, fmt.Errorf("--%s and --%s are both %s; use different addresses", other, l.name, l.addr))
 		}
 		taken[l.addr] = l.name
 	}
@@ -177,12 +177,12 @@ type Dev struct {
 // Settings are the settings that fill d.
 func (d *Dev) Settings() *Settings {
 	s := &Settings{}
-	d.add(s, DefaultDataDir("dev"), "`FILE` of the keys that streams are encrypted with; by default one in the data directory, made when it is missing", "on")
-	s.Add(Setting{Name: "nodes", Usage: "`COUNT` of nodes in one process, 1, 3 or 5; the ports of each are 10 above those of the one before", Default: "1", Parse: Int(&d.Nodes, 1, 5)})
+	d.add(s, DefaultDataDir("dev"), "key ring `FILE` for stream encryption (default: keyring.json in the data directory, created if missing)", "on")
+	s.Add(Setting{Name: "nodes", Usage: "`COUNT` of nodes to run in this process: 1, 3 or 5; each node's ports are 10 above the previous node's", Default: "1", Parse: Int(&d.Nodes, 1, 5)})
 	s.Check(func() error { return distinct(d.listeners()) })
 	s.Check(func() error {
 		if d.Nodes%2 == 0 {
-			return fmt.Errorf("--nodes %d: a cluster begins with an odd number of nodes, so that a majority is left when one is lost", d.Nodes)
+			return fmt.Errorf("--nodes %d: use an odd number of nodes (1, 3 or 5); an even number tolerates no more failures", d.Nodes)
 		}
 		return nil
 	})

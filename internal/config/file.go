@@ -70,9 +70,9 @@ func parseFile(file, text string, known []string) (map[string]line, Faults) {
 		case !ok:
 			fault("write `name = value`, not %.60q", l)
 		case !slices.Contains(known, name):
-			fault("there is no setting %.60q%s", name, suggest(name, known))
+			fault("unknown setting %.60q%s", name, suggest(name, known))
 		case again:
-			fault("%s is set in line %d already", name, first.number)
+			fault("%s is already set in line %d", name, first.number)
 		case err != nil:
 			fault("%s: %w", name, err)
 		default:

@@ -122,7 +122,7 @@ func optionalURL(p *string, schemes ...string) func(string) error {
 	return func(text string) error {
 		u, err := url.Parse(text)
 		if text != "" && (err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme)) {
-			return fmt.Errorf("it is no URL that begins with %s://", strings.Join(schemes, ":// or "))
+			return fmt.Errorf("must be a URL that begins with %s://", strings.Join(schemes, ":// or "))
 		}
 		*p = text
 		return nil

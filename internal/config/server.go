@@ -30,30 +30,30 @@ type Server struct {
 // Settings are the settings that fill d.
 func (d *Server) Settings() *Settings {
 	s := &Settings{}
-	d.add(s, DefaultDataDir("server"), "`FILE` of the keys that streams are encrypted with, the same on every node; without one no stream can be encrypted", "off")
-	s.Add(Setting{Name: "peer", Usage: "`ADDRESS` where other nodes reach this one", Default: "127.0.0.1:7072", Parse: Address(&d.Peer)})
-	s.Add(Setting{Name: "join", Usage: "`ADDRESSES` of other nodes, by commas; its own may be among them", Default: "", Parse: addresses(&d.Join)})
+	d.add(s, DefaultDataDir("server"), "key ring `FILE` for stream encryption, the same on every node; without it, streams cannot be encrypted", "off")
+	s.Add(Setting{Name: "peer", Usage: "listen `ADDRESS` for connections from other nodes", Default: "127.0.0.1:7072", Parse: Address(&d.Peer)})
+	s.Add(Setting{Name: "join", Usage: "comma-separated peer `ADDRESSES` of the cluster's nodes; may include this node's own", Default: "", Parse: addresses(&d.Join)})
 	s.Add(Setting{
-		Name: "bootstrap-expect", Usage: "`COUNT` of nodes that found a new cluster, the same on all of them; 0 on one that only joins", Default: "0",
+		Name: "bootstrap-expect", Usage: "`COUNT` of nodes that bootstrap a new cluster, the same on each of them; 0 joins an existing cluster", Default: "0",
 		Parse: Int(&d.Expect, 0, 9),
 	})
-	s.Add(Setting{Name: "zone", Usage: "`NAME` of what fails together: replicas are spread over zones", Default: "", Parse: optional(&d.Zone)})
+	s.Add(Setting{Name: "zone", Usage: "`NAME` of this node's failure domain; replicas are spread across zones", Default: "", Parse: optional(&d.Zone)})
 	for _, a := range []struct {
 		name string
 		to   *string
 	}{{"http", &d.AdvertiseHTTP}, {"grpc", &d.AdvertiseGRPC}, {"admin", &d.AdvertiseAdmin}, {"peer", &d.AdvertisePeer}} {
-		s.Add(Setting{Name: "advertise-" + a.name, Usage: "`ADDRESS` by which others reach --" + a.name + ", if it is not that", Default: "", Parse: optionalAddress(a.to)})
+		s.Add(Setting{Name: "advertise-" + a.name, Usage: "`ADDRESS` that clients and other nodes use to reach --" + a.name + " (default: the listen address; required if that is a wildcard such as 0.0.0.0)", Default: "", Parse: optionalAddress(a.to)})
 	}
-	s.Add(Setting{Name: "peer-ca", Usage: "`FILE` of the certificates that sign those of nodes (PEM)", Default: "", Parse: optional(&d.PeerCA)})
-	s.Add(Setting{Name: "peer-cert", Usage: "`FILE` of this node's certificate (PEM)", Default: "", Parse: optional(&d.PeerCert)})
-	s.Add(Setting{Name: "peer-key", Usage: "`FILE` of its key (PEM)", Default: "", Parse: optional(&d.PeerKey)})
-	s.Add(Setting{Name: "replication", Usage: "`COUNT` of replicas of everything, in a new cluster: 1, 3 or 5", Default: "3", Parse: Int(&d.Replication, 1, 5)})
+	s.Add(Setting{Name: "peer-ca", Usage: "PEM `FILE` with the CA certificates that sign node certificates; enables mutual TLS between nodes", Default: "", Parse: optional(&d.PeerCA)})
+	s.Add(Setting{Name: "peer-cert", Usage: "PEM `FILE` with this node's peer certificate", Default: "", Parse: optional(&d.PeerCert)})
+	s.Add(Setting{Name: "peer-key", Usage: "PEM `FILE` with the private key for --peer-cert", Default: "", Parse: optional(&d.PeerKey)})
+	s.Add(Setting{Name: "replication", Usage: "`COUNT` of replicas per Raft group: 1, 3 or 5; applies only when a cluster is bootstrapped", Default: "3", Parse: Int(&d.Replication, 1, 5)})
 	s.Add(Setting{
-		Name: "replace-after", Usage: "`DURATION` after which a lost node is replaced if there is a spare, in a new cluster; 0s is never", Default: "10m",
+		Name: "replace-after", Usage: "replace a lost node automatically after `DURATION` if a spare node exists; 0s means never; applies only when a cluster is bootstrapped", Default: "10m",
 		Parse: Duration(&d.ReplaceAfter, 0, 30*24*time.Hour),
 	})
 	s.Add(Setting{
-		Name: "snapshot-rate", Usage: "at most `MIB` a second of state for replicas that are far behind, to all of them together", Default: "64",
+		Name: "snapshot-rate", Usage: "maximum total `MIB` per second for sending snapshots to replicas that are far behind", Default: "64",
 		Parse: Int(&d.SnapshotRate, 1, 1<<14),
 	})
 	s.Check(func() error { return distinct(append(d.listeners(), listener{"peer", d.Peer})) })
@@ -64,19 +64,19 @@ func (d *Server) Settings() *Settings {
 func (d *Server) sound() error {
 	var faults []error
 	if d.Replication%2 == 0 {
-		faults = append(faults, fmt.Errorf("--replication %d is even: it costs a replica and survives no more losses", d.Replication))
+		faults = append(faults, fmt.Errorf("--replication %d is even: it tolerates no more failures than one replica fewer; use 1, 3 or 5", d.Replication))
 	}
 	if given := d.PeerCA != ""; given != (d.PeerCert != "") || given != (d.PeerKey != "") {
-		faults = append(faults, errors.New("--peer-ca, --peer-cert and --peer-key come together"))
+		faults = append(faults, errors.New("--peer-ca, --peer-cert and --peer-key must be set together"))
 	}
 	if d.Expect > 1 && len(d.Join) == 0 {
-		faults = append(faults, fmt.Errorf("--bootstrap-expect %d needs --join with the peer addresses of the others", d.Expect))
+		faults = append(faults, fmt.Errorf("--bootstrap-expect %d requires --join with the peer addresses of the other nodes", d.Expect))
 	}
 	for _, a := range []struct{ name, listen, advertise string }{
 		{"peer", d.Peer, d.AdvertisePeer}, {"grpc", d.GRPC, d.AdvertiseGRPC}, {"http", d.HTTP, d.AdvertiseHTTP}, {"admin", d.Admin, d.AdvertiseAdmin},
 	} {
 		if host, _, _ := net.SplitHostPort(a.listen); a.advertise == "" && unspecified(host) {
-			faults = append(faults, fmt.Errorf("--%s %s is every address of this machine: say by which others reach it, with --advertise-%s", a.name, a.listen, a.name))
+			faults = append(faults, fmt.Errorf("--%s %s is a wildcard address: set --advertise-%s to the address that clients and other nodes should use", a.name, a.listen, a.name))
 		}
 	}
 	return errors.Join(faults...)

@@ -161,7 +161,7 @@ func (f Faults) Error() string {
 		return f[0].Error()
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d settings are wrong:", len(f))
+	fmt.Fprintf(&b, "%d invalid settings:", len(f))
 	for _, err := range f {
 		fmt.Fprintf(&b, "\n  %v", err)
 	}

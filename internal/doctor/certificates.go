@@ -30,7 +30,7 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 		given = true
 		pair, err := textfile.LoadKeyPair(c.cert, c.key)
 		if err != nil {
-			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", c.name, err), `name the files that belong together; "runnel cert" makes some`)
+			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", c.name, err), `specify a matching certificate and key; "runnel cert" creates them`)
 			continue
 		}
 		f.expires("--"+c.name, pair.Leaf.NotAfter, now)
@@ -38,7 +38,7 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 		if host == "" || pair.Leaf.VerifyHostname(host) == nil {
 			continue
 		}
-		f.add("certificates", Warn, fmt.Sprintf("--%s is not for %s, where clients reach the node", c.name, host), "make one that names it: runnel cert server --hosts")
+		f.add("certificates", Warn, fmt.Sprintf("--%s is not valid for %s, the host that clients connect to", c.name, host), "create a certificate for that host: runnel cert server --hosts")
 	}
 	for _, ca := range []struct{ name, file string }{{"peer-ca", cfg.PeerCA}, {"grpc-tls-client-ca", cfg.GRPCClientCA}} {
 		if ca.file == "" {
@@ -46,14 +46,14 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 		}
 		c, err := cert.Read(ca.file)
 		if err != nil {
-			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", ca.name, err), "name the certificate of the authority")
+			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", ca.name, err), "specify a PEM file with the CA certificate")
 			continue
 		}
 		f.expires("--"+ca.name, c.NotAfter, now)
 	}
 	f.signed(cfg, now)
 	if given {
-		f.sound(since, "certificates", "good for more than 30 days")
+		f.sound(since, "certificates", "valid for more than 30 days")
 	}
 }
 
@@ -74,14 +74,14 @@ func (f *findings) signed(cfg *config.Server, now time.Time) {
 	roots.AppendCertsFromPEM(pem)
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if _, err := node.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-			f.add("certificates", Fail, "other nodes will refuse --peer-cert: "+err.Error(), `use one of "runnel cert node", signed by --peer-ca`)
+			f.add("certificates", Fail, "other nodes will reject --peer-cert: "+err.Error(), `use a certificate from "runnel cert node" that is signed by --peer-ca`)
 			return
 		}
 	}
 }
 
 func (f *findings) expires(what string, at, now time.Time) {
-	const renew = `renew it: "runnel cert cluster" does so; the node reads new files by itself`
+	const renew = `renew it with "runnel cert cluster"; the node reloads the files automatically`
 	switch left := at.Sub(now); {
 	case left <= 0:
 		f.add("certificates", Fail, fmt.Sprintf("%s expired on %s", what, at.UTC().Format(time.DateOnly)), renew)
@@ -103,13 +103,13 @@ func (f *findings) secrets(cfg *config.Server) {
 		info, err := os.Stat(s.file)
 		switch {
 		case err != nil:
-			f.add("secrets", Fail, fmt.Sprintf("--%s: %v", s.name, err), "name a file that is there")
+			f.add("secrets", Fail, fmt.Sprintf("--%s: %v", s.name, err), "specify an existing file")
 		case info.Mode().Perm()&0o007 != 0:
-			f.add("secrets", Warn, fmt.Sprintf("everybody on this machine may use --%s (%s)", s.name, mode(info)), "chmod 600 "+s.file)
+			f.add("secrets", Warn, fmt.Sprintf("every user on this machine has access to --%s (%s)", s.name, mode(info)), "chmod 600 "+s.file)
 		}
 	}
 	if given {
-		f.sound(since, "secrets", "files of keys are for few")
+		f.sound(since, "secrets", "key files are not world-accessible")
 	}
 }
 

@@ -36,11 +36,11 @@ func Cluster(ctx context.Context, c Status, alone string, now func() time.Time) 
 	var told *stream.Error
 	switch {
 	case errors.As(err, &told) && told.Code == stream.CodeInvalidArgument:
-		f.ok("cluster", "the node runs alone: its records are on one disk")
+		f.ok("cluster", "standalone node: records are not replicated")
 		f.metrics("the node", scrape.All(ctx, patience, []string{alone})[0], now())
 		return f
 	case err != nil:
-		f.add("cluster", Fail, err.Error(), "start a node, or name another with --endpoint; one that speaks TLS is reached with --tls-ca, and operators have a key or a certificate")
+		f.add("cluster", Fail, err.Error(), "start a node or set --endpoint; add --tls-ca if the node uses TLS, and --key or --tls-cert for operator access")
 		return f
 	}
 	f.nodes(&s)
@@ -65,10 +65,10 @@ func Cluster(ctx context.Context, c Status, alone string, now func() time.Time) 
 func (f *findings) nodes(s *client.ClusterStatus) {
 	since, members := len(*f), 0
 	if s.Stale {
-		f.add("nodes", Fail, "nobody leads the metadata: streams can not change, and what follows is what one node knows", "start nodes until a majority runs")
+		f.add("nodes", Fail, "the metadata group has no leader: streams cannot be changed, and these findings are one node's view", "start a majority of the nodes")
 	}
 	if !s.Formed {
-		f.add("nodes", Fail, fmt.Sprintf("the cluster waits for %d nodes and takes no records", s.Expected), "start them all, with the same --join and --bootstrap-expect")
+		f.add("nodes", Fail, fmt.Sprintf("the cluster is waiting for %d nodes and does not accept records", s.Expected), "start all nodes with the same --join and --bootstrap-expect")
 	}
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -78,12 +78,12 @@ func (f *findings) nodes(s *client.ClusterStatus) {
 		members++
 		switch {
 		case !n.Reached:
-			f.add("nodes", Fail, fmt.Sprintf("node %s does not answer at %s", n.ID, n.Peer), `start it again, or replace it with "runnel cluster replace `+n.ID+`"`)
+			f.add("nodes", Fail, fmt.Sprintf("node %s does not respond at %s", n.ID, n.Peer), `restart it, or replace it with "runnel cluster replace `+n.ID+`"`)
 		case n.NotReady != "":
-			f.add("nodes", Fail, fmt.Sprintf("node %s is not ready: %s", n.ID, n.NotReady), "see its log")
+			f.add("nodes", Fail, fmt.Sprintf("node %s is not ready: %s", n.ID, n.NotReady), "check the node's log")
 		}
 	}
-	f.sound(since, "nodes", "%d, and all answer", members)
+	f.sound(since, "nodes", "all %d nodes respond", members)
 }
 
 func (f *findings) clocks(s *client.ClusterStatus) {
@@ -96,15 +96,15 @@ func (f *findings) clocks(s *client.ClusterStatus) {
 		}
 		skew := n.ClockSkew.Abs()
 		worst = max(worst, skew)
-		seen := fmt.Sprintf("that of node %s differs by %d ms", n.ID, n.ClockSkew.Milliseconds())
+		seen := fmt.Sprintf("the clock of node %s is off by %d ms", n.ID, n.ClockSkew.Milliseconds())
 		switch {
 		case skew >= mostSkew:
-			f.add("clocks", Fail, seen+": it may not lead", "mend its time synchronisation: chronyc tracking, or timedatectl")
+			f.add("clocks", Fail, seen+": it cannot lead groups", "fix its time synchronization; see chronyc tracking or timedatectl")
 		case skew >= worryingSkew:
-			f.add("clocks", Warn, seen, "see to its time synchronisation: chronyc tracking, or timedatectl")
+			f.add("clocks", Warn, seen, "check its time synchronization with chronyc tracking or timedatectl")
 		}
 	}
-	f.sound(since, "clocks", "they differ by less than %d ms", worryingSkew.Milliseconds())
+	f.sound(since, "clocks", "clock skew is below %d ms", worryingSkew.Milliseconds())
 }
 
 func (f *findings) groups(s *client.ClusterStatus) {
@@ -129,7 +129,7 @@ func (f *findings) groups(s *client.ClusterStatus) {
 			}
 		}
 	}
-	f.sound(since, "replicas", "%d groups have all of theirs, and a leader each", len(s.Groups))
+	f.sound(since, "replicas", "all %d groups are fully replicated and have a leader", len(s.Groups))
 }
 
 // quorum tells whether a group has its majority, and whether it can lose a node.
@@ -146,9 +146,9 @@ func (f *findings) quorum(s *client.ClusterStatus, g *client.GroupStatus, name s
 	}
 	switch {
 	case g.Leader == "":
-		f.add("quorum", Fail, name+" has no leader: what it keeps can not change", "start nodes until a majority of its replicas runs")
+		f.add("quorum", Fail, name+" has no leader and cannot accept writes", "start a majority of the nodes that hold its replicas")
 	case voters > 1 && there <= voters/2+1 && there < voters:
-		f.add("quorum", Warn, fmt.Sprintf("%s has %d of %d votes: one more loss stops it", name, there, voters), "bring the lost node back, or replace it")
+		f.add("quorum", Warn, fmt.Sprintf("%s has %d of %d voters: one more failure loses the quorum", name, there, voters), "restart or replace the lost node")
 	}
 }
 
@@ -193,11 +193,11 @@ func (f *findings) replicas(s *client.ClusterStatus, g *client.GroupStatus, name
 		switch last := max(r.Last, r.Applied); {
 		case !here || !n.Reached:
 		case r.Quarantined != "" && g.ID == 0:
-			f.add("replicas", Fail, fmt.Sprintf("the metadata of node %s are out of service: %s", n.ID, r.Quarantined), "runnel cluster replace "+n.ID)
+			f.add("replicas", Fail, fmt.Sprintf("the metadata replica of node %s is quarantined: %s", n.ID, r.Quarantined), "runnel cluster replace "+n.ID)
 		case r.Quarantined != "":
-			f.add("replicas", Fail, fmt.Sprintf("%s on node %s is out of service: %s", name, n.ID, r.Quarantined), fmt.Sprintf("runnel cluster rebuild %d %s", g.ID, n.ID))
+			f.add("replicas", Fail, fmt.Sprintf("%s on node %s is quarantined: %s", name, n.ID, r.Quarantined), fmt.Sprintf("runnel cluster rebuild %d %s", g.ID, n.ID))
 		case counts && g.Last > last+farBehind:
-			f.add("replicas", Warn, fmt.Sprintf("%s on node %s is %d entries behind", name, n.ID, g.Last-last), "if that grows, its disk, processor or network is too slow")
+			f.add("replicas", Warn, fmt.Sprintf("%s on node %s is %d entries behind", name, n.ID, g.Last-last), "if the lag grows, the node's disk, CPU or network is too slow")
 		}
 	}
 }
@@ -215,32 +215,32 @@ func (f *findings) versions(s *client.ClusterStatus) {
 	oldest, newest := slices.Min(supports), slices.Max(supports)
 	switch {
 	case oldest != newest:
-		f.add("versions", Warn, fmt.Sprintf("nodes know formats up to version %d, some up to %d: an upgrade is half done", oldest, newest), "upgrade the other nodes, one after the other")
+		f.add("versions", Warn, fmt.Sprintf("some nodes support format version %d and others %d: an upgrade is incomplete", oldest, newest), "upgrade the remaining nodes one at a time")
 	case oldest > s.Version:
-		f.add("versions", Warn, fmt.Sprintf("formats of version %d are in use, and every node knows %d", s.Version, oldest), `once you will not go back to the older program: "runnel cluster finalize"`)
+		f.add("versions", Warn, fmt.Sprintf("the cluster uses format version %d, but every node supports %d", s.Version, oldest), `when you no longer need to downgrade, run "runnel cluster finalize"`)
 	default:
-		f.ok("versions", "every node knows formats up to version %d, which is in use", s.Version)
+		f.ok("versions", "format version %d is in use and is the newest that the nodes support", s.Version)
 	}
 }
 
 // metrics looks at what only a node itself knows.
 func (f *findings) metrics(name string, a scrape.Answer, now time.Time) {
 	if a.Err != nil {
-		f.add("disks", Warn, fmt.Sprintf("%s does not tell its metrics: %v", name, a.Err), "ask from a machine that reaches the admin addresses")
+		f.add("disks", Warn, fmt.Sprintf("cannot read the metrics of %s: %v", name, a.Err), "run this command on a machine that can reach the admin addresses")
 		return
 	}
 	since := len(*f)
 	spare, told := a.Metrics.Value("runnel_store_spare_bytes")
 	switch {
 	case told && spare <= 0:
-		f.add("disks", Fail, "the disk of "+name+" is full: it refuses puts", "free space or enlarge it; it takes puts again by itself")
+		f.add("disks", Fail, "the disk of "+name+" is full: puts are rejected", "free space or enlarge the disk; puts then resume automatically")
 	case told && spare < littleLeft:
-		f.add("disks", Warn, fmt.Sprintf("%s refuses puts in %.0f MiB", name, spare/(1<<20)), "free space or enlarge the disk")
+		f.add("disks", Warn, fmt.Sprintf("%s will reject puts after another %.0f MiB", name, spare/(1<<20)), "free space or enlarge the disk")
 	}
 	if mean, told := a.Metrics.Mean("runnel_log_sync_seconds"); told && mean > slowSync.Seconds() {
-		f.add("disks", Warn, fmt.Sprintf("a sync of %s takes %.0f ms on average", name, 1000*mean), "every put waits for one: use a local SSD that nothing else writes to")
+		f.add("disks", Warn, fmt.Sprintf("a disk sync on %s takes %.0f ms on average", name, 1000*mean), "every put waits for a sync: use a dedicated local SSD")
 	}
-	f.sound(since, "disks", "%s has space and syncs in time", name)
+	f.sound(since, "disks", "%s has enough space and fast syncs", name)
 	for _, c := range a.Metrics["runnel_certificate_expiry_timestamp_seconds"] {
 		f.expires("--"+c.Labels["setting"]+" of "+name, time.Unix(int64(c.Value), 0), now)
 	}

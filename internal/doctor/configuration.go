@@ -24,7 +24,7 @@ func Unsound(err error) []Finding {
 	}
 	var f findings
 	for _, fault := range faults {
-		f.add("settings", Fail, fault.Error(), `correct it; "runnel server --help" lists every setting`)
+		f.add("settings", Fail, fault.Error(), `correct the setting; see "runnel server --help"`)
 	}
 	return f
 }
@@ -45,24 +45,24 @@ func (f *findings) machine(cfg *config.Server, m Machine) {
 	case err != nil:
 		f.add("open files", Warn, err.Error(), "")
 	case most < fewFiles:
-		f.add("open files", Warn, fmt.Sprintf("a process may have %d files open", most), "raise it to 1048576: LimitNOFILE of systemd, or ulimit -n")
+		f.add("open files", Warn, fmt.Sprintf("the limit is only %d open files", most), "raise it to 1048576 with systemd's LimitNOFILE or ulimit -n")
 	default:
-		f.ok("open files", "a process may have %d open", most)
+		f.ok("open files", "the limit is %d", most)
 	}
 	dir, err := nearest(cfg.DataDir)
 	if err != nil {
-		f.add("data directory", Fail, err.Error(), "name another with --data-dir")
+		f.add("data directory", Fail, err.Error(), "choose another directory with --data-dir")
 		return
 	}
 	f.disk(dir, m)
-	const otherUser = "run this as the user that the node runs as, or name another directory with --data-dir"
+	const otherUser = "run this command as the node's user, or choose another directory with --data-dir"
 	switch l, err := m.Sync(dir); {
 	case err != nil:
 		f.add("disk sync", Fail, err.Error(), otherUser)
 	case l.Median > slowSync:
-		f.add("disk sync", Warn, fmt.Sprintf("%s takes %s, at worst %s", dir, short(l.Median), short(l.Worst)), "every put waits for one: use a local SSD that nothing else writes to")
+		f.add("disk sync", Warn, fmt.Sprintf("%s: median %s, maximum %s", dir, short(l.Median), short(l.Worst)), "every put waits for a sync: use a dedicated local SSD")
 	default:
-		f.ok("disk sync", "%s, at worst %s", short(l.Median), short(l.Worst))
+		f.ok("disk sync", "median %s, maximum %s", short(l.Median), short(l.Worst))
 	}
 }
 
@@ -71,27 +71,27 @@ func (f *findings) disk(dir string, m Machine) {
 	case err != nil:
 		f.add("file system", Fail, err.Error(), "")
 	case name == "tmpfs" || name == "ramfs":
-		f.add("file system", Fail, dir+" is in memory ("+name+"): a restart of the machine loses everything", "name a directory on a disk with --data-dir")
+		f.add("file system", Fail, dir+" is in memory ("+name+"): a reboot loses all data", "set --data-dir to a directory on a disk")
 	case name == "nfs" || name == "smb" || name == "fuse":
-		f.add("file system", Warn, dir+" is on "+name+", whose syncs may promise more than they keep", "use a local disk")
+		f.add("file system", Warn, dir+" is on "+name+", where a sync may not be durable", "use a local disk")
 	case name == "overlay":
-		f.add("file system", Warn, dir+" is in the layer of a container and goes with it", "mount a volume there")
+		f.add("file system", Warn, dir+" is in a container's writable layer and is deleted with the container", "mount a volume there")
 	case name == "":
-		f.ok("file system", "of a kind that is not known here")
+		f.ok("file system", "unknown type")
 	default:
 		f.ok("file system", "%s", name)
 	}
 	free, total, err := m.Space(dir)
 	if err != nil || total == 0 {
-		f.add("disk space", Warn, fmt.Sprintf("%s does not tell (%v)", dir, err), "")
+		f.add("disk space", Warn, fmt.Sprintf("cannot read the free space of %s: %v", dir, err), "")
 		return
 	}
 	seen := fmt.Sprintf("%.1f of %.1f GiB are free", float64(free)/(1<<30), float64(total)/(1<<30))
 	switch {
 	case free < total/fullPart:
-		f.add("disk space", Fail, seen+": puts are refused", "free space or enlarge the disk: a twentieth is kept free")
+		f.add("disk space", Fail, seen+": puts are rejected", "free space or enlarge the disk: 5% is reserved")
 	case free < total/fillingPart:
-		f.add("disk space", Warn, seen, "free space or enlarge the disk: puts are refused when less than a twentieth is free")
+		f.add("disk space", Warn, seen, "free space or enlarge the disk: puts are rejected when less than 5% is free")
 	default:
 		f.ok("disk space", "%s", seen)
 	}
@@ -103,11 +103,11 @@ func short(d time.Duration) string { return d.Round(10 * time.Microsecond).Strin
 func (f *findings) cluster(cfg *config.Server) {
 	since := len(*f)
 	if n := cfg.Expect; n > 0 && n < cfg.Replication {
-		f.add("settings", Warn, fmt.Sprintf("--bootstrap-expect %d founds a cluster that wants %d replicas of everything", n, cfg.Replication),
-			fmt.Sprintf("found it with %d nodes, or set --replication %d", cfg.Replication, n))
+		f.add("settings", Warn, fmt.Sprintf("--bootstrap-expect %d is less than the replication factor %d", n, cfg.Replication),
+			fmt.Sprintf("bootstrap with %d nodes, or set --replication %d", cfg.Replication, n))
 	}
 	if n := cfg.Expect; n > 0 && n%2 == 0 {
-		f.add("settings", Warn, fmt.Sprintf("--bootstrap-expect %d: an even number survives no more losses than one node less", n), "found the cluster with an odd number of nodes")
+		f.add("settings", Warn, fmt.Sprintf("--bootstrap-expect %d: an even number of nodes tolerates no more failures than one node fewer", n), "bootstrap the cluster with an odd number of nodes")
 	}
 	distant := false
 	for _, at := range cfg.Join {
@@ -117,11 +117,11 @@ func (f *findings) cluster(cfg *config.Server) {
 		{"peer", cfg.Peer, cfg.AdvertisePeer}, {"grpc", cfg.GRPC, cfg.AdvertiseGRPC},
 	} {
 		if at := reached(a.listen, a.advertise); distant && local(at) {
-			f.add("settings", Fail, fmt.Sprintf("--join names other machines, and they are told to reach --%s at %s", a.name, at),
-				fmt.Sprintf("give --%s, or --advertise-%s, an address of this machine that the others reach", a.name, a.name))
+			f.add("settings", Fail, fmt.Sprintf("--join lists other machines, but --%s is advertised as the loopback address %s", a.name, at),
+				fmt.Sprintf("set --%s or --advertise-%s to an address that the other machines can reach", a.name, a.name))
 		}
 	}
-	f.sound(since, "settings", "they fit each other")
+	f.sound(since, "settings", "no conflicts")
 }
 
 const setPeerTLS = `set --peer-ca, --peer-cert and --peer-key on every node; "runnel cert cluster" creates the files`
@@ -140,25 +140,25 @@ func (f *findings) access(cfg *config.Server) {
 	case cfg.Auth == "strict":
 		f.strictWithoutPeerTLS(cfg.Peer)
 	case !local(cfg.Peer):
-		f.add("access", Warn, "nodes talk in the clear, and whoever reaches "+cfg.Peer+" may become one", setPeerTLS)
+		f.add("access", Warn, "peer traffic is unencrypted, and any client that reaches "+cfg.Peer+" can act as a node", setPeerTLS)
 	}
 	if !local(cfg.GRPC) && cfg.GRPCCert == "" {
-		f.add("access", Warn, "gRPC is served in the clear at "+cfg.GRPC, "set --grpc-tls-cert and --grpc-tls-key")
+		f.add("access", Warn, "the gRPC API is served without TLS at "+cfg.GRPC, "set --grpc-tls-cert and --grpc-tls-key")
 	}
 	if !local(cfg.HTTP) && cfg.HTTPCert == "" {
-		f.add("access", Warn, "the AWS protocol is served in the clear at "+cfg.HTTP, "set --http-tls-cert and --http-tls-key")
+		f.add("access", Warn, "the AWS API is served without TLS at "+cfg.HTTP, "set --http-tls-cert and --http-tls-key")
 	}
 	if cfg.Auth != "strict" && !(local(cfg.GRPC) && local(cfg.HTTP)) {
-		f.add("access", Warn, "--auth "+cfg.Auth+": whoever reaches the node may read and write everything", `set --auth strict and make keys with "runnel key create"`)
+		f.add("access", Warn, "--auth "+cfg.Auth+": any client that reaches the node can read and write all data", `set --auth strict and create keys with "runnel key create"`)
 	}
 	if cfg.Auth == "strict" && cfg.AuditLog == "" {
-		f.add("access", Warn, "--auth strict, and nothing keeps who did what", "set --audit-log")
+		f.add("access", Warn, "--auth strict without an audit log", "set --audit-log")
 	}
 	if cfg.Auth == "strict" && cfg.GRPCCert != "" && cfg.GRPCClientCA == "" {
-		f.add("access", Warn, "operators are known on this machine and by their keys only", "set --grpc-tls-client-ca to know them by certificates")
+		f.add("access", Warn, "remote operators can authenticate only with access keys", "set --grpc-tls-client-ca to accept operator certificates")
 	}
 	if cfg.Pprof && !local(cfg.Admin) {
-		f.add("access", Warn, "--pprof shows the memory of the node to whoever reaches "+cfg.Admin, "turn it off, or serve --admin on this machine only")
+		f.add("access", Warn, "--pprof exposes the node's memory to any client that reaches "+cfg.Admin, "turn off --pprof, or bind --admin to a loopback address")
 	}
 	f.sound(since, "access", "--auth %s", cfg.Auth)
 }

@@ -79,13 +79,13 @@ func TestSettings(t *testing.T) {
 		want []string
 	}{
 		{"defaults", nil, nil},
-		{"two nodes", map[string]string{"bootstrap-expect": "2", "join": "127.0.0.1:7072,127.0.0.2:7072"}, []string{"warn settings: --bootstrap-expect 2 founds", "warn settings: --bootstrap-expect 2: an even"}},
-		{"others can not reach it", map[string]string{"bootstrap-expect": "3", "join": "10.0.0.1:7072"}, []string{"fail settings: --join names other machines, and they are told to reach --peer at 127.0.0.1:7072", "--grpc at 127.0.0.1:7070"}},
+		{"two nodes", map[string]string{"bootstrap-expect": "2", "join": "127.0.0.1:7072,127.0.0.2:7072"}, []string{"warn settings: --bootstrap-expect 2 is less than the replication factor", "warn settings: --bootstrap-expect 2: an even"}},
+		{"others can not reach it", map[string]string{"bootstrap-expect": "3", "join": "10.0.0.1:7072"}, []string{"fail settings: --join lists other machines, but --peer is advertised as the loopback address 127.0.0.1:7072", "--grpc is advertised as the loopback address 127.0.0.1:7070"}},
 		{"open to all", map[string]string{"peer": "10.0.0.1:7072", "grpc": "10.0.0.1:7070", "http": "10.0.0.1:4567", "admin": "10.0.0.1:7071", "pprof": "on"}, []string{
-			"warn access: nodes talk in the clear", "warn access: gRPC is served in the clear", "warn access: the AWS protocol", "warn access: --auth form", "warn access: --pprof",
+			"warn access: peer traffic is unencrypted", "warn access: the gRPC API is served without TLS", "warn access: the AWS API", "warn access: --auth form", "warn access: --pprof",
 		}},
-		{"strict", map[string]string{"auth": "strict"}, []string{"warn access: --auth strict without peer certificates", "warn access: --auth strict, and nothing keeps"}},
-		{"a file for a directory", map[string]string{"data-dir": "/dev/null"}, []string{"fail data directory: /dev/null is no directory"}},
+		{"strict", map[string]string{"auth": "strict"}, []string{"warn access: --auth strict without peer certificates", "warn access: --auth strict without an audit log"}},
+		{"a file for a directory", map[string]string{"data-dir": "/dev/null"}, []string{"fail data directory: /dev/null is not a directory"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := settings(t, c.set)
@@ -105,7 +105,7 @@ func TestMachine(t *testing.T) {
 	m.Space = func(string) (uint64, uint64, error) { return 10 << 30, 100 << 30, nil }
 	m.FileSystem = func(string) (string, error) { return "nfs", nil }
 	m.Sync = func(string) (Latency, error) { return Latency{40 * time.Millisecond, time.Second}, nil }
-	expect(t, Configuration(cfg, m), "warn open files: a process may have 1024", "warn file system", "warn disk space: 10.0 of 100.0 GiB", "warn disk sync")
+	expect(t, Configuration(cfg, m), "warn open files: the limit is only 1024", "warn file system", "warn disk space: 10.0 of 100.0 GiB", "warn disk sync")
 	m = sound()
 	m.Space = func(string) (uint64, uint64, error) { return 4 << 30, 100 << 30, nil }
 	m.FileSystem = func(string) (string, error) { return "tmpfs", nil }
@@ -161,7 +161,7 @@ func TestCertificates(t *testing.T) {
 	expect(t, Configuration(set(node, server), sound()))
 
 	expect(t, Configuration(set(files(other, cert.Node, "stranger", 365), files(dir, cert.Server, "short", 10, "elsewhere")), sound()),
-		"warn certificates: --grpc-tls-cert expires in 10 days", "warn certificates: --grpc-tls-cert is not for 127.0.0.1", "fail certificates: other nodes will refuse --peer-cert")
+		"warn certificates: --grpc-tls-cert expires in 10 days", "warn certificates: --grpc-tls-cert is not valid for 127.0.0.1", "fail certificates: other nodes will reject --peer-cert")
 
 	expect(t, Configuration(set(node, cert.Files{Cert: server.Cert, Key: node.Key}), sound()), "fail certificates: --grpc-tls-cert: tls: private key does not match")
 
@@ -172,7 +172,7 @@ func TestCertificates(t *testing.T) {
 	if err := os.Chmod(node.Key, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, Configuration(set(node, server), sound()), "warn secrets: everybody on this machine may use --peer-key (0644)")
+	expect(t, Configuration(set(node, server), sound()), "warn secrets: every user on this machine has access to --peer-key (0644)")
 }
 
 func TestUnsound(t *testing.T) {
@@ -231,17 +231,17 @@ func TestCluster(t *testing.T) {
 	}{
 		{"all is well", func(*client.ClusterStatus) {}, nil},
 		{"one is lost", func(s *client.ClusterStatus) { s.Nodes[2].Reached = false }, []string{
-			"fail nodes: node c does not answer at c:7072", "warn quorum: the metadata group has 2 of 3 votes", "warn quorum: group 1 has 2 of 3",
+			"fail nodes: node c does not respond at c:7072", "warn quorum: the metadata group has 2 of 3 voters", "warn quorum: group 1 has 2 of 3",
 		}},
-		{"no majority", func(s *client.ClusterStatus) { s.Stale, s.Groups[1].Leader = true, "" }, []string{"fail nodes: nobody leads the metadata", "fail quorum: group 1 has no leader"}},
+		{"no majority", func(s *client.ClusterStatus) { s.Stale, s.Groups[1].Leader = true, "" }, []string{"fail nodes: the metadata group has no leader", "fail quorum: group 1 has no leader"}},
 		{"clocks", func(s *client.ClusterStatus) {
 			s.Nodes[1].ClockSkew, s.Nodes[2].ClockSkew = -300*time.Millisecond, time.Second
-		}, []string{"warn clocks: that of node b differs by -300 ms", "fail clocks: that of node c differs by 1000 ms"}},
+		}, []string{"warn clocks: the clock of node b is off by -300 ms", "fail clocks: the clock of node c is off by 1000 ms"}},
 		{"replicas", func(s *client.ClusterStatus) {
 			s.Groups[1].Members = s.Groups[1].Members[:2]
 			s.Nodes[0].Replicas[1].Quarantined = "damage"
 			s.Nodes[1].Replicas[1].Last, s.Nodes[1].Replicas[1].Applied = 50, 50
-		}, []string{"warn replicas: group 1 has 1 of 3 replicas", "fail replicas: group 1 on node a is out of service: damage", "warn replicas: group 1 on node b is 99950 entries behind"}},
+		}, []string{"warn replicas: group 1 has 1 of 3 replicas", "fail replicas: group 1 on node a is quarantined: damage", "warn replicas: group 1 on node b is 99950 entries behind"}},
 		{"one node of three", func(s *client.ClusterStatus) { onlyFirstNode(s) }, []string{
 			"warn replicas: the metadata group has 1 of 3 replicas: the loss of one disk", "warn replicas: group 1 has 1 of 3 replicas",
 		}},
@@ -259,15 +259,15 @@ func TestCluster(t *testing.T) {
 			"warn access: --auth strict without peer certificates: any client that reaches a:7072",
 		}},
 		{"strict with peer certificates", func(s *client.ClusterStatus) { s.StrictAuth, s.PeerTLS = true, true }, nil},
-		{"half an upgrade", func(s *client.ClusterStatus) { s.Nodes[0].Supports = 5 }, []string{"warn versions: nodes know formats up to version 4, some up to 5"}},
-		{"an upgrade that is not finalized", func(s *client.ClusterStatus) { s.Version = 3 }, []string{"warn versions: formats of version 3 are in use"}},
+		{"half an upgrade", func(s *client.ClusterStatus) { s.Nodes[0].Supports = 5 }, []string{"warn versions: some nodes support format version 4 and others 5"}},
+		{"an upgrade that is not finalized", func(s *client.ClusterStatus) { s.Version = 3 }, []string{"warn versions: the cluster uses format version 3"}},
 		{"a full disk", func(s *client.ClusterStatus) {
 			s.Nodes[0].Admin = admin(t, "runnel_store_spare_bytes 0\n# TYPE runnel_log_sync_seconds histogram\nrunnel_log_sync_seconds_sum 10\nrunnel_log_sync_seconds_count 100\n")
-		}, []string{"fail disks: the disk of node a is full", "warn disks: a sync of node a takes 100 ms"}},
+		}, []string{"fail disks: the disk of node a is full", "warn disks: a disk sync on node a takes 100 ms"}},
 		{"an old certificate", func(s *client.ClusterStatus) {
 			s.Nodes[0].Admin = admin(t, "runnel_certificate_expiry_timestamp_seconds{setting=\"peer-cert\"} 1.7e9\n")
 		}, []string{"fail certificates: --peer-cert of node a expired on 2023-11-14"}},
-		{"no metrics", func(s *client.ClusterStatus) { s.Nodes[0].Admin = "" }, []string{"warn disks: node a does not tell its metrics"}},
+		{"no metrics", func(s *client.ClusterStatus) { s.Nodes[0].Admin = "" }, []string{"warn disks: cannot read the metrics of node a"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := three(well)

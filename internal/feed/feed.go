@@ -209,7 +209,7 @@ func (f *Feed) record(text []byte) (stream.Record, error) {
 	}
 	r := stream.Record{PartitionKey: key, Data: text}
 	if r.Size() > f.cfg.MaxBytes {
-		return r, fmt.Errorf("the record has %d bytes with its partition key; a record of this stream may have %d", r.Size(), f.cfg.MaxBytes)
+		return r, fmt.Errorf("the record has %d bytes including its partition key; the stream's limit is %d", r.Size(), f.cfg.MaxBytes)
 	}
 	return r, nil
 }

@@ -178,10 +178,10 @@ func TestFieldKeys(t *testing.T) {
 		{"$.user['full name']", "Ada", ""},
 		{`$["user"]["a.b"]`, "true", ""},
 		{"$.items[0].sku", "x1", ""},
-		{"$.items[1]", "", "not a text, a number or a boolean"},
+		{"$.items[1]", "", "not a string, number or boolean"},
 		{"$.items[2]", "", "no element 2"},
 		{"$.items.sku", "", `no member "sku"`},
-		{"$.user", "", "not a text, a number or a boolean"},
+		{"$.user", "", "not a string, number or boolean"},
 		{"$.nobody.id", "", `no member "nobody"`},
 		{"$.empty", "", "the partition key is empty"},
 	} {

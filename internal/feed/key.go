@@ -140,7 +140,7 @@ func find(line []byte, steps []step) (string, error) {
 	for _, s := range steps {
 		var ok bool
 		if value, ok = s.follow(value); !ok {
-			return "", fmt.Errorf("the line has no %s there", s)
+			return "", fmt.Errorf("the record has no %s", s)
 		}
 	}
 	return scalar(value)
@@ -174,7 +174,7 @@ func scalar(value json.RawMessage) (string, error) {
 		}
 		return text, nil
 	case value[0] == '{', value[0] == '[', value[0] == 'n':
-		return "", errors.New("the value is not a text, a number or a boolean")
+		return "", errors.New("the value is not a string, number or boolean")
 	}
 	return string(value), nil
 }

@@ -99,7 +99,7 @@ type Verified struct {
 // Kind is what is wrong.
 type Kind string
 
-// The findings. docs/cli.md explains each.
+// The findings. The help of "runnel inspect" explains each.
 const (
 	BadBlock        Kind = "bad-block"        // a block fails its checksum or does not fit its key
 	BadRow          Kind = "bad-row"          // a row has no place here, or leads to the wrong one

@@ -59,15 +59,15 @@ func (v *View) title() string {
 			answer++
 		}
 	}
-	who := "a node that runs alone"
+	who := "standalone node"
 	if v.Cluster != "" {
-		who = fmt.Sprintf("cluster %s, %d of %d nodes answer", short(v.Cluster), answer, len(v.Nodes))
+		who = fmt.Sprintf("cluster %s, %d of %d nodes up", short(v.Cluster), answer, len(v.Nodes))
 	}
-	return fmt.Sprintf("%s   put %s/s, %s MiB/s   read %s/s   refused %s/s", who, rate(all.InRecords), mib(all.InBytes), rate(all.OutRecords), rate(all.Throttled))
+	return fmt.Sprintf("%s   put %s/s, %s MiB/s   read %s/s   throttled %s/s", who, rate(all.InRecords), mib(all.InBytes), rate(all.OutRecords), rate(all.Throttled))
 }
 
 func (v *View) nodeLines() []string {
-	out := []string{"", fmt.Sprintf("%-8s %-9s %7s %9s %8s %9s %9s %8s %10s", "NODE", "STATE", "LEADS", "PUT/S", "MIB/S", "READ/S", "REFUSED/S", "SYNC MS", "SPARE GIB")}
+	out := []string{"", fmt.Sprintf("%-8s %-9s %7s %9s %8s %9s %9s %8s %10s", "NODE", "STATE", "LEADS", "PUT/S", "MIB/S", "READ/S", "THROTTLED", "SYNC MS", "SPARE GIB")}
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Fault != "" {
@@ -76,7 +76,7 @@ func (v *View) nodeLines() []string {
 		}
 		note := ""
 		if n.Damaged > 0 {
-			note = fmt.Sprintf("  %d replicas OUT OF SERVICE", n.Damaged)
+			note = fmt.Sprintf("  %d replicas QUARANTINED", n.Damaged)
 		}
 		out = append(out, fmt.Sprintf("%-8s %-9s %7d %s %8.1f %10.1f%s", short(n.ID), n.State, n.Shards, n.columns(), n.SyncMs, float64(n.Spare)/(1<<30), note))
 	}
@@ -88,7 +88,7 @@ func (v *View) streamLines() []string {
 	for i := range v.Streams {
 		wide = max(wide, len(v.Streams[i].Name))
 	}
-	out := []string{"", fmt.Sprintf("%-*s %7s %9s %8s %9s %9s  %s", wide, "STREAM", "SHARDS", "PUT/S", "MIB/S", "READ/S", "REFUSED/S", "LAG")}
+	out := []string{"", fmt.Sprintf("%-*s %7s %9s %8s %9s %9s  %s", wide, "STREAM", "SHARDS", "PUT/S", "MIB/S", "READ/S", "THROTTLED", "LAG")}
 	for i := range v.Streams {
 		s := &v.Streams[i]
 		out = append(out, fmt.Sprintf("%-*s %7d %s  %s", wide, s.Name, s.Count, s.columns(), s.Lag))
@@ -101,7 +101,7 @@ func (v *View) shardLines() []string {
 	for i := range v.Shards {
 		wide = max(wide, len(v.Shards[i].Stream))
 	}
-	out := []string{"", fmt.Sprintf("%-*s %7s %-8s %5s %9s %8s %9s %9s  %s", wide, "SHARD OF", "NUMBER", "LEADER", "USED", "PUT/S", "MIB/S", "READ/S", "REFUSED/S", "LAG")}
+	out := []string{"", fmt.Sprintf("%-*s %7s %-8s %5s %9s %8s %9s %9s  %s", wide, "SHARD OF", "NUMBER", "LEADER", "USED", "PUT/S", "MIB/S", "READ/S", "THROTTLED", "LAG")}
 	for i := range v.Shards {
 		s := &v.Shards[i]
 		leader := short(s.Leader)

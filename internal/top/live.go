@@ -106,9 +106,9 @@ func repeat(ctx context.Context, every time.Duration, take func(context.Context)
 func (l *live) draw() error {
 	width, height := l.screen.Size()
 	v := Between(l.before, l.now, l.by)
-	foot := fmt.Sprintf("q quits   s sorts, now by %s", l.by)
+	foot := fmt.Sprintf("q: quit   s: change sort order (%s)", l.by)
 	if l.fault != nil {
-		foot = "NO ANSWER, this is from " + l.now.At.Format(time.TimeOnly) + ": " + l.fault.Error()
+		foot = "NO RESPONSE, showing data from " + l.now.At.Format(time.TimeOnly) + ": " + l.fault.Error()
 	}
 	lines := append(v.Lines(width, max(0, height-2)), "", foot)
 	for i, line := range lines {

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoTerminal tells that nobody looks, or can press a key.
-var ErrNoTerminal = errors.New("standard input and output are no terminal")
+var ErrNoTerminal = errors.New("standard input and output must be a terminal")
 
 // Terminal has the terminal of a process send keys as they are pressed, until restore.
 func Terminal(in io.Reader, out io.Writer) (s Screen, restore func(), err error) {

@@ -171,7 +171,7 @@ func TestLive(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := k.String()
-	for _, want := range []string{"put 1000/s", "now by used", "NO ANSWER, this is from 03:04:15: it is gone"} {
+	for _, want := range []string{"put 1000/s", "sort order (used)", "NO RESPONSE, showing data from 03:04:15: it is gone"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("never shown: %q", want)
 		}

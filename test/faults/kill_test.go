@@ -85,7 +85,7 @@ func TestSecondProcess(t *testing.T) {
 	for range 3 {
 		ld.reach(t, n, 100)
 		second, ready := run(t, bin, dir)
-		if ready || second.code != exitLocked || !strings.Contains(second.log.String(), "another process uses the data directory") {
+		if ready || second.code != exitLocked || !strings.Contains(second.log.String(), "is in use by another process") {
 			t.Fatalf("a second process: ready %v, code %d\n%s", ready, second.code, second.log)
 		}
 	}
