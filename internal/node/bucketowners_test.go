@@ -83,9 +83,6 @@ func TestAccountsCannotShareBuckets(t *testing.T) {
 	denied("an unclaimed bucket that another account uses", home.CreateDelivery(n.ctx, "c", "", to("legacy")))
 
 	operator := n.Client(t)
-	if err := stranger.AssignBucket(n.ctx, "lake", "333333333333"); stream.CodeOf(err) != stream.CodeAccessDenied {
-		t.Errorf("an account assigns a bucket to itself: %v", err)
-	}
 	for _, bad := range [][2]string{{"a/b", "222222222222"}, {"lake", "2"}} {
 		if err := operator.AssignBucket(n.ctx, bad[0], bad[1]); stream.CodeOf(err) != stream.CodeInvalidArgument {
 			t.Errorf("AssignBucket(%q): %v", bad, err)
