@@ -32,7 +32,7 @@ func TestCertCluster(t *testing.T) {
 	}
 }
 
-// TestThreeNodesWithTLS founds the cluster of docs/operations.md, with its commands: three
+// TestThreeNodesWithTLS founds the cluster of docs/operations/deploy.md, with its commands: three
 // nodes that trust each other by certificates, and want keys from who uses them.
 func TestThreeNodesWithTLS(t *testing.T) {
 	isolate(t)

@@ -25,7 +25,7 @@ node's --delivery-to setting selects where buckets are stored.`,
   runnel delivery status clicks`,
 	}
 	cmd.AddCommand(newDeliveryCreate(std), newDeliveryList(std), newDeliveryDescribe(std), newDeliveryStatus(std), newDeliveryPut(std), newDeliveryRetry(std), newDeliveryUpdate(std),
-		newDeliveryPause(std), newDeliveryResume(std), newDeliveryTag(std), newDeliveryEncrypt(std), newDeliveryDelete(std))
+		newDeliveryPause(std), newDeliveryResume(std), newDeliveryAssignBucket(std), newDeliveryTag(std), newDeliveryEncrypt(std), newDeliveryDelete(std))
 	return cmd
 }
 
