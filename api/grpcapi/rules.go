@@ -108,7 +108,7 @@ var rules = map[string]rule{
 	runnelv1.DeliveryService_PauseDelivery_FullMethodName:       {permitted, firehose("UpdateDestination"), byDelivery},
 	runnelv1.DeliveryService_ResumeDelivery_FullMethodName:      {permitted, firehose("UpdateDestination"), byDelivery},
 	runnelv1.DeliveryService_ResumeAllDeliveries_FullMethodName: {operators, own("ResumeAllDeliveries"), theCluster},
-	runnelv1.DeliveryService_AssignBucket_FullMethodName: {operators, own("AssignBucket"), theCluster},
+	runnelv1.DeliveryService_AssignBucket_FullMethodName:        {operators, own("AssignBucket"), theCluster},
 
 	runnelv1.SchemaService_PutSchema_FullMethodName:    {permitted, glue("CreateDatabase", "CreateTable", "UpdateTable"), byTable},
 	runnelv1.SchemaService_GetSchema_FullMethodName:    {permitted, glue("GetTable"), byTable},

@@ -222,8 +222,8 @@ func TestFaults(t *testing.T) {
 		ofResource bool
 		want       string
 	}{
-		{``, false, "line 1 is not JSON"},
-		{"{\n\"Statement\": [}\n", false, "line 2 is not JSON"},
+		{``, false, "invalid JSON on line 1"},
+		{"{\n\"Statement\": [}\n", false, "invalid JSON on line 2"},
 		{everything + `x`, false, "unexpected data after the end of the document"},
 		{everything + `{}`, false, "unexpected data after the end of the document"},
 		{`[]`, false, "the document: must be an object"},

@@ -22,14 +22,12 @@ file.`,
   runnel stream create orders --shards 4
   tail -F app.log | runnel put orders --random-key
   runnel tail orders --from horizon`,
-		Version:           versionText(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 	}
 	root.PersistentFlags().String("config", "", "configuration `FILE` with one \"name = value\" per line [$RUNNEL_CONFIG, else "+
 		home(config.DefaultFile())+" if it exists]")
-	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetIn(std.in)
 	root.SetOut(std.out)
 	root.SetErr(std.err)
@@ -43,6 +41,7 @@ file.`,
 		newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)
+	addVersionFlag(root)
 	return root
 }
 

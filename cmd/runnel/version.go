@@ -29,6 +29,19 @@ func versionText() string {
 	return fmt.Sprintf("runnel %s (%s, %s/%s)", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
+// addVersionFlag adds --version. Cobra's own flag needs a template to print our text, and
+// text/template stops the linker from dropping unused methods, which costs 14 MiB.
+func addVersionFlag(root *cobra.Command) {
+	asked, otherwise := root.Flags().BoolP("version", "v", false, "print the version"), root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*asked {
+			return otherwise(cmd, args)
+		}
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), versionText())
+		return err
+	}
+}
+
 func newVersion(std stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}

@@ -74,7 +74,7 @@ func TestNewerFormatsAreNotJudged(t *testing.T) {
 	}
 	create(t, n)
 	stop(t, n)
-	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), "upgrade this binary") {
+	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), "supports only version 3; upgrade Runnel") {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

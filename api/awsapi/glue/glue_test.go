@@ -198,7 +198,7 @@ func TestRegistry(t *testing.T) {
 		c.refused("GetSchemaVersion", `{`+which+`}`, "InvalidInputException", "must")
 	}
 	c.refused("GetSchema", `{"SchemaId": {"SchemaArn": "arn:aws:glue:us-east-1:222222222222:schema/web/Orders"}}`, "EntityNotFoundException", "another account")
-	c.refused("GetSchema", `{"SchemaId": {"SchemaArn": "arn:aws:glue:us-east-1:000000000000:registry/web"}}`, "InvalidInputException", "not that of a schema")
+	c.refused("GetSchema", `{"SchemaId": {"SchemaArn": "arn:aws:glue:us-east-1:000000000000:registry/web"}}`, "InvalidInputException", "does not identify a schema")
 	for operation, words := range map[string]string{
 		"ListSchemaVersions": `"VersionNumber":1`, "GetSchema": `"Compatibility":"BACKWARD"`,
 	} {
