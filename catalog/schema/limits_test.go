@@ -71,7 +71,7 @@ func TestRecordsAreBounded(t *testing.T) {
 		{`{}`, []byte(strings.Repeat("[", 9000) + strings.Repeat("]", 9000)), 1, "more than 64 levels deep"},
 		{`{"items": {"anyOf": [` + strings.Repeat(`{"type": "string"}, `, 2000) + `false]}}`, zeros(90_000)[8 : 8+2*90_000+1], 1000, "too many steps"},
 		{`{"pattern": "^(a|b|ab){500}$"}`, []byte(`"` + strings.Repeat("ab", 1<<20) + `"`), 20, "too many steps"},
-		{`{"uniqueItems": true, "allOf": [` + strings.Repeat(`{"uniqueItems": true}, `, 1000) + `true]}`, zeros(50_000)[8 : 8+2*50_000+1], 100, "fit"},
+		{`{"uniqueItems": true, "allOf": [` + strings.Repeat(`{"uniqueItems": true}, `, 1000) + `true]}`, zeros(50_000)[8 : 8+2*50_000+1], 100, "does not match the schema"},
 	} {
 		s := must(t, JSON, c.definition)
 		refused(t, c.mib<<20, c.words, func() error { _, err := s.Row(c.record); return err })

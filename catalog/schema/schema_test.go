@@ -68,7 +68,7 @@ func TestColumns(t *testing.T) {
 	for definition, words := range map[string]string{
 		`{"type": "object"}`:                          "properties",
 		`{"type": "string"}`:                          "must describe an object",
-		`{"type": "object", "properties": {"a": {}}}`: `"a": a column has one type`,
+		`{"type": "object", "properties": {"a": {}}}`: `"a": a column must have exactly one type`,
 		`{"type": "object", "properties": {"a": {"type": ["string", "integer"]}}}`:              "one type",
 		`{"type": "object", "properties": {"a": {"type": "array"}}}`:                            "items",
 		`{"type": "object", "properties": {"a": {"$ref": "#"}}}`:                                "is recursive",

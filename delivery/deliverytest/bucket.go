@@ -28,8 +28,8 @@ const (
 
 // Bucket is as much of S3 as delivery uses, held strictly to its protocol.
 type Bucket struct {
-	// Fail, if set, is asked before each request is served: an answer of 400 or more is sent
-	// in its place. One below 400 but not 0 has the request served and its answer lost.
+	// Fail, if set, is asked before each request is served: an answer of 300 or more is sent
+	// in its place. One below 300 but not 0 has the request served and its answer lost.
 	Fail func(r *http.Request) (status int)
 	// Unconditional tells that If-None-Match is refused with 501, as old servers do.
 	Unconditional bool
@@ -109,7 +109,7 @@ func (b *Bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	lose := false
 	if b.Fail != nil {
-		if status := b.Fail(r); status >= 400 {
+		if status := b.Fail(r); status >= 300 {
 			refuse(w, status, "Planned")
 			return
 		} else if status != 0 {

@@ -45,13 +45,13 @@ func TestSampler(t *testing.T) {
 		t.Errorf("others are missing:\n%s", out.String())
 	}
 	hand.pass(samplePeriod)
-	if n := logged(fmt.Sprintf(`level=WARN msg="suppressed repeated log messages" message=refused records=%d`, 100-sampleFirst)); n != 1 || logged("left out") != 1 {
-		t.Errorf("%d right reports of %d:\n%s", n, logged("left out"), out.String())
+	if n := logged(fmt.Sprintf(`level=WARN msg="suppressed repeated log messages" message=refused records=%d`, 100-sampleFirst)); n != 1 || logged("suppressed") != 1 {
+		t.Errorf("%d right reports of %d:\n%s", n, logged("suppressed"), out.String())
 	}
 	out.Reset()
 	l.Warn("refused")
 	hand.pass(samplePeriod)
-	if logged("msg=refused") != 1 || logged("left out") != 0 {
+	if logged("msg=refused") != 1 || logged("suppressed") != 0 {
 		t.Errorf("the next second does not begin anew:\n%s", out.String())
 	}
 }
