@@ -19,7 +19,9 @@ func newClusterStatus(std stdio) *cobra.Command {
 		Short: "Show nodes, Raft groups and pending actions",
 		Long: `Show the health and clock skew of every node, the leader and replicas of every Raft group, replication lag, and
 actions that are pending or blocked. If the metadata group has no leader, the output is the queried node's own view
-and is marked STALE.`,
+and is marked STALE.
+
+LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 		Example: "  runnel cluster status\n  runnel cluster status --output json | jq '.nodes[] | select(.reached | not) | .id'",
 		Args:    cobra.NoArgs,
 	}

@@ -48,6 +48,8 @@ func newTop(std stdio) *cobra.Command {
 USED is a shard's load as a percentage of the Kinesis write limit. Press s to change the sort order, and q or Ctrl-C
 to quit.
 
+Streams named ACCOUNT/firehose/... buffer the records that are put directly into delivery streams.
+
 The command reads metrics from the admin address of every node, so those addresses must be reachable.`,
 		Example: "  runnel top\n  runnel top --sort lag --every 5s\n  runnel top --once --output json | jq '.shards[:3]'",
 		Args:    cobra.NoArgs,
