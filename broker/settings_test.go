@@ -75,7 +75,7 @@ func TestStreamsOfSeveralRealms(t *testing.T) {
 			t.Errorf("%v: %+v %v %v", realm, infos, more, err)
 		}
 	}
-	wantCode(t, n.CreateStream(ctx, StreamSpec{Name: "1/2/s", Shards: 1}), stream.CodeValidation, "account/region/name")
+	wantCode(t, n.CreateStream(ctx, StreamSpec{Name: "1/2/s", Shards: 1}), stream.CodeValidation, "ACCOUNT/REGION/NAME")
 }
 
 func TestSubscriptionsOfAConsumer(t *testing.T) {
