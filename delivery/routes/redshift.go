@@ -87,5 +87,5 @@ func (p *Places) staging(b *definition.S3) (redshift.Store, error) {
 	if s, ok := store.(redshift.Store); ok {
 		return s, nil
 	}
-	return nil, errors.New("Redshift loads only from S3 buckets; start the nodes with --delivery-to s3://?region=NAME")
+	return nil, errors.New("a Redshift destination loads only from S3 buckets; start the nodes with --delivery-to s3://?region=NAME")
 }

@@ -68,7 +68,7 @@ def deliver(node, tables, directory, name, data_format, schema, kind, write):
     described = kinesis.describe_channel(ChannelARN=arn)["ChannelDescription"]
     assert described["S3TablesDestinationConfiguration"].items() >= request["S3TablesDestinationConfiguration"].items(), described
     assert kinesis.list_channels()["ChannelSummaries"][-1]["ChannelDestinationType"] == "S3_TABLES"
-    for table, words in {name: "exists already", "second": "LimitExceededException"}.items():
+    for table, words in {name: "already exists", "second": "LimitExceededException"}.items():
         another = copy.deepcopy(request) | {"ChannelName": "another"}
         another["S3TablesDestinationConfiguration"]["S3TablesConfigurationList"][0]["TableName"] = table
         try:
