@@ -1,8 +1,11 @@
 package node_test
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -25,19 +28,25 @@ func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	stored := func(results []broker.PutResult, err error) error {
-		if err != nil {
-			return err
+	// A new cluster is still spreading its leaders, so any put may meet a change of leader, which
+	// clients retry. Every other error fails the test at once.
+	stored := func(put func(context.Context, string, []broker.PutRecord) ([]broker.PutResult, error), name string) error {
+		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+			results, err := put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+			if err == nil {
+				err = results[0].Err
+			}
+			if stream.CodeOf(err) != stream.CodeUnavailable || !strings.Contains(err.Error(), "leader") || time.Now().After(deadline) {
+				return err
+			}
 		}
-		return results[0].Err
 	}
-	record := []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}}
 	for i, n := range nodes { // each round reuses the names that the one before it deleted
 		b, other := n.Broker(), nodes[(i+1)%len(nodes)].Broker()
 		changed := func(what string, shards int, err error) {
 			t.Helper()
 			must(what, err)
-			must("put after "+what, stored(other.Put(ctx, "s", record)))
+			must("put after "+what, stored(other.Put, "s"))
 			if info, err := other.DescribeStream(ctx, "s"); err != nil || info.Status != broker.StatusActive || info.OpenShards != shards {
 				t.Fatalf("after %s: %+v, %v", what, info, err)
 			}
@@ -65,7 +74,7 @@ func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
 		for name, source := range map[string]string{"direct": "", "sourced": "s", "000000000000/channel-us-east-1/channel": "s"} {
 			must("create "+name, b.CreateDelivery(ctx, broker.DeliverySpec{Name: name, Source: source, Definition: []byte("{}")}))
 			if source == "" {
-				must("put into "+name, stored(other.PutDelivery(ctx, name, record)))
+				must("put into "+name, stored(other.PutDelivery, name))
 			}
 			if d, err := other.DescribeDelivery(ctx, name); err != nil || d.Status != metadata.DeliveryActive {
 				t.Fatalf("after creating %s: %v, %v", name, d.Status, err)
