@@ -27,7 +27,7 @@ RUNNEL_ROUNDS ?= 10
 SIZED := ^(TestLeaderKills|TestCatchUp|TestGroups|TestPowerCuts|TestIdle)$$
 
 # The packages in which goroutines meet; the rest is covered without -race.
-RACE := ./stream/... ./storage/... ./raftlog/... ./broker/... ./api/... ./client/... ./internal/... ./delivery
+RACE := ./stream/... ./storage/... ./raftlog/... ./broker/... ./api/... ./client/... ./internal/... ./delivery ./node/... ./cmd/runnel/internal/...
 
 .PHONY: build run demo test test-all race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
 	image dist test-package test-deploy test-chart test-alerts boards
@@ -104,14 +104,14 @@ torture: build ## the same at full size
 		$(GO) test -tags faults -count=1 -timeout 60m -v ./test/faults/...
 	RUNNEL_LEADER_KILLS=$(KILLS) RUNNEL_CATCH_UP_MIB=$(CATCH_UP) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) $(GO) test -tags faults -count=1 -timeout 90m -v -run '$(SIZED)' ./test/cluster
 	$(GO) test -tags faults -count=$(RUNNEL_ROUNDS) -timeout 6h -v -skip '$(SIZED)' ./test/cluster
-	$(GO) test -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./internal/node
-	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -count=1 -timeout 60m -v -run PowerCut ./internal/node/...
+	$(GO) test -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./node
+	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -count=1 -timeout 60m -v -run PowerCut ./node/...
 	$(MAKE) simulation SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS)))
 	$(MAKE) simulation SIM_PACKAGE=raftlog
 
 planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a third
 	GO="$(GO)" .ci/planted
-	RUNNEL_PLANTED=1 $(GO) test -count=1 -run TestPowerCutCatchesMissingSync ./internal/node
+	RUNNEL_PLANTED=1 $(GO) test -count=1 -run TestPowerCutCatchesMissingSync ./node
 
 bench: build ## the figures of docs/benchmarks.md
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin/onenode ./bench/onenode

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
 

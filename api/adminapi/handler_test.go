@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/api/adminapi"
-	"github.com/runnel-io/runnel/internal/observe"
+	"github.com/runnel-io/runnel/node/observe"
 )
 
 func get(t *testing.T, h http.Handler, method, path string) (int, string) {

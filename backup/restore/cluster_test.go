@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -21,10 +21,10 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
-	"github.com/runnel-io/runnel/internal/inspect"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/recovery"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/inspect"
+	"github.com/runnel-io/runnel/node/recovery"
 	"github.com/runnel-io/runnel/stream"
 )
 

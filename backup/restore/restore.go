@@ -23,8 +23,8 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/inspect"
-	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )

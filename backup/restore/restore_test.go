@@ -18,7 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"
 )
 

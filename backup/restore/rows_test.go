@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -182,7 +182,7 @@ func kindsInSource(t *testing.T) []string {
 	document := regexp.MustCompile(`\.SetDocument\([\w.()]+, ("?[\w.]+)`)
 	for dir, source := range packages {
 		for _, m := range document.FindAllStringSubmatch(source, -1) {
-			if m[1] != "name" || dir != "catalog" && dir != "internal/node" {
+			if m[1] != "name" || dir != "catalog" && dir != "node" {
 				named("MetaDocument", source, m[1])
 			}
 		}

@@ -21,8 +21,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/testcluster"
 )
 
 // Node is an in-memory Runnel node. Stop and Restart must not be called concurrently; the other

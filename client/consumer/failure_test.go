@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node/testcluster"
 )
 
 var errBad = errors.New("can not be handled")

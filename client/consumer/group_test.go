@@ -7,7 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node/testcluster"
 )
 
 // The same with the cluster's own groups: members come, leave and die, the node starts

@@ -7,7 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node/testcluster"
 )
 
 // container is one stored record with three, the second of which is compressed.

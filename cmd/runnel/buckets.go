@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/node"
 )
 
 // bucketsOf is where the buckets of delivery streams are: directories below one, or those of a

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/recovery"
+	"github.com/runnel-io/runnel/node/recovery"
 	"github.com/runnel-io/runnel/storage"
 )
 

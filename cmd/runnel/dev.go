@@ -19,9 +19,9 @@ import (
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/memory"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/observe"
 	"github.com/runnel-io/runnel/internal/tracing/otlp"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/storage"
 )
 

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/observe"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/observe"
 )
 
 // portStep is by how much the ports of one node are above those of the one before.

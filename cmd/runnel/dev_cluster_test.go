@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/node"
+	"github.com/runnel-io/runnel/node"
 )
 
 func TestDevNotesUnusedData(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/doctor"
 )
 
 // doctorView is the result as JSON. Its form is kept.

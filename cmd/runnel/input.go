@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/feed"
 	"github.com/runnel-io/runnel/internal/textfile"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/inspect"
+	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/inspect"
+	"github.com/runnel-io/runnel/node/inspect"
 )
 
 func TestInspectDamage(t *testing.T) {

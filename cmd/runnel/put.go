@@ -10,8 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/producer"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/feed"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/feed"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/stream"
 )
 

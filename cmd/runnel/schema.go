@@ -13,8 +13,8 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/catalog/infer"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/feed"
 	"github.com/runnel-io/runnel/stream"
 )
 

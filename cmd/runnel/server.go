@@ -11,9 +11,9 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/observe"
 	"github.com/runnel-io/runnel/internal/peer"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/observe"
 )
 
 func newServer(std stdio) *cobra.Command {

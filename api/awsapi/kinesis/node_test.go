@@ -13,8 +13,8 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/node"
-	"github.com/runnel-io/runnel/internal/testcluster"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/testcluster"
 )
 
 // The tests of this file run on a whole node, over HTTP: they hold what clients trip over.

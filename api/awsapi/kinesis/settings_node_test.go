@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/node"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/node"
 )
 
 func (c *caller) summary(name string) object {

@@ -1,0 +1,180 @@
+package node
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/fault"
+)
+
+// points are those at which nodes have been crashed.
+type points struct {
+	mu  sync.Mutex
+	all map[fault.Point]int
+}
+
+// passed counts crashes of who passes a point; inBothRoles, at which a leader and a follower were crashed.
+var passed, inBothRoles = points{all: map[fault.Point]int{}}, points{all: map[fault.Point]int{}}
+
+func (p *points) note(at fault.Point) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all[at]++
+}
+
+// declared are the points that package fault names.
+func declared(t *testing.T) (all []fault.Point) {
+	t.Helper()
+	f, err := parser.ParseFile(token.NewFileSet(), "../internal/fault/fault.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ast.Inspect(f, func(n ast.Node) bool {
+		if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == 1 {
+			if lit, ok := spec.Values[0].(*ast.BasicLit); ok {
+				name, err := strconv.Unquote(lit.Value)
+				if err != nil {
+					t.Fatal(err)
+				}
+				all = append(all, fault.Point(name))
+			}
+		}
+		return true
+	})
+	slices.Sort(all)
+	return all
+}
+
+// elsewhere are points that other tests crash at.
+var elsewhere = map[fault.Point]string{
+	fault.ExpireShards:   "TestCrashWhileShardsAreForgotten in broker: a shard expires after a day",
+	fault.ExpireRecorded: "TestCrashWhileShardsAreForgotten in broker",
+}
+
+// TestFaultPoints crashes nodes of a cluster under load at every fault point, as
+// leader and as follower of the group that the point concerns. Where only one role
+// passes a point, a node of the other role is crashed in that same moment. What is left of
+// the disk starts again, and then everything that was acknowledged is there, in
+// order, once, and the same on all replicas.
+func TestFaultPoints(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes more than a minute")
+	}
+	all := declared(t)
+	scenes := map[string]func(*testing.T){
+		"log and state": crashInLog,
+		"truncation":    crashInTruncation,
+		"elections":     crashInElections,
+		"suffixes":      crashInSuffixes,
+		"identities": func(t *testing.T) {
+			crashInFoundings(t, fault.IdentityBegun, fault.IdentityKept, fault.MembershipBegun, fault.MembershipKept,
+				fault.BootstrapBegun, fault.BootstrapTerm, fault.Bootstrapped, fault.BootstrapChecked)
+		},
+		"foundings": func(t *testing.T) {
+			crashInFoundings(t, fault.FoundingBegun, fault.FoundingJoined, fault.FoundingPlaced, fault.FoundingFinished,
+				fault.GroupBegun, fault.GroupReady, fault.GroupCompleted, fault.NodeJoined, fault.ClusterFormed, fault.ClusterGrown)
+		},
+	}
+	for name, scene := range map[string]func(*testing.T, bool){
+		"transfers": crashInTransfers, "rebuilds": crashInRebuilds, "drains": crashInDrains, "operations": crashInOperations,
+	} {
+		scenes[name] = func(t *testing.T) { scene(t, false) }
+		scenes[name+" in the other role"] = func(t *testing.T) { scene(t, true) }
+	}
+	var running sync.WaitGroup
+	var ran atomic.Int32 // -run may leave some out
+	for name, scene := range scenes {
+		running.Go(func() { // most of it waits
+			t.Run(name, func(t *testing.T) {
+				ran.Add(1)
+				scene(t)
+			})
+		})
+	}
+	running.Wait()
+	whole := !t.Failed() && int(ran.Load()) == len(scenes)
+	t.Logf("%d points of %d in both roles", len(inBothRoles.all), len(all))
+	if whole && len(inBothRoles.all) < 49 {
+		t.Error("there were 49")
+	}
+	for _, at := range all {
+		passed.mu.Lock()
+		n := passed.all[at]
+		passed.mu.Unlock()
+		t.Logf("%-32s %d crashes %s", at, n, elsewhere[at])
+		if n == 0 && elsewhere[at] == "" && whole {
+			t.Errorf("no node was crashed at %s", at)
+		}
+	}
+}
+
+// crashAt crashes one node at a point, which do has it pass, and checks what has
+// become of the cluster.
+func (c *crashCluster) crashAt(n *crashNode, at fault.Point, group int, do func(*crashNode)) {
+	c.t.Helper()
+	trap := c.arm(n, at, group)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		do(n)
+	}()
+	c.survive(trap)
+	<-done
+}
+
+// armAll has the node crash that passes a point first.
+func (c *crashCluster) armAll(at fault.Point, group int) *trap {
+	c.t.Helper()
+	first := &trap{at: at, group: group, hit: make(chan struct{}), instead: c.insteadOf(nil)}
+	c.mu.Lock()
+	for _, n := range c.nodes {
+		n.life.trap = first
+	}
+	c.mu.Unlock()
+	return first
+}
+
+// insteadOf is who crashes when a node passes a point, nil if that is the node itself. In the other role
+// it is the leader of group 1 for a follower, and for the leader of that or the metadata a follower.
+func (c *crashCluster) insteadOf(n *crashNode) *crashNode {
+	if !c.otherRole {
+		return nil
+	}
+	leader, followers := c.leader(1)
+	if leader == n {
+		return followers[0]
+	}
+	return leader
+}
+
+// survive waits for the crash of a node, has it start again, and checks what has
+// become of the cluster.
+func (c *crashCluster) survive(trap *trap) {
+	c.t.Helper()
+	begun := time.Now()
+	if err := c.hit(trap); err != nil {
+		c.t.Fatal(err)
+	}
+	n, crashed := trap.by, time.Now()
+	c.again(n)
+	c.settle()
+	c.verify(n)
+	c.t.Logf("%s at %s: passed after %v, served again after %v", trap.at, n.addr, crashed.Sub(begun).Round(time.Millisecond), time.Since(crashed).Round(time.Millisecond))
+}
+
+// inRoles crashes the leader of a group at a point, and then a follower.
+func (c *crashCluster) inRoles(at fault.Point, group uint32, do func(*crashNode)) {
+	c.t.Helper()
+	leader, _ := c.leader(group)
+	c.crashAt(leader, at, int(group), do)
+	_, followers := c.leader(group)
+	c.crashAt(followers[c.rng.IntN(len(followers))], at, int(group), do)
+	inBothRoles.note(at)
+}

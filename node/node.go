@@ -1,0 +1,369 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/api/nodeapi"
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/delivery/destination/iceberg"
+	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/delivery/secrets"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/peer"
+	"github.com/runnel-io/runnel/internal/tracing"
+	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/node/observe"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/raftlog/transport"
+	"github.com/runnel-io/runnel/storage"
+)
+
+// Config is what a node is made of. DataDir is needed, the rest is not.
+type Config struct {
+	DataDir string
+	FS      storage.FS // nil: the machine's
+
+	// Where to serve. The node closes them. nil: not served.
+	HTTP, GRPC, Admin net.Listener
+	HTTPTLS           *awsapi.TLS  // nil: HTTP is in the clear
+	GRPCTLS           *grpcapi.TLS // nil: gRPC is in the clear
+	// CORSOrigins are the origins of web pages that may call HTTP and Admin from a browser, such as
+	// https://app.example.com, or "*" for all. Loopback origins are always allowed.
+	CORSOrigins []string
+	// Peer is where other nodes reach this one. nil: it is alone for ever.
+	Peer net.Listener
+	// Join are addresses of other nodes, or this one, to look for a cluster at.
+	Join []string
+	// Expect is how many nodes found a new cluster, all of them with the same
+	// number; 0: this node founds none.
+	Expect int
+	// SnapshotBytesPerSecond bounds what is sent of groups' states; 0 is 64 MiB/s.
+	SnapshotBytesPerSecond int
+	PeerTLS                *peer.TLS // nil: nodes talk in the clear
+
+	// Heap is its soft limit, by which the budgets of the node's parts are made; 0 is memory.Plenty.
+	Heap int64
+
+	Broker broker.Config
+	Auth   auth.Mode   // "" is auth.Form
+	Audit  *auth.Audit // of calls of the control plane; may be nil
+	Keys   keyring.KMS // wraps the data keys of encrypted streams; nil: there can be none
+	// Buckets are where delivery streams deliver to; nil: this node delivers nothing.
+	Buckets Buckets
+	// AWS are the credentials by which delivery streams reach other services of AWS; nil for none.
+	AWS aws.CredentialsProvider
+	// OwnBuckets tells that no other node sees what is in them.
+	OwnBuckets bool
+	// DeliveryMemory bounds the records on their way there; 0 is delivery.DefaultMemory. It is less if Heap is small.
+	DeliveryMemory int64
+	// DeliveryLocal lets delivery streams connect to this machine and to link-local addresses.
+	DeliveryLocal bool
+	// DeliveryRoots are the certificate authorities that destinations are verified with; nil means the system's.
+	DeliveryRoots *x509.CertPool
+	// DeliverySecrets are those that delivery streams may name; nil for none.
+	DeliverySecrets *secrets.Directory
+	// Functions are those that delivery streams may call; nil: there are none. The node closes them.
+	Functions processing.Functions
+	// Iceberg is the catalog of the tables that delivery streams append to; nil for none.
+	Iceberg *iceberg.Catalog
+	// Dial reaches other nodes; nil is TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// Truncation and Fault are for tests: see raftlog and storage.
+	Truncation raftlog.Truncation
+	Fault      fault.Hook
+	// Refuse is for tests too: calls over gRPC fail with the errors that it returns. It is
+	// asked with the name of the method, and with "Put" for each batch of records.
+	Refuse func(call string) error
+
+	Trace  *tracing.Tracer // nil: nothing is traced. The node closes it
+	Pprof  bool            // at the admin listener
+	Logger *slog.Logger
+}
+
+// Node is a running node. Any goroutine may call its methods.
+type Node struct {
+	cfg    Config
+	budget memory.Budgets
+	log    *slog.Logger
+	id     string
+	// start is of this process; see metadata.Node.Outdates. 0 if the node is alone.
+	start uint64
+
+	store  *storage.Store
+	host   *raftlog.Host
+	broker *broker.Broker
+	open   atomic.Pointer[broker.Broker] // broker, once it is
+
+	memberMu    sync.Mutex
+	member      membership
+	invited     chan []string
+	peers       *peer.Peers
+	raft        *transport.Transport
+	forward     *nodeapi.Peers
+	stop        context.CancelFunc // ends what runs beside the servers
+	beside      sync.WaitGroup
+	registry    *prometheus.Registry
+	metrics     *observe.Log
+	servers     *servers
+	delivery    atomic.Pointer[delivering] // nil if nothing is
+	pauses      atomic.Pointer[decodedPauses]
+	bucketUsers atomic.Pointer[bucketUsers]
+
+	failOnce sync.Once
+	failed   chan struct{} // closed when the node cannot go on
+	failure  error
+	ready    atomic.Bool // it has served
+	damages  damages
+	closing  sync.Once
+	closeErr error
+}
+
+// StoreDir is where below a data directory the store is.
+func StoreDir(dataDir string) string { return filepath.Join(dataDir, "store") }
+
+// MetaDir is where below a data directory the metadata group's log is.
+func MetaDir(dataDir string) string { return filepath.Join(dataDir, "meta") }
+
+// Start opens the data directory and serves. It returns when everything is
+// open; Ready tells when the node takes records. ctx bounds the start only.
+// Errors to tell apart: storage.ErrLocked, ErrDiskFull, ErrCorrupt.
+func Start(ctx context.Context, cfg Config) (*Node, error) {
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	n := &Node{
+		cfg: cfg, log: cfg.Logger, failed: make(chan struct{}), registry: observe.NewRegistry(), invited: make(chan []string, 1),
+	}
+	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.DeliveryMemory, delivery.DefaultMemory))
+	n.metrics = observe.NewLog(n.registry)
+	for _, open := range []func(context.Context) error{n.openStore, n.openPeers, n.gather, n.openHost, n.openBroker, n.serve, n.deliver} {
+		if err := open(ctx); err != nil {
+			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+			defer cancel()
+			return nil, errors.Join(err, n.Close(bounded))
+		}
+	}
+	return n, nil
+}
+
+func (n *Node) openStore(context.Context) error {
+	store, err := storage.Open(storage.Config{
+		Dir: StoreDir(n.cfg.DataDir), FS: n.cfg.FS, Logger: n.log.With("part", "storage"),
+		OnFatal: n.diskFailed, ObserveSync: n.metrics.Synced, Fault: n.cfg.Fault,
+		OnCorruption:  n.corrupted,
+		MemtableBytes: n.budget.Memtable, BlockCacheBytes: n.budget.BlockCache,
+	})
+	if err != nil {
+		return err
+	}
+	n.store = store
+	n.id, err = identity(store)
+	return err
+}
+
+func (n *Node) openHost(context.Context) error {
+	metaDir := MetaDir(n.cfg.DataDir)
+	if n.cfg.FS != nil {
+		metaDir = "" // the log of the metadata group needs a real file
+	}
+	host, err := raftlog.NewHost(raftlog.Config{
+		NodeID: n.id, Store: n.store, Transport: n.transport(), MetaLogDir: metaDir, FS: n.cfg.FS, Logger: n.log.With("part", "raftlog"),
+		OnFatal:      n.diskFailed,
+		OnQuarantine: n.quarantined,
+		Observe:      n.metrics.Groups(),
+		Truncation:   n.cfg.Truncation,
+	})
+	n.host = host
+	return err
+}
+
+func (n *Node) openBroker(ctx context.Context) error {
+	cfg := n.cfg.Broker
+	cfg.AwaitChanges = true
+	cfg.TailCacheBytes, cfg.InFlightBytes = cmp.Or(cfg.TailCacheBytes, n.budget.TailCache), cmp.Or(cfg.InFlightBytes, n.budget.InFlight)
+	deps := broker.Deps{
+		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
+		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
+	}
+	if n.peers != nil {
+		var err error
+		cfg.NodeID, cfg.Start, cfg.Found, cfg.Expect = n.id, n.start, n.known().founder, n.cfg.Expect
+		if m := n.known(); cfg.Expect == 0 && m.founder && m.pledged != "" {
+			cfg.Expect = broker.ExpectUnknown // others have left the founding to this node
+		}
+		if cfg.Cluster, err = n.known().clusterID(); err != nil {
+			return err
+		}
+		deps.Peers, deps.Ended = n.forward, n.refuses
+	}
+	b, err := broker.Open(ctx, cfg, deps)
+	n.broker = b
+	if err == nil {
+		n.open.Store(b)
+	}
+	return err
+}
+
+// observe registers what is read from its owners at each scrape.
+func (n *Node) observe() {
+	observe.RegisterShards(n.registry, n.broker.ShardStats)
+	observe.RegisterTailCache(n.registry, n.broker.TailCacheStats)
+	observe.RegisterStore(n.registry, n.store.Metrics)
+	observe.RegisterGroups(n.registry, n.host.Status)
+	observe.RegisterCertificates(n.registry, n.certificates)
+	observe.RegisterConsumerGroups(n.registry, n.broker.GroupLags, n.broker.GroupActivities)
+}
+
+// ErrDisk is matched by the reason of a node that failed because a write or a
+// sync did.
+var ErrDisk = errors.New("the disk failed")
+
+func (n *Node) diskFailed(err error) { n.fail(fmt.Errorf("%w: %w", ErrDisk, err)) }
+
+// quarantined hears that a group was taken out of service. Without the metadata,
+// or before it has ever served, the node is of no use; else it goes on with
+// what is sound, and Ready and the readiness check tell.
+func (n *Node) quarantined(id raftlog.GroupID, reason error) {
+	n.log.Error("a group is quarantined", "group", id, "error", reason)
+	if id == raftlog.MetadataGroup || !n.ready.Load() {
+		n.fail(fmt.Errorf("%w: group %d is quarantined: %w", storage.ErrCorrupt, id, reason))
+	}
+}
+
+// healthy returns nil if the node takes records, has caught up since its start and has met no damage, or why not.
+func (n *Node) healthy(ctx context.Context) error {
+	if n.open.Load() == nil {
+		return errors.New("the node has not joined a cluster yet")
+	}
+	if damage := n.damages.first(); damage != nil {
+		return fmt.Errorf("%w: %w", storage.ErrCorrupt, damage)
+	}
+	if err := n.broker.Ready(ctx); err != nil {
+		return err
+	}
+	return n.broker.CaughtUp(ctx)
+}
+
+// fail notes the first reason why the node cannot go on.
+func (n *Node) fail(err error) {
+	n.failOnce.Do(func() {
+		n.log.Error("fatal error; the node is shutting down", "error", err)
+		n.failure = err
+		close(n.failed)
+	})
+}
+
+// Failed is closed when the node cannot go on. Nothing is acknowledged from
+// then on; the process should end without closing the node.
+func (n *Node) Failed() <-chan struct{} { return n.failed }
+
+// Err is why, once Failed is closed. It matches storage.ErrDiskFull,
+// storage.ErrCorrupt, else ErrDisk for a failed write or sync.
+func (n *Node) Err() error {
+	select {
+	case <-n.failed:
+		return n.failure
+	default:
+		return nil
+	}
+}
+
+// ID is the node's identity.
+func (n *Node) ID() string { return n.id }
+
+// Broker is the node's broker, for tests that come in below the servers.
+func (n *Node) Broker() *broker.Broker { return n.broker }
+
+// Ready returns when the node takes records and has what it missed before its start, or why it never will.
+func (n *Node) Ready(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-n.failed:
+			cancel(n.failure)
+		case <-ctx.Done():
+		}
+	}()
+	err := n.broker.Ready(ctx)
+	if err == nil {
+		n.ready.Store(true)
+		err = n.broker.CaughtUp(ctx)
+	}
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("not ready: %w", errors.Join(context.Cause(ctx), err))
+	}
+	return err
+}
+
+// Close stops the node: it hands over what it leads, takes no more calls, lets those under way be
+// answered, and closes what is below from top to bottom. When ctx ends it lets nobody
+// be answered any more, but whatever uses the store has ended before that is closed;
+// nothing acknowledged is lost in either case. It may be called again.
+func (n *Node) Close(ctx context.Context) error {
+	n.closing.Do(func() { n.closeErr = n.close(ctx) })
+	return n.closeErr
+}
+
+func (n *Node) close(ctx context.Context) error {
+	errs := []error{n.delivery.Load().stop(ctx)}
+	if b := n.open.Load(); b != nil {
+		n.stepDown(ctx, b)
+	}
+	if n.servers != nil {
+		errs = append(errs, n.servers.stop(ctx))
+	}
+	for _, l := range []net.Listener{n.cfg.HTTP, n.cfg.GRPC, n.cfg.Admin, n.cfg.Peer} {
+		if l != nil {
+			_ = l.Close() // closed by its server, if that ever ran
+		}
+	}
+	if n.broker != nil {
+		errs = append(errs, wrap("close the broker", n.broker.Close(ctx)))
+	}
+	if n.host != nil {
+		errs = append(errs, wrap("close the groups", n.host.Close(ctx)))
+	}
+	errs = append(errs, n.closePeers(ctx))
+	if err := n.cfg.Trace.Close(ctx); err != nil { // nothing else depends on the collector
+		n.log.Warn("cannot flush the remaining traces", "error", err)
+	}
+	return errors.Join(append(errs, n.closeStore(errors.Join(errs...)))...)
+}
+
+// closeStore closes the store when nobody uses it any more. err is what went wrong
+// before.
+func (n *Node) closeStore(err error) error {
+	if n.store == nil || errors.Is(err, raftlog.ErrHangs) {
+		return nil
+	}
+	if n.broker != nil && err != nil {
+		_ = n.broker.Close(context.Background()) // what it was not given the time for; without groups it ends soon
+	}
+	return wrap("close the store", n.store.Close())
+}
+
+func wrap(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", what, err)
+}

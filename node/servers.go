@@ -1,0 +1,215 @@
+package node
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/runnel-io/runnel/api/adminapi"
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/firehose"
+	"github.com/runnel-io/runnel/api/awsapi/glue"
+	"github.com/runnel-io/runnel/api/awsapi/kinesis"
+	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/node/observe"
+)
+
+// servers are the three in front. Each is there only if it has a listener.
+type servers struct {
+	aws, admin *http.Server
+	grpc, peer *grpc.Server
+	stopping   chan struct{} // closed first: who waits for records goes home
+	running    sync.WaitGroup
+	calls      sync.RWMutex // read by calls of the AWS protocol while they are under way
+	put        *observe.Firehose
+}
+
+func (n *Node) serve(context.Context) error {
+	s := n.servers
+	if s == nil {
+		s = &servers{stopping: make(chan struct{})}
+		n.servers = s
+	}
+	n.observe()
+	s.put = observe.NewFirehose(n.registry, n.delivers)
+	n.greetOn()
+	s.running.Go(func() { n.watchCertificates(s.stopping) })
+	if err := n.serveHTTP(s); err != nil {
+		return err
+	}
+	if err := n.serveGRPC(s); err != nil {
+		return err
+	}
+	if l := n.cfg.Admin; l != nil {
+		s.admin = &http.Server{
+			Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
+			ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		}
+		s.run(n, "admin", func() error { return s.admin.Serve(l) })
+	}
+	return nil
+}
+
+func (n *Node) serveGRPC(s *servers) error {
+	l := n.cfg.GRPC
+	if l == nil {
+		return nil
+	}
+	served, refusals := n.forClients()
+	options := slices.Concat(grpcapi.Options(), refusals, grpcapi.Belong(func() string { return n.known().cluster }), grpcapi.Guarded(grpcapi.Access{
+		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
+		Now: n.cfg.Broker.Now,
+	}), grpcapi.Traced(n.cfg.Trace))
+	if n.cfg.GRPCTLS != nil {
+		secure, err := n.cfg.GRPCTLS.Option(n.log.With("part", "grpcapi"))
+		if err != nil {
+			return err
+		}
+		options = append(options, secure)
+	}
+	s.grpc = grpc.NewServer(options...)
+	grpcapi.Register(s.grpc, served, grpcapi.Config{Stopping: s.stopping, Trace: n.cfg.Trace})
+	grpcapi.RegisterCluster(s.grpc, n.forOperators())
+	grpcapi.RegisterBackups(s.grpc, n.broker)
+	grpcapi.RegisterGroups(s.grpc, n.broker)
+	grpcapi.RegisterDeliveries(s.grpc, n.broker, grpcapi.DeliveriesConfig{
+		Home: n.home(), Fits: n.fits, Configure: firehose.Configure, Describe: firehose.Describe, Status: n.deliveryStatus, Again: n.deliverAgain,
+		Pauses: deliveryPauses{n}, AssignBucket: n.assignBucket,
+		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
+			s.put.Used(firehose.UsageOf("PutDelivery", name, records, results))
+		},
+	})
+	grpcapi.RegisterSchemas(s.grpc, n.schemas(), n.home())
+	grpcapi.RegisterRegions(s.grpc, n.broker.FindName, n.guard(), n.home())
+	grpcapi.RegisterKeys(s.grpc, n.broker, grpcapi.KeysConfig{Home: n.home()})
+	s.run(n, "gRPC", func() error { return s.grpc.Serve(grpcapi.Listen(l)) })
+	return nil
+}
+
+func (n *Node) serveHTTP(s *servers) error {
+	l, log := n.cfg.HTTP, n.log.With("part", "awsapi")
+	if l == nil {
+		return nil
+	}
+	if n.cfg.HTTPTLS != nil {
+		var err error
+		if l, err = n.cfg.HTTPTLS.Listen(l, log); err != nil {
+			return err
+		}
+	}
+	used := observe.NewCloudWatch(n.registry, n.broker.ShardStats, n.exists, time.Now).Used
+	h := awsapi.New(awsapi.Config{
+		Services: []awsapi.Service{
+			kinesis.Service(n.broker, kinesis.Config{Observe: used, Fits: n.fits, MakeTable: n.makeTable, DropTable: n.dropTable}),
+			firehose.Service(n.broker, firehose.Config{Home: n.home(), Fits: n.fits, Observe: s.put.Used}), glue.Service(n.schemas()),
+		},
+		Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies, CORSOrigins: n.cfg.CORSOrigins,
+		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
+	})
+	s.aws = awsapi.NewServer(s.counted(h), log)
+	s.run(n, "HTTP", func() error { return s.aws.Serve(l) })
+	return nil
+}
+
+// run serves in the background. A server that ends by itself takes the node down.
+func (s *servers) run(n *Node, name string, serve func() error) {
+	s.running.Go(func() {
+		err := serve()
+		select {
+		case <-s.stopping:
+		default:
+			n.fail(wrap("serve "+name, err))
+		}
+	})
+}
+
+// stop refuses new calls and waits for those under way, at most until ctx ends
+// or the grace is over, and then cuts them off.
+func (s *servers) stop(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, drainGrace)
+	defer cancel()
+	close(s.stopping)
+	var wg sync.WaitGroup
+	for _, h := range []*http.Server{s.aws, s.admin} {
+		if h != nil {
+			wg.Go(func() {
+				if h.Shutdown(ctx) != nil {
+					_ = h.Close() // cuts connections; there is nothing to do about a failure
+				}
+			})
+		}
+	}
+	if s.grpc != nil {
+		wg.Go(func() { s.graceful(ctx, s.grpc) })
+	}
+	wg.Wait()
+	if s.peer == nil {
+		s.running.Wait()
+	}
+	s.calls.Lock() // a call whose connection was cut may still be in the store; none begins now
+	return nil
+}
+
+func (s *servers) counted(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.calls.RLock()
+		defer s.calls.RUnlock()
+		h.ServeHTTP(w, r)
+	})
+}
+
+// stopPeer ends the server for other nodes, which is the last to go: until then
+// they are told who leads.
+func (s *servers) stopPeer(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainGrace)
+	defer cancel()
+	s.graceful(ctx, s.peer)
+	s.running.Wait()
+}
+
+// drainGrace is how long calls under way may take when the node stops. Puts
+// take milliseconds; what takes longer waits for records and can be resumed.
+const drainGrace = 3 * time.Second
+
+// graceful lets calls end, and cuts them off when ctx ends.
+func (s *servers) graceful(ctx context.Context, server *grpc.Server) {
+	done := make(chan struct{})
+	go func() {
+		server.GracefulStop()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+		server.Stop()
+		<-done
+	}
+}
+
+// Addr is where the node serves; "" for what it does not.
+type Addr struct{ HTTP, GRPC, Admin, Peer string }
+
+// Addr tells where the node serves.
+func (n *Node) Addr() Addr {
+	text := func(l net.Listener) string {
+		if l == nil {
+			return ""
+		}
+		return l.Addr().String()
+	}
+	return Addr{text(n.cfg.HTTP), text(n.cfg.GRPC), text(n.cfg.Admin), text(n.cfg.Peer)}
+}
+
+// exists tells whether this node knows a stream or, unless that is "", a consumer of it.
+func (n *Node) exists(stream, consumer string) bool {
+	if consumer == "" {
+		return n.broker.Exists(stream)
+	}
+	return n.broker.ConsumerCreated(broker.Resource{Stream: stream, Consumer: consumer}) != 0
+}
