@@ -18,7 +18,7 @@ const firstFormat = pebble.FormatTableFormatV6
 // metadata.ProgramVersion, and has the versions before keep what they had: older
 // programs can not open what it makes.
 func formatOf(version uint32) pebble.FormatMajorVersion {
-	if version > 3 {
+	if version > 4 {
 		return newestFormat
 	}
 	return firstFormat

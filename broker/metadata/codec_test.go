@@ -74,6 +74,7 @@ func samples() []Command {
 		&TagDelivery{Name: "n", Set: tags, Remove: []string{"x"}},
 		&SetDocument{Name: "n", Version: 3, Value: []byte{4}},
 		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}},
+		&AddGroups{Kind: 1, Count: 300, Homes: []string{"a", "b"}},
 	}
 }
 
@@ -125,7 +126,7 @@ func FuzzRows(f *testing.F) {
 	s := &Stream{Name: "n", Status: Updating, Op: &Operation{Kind: OpReshard, Step: StepClose, First: 3, Count: 2}, ScaledMs: []int64{1}}
 	sh := &Shard{Parent: -1, Adjacent: -1, Phase: Open}
 	sys := system{groups: 2, ready: []bool{true, false}}
-	for _, b := range [][]byte{s.encode(), sh.encode(), sys.encode(), encodeTombstone(7)} {
+	for _, b := range [][]byte{s.encode(), sh.encode(), sys.encode(), encodeTombstone(7), groupSets{{1, 1, 2}}.encode()} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -142,6 +143,11 @@ func FuzzRows(f *testing.F) {
 		if sys, err := decodeSystem(b); err == nil {
 			if again, err := decodeSystem(sys.encode()); err != nil || !reflect.DeepEqual(sys, again) {
 				t.Fatalf("system: %v", err)
+			}
+		}
+		if sets, err := decodeGroupSets(b, sys); err == nil {
+			if again, err := decodeGroupSets(sets.encode(), sys); err != nil || !reflect.DeepEqual(sets, again) {
+				t.Fatalf("kinds: %v", err)
 			}
 		}
 		if sec, err := decodeTombstone("n", b); err == nil {

@@ -62,6 +62,7 @@ const (
 	kindTagDelivery
 	kindSetDocument
 	kindUpdateDelivery
+	kindAddGroups
 )
 
 // Encode makes the command of a log entry. nowMs is the leader's time.
@@ -146,6 +147,8 @@ func blankTopology(k kind) Command {
 		return &Place{}
 	case kindGrow:
 		return &Grow{}
+	case kindAddGroups:
+		return &AddGroups{}
 	case kindFormed:
 		return &Formed{}
 	case kindFinalize:

@@ -73,6 +73,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + tags + "010178",
 		name + "03" + "0104",
 		name + "03" + "0104",
+		"01" + "ac02" + "02" + "0161" + "0162",
 	}
 	for i, c := range samples() {
 		head := "01" + hex.EncodeToString([]byte{byte(i + 1)}) + "d209"

@@ -35,7 +35,7 @@ func (m *Machine) thaw(c Command) *stream.Error {
 		return nil
 	}
 	switch c.(type) {
-	case *CreateStream, *DeleteStream, *SplitShard, *MergeShards, *UpdateShardCount, *SetRetention, *Forget, *Grow, *Rescale,
+	case *CreateStream, *DeleteStream, *SplitShard, *MergeShards, *UpdateShardCount, *SetRetention, *Forget, *Grow, *AddGroups, *Rescale,
 		*SetEncryption, *RenewDataKey:
 		return stream.Errorf(stream.CodeUnavailable, "stream changes are briefly blocked while a backup starts; retry shortly")
 	}

@@ -97,6 +97,9 @@ func (m *Machine) checkGroups(groups ...uint32) *stream.Error {
 		if !m.hasGroup(g) {
 			return stream.Errorf(stream.CodeInvalidArgument, "data group %d does not exist", g)
 		}
+		if kind := m.sys.kinds.kindOf(g); kind != KindShards {
+			return stream.Errorf(stream.CodeInvalidArgument, "data group %d is of kind %d and cannot hold shards", g, kind)
+		}
 		if !m.topology.Complete(g) {
 			return stream.Errorf(stream.CodeUnavailable, "data group %d does not have enough replicas yet", g)
 		}

@@ -130,7 +130,7 @@ func (m *Machine) Restore(r storage.Reader) error {
 		return err
 	}
 	for _, restore := range []func(storage.Reader) error{
-		m.restoreSettings, m.restoreConsumers, m.restoreCommitment, m.restoreKeys, m.restoreTombstones, m.restoreDeliveries, m.restoreDocuments,
+		m.restoreGroupKinds, m.restoreSettings, m.restoreConsumers, m.restoreCommitment, m.restoreKeys, m.restoreTombstones, m.restoreDeliveries, m.restoreDocuments,
 	} {
 		if err := restore(r); err != nil {
 			return err
@@ -257,6 +257,9 @@ func (m *Machine) ApplyBatch(b *storage.Batch, entries []raftlog.Committed) ([]a
 
 // apply changes the state, or refuses and changes nothing.
 func (m *Machine) apply(c Command, answer *any) *stream.Error {
+	if refused := m.topology.checkVersion(c); refused != nil {
+		return refused
+	}
 	if refused := m.thaw(c); refused != nil {
 		return refused
 	}
@@ -311,6 +314,8 @@ func (m *Machine) applyTopology(c Command, answer *any) *stream.Error {
 		return m.place(c)
 	case *Grow:
 		return m.grow(c)
+	case *AddGroups:
+		return m.addGroups(c)
 	case *Complete:
 		return m.complete(c)
 	case *Formed:

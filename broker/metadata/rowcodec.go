@@ -15,6 +15,7 @@ type system struct {
 	founding   uint32 // how many groups there were at first
 	ready      []bool // by group - 1: bootstrapped
 	keys       stream.Keyring
+	kinds      groupSets // stored in a row of its own, so that the system row stays readable by every release
 }
 
 func (s system) founded() bool { return s.groups > 0 }

@@ -12,25 +12,6 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// ProgramVersion is the newest version of entries, wire and disk formats that
-// this program can use. What is used is the cluster's, which is raised when every
-// member supports it and an operator has said so.
-const ProgramVersion = VersionDense + nextVersion
-
-// What came with which version.
-const (
-	VersionPacks = 2 // blocks of several shards may share a row
-	VersionDense = 3 // and their headers
-)
-
-// Readable tells whether this program knows the formats that are in use. If not, sound data may look damaged.
-func (t *Topology) Readable() error {
-	if t.Version > ProgramVersion {
-		return fmt.Errorf("the cluster uses format version %d, but this binary supports only version %d; upgrade Runnel", t.Version, ProgramVersion)
-	}
-	return nil
-}
-
 // NodeState is where a node is in its life as a member.
 type NodeState uint8
 

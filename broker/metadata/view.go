@@ -13,7 +13,7 @@ func (m *Machine) Index() uint64 { return m.view.index.Load() }
 // TimeMs is the greatest stamp of a published command.
 func (m *Machine) TimeMs() int64 { return m.view.sys.Load().timeMs }
 
-// Founded tells the number of data groups, 0 before Init. It grows with the cluster.
+// Founded returns the number of data groups of all kinds, 0 before Init. It grows with the cluster.
 func (m *Machine) Founded() (groups uint32) { return m.view.sys.Load().groups }
 
 // Founding tells how many data groups the cluster was founded with: a number that never

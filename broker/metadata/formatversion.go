@@ -1,0 +1,46 @@
+package metadata
+
+import (
+	"fmt"
+
+	"github.com/runnel-io/runnel/stream"
+)
+
+// ProgramVersion is the newest version of the log, wire and disk formats that this binary
+// supports. The version in use is Topology.Version, which Finalize raises once every member
+// supports the new one.
+const ProgramVersion = VersionKinds + nextVersion
+
+// Format versions, named for what they add.
+const (
+	VersionPacks = 2 // blocks of several shards may share a row
+	VersionDense = 3 // and their headers
+	VersionKinds = 4 // data groups of kinds other than KindShards
+)
+
+// Readable returns an error if this binary does not support the format version in use.
+// Intact data may then look corrupt.
+func (t *Topology) Readable() error {
+	if t.Version > ProgramVersion {
+		return fmt.Errorf("the cluster uses format version %d, but this binary supports only version %d; upgrade Runnel", t.Version, ProgramVersion)
+	}
+	return nil
+}
+
+// CheckVersion returns an error if c needs a newer format version than the one in use.
+// The leader must call it before proposing c, because an older binary halts at a log entry
+// that it cannot decode.
+func (m *Machine) CheckVersion(c Command) error {
+	if err := m.Topology().checkVersion(c); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (t *Topology) checkVersion(c Command) *stream.Error {
+	if _, ok := c.(*AddGroups); !ok || t.Version >= VersionKinds {
+		return nil
+	}
+	return stream.Errorf(stream.CodeInvalidArgument,
+		`this feature needs format version %d, but the cluster uses version %d; upgrade every node, then run "runnel cluster finalize"`, VersionKinds, t.Version)
+}

@@ -1,0 +1,174 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// KindShards is the kind of the data groups that hold shards. A group's kind selects its
+// state machine and never changes. docs/format/metadata.md lists the kinds.
+const KindShards = 0
+
+// maxGroupsOfKind limits AddGroups.Count.
+const maxGroupsOfKind = 256
+
+const kindsRow = "kinds"
+
+// AddGroups adds the data groups of a kind other than KindShards. The set is fixed, so that
+// keys can be hashed onto it: if the kind already has groups, the command succeeds and
+// changes nothing. It requires VersionKinds.
+type AddGroups struct {
+	Kind  uint8
+	Count uint32
+	// Homes are the active nodes that bootstrap the groups, in rotation. It is empty on a
+	// single node, which has no placement.
+	Homes []string
+}
+
+func (*AddGroups) kind() kind { return kindAddGroups }
+
+func (c *AddGroups) encode(w *writer) {
+	w.byte(c.Kind)
+	w.uint32(c.Count)
+	w.strings(c.Homes)
+}
+
+func (c *AddGroups) decode(r *reader) { c.Kind, c.Count, c.Homes = r.byte(), r.uint32(), r.strings() }
+
+// groupSet is the consecutive groups that one AddGroups added.
+type groupSet struct {
+	kind         uint8
+	first, count uint32
+}
+
+// groupSets are ordered by first group. A group that is in none of them holds shards.
+type groupSets []groupSet
+
+func (sets groupSets) kindOf(group uint32) uint8 {
+	for _, s := range sets {
+		if group >= s.first && group-s.first < s.count {
+			return s.kind
+		}
+	}
+	return KindShards
+}
+
+func (sets groupSets) has(kind uint8) bool {
+	return slices.ContainsFunc(sets, func(s groupSet) bool { return s.kind == kind })
+}
+
+// GroupKind returns the kind of a data group. Kinds are published together with the number
+// of groups, so the result is final for every group up to a value that Founded has returned.
+func (m *Machine) GroupKind(group uint32) uint8 { return m.view.sys.Load().kinds.kindOf(group) }
+
+// GroupsOfKind returns the data groups of a kind in ascending order, including those that
+// have not been bootstrapped yet. The caller may modify the slice.
+func (m *Machine) GroupsOfKind(kind uint8) []uint32 {
+	sys := m.view.sys.Load()
+	var groups []uint32
+	for g := uint32(1); g <= sys.groups; g++ {
+		if sys.kinds.kindOf(g) == kind {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+func (m *Machine) addGroups(c *AddGroups) *stream.Error {
+	if m.sys.kinds.has(c.Kind) {
+		return nil
+	}
+	if err := m.checkAddGroups(c); err != nil {
+		return err
+	}
+	first := m.sys.groups + 1
+	m.sys.groups += c.Count
+	// The published state shares these slices, so they are replaced rather than extended.
+	m.sys.ready = slices.Concat(m.sys.ready, make([]bool, c.Count))
+	m.sys.kinds = slices.Concat(m.sys.kinds, groupSets{{c.Kind, first, c.Count}})
+	m.batch.Set(key.MetaState(kindsRow), m.sys.kinds.encode())
+
+	// Even a single node gets a new topology: that is what prompts it to open the groups.
+	m.topology = m.topology.clone()
+	if len(c.Homes) > 0 {
+		for i := range c.Count {
+			m.setPlacement(m.topology, first+i, []string{c.Homes[int(i)%len(c.Homes)]})
+		}
+	}
+	return nil
+}
+
+func (m *Machine) checkAddGroups(c *AddGroups) *stream.Error {
+	t := m.topology
+	clustered := len(t.Nodes) > 0 || t.Replication > 0
+	switch {
+	case c.Kind == KindShards:
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot add groups of kind %d: groups for shards are added as nodes join", c.Kind)
+	case c.Count < 1 || c.Count > maxGroupsOfKind:
+		return stream.Errorf(stream.CodeInvalidArgument, "a kind must have 1 to %d groups, not %d", maxGroupsOfKind, c.Count)
+	case m.sys.groups+c.Count > maxGroups:
+		return stream.Errorf(stream.CodeLimitExceeded, "cannot add %d groups: the cluster has %d of at most %d", c.Count, m.sys.groups, maxGroups)
+	case !m.sys.founded() || clustered && !t.Formed:
+		return stream.Errorf(stream.CodeUnavailable, "cannot add groups while the cluster is forming; retry shortly")
+	case clustered && len(c.Homes) == 0:
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot add groups of kind %d: no node was chosen to create them", c.Kind)
+	}
+	for _, id := range c.Homes {
+		if n, _ := t.Node(id); n.State != NodeActive {
+			return stream.Errorf(stream.CodeInvalidArgument, "cannot create a group on node %s: it is not an active member of the cluster", id)
+		}
+	}
+	return nil
+}
+
+func (sets groupSets) encode() []byte {
+	w := writer{}
+	w.byte(version)
+	w.uint(uint64(len(sets)))
+	for _, s := range sets {
+		w.byte(s.kind)
+		w.uint32(s.first)
+		w.uint32(s.count)
+	}
+	return w.b
+}
+
+// decodeGroupSets reads the kinds row and checks it against the system row.
+func decodeGroupSets(b []byte, sys system) (groupSets, error) {
+	r := reader{b: b}
+	if v := r.byte(); v != version {
+		return nil, fmt.Errorf("metadata kinds row of version %d", v)
+	}
+	var sets groupSets
+	last := uint64(sys.founding) // the founding groups hold shards
+	for range r.count(3) {
+		s := groupSet{r.byte(), r.uint32(), r.uint32()}
+		end := uint64(s.first) + uint64(s.count) - 1
+		if s.kind == KindShards || sets.has(s.kind) || s.count == 0 || uint64(s.first) <= last || end > uint64(sys.groups) {
+			r.fail()
+			break
+		}
+		sets, last = append(sets, s), end
+	}
+	return sets, r.done("metadata kinds row")
+}
+
+func (m *Machine) restoreGroupKinds(r storage.Reader) error {
+	v, closer, err := r.Get(key.MetaState(kindsRow))
+	if errors.Is(err, storage.ErrNotFound) {
+		return nil
+	}
+	if err == nil {
+		m.sys.kinds, err = decodeGroupSets(v, m.sys)
+		err = errors.Join(err, closer.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("read metadata kinds row: %w", err)
+	}
+	return nil
+}
