@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // points are those at which nodes have been crashed.
@@ -64,9 +65,7 @@ var elsewhere = map[fault.Point]string{
 // the disk starts again, and then everything that was acknowledged is there, in
 // order, once, and the same on all replicas.
 func TestFaultPoints(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes more than a minute")
-	}
+	testenv.IntegrationOnly(t)
 	all := declared(t)
 	scenes := map[string]func(*testing.T){
 		"log and state": crashInLog,

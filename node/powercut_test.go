@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -25,7 +26,7 @@ func cuts(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("RUNNEL_POWER_CUTS")
 	if text == "" {
-		return 100
+		return testenv.Size(20, 100)
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
@@ -80,7 +81,7 @@ func TestPowerCutCatchesMissingSync(t *testing.T) {
 	if os.Getenv("RUNNEL_PLANTED") == "" {
 		t.Skip("make planted runs it")
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-tags", "runnel_nosync", "-run", "^TestPowerCut$", ".")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=off", "-trimpath", "-tags", "grpcnotrace,runnel_nosync", "-run", "^TestPowerCut$", ".")
 	cmd.Env = append(os.Environ(), "RUNNEL_POWER_CUTS=30", "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -236,6 +237,7 @@ func even(v *clusterView) bool {
 
 // A cluster is backed up to a server of S3 that nobody here wrote, twice, and restored from there.
 func TestBackupToAnObjectStore(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	endpoint := deliverytest.SeaweedFS(t)
 	isolate(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", deliverytest.BucketKey)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -10,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // pane is a terminal that runs the program and then says how that ended.
@@ -24,7 +28,7 @@ const paneScript = `was=$(stty -g); "$0" "$@"; echo "exit code $?"; [ "$was" = "
 func openPane(t *testing.T, width, height int, args ...string) *pane {
 	t.Helper()
 	if _, err := exec.LookPath("tmux"); err != nil {
-		t.Skip("needs tmux, which Debian has: apt-get install tmux")
+		testenv.Missing(t, "tmux", "apt-get install tmux")
 	}
 	self, err := os.Executable()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // Program runs a server of somebody else until the test ends, and gives its address. The test is
@@ -16,7 +17,7 @@ func Program(t *testing.T, name, install string, flags func(port string) []strin
 	t.Helper()
 	program, err := exec.LookPath(name)
 	if err != nil {
-		t.Skipf("there is no %s: %s", name, install)
+		testenv.Missing(t, name, install)
 	}
 	if address, err = freeport.Addr(); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // asFunction has this program be a function.
@@ -234,12 +235,13 @@ func TestNoSuchFunction(t *testing.T) {
 // A handler that was written for AWS Lambda runs as it is, with Amazon's runtime client for
 // Python.
 func TestPythonHandler(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	python := os.Getenv("RUNNEL_LAMBDA_PYTHON")
 	if python == "" {
 		python = "python3"
 	}
 	if err := exec.Command(python, "-c", "import awslambdaric").Run(); err != nil {
-		t.Skipf("%s has no awslambdaric (pip install awslambdaric): %v", python, err)
+		testenv.Missing(t, "awslambdaric", "set RUNNEL_LAMBDA_PYTHON to a Python that has it (pip install awslambdaric)")
 	}
 	dir := t.TempDir()
 	program(t, filepath.Join(dir, "upper", "bootstrap"), "exec "+python+" -m awslambdaric app.handler")

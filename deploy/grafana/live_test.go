@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // patience is for a cluster, and for a Prometheus that has seen it for a while.
@@ -27,14 +28,15 @@ const patience = 2 * time.Minute
 // TestEveryGraphHasData asks a real Prometheus, which watches a cluster at work, everything
 // that the dashboards ask.
 func TestEveryGraphHasData(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	prometheus, err := exec.LookPath("prometheus")
-	if err != nil || testing.Short() {
-		t.Skip("needs prometheus, which Debian has")
+	if err != nil {
+		testenv.Missing(t, "Prometheus", "apt-get install prometheus")
 	}
 	dir := t.TempDir()
-	runnel := filepath.Join(dir, "runnel")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", runnel, "../../cmd/runnel").CombinedOutput(); err != nil {
-		t.Fatalf("build runnel: %v\n%s", err, out)
+	runnel, err := testenv.Binary(dir)
+	if err != nil {
+		t.Fatal(err)
 	}
 	nodes := threeNodes(t, runnel, filepath.Join(dir, "data"))
 	failing := filepath.Join(dir, "refused.json")

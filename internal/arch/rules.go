@@ -156,9 +156,11 @@ var rules = []rule{
 		planted: planted{"client", self + "client/clienttest"},
 	},
 	{
-		name:    "flags belong to cmd",
-		why:     "only cmd and internal/config read flags; a library that does cannot be embedded",
-		applies: func(p string) bool { return !under(p, "cmd", "internal/config", "bench", "test", "demo") },
+		name: "flags belong to cmd",
+		why:  "only cmd and internal/config read flags; a library that does cannot be embedded",
+		applies: func(p string) bool {
+			return !under(p, "cmd", "internal/config", "internal/testenv", "bench", "test", "demo")
+		},
 		allows:  func(imp string) bool { return imp != "flag" && imp != "github.com/spf13/cobra" },
 		planted: planted{"broker", "flag"},
 	},

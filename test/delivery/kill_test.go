@@ -20,6 +20,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -45,7 +46,7 @@ func kills(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("RUNNEL_DELIVERY_KILLS")
 	if text == "" {
-		return 40
+		return testenv.Size(12, 40)
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {

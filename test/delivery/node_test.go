@@ -17,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // nodes is the size of the cluster.
@@ -130,17 +131,12 @@ func (c *cluster) ready(n int) {
 	c.t.Fatalf("node %d does not get ready\n%s", n, c.running[n].log.tail())
 }
 
-// build makes the program as it ships, unless there is one already.
+// build returns the path of the binary under test.
 func build(t *testing.T) string {
 	t.Helper()
-	if made := os.Getenv("RUNNEL_PROGRAM"); made != "" {
-		return made
-	}
-	program := filepath.Join(t.TempDir(), "runnel")
-	cmd := exec.Command("go", "build", "-trimpath", "-o", program, "github.com/runnel-io/runnel/cmd/runnel")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build runnel: %v\n%s", err, out)
+	program, err := testenv.Binary(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
 	return program
 }

@@ -5,11 +5,11 @@ package faults
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 var programs string // the directory of what is built
@@ -25,21 +25,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func build(name string, flags ...string) (string, error) {
-	path := filepath.Join(programs, name)
-	args := append([]string{"build", "-o", path}, flags...)
-	cmd := exec.Command("go", append(args, "github.com/runnel-io/runnel/cmd/runnel")...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", name, err, out)
-	}
-	return path, nil
-}
-
 var (
-	asItShips = sync.OnceValues(func() (string, error) { return build("runnel", "-trimpath") })
+	asItShips = sync.OnceValues(func() (string, error) { return testenv.Binary(programs) })
 	// nosync acknowledges without syncing: what cannot catch it proves nothing.
-	nosync = sync.OnceValues(func() (string, error) { return build("runnel-nosync", "-tags", "runnel_nosync") })
+	nosync = sync.OnceValues(func() (string, error) { return testenv.Binary(programs, "runnel_nosync") })
 )
 
 func program(t *testing.T, built func() (string, error)) string {

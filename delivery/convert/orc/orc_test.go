@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const columns = "struct<z:int,tiny:tinyint,name:string,price:decimal(9,2),big:decimal(38,10),day:date,at:timestamp,ok:boolean,f:float,d:double," +
@@ -71,12 +72,13 @@ func written(t *testing.T, compression string) (file []byte, records []string) {
 
 // What an independent reader finds is what was in the JSON.
 func TestReadByPyarrow(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	python := os.Getenv("RUNNEL_PYARROW")
 	if python == "" {
 		python = "python3"
 	}
 	if err := exec.Command(python, "-c", "import pyarrow.orc").Run(); err != nil {
-		t.Skip("there is no pyarrow: set RUNNEL_PYARROW to a python that has it")
+		testenv.Missing(t, "pyarrow", "set RUNNEL_PYARROW to a Python that has it")
 	}
 	for compression := range compressions {
 		dir := t.TempDir()

@@ -15,6 +15,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const columns = "struct<z:int,name:string,price:decimal(9,2),big:decimal(38,10),day:date,at:timestamp,ok:boolean,f:float,d:double," +
@@ -104,12 +105,13 @@ func TestPortableEncodings(t *testing.T) {
 
 // What an independent reader finds is what was in the JSON.
 func TestReadByPyarrow(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	python := os.Getenv("RUNNEL_PYARROW")
 	if python == "" {
 		python = "python3"
 	}
 	if err := exec.Command(python, "-c", "import pyarrow.parquet").Run(); err != nil {
-		t.Skip("there is no pyarrow: set RUNNEL_PYARROW to a python that has it")
+		testenv.Missing(t, "pyarrow", "set RUNNEL_PYARROW to a Python that has it")
 	}
 	for _, compression := range []string{"UNCOMPRESSED", "GZIP", "SNAPPY", "ZSTD"} {
 		for _, v2 := range []bool{false, true} {
@@ -153,12 +155,13 @@ print(json.dumps([f.num_row_groups > 1, len(rows), rows[:4] == rows[-4:], rows[:
 
 // A second reader, which shares no code with the first.
 func TestReadByDuckDB(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	python := os.Getenv("RUNNEL_PYARROW")
 	if python == "" {
 		python = "python3"
 	}
 	if err := exec.Command(python, "-c", "import duckdb").Run(); err != nil {
-		t.Skip("there is no duckdb: set RUNNEL_PYARROW to a python that has it")
+		testenv.Missing(t, "duckdb", "set RUNNEL_PYARROW to a Python that has it")
 	}
 	file := filepath.Join(t.TempDir(), "f.parquet")
 	if err := os.WriteFile(file, written(t, small, 500), 0o600); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // client is one that tries every request once.
@@ -41,6 +42,7 @@ func (b blobs) Objects(t *testing.T) map[string][]byte { return deliverytest.Obj
 
 // opener makes containers of a server.
 func opener(t *testing.T) func(t *testing.T) (blobs, *deliverytest.Network) {
+	testenv.IntegrationOnly(t)
 	at := deliverytest.Azurite(t)
 	return func(t *testing.T) (blobs, *deliverytest.Network) {
 		network := &deliverytest.Network{}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // bucket is one that tests look into by the API.
@@ -43,6 +44,7 @@ func (b *bucket) Objects(t *testing.T) map[string][]byte { return deliverytest.O
 
 // opener makes buckets of a server.
 func opener(t *testing.T) func(t *testing.T) (*bucket, *deliverytest.Network) {
+	testenv.IntegrationOnly(t)
 	at := deliverytest.Google(t)
 	return func(t *testing.T) (*bucket, *deliverytest.Network) {
 		name := "b" + strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(t.Name()))

@@ -16,12 +16,16 @@ import (
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/postgres"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // at is the PostgreSQL of these tests, "" if this machine has none.
 var at string
 
 func TestMain(m *testing.M) {
+	if !testenv.Integration {
+		os.Exit(m.Run())
+	}
 	var stop func()
 	var err error
 	if at, stop, err = deliverytest.Postgres(); err != nil {
@@ -60,8 +64,9 @@ func ask(t *testing.T, statement string, values ...string) [][][]byte {
 // newKept makes the catalog as the JDBC catalog of Iceberg does, with the table db.t.
 func newKept(t *testing.T) (*kept, *Catalog) {
 	t.Helper()
+	testenv.IntegrationOnly(t)
 	if at == "" {
-		t.Skip("there is no PostgreSQL on this machine: Debian's package postgresql has it")
+		testenv.Missing(t, "PostgreSQL", "apt-get install postgresql")
 	}
 	f, _ := newFake(t)
 	k := &kept{f, deliverytest.Line{Loses: "UPDATE"}}

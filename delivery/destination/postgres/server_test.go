@@ -1,3 +1,5 @@
+//go:build integration
+
 package postgres
 
 import (
@@ -9,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // at is the PostgreSQL of these tests, "" if this machine has none.
@@ -43,7 +46,7 @@ func ask(t *testing.T, statements string) []string {
 func askServer(t *testing.T, s *Server, statements string) (rows []string) {
 	t.Helper()
 	if at == "" {
-		t.Skip("there is no PostgreSQL on this machine: Debian's package postgresql has it")
+		testenv.Missing(t, "PostgreSQL", "apt-get install postgresql")
 	}
 	c, err := s.Connect(t.Context())
 	if err != nil {

@@ -1,5 +1,5 @@
 // Package spark tests what the built program delivers against real readers: Apache Spark with
 // Iceberg, Parquet and ORC, Hadoop's compression codecs, and snappy-java. The tests have the build
-// tag real and need install.sh and `make build`; `make test-all` runs all three. RUNNEL_PROGRAM
+// tag real and need install.sh and `make build`; `make test-all` runs all three. RUNNEL_BINARY
 // selects a program other than bin/runnel.
 package spark

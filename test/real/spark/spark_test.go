@@ -49,7 +49,7 @@ func TestReaders(t *testing.T) {
 	t.Cleanup(stop)
 	l := &lake{dir: t.TempDir()}
 	l.startReader(t, catalog)
-	l.startNode(t, catalog, cmp.Or(os.Getenv("RUNNEL_PROGRAM"), "../../../bin/runnel"))
+	l.startNode(t, catalog, cmp.Or(os.Getenv("RUNNEL_BINARY"), "../../../bin/runnel"))
 	t.Run("compression", l.testCompression)
 	t.Run("conversion", l.testConversion)
 	t.Run("iceberg", l.testIceberg)

@@ -1,0 +1,6 @@
+//go:build integration
+
+package testenv
+
+// Integration reports whether the build has the integration tag.
+const Integration = true
