@@ -12,8 +12,8 @@ import (
 // Commitment is the account's promise to pay for a least throughput, which in the API
 // is what unlocks warm throughput and more consumers. The zero Commitment was never made.
 type Commitment struct {
-	StartedMs int64
-	EndsMs    int64 // it has been ended, and holds until then; 0 = it has not
+	StartedMs int64 `json:"StartedMs"`
+	EndsMs    int64 `json:"EndsMs"` // it has been ended, and holds until then; 0 = it has not
 }
 
 // minCommitmentMs is how long a commitment holds at least.

@@ -12,12 +12,12 @@ import (
 // changed, but replaced. Where it is in its life follows from the time alone, so
 // that nobody has to drive it.
 type Consumer struct {
-	Name       string
-	CreatedSec int64 // part of its identity
-	ReadyMs    int64 // it is CREATING before
-	GoneMs     int64 // it is DELETING until then; 0 = it stays
-	Tags       []Tag // by key
-	Policy     string
+	Name       string `json:"Name"`
+	CreatedSec int64  `json:"CreatedSec"` // part of its identity
+	ReadyMs    int64  `json:"ReadyMs"`    // it is CREATING before
+	GoneMs     int64  `json:"GoneMs"`     // it is DELETING until then; 0 = it stays
+	Tags       []Tag  `json:"Tags"`       // by key
+	Policy     string `json:"Policy"`
 }
 
 // ConsumerStatus is where a consumer is in its life.

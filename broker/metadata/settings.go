@@ -39,7 +39,10 @@ const (
 )
 
 // Tag is a label of a stream or consumer.
-type Tag struct{ Key, Value string }
+type Tag struct {
+	Key   string `json:"Key"`
+	Value string `json:"Value"`
+}
 
 // MaxTags is how many tags a resource has at most.
 const MaxTags = 50
@@ -288,7 +291,10 @@ func (m *Machine) setDistribution(c *SetDistribution) *stream.Error {
 }
 
 // MetricsAnswer is the answer of SetMonitoring: what is told before and after.
-type MetricsAnswer struct{ Before, After ShardMetrics }
+type MetricsAnswer struct {
+	Before ShardMetrics `json:"Before"`
+	After  ShardMetrics `json:"After"`
+}
 
 func (m *Machine) setMonitoring(c *SetMonitoring, answer *any) *stream.Error {
 	old, err := m.active(c.Name)

@@ -37,17 +37,17 @@ func (s NodeState) String() string {
 // Node is a member of the cluster. Addresses are host:port, as clients and other
 // nodes reach them; "" is one that it does not serve.
 type Node struct {
-	ID       string
-	State    NodeState
-	Zone     string
-	Peer     string
-	HTTP     string
-	GRPC     string
-	Admin    string
-	CertName string // that its certificate must bear; "" for any
-	JoinedMs int64
-	Supports uint32 // the newest version that its program can use
-	Start    uint64 // of its process; see Outdates
+	ID       string    `json:"ID"`
+	State    NodeState `json:"State"`
+	Zone     string    `json:"Zone"`
+	Peer     string    `json:"Peer"`
+	HTTP     string    `json:"HTTP"`
+	GRPC     string    `json:"GRPC"`
+	Admin    string    `json:"Admin"`
+	CertName string    `json:"CertName"` // that its certificate must bear; "" for any
+	JoinedMs int64     `json:"JoinedMs"`
+	Supports uint32    `json:"Supports"` // the newest version that its program can use
+	Start    uint64    `json:"Start"`    // of its process; see Outdates
 }
 
 // Outdates tells whether a process that calls itself this node is not the newest that

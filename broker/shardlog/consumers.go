@@ -13,39 +13,40 @@ import (
 // coordinator; its checkpoints are with their shards, and so are the leases that they
 // are held against.
 type ConsumerGroup struct {
-	Stream stream.StreamID
-	Name   string
+	Stream stream.StreamID `json:"Stream"`
+	Name   string          `json:"Name"`
 }
 
 // GroupRecord is the row of a consumer group.
 type GroupRecord struct {
 	ConsumerGroup
-	CreatedMs  int64
-	Generation uint64 // grows with every KeepGroup
+	CreatedMs  int64  `json:"CreatedMs"`
+	Generation uint64 `json:"Generation"` // grows with every KeepGroup
 }
 
 // Owner is a member of a consumer group that a shard is leased to.
 type Owner struct {
-	ID, Label string
-	SessionMs uint32 // how long it may be silent
-	JoinedMs  int64
+	ID        string `json:"ID"`
+	Label     string `json:"Label"`
+	SessionMs uint32 `json:"SessionMs"` // how long it may be silent
+	JoinedMs  int64  `json:"JoinedMs"`
 }
 
 // Checkpoint is how far a consumer group has come in a shard, and whose it is.
 type Checkpoint struct {
-	Shard    uint32
-	Epoch    uint64 // of the last lease; 0: the group has never had the shard
-	Owner    Owner  // zero: nobody's
-	Next     stream.Position
-	Finished bool // the shard is closed, and everything in it is done
-	SavedMs  int64
-	Note     []byte
+	Shard    uint32          `json:"Shard"`
+	Epoch    uint64          `json:"Epoch"` // of the last lease; 0: the group has never had the shard
+	Owner    Owner           `json:"Owner"` // zero: nobody's
+	Next     stream.Position `json:"Next"`
+	Finished bool            `json:"Finished"` // the shard is closed, and everything in it is done
+	SavedMs  int64           `json:"SavedMs"`
+	Note     []byte          `json:"Note"`
 }
 
 // CheckpointAnswer is a checkpoint as it stands, and why it was not changed.
 type CheckpointAnswer struct {
 	Checkpoint
-	Refused *stream.Error
+	Refused *stream.Error `json:"Refused"`
 }
 
 // consumerCommand is a command for consumer groups.

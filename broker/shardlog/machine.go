@@ -367,7 +367,10 @@ const markEvery = 10_000
 
 // Mark is the running hash after a round number of entries. Replicas that differ
 // at the same one have not the same state.
-type Mark struct{ Entries, Hash uint64 }
+type Mark struct {
+	Entries uint64 `json:"Entries"`
+	Hash    uint64 `json:"Hash"`
+}
 
 // Mark is the latest, zero if there was none since the start.
 func (m *Machine) Mark() Mark {

@@ -33,14 +33,14 @@ func (p Phase) String() string {
 
 // ShardSpec is what a shard is prepared with.
 type ShardSpec struct {
-	ID             stream.ShardID
-	CreatedSec     int64  // orders the sequence numbers; may run ahead of the clock
-	ArrivalFloorMs int64  // no record of the shard is stamped earlier
-	RetentionHours uint32 // decides the retention class
-	Sealing        Sealing
+	ID             stream.ShardID `json:"ID"`
+	CreatedSec     int64          `json:"CreatedSec"`     // orders the sequence numbers; may run ahead of the clock
+	ArrivalFloorMs int64          `json:"ArrivalFloorMs"` // no record of the shard is stamped earlier
+	RetentionHours uint32         `json:"RetentionHours"` // decides the retention class
+	Sealing        Sealing        `json:"Sealing"`
 	// UntilRead lets records go as soon as every consumer group that reads the shard has
 	// done them. The others are kept for the retention, or for a day if there is no room.
-	UntilRead bool
+	UntilRead bool `json:"UntilRead"`
 }
 
 // Class is the retention class of the shard's new blocks.
@@ -59,8 +59,8 @@ func (s ShardSpec) Class() uint8 {
 // Sealing is how new records of a shard have to come: whoever fills blocks may not have
 // heard yet that its stream is encrypted. It only moves forward.
 type Sealing struct {
-	Key   uint32 // the least number of a data key that may seal them, 0 before there was one
-	Ended bool   // they may come plain again
+	Key   uint32 `json:"Key"`   // the least number of a data key that may seal them, 0 before there was one
+	Ended bool   `json:"Ended"` // they may come plain again
 }
 
 // Takes tells whether blocks may be sealed with a data key of this number, 0 for plain.
@@ -80,21 +80,21 @@ type ShardState struct {
 // ShardLife is what commands and its first record have made of a shard.
 type ShardLife struct {
 	ShardSpec
-	Phase         Phase
-	FloorMs       int64           // records that arrived before it had expired when the retention was changed, and stay hidden
-	OpenedMs      int64           // stamp of the entry that opened it
-	ClosedMs      int64           // stamp of the entry that closed it
-	MetaIndex     uint64          // what Close named: the metadata index to wait for
-	FirstPosition stream.Position // of its first record ever, 0 if it never had one
-	EndPosition   stream.Position // LastPosition when it was closed
+	Phase         Phase           `json:"Phase"`
+	FloorMs       int64           `json:"FloorMs"`       // records that arrived before it had expired when the retention was changed, and stay hidden
+	OpenedMs      int64           `json:"OpenedMs"`      // stamp of the entry that opened it
+	ClosedMs      int64           `json:"ClosedMs"`      // stamp of the entry that closed it
+	MetaIndex     uint64          `json:"MetaIndex"`     // what Close named: the metadata index to wait for
+	FirstPosition stream.Position `json:"FirstPosition"` // of its first record ever, 0 if it never had one
+	EndPosition   stream.Position `json:"EndPosition"`   // LastPosition when it was closed
 }
 
 // ShardTally is what each block changes of a shard.
 type ShardTally struct {
-	LastPosition  stream.Position // of its last record, 0 if it never had one
-	LastArrivalMs int64           // stamp of its last record
-	Records       uint64          // ever stored
-	Bytes         uint64          // of data and keys of these records
+	LastPosition  stream.Position `json:"LastPosition"`  // of its last record, 0 if it never had one
+	LastArrivalMs int64           `json:"LastArrivalMs"` // stamp of its last record
+	Records       uint64          `json:"Records"`       // ever stored
+	Bytes         uint64          `json:"Bytes"`         // of data and keys of these records
 }
 
 // RetentionMs is the retention in milliseconds.
@@ -118,8 +118,8 @@ const (
 
 // SegmentID names a segment within a group.
 type SegmentID struct {
-	Class   uint8
-	Segment uint64 // from 1, per class
+	Class   uint8  `json:"Class"`
+	Segment uint64 `json:"Segment"` // from 1, per class
 }
 
 func (s SegmentID) String() string { return fmt.Sprintf("segment %d of class %d", s.Segment, s.Class) }
@@ -127,8 +127,10 @@ func (s SegmentID) String() string { return fmt.Sprintf("segment %d of class %d"
 // SegmentInfo is a segment's row in the directory.
 type SegmentInfo struct {
 	SegmentID
-	FirstPosition, LastPosition   stream.Position
-	FirstArrivalMs, LastArrivalMs int64
-	Bytes                         uint64 // encoded blocks
-	Blocks                        uint64
+	FirstPosition  stream.Position `json:"FirstPosition"`
+	LastPosition   stream.Position `json:"LastPosition"`
+	FirstArrivalMs int64           `json:"FirstArrivalMs"`
+	LastArrivalMs  int64           `json:"LastArrivalMs"`
+	Bytes          uint64          `json:"Bytes"` // encoded blocks
+	Blocks         uint64          `json:"Blocks"`
 }
