@@ -39,7 +39,7 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 		return Again{}, err
 	}
 	if route.Failures == nil {
-		return Again{}, stream.Errorf(stream.CodeInvalidArgument, "what this delivery stream sets aside can not be read")
+		return Again{}, stream.Errorf(stream.CodeInvalidArgument, "the error output of this delivery stream cannot be read, so its records cannot be retried")
 	}
 	failures := route.Failures.SharedWith(e.namesake(s))
 	object, err := failures.Next(ctx, which)
@@ -65,7 +65,7 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	}
 	failed, err := e.againInBatches(ctx, route, newMeter(s), &b)
 	if err != nil {
-		return Again{}, stream.Errorf(stream.CodeUnavailable, "the records of %s do not arrive: %s", object, short(err.Error()))
+		return Again{}, stream.Errorf(stream.CodeUnavailable, "cannot deliver the records of %s: %s", object, short(err.Error()))
 	}
 	if len(failed) == 0 {
 		return out, route.Failures.Remove(ctx, object)
@@ -119,7 +119,7 @@ func (e *Engine) await(ctx context.Context, name string, version int) (*pipeline
 		select {
 		case <-followed:
 		case <-ctx.Done():
-			return nil, stream.Errorf(stream.CodeUnavailable, "this node does not deliver version %d of %s yet", version, name)
+			return nil, stream.Errorf(stream.CodeUnavailable, "this node has not started version %d of delivery stream %s yet; retry in a moment", version, name)
 		}
 	}
 }

@@ -20,7 +20,7 @@ bucket that already has objects.`,
 		Example: "  runnel delivery assign-bucket analytics 222222222222",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return usage("name a bucket and a 12-digit account ID")
+				return usage("specify a bucket and a 12-digit account ID")
 			}
 			return nil
 		},

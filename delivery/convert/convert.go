@@ -72,7 +72,7 @@ func New(cfg Config, tables Tables) *Converter { return &Converter{cfg: cfg, tab
 func (c *Converter) form(ctx context.Context) (*form, error) {
 	columns, version, err := c.tables.Columns(ctx, c.cfg.Database, c.cfg.Table, c.cfg.version())
 	if err != nil {
-		return nil, fmt.Errorf("the schema, table %s of database %s: %w", c.cfg.Table, c.cfg.Database, err)
+		return nil, fmt.Errorf("get the schema from table %s of database %s: %w", c.cfg.Table, c.cfg.Database, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -222,7 +222,7 @@ type content struct {
 func (c *content) Write(r *destination.Record) error {
 	made, ok := r.Row.(*rows)
 	if !ok {
-		return stream.Errorf(stream.CodeInternal, "a record without rows is to be converted")
+		return stream.Errorf(stream.CodeInternal, "cannot write a record that was not converted to rows")
 	}
 	if c.file == nil {
 		c.file = made.form.file.Open(c.w)
@@ -237,7 +237,7 @@ func (c *content) Write(r *destination.Record) error {
 
 func (c *content) Close() error {
 	if c.file == nil {
-		return errors.New("a file of rows has none")
+		return errors.New("cannot close a converted file that has no rows")
 	}
 	return c.file.Close()
 }

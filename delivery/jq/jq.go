@@ -86,7 +86,7 @@ func (b *Batch) Object(ctx context.Context, data []byte, now time.Time) (map[str
 			return errors.New(m.report(thrown))
 		}
 		if result == nil {
-			return errors.New("the query finds no object in the record")
+			return errors.New("the query returned no object for the record")
 		}
 		return nil
 	})

@@ -59,7 +59,7 @@ func addMetadata(ctx context.Context, batch *jq.Batch, r *destination.Record) er
 		size += keyOverhead + len(name) + len(text)
 	}
 	if size > maxKeyBytes {
-		return fmt.Errorf("the keys that the query finds take more than %d KiB; make it return fewer or shorter ones", maxKeyBytes>>10)
+		return fmt.Errorf("the keys that the query returns take more than %d KiB; make it return fewer or shorter ones", maxKeyBytes>>10)
 	}
 	addKeys(r, fromQuery, texts)
 	r.Table = complete(r.Table, texts)

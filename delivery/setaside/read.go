@@ -31,7 +31,7 @@ func (o *Output) Next(ctx context.Context, w Which) (name string, err error) {
 	}
 	for name, err := range a.List(ctx, o.names.FailuresBelow(), w.After) {
 		if err != nil {
-			return "", fmt.Errorf("look for what was set aside: %w", err)
+			return "", fmt.Errorf("list the error output: %w", err)
 		}
 		kind, arrived, ok := o.names.Failed(name)
 		if ok && (w.Kind == "" || w.Kind == kind) && !arrived.Before(w.Since.Truncate(time.Second)) && !o.foreign(ctx, name) {
@@ -41,7 +41,7 @@ func (o *Output) Next(ctx context.Context, w Which) (name string, err error) {
 	return "", nil
 }
 
-var errForeign = errors.New("it belongs to a delivery stream of the same name in another region or account")
+var errForeign = errors.New("the record belongs to a delivery stream of the same name in another region or account")
 
 // checkOwner returns an error unless a line with the given owner belongs to o.
 func (o *Output) checkOwner(line Owner) error {
@@ -49,7 +49,7 @@ func (o *Output) checkOwner(line Owner) error {
 	case line.Account != o.owner.Account, line.Region != "" && line.Region != o.owner.Region:
 		return errForeign
 	case line.Region == "" && o.namesake != "":
-		return fmt.Errorf(`it has no region, and delivery stream %s uses the same bucket; add its owner's "region" to each line`, o.namesake)
+		return fmt.Errorf(`the record has no region, and delivery stream %s uses the same bucket; add its owner's "region" to each line`, o.namesake)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (o *Output) archive() (destination.Archive, error) {
 	if a, ok := o.store.(destination.Archive); ok {
 		return a, nil
 	}
-	return nil, errors.New("the bucket can not be read")
+	return nil, errors.New("the bucket's store does not support listing and reading objects")
 }
 
 // Records are those of an object. They are read anew each time, one after the other.
@@ -111,7 +111,7 @@ const (
 )
 
 var (
-	errDocumentBytes = fmt.Errorf("it is longer than %d MiB", maxDocumentBytes>>20)
+	errDocumentBytes = fmt.Errorf("the line is longer than %d MiB", maxDocumentBytes>>20)
 	errDocuments     = fmt.Errorf("the object has more than %d records; split it", maxDocuments)
 )
 

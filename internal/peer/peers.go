@@ -87,7 +87,7 @@ func New(cfg Config) (*Peers, error) {
 	case cfg.Node == "":
 		return nil, errors.New("peer: Node is empty")
 	case cfg.Cluster == nil || cfg.Member == nil || cfg.Address == nil:
-		return nil, errors.New("peer: Cluster, Member and Address are needed")
+		return nil, errors.New("peer: Cluster, Member and Address are required")
 	}
 	if cfg.Outdated == nil {
 		cfg.Outdated = func(string, uint64) bool { return false }

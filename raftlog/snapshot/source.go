@@ -65,7 +65,7 @@ func (c *source) pin() (uint64, error) {
 	c.state = newest(applied, taken)
 	c.state.Applied = c.state.Index
 	if c.state.Index == 0 {
-		return 0, fmt.Errorf("nothing is applied: %w", ErrForeign)
+		return 0, fmt.Errorf("the replica has not applied any entry: %w", ErrForeign)
 	}
 	return c.state.Index, nil
 }

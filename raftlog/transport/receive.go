@@ -349,10 +349,10 @@ func (d *download) spool(g *group) (io.ReadCloser, error) {
 func (d *download) install(g *group, req *raft.InstallSnapshotRequest, text io.Reader) (message, error) {
 	b, err := io.ReadAll(io.LimitReader(text, maxText+1))
 	if err != nil {
-		return message{}, fmt.Errorf("read the text of the snapshot: %w", err)
+		return message{}, fmt.Errorf("read the snapshot's name: %w", err)
 	}
 	if len(b) > maxText {
-		return message{}, errors.New("the text of the snapshot is too long")
+		return message{}, errors.New("the snapshot's name is too long")
 	}
 	req.Size = int64(len(b)) // Raft counts what it reads
 	answer, err := g.hand(d.ctx, raft.RPC{Command: req, Reader: bytes.NewReader(b)}, nil)

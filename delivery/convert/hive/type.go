@@ -75,7 +75,7 @@ func Parse(text string) (*Type, error) {
 	p := &parser{rest: text}
 	t, err := p.parse(0)
 	if err == nil && strings.TrimSpace(p.rest) != "" {
-		err = fmt.Errorf("%.50q is left over", p.rest)
+		err = fmt.Errorf("unexpected %.50q after the type", p.rest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("type %.200q: %w", text, err)
@@ -146,7 +146,7 @@ func (p *parser) parse(depth int) (*Type, error) {
 	case t.Kind == 0:
 		return nil, fmt.Errorf("unknown type %.50q", word)
 	case depth > maxDepth:
-		return nil, fmt.Errorf("it is deeper than %d", maxDepth)
+		return nil, fmt.Errorf("the type is nested deeper than %d levels", maxDepth)
 	}
 	var err error
 	switch t.Kind {
