@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/pprof"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,10 +60,17 @@ func (c Config) ready(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), readyTimeout)
 	defer cancel()
 	if err := c.Ready(ctx); err != nil {
-		say(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
+		say(w, http.StatusServiceUnavailable, "not ready: "+reason(err))
 		return
 	}
 	say(w, http.StatusOK, "ready")
+}
+
+// reason words a readiness error without the expiry of readyTimeout, which is how every wait for a
+// node that is not ready ends and so explains nothing.
+func reason(err error) string {
+	expired := context.DeadlineExceeded.Error()
+	return strings.NewReplacer(expired+": ", "", expired, "no response within "+readyTimeout.String()).Replace(err.Error())
 }
 
 func say(w http.ResponseWriter, status int, text string) {

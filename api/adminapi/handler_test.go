@@ -3,6 +3,7 @@ package adminapi_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -43,6 +44,8 @@ func TestHandler(t *testing.T) {
 		{"alive, not ready", h, "GET", "/healthz", errors.New("no leader"), 200, "alive"},
 		{"ready", h, "GET", "/readyz", nil, 200, "ready\n"},
 		{"not ready says why", h, "GET", "/readyz", errors.New("no leader"), 503, "not ready: no leader"},
+		{"forming", h, "GET", "/readyz", fmt.Errorf("%w: the cluster is forming", context.DeadlineExceeded), 503, "not ready: the cluster is forming\n"},
+		{"slow", h, "GET", "/readyz", fmt.Errorf("data group 1: %w", context.DeadlineExceeded), 503, "not ready: data group 1: no response within 800ms\n"},
 		{"metrics", h, "GET", "/metrics", nil, 200, "go_goroutines"},
 		{"no profiles unless asked for", h, "GET", "/debug/pprof/heap", nil, 404, ""},
 		{"profiles", profiled, "GET", "/debug/pprof/heap?debug=1", nil, 200, "heap profile"},

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +19,10 @@ import (
 func bucketAndPrefix(p *string) func(string) error {
 	return func(text string) error {
 		*p = strings.TrimPrefix(strings.TrimPrefix(text, "s3://"), "arn:aws:s3:::")
-		if bucket, _, _ := strings.Cut(*p, "/"); text != "" && (bucket == "" || strings.Contains(bucket, ":")) {
+		switch bucket, _, _ := strings.Cut(*p, "/"); {
+		case text != "" && *p == text && slices.Contains([]string{"", ".", "..", "~", "file:"}, bucket):
+			return fmt.Errorf("%q is a path, not BUCKET/PREFIX; to deliver to files, start the node with --delivery-to DIR, and --to lake/clicks/ writes to DIR/lake/clicks/", text)
+		case text != "" && (bucket == "" || strings.Contains(bucket, ":")):
 			return fmt.Errorf("%q is not BUCKET/PREFIX or s3://BUCKET/PREFIX; the node's --delivery-to selects the store that holds the bucket", text)
 		}
 		return nil

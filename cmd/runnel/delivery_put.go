@@ -15,8 +15,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
+const deliveryPutExample = "runnel delivery put NAME"
+
 func newDeliveryPut(std stdio) *cobra.Command {
 	r := newRemote(std)
+	r.reportRetries = true
 	var in recordInput
 	in.add(r.settings)
 	cmd := &cobra.Command{
@@ -28,7 +31,7 @@ objects have one record per line. A record whose response is lost is sent again,
 		Example: "  runnel delivery put clicks clicks.jsonl\n  tail -F app.log | runnel delivery put logs",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 2 {
-				return usage("specify one delivery stream and at most one file")
+				return withPipeHint(errors.New("specify one delivery stream and at most one file"), deliveryPutExample)
 			}
 			return checkDelivery(args[0])
 		},
@@ -39,7 +42,7 @@ objects have one record per line. A record whose response is lost is sent again,
 		if err != nil {
 			return err
 		}
-		input, _, err := r.open(file)
+		input, _, err := r.openRecords(file, deliveryPutExample)
 		if err != nil {
 			return err
 		}

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -77,11 +81,17 @@ bytes of the latest failed records.`,
 				t.row(s.ID, s.Node, number(s.LagRecords), took(d.Shards[i].Lag))
 			}
 		}
-		if err := t.flush(); err != nil || v.Node == nil {
+		if err := t.flush(); err != nil {
 			return err
 		}
+		if note := backlogNote(&d); note != "" {
+			r.say("%s", note)
+		}
+		if v.Node == nil {
+			return nil
+		}
 		if v.Node.Objects == 0 {
-			r.say("this node has delivered nothing since it started")
+			r.say("this node: no deliveries so far (each node counts only the shards that it delivers, since it started)")
 		} else {
 			r.say("this node: %s in %s, %s, last at %s", plural(v.Node.Records, "record"), plural(v.Node.Objects, "object"), size(int64(v.Node.Bytes)), v.Node.LastSuccess)
 		}
@@ -90,6 +100,51 @@ bytes of the latest failed records.`,
 		}
 		return v.Node.failures(r)
 	})
+}
+
+// overdueAfter is how long past its buffer interval a record may wait in a healthy cluster: it covers
+// the 30 seconds in which the shards of a lost node move, and the write itself.
+const overdueAfter = time.Minute
+
+// backlogNote explains the WAITING column, or returns "" if the status or a pause already does.
+func backlogNote(d *client.DeliveryInfo) string {
+	if d.Status != client.StatusActive || d.Paused != "" || len(d.Shards) == 0 {
+		return ""
+	}
+	var oldest *client.DeliveryShard
+	for i := range d.Shards {
+		if s := &d.Shards[i]; !s.Finished && s.LagRecords > 0 && (oldest == nil || s.Lag > oldest.Lag) {
+			oldest = s
+		}
+	}
+	interval, limit, known := bufferingOf(d.Destination)
+	switch {
+	case oldest == nil:
+		return "no records are waiting"
+	case !known || d.Node != nil && d.Node.LastFailure.After(d.Node.LastSuccess): // the last error follows
+		return ""
+	case oldest.Lag <= interval+overdueAfter:
+		return fmt.Sprintf("records are being buffered: each shard delivers after %s or at %s, whichever comes first", interval, size(limit))
+	}
+	return fmt.Sprintf("delivery is behind its buffer interval of %s; only the node that delivers a shard shows its errors, so pass that node as --endpoint", interval)
+}
+
+// bufferingOf returns the BufferingHints of a destination's description.
+func bufferingOf(destination string) (interval time.Duration, bytes int64, ok bool) {
+	type hints struct{ SizeInMBs, IntervalInSeconds int64 }
+	var described map[string]struct {
+		BufferingHints           *hints
+		S3DestinationDescription struct{ BufferingHints *hints } // Redshift has no others
+	}
+	if json.Unmarshal([]byte(destination), &described) != nil {
+		return 0, 0, false
+	}
+	for _, d := range described {
+		if h := cmp.Or(d.BufferingHints, d.S3DestinationDescription.BufferingHints); h != nil {
+			return time.Duration(h.IntervalInSeconds) * time.Second, h.SizeInMBs << 20, true
+		}
+	}
+	return 0, 0, false
 }
 
 // failures shows what was set aside.

@@ -31,7 +31,7 @@ func TestDeliveryCommands(t *testing.T) {
 	to := t.TempDir()
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off", "--delivery-to", to)
 	must(t, "", "delivery", "create", "clicks", "--to", "lake/c/", "--buffer-for", "0s")
-	if out := must(t, "", "delivery", "status", "clicks"); !strings.Contains(out, "delivered nothing") {
+	if out := must(t, "", "delivery", "status", "clicks"); !strings.Contains(out, "no deliveries so far") {
 		t.Errorf("status before the first record:\n%s", out)
 	}
 	text, _ := lines(100)
@@ -84,6 +84,16 @@ func TestDeliveryCommands(t *testing.T) {
 	}
 	must(t, "", "delivery", "encrypt", "clicks", "--off")
 	must(t, "", "delivery", "delete", "clicks")
+	must(t, "", "delivery", "create", "slow", "--to", "lake/slow/")
+	must(t, "x\n", "delivery", "put", "slow")
+	status := ""
+	for !strings.Contains(status, "records are being buffered: each shard delivers after 5m0s or at 5.0 MiB") {
+		if time.Now().After(deadline) {
+			t.Fatalf("status with a buffered record:\n%s", status)
+		}
+		time.Sleep(20 * time.Millisecond)
+		status = must(t, "", "delivery", "status", "slow")
+	}
 	for _, c := range []struct {
 		args []string
 		hint string

@@ -18,6 +18,8 @@ type remote struct {
 	cfg      config.Client
 	settings *config.Settings
 
+	reportRetries bool // print a notice when calls keep failing
+
 	region string // "" for the cluster's own
 	// The realm of plain names and that of --region; both are zero until findRegion needs them.
 	home, realm stream.Realm
@@ -35,12 +37,12 @@ func newRemote(std stdio, outputs ...string) *remote {
 func (r *remote) json() bool { return r.cfg.Output == "json" }
 
 // connect returns a client for the loaded settings.
-func (r *remote) connect() (*client.Client, error) {
+func (r *remote) connect(more ...client.Option) (*client.Client, error) {
 	opts, err := credentialsOf(&r.cfg)
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.New(r.cfg.Endpoint, opts...)
+	c, err := client.New(r.cfg.Endpoint, append(opts, more...)...)
 	if err != nil {
 		return nil, usage("endpoint: %w", err)
 	}
@@ -54,7 +56,13 @@ func (r *remote) bind(cmd *cobra.Command, do func(ctx context.Context, c *client
 		if err := r.settings.Load(sources(cmd), config.Known()...); err != nil {
 			return err
 		}
-		c, err := r.connect()
+		var opts []client.Option
+		if r.reportRetries {
+			notice := &retryNotice{w: r.std.err, command: cmd.CommandPath()}
+			defer notice.stop()
+			opts = append(opts, client.WithHooks(notice))
+		}
+		c, err := r.connect(opts...)
 		if err != nil {
 			return err
 		}

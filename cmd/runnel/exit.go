@@ -52,6 +52,9 @@ func usage(format string, args ...any) error {
 // report tells of the error on w and returns the exit code.
 func report(w io.Writer, cmd *cobra.Command, err error) int {
 	code, hint := classify(cmd, err)
+	if wrong := wrongEndpointHint(err); wrong != "" && cmd.Flags().Lookup("endpoint") != nil {
+		hint = wrong
+	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintf(w, "%s: %s\n", cmd.CommandPath(), text)
 	}

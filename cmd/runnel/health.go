@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,7 +40,7 @@ The admin address serves the same check at /readyz, and a liveness check at /hea
 			defer cancel()
 			said, err := askReady(ctx, admin)
 			if err != nil {
-				return &failure{code: exitUnavailable, err: err}
+				return err
 			}
 			_, err = fmt.Fprintln(std.out, said)
 			return err
@@ -48,24 +50,40 @@ The admin address serves the same check at /readyz, and a liveness check at /hea
 	return cmd
 }
 
-// askReady is what a node says of itself, an error if it takes no records.
+// askReady returns the response of a node that is ready, or else an error with exit code 3.
 func askReady(ctx context.Context, admin string) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+admin+"/readyz", http.NoBody)
+	fail := func(hint, format string, args ...any) (string, error) {
+		return "", &failure{exitUnavailable, fmt.Errorf(format, args...), hint}
+	}
+	var connected atomic.Bool
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	req, err := http.NewRequestWithContext(traced, http.MethodGet, "http://"+admin+"/readyz", http.NoBody)
 	if err != nil {
-		return "", fmt.Errorf("address %s: %w", admin, err)
+		return fail("", "address %s: %w", admin, err)
 	}
 	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return "", fmt.Errorf("cannot reach the node: %w", err)
+	switch {
+	case err == nil:
+	case !connected.Load():
+		return fail("Is a node running? "+adminPortHint, "cannot reach the node: %w", err)
+	case ctx.Err() != nil: // a node binds its ports before it opens its data
+		return fail("The node is probably still starting, or waiting for other nodes to form the cluster. Its log says which.",
+			"%s accepted the connection but has not responded", admin)
+	default:
+		return fail("It may be the node's gRPC or peer port. "+adminPortHint, "%s did not respond with HTTP: %w", admin, err)
 	}
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 4096))
-	if err != nil {
-		return "", fmt.Errorf("read the response from %s: %w", admin, err)
+	text := strings.TrimSpace(string(body))
+	switch {
+	case err != nil:
+		return fail("", "read the response from %s: %w", admin, err)
+	case res.StatusCode == http.StatusOK:
+		return text, nil
+	case res.StatusCode == http.StatusServiceUnavailable:
+		return fail("", "%s: %s", admin, text)
+	case res.Header.Get("X-Amzn-Requestid") != "":
+		return fail(adminPortHint, "%s is the port for AWS clients, not the admin port", admin)
 	}
-	said := strings.TrimSpace(string(body))
-	if res.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("%s: %s", admin, said)
-	}
-	return said, nil
+	return fail(adminPortHint, "%s: %s: %s", admin, res.Status, text)
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/internal/config"
@@ -45,6 +46,21 @@ func (r *remote) open(name string) (input io.ReadCloser, length int64, err error
 		length = info.Size()
 	}
 	return file, length, nil
+}
+
+// openRecords is open for the input of a command that puts records. An argument that names no file
+// may have been meant as the record itself.
+func (r *remote) openRecords(name, command string) (input io.ReadCloser, length int64, err error) {
+	input, length, err = r.open(name)
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENAMETOOLONG) {
+		err = withPipeHint(err, command)
+	}
+	return input, length, err
+}
+
+// withPipeHint returns a usage error that shows how to give command a record without a file.
+func withPipeHint(err error, command string) error {
+	return &failure{exitUsage, err, "Records come from a file or from standard input. To put text, pipe it in: echo 'TEXT' | " + command}
 }
 
 // readAll returns the text of a file, or of standard input for "-".

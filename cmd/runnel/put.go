@@ -18,6 +18,8 @@ import (
 // graceAfterStop bounds the wait for records under way after a signal or a failure.
 const graceAfterStop = 10 * time.Second
 
+const putExample = "runnel put STREAM --random-key"
+
 type put struct {
 	*remote
 	key      string
@@ -29,6 +31,7 @@ type put struct {
 
 func newPut(std stdio) *cobra.Command {
 	p := &put{remote: newRemote(std, "table", "json")}
+	p.reportRetries = true
 	s := p.settings
 	s.Add(config.Setting{Name: "partition-key", Usage: "use this partition `KEY` for all records, which sends them to one shard in order", Parse: optional(&p.key)})
 	s.Add(config.Setting{Name: "key-field", Usage: "take each record's partition key from this `JSONPATH`, e.g. id or $.user.id", Parse: optional(&p.keyField)})
@@ -51,6 +54,8 @@ Records are sent in batches and retried when a shard is throttled. Each shard re
 Choose the partition keys with exactly one of --partition-key, --key-field and --random-key. --key-field reads the
 input as JSON.
 
+While the cluster is unavailable, each record is retried for 2 minutes; after 5 seconds the command prints the reason.
+
 After an error or Ctrl-C, the command waits for the records in flight and prints the --skip-records value with which
 to resume.`,
 		Example: `  runnel put orders orders.jsonl --key-field customer.id
@@ -69,7 +74,7 @@ func optional(p *string) func(string) error {
 
 func putArgs(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 && len(args) != 2 {
-		return usage("specify one stream and at most one file")
+		return withPipeHint(errors.New("specify one stream and at most one file"), putExample)
 	}
 	return stream.CheckFullName(args[0])
 }
@@ -111,7 +116,7 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	input, length, err := p.open(file)
+	input, length, err := p.openRecords(file, putExample)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -114,7 +115,7 @@ func streamOfARN(ctx context.Context, c *client.Client, arn string) (string, err
 }
 
 // explainNotFound adds the region that was searched to an error about a missing stream or delivery
-// stream, and the places where the name exists. It returns every other error unchanged.
+// stream, and where or as what the name exists. It returns every other error unchanged.
 func explainNotFound(ctx context.Context, c *client.Client, about subject, full string, err error) error {
 	var told *failure
 	if err == nil || full == "" || stream.CodeOf(err) != stream.CodeNotFound || errors.As(err, &told) {
@@ -133,11 +134,22 @@ func explainNotFound(ctx context.Context, c *client.Client, about subject, full 
 		case of == searched:
 			return err // something else is missing: a shard, a group or a consumer
 		case of.Account == regions.Account:
-			hints = append(hints, fmt.Sprintf("A %s of that name exists in %s: use %s --region %[2]s.", about, of.Region, name))
+			hints = append(hints, fmt.Sprintf("A %s named %q exists in %s. Select that region with --region %[3]s.", about, name, of.Region))
 		default:
-			hints = append(hints, fmt.Sprintf("A %s of that name exists in %s of account %s: use the name %s.", about, of.Region, of.Account, match))
+			hints = append(hints, fmt.Sprintf("A %s named %q exists in %s of account %s. Select it by its full name, %s.", about, name, of.Region, of.Account, match))
 		}
+	}
+	if other, lookErr := c.Regions(ctx, name, about != deliverySubject); lookErr == nil && slices.Contains(other.Matches, regions.Home.Full(searched, name)) {
+		hints = append(hints, otherKindHint(about, full))
 	}
 	list := fmt.Sprintf(`Run "runnel %s list" to list the %ss.`, strings.Fields(string(about))[0], about)
 	return &failure{exitNotFound, fmt.Errorf("in region %s: %w", searched.Region, err), cmp.Or(strings.Join(hints, "\n"), list)}
+}
+
+// otherKindHint is for the name of a delivery stream given as a stream's, or the reverse.
+func otherKindHint(wanted subject, name string) string {
+	if wanted == streamSubject {
+		return fmt.Sprintf(`%q is a delivery stream, not a stream. Use the "runnel delivery" commands, such as "runnel delivery put %[1]s".`, name)
+	}
+	return fmt.Sprintf(`%q is a stream, not a delivery stream. Write to it with "runnel put %[1]s", or deliver it with "runnel delivery create NAME --from %[1]s".`, name)
 }

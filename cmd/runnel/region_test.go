@@ -32,10 +32,17 @@ func TestRegion(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", c.command, o, c.want)
 		}
 	}
-	wantFailure(t, run("", "tail orders"), exitNotFound, "in region us-east-1", "orders --region ap-south-1", "orders --region eu-west-1")
-	wantFailure(t, run("x\n", "put home --random-key --region eu-west-1"), exitNotFound, "in region eu-west-1", "home --region us-east-1")
-	wantFailure(t, run("", "delivery status copy"), exitNotFound, "A delivery stream of that name exists in eu-west-1")
-	wantFailure(t, run("", "delivery create other --from orders --to lake"), exitNotFound, "A stream of that name exists in eu-west-1")
+	wantFailure(t, run("", "tail orders"), exitNotFound, "in region us-east-1", "with --region ap-south-1.",
+		`A stream named "orders" exists in eu-west-1. Select that region with --region eu-west-1.`)
+	wantFailure(t, run("x\n", "put home --random-key --region eu-west-1"), exitNotFound, "in region eu-west-1", `"home" exists in us-east-1. Select that region with --region us-east-1.`)
+	wantFailure(t, run("", "delivery status copy"), exitNotFound, `A delivery stream named "copy" exists in eu-west-1`)
+	wantFailure(t, run("", "delivery create other --from orders --to lake"), exitNotFound, `A stream named "orders" exists in eu-west-1`)
+	wantFailure(t, run("x\n", "put copy --random-key --region eu-west-1"), exitNotFound, `"runnel delivery put 000000000000/eu-west-1/copy"`)
+	wantFailure(t, run("x\n", "delivery put home"), exitNotFound, `"home" is a stream, not a delivery stream`, `"runnel put home"`)
+	wantFailure(t, run("x\n", "put copy --random-key"), exitNotFound, "runnel stream list")
+	if out := run("", "stream list").out; !strings.Contains(out, "home") || !strings.Contains(out, "eu-west-1/orders") || !strings.Contains(out, "ap-south-1/orders") {
+		t.Errorf("stream list without --region does not show every region:\n%s", out)
+	}
 	wantFailure(t, run("", "stream list --region firehose"), exitUsage, "invalid region")
 	if o := run("", "group describe orders nobody --region eu-west-1"); o.code != exitNotFound || strings.Contains(o.err, "ap-south-1") {
 		t.Errorf("a missing group of a stream that exists: %+v", o)

@@ -13,6 +13,7 @@ func newStreamList(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List all streams",
+		Long:    "List the streams of all regions, or with --region those of one. Streams outside the cluster's own account and region\nare shown as ACCOUNT/REGION/NAME.",
 		Example: "  runnel stream list\n  runnel stream list --output json",
 		Args:    cobra.NoArgs,
 	}

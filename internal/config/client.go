@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 )
 
@@ -41,6 +42,9 @@ func (c *Client) Settings(outputs ...string) *Settings {
 // endpoints takes one or more addresses, separated by commas.
 func endpoints(p *string) func(string) error {
 	return func(text string) error {
+		if strings.Contains(text, "://") {
+			return fmt.Errorf("%q is a URL: write the host:port of a node's gRPC API, for example 127.0.0.1:7070; the URL with port 4567 is for AWS clients", text)
+		}
 		var all []string
 		if err := addresses(&all)(text); err != nil {
 			return err

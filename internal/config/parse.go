@@ -29,6 +29,9 @@ func Text(p *string) func(string) error {
 // Address takes host:port, the port as a number, 0 for any free one.
 func Address(p *string) func(string) error {
 	return func(text string) error {
+		if strings.Contains(text, "://") {
+			return fmt.Errorf("%q is a URL: write only host:port, without a scheme or path", text)
+		}
 		_, port, err := net.SplitHostPort(text)
 		if err != nil {
 			return fmt.Errorf("%q is not an address: write host:port, for example 127.0.0.1:7070", text)
