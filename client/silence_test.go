@@ -30,7 +30,8 @@ func silentLeader(t *testing.T) (*fleet, *Client, *shardLog) {
 	}
 	f.nodes[f.addrs[1]] = second.run(t)
 	t.Cleanup(func() { close(over) })
-	c := f.client(f.addrs[0], func(o *config) { o.silence = 10 * time.Millisecond })
+	// No attempt times out during the test, so only the detection of silence can end one.
+	c := f.client(f.addrs[0], func(o *config) { o.silence, o.attemptTimeout = 10*time.Millisecond, time.Hour })
 	for ctx := limited(t); c.routing.reader(place{"s", 1}).node.addr != f.addrs[1]; {
 		if !sleep(ctx, time.Millisecond) {
 			t.Fatal("the leader is never known")
@@ -63,9 +64,8 @@ func TestSilentLeadersAreLeft(t *testing.T) {
 		f, c, _ := silentLeader(t)
 		c.places.remember("first", place{"s", 1})
 		f.lead(1, 0)
-		begun := time.Now()
-		if _, next, err := c.Read(limited(t), "first", 0); err != nil || next != "second" || time.Since(begun) > c.cfg.attemptTimeout {
-			t.Fatalf("%q, %v after %v", next, err, time.Since(begun))
+		if _, next, err := c.Read(limited(t), "first", 0); err != nil || next != "second" {
+			t.Fatalf("%q, %v", next, err)
 		}
 	})
 }

@@ -61,6 +61,7 @@ const (
 
 // TestStrictCluster makes keys at one node and uses them at another.
 func TestStrictCluster(t *testing.T) {
+	t.Parallel()
 	log := &written{}
 	c := startTrio(t, func(_ int, cfg *Config) {
 		cfg.Auth, cfg.Audit = auth.Strict, auth.NewAudit(log, func(err error) { t.Error(err) })
@@ -121,6 +122,7 @@ func TestStrictCluster(t *testing.T) {
 }
 
 func TestResourcePolicies(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 	defer cancel()

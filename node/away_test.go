@@ -32,6 +32,7 @@ func (c *trio) report(i int) raftlog.GroupStatus {
 
 // A node that was away for longer than logs reach keeps its closed segments.
 func TestAwayNodeIsSentWhatItLacks(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, func(_ int, cfg *Config) {
 		shortLogs(cfg)
 		cfg.Broker.DataGroups = 1

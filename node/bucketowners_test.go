@@ -12,6 +12,7 @@ import (
 )
 
 func TestAccountsCannotShareBuckets(t *testing.T) {
+	t.Parallel()
 	n := startRightsNode(t)
 	account := func(id string) rightsUser {
 		k, err := n.Client(t).CreateKey(n.ctx, client.KeySpec{Account: id, Policies: []string{`{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}`}})

@@ -22,6 +22,7 @@ func health(ctx context.Context, n *Node) error {
 // A node that was away is ready when it has what was written meanwhile: until then the next
 // one must not be stopped. Load that comes later does not change that.
 func TestReadyOnceItHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	var writes atomic.Int64 // of the last node's disk until it stands still
 	stands, goes := make(chan struct{}), make(chan struct{})
 	c := startTrio(t, func(i int, cfg *Config) {
@@ -70,6 +71,7 @@ func TestReadyOnceItHasCaughtUp(t *testing.T) {
 
 // A data group that has lost its majority takes no node out of service: they serve the others.
 func TestReadyWithoutALostGroup(t *testing.T) {
+	t.Parallel()
 	var later atomic.Int64
 	c := startTrio(t, func(_ int, cfg *Config) {
 		begun := time.Now()

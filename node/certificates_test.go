@@ -14,6 +14,7 @@ import (
 )
 
 func TestCertificatesThatExpire(t *testing.T) {
+	t.Parallel()
 	dir, now := t.TempDir(), time.Now()
 	const day = 24 * time.Hour
 	if err := cert.MakeAuthorities(dir, 365*day, now); err != nil {

@@ -176,6 +176,7 @@ func (c *trio) read(ctx context.Context, i int, name string) map[string]int {
 // Any node takes records for every shard and gives all of them back, through a
 // reshard and through the restart of each.
 func TestAnyNodeServesAnyCall(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -231,6 +232,7 @@ func TestAnyNodeServesAnyCall(t *testing.T) {
 // Who stops hands over to nodes that are there, and does not try those that have
 // ended.
 func TestNodesThatHaveEndedAreKnown(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	first, last := c.nodes[0].ID(), c.nodes[2]
 	if last.refuses(t.Context(), first) {
@@ -245,6 +247,7 @@ func TestNodesThatHaveEndedAreKnown(t *testing.T) {
 
 // Records without a key go to the shards of all nodes, from any of them.
 func TestScatteredRecordsAreForwarded(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	b := c.nodes[1].Broker()
@@ -266,6 +269,7 @@ func TestScatteredRecordsAreForwarded(t *testing.T) {
 
 // A node that has not heard of a change yet does not refuse what it allows.
 func TestWhatIsAllowedIsAllowedEverywhere(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
@@ -284,6 +288,7 @@ func TestWhatIsAllowedIsAllowedEverywhere(t *testing.T) {
 // What one node gives an iterator for, others read, though they have not heard yet that the
 // stream is active.
 func TestIteratorsAreGoodEverywhere(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "first", 1)
@@ -311,6 +316,7 @@ func TestIteratorsAreGoodEverywhere(t *testing.T) {
 // TestNodesKnowWhatWasDoneThroughThem changes a stream through each node, which then has
 // to know of the change, whoever leads.
 func TestNodesKnowWhatWasDoneThroughThem(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 	defer cancel()

@@ -15,6 +15,7 @@ import (
 
 // Without a lifecycle delay a change is complete when its call returns, whichever node is asked next.
 func TestChangesAreCompleteOnReturn(t *testing.T) {
+	t.Parallel()
 	t.Run("one node", func(t *testing.T) { changeEverything(t, testcluster.Start(t, broker.Config{})) })
 	t.Run("three nodes", func(t *testing.T) { changeEverything(t, testcluster.StartCluster(t, 3)...) })
 }

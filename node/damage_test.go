@@ -14,6 +14,7 @@ import (
 // A damaged block is not served, what is sound is, and the node no longer calls
 // itself ready.
 func TestDamageIsNotReady(t *testing.T) {
+	t.Parallel()
 	c := &cutter{rng: rand.New(rand.NewPCG(1, 0)), fs: storage.NewCrashableMem(), ledger: newLedger()}
 	if err := c.cycle(t.Context(), 0); err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 // Whoever leads seals, and whoever is asked gets the records: over changes of leaders, the loss of a node
 // and its return. It does not matter which of them have heard of the encryption when it has begun.
 func TestEncryptionOutlivesLeaders(t *testing.T) {
+	t.Parallel()
 	ring := &keyring.Ring{}
 	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
 		t.Fatal(err)

@@ -37,6 +37,7 @@ func newcomers(t *testing.T, expect ...int) []Config {
 
 // Nodes that do not agree on how many found a cluster, or are too many, found none.
 func TestFoundersThatDoNotFit(t *testing.T) {
+	t.Parallel()
 	for says, expect := range map[string][]int{"the same --bootstrap-expect": {3, 3, 5}, "found 3 nodes trying to bootstrap a cluster of 2": {2, 2, 2}} {
 		t.Run(says, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(testTime(t))
@@ -67,6 +68,7 @@ func TestFoundersThatDoNotFit(t *testing.T) {
 
 // Five replicas go on without any two of them.
 func TestFiveReplicas(t *testing.T) {
+	t.Parallel()
 	ctx := testTime(t)
 	nodes := make([]*Node, 5)
 	var all sync.WaitGroup
@@ -111,6 +113,7 @@ func TestFiveReplicas(t *testing.T) {
 
 // A node whose certificate is of another authority does not get in, and both sides say why.
 func TestForeignCertificateDoesNotJoin(t *testing.T) {
+	t.Parallel()
 	ours, theirs := t.TempDir(), t.TempDir()
 	if err := errors.Join(cert.MakeAuthorities(ours, time.Hour, time.Now()), cert.MakeAuthorities(theirs, time.Hour, time.Now())); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 // Who says that it is a member, and is in no cluster, does not get what is for that
 // member.
 func TestAddressOfMemberIsItsOwn(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	member := c.nodes[1].ID()
 	if _, err := (lobby{n: c.nodes[0]}).Hello(t.Context(), &nodev1.HelloRequest{From: &nodev1.Greeting{Node: member, Start: c.nodes[1].start, Address: "elsewhere:1"}}); err != nil {
@@ -28,6 +29,7 @@ func TestAddressOfMemberIsItsOwn(t *testing.T) {
 
 // A node that only joins neither counts for the founding nor stands in its way.
 func TestWhoJoinsDoesNotFound(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, func(i int, cfg *Config) {
 		cfg.Expect = 2
 		if i == 1 {
@@ -43,6 +45,7 @@ func TestWhoJoinsDoesNotFound(t *testing.T) {
 
 // A node that is told of two clusters joins neither.
 func TestTwoClustersAreAMistake(t *testing.T) {
+	t.Parallel()
 	met := map[string]*nodev1.Greeting{"a": {Cluster: "1"}, "b": {}, "c": {Cluster: "1"}}
 	if by, err := theCluster(met); err != nil || by.GetCluster() != "1" {
 		t.Errorf("%v, %v", by, err)
@@ -56,6 +59,7 @@ func TestTwoClustersAreAMistake(t *testing.T) {
 // A node that comes to join while a majority is down waits, says why, and so does the
 // member that it asks. Nothing has changed then on either side: it joins later as if new.
 func TestNodeThatJoinsWithoutAMajorityWaits(t *testing.T) {
+	t.Parallel()
 	var member, newcomer lines
 	c := startTrio(t, func(i int, cfg *Config) {
 		if i == 0 {

@@ -19,6 +19,7 @@ import (
 // A record of 10 MiB passes from any node to any group and back, by every way, and one
 // of a byte more by none.
 func TestLargestRecords(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("under the race detector three nodes copy ten megabytes for longer than a leader may be silent")
 	}

@@ -26,6 +26,7 @@ func withCertificate(ctx context.Context, name string) context.Context {
 // Who has a certificate of the cluster's authority can not take the place of a member
 // that has another, whatever it says.
 func TestCertificateIsOfItsNode(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, func(i int, cfg *Config) { cfg.Broker.CertName = fmt.Sprint("name", i) })
 	member := c.nodes[1].asMember()
 	member.Start += 1 << 32

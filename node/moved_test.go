@@ -9,6 +9,7 @@ import (
 
 // Nodes that come back at other addresses are found there: one after the other, and all at once.
 func TestAddressesMayChange(t *testing.T) {
+	t.Parallel()
 	c, l := startTrio(t, nil), newLedger()
 	ctx := testTime(t)
 	c.create(ctx, "s", 3)

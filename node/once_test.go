@@ -62,6 +62,7 @@ func (s *forgetfulStream) Trailer() metadata.MD {
 // TestProducerStoresOnce loses answers, splits and merges shards and crashes a leader while a
 // producer puts records: each is there once, and those of a key are in order.
 func TestProducerStoresOnce(t *testing.T) {
+	t.Parallel()
 	const keys, records = 20, 4000
 	var addrs []string
 	c := newWires(t, func(cfg *Config) {

@@ -30,6 +30,7 @@ func testTime(t *testing.T) context.Context {
 // New formats are used when every node supports them and an operator has said so;
 // then nobody can go back.
 func TestFormatsAreRaisedByAllTogether(t *testing.T) {
+	t.Parallel()
 	var supports [3]atomic.Uint32
 	for i := range supports {
 		supports[i].Store(metadata.ProgramVersion)
@@ -79,6 +80,7 @@ func TestFormatsAreRaisedByAllTogether(t *testing.T) {
 
 // A stream that one node calls ACTIVE can be read through every other.
 func TestNewStreamIsReadEverywhere(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	for i := range 30 {
@@ -94,6 +96,7 @@ func TestNewStreamIsReadEverywhere(t *testing.T) {
 
 // A node whose clock is not that of the others leads nothing.
 func TestWrongClockDoesNotLead(t *testing.T) {
+	t.Parallel()
 	var ahead [3]atomic.Int64
 	c := startTrio(t, func(i int, cfg *Config) {
 		cfg.Broker.Now = func() time.Time { return time.Now().Add(time.Duration(ahead[i].Load())) }
@@ -129,6 +132,7 @@ func TestWrongClockDoesNotLead(t *testing.T) {
 // A damaged replica is out of service, the others go on, and one command brings it
 // back.
 func TestDamagedReplicaIsRebuilt(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "s", 3)
@@ -160,6 +164,7 @@ func TestDamagedReplicaIsRebuilt(t *testing.T) {
 // A fourth node takes what a drained one gives, which ends empty and can leave;
 // back it can not come.
 func TestDrainedNodeLeaves(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "s", 6)
@@ -222,6 +227,7 @@ func TestDrainedNodeLeaves(t *testing.T) {
 
 // A node that belongs to another cluster says so, as they do, and changes nothing.
 func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
+	t.Parallel()
 	var log lines
 	c := startTrio(t, func(_ int, cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -261,6 +267,7 @@ func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
 // Without a majority a replica serves what it has, and says that there may be more:
 // nobody is told that he has read everything.
 func TestLoneReplicaKnowsThatThereMayBeMore(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
@@ -324,6 +331,7 @@ func TestLoneReplicaKnowsThatThereMayBeMore(t *testing.T) {
 // The replica of the metadata, too, can be closed and opened again while its node
 // serves.
 func TestMetadataIsRestarted(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "before", 2)
@@ -361,6 +369,7 @@ func TestMetadataIsRestarted(t *testing.T) {
 
 // The cure for a replica of a data group that stands still: it is closed and opened, and has everything.
 func TestDataGroupIsRestarted(t *testing.T) {
+	t.Parallel()
 	c, l := startTrio(t, nil), newLedger()
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
@@ -377,6 +386,7 @@ func TestDataGroupIsRestarted(t *testing.T) {
 
 // A node that stops hands over what it leads before it is gone: it has seen the term of its heir.
 func TestStopHandsTheLeadOver(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	var led broker.GroupReport

@@ -11,6 +11,7 @@ import (
 // A node leaves the founding of a cluster to one other node, once, whatever happens
 // to it afterwards: two founders would be two clusters.
 func TestPledgeIsKept(t *testing.T) {
+	t.Parallel()
 	disk := storage.NewCrashableMem()
 	pledged := func(to string) bool {
 		t.Helper()

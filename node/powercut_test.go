@@ -39,6 +39,7 @@ func cuts(t *testing.T) int {
 // its load and of its start, losing a random part of what was not synced. After
 // each cut everything acknowledged is there, at its number, in order, whole.
 func TestPowerCut(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	if text := os.Getenv("RUNNEL_SEED"); text != "" {
 		var err error

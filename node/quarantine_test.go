@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
@@ -21,6 +22,7 @@ import (
 // A replica that meets a flipped bit serves none of it and leaves its work to the others. One command
 // mends it, and its node is ready again.
 func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
+	t.Parallel()
 	c, l := startTrio(t, nil), newLedger()
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
@@ -69,6 +71,7 @@ func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 
 // The same command mends a log, although it can not read where that ended.
 func TestFlippedLogIsQuarantinedAndRebuilt(t *testing.T) {
+	t.Parallel()
 	c, l := startTrio(t, nil), newLedger()
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
@@ -134,9 +137,8 @@ func flipLog(t *testing.T, disk storage.FS, group uint32) {
 
 // A replica that has applied something else than the others is found without being read.
 func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
-	if testing.Short() {
-		t.Skip("replicas are compared after 10,000 entries")
-	}
+	testenv.IntegrationOnly(t) // replicas are compared only every 10,000 entries
+	t.Parallel()
 	c, l := startTrio(t, nil), newLedger()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -164,6 +166,7 @@ func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
 // A replica that is out of service hears of no leader. Once the group had had none for a while, its node
 // refused readers and asked nobody, however many elections there were.
 func TestQuarantinedReplicaLooksForTheLeaderAgain(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)

@@ -15,6 +15,7 @@ import (
 // A start that finds no space for what it has to write ends and says so: nobody
 // waits for a node that can not go on.
 func TestStartOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	c := &cutter{rng: rand.New(rand.NewPCG(1, 0)), fs: storage.NewCrashableMem(), ledger: newLedger()}
 	if err := c.cycle(t.Context(), 0); err != nil {
 		t.Fatal(err)

@@ -69,6 +69,7 @@ func (c *trio) startCopy(disk storage.FS, join ...string) error {
 // A copy of the directory of a node that runs is refused by whoever it asks, even if
 // it is told of nobody: both would vote and store as one.
 func TestCopyOfRunningNodeIsRefused(t *testing.T) {
+	t.Parallel()
 	var logs [3]lines
 	c := startTrio(t, func(i int, cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&logs[i], nil)) })
 	id := c.nodes[1].ID()
@@ -95,6 +96,7 @@ func TestCopyOfRunningNodeIsRefused(t *testing.T) {
 
 // What a node had before its last start lacks what it has acknowledged since.
 func TestOldDirectoryIsRefused(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	old := c.copyOf(1)
 	c.restart(1)
@@ -109,6 +111,7 @@ func TestOldDirectoryIsRefused(t *testing.T) {
 
 // A node that was cut off while a copy of it has taken its place finds out and ends.
 func TestReplacedByCopyEnds(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	old := c.nodes[1]
 	next := old.cfg.Broker
@@ -131,6 +134,7 @@ func TestReplacedByCopyEnds(t *testing.T) {
 // The address of a node may have become that of something else, which refuses
 // everybody: that says nothing about who asks.
 func TestRefusalIsOfNode(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -71,6 +71,7 @@ func (f *followed) follow(ctx context.Context, t *testing.T, c *client.Client, o
 // Subscriptions of every kind bring each record once and a key's in order, while nodes are
 // restarted and a shard is split.
 func TestSubscriptionsGoOn(t *testing.T) {
+	t.Parallel()
 	addrs := [3]string{"127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"}
 	c := startTrio(t, func(i int, cfg *Config) {
 		l, err := net.Listen("tcp", addrs[i])

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
@@ -20,7 +20,9 @@ import (
 // writes. When another takes over, the library answers yes for those of them that
 // the other sends, without storing them: the first thing that it does in its new
 // state must be to wait for the disk.
-func TestOneThatHasLedAnswersForItsDisk(t *testing.T) {
+func TestOneThatHasLedAnswersForItsDisk(t *testing.T) { synctest.Test(t, formerLeaderWaitsForDisk) }
+
+func formerLeaderWaitsForDisk(t *testing.T) {
 	var held atomic.Pointer[chan struct{}]
 	fs := faultfs.Hook(storage.NewCrashableMem(), func(path string) error {
 		if gate := held.Load(); gate != nil && strings.HasSuffix(path, ".log") {
@@ -53,10 +55,11 @@ func TestOneThatHasLedAnswersForItsDisk(t *testing.T) {
 		defer close(done)
 		g.observe(&raft.Observation{Data: raft.Follower})
 	}()
+	synctest.Wait()
 	select {
 	case <-done:
 		t.Error("the group follows before its disk has what it has sent")
-	case <-time.After(20 * time.Millisecond):
+	default:
 	}
 	held.Store(nil)
 	close(gate)

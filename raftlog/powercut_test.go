@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-var cuts = flag.Int("cuts", 150, "how many power cuts TestPowerCuts makes")
+var cuts = flag.Int("cuts", testenv.Size(40, 150), "how many power cuts TestPowerCuts makes")
 
 // plug cuts the power once, when it has counted down: a part of what was not
 // synced is lost.
@@ -95,9 +96,6 @@ var cutGroups = []raftlog.GroupID{0, 7}
 // starting from what the one before has left. Nothing that was acknowledged or
 // applied may be missing afterwards, and nothing else be there.
 func TestPowerCuts(t *testing.T) {
-	if testing.Short() {
-		*cuts = min(*cuts, 60)
-	}
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	done, floor, err := powerCuts(t, seed, *cuts, func(fs storage.FS) storage.FS { return fs })

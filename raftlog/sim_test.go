@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/seeded"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -36,10 +37,7 @@ const (
 // restarts of groups, in simulated time. RUNNEL_SIM_PARTITIONS says how many
 // partitions. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
-	partitions := 60
-	if testing.Short() {
-		partitions = 20
-	}
+	partitions := testenv.Size(20, 60)
 	if s := os.Getenv("RUNNEL_SIM_PARTITIONS"); s != "" {
 		n, err := strconv.Atoi(s)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
@@ -53,10 +54,7 @@ func rowValue(i int) string { return strings.Repeat(fmt.Sprintf("value%04d", i),
 // what was written or an error; only the end of the log of a killed process may
 // be missing, which raftlog's marks notice.
 func TestFlippedBits(t *testing.T) {
-	each := int64(8) // flips per file
-	if testing.Short() {
-		each = 3
-	}
+	each := testenv.Size[int64](3, 8) // flips per file
 	for _, clean := range []bool{true, false} {
 		t.Run(fmt.Sprintf("clean=%v", clean), func(t *testing.T) {
 			t.Parallel()

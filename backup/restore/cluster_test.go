@@ -248,6 +248,7 @@ func (c *cluster) load(t *testing.T, l *ledger, name string) (stop func()) {
 // TestRestoredClusterGoesOn backs up three nodes under load and while shards are
 // split and merged, and goes on with one node, and then three.
 func TestRestoredClusterGoesOn(t *testing.T) {
+	t.Parallel()
 	old, l, to := start(t, 3, ""), newLedger(), backup.Dir(t.TempDir())
 	old.create(t, "load", 2)
 	old.create(t, "bulk", 2)
@@ -304,6 +305,7 @@ func TestRestoredClusterGoesOn(t *testing.T) {
 // TestUnusedGroupIsRaisedToo restores a data group that had nothing when the backup was made:
 // later the old cluster may have given numbers in it.
 func TestUnusedGroupIsRaisedToo(t *testing.T) {
+	t.Parallel()
 	old, to := start(t, 1, ""), backup.Dir(t.TempDir())
 	old.create(t, "one", 1)
 	m := old.backup(t, to)
@@ -324,6 +326,7 @@ func TestUnusedGroupIsRaisedToo(t *testing.T) {
 // TestEachRestoreGoesOnBehindTheOthers restores one backup three times. What the cluster was given
 // each time is lost with it, and its consumers remember its numbers.
 func TestEachRestoreGoesOnBehindTheOthers(t *testing.T) {
+	t.Parallel()
 	old, served, to := start(t, 1, ""), map[place]uint64{}, backup.Dir(t.TempDir())
 	old.create(t, "load", 1)
 	old.create(t, "bulk", 2)

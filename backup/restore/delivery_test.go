@@ -14,6 +14,7 @@ import (
 // TestBackupsHaveNoSecrets backs up a delivery stream that has a password, now and in the
 // versions before. The restored one must say that it lacks it.
 func TestBackupsHaveNoSecrets(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1, "")
 	b := c.nodes[0].Broker()
 	d := definition.Definition{Redshift: &definition.Redshift{

@@ -16,6 +16,7 @@ import (
 // TestEncryptedStreamsNeedTheirKeyRing restores a backup of an encrypted stream, which tells no
 // record, into clusters with the same key ring and without one.
 func TestEncryptedStreamsNeedTheirKeyRing(t *testing.T) {
+	t.Parallel()
 	ring := &keyring.Ring{}
 	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
 		t.Fatal(err)

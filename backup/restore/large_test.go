@@ -10,6 +10,7 @@ import (
 
 // Records that are larger than a piece of a backup come back as they were.
 func TestLargeRecordsAreRestored(t *testing.T) {
+	t.Parallel()
 	c, l, to := start(t, 1, ""), newLedger(), t.TempDir()
 	c.create(t, "s", 1)
 	if err := c.nodes[0].Broker().SetMaxRecordSize(t.Context(), "s", stream.MaxRecordBytes>>10); err != nil {

@@ -39,6 +39,7 @@ func small(t *testing.T) (c *cluster, l *ledger, dir string, m *backup.Manifest)
 }
 
 func TestRestoreRefusesDirectoriesInUse(t *testing.T) {
+	t.Parallel()
 	_, _, from, m := small(t)
 	dir, _ := restored(t, backup.Dir(from), m)
 	if err := run(t.Context(), backup.Dir(from), m, dir); !errors.Is(err, restore.ErrNotEmpty) {
@@ -49,6 +50,7 @@ func TestRestoreRefusesDirectoriesInUse(t *testing.T) {
 
 // TestDamageIsRefusedByName damages every file of a backup, one after the other.
 func TestDamageIsRefusedByName(t *testing.T) {
+	t.Parallel()
 	_, _, from, m := small(t)
 	files, err := filepath.Glob(filepath.Join(from, "data/*/*"))
 	if err != nil || len(files) < 4 {
@@ -100,6 +102,7 @@ func (s *stopping) Get(ctx context.Context, name string) ([]byte, error) {
 // TestInterruptedRestoreBeginsAgain lets a restore be interrupted at each file,
 // and leave what a killed one would.
 func TestInterruptedRestoreBeginsAgain(t *testing.T) {
+	t.Parallel()
 	_, l, from, m := small(t)
 	dir := t.TempDir()
 	interrupted := 0
@@ -135,6 +138,7 @@ func TestInterruptedRestoreBeginsAgain(t *testing.T) {
 // TestDeletedStreamsLeaveNothing takes a backup of segments that an earlier one
 // has written with the blocks of a stream that was deleted since.
 func TestDeletedStreamsLeaveNothing(t *testing.T) {
+	t.Parallel()
 	c, l, to := start(t, 1, ""), newLedger(), backup.Dir(t.TempDir())
 	c.create(t, "stays", 2)
 	c.create(t, "goes", 2)
@@ -174,6 +178,7 @@ func TestDeletedStreamsLeaveNothing(t *testing.T) {
 
 // TestPacksAreRestored: the runs that are open in a backup go on after the restore.
 func TestPacksAreRestored(t *testing.T) {
+	t.Parallel()
 	packing := func(cfg *node.Config) { cfg.Broker.Packing = coalesce.Packing{Many: 2, Enough: 2} }
 	c, l, to := start(t, 1, "", packing), newLedger(), backup.Dir(t.TempDir())
 	c.create(t, "s", 16)
@@ -198,6 +203,7 @@ func TestPacksAreRestored(t *testing.T) {
 // TestChangesAreHeldOffWhileABackupPins freezes the streams as a backup does that
 // then dies.
 func TestChangesAreHeldOffWhileABackupPins(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3, "")
 	c.create(t, "s", 1)
 	source, token := backup.Cluster{Calls: c.client.Backups()}, backup.Token{1}
@@ -229,6 +235,7 @@ func TestChangesAreHeldOffWhileABackupPins(t *testing.T) {
 // TestPinsOutliveTheLeader reads a group at the node that has pinned it when
 // others lead, and asks for what is not pinned.
 func TestPinsOutliveTheLeader(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3, "")
 	c.create(t, "s", 3)
 	l := newLedger()

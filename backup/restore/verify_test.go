@@ -36,6 +36,7 @@ func piece(t *testing.T, to backup.Place, k, v []byte) backup.Piece {
 // Every file of these backups passes its checksum, so only the checks of a
 // restore can find the fault.
 func TestVerifyRejectsWhatRestoreRejects(t *testing.T) {
+	t.Parallel()
 	_, l, dir, good := small(t)
 	from := backup.Dir(dir)
 	if res, err := verify(t, from, good); err != nil || res.Streams != 1 || res.Records != uint64(len(l.seen)) {
@@ -78,6 +79,7 @@ func TestVerifyRejectsWhatRestoreRejects(t *testing.T) {
 }
 
 func TestVerifyNamesEveryCorruptFile(t *testing.T) {
+	t.Parallel()
 	_, _, dir, m := small(t)
 	files, err := filepath.Glob(filepath.Join(dir, "data/*/*"))
 	if err != nil || len(files) < 2 {

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -76,10 +77,26 @@ func TestAttemptsArePaused(t *testing.T) {
 		return s.handle(ctx, r)
 	})
 	<-failed
-	time.Sleep(20 * time.Millisecond) // in which it would be tried again
+	for attempts.Load() == 1 && !waitingAtGate() {
+		time.Sleep(time.Millisecond)
+	}
+	if n := attempts.Load(); n != 1 {
+		t.Errorf("%d attempts before Resume, want 1", n)
+	}
 	c.Resume()
 	s.wait()
 	m.stop(t)
+}
+
+// waitingAtGate reports whether a reader is blocked in gate.pass between two attempts.
+func waitingAtGate() bool {
+	buf := make([]byte, 4<<20)
+	for stack := range strings.SplitSeq(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
+		if strings.Contains(stack, "[select") && strings.Contains(stack, "(*gate).pass") && strings.Contains(stack, "(*reader).attempt") {
+			return true
+		}
+	}
+	return false
 }
 
 // letters notes what was given up.

@@ -12,7 +12,7 @@ import (
 
 // A short load of a node writes its reports, which are merged and compared, and leaves no stream.
 func TestBench(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off")
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }

@@ -9,8 +9,8 @@ import (
 )
 
 func TestCertCluster(t *testing.T) {
-	isolate(t)
-	t.Setenv("RUNNEL_CERT_DIR", filepath.Join(t.TempDir(), "certs"))
+	t.Parallel()
+	setenv(t, "RUNNEL_CERT_DIR", filepath.Join(t.TempDir(), "certs"))
 	if o := call(t, "", "cert", "cluster"); o.code != exitUsage || !strings.Contains(o.err, "specify the node names") {
 		t.Errorf("without names: %+v", o)
 	}
@@ -35,9 +35,8 @@ func TestCertCluster(t *testing.T) {
 // TestThreeNodesWithTLS founds the cluster of docs/operations/deploy.md, with its commands: three
 // nodes that trust each other by certificates, and want keys from who uses them.
 func TestThreeNodesWithTLS(t *testing.T) {
-	isolate(t)
 	certs := filepath.Join(t.TempDir(), "certs")
-	t.Setenv("RUNNEL_CERT_DIR", certs)
+	setenv(t, "RUNNEL_CERT_DIR", certs)
 	file := func(name string) string { return filepath.Join(certs, name) }
 	must(t, "", "cert", "cluster", "10.0.0.1", "10.0.0.2", "10.0.0.3")
 	peers := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
@@ -55,11 +54,11 @@ func TestThreeNodesWithTLS(t *testing.T) {
 		}
 	}
 	must(t, "", "cert", "client", "ann")
-	t.Setenv("RUNNEL_ENDPOINT", nodes[0].addr)
+	setenv(t, "RUNNEL_ENDPOINT", nodes[0].addr)
 	if o := call(t, "", "stream", "list"); o.code == exitOK {
 		t.Error("a client without TLS is served")
 	}
-	t.Setenv("RUNNEL_TLS_CA", file("ca.crt"))
+	setenv(t, "RUNNEL_TLS_CA", file("ca.crt"))
 	must(t, "", "cluster", "status", "--tls-cert", file("client-ann.crt"), "--tls-key", file("client-ann.key"))
 	if o := call(t, "", "stream", "create", "orders"); o.code != exitFailed || !strings.Contains(o.err, "not signed") {
 		t.Errorf("without a key: %+v", o)
@@ -79,7 +78,7 @@ func TestThreeNodesWithTLS(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", v.Secret)
 	text, _ := lines(100)
 	must(t, text, "put", "orders", "--random-key")
-	t.Setenv("RUNNEL_ENDPOINT", nodes[2].addr)
+	setenv(t, "RUNNEL_ENDPOINT", nodes[2].addr)
 	if got := must(t, "", "tail", "orders", "--no-follow"); strings.Count(got, "\n") != 100 {
 		t.Errorf("%d lines of 100", strings.Count(got, "\n"))
 	}
@@ -87,8 +86,8 @@ func TestThreeNodesWithTLS(t *testing.T) {
 }
 
 func TestCertFiles(t *testing.T) {
-	isolate(t)
-	t.Setenv("RUNNEL_CERT_DIR", t.TempDir())
+	t.Parallel()
+	setenv(t, "RUNNEL_CERT_DIR", t.TempDir())
 	if o := call(t, "", "cert", "server", "one"); o.code != exitUsage || !strings.Contains(o.err, "runnel cert ca") {
 		t.Errorf("without authorities: %+v", o)
 	}

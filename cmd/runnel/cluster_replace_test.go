@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -22,15 +21,15 @@ func (w *firstWrite) Write(b []byte) (int, error) {
 }
 
 func TestClusterReplaceWaitsForTheNewNode(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--nodes", "3", "--log-level", "error")
 	nodes := clusterNow(t).Nodes
-	old := nodes[slices.IndexFunc(nodes, func(n nodeView) bool { return n.GRPC != os.Getenv("RUNNEL_ENDPOINT") })]
+	old := nodes[slices.IndexFunc(nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
 
 	var out strings.Builder
 	waiting, code := &firstWrite{written: make(chan struct{})}, make(chan int)
 	go func() {
-		code <- run(t.Context(), []string{"cluster", "replace", old.ID}, stdio{in: strings.NewReader(""), out: &out, err: waiting})
+		code <- runIn(t.Context(), t, []string{"cluster", "replace", old.ID}, stdio{in: strings.NewReader(""), out: &out, err: waiting})
 	}()
 	<-waiting.written
 	addr := freeAddr(t)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,7 +31,7 @@ func freeAddr(t *testing.T) string {
 }
 
 func TestClusterCommands(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
 	must(t, "", "stream", "create", "s", "--shards", "3")
 	text, all := lines(300)
@@ -86,14 +85,14 @@ func TestClusterCommands(t *testing.T) {
 // A node is invited, takes over what another one holds, which leaves for ever,
 // and everything is there afterwards.
 func TestClusterReplacesANode(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
 	must(t, "", "stream", "create", "s", "--shards", "3")
 	text, all := lines(500)
 	must(t, text, "put", "s", "--random-key")
 	v := clusterNow(t)
 	// Not the one that is asked: it is to answer to the end.
-	gone := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.GRPC != os.Getenv("RUNNEL_ENDPOINT") })]
+	gone := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
 	leaves := gone.ID
 
 	addr := freeAddr(t)
@@ -141,7 +140,7 @@ func TestClusterReplacesANode(t *testing.T) {
 }
 
 func TestClusterOfOneThatIsNone(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir())
 	for _, args := range [][]string{{"cluster", "status"}, {"cluster", "balance"}} {
 		if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {

@@ -11,7 +11,7 @@ import (
 // TestDeliveryRetry has records set aside that a processor can not process, until it is told
 // to let them pass.
 func TestDeliveryRetry(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	dir := t.TempDir()
 	startDev(t, filepath.Join(dir, "data"), "--quotas", "off", "--delivery-to", filepath.Join(dir, "buckets"))
 	file := filepath.Join(dir, "destination.json")

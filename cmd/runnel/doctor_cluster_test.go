@@ -7,7 +7,7 @@ import (
 
 // The cluster itself must report its settings: this doctor sees no configuration.
 func TestDoctorWarnsAboutALoneStrictNode(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	n := startNodeCommand(t, t.TempDir(), "server", "--peer", freeAddr(t), "--bootstrap-expect", "1", "--auth", "strict", "--log-level", "error")
 	out := call(t, "", "doctor", "--look", "cluster", "--endpoint", n.addr).out
 	for _, want := range []string{"the metadata group has 1 of 3 replicas", "group 1 has 1 of 3 replicas", "--auth strict without peer certificates"} {

@@ -11,7 +11,7 @@ import (
 
 // A group with a member is listed, described, sent back to a record, and deleted.
 func TestGroupCommands(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	dev := startDev(t, filepath.Join(t.TempDir(), "data"))
 	must(t, "", "stream", "create", "orders")
 	must(t, "a\nb\nc\nd\n", "put", "orders", "--partition-key", "k")

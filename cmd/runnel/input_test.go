@@ -47,7 +47,7 @@ func wantFailure(t *testing.T, o outcome, code int, texts ...string) {
 }
 
 func TestFilesAsPeopleSaveThem(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	lake := t.TempDir()
 	startDev(t, t.TempDir(), "--quotas", "off", "--delivery-to", lake)
 	const clean, pretty = "{\"k\":\"a\"}\n{\"k\":\"b\"}\n", "[\n  {\n    \"k\": \"a\"\n  },\n  {\"k\": \"b\"}\n]\n"
@@ -116,7 +116,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 }
 
 func TestDestinationFile(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")
 	must(t, "", "stream", "create", "orders", "--retention", "7d")
 	const role = `"RoleARN": "arn:aws:iam::000000000000:role/any"`
@@ -157,9 +157,9 @@ func TestDestinationFile(t *testing.T) {
 }
 
 func TestPEMFilesAsPeopleSaveThem(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	dir := t.TempDir()
-	t.Setenv("RUNNEL_CERT_DIR", dir)
+	setenv(t, "RUNNEL_CERT_DIR", dir)
 	must(t, "", "cert", "ca")
 	must(t, "", "cert", "server", "one")
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))

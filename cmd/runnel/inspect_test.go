@@ -11,7 +11,7 @@ import (
 )
 
 func TestInspectDamage(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	good := filepath.Join(t.TempDir(), "data")
 	dev := startDev(t, good)
 	must(t, "", "stream", "create", "orders")

@@ -9,9 +9,9 @@ import (
 )
 
 func TestKeyring(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "keyring.json")
-	t.Setenv("RUNNEL_KEYRING", file)
+	setenv(t, "RUNNEL_KEYRING", file)
 	for _, args := range [][]string{{"list"}, {"rotate", "alias/aws/kinesis"}} {
 		if o := call(t, "", append([]string{"keyring"}, args...)...); o.code != exitNotFound || !strings.Contains(o.err, "runnel keyring create") {
 			t.Errorf("%v without a ring: %+v", args, o)

@@ -32,7 +32,7 @@ type running struct {
 func startDev(t *testing.T, dir string, args ...string) *running {
 	t.Helper()
 	n := startNodeCommand(t, dir, append([]string{"dev"}, args...)...)
-	t.Setenv("RUNNEL_ENDPOINT", n.addr)
+	setenv(t, "RUNNEL_ENDPOINT", n.addr)
 	return n
 }
 
@@ -56,7 +56,7 @@ func runNodeCommand(t *testing.T, dir string, args ...string) *running {
 	ended := make(chan int, 1)
 	go func() {
 		args := append(args, "--data-dir", dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
-		code := run(ctx, args, stdio{strings.NewReader(""), w, errs})
+		code := runIn(ctx, t, args, stdio{strings.NewReader(""), w, errs})
 		w.Close()
 		ended <- code
 	}()
@@ -142,7 +142,7 @@ func lines(n int) (text string, all []string) {
 }
 
 func TestALife(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	dev := startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off")
 	must(t, "", "stream", "create", "orders", "--shards", "2")
 	text, all := lines(1000)
@@ -194,7 +194,7 @@ func TestALife(t *testing.T) {
 }
 
 func TestPutAndTail(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")
 	must(t, "", "stream", "create", "s")
 
@@ -247,7 +247,7 @@ func TestPutAndTail(t *testing.T) {
 }
 
 func TestStreamCommandsTwice(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off", "--shard-limit", "5")
 	if out := must(t, "", "stream", "list"); !strings.Contains(out, "There are no streams") {
 		t.Errorf("empty list: %q", out)
@@ -276,7 +276,7 @@ func TestStreamCommandsTwice(t *testing.T) {
 }
 
 func TestTailFollowsChildren(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")
 	must(t, "", "stream", "create", "s")
 	must(t, "one\n", "put", "s", "--partition-key", "k")
@@ -285,7 +285,7 @@ func TestTailFollowsChildren(t *testing.T) {
 	errs := &locked{}
 	ended := make(chan int, 1)
 	go func() {
-		code := run(ctx, []string{"tail", "s", "--from", "horizon"}, stdio{strings.NewReader(""), w, errs})
+		code := runIn(ctx, t, []string{"tail", "s", "--from", "horizon"}, stdio{strings.NewReader(""), w, errs})
 		w.Close()
 		ended <- code
 	}()
@@ -311,7 +311,7 @@ func TestTailFollowsChildren(t *testing.T) {
 
 // Who interrupts a put is told up to where everything is stored.
 func TestPutInterrupted(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")
 	must(t, "", "stream", "create", "s")
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -319,7 +319,7 @@ func TestPutInterrupted(t *testing.T) {
 	out, errs := &locked{}, &locked{}
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, []string{"put", "s", "--partition-key", "k"}, stdio{in, out, errs})
+		ended <- runIn(ctx, t, []string{"put", "s", "--partition-key", "k"}, stdio{in, out, errs})
 	}()
 	if _, err := io.WriteString(w, "one\ntwo\n"); err != nil {
 		t.Fatal(err)

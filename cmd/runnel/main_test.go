@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // asProgram has the test binary be the program, for tests that need a process.
@@ -17,6 +19,10 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
 	}
+	if err := clearEnvironment(); err != nil {
+		panic(err)
+	}
+	testenv.Parallelism(8)
 	goleak.VerifyTestMain(m)
 }
 
@@ -30,7 +36,7 @@ type outcome struct {
 func call(t *testing.T, stdin string, args ...string) outcome {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code := run(t.Context(), args, stdio{strings.NewReader(stdin), &out, &errs})
+	code := runIn(t.Context(), t, args, stdio{strings.NewReader(stdin), &out, &errs})
 	return outcome{code, out.String(), errs.String()}
 }
 
@@ -48,7 +54,7 @@ func isolate(t *testing.T) {
 }
 
 func TestUsageErrors(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	for _, c := range []struct {
 		args []string
 		code int
@@ -100,7 +106,7 @@ func TestUsageErrors(t *testing.T) {
 }
 
 func TestNobodyAnswers(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	for _, args := range [][]string{
 		{"stream", "list"}, {"stream", "create", "a"}, {"tail", "a"}, {"put", "a", "--random-key"}, {"bench", "produce"}, {"cluster", "status"}, {"cluster", "drain", "4f1d"}, {"top", "--once"},
 	} {
@@ -112,7 +118,7 @@ func TestNobodyAnswers(t *testing.T) {
 }
 
 func TestVersion(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	if o := call(t, "", "version"); o.code != exitOK || !strings.HasPrefix(o.out, "runnel ") {
 		t.Errorf("got %+v", o)
 	}
@@ -125,7 +131,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
 		if o := call(t, "", "completion", shell); o.code != exitOK || !strings.Contains(o.out, "runnel") {
 			t.Errorf("%s: code %d, %d bytes", shell, o.code, len(o.out))
@@ -134,7 +140,7 @@ func TestCompletion(t *testing.T) {
 }
 
 func TestInspectNothing(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	o := call(t, "", "inspect", filepath.Join(t.TempDir(), "nothing"))
 	if o.code != exitNotFound || !strings.Contains(o.err, "is not a node's data directory") {
 		t.Errorf("got %+v", o)

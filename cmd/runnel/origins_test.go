@@ -7,7 +7,7 @@ import (
 )
 
 func TestCORSOriginFlag(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	if o := call(t, "", "dev", "--cors-origin", "app.example.com"); o.code != exitUsage || !strings.Contains(o.err, "is not an origin") {
 		t.Errorf("an origin without a scheme: code %d, %q", o.code, o.err)
 	}

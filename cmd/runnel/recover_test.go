@@ -31,7 +31,7 @@ func startServers(t *testing.T) (nodes []*running, peers []string) {
 			t.Fatalf("a node did not get ready: %+v", n.stop())
 		}
 	}
-	t.Setenv("RUNNEL_ENDPOINT", nodes[0].addr)
+	setenv(t, "RUNNEL_ENDPOINT", nodes[0].addr)
 	return nodes, peers
 }
 
@@ -82,7 +82,7 @@ func restoreBehind(t *testing.T, backups string, given []stream.Sequence) {
 // good. It goes on alone with what it has, and two new nodes join it. At last a backup is
 // restored that is older than all of that.
 func TestClusterGoesOnWithOneNode(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	nodes, peers := startServers(t)
 	left := nodes[2]
 	must(t, "", "stream", "create", "s", "--shards", "3")
@@ -117,7 +117,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 	if again.addr = <-again.ready; again.addr == "" {
 		t.Fatalf("the node did not come back: %+v", again.stop())
 	}
-	t.Setenv("RUNNEL_ENDPOINT", again.addr)
+	setenv(t, "RUNNEL_ENDPOINT", again.addr)
 	if _, texts := sequences(t, "s"); !slices.Equal(slices.Sorted(slices.Values(texts)), slices.Sorted(slices.Values(all))) {
 		t.Errorf("%d records of %d are there", len(texts), len(all))
 	}
@@ -164,7 +164,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 // Of four nodes none has all groups. Two are lost, and the one with the newest metadata goes on with what both
 // that are left have.
 func TestClusterGoesOnWithWhatSurvivorsHave(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	nodes, peers := startServers(t)
 	peers = append(peers, freeAddr(t))
 	nodes = append(nodes, serverOf(t, t.TempDir(), peers[3], peers[0]))
@@ -213,7 +213,7 @@ func TestClusterGoesOnWithWhatSurvivorsHave(t *testing.T) {
 	if again.addr = <-again.ready; again.addr == "" {
 		t.Fatalf("the node did not come back: %+v", again.stop())
 	}
-	t.Setenv("RUNNEL_ENDPOINT", again.addr)
+	setenv(t, "RUNNEL_ENDPOINT", again.addr)
 	must(t, text, "put", "s", "--random-key")
 	if _, texts := sequences(t, "s"); !slices.Equal(slices.Sorted(slices.Values(texts)), slices.Sorted(slices.Values(append(all, all...)))) {
 		t.Errorf("%d records of %d are there", len(texts), 2*len(all))
@@ -239,7 +239,6 @@ func even(v *clusterView) bool {
 func TestBackupToAnObjectStore(t *testing.T) {
 	testenv.IntegrationOnly(t)
 	endpoint := deliverytest.SeaweedFS(t)
-	isolate(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", deliverytest.BucketKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", deliverytest.BucketSecret)
 	for begun := time.Now(); ; time.Sleep(100 * time.Millisecond) { // it serves S3 before it can store
@@ -267,7 +266,7 @@ func TestBackupToAnObjectStore(t *testing.T) {
 }
 
 func TestNothingToRecover(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	dir := t.TempDir()
 	if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != exitNotFound {
 		t.Errorf("an empty directory: %+v", o)

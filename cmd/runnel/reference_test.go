@@ -25,7 +25,7 @@ func commandsBelow(cmd *cobra.Command) []*cobra.Command {
 }
 
 func TestEveryCommandHasHelpAndAnExample(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	for _, cmd := range commandsBelow(newRoot(stdio{})) {
 		path := cmd.CommandPath()
 		o := call(t, "", append(strings.Fields(path)[1:], "--help")...)
@@ -40,7 +40,7 @@ func TestEveryCommandHasHelpAndAnExample(t *testing.T) {
 
 // TestReference compares docs/cli-reference.md with the commands. UPDATE_GOLDEN=1 rewrites the page.
 func TestReference(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	file, got := filepath.Join("..", "..", "docs", "cli-reference.md"), reference()
 	if os.Getenv("UPDATE_GOLDEN") != "" {
 		if err := os.WriteFile(file, []byte(got), 0o600); err != nil {

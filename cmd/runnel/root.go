@@ -81,12 +81,20 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 	return usage("%s", text)
 }
 
+// environmentKey is the context key of a function that replaces os.LookupEnv for the settings of a
+// command, so that several commands with different environments can run in one process.
+type environmentKey struct{}
+
 // sources are the places that settings are read from beside the flags.
 func sources(cmd *cobra.Command) config.Sources {
+	lookup, ok := cmd.Context().Value(environmentKey{}).(func(string) (string, bool))
+	if !ok {
+		lookup = os.LookupEnv
+	}
 	file, _ := cmd.Flags().GetString("config")
 	optional := false
 	if file == "" {
-		file = os.Getenv(config.EnvPrefix + "CONFIG")
+		file, _ = lookup(config.EnvPrefix + "CONFIG")
 	}
 	if file == "" {
 		file, optional = config.DefaultFile(), true
@@ -95,7 +103,7 @@ func sources(cmd *cobra.Command) config.Sources {
 		file = expanded
 	}
 	src := config.System(file, optional)
-	src.Known = config.Names(cmd.Root())
+	src.Lookup, src.Known = lookup, config.Names(cmd.Root())
 	return src
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func TestSchemaCommands(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off")
 	const records = `{"id": 1, "the name": "ann"}` + "\n" + `{"id": 2, "tags": ["a"]}` + "\n"
 	columns := must(t, records, "schema", "infer")

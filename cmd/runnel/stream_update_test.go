@@ -6,7 +6,7 @@ import (
 )
 
 func TestStreamSettings(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off", "--log-level", "error")
 	see := func(args ...string) (v streamView) {
 		t.Helper()

@@ -35,9 +35,6 @@ func openPane(t *testing.T, width, height int, args ...string) *pane {
 		t.Fatal(err)
 	}
 	p := &pane{t, filepath.Join(t.TempDir(), "tmux")}
-	t.Setenv(asProgram, "on")
-	t.Setenv("TERM", "xterm")
-	t.Setenv("LC_ALL", "C.UTF-8")
 	p.tmux(append([]string{"new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height), "sh", "-c", paneScript, self}, args...)...)
 	t.Cleanup(func() { p.tmux("kill-server") })
 	return p
@@ -45,7 +42,9 @@ func openPane(t *testing.T, width, height int, args ...string) *pane {
 
 func (p *pane) tmux(args ...string) string {
 	p.t.Helper()
-	out, err := exec.Command("tmux", append([]string{"-S", p.socket, "-f", "/dev/null"}, args...)...).CombinedOutput()
+	cmd := exec.Command("tmux", append([]string{"-S", p.socket, "-f", "/dev/null"}, args...)...)
+	cmd.Env = append(os.Environ(), asProgram+"=on", "TERM=xterm", "LC_ALL=C.UTF-8", "RUNNEL_ENDPOINT="+getenv(p.t, "RUNNEL_ENDPOINT"))
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		p.t.Fatalf("tmux %s: %v\n%s", args[0], err, out)
 	}
@@ -123,7 +122,6 @@ func steady(screen string) string {
 
 // A node whose one shard takes records, on a terminal.
 func TestTopOnATerminal(t *testing.T) {
-	isolate(t)
 	dev := startDev(t, t.TempDir(), "--quotas", "off")
 	must(t, "", "stream", "create", "orders", "--shards", "2")
 	must(t, "", "stream", "create", "idle")
@@ -160,7 +158,6 @@ var ofMachine = regexp.MustCompile(`(?m)^(?:ok|warn|fail) +(open files|file syst
 
 // A cluster without fault, and settings with some, on a terminal.
 func TestDoctorOnATerminal(t *testing.T) {
-	isolate(t)
 	startDev(t, t.TempDir(), "--nodes", "3")
 	masked := func(screen string) string {
 		screen = ofMachine.ReplaceAllString(screen, "#     $1\n")
@@ -180,7 +177,7 @@ func TestDoctorOnATerminal(t *testing.T) {
 
 // A load draws how it goes, and leaves only its report.
 func TestBenchOnATerminal(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")
 	p := openPane(t, 120, 50, "bench", "produce", "--rate", "500", "--duration", "3s")
 	picture := p.text("█")
@@ -194,7 +191,7 @@ func TestBenchOnATerminal(t *testing.T) {
 
 // Text from producers is escaped on a terminal, in every kind of output, and exact in a pipe.
 func TestUntrustedTextOnATerminal(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")
 	const record = "\x1b[2Jred\u009b\u202e\xff"
 	must(t, "", "stream", "create", "s")

@@ -11,7 +11,7 @@ import (
 
 // What is put is told to a collector, at the latest when the node stops.
 func TestTracesReachACollector(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	var mu sync.Mutex
 	var told bytes.Buffer
 	paths := map[string]bool{}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -91,10 +92,7 @@ func TestFlippedFile(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	page := os.Getpagesize()
-	found, flips, sparse := 0, 0, 431
-	if testing.Short() {
-		sparse = 2003
-	}
+	found, flips, sparse := 0, 0, testenv.Size(2003, 431)
 	for at := 0; at < len(content); {
 		damaged := bytes.Clone(content)
 		damaged[at] ^= 1 << rng.IntN(8)

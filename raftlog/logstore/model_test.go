@@ -18,13 +18,17 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog/entry"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.PropertyChecks(20)
+	goleak.VerifyTestMain(m)
+}
 
 const testGroup = 7
 
@@ -297,7 +301,7 @@ func fewer(t *testing.T, checks int) {
 // TestFileLog does the same to a log in a file of its own, but for power cuts.
 func TestFileLog(t *testing.T) {
 	dir, n := t.TempDir(), 0
-	fewer(t, 20) // every write waits for the disk
+	fewer(t, testenv.Size(5, 20)) // every write waits for the disk
 	rapid.Check(t, func(t *rapid.T) {
 		n++
 		b := newBench(t, filepath.Join(dir, fmt.Sprint(n), "raft.db"))

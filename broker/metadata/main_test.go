@@ -1,0 +1,12 @@
+package metadata
+
+import (
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.PropertyChecks(20)
+	m.Run()
+}

@@ -1,0 +1,12 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Parallelism(8)
+	m.Run()
+}
