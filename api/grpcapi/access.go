@@ -34,6 +34,9 @@ type Access struct {
 	// and the action that reading them is; "" for none. The destination is as in their messages.
 	Schema func(of stream.Realm, destination []byte, update bool) (action, table string, err error)
 	Now    func() time.Time // nil: time.Now
+	// Rules are those of all methods that the server has; nil means BuiltinRules. A method without
+	// a rule rejects every call.
+	Rules Rules
 }
 
 // Guarded are the options of a server whose callers are asked who they are. Without them
@@ -52,7 +55,19 @@ type gate struct {
 	arrivals *arrivals
 }
 
-func newGate(cfg Access) *gate { return &gate{cfg, newArrivals()} }
+func newGate(cfg Access) *gate {
+	if cfg.Rules == nil {
+		cfg.Rules = BuiltinRules(cfg.Home)
+	}
+	return &gate{cfg, newArrivals()}
+}
+
+// audit writes a call to the audit log, unless its rule exempts it.
+func (g *gate) audit(r *Rule, by *auth.Caller, c auth.Call) {
+	if !r.unaudited {
+		g.cfg.Audit.Write(g.cfg.Now(), by, c)
+	}
+}
 
 // call is a unary call that was let in, or is to be.
 type call struct {
@@ -85,7 +100,7 @@ func realmOf(ctx context.Context) stream.Realm {
 }
 
 func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
-	r := rules[info.FullMethod]
+	r := g.cfg.Rules[info.FullMethod]
 	a, came := ctx.Value(arrivalKey{}).(*arrival)
 	if !came { // by no rule, or past the door
 		return nil, wire.Status(errNoRule)
@@ -101,7 +116,7 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		return nil, wire.Status(err)
 	}
 	if !c.known {
-		if !g.cfg.Audit.Wants(name) {
+		if r.unaudited || !g.cfg.Audit.Wants(name) {
 			return handle(ctx, req) // nobody asks who he is
 		}
 		c.caller, c.known = g.caller(ctx), true // as far as anybody wants to
@@ -113,12 +128,12 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 	if err != nil {
 		code = stream.CodeOf(wire.FromStatus(err)).String()
 	}
-	g.cfg.Audit.Write(g.cfg.Now(), &c.caller, auth.Call{Action: name, Resource: c.about, Code: code})
+	g.audit(&r, &c.caller, auth.Call{Action: name, Resource: c.about, Code: code})
 	return resp, wire.Status(err)
 }
 
 // identify finds out who makes a call that not everybody may make.
-func (g *gate) identify(ctx context.Context, c *call, r *rule, method string) error {
+func (g *gate) identify(ctx context.Context, c *call, r *Rule, method string) error {
 	c.operates = r.to != permitted && operates(ctx, &c.caller)
 	if !c.operates {
 		if !g.cfg.Guard.Decides() {
@@ -133,7 +148,7 @@ func (g *gate) identify(ctx context.Context, c *call, r *rule, method string) er
 }
 
 // admit lets a call of somebody who is known in, or says why not.
-func (g *gate) admit(ctx context.Context, c *call, r *rule, req any) (err error) {
+func (g *gate) admit(ctx context.Context, c *call, r *Rule, req any) (err error) {
 	switch {
 	case c.operates:
 		return nil
@@ -153,6 +168,9 @@ func (g *gate) admit(ctx context.Context, c *call, r *rule, req any) (err error)
 		if err := g.cfg.Guard.Authorize(&c.caller, action, c.about); err != nil {
 			return refusal(err)
 		}
+	}
+	if !r.builtin {
+		return nil
 	}
 	if err := g.admitReader(&c.caller, req); err != nil {
 		return err

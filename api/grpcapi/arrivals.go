@@ -147,7 +147,7 @@ func (a *arrival) arrived() {
 // arrive asks who makes a unary call before its message is received: strangers have the
 // node hold nothing. Streams of messages are asked before their first one is read.
 func (g *gate) arrive(ctx context.Context, info *tap.Info) (context.Context, error) {
-	r, ruled := rules[info.FullMethodName]
+	r, ruled := g.cfg.Rules[info.FullMethodName]
 	if !ruled || r.about == nil {
 		return ctx, nil
 	}
@@ -155,7 +155,7 @@ func (g *gate) arrive(ctx context.Context, info *tap.Info) (context.Context, err
 	if r.to == operators || g.cfg.Guard.Decides() {
 		c.caller = g.caller(ctx)
 		if err := g.identify(ctx, &c, &r, info.FullMethodName); err != nil {
-			g.cfg.Audit.Write(g.cfg.Now(), &c.caller, auth.Call{
+			g.audit(&r, &c.caller, auth.Call{
 				Action: r.name(nil), Resource: c.about, Code: stream.CodeOf(err).String(), Stranger: true,
 			})
 			return ctx, wire.Status(err)

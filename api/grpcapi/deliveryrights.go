@@ -10,13 +10,7 @@ import (
 
 // caller returns the sender of a call, who may do everything unless policies decide.
 func (s *deliveryService) caller(ctx context.Context) rights.Caller {
-	return rights.Caller{Home: s.cfg.Home, Authorize: func(action, resource string) error {
-		c, ok := ctx.Value(callKey{}).(*call)
-		if !ok || !c.decided {
-			return nil
-		}
-		return refusal(c.guard.Authorize(&c.caller, action, resource))
-	}}
+	return rights.Caller{Home: s.cfg.Home, Authorize: func(action, resource string) error { return Authorize(ctx, action, resource) }}
 }
 
 // hideRecords removes from a status all that can quote a record: the samples, and the reasons that

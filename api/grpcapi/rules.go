@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/catalog"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -46,7 +45,7 @@ func source(req any) string {
 	return ""
 }
 
-// rules has every method of every service.
+// rules has every method of this package's services, apart from those in SchemaRules.
 var rules = map[string]rule{
 	runnelv1.StreamService_CreateStream_FullMethodName:   {permitted, kinesis("CreateStream"), byName},
 	runnelv1.StreamService_DeleteStream_FullMethodName:   {permitted, kinesis("DeleteStream"), byName},
@@ -110,11 +109,6 @@ var rules = map[string]rule{
 	runnelv1.DeliveryService_ResumeAllDeliveries_FullMethodName: {operators, own("ResumeAllDeliveries"), theCluster},
 	runnelv1.DeliveryService_AssignBucket_FullMethodName:        {operators, own("AssignBucket"), theCluster},
 
-	runnelv1.SchemaService_PutSchema_FullMethodName:    {permitted, glue("CreateDatabase", "CreateTable", "UpdateTable"), byTable},
-	runnelv1.SchemaService_GetSchema_FullMethodName:    {permitted, glue("GetTable"), byTable},
-	runnelv1.SchemaService_ListSchemas_FullMethodName:  {permitted, glue("GetTables"), byDatabase},
-	runnelv1.SchemaService_DeleteSchema_FullMethodName: {permitted, glue("DeleteTable"), byTable},
-
 	runnelv1.BackupService_FreezeStreams_FullMethodName: {operators, own("FreezeStreams"), theCluster},
 	runnelv1.BackupService_ThawStreams_FullMethodName:   {operators, own("ThawStreams"), theCluster},
 	runnelv1.BackupService_PinGroup_FullMethodName:      {operators, own("PinGroup"), theCluster},
@@ -128,9 +122,6 @@ func kinesis(names ...string) func(any) []string { return always("kinesis:", nam
 
 // firehose are those of delivery streams.
 func firehose(name string) func(any) []string { return always("firehose:", []string{name}) }
-
-// glue are those of schemas.
-func glue(names ...string) func(any) []string { return always("glue:", names) }
 
 // own is an action that it does not have.
 func own(name string) func(any) []string { return always("runnel:", []string{name}) }
@@ -205,31 +196,6 @@ func byDelivery(_ context.Context, g *gate, req any) (string, error) {
 		return "", err
 	}
 	return g.cfg.Home.DeliveryARN(name), nil
-}
-
-func byTable(_ context.Context, g *gate, req any) (string, error) {
-	r := req.(interface {
-		GetDatabase() string
-		GetTable() string
-	})
-	if err := checkTable(r.GetDatabase(), r.GetTable()); err != nil {
-		return "", err
-	}
-	of, database := g.cfg.Home.Split(r.GetDatabase())
-	return catalog.ARN(of, database, r.GetTable()), nil
-}
-
-// byDatabase is that of a database, or the caller's whole account if he names none.
-func byDatabase(_ context.Context, g *gate, req any) (string, error) {
-	name := req.(interface{ GetDatabase() string }).GetDatabase()
-	if name == "" {
-		return "*", nil
-	}
-	if err := checkDatabase(name); err != nil {
-		return "", err
-	}
-	of, database := g.cfg.Home.Split(name)
-	return catalog.ARN(of, database, ""), nil
 }
 
 func byIterator(ctx context.Context, g *gate, req any) (string, error) {

@@ -1,19 +1,29 @@
 package grpcapi
 
 import (
+	"path"
 	"testing"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/runnel-io/runnel/stream"
 )
 
-// TestEveryMethodHasARule keeps the table complete: for every method of every service of
-// the public API, served already or not, and for nothing else.
+// TestEveryMethodHasARule checks that the built-in rules cover each of their services completely, and
+// name no method that does not exist. TestEveryPublicMethodIsServed in node covers the whole API.
 func TestEveryMethodHasARule(t *testing.T) {
-	methods := 0
+	methods, rules := 0, BuiltinRules(stream.Realm{})
+	services := map[string]bool{}
+	for method := range rules {
+		services[path.Dir(method)] = true
+	}
 	protoregistry.GlobalFiles.RangeFilesByPackage("runnel.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			s := f.Services().Get(i)
+			if !services["/"+string(s.FullName())] {
+				continue
+			}
 			for j := range s.Methods().Len() {
 				m := s.Methods().Get(j)
 				name := "/" + string(s.FullName()) + "/" + string(m.Name())

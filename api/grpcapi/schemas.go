@@ -18,6 +18,37 @@ func RegisterSchemas(s grpc.ServiceRegistrar, c *catalog.Catalog, home stream.Re
 	runnelv1.RegisterSchemaServiceServer(s, &schemaService{catalog: c, home: home})
 }
 
+// SchemaRules returns the access rules of SchemaService. home is the realm of plain names.
+func SchemaRules(home stream.Realm) Rules {
+	type tableRequest interface {
+		GetDatabase() string
+		GetTable() string
+	}
+	table := func(_ context.Context, r tableRequest) (string, error) {
+		if err := checkTable(r.GetDatabase(), r.GetTable()); err != nil {
+			return "", err
+		}
+		of, database := home.Split(r.GetDatabase())
+		return catalog.ARN(of, database, r.GetTable()), nil
+	}
+	database := func(_ context.Context, r *runnelv1.ListSchemasRequest) (string, error) {
+		if r.GetDatabase() == "" {
+			return "*", nil
+		}
+		if err := checkDatabase(r.GetDatabase()); err != nil {
+			return "", err
+		}
+		of, database := home.Split(r.GetDatabase())
+		return catalog.ARN(of, database, ""), nil
+	}
+	return Rules{
+		runnelv1.SchemaService_PutSchema_FullMethodName:    Allow(table, "glue:CreateDatabase", "glue:CreateTable", "glue:UpdateTable"),
+		runnelv1.SchemaService_GetSchema_FullMethodName:    Allow(table, "glue:GetTable"),
+		runnelv1.SchemaService_ListSchemas_FullMethodName:  Allow(database, "glue:GetTables"),
+		runnelv1.SchemaService_DeleteSchema_FullMethodName: Allow(table, "glue:DeleteTable"),
+	}
+}
+
 // schemaService is runnel.v1.SchemaService.
 type schemaService struct {
 	runnelv1.UnimplementedSchemaServiceServer

@@ -44,9 +44,12 @@ type guardedStream struct {
 func (s *guardedStream) Context() context.Context { return s.ctx }
 
 func (g *gate) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	r, ruled := rules[info.FullMethod]
-	if !ruled {
+	r, ruled := g.cfg.Rules[info.FullMethod]
+	switch {
+	case !ruled || r.about != nil: // the rule of a unary method cannot check a stream
 		return wire.Status(errNoRule)
+	case r.each != nil:
+		return g.checked(srv, ss, info.FullMethod, &r, handle)
 	}
 	ctx := context.WithValue(ss.Context(), gateKey{}, g)
 	if !g.cfg.Guard.Decides() {

@@ -1,0 +1,156 @@
+package grpcapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// checkedStream enforces a rule from AllowStream, so that the handler needs no checks of its own.
+type checkedStream struct {
+	grpc.ServerStream
+
+	ctx  context.Context
+	end  context.CancelCauseFunc
+	gate *gate
+	rule *Rule
+	call call
+
+	mu        sync.Mutex
+	resources map[string]bool // that the caller has been authorized for
+}
+
+var errSendFirst = stream.Errorf(stream.CodeAccessDenied, "access denied: the server cannot respond before it has authorized a request")
+
+// checked runs the handler of a streaming method whose rule comes from AllowStream.
+func (g *gate) checked(srv any, ss grpc.ServerStream, method string, r *Rule, handle grpc.StreamHandler) error {
+	s := &checkedStream{ServerStream: ss, gate: g, rule: r, resources: map[string]bool{}}
+	s.call = call{caller: g.caller(ss.Context()), known: true, decided: g.cfg.Guard.Decides(), guard: g.cfg.Guard}
+	if s.call.decided {
+		if err := g.authenticate(ss.Context(), &s.call.caller, method); err != nil {
+			g.audit(r, &s.call.caller, auth.Call{Action: r.name(nil), Code: stream.CodeOf(err).String(), Stranger: true})
+			return wire.Status(err)
+		}
+	}
+	s.ctx, s.end = context.WithCancelCause(context.WithValue(ss.Context(), callKey{}, &s.call))
+	defer s.end(nil)
+	if s.call.decided {
+		go s.watch()
+	}
+	err := handle(srv, s)
+	if denied := s.denied(); denied != nil {
+		return denied
+	}
+	return err
+}
+
+func (s *checkedStream) Context() context.Context { return s.ctx }
+
+// denied returns the status that this side has ended the call with, or nil.
+func (s *checkedStream) denied() error {
+	if s.ctx.Err() == nil || s.ServerStream.Context().Err() != nil {
+		return nil
+	}
+	return wire.Status(context.Cause(s.ctx))
+}
+
+// RecvMsg returns the next message if the caller may send it. Otherwise it ends the call.
+func (s *checkedStream) RecvMsg(msg any) error {
+	if err := s.ServerStream.RecvMsg(msg); err != nil {
+		return err
+	}
+	if err := s.admit(msg); err != nil {
+		s.end(err)
+		return wire.Status(err)
+	}
+	return s.denied()
+}
+
+// SendMsg sends a message if a request has been authorized and no right has been lost since.
+func (s *checkedStream) SendMsg(msg any) error {
+	if err := s.denied(); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	admitted := len(s.resources) > 0
+	s.mu.Unlock()
+	if !admitted {
+		return wire.Status(errSendFirst)
+	}
+	return s.ServerStream.SendMsg(msg)
+}
+
+// admit authorizes the resource of a message, unless an earlier message has named it.
+func (s *checkedStream) admit(msg any) error {
+	if err := s.gate.reachAll(msg); err != nil {
+		return err
+	}
+	arn, err := s.rule.each(s.ctx, msg)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case arn == "" && len(s.resources) == 0:
+		return errNoResource
+	case arn == "" || s.resources[arn]:
+		return nil
+	case len(s.resources) == maxAllowed:
+		return stream.Errorf(stream.CodeLimitExceeded, "a call can name at most %d resources; start another call", maxAllowed)
+	}
+	entry := auth.Call{Action: s.rule.name(nil), Resource: arn}
+	if err = s.authorize(arn); err == nil {
+		s.resources[arn] = true
+	} else {
+		entry.Code = stream.CodeOf(err).String()
+	}
+	s.gate.audit(s.rule, &s.call.caller, entry)
+	return err
+}
+
+func (s *checkedStream) authorize(arn string) error {
+	for _, action := range s.rule.actions(nil) {
+		if err := s.gate.cfg.Guard.Authorize(&s.call.caller, action, arn); err != nil {
+			return refusal(err)
+		}
+	}
+	return nil
+}
+
+// watch ends the call when the caller's key is no longer valid or a policy has withdrawn a right.
+func (s *checkedStream) watch() {
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-s.ctx.Done():
+			return
+		}
+		if err := s.review(); err != nil {
+			s.end(err)
+			return
+		}
+	}
+}
+
+func (s *checkedStream) review() error {
+	if err := s.gate.cfg.Guard.Good(&s.call.caller); err != nil {
+		return refusal(err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for arn := range s.resources {
+		if err := s.authorize(arn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
