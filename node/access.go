@@ -41,7 +41,7 @@ func (a access) Key(id string) (auth.Key, bool) {
 // ResourcePolicy finds the policy of a stream or consumer by its ARN.
 func (a access) ResourcePolicy(arn string) string {
 	parts := strings.SplitN(arn, ":", 6) // arn:partition:kinesis:region:account:stream/name
-	if len(parts) != 6 {
+	if len(parts) != 6 || parts[2] != "kinesis" {
 		return ""
 	}
 	name, ok := strings.CutPrefix(parts[5], "stream/")

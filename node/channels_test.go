@@ -96,8 +96,8 @@ func TestChannels(t *testing.T) {
 	}
 	n := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
 		cfg.HTTP = l
-		cfg.DeliveryMemory = 1 << 20 // so that there is an object before the least time has passed
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Delivery.Memory = 1 << 20 // so that there is an object before the least time has passed
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 	})
 	c := kinesis.New(kinesis.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://" + l.Addr().String()), Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),

@@ -78,8 +78,8 @@ func TestAbandonedTable(t *testing.T) {
 	}
 	defer all.Close()
 	testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
-		cfg.Auth, cfg.HTTP, cfg.Iceberg = auth.Off, l, forgetful(t)
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Auth, cfg.HTTP, cfg.Delivery.Iceberg = auth.Off, l, forgetful(t)
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 	})
 	at := "http://" + l.Addr().String()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, at, strings.NewReader(

@@ -47,7 +47,7 @@ func TestIdleDeliveriesWake(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		until(ctx, t, "the source is gone, and its shards are given up", func() bool {
-			st, _ := n.deliveryStatus("anew")
+			st, _ := n.delivery.Status("anew")
 			return !n.Broker().Exists("anew") && st.Shards == 0
 		})
 	}

@@ -59,7 +59,7 @@ func startRightsNode(t *testing.T) *rightsNode {
 	}
 	return &rightsNode{t: t, ctx: ctx, http: "http://" + l.Addr().String(), Node: testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
 		cfg.Auth, cfg.HTTP = auth.Strict, l
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(objects, bucket), nil }
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(objects, bucket), nil }
 	})}
 }
 

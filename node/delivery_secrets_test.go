@@ -137,8 +137,8 @@ func secretiveNode(t *testing.T, log io.Writer, objects string) (c *client.Clien
 	}
 	n := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
 		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-		cfg.Admin, cfg.DeliveryLocal, cfg.DeliverySecrets = admin, true, known
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Admin, cfg.Delivery.Local, cfg.Delivery.Secrets = admin, true, known
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 	})
 	return n.Client(t), "http://" + admin.Addr().String() + "/metrics"
 }

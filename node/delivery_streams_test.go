@@ -30,8 +30,8 @@ func copyTo(ctx context.Context, t *testing.T, to string) {
 	must(t, err)
 	t.Cleanup(func() { _ = all.Close() })
 	c := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
-		cfg.DeliveryLocal = true
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Delivery.Local = true
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 	}).Client(t)
 	must(t, c.CreateStream(ctx, "source", client.StreamSpec{MaxRecordKiB: 2048}))
 	_, err = c.WaitActive(ctx, "source")

@@ -31,7 +31,7 @@ func TestDeliversWhateverCallersNeed(t *testing.T) {
 	defer all.Close()
 	n := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
 		cfg.Auth = auth.Strict
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 	})
 	key, err := n.Client(t).CreateKey(ctx, client.KeySpec{User: "ann", Policies: []string{`{"Statement":{"Effect":"Allow","Action":"firehose:*","Resource":"*"}}`}})
 	if err != nil {

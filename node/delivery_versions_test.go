@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -25,7 +24,7 @@ type shelf struct {
 }
 
 func (s *shelf) serve(_ int, cfg *Config) {
-	cfg.Buckets = func(string, string) (destination.Store, error) { return s, nil }
+	cfg.Delivery.Buckets = func(string, string) (destination.Store, error) { return s, nil }
 }
 
 func (s *shelf) Put(_ context.Context, o destination.Object) error {
@@ -73,7 +72,7 @@ func (c *trio) deliver(ctx context.Context, name string) {
 	})
 	until(ctx, c.t, "its consumer group has a start", func() bool {
 		return slices.ContainsFunc(c.nodes[:], func(n *Node) bool {
-			st, _ := n.deliveryStatus(name)
+			st, _ := n.delivery.Status(name)
 			return st.Shards > 0
 		})
 	})
@@ -108,7 +107,7 @@ func TestUpdatesDuringAnOutage(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		until(ctx, t, "the node knows the last version", func() bool {
-			st, _ := n.deliveryStatus("s")
+			st, _ := n.delivery.Status("s")
 			return st.Version == 4
 		})
 	}
@@ -129,18 +128,5 @@ func TestUpdatesDuringAnOutage(t *testing.T) {
 	}
 	if names := s.with("<late>"); !strings.HasPrefix(names[0], "fourth/") {
 		t.Errorf("a new batch is %s", names[0])
-	}
-}
-
-func TestDeliveryRunsWithoutAnUnreadableVersion(t *testing.T) {
-	var logged strings.Builder
-	s, err := runningStream(&broker.Delivery{
-		Version: 3, Definition: toPrefix(t, "third/"), Previous: []byte("?"), Older: []metadata.Replaced{{Definition: toPrefix(t, "first/")}},
-	}, slog.New(slog.NewTextHandler(&logged, nil)))
-	if err != nil || len(s.Earlier) != 2 || s.Earlier[0] != nil || s.Earlier[1].S3.Prefix != "first/" {
-		t.Fatalf("earlier versions %v, %v", s.Earlier, err)
-	}
-	if !strings.Contains(logged.String(), "version=2") {
-		t.Errorf("the log has %q", logged.String())
 	}
 }

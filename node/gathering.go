@@ -118,9 +118,11 @@ func theCluster(met map[string]*nodev1.Greeting) (by *nodev1.Greeting, err error
 }
 
 func (g *gathering) tell(format string, args ...any) {
+	reason := fmt.Sprintf(format, args...)
+	g.n.waitingFor.Store(&reason)
 	if time.Since(g.told) >= tellEvery {
 		g.told = time.Now()
-		g.n.log.Info(fmt.Sprintf(format, args...))
+		g.n.log.Info(reason)
 	}
 }
 

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/api/awsapi"
@@ -22,9 +20,6 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/delivery/destination/iceberg"
-	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/peer"
@@ -33,6 +28,8 @@ import (
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/transport"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -66,24 +63,11 @@ type Config struct {
 	Auth   auth.Mode   // "" is auth.Form
 	Audit  *auth.Audit // of calls of the control plane; may be nil
 	Keys   keyring.KMS // wraps the data keys of encrypted streams; nil: there can be none
-	// Buckets are where delivery streams deliver to; nil: this node delivers nothing.
-	Buckets Buckets
-	// AWS are the credentials by which delivery streams reach other services of AWS; nil for none.
-	AWS aws.CredentialsProvider
-	// OwnBuckets tells that no other node sees what is in them.
-	OwnBuckets bool
-	// DeliveryMemory bounds the records on their way there; 0 is delivery.DefaultMemory. It is less if Heap is small.
-	DeliveryMemory int64
-	// DeliveryLocal lets delivery streams connect to this machine and to link-local addresses.
-	DeliveryLocal bool
-	// DeliveryRoots are the certificate authorities that destinations are verified with; nil means the system's.
-	DeliveryRoots *x509.CertPool
-	// DeliverySecrets are those that delivery streams may name; nil for none.
-	DeliverySecrets *secrets.Directory
-	// Functions are those that delivery streams may call; nil: there are none. The node closes them.
-	Functions processing.Functions
-	// Iceberg is the catalog of the tables that delivery streams append to; nil for none.
-	Iceberg *iceberg.Catalog
+
+	Delivery deliverysvc.Config
+	// Services create services that the node serves in addition to its own.
+	Services []func(*service.Env) service.Service
+
 	// Dial reaches other nodes; nil is TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Truncation and Fault are for tests: see raftlog and storage.
@@ -112,20 +96,21 @@ type Node struct {
 	broker *broker.Broker
 	open   atomic.Pointer[broker.Broker] // broker, once it is
 
-	memberMu    sync.Mutex
-	member      membership
-	invited     chan []string
-	peers       *peer.Peers
-	raft        *transport.Transport
-	forward     *nodeapi.Peers
-	stop        context.CancelFunc // ends what runs beside the servers
-	beside      sync.WaitGroup
-	registry    *prometheus.Registry
-	metrics     *observe.Log
-	servers     *servers
-	delivery    atomic.Pointer[delivering] // nil if nothing is
-	pauses      atomic.Pointer[decodedPauses]
-	bucketUsers atomic.Pointer[bucketUsers]
+	memberMu   sync.Mutex
+	member     membership
+	invited    chan []string
+	waitingFor atomic.Pointer[string] // why the node has not joined a cluster yet
+	peers      *peer.Peers
+	raft       *transport.Transport
+	forward    *nodeapi.Peers
+	stop       context.CancelFunc // ends what runs beside the servers
+	beside     sync.WaitGroup
+	registry   *prometheus.Registry
+	metrics    *observe.Log
+	servers    *servers
+	services   *service.Set
+	delivery   *deliverysvc.Service
+	inProcess  inProcess
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when the node cannot go on
@@ -151,10 +136,14 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, failed: make(chan struct{}), registry: observe.NewRegistry(), invited: make(chan []string, 1),
+		servers: &servers{stopping: make(chan struct{})},
 	}
-	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.DeliveryMemory, delivery.DefaultMemory))
+	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.Delivery.Memory, delivery.DefaultMemory))
+	n.cfg.Delivery.Memory = n.budget.Delivery
 	n.metrics = observe.NewLog(n.registry)
-	for _, open := range []func(context.Context) error{n.openStore, n.openPeers, n.gather, n.openHost, n.openBroker, n.serve, n.deliver} {
+	for _, open := range []func(context.Context) error{
+		n.openStore, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.serve, n.startServices,
+	} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 			defer cancel()
@@ -251,6 +240,9 @@ func (n *Node) quarantined(id raftlog.GroupID, reason error) {
 // healthy returns nil if the node takes records, has caught up since its start and has met no damage, or why not.
 func (n *Node) healthy(ctx context.Context) error {
 	if n.open.Load() == nil {
+		if reason := n.waitingFor.Load(); reason != nil {
+			return errors.New("the node has not joined a cluster yet: " + *reason)
+		}
 		return errors.New("the node has not joined a cluster yet")
 	}
 	if damage := n.damages.first(); damage != nil {
@@ -324,13 +316,11 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) close(ctx context.Context) error {
-	errs := []error{n.delivery.Load().stop(ctx)}
+	errs := []error{n.stopServices(ctx)}
 	if b := n.open.Load(); b != nil {
 		n.stepDown(ctx, b)
 	}
-	if n.servers != nil {
-		errs = append(errs, n.servers.stop(ctx))
-	}
+	errs = append(errs, n.servers.stop(ctx))
 	for _, l := range []net.Listener{n.cfg.HTTP, n.cfg.GRPC, n.cfg.Admin, n.cfg.Peer} {
 		if l != nil {
 			_ = l.Close() // closed by its server, if that ever ran

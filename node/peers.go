@@ -44,8 +44,7 @@ func (n *Node) openPeers(context.Context) (err error) {
 		Node: n.id, Conn: n.conn, Spool: n.spool, Offer: n.offer,
 		Logger: n.log.With("part", "transport"), SnapshotBytesPerSecond: n.cfg.SnapshotBytesPerSecond,
 	})
-	s := &servers{stopping: make(chan struct{})}
-	n.servers = s
+	s := n.servers
 	s.peer = grpc.NewServer(append(n.peers.ServerOptions(), grpc.ForceServerCodecV2(transport.Codec(wire.Codec())))...)
 	nodev1.RegisterJoinServiceServer(s.peer, lobby{n: n})
 	n.raft.Register(s.peer)
@@ -163,7 +162,7 @@ func (n *Node) closePeers(ctx context.Context) error {
 	if n.peers != nil {
 		errs = append(errs, wrap("close the connections", n.peers.Close()))
 	}
-	if n.servers != nil && n.servers.peer != nil {
+	if n.servers.peer != nil {
 		n.servers.stopPeer(ctx) // last: its streams end with the connections
 	}
 	return errors.Join(errs...)

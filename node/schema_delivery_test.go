@@ -41,7 +41,7 @@ func TestRowsOfATable(t *testing.T) {
 	}
 	n := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
 		cfg.Auth, cfg.HTTP = auth.Off, http11
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 	})
 	c := n.Client(t)
 	if _, err := c.PutSchema(ctx, client.Schema{

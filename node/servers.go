@@ -13,10 +13,7 @@ import (
 	"github.com/runnel-io/runnel/api/adminapi"
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/firehose"
-	"github.com/runnel-io/runnel/api/awsapi/glue"
-	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/api/grpcapi"
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/node/observe"
 )
 
@@ -27,17 +24,11 @@ type servers struct {
 	stopping   chan struct{} // closed first: who waits for records goes home
 	running    sync.WaitGroup
 	calls      sync.RWMutex // read by calls of the AWS protocol while they are under way
-	put        *observe.Firehose
 }
 
 func (n *Node) serve(context.Context) error {
 	s := n.servers
-	if s == nil {
-		s = &servers{stopping: make(chan struct{})}
-		n.servers = s
-	}
 	n.observe()
-	s.put = observe.NewFirehose(n.registry, n.delivers)
 	n.greetOn()
 	s.running.Go(func() { n.watchCertificates(s.stopping) })
 	if err := n.serveHTTP(s); err != nil {
@@ -46,14 +37,28 @@ func (n *Node) serve(context.Context) error {
 	if err := n.serveGRPC(s); err != nil {
 		return err
 	}
-	if l := n.cfg.Admin; l != nil {
-		s.admin = &http.Server{
-			Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
-			ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
-		}
-		s.run(n, "admin", func() error { return s.admin.Serve(l) })
+	n.serveAdmin()
+	return nil
+}
+
+// serveAdminEarly lets probes ask a node that may have to wait long for its cluster.
+func (n *Node) serveAdminEarly(context.Context) error {
+	if n.cfg.Peer != nil {
+		n.serveAdmin()
 	}
 	return nil
+}
+
+func (n *Node) serveAdmin() {
+	s, l := n.servers, n.cfg.Admin
+	if l == nil || s.admin != nil {
+		return
+	}
+	s.admin = &http.Server{
+		Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
+		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+	}
+	s.run(n, "admin", func() error { return s.admin.Serve(l) })
 }
 
 func (n *Node) serveGRPC(s *servers) error {
@@ -61,33 +66,19 @@ func (n *Node) serveGRPC(s *servers) error {
 	if l == nil {
 		return nil
 	}
-	served, refusals := n.forClients()
-	options := slices.Concat(grpcapi.Options(), refusals, grpcapi.Belong(func() string { return n.known().cluster }), grpcapi.Guarded(grpcapi.Access{
-		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
-		Now: n.cfg.Broker.Now,
-	}), grpcapi.Traced(n.cfg.Trace))
+	_, refusals := n.forClients()
+	before, after := slices.Concat(refusals, grpcapi.Belong(func() string { return n.known().cluster })), grpcapi.Traced(n.cfg.Trace)
 	if n.cfg.GRPCTLS != nil {
 		secure, err := n.cfg.GRPCTLS.Option(n.log.With("part", "grpcapi"))
 		if err != nil {
 			return err
 		}
-		options = append(options, secure)
+		after = append(after, secure)
 	}
-	s.grpc = grpc.NewServer(options...)
-	grpcapi.Register(s.grpc, served, grpcapi.Config{Stopping: s.stopping, Trace: n.cfg.Trace})
-	grpcapi.RegisterCluster(s.grpc, n.forOperators())
-	grpcapi.RegisterBackups(s.grpc, n.broker)
-	grpcapi.RegisterGroups(s.grpc, n.broker)
-	grpcapi.RegisterDeliveries(s.grpc, n.broker, grpcapi.DeliveriesConfig{
-		Home: n.home(), Fits: n.fits, Configure: firehose.Configure, Describe: firehose.Describe, Status: n.deliveryStatus, Again: n.deliverAgain,
-		Pauses: deliveryPauses{n}, AssignBucket: n.assignBucket,
-		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
-			s.put.Used(firehose.UsageOf("PutDelivery", name, records, results))
-		},
-	})
-	grpcapi.RegisterSchemas(s.grpc, n.schemas(), n.home())
-	grpcapi.RegisterRegions(s.grpc, n.broker.FindName, n.guard(), n.home())
-	grpcapi.RegisterKeys(s.grpc, n.broker, grpcapi.KeysConfig{Home: n.home()})
+	s.grpc = n.services.GRPCServer(grpcapi.Access{
+		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
+		Now: n.cfg.Broker.Now,
+	}, before, after)
 	s.run(n, "gRPC", func() error { return s.grpc.Serve(grpcapi.Listen(l)) })
 	return nil
 }
@@ -103,13 +94,8 @@ func (n *Node) serveHTTP(s *servers) error {
 			return err
 		}
 	}
-	used := observe.NewCloudWatch(n.registry, n.broker.ShardStats, n.exists, time.Now).Used
 	h := awsapi.New(awsapi.Config{
-		Services: []awsapi.Service{
-			kinesis.Service(n.broker, kinesis.Config{Observe: used, Fits: n.fits, MakeTable: n.makeTable, DropTable: n.dropTable}),
-			firehose.Service(n.broker, firehose.Config{Home: n.home(), Fits: n.fits, Observe: s.put.Used}), glue.Service(n.schemas()),
-		},
-		Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies, CORSOrigins: n.cfg.CORSOrigins,
+		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies, CORSOrigins: n.cfg.CORSOrigins,
 		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
 	})
 	s.aws = awsapi.NewServer(s.counted(h), log)
@@ -204,12 +190,4 @@ func (n *Node) Addr() Addr {
 		return l.Addr().String()
 	}
 	return Addr{text(n.cfg.HTTP), text(n.cfg.GRPC), text(n.cfg.Admin), text(n.cfg.Peer)}
-}
-
-// exists tells whether this node knows a stream or, unless that is "", a consumer of it.
-func (n *Node) exists(stream, consumer string) bool {
-	if consumer == "" {
-		return n.broker.Exists(stream)
-	}
-	return n.broker.ConsumerCreated(broker.Resource{Stream: stream, Consumer: consumer}) != 0
 }

@@ -40,7 +40,7 @@ func tracedTrio(t *testing.T) (c *trio, spans [3]*tracetest.InMemoryExporter) {
 		p := sdk.NewTracerProvider(sdk.WithSyncer(spans[i]), sdk.WithSampler(sdk.ParentBased(sdk.NeverSample())))
 		cfg.Trace = tracing.New(p, nil)
 		cfg.Auth = auth.Off
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
 		for _, l := range []*net.Listener{&cfg.GRPC, &cfg.HTTP} {
 			var err error
 			if *l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {

@@ -44,7 +44,7 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 	check(t, err)
 	t.Cleanup(func() { check(t, buckets.Close()) })
 	configure := func(cfg *node.Config) {
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(buckets, bucket), nil }
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(buckets, bucket), nil }
 		cfg.HTTP, cfg.Keys = listen(t), ring
 		cfg.Broker.Packing = coalesce.Packing{Many: 4, Enough: 4}
 		// The name of a deleted stream has a row only until the next second.

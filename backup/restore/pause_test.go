@@ -25,7 +25,7 @@ func bucketsIn(t *testing.T) (configure func(*node.Config), lines func() []strin
 	check(t, err)
 	t.Cleanup(func() { check(t, store.Close()) })
 	configure = func(cfg *node.Config) {
-		cfg.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(store, bucket), nil }
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(store, bucket), nil }
 	}
 	return configure, func() (all []string) {
 		check(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {

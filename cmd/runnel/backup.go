@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/location"
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/config"
@@ -47,7 +48,7 @@ CLI.`,
 		Args: oneArg("specify the backup destination: a directory or s3://BUCKET/PREFIX"),
 	}
 	r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		to, err := placeOf(ctx, args[0])
+		to, err := location.Open(ctx, args[0])
 		if err != nil {
 			return err
 		}
@@ -150,7 +151,7 @@ func offline(std stdio, cmd *cobra.Command, s *config.Settings, do func(ctx cont
 		if err := s.Load(sources(cmd), config.Known()...); err != nil {
 			return err
 		}
-		from, err := placeOf(cmd.Context(), args[0])
+		from, err := location.Open(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}

@@ -16,12 +16,12 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker/coalesce"
-	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/tracing/otlp"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
+	"github.com/runnel-io/runnel/service/deliverysvc/setup"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -170,23 +170,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	if err := openAudit(&nc, cfg.AuditLog); err != nil {
 		return nil, err
 	}
-	nc.DeliveryMemory, nc.DeliveryLocal, nc.OwnBuckets = int64(cfg.DeliveryMemory)<<20, cfg.DeliveryLocal, cfg.DeliveryTo == ""
-	nc.AWS = credentialsOfAWS()
-	if nc.DeliveryRoots, err = deliveryRoots(cfg); err != nil {
-		return nil, err
-	}
-	if nc.Buckets, err = bucketsOf(ctx, cfg, nc.DeliveryRoots); err != nil {
-		return nil, err
-	}
-	if cfg.DeliverySecrets != "" {
-		if nc.DeliverySecrets, err = secrets.Open(cfg.DeliverySecrets); err != nil {
-			return nil, usage("--delivery-secrets: %w", err)
-		}
-	}
-	if nc.Iceberg, err = catalogOf(ctx, cfg, nc.DeliveryRoots); err != nil {
-		return nil, err
-	}
-	if nc.Functions, err = functionsOf(ctx, cfg, nc.DeliveryRoots, nc.Logger); err != nil {
+	if nc.Delivery, err = setup.Open(ctx, cfg, nc.Logger); err != nil {
 		return nil, err
 	}
 	to := append([]listening{{"http", cfg.HTTP, &nc.HTTP}, {"grpc", cfg.GRPC, &nc.GRPC}, {"admin", cfg.Admin, &nc.Admin}}, more...)

@@ -3,6 +3,7 @@ package observe
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/runnel-io/runnel/internal/metric"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -18,15 +19,15 @@ func RegisterGroups(reg prometheus.Registerer, status func() []raftlog.GroupStat
 		}
 	}
 	group := []string{"group"}
-	reg.MustRegister(&source[g]{
-		numbers: []scraped[g]{
-			gauge("runnel_group_leads", "1 if this node leads the Raft group, otherwise 0.", group, is("leader")),
-			gauge("runnel_group_quarantined", "1 if this node's replica of the Raft group is quarantined, otherwise 0.", group, is("quarantined")),
-			gauge("runnel_group_term", "Current Raft term of the group. Every election starts a new term.", group, func(s g) float64 { return float64(s.Term) }),
-			gauge("runnel_group_last_index", "Index of the last entry in this node's Raft log for the group.", group, func(s g) float64 { return float64(s.Last) }),
-			gauge("runnel_group_applied_index", "Index of the last Raft log entry that this node has applied.", group, func(s g) float64 { return float64(s.Applied) }),
+	reg.MustRegister(&metric.Collector[g]{
+		Metrics: []metric.Scraped[g]{
+			metric.Gauge("runnel_group_leads", "1 if this node leads the Raft group, otherwise 0.", group, is("leader")),
+			metric.Gauge("runnel_group_quarantined", "1 if this node's replica of the Raft group is quarantined, otherwise 0.", group, is("quarantined")),
+			metric.Gauge("runnel_group_term", "Current Raft term of the group. Every election starts a new term.", group, func(s g) float64 { return float64(s.Term) }),
+			metric.Gauge("runnel_group_last_index", "Index of the last entry in this node's Raft log for the group.", group, func(s g) float64 { return float64(s.Last) }),
+			metric.Gauge("runnel_group_applied_index", "Index of the last Raft log entry that this node has applied.", group, func(s g) float64 { return float64(s.Applied) }),
 		},
-		things: func(yield func(g, ...string)) {
+		Items: func(yield func(g, ...string)) {
 			for _, s := range status() {
 				yield(s, groupName(s.ID))
 			}

@@ -16,7 +16,8 @@ func (s service) list() awsapi.Operation {
 			optional("DeliveryStreamType", deliveryType, "list only delivery streams of this type"),
 			optional("ExclusiveStartDeliveryStreamName", deliveryName, "start after this name"),
 		),
-		Errors: []string{awsapi.CodeValidation, awsapi.CodeLimitExceeded},
+		Resource: awsapi.WholeAccount,
+		Errors:   []string{awsapi.CodeValidation, awsapi.CodeLimitExceeded},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			after := ""
 			if r.Has("ExclusiveStartDeliveryStreamName") {

@@ -1,4 +1,4 @@
-package observe
+package deliverysvc
 
 import (
 	"sync"
@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/metric"
 )
 
 var millisBehind = prometheus.NewDesc("aws_firehose_kinesis_millis_behind_latest",
@@ -43,8 +44,8 @@ func collectFlows(to chan<- prometheus.Metric, s *delivery.Status) {
 	}
 }
 
-// behind is how far each consumer group is behind in the shard where that is most.
-func (d *deliveries) behind() map[string]int64 {
+// behind returns the largest lag of each consumer group, in milliseconds.
+func (d *engineMetrics) behind() map[string]int64 {
 	all := make(map[string]int64)
 	for _, l := range d.lags() {
 		all[l.Group] = max(all[l.Group], l.Ms)
@@ -52,8 +53,8 @@ func (d *deliveries) behind() map[string]int64 {
 	return all
 }
 
-// Functions counts the calls of functions that delivery streams make.
-type Functions struct {
+// functionMetrics counts the invocations of processing functions.
+type functionMetrics struct {
 	exists func(delivery string) bool
 
 	mu    sync.Mutex
@@ -65,25 +66,25 @@ type functionCalls struct {
 	took          time.Duration
 }
 
-// NewFunctions registers the metrics. exists tells whether there is still a delivery stream of that name.
-func NewFunctions(reg prometheus.Registerer, exists func(delivery string) bool) *Functions {
-	f := &Functions{exists: exists, calls: make(map[string]*functionCalls)}
+// newFunctionMetrics registers the metrics. exists reports whether a delivery stream still exists.
+func newFunctionMetrics(reg prometheus.Registerer, exists func(delivery string) bool) *functionMetrics {
+	f := &functionMetrics{exists: exists, calls: make(map[string]*functionCalls)}
 	type c = *functionCalls
-	reg.MustRegister(&source[c]{
-		numbers: []scraped[c]{
-			counter("aws_firehose_execute_processing_calls_total", "Invocations of processing functions.", deliveryLabels, func(c c) float64 { return float64(c.calls) }),
-			counter("aws_firehose_execute_processing_duration_milliseconds_total", "Total duration of processing function invocations, in milliseconds.", deliveryLabels,
+	reg.MustRegister(&metric.Collector[c]{
+		Metrics: []metric.Scraped[c]{
+			metric.Counter("aws_firehose_execute_processing_calls_total", "Invocations of processing functions.", deliveryLabels, func(c c) float64 { return float64(c.calls) }),
+			metric.Counter("aws_firehose_execute_processing_duration_milliseconds_total", "Total duration of processing function invocations, in milliseconds.", deliveryLabels,
 				func(c c) float64 { return float64(c.took.Milliseconds()) }),
-			gauge("aws_firehose_execute_processing_success", "Fraction of processing function invocations that succeeded.", deliveryLabels,
+			metric.Gauge("aws_firehose_execute_processing_success", "Fraction of processing function invocations that succeeded.", deliveryLabels,
 				func(c c) float64 { return float64(c.calls-c.failed) / float64(c.calls) }),
 		},
-		things: f.each,
+		Items: f.each,
 	})
 	return f
 }
 
-// Called notes a call. Any goroutine may call it.
-func (f *Functions) Called(delivery string, took time.Duration, err error) {
+// count records one invocation. It is safe for concurrent use.
+func (f *functionMetrics) count(delivery string, took time.Duration, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := f.calls[delivery]
@@ -98,7 +99,7 @@ func (f *Functions) Called(delivery string, took time.Duration, err error) {
 	}
 }
 
-func (f *Functions) each(yield func(*functionCalls, ...string)) {
+func (f *functionMetrics) each(yield func(*functionCalls, ...string)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, c := range f.calls {

@@ -1,4 +1,4 @@
-package node
+package deliverysvc
 
 import (
 	"reflect"
@@ -19,11 +19,11 @@ func TestDirectBeatsSayAll(t *testing.T) {
 	} {
 		h.Start = start
 		want := broker.Heartbeat{Member: "m", Label: "l", Held: []broker.HeldLease{broker.HeldLease(held)}, Leave: true, Session: time.Minute, Start: from}
-		if got, ok := brokerBeat(h); !ok || !reflect.DeepEqual(got, want) {
+		if got, ok := brokerHeartbeat(h); !ok || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v, %v; want %+v", got, ok, want)
 		}
 	}
-	if _, ok := brokerBeat(client.Heartbeat{Start: client.Latest()}); ok {
+	if _, ok := brokerHeartbeat(client.Heartbeat{Start: client.Latest()}); ok {
 		t.Error("a start is taken for another")
 	}
 	got := clientLeases(broker.GroupLeases{Next: time.Second, Generation: 3, Leases: []broker.GroupLease{{Shard: 1, Epoch: 2}, {Shard: 1, Epoch: 2, Next: 4, Note: []byte{5}}}})

@@ -1,54 +1,18 @@
-package node
+package deliverysvc
 
 import (
 	"context"
-	"crypto/rand"
 	"log/slog"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/delivery/convert"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// schemas is the catalogue of tables, which lies in the metadata.
-func (n *Node) schemas() *catalog.Catalog {
-	now := n.cfg.Broker.Now
-	if now == nil {
-		now = time.Now
-	}
-	return catalog.New(catalog.Config{Store: documents{n.broker}, Now: now, NewID: rand.Text})
-}
-
-// documents are those of the metadata.
-type documents struct{ broker *broker.Broker }
-
-func (d documents) SetDocument(ctx context.Context, name string, version uint32, value []byte) error {
-	return d.broker.SetDocument(ctx, name, version, value)
-}
-
-func (d documents) Document(ctx context.Context, name string) (catalog.Document, error) {
-	found, err := d.broker.Document(ctx, name)
-	if err != nil || found == nil {
-		return catalog.Document{}, err
-	}
-	return catalog.Document{Name: found.Name, Version: found.Version, Value: found.Value}, nil
-}
-
-func (d documents) Documents(ctx context.Context, prefix string) ([]catalog.Document, error) {
-	found, err := d.broker.Documents(ctx, prefix)
-	all := make([]catalog.Document, len(found))
-	for i, one := range found {
-		all[i] = catalog.Document{Name: one.Name, Version: one.Version, Value: one.Value}
-	}
-	return all, err
-}
-
-// tables are those of the catalogue of an account and region, for delivery streams.
+// tables gives format conversion the catalog's tables of one account and region.
 type tables struct {
 	all *catalog.Catalog
 	of  stream.Realm
@@ -68,8 +32,8 @@ func (t tables) Columns(ctx context.Context, database, table, version string) ([
 	return columns, found.VersionId, nil
 }
 
-// Landed implements convert.Tables: it registers the partition of a file whose directories say
-// which one it is of, as in year=2026/month=12/. That it can not is told, and holds up nothing.
+// Landed implements convert.Tables: it registers the partition that an object's directories name,
+// as in year=2026/month=12/. A failure is logged and does not hold up delivery.
 func (t tables) Landed(ctx context.Context, database, table, bucket, name string) bool {
 	err := t.register(ctx, database, table, bucket, name)
 	if err != nil {
@@ -88,7 +52,7 @@ func (t tables) register(ctx context.Context, database, table, bucket, name stri
 	for i, key := range found.PartitionKeys {
 		at := slices.IndexFunc(parts, func(part string) bool { return strings.HasPrefix(strings.ToLower(part), strings.ToLower(key.Name)+"=") })
 		if at < 0 {
-			return nil // the names say nothing of it
+			return nil // the directories name no partition
 		}
 		if _, values[i], _ = strings.Cut(parts[at], "="); values[i] == "" {
 			return nil
@@ -97,7 +61,7 @@ func (t tables) register(ctx context.Context, database, table, bucket, name stri
 	}
 	at := "s3://" + bucket + "/" + strings.Join(parts[:last+1], "/") + "/"
 	if found.StorageDescriptor == nil || !strings.HasPrefix(at, strings.TrimSuffix(found.StorageDescriptor.Location, "/")+"/") {
-		return nil // who may write files somewhere must not make them a part of any table
+		return nil // the right to write to a bucket must not be enough to add files to any table
 	}
 	return t.all.AddPartition(ctx, t.of, database, table, values, at)
 }

@@ -1,4 +1,4 @@
-package node
+package deliverysvc
 
 import (
 	"context"
@@ -10,21 +10,21 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// directBeats is a Source whose heartbeats go straight to the broker: they are all that idle
-// delivery streams do, and gRPC costs several times as much as they. One that fails goes the
-// usual way, where it is tried again.
-type directBeats struct {
+// directHeartbeats is a Source whose heartbeats go straight to the broker. Heartbeats are
+// all that an idle delivery stream does, and gRPC would multiply their cost. A failed heartbeat falls
+// back to the client, which retries it.
+type directHeartbeats struct {
 	delivery.Source
 	broker *broker.Broker
 }
 
-// directPatience leaves most of a session for the usual way.
-const directPatience = 5 * time.Second
+// directTimeout leaves most of a session timeout for the fallback.
+const directTimeout = 5 * time.Second
 
 // Heartbeat implements delivery.Groups.
-func (d directBeats) Heartbeat(ctx context.Context, name string, h client.Heartbeat) (client.Leases, error) {
-	if beat, ok := brokerBeat(h); ok {
-		brief, cancel := context.WithTimeout(ctx, directPatience)
+func (d directHeartbeats) Heartbeat(ctx context.Context, name string, h client.Heartbeat) (client.Leases, error) {
+	if beat, ok := brokerHeartbeat(h); ok {
+		brief, cancel := context.WithTimeout(ctx, directTimeout)
 		defer cancel()
 		if leases, err := d.broker.Heartbeat(brief, name, h.Group, beat); err == nil {
 			return clientLeases(leases), nil
@@ -33,8 +33,8 @@ func (d directBeats) Heartbeat(ctx context.Context, name string, h client.Heartb
 	return d.Source.Heartbeat(ctx, name, h)
 }
 
-// brokerBeat knows the starts that delivery streams have.
-func brokerBeat(h client.Heartbeat) (beat broker.Heartbeat, ok bool) {
+// brokerHeartbeat converts h. It returns false for a start position that delivery streams do not use.
+func brokerHeartbeat(h client.Heartbeat) (beat broker.Heartbeat, ok bool) {
 	beat = broker.Heartbeat{Member: h.Member, Label: h.Label, Leave: h.Leave, Session: h.Session, Start: broker.From{Kind: broker.TrimHorizon}}
 	for _, l := range h.Held {
 		beat.Held = append(beat.Held, broker.HeldLease(l))

@@ -1,4 +1,4 @@
-package main
+package setup
 
 import (
 	"context"
@@ -13,21 +13,22 @@ import (
 	"github.com/runnel-io/runnel/delivery/function"
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/objectstore"
 )
 
-// functionsOf are the functions that delivery streams may call: those of a directory, then
-// those of a server.
-func functionsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool, log *slog.Logger) (processing.Functions, error) {
+// openFunctions returns the functions that delivery streams may call. Those in --functions take
+// precedence over those at --lambda-endpoint.
+func openFunctions(ctx context.Context, cfg *config.Node, roots *x509.CertPool, log *slog.Logger) (processing.Functions, error) {
 	var all function.First
 	if cfg.Functions != "" {
 		found, err := function.OpenAll(function.Config{Dir: cfg.Functions, Region: cfg.Region, Logger: log.With("part", "delivery")})
 		if err != nil {
-			return nil, usage("--functions: %w", err)
+			return nil, invalid("--functions: %w", err)
 		}
 		all = append(all, found...)
 	}
 	if cfg.LambdaEndpoint != "" {
-		e, err := endpointOf(ctx, cfg.LambdaEndpoint, operatorClient(roots))
+		e, err := lambdaEndpoint(ctx, cfg.LambdaEndpoint, objectstore.HTTPClient(roots))
 		if err != nil {
 			return nil, err
 		}
@@ -36,10 +37,10 @@ func functionsOf(ctx context.Context, cfg *config.Node, roots *x509.CertPool, lo
 	return all, nil
 }
 
-func endpointOf(ctx context.Context, text string, client *http.Client) (*function.Endpoint, error) {
+func lambdaEndpoint(ctx context.Context, text string, client *http.Client) (*function.Endpoint, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, usage("--lambda-endpoint: invalid URL; use http://HOST:PORT or https://HOST")
+		return nil, invalid("--lambda-endpoint: invalid URL; use http://HOST:PORT or https://HOST")
 	}
 	e := &function.Endpoint{Client: client, Region: u.Query().Get("region")}
 	u.RawQuery = ""

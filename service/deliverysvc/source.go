@@ -1,10 +1,9 @@
-package node
+package deliverysvc
 
 import (
 	"context"
 	"slices"
 
-	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
@@ -12,13 +11,13 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// deliverySource returns the Source that the delivery engine reads streams through.
-func (n *Node) deliverySource(c *client.Client) delivery.Source {
-	source := directBeats{delivery.FromClient(c, n.broker), n.broker}
-	if n.cfg.Auth != auth.Strict {
+// source returns the Source that the delivery engine reads streams through.
+func (s *Service) source(c *client.Client) delivery.Source {
+	source := directHeartbeats{delivery.FromClient(c, s.broker), s.broker}
+	if !s.env.Strict {
 		return source
 	}
-	return guardedSource{source, n.broker}
+	return guardedSource{source, s.broker}
 }
 
 // guardedSource withholds the shards of a source stream that was deleted and created again. The right

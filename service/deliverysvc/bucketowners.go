@@ -1,4 +1,4 @@
-package node
+package deliverysvc
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
@@ -64,22 +63,22 @@ type bucketUser struct {
 	buckets []string
 }
 
-func (n *Node) currentBucketUsers() *bucketUsers {
-	if u := n.bucketUsers.Load(); u != nil {
+func (s *Service) currentBucketUsers() *bucketUsers {
+	if u := s.bucketUsers.Load(); u != nil {
 		select {
 		case <-u.changed:
 		default:
 			return u
 		}
 	}
-	active, changed := n.broker.ActiveDeliveries()
+	active, changed := s.broker.ActiveDeliveries()
 	u := &bucketUsers{changed: changed, accounts: map[string][]string{}, streams: make(map[uint64]bucketUser, len(active))}
 	for i := range active {
 		d, err := definition.Decode(active[i].Definition)
 		if err != nil {
 			continue // it does not run either
 		}
-		realm, _ := n.home().Split(active[i].Name)
+		realm, _ := s.env.Home.Split(active[i].Name)
 		user := bucketUser{account: realm.Account}
 		for _, b := range d.Buckets() {
 			b = strings.ToLower(b)
@@ -90,23 +89,23 @@ func (n *Node) currentBucketUsers() *bucketUsers {
 		}
 		u.streams[active[i].ID] = user
 	}
-	n.bucketUsers.Store(u)
+	s.bucketUsers.Store(u)
 	return u
 }
 
 // claimBuckets returns an error unless the account of the named delivery stream owns, or can
 // claim, all buckets of d.
-func (n *Node) claimBuckets(name string, d *definition.Definition) error {
-	if n.cfg.Auth != auth.Strict {
+func (s *Service) claimBuckets(name string, d *definition.Definition) error {
+	if !s.env.Strict {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), claimTimeout)
 	defer cancel()
-	realm, _ := n.home().Split(name)
+	realm, _ := s.env.Home.Split(name)
 	for _, bucket := range d.Buckets() {
-		err := n.claimBucket(ctx, realm.Account, bucket)
+		err := s.claimBucket(ctx, realm.Account, bucket)
 		if stream.CodeOf(err) == stream.CodeFenced { // a concurrent claim came first, maybe of the same account
-			err = n.claimBucket(ctx, realm.Account, bucket)
+			err = s.claimBucket(ctx, realm.Account, bucket)
 		}
 		if err != nil {
 			return err
@@ -115,9 +114,9 @@ func (n *Node) claimBuckets(name string, d *definition.Definition) error {
 	return nil
 }
 
-func (n *Node) claimBucket(ctx context.Context, account, bucket string) error {
-	home, folded := n.home().Account, strings.ToLower(bucket) // some file systems ignore case
-	doc, err := n.broker.Document(ctx, claimPrefix+folded)
+func (s *Service) claimBucket(ctx context.Context, account, bucket string) error {
+	home, folded := s.env.Home.Account, strings.ToLower(bucket) // some file systems ignore case
+	doc, err := s.broker.Document(ctx, claimPrefix+folded)
 	if err != nil {
 		return err
 	}
@@ -125,32 +124,32 @@ func (n *Node) claimBucket(ctx context.Context, account, bucket string) error {
 	if err != nil || owner == account {
 		return err
 	}
-	users := n.currentBucketUsers().accounts[folded]
+	users := s.currentBucketUsers().accounts[folded]
 	switch {
 	case owner == "" && account == home && (len(users) == 0 || slices.Contains(users, home)):
 		return nil
 	case slices.ContainsFunc(users, func(user string) bool { return user != account }):
 		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
-	switch empty, err := n.bucketIsEmpty(ctx, bucket); {
+	switch empty, err := s.bucketIsEmpty(ctx, bucket); {
 	case !empty && owner == "" && len(users) > 0:
 		// The account began to use the bucket without this check. It may go on, but it gets no
 		// claim, because the objects may be another account's.
 		return nil
 	case err != nil:
-		n.log.Warn("cannot list a bucket to decide which account owns it", "bucket", bucket, "error", err)
+		s.log.Warn("cannot list a bucket to decide which account owns it", "bucket", bucket, "error", err)
 		return stream.Errorf(stream.CodeAccessDenied, "Access denied to bucket %s: the server cannot check that it is empty. It must exist, and the nodes must be allowed to list it.", bucket)
 	case !empty:
 		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
-	if err := n.checkClaimLimit(ctx, account); err != nil {
+	if err := s.checkClaimLimit(ctx, account); err != nil {
 		return err
 	}
-	return n.setClaim(ctx, folded, doc, account)
+	return s.setClaim(ctx, folded, doc, account)
 }
 
 // assignBucket gives a bucket to an account, whatever it holds and whoever uses it.
-func (n *Node) assignBucket(ctx context.Context, bucket, account string) error {
+func (s *Service) assignBucket(ctx context.Context, bucket, account string) error {
 	if !bucketName.MatchString(bucket) {
 		return stream.Errorf(stream.CodeInvalidArgument, "%.300q is not the name of a bucket", bucket)
 	}
@@ -158,15 +157,15 @@ func (n *Node) assignBucket(ctx context.Context, bucket, account string) error {
 		return stream.Errorf(stream.CodeInvalidArgument, "%.50q is not an account ID, which has 12 digits", account)
 	}
 	folded := strings.ToLower(bucket)
-	doc, err := n.broker.Document(ctx, claimPrefix+folded)
+	doc, err := s.broker.Document(ctx, claimPrefix+folded)
 	if err != nil {
 		return err
 	}
-	return n.setClaim(ctx, folded, doc, account)
+	return s.setClaim(ctx, folded, doc, account)
 }
 
 // setClaim replaces the claim old, which is nil if there is none.
-func (n *Node) setClaim(ctx context.Context, bucket string, old *broker.Document, account string) error {
+func (s *Service) setClaim(ctx context.Context, bucket string, old *broker.Document, account string) error {
 	var version uint32
 	if old != nil {
 		version = old.Version
@@ -175,11 +174,11 @@ func (n *Node) setClaim(ctx context.Context, bucket string, old *broker.Document
 	if err != nil {
 		return err
 	}
-	return n.broker.SetDocument(ctx, claimPrefix+bucket, version, value)
+	return s.broker.SetDocument(ctx, claimPrefix+bucket, version, value)
 }
 
-func (n *Node) checkClaimLimit(ctx context.Context, account string) error {
-	all, err := n.broker.Documents(ctx, claimPrefix)
+func (s *Service) checkClaimLimit(ctx context.Context, account string) error {
+	all, err := s.broker.Documents(ctx, claimPrefix)
 	if err != nil {
 		return err
 	}
@@ -195,8 +194,8 @@ func (n *Node) checkClaimLimit(ctx context.Context, account string) error {
 	return nil
 }
 
-func (n *Node) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {
-	store, err := n.cfg.Buckets(bucket, "")
+func (s *Service) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {
+	store, err := s.cfg.Buckets(bucket, "")
 	if err != nil {
 		return false, err
 	}
@@ -213,14 +212,14 @@ func (n *Node) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {
 // foreignBucket returns a bucket that the delivery stream with that ID names although another
 // account owns it, or "". This happens if claimBuckets never saw the delivery stream, or if an
 // operator has reassigned the bucket. It does not block.
-func (n *Node) foreignBucket(id uint64) string {
-	if n.cfg.Auth != auth.Strict {
+func (s *Service) foreignBucket(id uint64) string {
+	if !s.env.Strict {
 		return ""
 	}
-	home, users := n.home().Account, n.currentBucketUsers()
+	home, users := s.env.Home.Account, s.currentBucketUsers()
 	user := users.streams[id]
 	for _, bucket := range user.buckets {
-		owner, err := claimant(n.broker.LocalDocument(claimPrefix + bucket))
+		owner, err := claimant(s.broker.LocalDocument(claimPrefix + bucket))
 		if owner == "" && slices.Contains(users.accounts[bucket], home) {
 			owner = home
 		}

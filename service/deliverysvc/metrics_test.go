@@ -1,4 +1,4 @@
-package observe
+package deliverysvc
 
 import (
 	"errors"
@@ -15,7 +15,7 @@ import (
 
 func TestDeliveryMetricsAreNamedAfterDestinations(t *testing.T) {
 	reg := prometheus.NewPedanticRegistry()
-	RegisterDelivery(reg, func() []delivery.Status {
+	registerEngineMetrics(reg, func() []delivery.Status {
 		return []delivery.Status{
 			{Stream: "clicks", To: "http_endpoint", Records: 3, Failed: map[string]uint64{"HttpEndpoint.RequestTimeout": 2}},
 			{Stream: "logs", ID: 7, To: "s3", Records: 4, LastSuccess: time.UnixMilli(1500), Flows: delivery.Flows{Read: &delivery.Flow{Records: 5, Bytes: 50}}},
@@ -57,10 +57,10 @@ runnel_delivery_records_total{delivery_stream_name="logs"} 4
 
 func TestCallsOfFunctions(t *testing.T) {
 	reg := prometheus.NewPedanticRegistry()
-	f := NewFunctions(reg, func(name string) bool { return name == "clicks" })
-	f.Called("clicks", 1500*time.Millisecond, nil)
-	f.Called("clicks", 500*time.Millisecond, errors.New("failed"))
-	f.Called("gone", time.Second, nil)
+	f := newFunctionMetrics(reg, func(name string) bool { return name == "clicks" })
+	f.count("clicks", 1500*time.Millisecond, nil)
+	f.count("clicks", 500*time.Millisecond, errors.New("failed"))
+	f.count("gone", time.Second, nil)
 	want := `
 # HELP aws_firehose_execute_processing_duration_milliseconds_total Total duration of processing function invocations, in milliseconds.
 # TYPE aws_firehose_execute_processing_duration_milliseconds_total counter

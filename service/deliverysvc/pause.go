@@ -1,4 +1,4 @@
-package node
+package deliverysvc
 
 import (
 	"context"
@@ -18,25 +18,25 @@ type decodedPauses struct {
 	err error
 }
 
-// pauseReason returns why the delivery stream with that ID must not deliver from this node, and
+// PauseReason returns why the delivery stream with that ID must not deliver from this node, and
 // how to resume it. It returns "" if the delivery stream may run. It does not block.
-func (n *Node) pauseReason(id uint64) string {
-	if n.cfg.OwnBuckets && n.hasOthers() {
+func (s *Service) PauseReason(id uint64) string {
+	if s.cfg.OwnBuckets && s.hasOtherNodes() {
 		return "the cluster has several nodes, and this one would write objects to its own data directory; " +
 			"restart all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://"
 	}
-	if bucket := n.foreignBucket(id); bucket != "" {
+	if bucket := s.foreignBucket(id); bucket != "" {
 		return "bucket " + bucket + ` belongs to another account; update the destination, or have an operator run "runnel delivery assign-bucket"`
 	}
-	doc := n.broker.LocalDocument(paused.Document)
+	doc := s.broker.LocalDocument(paused.Document)
 	if doc == nil {
 		return ""
 	}
-	p := n.pauses.Load()
+	p := s.pauses.Load()
 	if p == nil || p.of != doc {
 		p = &decodedPauses{of: doc}
 		p.set, p.err = paused.Decode(doc.Value)
-		n.pauses.Store(p)
+		s.pauses.Store(p)
 	}
 	switch {
 	case p.err != nil:
@@ -50,12 +50,12 @@ func (n *Node) pauseReason(id uint64) string {
 	return ""
 }
 
-// deliveryPauses implements grpcapi.Pauses.
-type deliveryPauses struct{ n *Node }
+// pauses implements grpcapi.Pauses.
+type pauses struct{ s *Service }
 
-func (d deliveryPauses) Reason(id uint64) string { return d.n.pauseReason(id) }
+func (d pauses) Reason(id uint64) string { return d.s.PauseReason(id) }
 
-func (d deliveryPauses) Pause(ctx context.Context, id uint64) error {
+func (d pauses) Pause(ctx context.Context, id uint64) error {
 	return d.change(ctx, func(set paused.Set) {
 		if set[id] == paused.None {
 			set[id] = paused.ByRequest
@@ -63,11 +63,11 @@ func (d deliveryPauses) Pause(ctx context.Context, id uint64) error {
 	})
 }
 
-func (d deliveryPauses) Resume(ctx context.Context, id uint64) error {
+func (d pauses) Resume(ctx context.Context, id uint64) error {
 	return d.change(ctx, func(set paused.Set) { delete(set, id) })
 }
 
-func (d deliveryPauses) ResumeAll(ctx context.Context) (resumed int, err error) {
+func (d pauses) ResumeAll(ctx context.Context) (resumed int, err error) {
 	err = d.change(ctx, func(set paused.Set) {
 		resumed = len(set)
 		clear(set)
@@ -77,8 +77,8 @@ func (d deliveryPauses) ResumeAll(ctx context.Context) (resumed int, err error) 
 
 // change applies edit to the paused document, and drops the entries of deleted delivery streams.
 // It calls edit again if another change came first.
-func (d deliveryPauses) change(ctx context.Context, edit func(paused.Set)) error {
-	b := d.n.broker
+func (d pauses) change(ctx context.Context, edit func(paused.Set)) error {
+	b := d.s.broker
 	for {
 		doc, err := b.Document(ctx, paused.Document)
 		if err != nil {

@@ -1,4 +1,4 @@
-package main
+package setup
 
 import (
 	"encoding/pem"
@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/reach"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/objectstore"
 )
 
 // storesAt returns a --delivery-to for each kind of object store, all at one server.
@@ -35,15 +36,11 @@ func storesAt(t *testing.T, server *httptest.Server) []string {
 
 func putObject(t *testing.T, cfg *config.Node) error {
 	t.Helper()
-	roots, err := deliveryRoots(cfg)
+	c, err := Open(t.Context(), cfg, discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	buckets, err := bucketsOf(t.Context(), cfg, roots)
-	if err != nil {
-		t.Fatal(err)
-	}
-	store, err := buckets("lake", "")
+	store, err := c.Buckets("lake", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,13 +85,13 @@ func TestPrivateCA(t *testing.T) {
 			t.Errorf("%s: %v", to, err)
 		}
 	}
-	roots, err := deliveryRoots(&config.Node{DeliveryCA: ca})
+	roots, err := loadRoots(ca)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for client, trusted := range map[*http.Client]bool{
-		reach.Policy{Local: true, Roots: roots}.HTTP(): true, operatorClient(roots): true,
-		reach.Policy{Local: true}.HTTP(): false, operatorClient(nil): false,
+		reach.Policy{Local: true, Roots: roots}.HTTP(): true, objectstore.HTTPClient(roots): true,
+		reach.Policy{Local: true}.HTTP(): false, objectstore.HTTPClient(nil): false,
 	} {
 		response, err := client.Get(server.URL)
 		if err == nil {
@@ -105,7 +102,7 @@ func TestPrivateCA(t *testing.T) {
 		}
 		client.CloseIdleConnections()
 	}
-	if _, err := deliveryRoots(&config.Node{DeliveryCA: "main.go"}); err == nil {
+	if _, err := loadRoots("setup.go"); err == nil {
 		t.Error("a file without certificates is accepted")
 	}
 }

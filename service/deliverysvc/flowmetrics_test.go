@@ -1,4 +1,4 @@
-package observe
+package deliverysvc
 
 import (
 	"testing"
@@ -14,10 +14,10 @@ import (
 func TestFlowsHaveTheirNames(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	f := &delivery.Flow{Records: 2, Bytes: 10}
-	RegisterDelivery(reg, func() []delivery.Status {
+	registerEngineMetrics(reg, func() []delivery.Status {
 		return []delivery.Status{{Stream: "s", To: "s3", Flows: delivery.Flows{BackedUp: f, Transformed: f, Converted: f, Unconverted: f}}}
 	}, func() []broker.GroupLag { return nil })
-	NewFunctions(reg, func(string) bool { return true }).Called("s", time.Second, nil)
+	newFunctionMetrics(reg, func(string) bool { return true }).count("s", time.Second, nil)
 	families, err := reg.Gather()
 	if err != nil {
 		t.Fatal(err)

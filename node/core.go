@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/api/awsapi/kinesis"
+	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/node/observe"
+	"github.com/runnel-io/runnel/service"
+)
+
+// core is the service for what the broker and the node themselves hold: streams, consumer groups,
+// access keys, backups and the cluster.
+type core struct{ n *Node }
+
+func (c core) Register(r *service.Registry) error {
+	n, home := c.n, c.n.home()
+	r.AWS(kinesis.Service(n.broker, kinesis.Config{
+		Observe: observe.NewCloudWatch(r.Metrics(), n.broker.ShardStats, c.exists, time.Now).Used,
+		// Channels are delivery streams that are managed through the Kinesis API.
+		Fits: n.delivery.Admit, MakeTable: n.delivery.CreateChannelTable, DropTable: n.delivery.DropChannelTable,
+	}))
+	s := r.GRPC(grpcapi.BuiltinRules(home))
+	served, _ := n.forClients()
+	grpcapi.Register(s, served, grpcapi.Config{Stopping: n.servers.stopping, Trace: n.cfg.Trace})
+	grpcapi.RegisterCluster(s, n.forOperators())
+	grpcapi.RegisterBackups(s, n.broker)
+	grpcapi.RegisterGroups(s, n.broker)
+	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
+	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
+	return nil
+}
+
+// Run has nothing to do: the broker runs its own background work.
+func (core) Run(context.Context) error { return nil }
+
+// exists reports whether this node knows a stream or, unless consumer is "", that consumer of it.
+func (c core) exists(stream, consumer string) bool {
+	if consumer == "" {
+		return c.n.broker.Exists(stream)
+	}
+	return c.n.broker.ConsumerCreated(broker.Resource{Stream: stream, Consumer: consumer}) != 0
+}

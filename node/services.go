@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/catalogsvc"
+	"github.com/runnel-io/runnel/service/deliverysvc"
+)
+
+// listServices returns everything that the node serves. A service comes after those that it uses.
+func (n *Node) listServices(env *service.Env) []service.Service {
+	catalog := catalogsvc.New(env)
+	n.delivery = deliverysvc.New(env, n.cfg.Delivery, catalog.Catalog)
+	return []service.Service{
+		core{n},
+		catalog,
+		n.delivery,
+	}
+}
+
+// env returns what the node gives its services.
+func (n *Node) env() *service.Env {
+	env := &service.Env{
+		Broker: n.broker, Client: n.internalClient, NodeID: n.id, Home: n.home(), Strict: n.cfg.Auth == auth.Strict,
+		Stopping: n.servers.stopping, Now: n.cfg.Broker.Now, Logger: n.log, Trace: n.cfg.Trace,
+	}
+	if env.Now == nil {
+		env.Now = time.Now
+	}
+	return env
+}
+
+func (n *Node) openServices(context.Context) (err error) {
+	env := n.env()
+	all := n.listServices(env)
+	for _, open := range n.cfg.Services {
+		all = append(all, open(env))
+	}
+	n.services, err = service.Open(n.registry, all...)
+	return err
+}
+
+func (n *Node) startServices(context.Context) error {
+	n.services.Start(n.fail)
+	return nil
+}
+
+func (n *Node) stopServices(ctx context.Context) error {
+	defer n.inProcess.close(n.log)
+	if n.services == nil {
+		return nil
+	}
+	return n.services.Stop(ctx)
+}

@@ -1,0 +1,170 @@
+// Package deliverysvc is delivery as a service of a node: the Firehose API, the gRPC DeliveryService
+// and the engine. It connects package delivery, which knows only the Go client, to the broker and
+// the catalog.
+package deliverysvc
+
+import (
+	"context"
+	"crypto/x509"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/runnel-io/runnel/api/awsapi/firehose"
+	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/delivery/convert"
+	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/delivery/destination/iceberg"
+	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/delivery/reach"
+	"github.com/runnel-io/runnel/delivery/routes"
+	"github.com/runnel-io/runnel/delivery/secrets"
+	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Config is what delivery streams can reach from a node. All nodes of a cluster should have the same.
+type Config struct {
+	// Buckets opens a bucket whose objects are encrypted with kmsKey, unless that is "". If Buckets
+	// is nil, the node delivers nothing and rejects new delivery streams.
+	Buckets func(bucket, kmsKey string) (destination.Store, error)
+	// OwnBuckets is set if no other node sees the objects in Buckets.
+	OwnBuckets bool
+	// Memory limits the bytes of records on their way to destinations; 0 is delivery.DefaultMemory.
+	// A node with a small heap uses less.
+	Memory int64
+	// Local lets delivery streams connect to this machine and to link-local addresses.
+	Local bool
+	// Roots are the certificate authorities that destinations are verified with; nil means the system's.
+	Roots *x509.CertPool
+
+	// Each of the rest may be nil.
+	AWS       aws.CredentialsProvider // for destinations that are AWS services
+	Secrets   *secrets.Directory      // that delivery streams may name
+	Functions processing.Functions    // that delivery streams may call; the service closes them
+	Iceberg   *iceberg.Catalog        // of the tables that delivery streams append to
+}
+
+// Service implements service.Service. Its other methods are safe for concurrent use.
+type Service struct {
+	env     *service.Env
+	cfg     Config
+	broker  *broker.Broker
+	catalog *catalog.Catalog
+	log     *slog.Logger
+	engine  *delivery.Engine // nil if cfg.Buckets is
+
+	pauses      atomic.Pointer[decodedPauses]
+	bucketUsers atomic.Pointer[bucketUsers]
+}
+
+// New returns the service. It reads the schemas for format conversion from c.
+func New(env *service.Env, cfg Config, c *catalog.Catalog) *Service {
+	return &Service{env: env, cfg: cfg, broker: env.Broker, catalog: c, log: env.Logger.With("part", "delivery")}
+}
+
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) error {
+	home, puts := s.env.Home, newPutMetrics(r.Metrics(), s.exists)
+	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, Observe: puts.count}))
+	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), s.broker, grpcapi.DeliveriesConfig{
+		Home: home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
+		Pauses: pauses{s}, AssignBucket: s.assignBucket,
+		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
+			puts.count(firehose.UsageOf("PutDelivery", name, records, results))
+		},
+	})
+	if s.cfg.Buckets == nil {
+		return nil
+	}
+	c, err := s.env.Client()
+	if err != nil {
+		return err
+	}
+	places := s.places()
+	places.Called = newFunctionMetrics(r.Metrics(), s.exists).count
+	s.engine = delivery.New(delivery.Config{
+		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c), Open: places.Open, Paused: s.PauseReason, Node: s.env.NodeID,
+		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Trace: s.env.Trace, Logger: s.log,
+	})
+	registerEngineMetrics(r.Metrics(), s.engine.Status, s.broker.GroupLags)
+	return nil
+}
+
+// Run implements service.Service. It runs this node's share of the delivery streams.
+func (s *Service) Run(ctx context.Context) error {
+	if s.engine == nil {
+		return nil
+	}
+	s.engine.Run(ctx)
+	if s.cfg.Functions != nil {
+		if err := s.cfg.Functions.Close(); err != nil {
+			s.log.Warn("cannot stop the delivery stream functions", "error", err)
+		}
+	}
+	return nil
+}
+
+// places returns the destinations that this node can reach.
+func (s *Service) places() *routes.Places {
+	to := reach.Policy{Local: s.cfg.Local, Roots: s.cfg.Roots}
+	return &routes.Places{
+		Buckets: s.cfg.Buckets, Reach: to, HTTP: to.HTTP(), Home: s.env.Home, AWS: s.cfg.AWS, Secrets: s.cfg.Secrets, Functions: s.cfg.Functions,
+		Iceberg: s.cfg.Iceberg, Schemas: registrySchemas{s.catalog},
+		Tables: func(of stream.Realm) convert.Tables { return tables{s.catalog, of, s.log} },
+	}
+}
+
+// Admit returns an error unless the nodes can deliver to the destination of d. name is the full name
+// of the delivery stream or channel. In strict mode Admit claims the buckets for its account.
+func (s *Service) Admit(name string, d *definition.Definition) error {
+	if s.cfg.Buckets == nil {
+		return stream.Errorf(stream.CodeInvalidArgument, "Delivery is not enabled on this server.")
+	}
+	if s.cfg.OwnBuckets && s.hasOtherNodes() {
+		return stream.Errorf(stream.CodeInvalidArgument, "Each node of this cluster would write objects to its own data "+
+			"directory. Start all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://.")
+	}
+	if err := s.places().Check(name, d); err != nil {
+		return stream.Errorf(stream.CodeInvalidArgument, "The destination is not available on this server: %v", err)
+	}
+	return s.claimBuckets(name, d)
+}
+
+func (s *Service) hasOtherNodes() bool {
+	return slices.ContainsFunc(s.broker.Topology().Nodes, func(m metadata.Node) bool { return m.ID != s.env.NodeID && m.State != metadata.NodeRemoved })
+}
+
+// Status returns the status of a delivery stream on this node, or false if it does not run here.
+func (s *Service) Status(name string) (delivery.Status, bool) {
+	if s.engine != nil {
+		for _, status := range s.engine.Status() {
+			if status.Stream == name {
+				return status, true
+			}
+		}
+	}
+	return delivery.Status{}, false
+}
+
+// retry delivers dead-lettered records again; see delivery.Engine.DeliverAgain.
+func (s *Service) retry(ctx context.Context, name string, version int, which setaside.Which, dryRun bool) (delivery.Again, error) {
+	if s.engine == nil {
+		return delivery.Again{}, stream.Errorf(stream.CodeUnavailable, "Delivery is not enabled on this server.")
+	}
+	return s.engine.DeliverAgain(ctx, name, version, which, dryRun)
+}
+
+// exists reports whether this node knows the delivery stream.
+func (s *Service) exists(name string) bool {
+	_, err := s.broker.LookupDelivery(name)
+	return err == nil
+}

@@ -1,0 +1,53 @@
+// Package service is how a service plugs into a node. A service registers its AWS operations, gRPC
+// methods, HTTP routes and metrics, and runs while the broker is open.
+//
+// Everything is registered together with its access rule, and the servers enforce the rule before
+// they call a handler. A node with an operation, method or route that has no rule does not start.
+//
+// Each subdirectory is one service. CONTRIBUTING.md shows how to add another.
+package service
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/tracing"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Service is one part of what a node serves.
+type Service interface {
+	// Register declares what the service serves. It is called once, after the broker has opened and
+	// before any request is served. It must not start goroutines: the node may yet fail to start.
+	Register(r *Registry) error
+
+	// Run does the service's background work until ctx ends, and then releases what the service
+	// holds. A service without such work returns nil at once. An error stops the node.
+	//
+	// The cluster may have no leader yet when Run begins. Run ends before the node gives up its
+	// leaderships and drains its servers, so handlers can be called before and after it.
+	Run(ctx context.Context) error
+}
+
+// Env is what a node gives its services. It is valid until the last Run has returned and the last
+// request has been served.
+type Env struct {
+	Broker *broker.Broker
+	// Client returns a client that reaches streams and consumer groups over a connection in memory.
+	// It has every right, so a service must first authorize the user on whose behalf it acts.
+	// The node closes the client when the last Run has returned.
+	Client func() (*client.Client, error)
+
+	NodeID string
+	Home   stream.Realm // the account and region of callers that name no others
+	Strict bool         // signatures are verified and policies apply
+
+	// Stopping is closed when the servers begin to drain. Handlers that wait should return then.
+	Stopping <-chan struct{}
+	Now      func() time.Time
+	Logger   *slog.Logger
+	Trace    *tracing.Tracer // nil if nothing is traced
+}
