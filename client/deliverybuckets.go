@@ -10,7 +10,7 @@ import (
 // delivery streams of other accounts that name the bucket are paused. It requires operator access.
 func (c *Client) AssignBucket(ctx context.Context, bucket, account string) error {
 	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().AssignBucket(ctx, &runnelv1.AssignBucketRequest{Bucket: bucket, Account: account})
+		_, err := c.deliveryControl().AssignBucket(ctx, &runnelv1.AssignBucketRequest{Bucket: bucket, Account: account})
 		return err
 	})
 }

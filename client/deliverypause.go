@@ -6,12 +6,16 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
+func (c *Client) deliveryControl() runnelv1.DeliveryControlServiceClient {
+	return runnelv1.NewDeliveryControlServiceClient(c.routing.next().conn)
+}
+
 // PauseDelivery stops a delivery stream from writing to its destination until ResumeDelivery is
 // called. The delivery stream still accepts records, which wait until they expire. Nodes stop
 // shortly after the call returns.
 func (c *Client) PauseDelivery(ctx context.Context, name string) error {
 	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().PauseDelivery(ctx, &runnelv1.PauseDeliveryRequest{Name: name})
+		_, err := c.deliveryControl().PauseDelivery(ctx, &runnelv1.PauseDeliveryRequest{Name: name})
 		return err
 	})
 }
@@ -20,7 +24,7 @@ func (c *Client) PauseDelivery(ctx context.Context, name string) error {
 // nothing if the delivery stream is running.
 func (c *Client) ResumeDelivery(ctx context.Context, name string) error {
 	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().ResumeDelivery(ctx, &runnelv1.ResumeDeliveryRequest{Name: name})
+		_, err := c.deliveryControl().ResumeDelivery(ctx, &runnelv1.ResumeDeliveryRequest{Name: name})
 		return err
 	})
 }
@@ -29,7 +33,7 @@ func (c *Client) ResumeDelivery(ctx context.Context, name string) error {
 // returns how many were paused. It requires operator access.
 func (c *Client) ResumeAllDeliveries(ctx context.Context) (resumed int, err error) {
 	err = c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.deliveries().ResumeAllDeliveries(ctx, &runnelv1.ResumeAllDeliveriesRequest{})
+		resp, err := c.deliveryControl().ResumeAllDeliveries(ctx, &runnelv1.ResumeAllDeliveriesRequest{})
 		resumed = int(resp.GetResumed())
 		return err
 	})

@@ -58,12 +58,15 @@ type DeliveriesConfig struct {
 
 // RegisterDeliveries serves delivery streams on s.
 func RegisterDeliveries(s grpc.ServiceRegistrar, d Deliveries, cfg DeliveriesConfig) {
-	runnelv1.RegisterDeliveryServiceServer(s, &deliveryService{broker: d, cfg: cfg})
+	service := &deliveryService{broker: d, cfg: cfg}
+	runnelv1.RegisterDeliveryServiceServer(s, service)
+	runnelv1.RegisterDeliveryControlServiceServer(s, service)
 }
 
-// deliveryService is runnel.v1.DeliveryService.
+// deliveryService is runnel.v1.DeliveryService and runnel.v1.DeliveryControlService.
 type deliveryService struct {
 	runnelv1.UnimplementedDeliveryServiceServer
+	runnelv1.UnimplementedDeliveryControlServiceServer
 	broker Deliveries
 	cfg    DeliveriesConfig
 }

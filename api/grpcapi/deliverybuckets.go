@@ -9,7 +9,7 @@ import (
 
 func (s *deliveryService) AssignBucket(ctx context.Context, req *runnelv1.AssignBucketRequest) (*runnelv1.AssignBucketResponse, error) {
 	if s.cfg.AssignBucket == nil {
-		return s.UnimplementedDeliveryServiceServer.AssignBucket(ctx, req)
+		return s.UnimplementedDeliveryControlServiceServer.AssignBucket(ctx, req)
 	}
 	return &runnelv1.AssignBucketResponse{}, wire.Status(s.cfg.AssignBucket(ctx, req.GetBucket(), req.GetAccount()))
 }

@@ -27,7 +27,7 @@ func (s *deliveryService) pauseReason(id uint64) string {
 
 func (s *deliveryService) PauseDelivery(ctx context.Context, req *runnelv1.PauseDeliveryRequest) (*runnelv1.PauseDeliveryResponse, error) {
 	if s.cfg.Pauses == nil {
-		return s.UnimplementedDeliveryServiceServer.PauseDelivery(ctx, req)
+		return s.UnimplementedDeliveryControlServiceServer.PauseDelivery(ctx, req)
 	}
 	d, err := s.broker.DescribeDelivery(ctx, req.GetName())
 	if err == nil {
@@ -38,7 +38,7 @@ func (s *deliveryService) PauseDelivery(ctx context.Context, req *runnelv1.Pause
 
 func (s *deliveryService) ResumeDelivery(ctx context.Context, req *runnelv1.ResumeDeliveryRequest) (*runnelv1.ResumeDeliveryResponse, error) {
 	if s.cfg.Pauses == nil {
-		return s.UnimplementedDeliveryServiceServer.ResumeDelivery(ctx, req)
+		return s.UnimplementedDeliveryControlServiceServer.ResumeDelivery(ctx, req)
 	}
 	d, err := s.broker.DescribeDelivery(ctx, req.GetName())
 	if err == nil {
@@ -49,7 +49,7 @@ func (s *deliveryService) ResumeDelivery(ctx context.Context, req *runnelv1.Resu
 
 func (s *deliveryService) ResumeAllDeliveries(ctx context.Context, req *runnelv1.ResumeAllDeliveriesRequest) (*runnelv1.ResumeAllDeliveriesResponse, error) {
 	if s.cfg.Pauses == nil {
-		return s.UnimplementedDeliveryServiceServer.ResumeAllDeliveries(ctx, req)
+		return s.UnimplementedDeliveryControlServiceServer.ResumeAllDeliveries(ctx, req)
 	}
 	resumed, err := s.cfg.Pauses.ResumeAll(ctx)
 	return &runnelv1.ResumeAllDeliveriesResponse{Resumed: clamp(resumed)}, wire.Status(err)

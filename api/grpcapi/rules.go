@@ -104,10 +104,10 @@ var rules = map[string]rule{
 	runnelv1.DeliveryService_StartDeliveryEncryption_FullMethodName: {permitted, firehose("StartDeliveryStreamEncryption"), byDelivery},
 	runnelv1.DeliveryService_StopDeliveryEncryption_FullMethodName:  {permitted, firehose("StopDeliveryStreamEncryption"), byDelivery},
 
-	runnelv1.DeliveryService_PauseDelivery_FullMethodName:       {permitted, firehose("UpdateDestination"), byDelivery},
-	runnelv1.DeliveryService_ResumeDelivery_FullMethodName:      {permitted, firehose("UpdateDestination"), byDelivery},
-	runnelv1.DeliveryService_ResumeAllDeliveries_FullMethodName: {operators, own("ResumeAllDeliveries"), theCluster},
-	runnelv1.DeliveryService_AssignBucket_FullMethodName:        {operators, own("AssignBucket"), theCluster},
+	runnelv1.DeliveryControlService_PauseDelivery_FullMethodName:       {permitted, firehose("UpdateDestination"), byDelivery},
+	runnelv1.DeliveryControlService_ResumeDelivery_FullMethodName:      {permitted, firehose("UpdateDestination"), byDelivery},
+	runnelv1.DeliveryControlService_ResumeAllDeliveries_FullMethodName: {operators, own("ResumeAllDeliveries"), theCluster},
+	runnelv1.DeliveryControlService_AssignBucket_FullMethodName:        {operators, own("AssignBucket"), theCluster},
 
 	runnelv1.BackupService_FreezeStreams_FullMethodName: {operators, own("FreezeStreams"), theCluster},
 	runnelv1.BackupService_ThawStreams_FullMethodName:   {operators, own("ThawStreams"), theCluster},

@@ -2177,7 +2177,7 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\x13AssignBucketRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\"\x16\n" +
-	"\x14AssignBucketResponse2\xae\v\n" +
+	"\x14AssignBucketResponse2\xcc\b\n" +
 	"\x0fDeliveryService\x12U\n" +
 	"\x0eCreateDelivery\x12 .runnel.v1.CreateDeliveryRequest\x1a!.runnel.v1.CreateDeliveryResponse\x12U\n" +
 	"\x0eUpdateDelivery\x12 .runnel.v1.UpdateDeliveryRequest\x1a!.runnel.v1.UpdateDeliveryResponse\x12U\n" +
@@ -2190,7 +2190,8 @@ const file_runnel_v1_delivery_proto_rawDesc = "" +
 	"\rUntagDelivery\x12\x1f.runnel.v1.UntagDeliveryRequest\x1a .runnel.v1.UntagDeliveryResponse\x12[\n" +
 	"\x10ListDeliveryTags\x12\".runnel.v1.ListDeliveryTagsRequest\x1a#.runnel.v1.ListDeliveryTagsResponse\x12p\n" +
 	"\x17StartDeliveryEncryption\x12).runnel.v1.StartDeliveryEncryptionRequest\x1a*.runnel.v1.StartDeliveryEncryptionResponse\x12m\n" +
-	"\x16StopDeliveryEncryption\x12(.runnel.v1.StopDeliveryEncryptionRequest\x1a).runnel.v1.StopDeliveryEncryptionResponse\x12R\n" +
+	"\x16StopDeliveryEncryption\x12(.runnel.v1.StopDeliveryEncryptionRequest\x1a).runnel.v1.StopDeliveryEncryptionResponse2\xfa\x02\n" +
+	"\x16DeliveryControlService\x12R\n" +
 	"\rPauseDelivery\x12\x1f.runnel.v1.PauseDeliveryRequest\x1a .runnel.v1.PauseDeliveryResponse\x12U\n" +
 	"\x0eResumeDelivery\x12 .runnel.v1.ResumeDeliveryRequest\x1a!.runnel.v1.ResumeDeliveryResponse\x12d\n" +
 	"\x13ResumeAllDeliveries\x12%.runnel.v1.ResumeAllDeliveriesRequest\x1a&.runnel.v1.ResumeAllDeliveriesResponse\x12O\n" +
@@ -2281,10 +2282,10 @@ var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	23, // 22: runnel.v1.DeliveryService.ListDeliveryTags:input_type -> runnel.v1.ListDeliveryTagsRequest
 	25, // 23: runnel.v1.DeliveryService.StartDeliveryEncryption:input_type -> runnel.v1.StartDeliveryEncryptionRequest
 	27, // 24: runnel.v1.DeliveryService.StopDeliveryEncryption:input_type -> runnel.v1.StopDeliveryEncryptionRequest
-	29, // 25: runnel.v1.DeliveryService.PauseDelivery:input_type -> runnel.v1.PauseDeliveryRequest
-	31, // 26: runnel.v1.DeliveryService.ResumeDelivery:input_type -> runnel.v1.ResumeDeliveryRequest
-	33, // 27: runnel.v1.DeliveryService.ResumeAllDeliveries:input_type -> runnel.v1.ResumeAllDeliveriesRequest
-	35, // 28: runnel.v1.DeliveryService.AssignBucket:input_type -> runnel.v1.AssignBucketRequest
+	29, // 25: runnel.v1.DeliveryControlService.PauseDelivery:input_type -> runnel.v1.PauseDeliveryRequest
+	31, // 26: runnel.v1.DeliveryControlService.ResumeDelivery:input_type -> runnel.v1.ResumeDeliveryRequest
+	33, // 27: runnel.v1.DeliveryControlService.ResumeAllDeliveries:input_type -> runnel.v1.ResumeAllDeliveriesRequest
+	35, // 28: runnel.v1.DeliveryControlService.AssignBucket:input_type -> runnel.v1.AssignBucketRequest
 	3,  // 29: runnel.v1.DeliveryService.CreateDelivery:output_type -> runnel.v1.CreateDeliveryResponse
 	5,  // 30: runnel.v1.DeliveryService.UpdateDelivery:output_type -> runnel.v1.UpdateDeliveryResponse
 	7,  // 31: runnel.v1.DeliveryService.ListDeliveries:output_type -> runnel.v1.ListDeliveriesResponse
@@ -2297,10 +2298,10 @@ var file_runnel_v1_delivery_proto_depIdxs = []int32{
 	24, // 38: runnel.v1.DeliveryService.ListDeliveryTags:output_type -> runnel.v1.ListDeliveryTagsResponse
 	26, // 39: runnel.v1.DeliveryService.StartDeliveryEncryption:output_type -> runnel.v1.StartDeliveryEncryptionResponse
 	28, // 40: runnel.v1.DeliveryService.StopDeliveryEncryption:output_type -> runnel.v1.StopDeliveryEncryptionResponse
-	30, // 41: runnel.v1.DeliveryService.PauseDelivery:output_type -> runnel.v1.PauseDeliveryResponse
-	32, // 42: runnel.v1.DeliveryService.ResumeDelivery:output_type -> runnel.v1.ResumeDeliveryResponse
-	34, // 43: runnel.v1.DeliveryService.ResumeAllDeliveries:output_type -> runnel.v1.ResumeAllDeliveriesResponse
-	36, // 44: runnel.v1.DeliveryService.AssignBucket:output_type -> runnel.v1.AssignBucketResponse
+	30, // 41: runnel.v1.DeliveryControlService.PauseDelivery:output_type -> runnel.v1.PauseDeliveryResponse
+	32, // 42: runnel.v1.DeliveryControlService.ResumeDelivery:output_type -> runnel.v1.ResumeDeliveryResponse
+	34, // 43: runnel.v1.DeliveryControlService.ResumeAllDeliveries:output_type -> runnel.v1.ResumeAllDeliveriesResponse
+	36, // 44: runnel.v1.DeliveryControlService.AssignBucket:output_type -> runnel.v1.AssignBucketResponse
 	29, // [29:45] is the sub-list for method output_type
 	13, // [13:29] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
@@ -2322,7 +2323,7 @@ func file_runnel_v1_delivery_proto_init() {
 			NumEnums:      0,
 			NumMessages:   41,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_runnel_v1_delivery_proto_goTypes,
 		DependencyIndexes: file_runnel_v1_delivery_proto_depIdxs,

@@ -31,10 +31,6 @@ const (
 	DeliveryService_ListDeliveryTags_FullMethodName        = "/runnel.v1.DeliveryService/ListDeliveryTags"
 	DeliveryService_StartDeliveryEncryption_FullMethodName = "/runnel.v1.DeliveryService/StartDeliveryEncryption"
 	DeliveryService_StopDeliveryEncryption_FullMethodName  = "/runnel.v1.DeliveryService/StopDeliveryEncryption"
-	DeliveryService_PauseDelivery_FullMethodName           = "/runnel.v1.DeliveryService/PauseDelivery"
-	DeliveryService_ResumeDelivery_FullMethodName          = "/runnel.v1.DeliveryService/ResumeDelivery"
-	DeliveryService_ResumeAllDeliveries_FullMethodName     = "/runnel.v1.DeliveryService/ResumeAllDeliveries"
-	DeliveryService_AssignBucket_FullMethodName            = "/runnel.v1.DeliveryService/AssignBucket"
 )
 
 // DeliveryServiceClient is the client API for DeliveryService service.
@@ -74,16 +70,6 @@ type DeliveryServiceClient interface {
 	StartDeliveryEncryption(ctx context.Context, in *StartDeliveryEncryptionRequest, opts ...grpc.CallOption) (*StartDeliveryEncryptionResponse, error)
 	// StopDeliveryEncryption disables encryption at rest for records that are put after this call.
 	StopDeliveryEncryption(ctx context.Context, in *StopDeliveryEncryptionRequest, opts ...grpc.CallOption) (*StopDeliveryEncryptionResponse, error)
-	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
-	PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error)
-	// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused.
-	ResumeDelivery(ctx context.Context, in *ResumeDeliveryRequest, opts ...grpc.CallOption) (*ResumeDeliveryResponse, error)
-	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
-	// It requires operator access.
-	ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error)
-	// AssignBucket makes an account the owner of a bucket. In strict mode, only the owner's delivery
-	// streams write to a bucket. It requires operator access.
-	AssignBucket(ctx context.Context, in *AssignBucketRequest, opts ...grpc.CallOption) (*AssignBucketResponse, error)
 }
 
 type deliveryServiceClient struct {
@@ -214,46 +200,6 @@ func (c *deliveryServiceClient) StopDeliveryEncryption(ctx context.Context, in *
 	return out, nil
 }
 
-func (c *deliveryServiceClient) PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(PauseDeliveryResponse)
-	err := c.cc.Invoke(ctx, DeliveryService_PauseDelivery_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *deliveryServiceClient) ResumeDelivery(ctx context.Context, in *ResumeDeliveryRequest, opts ...grpc.CallOption) (*ResumeDeliveryResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ResumeDeliveryResponse)
-	err := c.cc.Invoke(ctx, DeliveryService_ResumeDelivery_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *deliveryServiceClient) ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ResumeAllDeliveriesResponse)
-	err := c.cc.Invoke(ctx, DeliveryService_ResumeAllDeliveries_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *deliveryServiceClient) AssignBucket(ctx context.Context, in *AssignBucketRequest, opts ...grpc.CallOption) (*AssignBucketResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(AssignBucketResponse)
-	err := c.cc.Invoke(ctx, DeliveryService_AssignBucket_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // DeliveryServiceServer is the server API for DeliveryService service.
 // All implementations must embed UnimplementedDeliveryServiceServer
 // for forward compatibility.
@@ -291,16 +237,6 @@ type DeliveryServiceServer interface {
 	StartDeliveryEncryption(context.Context, *StartDeliveryEncryptionRequest) (*StartDeliveryEncryptionResponse, error)
 	// StopDeliveryEncryption disables encryption at rest for records that are put after this call.
 	StopDeliveryEncryption(context.Context, *StopDeliveryEncryptionRequest) (*StopDeliveryEncryptionResponse, error)
-	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
-	PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error)
-	// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused.
-	ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error)
-	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
-	// It requires operator access.
-	ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error)
-	// AssignBucket makes an account the owner of a bucket. In strict mode, only the owner's delivery
-	// streams write to a bucket. It requires operator access.
-	AssignBucket(context.Context, *AssignBucketRequest) (*AssignBucketResponse, error)
 	mustEmbedUnimplementedDeliveryServiceServer()
 }
 
@@ -346,18 +282,6 @@ func (UnimplementedDeliveryServiceServer) StartDeliveryEncryption(context.Contex
 }
 func (UnimplementedDeliveryServiceServer) StopDeliveryEncryption(context.Context, *StopDeliveryEncryptionRequest) (*StopDeliveryEncryptionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StopDeliveryEncryption not implemented")
-}
-func (UnimplementedDeliveryServiceServer) PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method PauseDelivery not implemented")
-}
-func (UnimplementedDeliveryServiceServer) ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ResumeDelivery not implemented")
-}
-func (UnimplementedDeliveryServiceServer) ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ResumeAllDeliveries not implemented")
-}
-func (UnimplementedDeliveryServiceServer) AssignBucket(context.Context, *AssignBucketRequest) (*AssignBucketResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method AssignBucket not implemented")
 }
 func (UnimplementedDeliveryServiceServer) mustEmbedUnimplementedDeliveryServiceServer() {}
 func (UnimplementedDeliveryServiceServer) testEmbeddedByValue()                         {}
@@ -596,78 +520,6 @@ func _DeliveryService_StopDeliveryEncryption_Handler(srv interface{}, ctx contex
 	return interceptor(ctx, in, info, handler)
 }
 
-func _DeliveryService_PauseDelivery_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(PauseDeliveryRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(DeliveryServiceServer).PauseDelivery(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: DeliveryService_PauseDelivery_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(DeliveryServiceServer).PauseDelivery(ctx, req.(*PauseDeliveryRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _DeliveryService_ResumeDelivery_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ResumeDeliveryRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(DeliveryServiceServer).ResumeDelivery(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: DeliveryService_ResumeDelivery_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(DeliveryServiceServer).ResumeDelivery(ctx, req.(*ResumeDeliveryRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _DeliveryService_ResumeAllDeliveries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ResumeAllDeliveriesRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(DeliveryServiceServer).ResumeAllDeliveries(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: DeliveryService_ResumeAllDeliveries_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(DeliveryServiceServer).ResumeAllDeliveries(ctx, req.(*ResumeAllDeliveriesRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _DeliveryService_AssignBucket_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(AssignBucketRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(DeliveryServiceServer).AssignBucket(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: DeliveryService_AssignBucket_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(DeliveryServiceServer).AssignBucket(ctx, req.(*AssignBucketRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // DeliveryService_ServiceDesc is the grpc.ServiceDesc for DeliveryService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -723,21 +575,240 @@ var DeliveryService_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "StopDeliveryEncryption",
 			Handler:    _DeliveryService_StopDeliveryEncryption_Handler,
 		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "runnel/v1/delivery.proto",
+}
+
+const (
+	DeliveryControlService_PauseDelivery_FullMethodName       = "/runnel.v1.DeliveryControlService/PauseDelivery"
+	DeliveryControlService_ResumeDelivery_FullMethodName      = "/runnel.v1.DeliveryControlService/ResumeDelivery"
+	DeliveryControlService_ResumeAllDeliveries_FullMethodName = "/runnel.v1.DeliveryControlService/ResumeAllDeliveries"
+	DeliveryControlService_AssignBucket_FullMethodName        = "/runnel.v1.DeliveryControlService/AssignBucket"
+)
+
+// DeliveryControlServiceClient is the client API for DeliveryControlService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// DeliveryControlService controls whether and where delivery streams may write. Firehose has no
+// equivalent of these calls. Any node serves any call.
+type DeliveryControlServiceClient interface {
+	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
+	PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error)
+	// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused.
+	ResumeDelivery(ctx context.Context, in *ResumeDeliveryRequest, opts ...grpc.CallOption) (*ResumeDeliveryResponse, error)
+	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
+	// It requires operator access.
+	ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error)
+	// AssignBucket makes an account the owner of a bucket. In strict mode, only the owner's delivery
+	// streams write to a bucket. It requires operator access.
+	AssignBucket(ctx context.Context, in *AssignBucketRequest, opts ...grpc.CallOption) (*AssignBucketResponse, error)
+}
+
+type deliveryControlServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewDeliveryControlServiceClient(cc grpc.ClientConnInterface) DeliveryControlServiceClient {
+	return &deliveryControlServiceClient{cc}
+}
+
+func (c *deliveryControlServiceClient) PauseDelivery(ctx context.Context, in *PauseDeliveryRequest, opts ...grpc.CallOption) (*PauseDeliveryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PauseDeliveryResponse)
+	err := c.cc.Invoke(ctx, DeliveryControlService_PauseDelivery_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deliveryControlServiceClient) ResumeDelivery(ctx context.Context, in *ResumeDeliveryRequest, opts ...grpc.CallOption) (*ResumeDeliveryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeDeliveryResponse)
+	err := c.cc.Invoke(ctx, DeliveryControlService_ResumeDelivery_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deliveryControlServiceClient) ResumeAllDeliveries(ctx context.Context, in *ResumeAllDeliveriesRequest, opts ...grpc.CallOption) (*ResumeAllDeliveriesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeAllDeliveriesResponse)
+	err := c.cc.Invoke(ctx, DeliveryControlService_ResumeAllDeliveries_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deliveryControlServiceClient) AssignBucket(ctx context.Context, in *AssignBucketRequest, opts ...grpc.CallOption) (*AssignBucketResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AssignBucketResponse)
+	err := c.cc.Invoke(ctx, DeliveryControlService_AssignBucket_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// DeliveryControlServiceServer is the server API for DeliveryControlService service.
+// All implementations must embed UnimplementedDeliveryControlServiceServer
+// for forward compatibility.
+//
+// DeliveryControlService controls whether and where delivery streams may write. Firehose has no
+// equivalent of these calls. Any node serves any call.
+type DeliveryControlServiceServer interface {
+	// PauseDelivery stops a delivery stream from writing to its destination. It still accepts records.
+	PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error)
+	// ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused.
+	ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error)
+	// ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions.
+	// It requires operator access.
+	ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error)
+	// AssignBucket makes an account the owner of a bucket. In strict mode, only the owner's delivery
+	// streams write to a bucket. It requires operator access.
+	AssignBucket(context.Context, *AssignBucketRequest) (*AssignBucketResponse, error)
+	mustEmbedUnimplementedDeliveryControlServiceServer()
+}
+
+// UnimplementedDeliveryControlServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedDeliveryControlServiceServer struct{}
+
+func (UnimplementedDeliveryControlServiceServer) PauseDelivery(context.Context, *PauseDeliveryRequest) (*PauseDeliveryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PauseDelivery not implemented")
+}
+func (UnimplementedDeliveryControlServiceServer) ResumeDelivery(context.Context, *ResumeDeliveryRequest) (*ResumeDeliveryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeDelivery not implemented")
+}
+func (UnimplementedDeliveryControlServiceServer) ResumeAllDeliveries(context.Context, *ResumeAllDeliveriesRequest) (*ResumeAllDeliveriesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeAllDeliveries not implemented")
+}
+func (UnimplementedDeliveryControlServiceServer) AssignBucket(context.Context, *AssignBucketRequest) (*AssignBucketResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AssignBucket not implemented")
+}
+func (UnimplementedDeliveryControlServiceServer) mustEmbedUnimplementedDeliveryControlServiceServer() {
+}
+func (UnimplementedDeliveryControlServiceServer) testEmbeddedByValue() {}
+
+// UnsafeDeliveryControlServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to DeliveryControlServiceServer will
+// result in compilation errors.
+type UnsafeDeliveryControlServiceServer interface {
+	mustEmbedUnimplementedDeliveryControlServiceServer()
+}
+
+func RegisterDeliveryControlServiceServer(s grpc.ServiceRegistrar, srv DeliveryControlServiceServer) {
+	// If the following call panics, it indicates UnimplementedDeliveryControlServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&DeliveryControlService_ServiceDesc, srv)
+}
+
+func _DeliveryControlService_PauseDelivery_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PauseDeliveryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryControlServiceServer).PauseDelivery(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryControlService_PauseDelivery_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryControlServiceServer).PauseDelivery(ctx, req.(*PauseDeliveryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeliveryControlService_ResumeDelivery_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeDeliveryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryControlServiceServer).ResumeDelivery(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryControlService_ResumeDelivery_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryControlServiceServer).ResumeDelivery(ctx, req.(*ResumeDeliveryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeliveryControlService_ResumeAllDeliveries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeAllDeliveriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryControlServiceServer).ResumeAllDeliveries(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryControlService_ResumeAllDeliveries_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryControlServiceServer).ResumeAllDeliveries(ctx, req.(*ResumeAllDeliveriesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeliveryControlService_AssignBucket_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AssignBucketRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeliveryControlServiceServer).AssignBucket(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeliveryControlService_AssignBucket_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeliveryControlServiceServer).AssignBucket(ctx, req.(*AssignBucketRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// DeliveryControlService_ServiceDesc is the grpc.ServiceDesc for DeliveryControlService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var DeliveryControlService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "runnel.v1.DeliveryControlService",
+	HandlerType: (*DeliveryControlServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
 		{
 			MethodName: "PauseDelivery",
-			Handler:    _DeliveryService_PauseDelivery_Handler,
+			Handler:    _DeliveryControlService_PauseDelivery_Handler,
 		},
 		{
 			MethodName: "ResumeDelivery",
-			Handler:    _DeliveryService_ResumeDelivery_Handler,
+			Handler:    _DeliveryControlService_ResumeDelivery_Handler,
 		},
 		{
 			MethodName: "ResumeAllDeliveries",
-			Handler:    _DeliveryService_ResumeAllDeliveries_Handler,
+			Handler:    _DeliveryControlService_ResumeAllDeliveries_Handler,
 		},
 		{
 			MethodName: "AssignBucket",
-			Handler:    _DeliveryService_AssignBucket_Handler,
+			Handler:    _DeliveryControlService_AssignBucket_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
