@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // Variables by which the test process tells its second self what it has found.
@@ -48,11 +49,9 @@ func outside() (code int, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	program := filepath.Join(dir, "runnel")
-	build := exec.Command("go", "build", "-trimpath", "-o", program, "github.com/runnel-io/runnel/cmd/runnel")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("build runnel: %w\n%s", err, out)
+	program, err := testenv.Binary(dir)
+	if err != nil {
+		return 0, err
 	}
 	for _, tool := range []string{"ip", "nsenter"} {
 		if _, err := exec.LookPath(tool); err != nil {

@@ -4,25 +4,21 @@ package cluster
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	formats "github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // nextProgram is a program that supports the next version of formats.
 func nextProgram(t *testing.T) string {
 	t.Helper()
 	program(t)
-	next := filepath.Join(t.TempDir(), "runnel-next")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags", "runnel_next", "-o", next, "github.com/runnel-io/runnel/cmd/runnel")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the next version: %v\n%s", err, out)
+	next, err := testenv.Binary(t.TempDir(), "runnel_next")
+	if err != nil {
+		t.Fatal(err)
 	}
 	return next
 }
