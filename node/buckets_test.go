@@ -11,6 +11,7 @@ import (
 
 // Nodes whose buckets are on their own disks would scatter the objects of a delivery stream.
 func TestOwnBucketsOfACluster(t *testing.T) {
+	t.Parallel()
 	c := startTrio(t, func(i int, cfg *Config) {
 		cfg.Delivery.Buckets = func(string, string) (destination.Store, error) { return nil, nil }
 		cfg.Delivery.OwnBuckets = i > 0

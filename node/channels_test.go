@@ -24,6 +24,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/node"
@@ -82,6 +83,7 @@ func refusedAs(t *testing.T, what string, err error, code string) {
 
 // TestChannels has an SDK make a channel, put records, and find them in a directory.
 func TestChannels(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dir := t.TempDir()
@@ -117,7 +119,7 @@ func TestChannels(t *testing.T) {
 		}
 	}
 	put(`"too early"`)
-	time.Sleep(2 * time.Millisecond) // a channel begins with the millisecond in which it is ACTIVE
+	waitPastArrivals(ctx, t, n, "orders") // a channel starts at the millisecond in which it becomes ACTIVE
 
 	made, err := c.CreateChannel(ctx, newChannel("archive"))
 	if err != nil {
@@ -228,4 +230,29 @@ func checkLetters(t *testing.T, letters map[string][]byte) {
 			t.Errorf("%s: %s", name, content)
 		}
 	}
+}
+
+// waitPastArrivals returns when the clock has passed the arrival time of every record of a stream.
+func waitPastArrivals(ctx context.Context, t *testing.T, n *testcluster.Node, name string) {
+	t.Helper()
+	c := n.Client(t)
+	shards, err := c.ListShards(ctx, name, client.ShardFilter{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var latest time.Time
+	for _, shard := range shards {
+		for r, err := range c.ReadShard(ctx, name, shard.ID, client.Horizon()) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r.Arrived().After(latest) {
+				latest = r.Arrived()
+			}
+		}
+	}
+	if latest.IsZero() {
+		t.Fatalf("stream %s has no records", name)
+	}
+	time.Sleep(time.Until(latest.Add(2 * time.Millisecond))) // both clocks are rounded to milliseconds
 }

@@ -68,6 +68,7 @@ func forgetful(t *testing.T) *iceberg.Catalog {
 
 // A table that was made for a channel that is not there is in nobody's way; that of another channel is.
 func TestAbandonedTable(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

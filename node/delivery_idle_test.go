@@ -13,6 +13,7 @@ import (
 // Delivery streams that have had nothing to do get their first records on three nodes, whoever leads:
 // at first, when leaders have changed, after a reshard, and from a source that was made anew.
 func TestIdleDeliveriesWake(t *testing.T) {
+	t.Parallel()
 	s := &shelf{objects: map[string]string{}}
 	c := startTrio(t, s.serve)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

@@ -149,6 +149,7 @@ const convertingTo = `{"ExtendedS3DestinationConfiguration": {"RoleARN": "arn:aw
 	"SchemaConfiguration": {"DatabaseName": "db", "TableName": "t"}, "OutputFormatConfiguration": {"Serializer": {"ParquetSerDe": {}}}}}}`
 
 func TestDeliveryNeedsTheRightToRead(t *testing.T) {
+	t.Parallel()
 	n := startRightsNode(t)
 	owner, narrow, reader, monitor := n.user("*"), n.user("firehose:*"), n.user("firehose:*", "kinesis:GetRecords"), n.user("firehose:Describe*")
 	testcluster.Create(t, owner.Client, "s", 1)
@@ -192,6 +193,7 @@ func TestDeliveryNeedsTheRightToRead(t *testing.T) {
 }
 
 func TestUpdateChannelNeedsTheRightToRead(t *testing.T) {
+	t.Parallel()
 	n := startRightsNode(t)
 	owner := n.user("*")
 	n.must(owner.call("kinesis", "CreateStream", `{"StreamName": "s", "StreamModeDetails": {"StreamMode": "ON_DEMAND"}}`))
@@ -212,6 +214,7 @@ func TestUpdateChannelNeedsTheRightToRead(t *testing.T) {
 }
 
 func TestRecreatedSourceWaitsForAnUpdate(t *testing.T) {
+	t.Parallel()
 	n := startRightsNode(t)
 	owner := n.user("*")
 	testcluster.Create(t, owner.Client, "s", 1)

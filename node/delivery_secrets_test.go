@@ -67,6 +67,7 @@ func (s *safeBuffer) String() string {
 
 // TestSecretsAreNeverTold has deliveries fail, and looks for secrets in all that is told of it.
 func TestSecretsAreNeverTold(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	server, err := freeport.Addr()

@@ -65,6 +65,7 @@ func copyTo(ctx context.Context, t *testing.T, to string) {
 }
 
 func TestDeliveryToAnotherCluster(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	other := testcluster.Start(t, broker.Config{})
@@ -86,6 +87,7 @@ func TestDeliveryToAnotherCluster(t *testing.T) {
 }
 
 func TestDeliveryToKafka(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "there"))

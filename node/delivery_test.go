@@ -21,6 +21,7 @@ import (
 // TestDeliversWhateverCallersNeed has a node whose callers need access keys deliver what is
 // put into a delivery stream, for which it must need none.
 func TestDeliversWhateverCallersNeed(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dir := t.TempDir()

@@ -89,6 +89,7 @@ func (c *trio) store(ctx context.Context, i int, name, key, record string) {
 
 // An object that may be stored keeps its name, however often its delivery stream is updated.
 func TestUpdatesDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	s := &shelf{objects: map[string]string{}, mute: true}
 	c := startTrio(t, s.serve)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)

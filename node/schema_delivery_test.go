@@ -27,6 +27,7 @@ import (
 // TestRowsOfATable has records that are put become files of a table's rows, in partitions that
 // the catalogue then knows.
 func TestRowsOfATable(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dir := t.TempDir()

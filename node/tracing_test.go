@@ -65,6 +65,7 @@ func count(name string, of ...*tracetest.InMemoryExporter) (n int) {
 // Whatever way a record comes in, and whichever node leads its shard, its trace leads from
 // the call to the subscriber and to the bucket.
 func TestTraceFollowsRecords(t *testing.T) {
+	t.Parallel()
 	c, spans := tracedTrio(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -35,6 +35,7 @@ import (
 // It fails when the source code has a kind of row that it does not create. To
 // cover a new kind, create it in populate, read it in describe and list it in fates.
 func TestEveryKindOfStateSurvives(t *testing.T) {
+	t.Parallel()
 	ring := &keyring.Ring{}
 	now := time.Now()
 	if _, err := ring.Create(keyring.DefaultAlias, now); err != nil {

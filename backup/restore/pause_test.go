@@ -64,6 +64,7 @@ func putLine(t *testing.T, c *client.Client, name, line string) {
 }
 
 func TestRestorePausesDelivery(t *testing.T) {
+	t.Parallel()
 	const other = "000000000000/eu-west-1/clicks"
 	configure, lines := bucketsIn(t)
 	original := start(t, 3, "", configure)
@@ -114,6 +115,7 @@ func TestRestorePausesDelivery(t *testing.T) {
 }
 
 func TestBucketOwnersSurviveRestore(t *testing.T) {
+	t.Parallel()
 	buckets, lines := bucketsIn(t)
 	strict := func(cfg *node.Config) { cfg.Auth = auth.Strict }
 	const theirs = "222222222222/us-east-1/clicks"

@@ -27,7 +27,7 @@ func written(t *testing.T, dir string) (content string, names []string) {
 }
 
 func TestDeliveryCommands(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	to := t.TempDir()
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off", "--delivery-to", to)
 	must(t, "", "delivery", "create", "clicks", "--to", "lake/c/", "--buffer-for", "0s")

@@ -23,7 +23,7 @@ func listenLoopback(t *testing.T) net.Listener {
 
 // The hints match the text of grpc-go's errors, so this test uses a real node's ports.
 func TestWrongPortHints(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	for _, mode := range []auth.Mode{auth.Form, auth.Strict} {
 		n, err := node.Start(t.Context(), node.Config{
 			DataDir: t.TempDir(), Auth: mode, HTTP: listenLoopback(t), GRPC: listenLoopback(t), Admin: listenLoopback(t),
@@ -43,7 +43,7 @@ func TestWrongPortHints(t *testing.T) {
 }
 
 func TestUsageHints(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	const nowhere = " --endpoint 127.0.0.1:1"
 	for command, want := range map[string]string{
 		"stream list --endpoint http://127.0.0.1:1":                "write the host:port of a node's gRPC API",

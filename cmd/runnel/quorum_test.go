@@ -12,14 +12,14 @@ import (
 )
 
 func TestPutReportsLostQuorum(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	nodes, _ := startServers(t)
 	must(t, "", "stream", "create", "s")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	in, w := io.Pipe()
 	out, errs := &locked{}, &locked{}
 	ended := make(chan int, 1)
-	go func() { ended <- run(ctx, []string{"put", "s", "--random-key"}, stdio{in, out, errs}) }()
+	go func() { ended <- runIn(ctx, t, []string{"put", "s", "--random-key"}, stdio{in, out, errs}) }()
 	_, _ = io.WriteString(w, "one\n")
 	for must(t, "", "tail", "s", "--no-follow") == "" {
 	}

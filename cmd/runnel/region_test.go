@@ -6,7 +6,7 @@ import (
 )
 
 func TestRegion(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	dev := startDev(t, t.TempDir(), "--quotas", "off", "--auth", "strict")
 	operator := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--operator", "--output", "json"))
 	run := func(stdin, command string) outcome {
