@@ -15,7 +15,7 @@ MINUTES    ?= 15
 
 SIM_PARTITIONS ?= 2000
 SIM_POWER_CUTS ?= 1000
-SIM_PACKAGE    ?= broker
+SIM_PACKAGE    ?= broker kv
 
 FUSE_CUTS  ?= 100
 FLIPS      ?= 300
@@ -26,10 +26,14 @@ CATCH_UP   ?= 1024
 RUNNEL_ROUNDS ?= 10
 SIZED := ^(TestLeaderKills|TestCatchUp|TestGroups|TestPowerCuts|TestIdle)$$
 
-# The packages in which goroutines meet; the rest is covered without -race.
-RACE := ./stream/... ./storage/... ./raftlog/... ./broker/... ./api/... ./client/... ./internal/... ./delivery ./node/... ./cmd/runnel/internal/...
+# The packages that start a goroutine or use a lock, an atomic or a channel, in their source or their tests.
+RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' -- '*.go' ':!*.pb.go' ':!test' ':!bench/peers' ':!deploy' ':!examples' | \
+	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
-.PHONY: build run demo test test-all race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
+# Tests that run the binary use this one and do not build their own.
+faults cluster delivery delivery-java test-release torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+
+.PHONY: build run demo test test-integration test-all test-full test-real test-release race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
 	image dist test-package test-deploy test-chart test-alerts boards
 
 build: ## the one binary, as it ships
@@ -47,15 +51,26 @@ image: ## the container image "runnel"; GO_IMAGE=NAME builds it with another tha
 dist: ## what a release has, in bin/dist: archives, Debian packages, SBOMs, checksums; PLATFORMS=linux/amd64 for one
 	deploy/package/dist.sh $(VERSION) $(PLATFORMS)
 
-test-all: build ## tests against the real neighbours: Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Terraform; installs them into bin/
-	for install in test/real/*/install.sh; do $$install || exit 1; done
-	$(GO) test -tags real -count=1 -p 1 -timeout 60m -v ./test/real/...
-
-test: ## quick tests
+test: ## quick tests, which need only Go
 	$(GO) test ./...
 
+test-integration: ## the same, plus slow tests and those that need real servers, which .ci/install provides
+	$(GO) test -tags integration -timeout 30m ./...
+
+test-all: test-full simulation test-deploy test-real ## what CI runs at a smaller size, or not at all
+
+test-full: ## the quick and integration tests at full size
+	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
+
+test-real: build ## tests against Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Terraform and Helm; installs them into bin/
+	for install in test/real/*/install.sh; do $$install || exit 1; done
+	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/...
+
+test-release: build ## compatibility with the released commit: Go API, protobuf, flags, data, mixed clusters
+	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
+
 race: ## the concurrent packages under the race detector
-	CGO_ENABLED=1 $(GO) test -race -short -p 1 -timeout 30m $(RACE)
+	CGO_ENABLED=1 $(GO) test -race -short -count=1 -timeout 30m $(RACE)
 
 test-clients: build ## SDKs, the AWS CLI, Terraform, Flink and consumer libraries against one node and three
 	test/clients/run.sh bin/runnel
@@ -82,36 +97,36 @@ boards: ## pictures of the dashboards in bin/boards, from what a Prometheus has;
 		node draw.mjs $(PROMETHEUS) $(MINUTES) $(CURDIR)/bin/boards
 
 faults: build ## kill -9, power cuts, flipped bits, full disks, at CI size
-	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/faults/...
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/faults/...
 
-cluster: ## processes in network namespaces: kill -9, partitions, hung and lost disks, at CI size
-	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/cluster/...
+cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks, at CI size
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/cluster/...
 
-delivery: ## nodes that deliver are killed, 40 times; RUNNEL_DELIVERY_KILLS=200 for more
-	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/delivery
+delivery: build ## nodes that deliver are killed, 40 times; RUNNEL_DELIVERY_KILLS=200 for more
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery
 
-delivery-java: ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
+delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
 	test/delivery/java/install.sh
-	$(GO) test -tags faults -count=1 -timeout 30m -v ./test/delivery/java
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery/java
 
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
 	$(GO) run ./internal/seeded/overlay bin/seeded
 	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) \
-		$(GO) test -tags seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout 60m -v -run '^TestSimulation$$' ./$(SIM_PACKAGE)
+		$(GO) test -tags grpcnotrace,integration,seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout 60m -v -run '^TestSimulation$$' $(addprefix ./,$(SIM_PACKAGE))
 
 torture: build ## the same at full size
 	RUNNEL_KILLS=$(KILLS) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) RUNNEL_FLIPS=$(FLIPS) RUNNEL_FULL_DISKS=$(FULL_DISKS) \
-		$(GO) test -tags faults -count=1 -timeout 60m -v ./test/faults/...
-	RUNNEL_LEADER_KILLS=$(KILLS) RUNNEL_CATCH_UP_MIB=$(CATCH_UP) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) $(GO) test -tags faults -count=1 -timeout 90m -v -run '$(SIZED)' ./test/cluster
-	$(GO) test -tags faults -count=$(RUNNEL_ROUNDS) -timeout 6h -v -skip '$(SIZED)' ./test/cluster
-	$(GO) test -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./node
-	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -count=1 -timeout 60m -v -run PowerCut ./node/...
+		$(GO) test -tags grpcnotrace,faults -count=1 -timeout 60m -v ./test/faults/...
+	RUNNEL_LEADER_KILLS=$(KILLS) RUNNEL_CATCH_UP_MIB=$(CATCH_UP) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) $(GO) test -tags grpcnotrace,faults -count=1 -timeout 90m -v -run '$(SIZED)' ./test/cluster
+	$(GO) test -tags grpcnotrace,faults -count=$(RUNNEL_ROUNDS) -timeout 6h -v -skip '$(SIZED)' ./test/cluster
+	RUNNEL_FULL=1 $(GO) test -tags integration -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./node
+	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -tags integration -count=1 -timeout 60m -v -run PowerCut ./node/...
 	$(MAKE) simulation SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS)))
 	$(MAKE) simulation SIM_PACKAGE=raftlog
 
 planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a third
 	GO="$(GO)" .ci/planted
-	RUNNEL_PLANTED=1 $(GO) test -count=1 -run TestPowerCutCatchesMissingSync ./node
+	RUNNEL_PLANTED=1 $(GO) test -tags grpcnotrace,integration -count=1 -run TestPowerCutCatchesMissingSync ./node
 
 bench: build ## the figures of docs/benchmarks.md
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin/onenode ./bench/onenode

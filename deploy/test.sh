@@ -7,6 +7,9 @@
 # network, processes and mounts of its own, which end with this script. A Docker that runs here is left alone.
 #
 # Usage: deploy/test.sh [DIR]     keeps the engine's images in DIR, for another run
+#
+# With PREBUILT=1 the binary is compiled outside the engine, with this machine's build cache, and only the
+# Dockerfile's last stage is built. That saves about ten minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -26,13 +29,42 @@ toolchain() {
 	GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GOMODCACHE=$root/go/pkg/mod go mod download
 }
 
+# prebuild makes the root of an image that has what the Dockerfile's build stage produces, for version $2.
+prebuild() {
+	mkdir -p "$1/out/own"
+	CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$2" -o "$1/out/runnel" ./cmd/runnel
+}
+
+# images builds runnel:latest, of version "first", and runnel:second.
+images() {
+	if [ -n "${PREBUILT:-}" ]; then
+		local version
+		for version in first second; do
+			tar -C "$dir/$version" -c . | docker import - "compiled:$version" >/dev/null
+			{ echo "FROM compiled:$version AS build" && sed -n '/^FROM scratch$/,$p' Dockerfile; } | docker build -t "runnel:$version" -
+		done
+		docker tag runnel:first runnel
+		return
+	fi
+	tar -C "$dir/toolchain" -c . | docker import -c 'ENV PATH=/usr/local/go/bin:/bin HOME=/tmp GOPATH=/go GOPROXY=off GOTOOLCHAIN=local' - toolchain >/dev/null
+	docker build --build-arg GO_IMAGE=toolchain --build-arg VERSION=first -t runnel .
+	# The second image reuses the build cache of the first.
+	docker build --build-arg GO_IMAGE=toolchain --build-arg VERSION=first --target build -t compiled . >/dev/null
+	docker build --build-arg GO_IMAGE=compiled --build-arg VERSION=second -t runnel:second .
+}
+
 outside() {
 	need dockerd docker.io iptables iproute2
 	need docker-compose docker-compose
 	dir=$(mktemp -d) engine=''
 	trap '[ -z "$engine" ] || kill -9 "$engine" 2>/dev/null || true; rm -rf "$dir"' EXIT
 	trap 'exit 130' INT TERM
-	toolchain "$dir/toolchain"
+	if [ -n "${PREBUILT:-}" ]; then
+		prebuild "$dir/first" first
+		prebuild "$dir/second" second
+	else
+		toolchain "$dir/toolchain"
+	fi
 	unshare --mount --net --pid --fork --kill-child --mount-proc "$0" --inside "$dir" "${1:-$dir/data}" &
 	engine=$!
 	wait "$engine"
@@ -63,11 +95,10 @@ inside() {
 	trap 'status=$?; [ $status = 0 ] || { tail -n 20 "$dir/engine.log"; compose logs --tail 20; } >&2; exit $status' EXIT
 	for _ in $(seq 60); do docker version >/dev/null 2>&1 && break || sleep 1; done
 
-	tell "the image"
-	tar -C "$dir/toolchain" -c . | docker import -c 'ENV PATH=/usr/local/go/bin:/bin HOME=/tmp GOPATH=/go GOPROXY=off GOTOOLCHAIN=local' - toolchain >/dev/null
-	docker build --build-arg GO_IMAGE=toolchain --build-arg VERSION=first -t runnel .
+	tell "the images"
+	images
 	size=$(docker save runnel | gzip -1 | wc -c)
-	tell "it has $((size >> 20)) MiB to pull"
+	tell "the first has $((size >> 20)) MiB to pull"
 	[ "$size" -lt $((40 << 20)) ]
 
 	tell "three nodes"
@@ -82,10 +113,6 @@ inside() {
 			return 1
 		}
 	done
-
-	tell "an image to upgrade to, made of what the first was compiled to"
-	docker build --build-arg GO_IMAGE=toolchain --build-arg VERSION=first --target build -t compiled . >/dev/null
-	docker build --build-arg GO_IMAGE=compiled --build-arg VERSION=second -t runnel:second .
 
 	tell "the demo, from outside of the containers"
 	docker cp "$(compose ps -q one):/runnel" "$dir/runnel"

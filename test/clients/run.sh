@@ -110,7 +110,7 @@ step "boto3 and the AWS CLI, one node" tests
 step "boto3 and the AWS CLI, three nodes" tests --nodes 3 --ignore="$here/test_quotas.py" --ignore="$here/test_docs.py" --ignore="$here/test_restart.py" \
 	--ignore="$here/test_rolling.py" --ignore="$here/test_strict.py" --ignore="$here/test_wire.py"
 for nodes in 1 3; do
-	step "aws-sdk-go-v2, nodes: $nodes" env RUNNEL_NODES="$nodes" go test -tags clients -count=1 "./$here/..."
+	step "aws-sdk-go-v2, nodes: $nodes" env RUNNEL_NODES="$nodes" go test -tags grpcnotrace,clients -count=1 "./$here/..."
 	step "aws-sdk-js v3, nodes: $nodes" on "$nodes" node --test "$here/js/"
 	step "AWS SDK for Java v2, nodes: $nodes" on "$nodes" mvn -q -B -ntp -f "$here/java/pom.xml" test
 	# Both libraries bring the same generated code for aggregated records.
