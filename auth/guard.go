@@ -129,11 +129,21 @@ func (g *Guard) Payload(body []byte) Payload {
 // Authenticate tells who signed r for a service. With an error the Caller is who he says
 // he is.
 func (g *Guard) Authenticate(r *http.Request, body Payload, service string) (Caller, error) {
+	return g.authenticate(r, service, func(s sigv4.Signature, t sigv4.Terms) error { return g.verifier.Verify(&s, r, body, t) })
+}
+
+// AuthenticateStream is Authenticate for a request whose body has not been read. In strict mode body
+// must be Declared, and it reports a mismatch with the signature when it is read.
+func (g *Guard) AuthenticateStream(r *http.Request, body *sigv4.Body, service string) (Caller, error) {
+	return g.authenticate(r, service, func(s sigv4.Signature, t sigv4.Terms) error { return g.verifier.VerifyStream(&s, r, body, t) })
+}
+
+func (g *Guard) authenticate(r *http.Request, service string, verify func(sigv4.Signature, sigv4.Terms) error) (Caller, error) {
 	c, signature, key, err := g.identify(r)
 	if err != nil || g.cfg.Mode != Strict {
 		return c, err
 	}
-	if err := g.verifier.Verify(&signature, r, body, sigv4.Terms{Secret: key.Secret, Service: service, Now: g.cfg.Now()}); err != nil {
+	if err := verify(signature, sigv4.Terms{Secret: key.Secret, Service: service, Now: g.cfg.Now()}); err != nil {
 		return c, err
 	}
 	c.Account, c.User = cmp.Or(key.Account, g.cfg.Home.Account), cmp.Or(key.User, c.User)
@@ -234,7 +244,7 @@ func (g *Guard) Authorize(c *Caller, action, resource string) error {
 	}
 	request := policy.Request{
 		Action: action, Resource: resource, Principal: c.ARN(), Account: c.Account, User: c.User, Region: c.Region,
-		Source: c.Source, Secure: c.Secure, Now: now,
+		Source: c.Source, Secure: c.Secure, Now: now, DefaultOwner: g.cfg.Home.Account,
 	}
 	identity := make([]*policy.Policy, len(key.Policies))
 	for i, text := range key.Policies {

@@ -30,6 +30,12 @@ type grpcService struct {
 // AWS serves an API on the AWS port. Each operation's Resource is its access rule.
 func (r *Registry) AWS(s awsapi.Service) { r.aws = append(r.aws, s) }
 
+// HTTP serves routes on the AWS port that belong to no AWS API; see awsapi.HTTP. A route's access rule
+// is Public or its Resource. Callers sign for the service "runnel", and the action is runnel:NAME.
+func (r *Registry) HTTP(routes ...awsapi.Operation) {
+	r.AWS(awsapi.Service{Protocol: awsapi.HTTP, SigningName: "runnel", Operations: routes})
+}
+
 // GRPC returns the registrar for a generated Register function. rules must cover every method of
 // the services that are registered through it.
 func (r *Registry) GRPC(rules grpcapi.Rules) grpc.ServiceRegistrar { return registrar{r, rules} }

@@ -24,6 +24,12 @@ type answer struct {
 	took      time.Duration // until the answer began
 	begun     bool
 
+	protocol  Protocol
+	namespace string
+	unread    *http.Request // whose body is discarded before an error is sent; usually nil
+	raw       bool          // Operation.Serve has begun the response
+	abort     bool          // and has failed
+
 	exceptions []string // of a stream
 }
 
@@ -137,9 +143,14 @@ func (a *answer) failType(mismatch string) {
 }
 
 func (a *answer) failNaming(e *Error, member string) {
+	e = a.protocol.translate(e)
 	a.code = e.Code
 	if a.begun {
+		a.abort = a.raw
 		return
+	}
+	if a.unread != nil {
+		discard(a.control, a.unread)
 	}
 	status := e.Status
 	if status == 0 {
@@ -151,7 +162,7 @@ func (a *answer) failNaming(e *Error, member string) {
 		return
 	}
 	a.w.Header()["x-amzn-ErrorType"] = []string{e.Code}
-	_ = a.reply(status, e.reply(member)) // whoever does not read it does not get it
+	_ = a.reply(status, a.errorBody(e, status, member)) // whoever does not read it does not get it
 }
 
 // reply is the body of an error, whose message is in member.
@@ -205,7 +216,7 @@ func (a *answer) wrapped(syntax error) {
 
 // emptyBody answers a request without a body: in CBOR, unless it says that it speaks JSON.
 func (a *answer) emptyBody(media string, known bool) {
-	if media != typeJSON11 {
+	if media != typeJSON11 && a.protocol == JSON11 {
 		a.codec = cborCodec
 	}
 	if known {

@@ -20,7 +20,7 @@ func serviceName(target string) string {
 // authenticate finds out who sends req.
 func (h *Handler) authenticate(req *Request, r *http.Request, body auth.Payload, op *operation) error {
 	var err error
-	req.Caller, err = h.guard.Authenticate(r, body, op.service)
+	req.Caller, err = h.guard.Authenticate(r, body, op.api.SigningName)
 	req.known = err == nil
 	return refusal(err)
 }
@@ -28,7 +28,7 @@ func (h *Handler) authenticate(req *Request, r *http.Request, body auth.Payload,
 // authorize tells whether the caller may do what he asks for.
 func (h *Handler) authorize(req *Request, op *operation) error {
 	req.guard = h.guard
-	if !h.guard.Decides() && !h.audit.Wants(op.action) {
+	if op.Public || !h.guard.Decides() && (op.Unaudited || !h.audit.Wants(op.action)) {
 		return nil // nobody asks what it is about
 	}
 	req.resource = "*"
@@ -101,6 +101,9 @@ func refusal(err error) error {
 
 // audited writes down how a request was answered.
 func (h *Handler) audited(a *answer, req *Request, op *operation) {
+	if op.Unaudited || op.Public {
+		return
+	}
 	code := a.code
 	if code == "" && !a.begun { // a panic is on its way
 		code = CodeInternalFailure

@@ -240,7 +240,7 @@ func bodyFault(err error) *Error {
 	case err == nil:
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return &Error{Code: "RequestTimeoutException", Message: messageBodyTooSlow, Status: http.StatusRequestTimeout}
+		return &Error{Code: codeRequestTimeout, Message: messageBodyTooSlow, Status: http.StatusRequestTimeout}
 	}
 	return &Error{Code: CodeSerialization, Message: messageBodyCutShort}
 }

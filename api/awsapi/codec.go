@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/runnel-io/runnel/api/awsapi/cbor11"
+	"github.com/runnel-io/runnel/api/awsapi/internal/query"
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/api/awsapi/sink"
@@ -14,6 +15,7 @@ const (
 	typeJSON11 = "application/x-amz-json-1.1"
 	typeCBOR11 = "application/x-amz-cbor-1.1"
 	typeJSON   = "application/json"
+	typeForm   = "application/x-www-form-urlencoded"
 )
 
 // codec is an encoding of bodies. An answer has that of its request.
@@ -34,8 +36,11 @@ type encoder struct {
 const encoderBuffer = 64 << 10
 
 var (
-	jsonCodec = &codec{media: typeJSON11, decode: json11.Decode, encoders: sync.Pool{New: func() any {
-		e := json11.NewEncoder(nil, encoderBuffer)
+	jsonCodec   = newJSONCodec(typeJSON11)
+	json10Codec = newJSONCodec(typeJSON10)
+	restCodec   = newJSONCodec(typeJSON)
+	xmlCodec    = &codec{media: "text/xml", encoders: sync.Pool{New: func() any {
+		e := query.NewEncoder(encoderBuffer)
 		return &encoder{&e.Buffer, e.Encode}
 	}}}
 	cborCodec = &codec{media: typeCBOR11, decode: cbor11.Decode, encoders: sync.Pool{New: func() any {
@@ -44,7 +49,14 @@ var (
 	}}}
 )
 
-// codecOf is the codec of a media type, nil if there is none.
+func newJSONCodec(media string) *codec {
+	return &codec{media: media, decode: json11.Decode, encoders: sync.Pool{New: func() any {
+		e := json11.NewEncoder(nil, encoderBuffer)
+		return &encoder{&e.Buffer, e.Encode}
+	}}}
+}
+
+// codecOf returns the codec that the protocol JSON11 has for a media type, or nil.
 func codecOf(media string) *codec {
 	switch media {
 	case typeJSON11:

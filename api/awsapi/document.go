@@ -3,6 +3,7 @@ package awsapi
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
@@ -11,14 +12,20 @@ import (
 // WriteDocument writes what the operations of s take and answer, as Markdown.
 func WriteDocument(w io.Writer, title string, s Service) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s\n\nThis page is generated from the operation definitions in the code, and a test keeps it current.\nThe `X-Amz-Target` of a request is `%s.<Operation>`.\n", title, s.Target)
+	fmt.Fprintf(&b, "# %s\n\nThis page is generated from the operation definitions in the code, and a test keeps it current.\n", title)
+	if s.Target != "" {
+		fmt.Fprintf(&b, "The `X-Amz-Target` of a request is `%s.<Operation>`.\n", s.Target)
+	}
 	for _, op := range s.Operations {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", op.Name, op.Doc)
-		if len(op.Input.Members) == 0 {
+		if op.Route != "" {
+			fmt.Fprintf(&b, "Route: `%s`\n\n", op.Route)
+		}
+		if op.Input == nil || len(op.Input.Members) == 0 {
 			b.WriteString("This operation has no parameters.\n")
 		} else {
 			b.WriteString("| Member | Type | Constraints | Description |\n|---|---|---|---|\n")
-			documentMembers(&b, "", op.Input)
+			documentMembers(&b, "", op.Input, nil)
 		}
 		fmt.Fprintf(&b, "\nErrors: %s.\n", strings.Join(op.Errors, ", "))
 		if op.Exceptions != nil {
@@ -32,7 +39,12 @@ func WriteDocument(w io.Writer, title string, s Service) error {
 	return err
 }
 
-func documentMembers(b *strings.Builder, prefix string, s *shape.Shape) {
+// documentMembers lists the members of s, unless s is one of the structures that enclose it.
+func documentMembers(b *strings.Builder, prefix string, s *shape.Shape, outer []*shape.Shape) {
+	if slices.Contains(outer, s) {
+		return
+	}
+	outer = append(outer, s)
 	for _, m := range s.Members {
 		name := prefix + m.Name
 		label := "`" + name + "`"
@@ -42,9 +54,9 @@ func documentMembers(b *strings.Builder, prefix string, s *shape.Shape) {
 		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", label, strings.ToLower(m.Shape.Kind.String()), constraints(m.Shape), m.Doc)
 		switch {
 		case m.Shape.Kind == shape.Structure:
-			documentMembers(b, name+".", m.Shape)
+			documentMembers(b, name+".", m.Shape, outer)
 		case m.Shape.Kind == shape.List && m.Shape.Element.Kind == shape.Structure:
-			documentMembers(b, name+"[].", m.Shape.Element)
+			documentMembers(b, name+"[].", m.Shape.Element, outer)
 		case m.Shape.Kind == shape.List:
 			documentPart(b, name+"[]", m.Shape.Element, "each element")
 		case m.Shape.Kind == shape.Map:

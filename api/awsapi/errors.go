@@ -44,6 +44,8 @@ const (
 	CodeThroughputExceeded = "ProvisionedThroughputExceededException"
 	CodeUnknownOperation   = "UnknownOperationException"
 	CodeValidation         = "ValidationException"
+	codeRequestTimeout     = "RequestTimeoutException"
+	codeClientGone         = "ClientDisconnected" // only in metrics and the audit log
 	messageInternal        = "Internal Service Failure"
 	messageUndetermined    = "Unable to determine service/operation name to be authorized"
 	messageTooBusy         = "The node has too many requests in flight. Try again."

@@ -1,13 +1,16 @@
 package awsapi
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/api/awsapi/internal/query"
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
@@ -40,41 +43,31 @@ type Config struct {
 	Observe func(operation, code string, elapsed time.Duration)
 }
 
-// Handler serves the operations of its services on every path. It may be used by any
-// number of goroutines.
+// Handler serves the operations of its services. It is safe for concurrent use.
 type Handler struct {
-	operations map[string]*operation
-	served     map[string]bool // services, by their names in signatures
-	origins    origin.Policy
-	bodies     *bodies
-	stopping   <-chan struct{}
-	guard      *auth.Guard
-	audit      *auth.Audit
-	trace      *tracing.Tracer
-	logger     *slog.Logger
-	observe    func(operation, code string, elapsed time.Duration)
-}
-
-type operation struct {
-	Operation
-	namespace string
-	service   string // in signatures
-	action    string // in policies
+	router   *router
+	origins  origin.Policy
+	bodies   *bodies
+	stopping <-chan struct{}
+	guard    *auth.Guard
+	audit    *auth.Audit
+	trace    *tracing.Tracer
+	logger   *slog.Logger
+	observe  func(operation, code string, elapsed time.Duration)
 }
 
 // New returns a Handler.
 func New(cfg Config) *Handler {
 	const defaultBudget = 64 << 20
 	h := &Handler{
-		operations: make(map[string]*operation),
-		served:     map[string]bool{"kinesis": true},
-		origins:    origin.NewPolicy(cfg.CORSOrigins),
-		stopping:   cfg.Stopping,
-		guard:      cfg.Guard,
-		audit:      cfg.Audit,
-		trace:      cfg.Trace,
-		logger:     cfg.Logger,
-		observe:    cfg.Observe,
+		router:   newRouter(cfg.Services),
+		origins:  origin.NewPolicy(cfg.CORSOrigins),
+		stopping: cfg.Stopping,
+		guard:    cfg.Guard,
+		audit:    cfg.Audit,
+		trace:    cfg.Trace,
+		logger:   cfg.Logger,
+		observe:  cfg.Observe,
 	}
 	if h.logger == nil {
 		h.logger = slog.Default()
@@ -86,13 +79,6 @@ func New(cfg Config) *Handler {
 		cfg.BodyBudget = defaultBudget
 	}
 	h.bodies = newBodies(cfg.BodyBudget)
-	for _, s := range cfg.Services {
-		service := serviceName(s.Target)
-		h.served[service] = true
-		for _, op := range s.Operations {
-			h.operations[s.Target+"."+op.Name] = &operation{op, s.Namespace, service, service + ":" + op.Name}
-		}
-	}
 	return h
 }
 
@@ -107,6 +93,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if h.observe != nil {
 			h.observe(a.operation, a.code, a.took)
 		}
+		if a.abort {
+			panic(http.ErrAbortHandler) // the client must not take the response for complete
+		}
 	}()
 	h.serve(a, w, r)
 }
@@ -120,19 +109,17 @@ func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.allowOrigin(r)
-	op := h.operations[r.Header.Get("X-Amz-Target")]
-	if op == nil {
-		if service, ok := h.unserved(r); ok {
-			discard(a.control, r)
-			a.rejectUnserved(r, service)
-			return
-		}
+	op := h.router.targets[r.Header.Get("X-Amz-Target")]
+	if op != nil {
+		a.speak(op.api)
+	} else if !isPreflight(r) && h.serveOther(a, r) {
+		return
 	}
 	switch {
 	case r.ContentLength > MaxBody:
 		a.fail(errTooLarge)
 		return
-	case r.Method == http.MethodOptions && r.Header.Get("Origin") != "":
+	case isPreflight(r):
 		a.preflight(r)
 		return
 	case r.Method != http.MethodPost:
@@ -154,10 +141,47 @@ func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func isPreflight(r *http.Request) bool {
+	return r.Method == http.MethodOptions && r.Header.Get("Origin") != ""
+}
+
+// serveOther serves a request whose X-Amz-Target names no operation. It returns false if the
+// request is to be rejected as the JSON protocols do.
+func (h *Handler) serveOther(a *answer, r *http.Request) bool {
+	to := h.router.find(r)
+	if to.api == nil {
+		service, ok := unserved(r)
+		if ok {
+			discard(a.control, r)
+			a.rejectUnserved(r, service, h.router.signingNames())
+		}
+		return ok
+	}
+	a.speak(to.api)
+	if to.api.Protocol.hasTarget() {
+		return false
+	}
+	// Browsers send GET without an Origin. A verified signature makes that harmless.
+	if err := h.origins.CheckRead(r); err != nil && (!h.guard.Decides() || to.op != nil && to.op.Public) {
+		a.fail(&Error{Code: CodeAccessDenied, Message: err.Error()})
+		return true
+	}
+	switch {
+	case to.op != nil:
+		h.serveREST(a, r, to.op, to.values)
+	case to.query != nil:
+		h.serveForm(a, r, to.query)
+	default:
+		a.unread = r
+		a.fail(&Error{Code: CodeUnknownOperation, Message: fmt.Sprintf("Runnel does not serve %.20s %.200q for the AWS service '%s'.", r.Method, r.URL.Path, to.api.SigningName)})
+	}
+	return true
+}
+
 // rejectCaller responds to a request that failed authentication before it was decoded. op may be nil.
 func (h *Handler) rejectCaller(a *answer, req *Request, op *operation, err error) {
 	if op != nil {
-		a.operation = op.Name
+		a.operation = op.metric
 		defer h.audited(a, req, op)
 	}
 	h.fail(a, err)
@@ -184,15 +208,15 @@ func mediaType(r *http.Request) string {
 // at by others.
 func (h *Handler) dispatch(a *answer, r *http.Request, b *body) (events Events, held bool) {
 	target := r.Header.Get("X-Amz-Target")
-	op := h.operations[target]
+	op := h.router.targets[target]
 	if op != nil {
-		a.operation = op.Name
+		a.operation = op.metric
 	}
 	media := mediaType(r)
 	switch {
 	case len(b.buf) == 0:
 		a.emptyBody(media, op != nil)
-	case codecOf(media) != nil:
+	case media == a.codec.media:
 		return h.call(a, r, b, op)
 	case media == typeJSON:
 		_, _, err := json11.Decode(b.buf, nil, nil)
@@ -246,31 +270,46 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 		a.failType(mismatch)
 		return nil, false
 	}
-	if message := shape.Validate(input, v, op.namespace); message != "" {
-		a.fail(Validation(message))
-		return nil, false
+	return h.execute(a, r, req, op, v)
+}
+
+// execute validates the input v of an authenticated request, authorizes the request, and runs the operation.
+func (h *Handler) execute(a *answer, r *http.Request, req *Request, op *operation, v shape.Value) (events Events, held bool) {
+	if op.Input != nil {
+		if message := shape.Validate(op.Input, v, op.api.Namespace); message != "" {
+			a.fail(Validation(message))
+			return nil, false
+		}
 	}
 	if err := h.authorize(req, op); err != nil {
 		h.fail(a, err)
 		return nil, false
 	}
 	ctx, span := h.trace.Call(r.Context(), op.action, r.Header.Get(tracing.Parent), r.Header.Get(tracing.State))
-	events, held, err = h.do(ctx, a, op, req)
+	events, held, err := h.do(ctx, a, op, req)
 	span.End(err)
 	return events, held
 }
 
 // do has the operation done.
 func (h *Handler) do(ctx context.Context, a *answer, op *operation, req *Request) (events Events, held bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callPatience)
-	defer cancel()
+	if op.Serve == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, callPatience)
+		defer cancel()
+	}
 	defer req.finish()
-	if op.Stream != nil {
+	switch {
+	case op.Stream != nil:
 		events, err = op.Stream(ctx, req)
-	} else {
+	case op.Serve != nil:
+		err = h.serveRaw(ctx, a, op, req)
+	default:
 		err = h.handle(ctx, a, op, req)
 	}
 	switch {
+	case err != nil && a.raw && ctx.Err() != nil:
+		a.fail(&Error{Code: codeClientGone})
 	case err != nil:
 		h.fail(a, err)
 	case events != nil:
@@ -285,7 +324,10 @@ func (h *Handler) handle(ctx context.Context, a *answer, op *operation, req *Req
 	if err != nil {
 		return err
 	}
-	if err := a.reply(http.StatusOK, reply); err != nil {
+	if a.protocol == Query {
+		reply = query.Response(op.Name, a.namespace, a.id, reply)
+	}
+	if err := a.reply(cmp.Or(op.Status, http.StatusOK), reply); err != nil {
 		h.logger.Debug("cannot send the response", "request", a.id, "operation", a.operation, "error", err)
 	}
 	return nil

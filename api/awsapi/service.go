@@ -1,24 +1,37 @@
-// Package awsapi speaks AWS JSON 1.1 and CBOR 1.1 over HTTP/1.1 and HTTP/2, in
-// clear text and through TLS: it finds the operation of a request, checks its form in the order in
-// which AWS does, decodes and validates its input as the operation's
-// description says, and writes answers and errors as SDKs expect them.
+// Package awsapi serves the AWS port over HTTP/1.1 and HTTP/2, with or without TLS. It finds the
+// service and operation of a request, authenticates the caller, decodes and validates the input,
+// authorizes the call, and writes the response or error in the service's Protocol.
 //
-// What an operation does is written in the packages of the services, one small
-// file each. This package holds no state of streams.
+// What an operation does is written in the packages of the services. This package holds no state of theirs.
 package awsapi
 
 import (
 	"context"
+	"net/http"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
 )
 
-// Service is a set of operations that share a target prefix.
+// Service is the operations of one AWS API in one protocol. An API that has several protocols is
+// one Service for each.
 type Service struct {
-	Target     string // before the dot of X-Amz-Target, e.g. Kinesis_20131202
-	Namespace  string // the Java package in its error messages
+	Target string // before the dot of X-Amz-Target, e.g. Kinesis_20131202; only for JSON11 and JSON10
+	// Namespace is the Java package that the service's errors name or, for Query, the XML namespace.
+	Namespace  string
 	Operations []Operation
+
+	Protocol Protocol
+	// SigningName is the service's name in the scope of signatures. Services may share it, as
+	// DynamoDB and DynamoDB Streams do. It also qualifies the operations' names in metrics. If it is
+	// "", it is derived from Target, and the names are not qualified.
+	SigningName string
+	// ActionPrefix precedes the operations' names in policies. It defaults to the signing name.
+	ActionPrefix string
+	Version      string // of the API; only for Query
+	// Unsigned sends a Query or REST service the requests that have no signature to say whom they
+	// are for. They still succeed only with --auth off.
+	Unsigned bool
 }
 
 // Operation describes one operation and does it.
@@ -26,12 +39,13 @@ type Operation struct {
 	Name   string
 	Doc    string       // what it does, for the documentation
 	Notes  []string     // what is different here from AWS
-	Input  *shape.Shape // a structure
+	Input  *shape.Shape // a structure; in REST it describes a JSON body, and may be nil
 	Errors []string     // codes it answers beside the ones that all do
 
 	// Resource is the ARN of what a request is about, for policies: "*" if that is the whole
 	// account. An error, as for a request that names nothing, is what the operation would
-	// answer: nothing is allowed that is not known.
+	// answer: nothing is allowed that is not known. It is the operation's access rule, and Check
+	// requires it. An ARN without an account belongs to the cluster's own account.
 	Resource func(r *Request) (arn string, err error)
 	// Also is what the caller must be allowed beside the operation itself, for what the request
 	// asks for. It may be nil, and answer nothing.
@@ -46,6 +60,29 @@ type Operation struct {
 	// Exceptions are the errors that the model has for the stream; others come as errors
 	// that SDKs have no type for.
 	Exceptions []string
+
+	Action    string // in policies, if it is not ActionPrefix:Name
+	Unaudited bool   // for the data plane, whose calls are too many for the audit log
+
+	// The remaining fields are for the protocols RESTJSON, RESTXML and HTTP.
+
+	// Route is a method and a URI pattern as in AWS's models, such as "GET /{Bucket}/{Key+}?tagging".
+	// Request.HTTP.PathValue returns the labels. The most specific route wins, and parameters that
+	// no route mentions are ignored: an operation must itself reject those that would change its meaning.
+	Route       string
+	RouteHeader string // that a request must have to match, such as X-Amz-Copy-Source
+	Status      int    // of a successful response; 0 is 200
+	// Serve, instead of Handle, writes the response itself and has no time limit. Its ctx ends when
+	// the client goes or loses the right to the operation. An error is sent like one from Handle or,
+	// if the response has begun, breaks it off.
+	Serve func(ctx context.Context, w http.ResponseWriter, r *Request) error
+	// StreamBody lets Serve read a body of any length as it arrives. The body is verified only when
+	// Read returns io.EOF, so Serve must not commit to it earlier. Otherwise, and in strict mode also
+	// if the request has no X-Amz-Content-Sha256, the body is verified first and limited to MaxBody.
+	StreamBody bool
+	// Public, instead of Resource, lets everyone call an HTTP route, also in strict mode. It is for
+	// what reveals no data, such as static files. The request's body is limited to 64 KiB.
+	Public bool
 }
 
 // Right is to do an action with a resource, an ARN.
@@ -54,6 +91,10 @@ type Right struct{ Action, Resource string }
 // Request is the decoded and validated input of an operation.
 type Request struct {
 	shape.Struct
+	// HTTP is the request of a REST operation, and nil for others. Its Body, ContentLength and Trailer
+	// are those of the payload, without the aws-chunked encoding.
+	HTTP *http.Request
+
 	Caller   auth.Caller
 	known    bool        // the caller is who he says he is, as far as anybody asks
 	resource string      // an ARN, once it is known

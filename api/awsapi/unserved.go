@@ -2,8 +2,10 @@ package awsapi
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
@@ -16,15 +18,14 @@ const codeUnserved = "UnsupportedService"
 // signingName matches the service names that may be repeated in a response without escaping.
 var signingName = regexp.MustCompile(`^[a-zA-Z0-9-]{1,64}$`)
 
-// unserved reports whether r, which names no known operation, is meant for another AWS service.
+// unserved reports whether r, which belongs to no service of the node, is meant for another AWS service.
 // Such calls arrive when AWS_ENDPOINT_URL points every client of a program at the node. service
 // is the name in the signature's scope, or "" if it is not known.
-func (h *Handler) unserved(r *http.Request) (service string, ok bool) {
-	prefix, _, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
+func unserved(r *http.Request) (service string, ok bool) {
 	signature, _ := sigv4.Read(r) // an unsigned request has no scope
 	service = signature.Service()
 	switch {
-	case h.served[serviceName(prefix)] || h.served[service]:
+	case service == "kinesis": // which has its own errors for what it does not know
 		return "", false
 	case signingName.MatchString(service):
 		return service, true
@@ -33,21 +34,26 @@ func (h *Handler) unserved(r *http.Request) (service string, ok bool) {
 	return "", r.Header.Get("Amz-Sdk-Invocation-Id") != ""
 }
 
+// signingNames returns the names of the AWS services that are served, in order.
+func (t *router) signingNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.scopes)), func(name string) bool { return name == "" })
+}
+
 // rejectUnserved responds in the protocol of the request, so that the caller's SDK can show the message.
-func (a *answer) rejectUnserved(r *http.Request, service string) {
+func (a *answer) rejectUnserved(r *http.Request, service string, served []string) {
 	a.code = codeUnserved
 	what := "this AWS service"
 	if service != "" {
 		what = "the AWS service '" + service + "'"
 	}
-	e := &Error{Code: codeUnserved, Message: "Runnel does not serve " + what + ". This endpoint serves Kinesis, Firehose and part of Glue; " +
-		"configure another endpoint for other services."}
+	e := &Error{Code: codeUnserved, Message: "Runnel does not serve " + what + ". This endpoint serves " + strings.Join(served, ", ") +
+		"; configure another endpoint for other services."}
 	media, header := mediaType(r), a.w.Header()
 	if r.Header.Get("X-Amzn-Query-Mode") != "" { // SQS and CloudWatch clients read the code from this header
 		header["x-amzn-query-error"] = []string{e.Code + ";Sender"}
 	}
 	detail := "<Code>" + e.Code + "</Code><Message>" + e.Message + "</Message>"
-	query := media == "application/x-www-form-urlencoded" || r.URL.Query().Has("Action")
+	query := media == typeForm || r.URL.Query().Has("Action")
 	switch {
 	case r.Method == http.MethodHead: // there is no body, so the status must say it; S3 clients take 400 for a wrong region
 		header["x-amzn-ErrorType"] = []string{e.Code}

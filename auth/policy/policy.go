@@ -25,6 +25,9 @@ type Request struct {
 	Source netip.Addr
 	Secure bool // came through TLS
 	Now    time.Time
+
+	// DefaultOwner is the account of a resource whose ARN names none, such as a bucket.
+	DefaultOwner string
 }
 
 // owner is the account of the resource.
@@ -37,8 +40,10 @@ func (r *Request) owner() string {
 		}
 		arn = rest
 	}
-	account, _, _ := strings.Cut(arn, ":")
-	return account
+	if account, _, _ := strings.Cut(arn, ":"); account != "" {
+		return account
+	}
+	return r.DefaultOwner
 }
 
 // Policy is a parsed document. Any goroutine may use it.

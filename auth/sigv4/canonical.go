@@ -15,7 +15,11 @@ import (
 func (s *Signature) canonical(b []byte, r *http.Request, query url.Values, length int, payloadHash string) []byte {
 	b = append(b, r.Method...)
 	b = append(b, '\n')
-	b = appendPath(b, r.URL.EscapedPath())
+	if s.Service() == serviceS3 { // an object's key may have dots and empty segments
+		b = append(b, cmp.Or(r.URL.EscapedPath(), "/")...)
+	} else {
+		b = appendPath(b, r.URL.EscapedPath())
+	}
 	b = append(b, '\n')
 	b = appendQuery(b, query)
 	b = append(b, '\n')
@@ -97,6 +101,9 @@ func appendHeader(b []byte, r *http.Request, name string, length int) []byte {
 		return strconv.AppendInt(b, int64(length), 10)
 	}
 	values := r.Header.Values(name)
+	if name == "transfer-encoding" { // which net/http takes out of the headers
+		values = r.TransferEncoding
+	}
 	if len(values) == 0 {
 		return nil
 	}

@@ -18,6 +18,7 @@ const (
 	algorithm  = "AWS4-HMAC-SHA256"
 	terminator = "aws4_request"
 	unsigned   = "UNSIGNED-PAYLOAD"
+	serviceS3  = "s3" // the signing name whose rules differ
 
 	basicTime = "20060102T150405Z"
 	// Window is how far the time of a signature may be from now.
@@ -55,36 +56,43 @@ func PayloadOf(body []byte) Payload { return Payload{sha256.Sum256(body), len(bo
 
 // Verify tells whether s, which was read from r, signs r with its body for these terms.
 func (v *Verifier) Verify(s *Signature, r *http.Request, body Payload, t Terms) error {
-	sc, err := s.scope(t.Service)
-	if err != nil {
-		return err
-	}
-	stamp, err := s.stamp(sc.date, t.Now)
-	if err != nil {
-		return err
-	}
-	if err := s.covers(r); err != nil {
-		return err
-	}
-	query := s.query
-	if r.URL.RawQuery != "" {
-		if query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
-			return invalid("The query string cannot be read.")
-		}
-	}
 	hash := hex.EncodeToString(body.hash[:])
 	claimed := s.payloadHash(r)
 	if claimed == "" {
 		claimed = hash
 	}
-	sc.secret = t.Secret
-	if !v.fits(s, sc, stamp, s.canonical(make([]byte, 0, 1024), r, query, body.length, claimed)) {
-		return invalid(messageWrong)
+	if _, _, err := v.verify(s, r, body.length, claimed, t); err != nil {
+		return err
 	}
 	if claimed != hash && claimed != unsigned {
-		return invalid("The provided 'x-amz-content-sha256' header does not match what was computed.")
+		return invalid(errDigest.Message)
 	}
 	return nil
+}
+
+// verify checks the signature of r, given the length of its body and what it claims to be the body's
+// hash. It returns the scope and the time that were signed.
+func (v *Verifier) verify(s *Signature, r *http.Request, length int, payloadHash string, t Terms) (sc scope, stamp string, err error) {
+	if sc, err = s.scope(t.Service); err != nil {
+		return sc, "", err
+	}
+	if stamp, err = s.stamp(sc.date, t.Now); err != nil {
+		return sc, "", err
+	}
+	if err := s.covers(r); err != nil {
+		return sc, "", err
+	}
+	query := s.query
+	if r.URL.RawQuery != "" {
+		if query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
+			return sc, "", invalid("The query string cannot be read.")
+		}
+	}
+	sc.secret = t.Secret
+	if !v.fits(s, sc, stamp, s.canonical(make([]byte, 0, 1024), r, query, length, payloadHash)) {
+		return sc, "", invalid(messageWrong)
+	}
+	return sc, stamp, nil
 }
 
 // fits computes the signature of a canonical request and compares.
@@ -188,7 +196,8 @@ func (s *Signature) covers(r *http.Request) error {
 		return invalid("'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.")
 	}
 	for name := range r.Header {
-		if (name == "Content-Type" || strings.HasPrefix(name, "X-Amz-")) && !s.names(strings.ToLower(name)) {
+		// For S3 the type does not change what a request means, and presigned URLs do not cover it.
+		if (name == "Content-Type" && s.Service() != serviceS3 || strings.HasPrefix(name, "X-Amz-")) && !s.names(strings.ToLower(name)) {
 			return invalid("'" + name + "' must be a 'SignedHeader' in the AWS Authorization.")
 		}
 	}

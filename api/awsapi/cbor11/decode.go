@@ -3,7 +3,7 @@
 // milliseconds.
 //
 // Like json11 it makes one pass over the body, leaves strings and blobs where they lie,
-// recurses no deeper than the shape, and has its memory bounded by shape.Arena.
+// and has its recursion and memory bounded by shape.Arena.
 package cbor11
 
 import (
@@ -59,7 +59,7 @@ func (p *parser) note(message string) {
 	}
 }
 
-// value reads a value of shape s. Its recursion is as deep as s.
+// value reads a value of shape s.
 func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 	h, err := p.untagged()
 	if err != nil {
@@ -76,15 +76,12 @@ func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 		if !p.fits(s, shape.GotList) {
 			return shape.Value{}, p.pass(h, maxDepth)
 		}
-		return p.list(s, h)
+		return p.nested(s, h)
 	case majorMap:
 		if !p.fits(s, shape.GotMap) {
 			return shape.Value{}, p.pass(h, maxDepth)
 		}
-		if s.Kind == shape.Map {
-			return p.entries(s, h)
-		}
-		return p.structure(s, h)
+		return p.nested(s, h)
 	}
 	return p.simple(s, h), nil
 }
@@ -132,6 +129,23 @@ func (p *parser) text(s *shape.Shape, h head) (shape.Value, error) {
 		}
 	}
 	return v, nil
+}
+
+// nested reads a structure, list or map. The arena limits the recursion.
+func (p *parser) nested(s *shape.Shape, h head) (v shape.Value, err error) {
+	if !p.arena.Enter() {
+		return v, ErrSyntax
+	}
+	switch s.Kind {
+	case shape.Structure:
+		v, err = p.structure(s, h)
+	case shape.List:
+		v, err = p.list(s, h)
+	default:
+		v, err = p.entries(s, h)
+	}
+	p.arena.Leave()
+	return v, err
 }
 
 func (p *parser) structure(s *shape.Shape, h head) (shape.Value, error) {

@@ -1,8 +1,8 @@
-// Package json11 reads and writes AWS JSON 1.1 bodies as shapes describe them.
+// Package json11 reads and writes AWS JSON 1.0 and 1.1 bodies as shapes describe them.
 //
 // It is made for large requests of a hostile world: one pass over the body,
-// strings and blobs decoded where they lie, no recursion deeper than the
-// shape, and memory bounded by shape.Arena.
+// strings and blobs decoded where they lie, and recursion and memory
+// bounded by shape.Arena.
 package json11
 
 import (
@@ -98,22 +98,19 @@ func (p *parser) note(message string) {
 	}
 }
 
-// value reads a value of shape s. Its recursion is as deep as s.
+// value reads a value of shape s.
 func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 	switch c := p.peek(); c {
 	case '{':
 		if !p.fits(s, shape.GotMap) {
 			return shape.Value{}, p.skip()
 		}
-		if s.Kind == shape.Map {
-			return p.entries(s)
-		}
-		return p.structure(s)
+		return p.nested(s)
 	case '[':
 		if !p.fits(s, shape.GotList) {
 			return shape.Value{}, p.skip()
 		}
-		return p.list(s)
+		return p.nested(s)
 	case '"':
 		return p.text(s)
 	case 't', 'f':
@@ -126,6 +123,23 @@ func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 	default:
 		return p.number(s)
 	}
+}
+
+// nested reads a structure, list or map. The arena limits the recursion.
+func (p *parser) nested(s *shape.Shape) (v shape.Value, err error) {
+	if !p.arena.Enter() {
+		return v, ErrSyntax
+	}
+	switch s.Kind {
+	case shape.Structure:
+		v, err = p.structure(s)
+	case shape.List:
+		v, err = p.list(s)
+	default:
+		v, err = p.entries(s)
+	}
+	p.arena.Leave()
+	return v, err
 }
 
 func (p *parser) structure(s *shape.Shape) (shape.Value, error) {

@@ -66,6 +66,13 @@ func (e *Encoder) Member(name string) {
 	e.comma = false
 }
 
+// Key is Member for the key of a map entry, which may need escapes.
+func (e *Encoder) Key(key string) {
+	e.value()
+	e.Bytes = append(appendText(e.Bytes, key), ':')
+	e.comma = false
+}
+
 // Int writes a number.
 func (e *Encoder) Int(v int64) {
 	e.value()

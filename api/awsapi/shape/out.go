@@ -25,6 +25,16 @@ type Reply func(Out)
 // Out writes members of a structure.
 type Out struct{ Encoder }
 
+// Key writes the key of a map entry, whose value must follow. Write the map itself with Struct. Unlike
+// the name of a member, a key can be any text.
+func (o Out) Key(key string) {
+	if e, ok := o.Encoder.(interface{ Key(string) }); ok {
+		e.Key(key)
+		return
+	}
+	o.Member(key)
+}
+
 // Text writes a string member.
 func (o Out) Text(name, value string) { o.Member(name); o.Encoder.Text(value) }
 

@@ -65,7 +65,7 @@ func Regexp(text, good, bad string) *Pattern {
 }
 
 // Shape is the type of a value and what the model demands of it. Shapes are
-// never changed once built, so that all requests share them.
+// never changed once built, so that all requests share them. A shape may contain itself.
 type Shape struct {
 	Kind    Kind
 	Name    string // of a structure: its name in the service's model

@@ -92,7 +92,7 @@ func (s *Shape) sound(v Value) bool {
 		}
 	case Map:
 		for i := 0; i+1 < len(v.Items); i += 2 {
-			if s.Key.violated(v.Items[i]) || s.Element.violated(v.Items[i+1]) {
+			if s.Key.violated(v.Items[i]) || !s.Element.sound(v.Items[i+1]) {
 				return false
 			}
 		}
@@ -111,12 +111,15 @@ type place struct {
 	in    *place
 	name  string // of a member
 	index int    // from 1, of an element
+	key   []byte // of a map entry
 }
 
 func (p *place) String() string {
 	switch {
 	case p == nil:
 		return ""
+	case p.name == "" && p.index == 0:
+		return fmt.Sprintf("%s.%.255s.member", p.in.String(), p.key)
 	case p.name == "":
 		return p.in.String() + "." + strconv.Itoa(p.index) + ".member"
 	case p.in == nil:
@@ -173,7 +176,7 @@ func (c *checker) member(s *Shape, v Value, p *place, required bool) {
 }
 
 func (c *checker) list(s *Shape, v Value, p *place) {
-	if s.Element.Kind != Structure {
+	if !s.Element.nests() {
 		if slices.ContainsFunc(v.Items, s.Element.violated) {
 			c.violate(s, v, p, "Member must satisfy constraint: ["+strings.Join(s.Element.constraints(), ", ")+"]")
 		}
@@ -189,7 +192,11 @@ func (c *checker) entries(s *Shape, v Value, p *place) {
 	var badKey, badValue bool
 	for i := 0; i+1 < len(v.Items); i += 2 {
 		badKey = badKey || s.Key.violated(v.Items[i])
-		badValue = badValue || s.Element.violated(v.Items[i+1])
+		if s.Element.nests() {
+			c.member(s.Element, v.Items[i+1], &place{in: p, key: v.Items[i].Bytes}, true)
+		} else {
+			badValue = badValue || s.Element.violated(v.Items[i+1])
+		}
 	}
 	if badKey {
 		c.violate(s, v, p, "Map keys must satisfy constraint: ["+strings.Join(s.Key.constraints(), ", ")+"]")
@@ -198,6 +205,9 @@ func (c *checker) entries(s *Shape, v Value, p *place) {
 		c.violate(s, v, p, "Map value must satisfy constraint: ["+strings.Join(s.Element.constraints(), ", ")+"]")
 	}
 }
+
+// nests reports whether a value of shape s holds other values.
+func (s *Shape) nests() bool { return s.Kind == Structure || s.Kind == List || s.Kind == Map }
 
 // violated is the quick form of violations.
 func (s *Shape) violated(v Value) bool {

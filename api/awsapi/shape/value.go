@@ -19,11 +19,17 @@ type Value struct {
 // request, 500 records, has about 2,000.
 const maxValues = 1 << 15
 
+// maxDepth limits how deeply structures, lists and maps nest, which only a recursive shape leaves
+// open. It is well above the 32 levels of a DynamoDB item, each of which counts twice.
+const maxDepth = 128
+
 // Arena holds the values of one request. It is reused by the next.
 type Arena struct {
-	slab  []Value
-	used  int     // of all slabs
-	stack []Value // elements of lists and maps that have not ended
+	slab    []Value
+	used    int     // of all slabs
+	stack   []Value // elements of lists and maps that have not ended
+	depth   int
+	tooDeep bool
 }
 
 // Reset forgets all values.
@@ -31,7 +37,22 @@ func (a *Arena) Reset() {
 	clear(a.slab)
 	clear(a.stack)
 	a.slab, a.stack, a.used = a.slab[:0], a.stack[:0], 0
+	a.depth, a.tooDeep = 0, false
 }
+
+// Enter notes that a structure, list or map begins. It returns false if that is nested too deeply;
+// otherwise Leave must follow.
+func (a *Arena) Enter() bool {
+	if a.depth == maxDepth {
+		a.tooDeep = true
+		return false
+	}
+	a.depth++
+	return true
+}
+
+// Leave undoes Enter.
+func (a *Arena) Leave() { a.depth-- }
 
 // New returns n absent values, or false if the request has too many.
 func (a *Arena) New(n int) ([]Value, bool) {
@@ -47,8 +68,12 @@ func (a *Arena) New(n int) ([]Value, bool) {
 	return a.slab[at : at+n : at+n], true
 }
 
-// Overflow returns a message for the client if the request had too many values, or else "".
+// Overflow returns a message for the client if the request had too many values or nested them too
+// deeply, or else "".
 func (a *Arena) Overflow() string {
+	if a.tooDeep {
+		return fmt.Sprintf("The request nests structures, lists and maps more than %d levels deep.", maxDepth)
+	}
 	if a.used <= maxValues {
 		return ""
 	}

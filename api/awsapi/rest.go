@@ -1,0 +1,183 @@
+package awsapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/auth/sigv4"
+)
+
+const (
+	// maxPublicBody limits what a caller who is never authenticated can make the node hold.
+	maxPublicBody = 64 << 10
+	// streamIdle is how long a streamed body may go without being read or making progress.
+	streamIdle = time.Minute
+)
+
+// serveREST serves a request that has matched a route.
+func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []string) {
+	a.operation = op.metric
+	req := &Request{HTTP: r.WithContext(r.Context())} // a copy: the signature covers r as it was sent
+	for i, s := range op.route.segments {
+		if s.kind != literal {
+			req.HTTP.SetPathValue(s.text, values[i])
+		}
+	}
+	defer h.audited(a, req, op)
+	b, err := h.openBody(a, r, req, op)
+	if b != nil {
+		defer func() { h.bodies.release(b, req.held) }()
+	} else {
+		a.unread = r
+	}
+	var v shape.Value
+	if err == nil && op.Input != nil {
+		v, err = h.decodeBody(a, r, b, op.Input)
+	}
+	if err != nil {
+		h.fail(a, err)
+		return
+	}
+	req.Struct = shape.StructOf(op.Input, v)
+	h.execute(a, r, req, op, v)
+}
+
+// openBody authenticates the caller and sets the body of req.HTTP. It returns the memory that holds
+// the body, or nil if the body is streamed or was not read.
+func (h *Handler) openBody(a *answer, r *http.Request, req *Request, op *operation) (b *body, err error) {
+	if !op.Public {
+		if req.Caller, err = h.guard.Screen(r); err != nil {
+			return nil, refusal(err)
+		}
+	}
+	verified, err := sigv4.NewBody(r, op.api.SigningName)
+	if err != nil {
+		return nil, refusal(err)
+	}
+	in := req.HTTP
+	in.Body, in.ContentLength, in.Trailer = io.NopCloser(verified), verified.Len(), verified.Trailer
+	switch {
+	case op.Public && (in.ContentLength < 0 || in.ContentLength > maxPublicBody):
+		return nil, errTooLarge
+	case !op.Public && (verified.Declared() || !h.guard.Decides()):
+		if req.Caller, err = h.guard.AuthenticateStream(r, verified, op.api.SigningName); err != nil {
+			return nil, refusal(err)
+		}
+		req.known = true
+		if op.StreamBody && in.ContentLength != 0 { // an empty body is verified below, in case Serve does not read it
+			in.Body = io.NopCloser(&streamedBody{verified, a.control})
+			_ = a.control.SetReadDeadline(time.Now().Add(streamIdle)) // fails only if the connection has no deadlines
+			return nil, nil
+		}
+	}
+	b, fault := h.bodies.read(a.control, in)
+	if mismatch, ok := errors.AsType[*auth.Error](verified.Err()); ok && fault != nil {
+		return nil, refusal(mismatch)
+	} else if fault != nil {
+		return nil, fault
+	}
+	in.Body, in.ContentLength = io.NopCloser(bytes.NewReader(b.buf)), int64(len(b.buf))
+	if !op.Public && !req.known {
+		err = h.authenticate(req, r, h.guard.Payload(b.buf), op)
+	}
+	return b, err
+}
+
+// decodeBody decodes a JSON body. An empty one has no members.
+func (h *Handler) decodeBody(a *answer, r *http.Request, b *body, input *shape.Shape) (shape.Value, error) {
+	if len(b.buf) == 0 {
+		b.buf = append(b.buf, "{}"...)
+	} else if fault := h.bodies.unpack(r, b); fault != nil {
+		return shape.Value{}, fault
+	}
+	v, mismatch, err := a.codec.decode(b.buf, input, &b.arena)
+	if err != nil || mismatch != "" {
+		return v, &Error{Code: CodeSerialization, Message: cmp.Or(mismatch, b.arena.Overflow(), "The request body is not valid JSON.")}
+	}
+	return v, nil
+}
+
+// streamedBody limits how long a sender may stall, and returns errors that a handler can pass on.
+type streamedBody struct {
+	from    *sigv4.Body
+	control *http.ResponseController
+}
+
+func (s *streamedBody) Read(p []byte) (int, error) {
+	if s.from.Err() == nil {
+		_ = s.control.SetReadDeadline(time.Now().Add(streamIdle))
+	}
+	n, err := s.from.Read(p)
+	switch _, mismatch := errors.AsType[*auth.Error](err); {
+	case err == io.EOF:
+		_ = s.control.SetReadDeadline(time.Time{}) // or it would cancel the request while the handler works
+	case mismatch:
+		err = refusal(err)
+	case err != nil:
+		err = bodyFault(err)
+	}
+	return n, err
+}
+
+// serveRaw calls Operation.Serve.
+func (h *Handler) serveRaw(ctx context.Context, a *answer, op *operation, req *Request) error {
+	w := &response{a, cmp.Or(op.Status, http.StatusOK)}
+	// The server flushes what is left after the handler has returned.
+	defer func() { _ = a.control.SetWriteDeadline(writeDeadline(0)) }()
+	serve := Events(func(ctx context.Context, _ func(Event) error) error { return op.Serve(ctx, w, req) })
+	if !op.Public {
+		serve = h.watched(serve, req, op)
+	}
+	if err := serve(ctx, nil); err != nil {
+		a.w.Header().Del("Content-Encoding") // it was meant for another body
+		return err
+	}
+	w.WriteHeader(w.status)
+	return nil
+}
+
+// response is the http.ResponseWriter of Operation.Serve. It gives each write a deadline.
+type response struct {
+	a      *answer
+	status int // unless the handler names another
+}
+
+func (w *response) Header() http.Header { return w.a.w.Header() }
+
+func (w *response) WriteHeader(status int) {
+	a := w.a
+	if a.begun {
+		return
+	}
+	a.begun, a.raw, a.took = true, true, time.Since(a.since)
+	if status >= http.StatusBadRequest {
+		a.code = strconv.Itoa(status)
+	}
+	a.w.WriteHeader(status)
+}
+
+func (w *response) Write(p []byte) (n int, err error) {
+	err = w.timed(len(p), func() error {
+		n, err = w.a.w.Write(p)
+		return err
+	})
+	return n, err
+}
+
+// FlushError is for http.ResponseController.
+func (w *response) FlushError() error { return w.timed(0, w.a.control.Flush) }
+
+func (w *response) timed(bytes int, write func() error) error {
+	w.WriteHeader(w.status)
+	_ = w.a.control.SetWriteDeadline(writeDeadline(int64(bytes)))
+	defer func() { _ = w.a.control.SetWriteDeadline(time.Time{}) }() // the handler may be silent for long
+	return write()
+}
