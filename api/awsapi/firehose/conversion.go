@@ -259,7 +259,8 @@ func describeInput(o shape.Out, in *convert.Input) {
 		if len(in.Keys) > 0 {
 			o.Struct("ColumnToJsonKeyMappings", func(o shape.Out) {
 				for _, column := range slices.Sorted(maps.Keys(in.Keys)) {
-					o.Text(column, in.Keys[column])
+					o.Key(column)
+					o.Encoder.Text(in.Keys[column])
 				}
 			})
 		}

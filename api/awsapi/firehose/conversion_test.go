@@ -56,3 +56,15 @@ func TestConversion(t *testing.T) {
 	refused(schema+`,"OutputFormatConfiguration": {"Serializer": {"OrcSerDe": {"BloomFilterColumns": ["a"]}}}`, "", "OrcSerDe.BloomFilterColumns is not available")
 	c.do("CreateDeliveryStream", create("b", `"Enabled": false`, ""))
 }
+
+// The keys of the mappings are the user's text, and must be escaped like any other.
+func TestMappedColumnsAreEscaped(t *testing.T) {
+	c := newClient(t)
+	c.do("CreateDeliveryStream", `{"DeliveryStreamName": "a", "ExtendedS3DestinationConfiguration": {`+bucket+`, "DataFormatConversionConfiguration": {
+		"SchemaConfiguration": {"DatabaseName": "db", "TableName": "t", "RoleARN": "r"},
+		"InputFormatConfiguration": {"Deserializer": {"OpenXJsonSerDe": {"ColumnToJsonKeyMappings": {"a\"b": "A"}}}},
+		"OutputFormatConfiguration": {"Serializer": {"ParquetSerDe": {}}}}}}`)
+	if got := Describe(mustDecode(t, c.f.streams["a"].Definition)); !strings.Contains(got, `{"a\"b":"A"}`) {
+		t.Errorf("described as %s", got)
+	}
+}

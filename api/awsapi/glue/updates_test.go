@@ -132,3 +132,10 @@ func TestUpdateSchema(t *testing.T) {
 	c.do("UpdateSchema", request(`, "Description": "new"`))
 	c.expect("GetSchema", request(""), `"Compatibility":"BACKWARD_ALL"`, `"Description":"new"`, `"SchemaCheckpoint":2`)
 }
+
+// The keys of parameters are the user's text, and must be escaped like any other.
+func TestParameterKeysAreEscaped(t *testing.T) {
+	c := newClient(t)
+	c.do("CreateDatabase", `{"DatabaseInput": {"Name": "web", "Parameters": {"a\"b\\": "1"}}}`)
+	c.expect("GetDatabase", `{"Name": "web"}`, `"a\"b\\":"1"`)
+}

@@ -100,7 +100,7 @@ func writeMembers(o shape.Out, members map[string]any) {
 		if v == nil {
 			continue
 		}
-		o.Member(name)
+		o.Key(name) // it may be the key of a map, which users choose
 		if n, ok := v.(json.Number); ok && slices.Contains(times, name) {
 			ms, _ := n.Int64() // it was one
 			o.Encoder.Time(ms)
