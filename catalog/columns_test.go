@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 func TestColumnTypes(t *testing.T) {

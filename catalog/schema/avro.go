@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 type avroSchema struct {

@@ -6,7 +6,7 @@ package schema
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 // Format is what the records are, in the words of the Glue Schema Registry.

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/convert/orc"
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
 	"github.com/runnel-io/runnel/delivery/destination"

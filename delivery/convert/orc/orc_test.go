@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
 	"github.com/runnel-io/runnel/delivery/destination"
 )

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/destination"
 )
 

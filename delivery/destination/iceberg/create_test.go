@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 )

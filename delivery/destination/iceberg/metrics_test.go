@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/ocf"
 
-	"github.com/runnel-io/runnel/delivery/convert/hive"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 )
 

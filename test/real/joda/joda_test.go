@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/delivery/convert/joda"
+	"github.com/runnel-io/runnel/internal/joda"
 )
 
 // ask sends requests to Oracle.java and returns its responses.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/delivery/convert/joda"
+	"github.com/runnel-io/runnel/internal/joda"
 )
 
 // timeFormat is one entry of TimestampFormats.
