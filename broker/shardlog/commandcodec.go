@@ -47,15 +47,15 @@ func Encode(dst []byte, at Stamp, c Command) []byte {
 // Decode reads what Encode wrote. An error means that the node is too old for
 // the log, or that the log is damaged: nothing that may be skipped.
 func Decode(b []byte) (Stamp, Command, error) {
-	r := &reader{b: b}
-	version, k := r.byte(), kind(r.byte())
-	if r.bad {
+	r := newReader(b)
+	version, k := r.Byte(), kind(r.Byte())
+	if r.Failed() {
 		return Stamp{}, nil, fmt.Errorf("command: %w", errMalformed)
 	}
 	if version != commandVersion {
 		return Stamp{}, nil, fmt.Errorf("command version %d is unknown", version)
 	}
-	at := Stamp{Term: r.uint(), Ms: r.int()}
+	at := Stamp{Term: r.Uint64(), Ms: r.Int64()}
 	c := decodeBody(r, k)
 	if c == nil {
 		return Stamp{}, nil, fmt.Errorf("command kind %d is unknown", k)
@@ -75,19 +75,19 @@ func decodeBody(r *reader, k kind) Command {
 	case kindOpen:
 		return decodeOpen(r)
 	case kindClose:
-		return CloseShards{MetaIndex: r.uint(), Shards: r.shards()}
+		return CloseShards{MetaIndex: r.Uint64(), Shards: r.shards()}
 	case kindSetRetention:
-		return SetRetention{Hours: r.uint32(), Shards: r.shards()}
+		return SetRetention{Hours: r.Uint32(), Shards: r.shards()}
 	case kindDelete:
 		return DeleteShards{Shards: r.shards()}
 	case kindPurge:
-		return Purge{Shard: r.shard(), Segments: r.uint32(), Whole: r.lastFlag()}
+		return Purge{Shard: r.shard(), Segments: r.Uint32(), Whole: r.lastFlag()}
 	case kindTrim:
 		return decodeTrim(r)
 	case kindConfigure:
-		return Configure{SegmentBytes: r.uint()}
+		return Configure{SegmentBytes: r.Uint64()}
 	case kindRaise:
-		return Raise{To: stream.Position(r.uint())}
+		return Raise{To: stream.Position(r.Uint64())}
 	case kindSetSealing:
 		return SetSealing{Sealing: r.sealing(), Shards: r.shards()}
 	}
@@ -103,7 +103,7 @@ func (c Prepare) encode(dst []byte) []byte {
 }
 
 func decodePrepare(r *reader) Command {
-	c := Prepare{Shards: make([]ShardSpec, r.count(7))}
+	c := Prepare{Shards: make([]ShardSpec, r.Count(7))}
 	for i := range c.Shards {
 		c.Shards[i] = r.spec()
 	}
@@ -125,10 +125,10 @@ func putSpec(dst []byte, s ShardSpec) []byte {
 const untilRead = 2
 
 func (r *reader) spec() ShardSpec {
-	s := ShardSpec{ID: r.shard(), CreatedSec: r.int(), ArrivalFloorMs: r.int(), RetentionHours: r.uint32(), Sealing: Sealing{Key: r.uint32()}}
-	flags := r.byte()
+	s := ShardSpec{ID: r.shard(), CreatedSec: r.Int64(), ArrivalFloorMs: r.Int64(), RetentionHours: r.Uint32(), Sealing: Sealing{Key: r.Uint32()}}
+	flags := r.Byte()
 	s.Sealing.Ended, s.UntilRead = flags&1 != 0, flags&untilRead != 0
-	r.bad = r.bad || flags > 1|untilRead
+	r.Require(flags <= 1|untilRead)
 	return s
 }
 
@@ -141,10 +141,10 @@ func putSealing(dst []byte, s Sealing) []byte {
 }
 
 func (r *reader) sealing() Sealing {
-	s := Sealing{Key: r.uint32()}
-	ended := r.byte()
+	s := Sealing{Key: r.Uint32()}
+	ended := r.Byte()
 	s.Ended = ended == 1
-	r.bad = r.bad || ended > 1
+	r.Require(ended <= 1)
 	return s
 }
 
@@ -157,9 +157,9 @@ func (c OpenShards) encode(dst []byte) []byte {
 }
 
 func decodeOpen(r *reader) Command {
-	c := OpenShards{Shards: make([]Opening, r.count(3))}
+	c := OpenShards{Shards: make([]Opening, r.Count(3))}
 	for i := range c.Shards {
-		c.Shards[i] = Opening{ID: r.shard(), ArrivalFloorMs: r.int()}
+		c.Shards[i] = Opening{ID: r.shard(), ArrivalFloorMs: r.Int64()}
 	}
 	return c
 }
@@ -195,9 +195,9 @@ func (c Trim) encode(dst []byte) []byte {
 }
 
 func decodeTrim(r *reader) Command {
-	c := Trim{Segments: make([]SegmentID, r.count(2))}
+	c := Trim{Segments: make([]SegmentID, r.Count(2))}
 	for i := range c.Segments {
-		c.Segments[i] = SegmentID{Class: r.byte(), Segment: r.uint()}
+		c.Segments[i] = SegmentID{Class: r.Byte(), Segment: r.Uint64()}
 	}
 	c.Crowded = r.lastFlag()
 	return c
@@ -212,11 +212,11 @@ func putLastFlag(dst []byte, set bool) []byte {
 }
 
 func (r *reader) lastFlag() bool {
-	if len(r.b) == 0 {
+	if r.Len() == 0 {
 		return false
 	}
-	set := r.byte() == 1
-	r.bad = r.bad || !set
+	set := r.Byte() == 1
+	r.Require(set)
 	return set
 }
 
@@ -229,7 +229,7 @@ func putShards(dst []byte, ids []stream.ShardID) []byte {
 }
 
 func (r *reader) shards() []stream.ShardID {
-	ids := make([]stream.ShardID, r.count(2))
+	ids := make([]stream.ShardID, r.Count(2))
 	for i := range ids {
 		ids[i] = r.shard()
 	}

@@ -1,10 +1,6 @@
 package shardlog
 
-import (
-	"slices"
-
-	"github.com/runnel-io/runnel/stream"
-)
+import "github.com/runnel-io/runnel/stream"
 
 const (
 	kindKeepGroup       kind = 20
@@ -43,7 +39,7 @@ func (r *reader) fence(there bool) Fence {
 	if !there {
 		return 0
 	}
-	return Fence(r.uint())
+	return Fence(r.Uint64())
 }
 
 // decodeConsumers reads the body of a command for consumer groups, nil if it is none.
@@ -52,19 +48,19 @@ func decodeConsumers(r *reader, k kind) Command {
 	case kindKeepGroup:
 		return KeepGroup{Of: r.consumerGroup(), Make: r.bool()}
 	case kindDropGroups:
-		return DropGroups{Stream: stream.StreamID(r.uint()), Names: list(r, 1, r.text)}
+		return DropGroups{Stream: stream.StreamID(r.Uint64()), Names: list(r, 1, r.Text)}
 	case kindLeaseShards:
 		return LeaseShards{Of: r.consumerGroup(), Owner: r.owner(), Shards: list(r, 2, r.expectedLease)}
 	case kindSaveCheckpoints:
-		return SaveCheckpoints{Of: r.consumerGroup(), Member: r.text(), Saves: list(r, 5, func() Save {
-			return Save{ExpectedLease: r.expectedLease(), Next: r.position(), Finished: r.bool(), Note: r.bytes()}
+		return SaveCheckpoints{Of: r.consumerGroup(), Member: r.Text(), Saves: list(r, 5, func() Save {
+			return Save{ExpectedLease: r.expectedLease(), Next: r.position(), Finished: r.bool(), Note: r.Bytes()}
 		})}
 	case kindMoveCheckpoints, kindFencedMove:
 		return MoveCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedMove), To: list(r, 2, func() Place {
-			return Place{Shard: r.uint32(), Next: r.position()}
+			return Place{Shard: r.Uint32(), Next: r.position()}
 		})}
 	case kindDropCheckpoints, kindFencedDrop:
-		return DropCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedDrop), Shards: list(r, 1, r.uint32)}
+		return DropCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedDrop), Shards: list(r, 1, r.Uint32)}
 	}
 	return nil
 }
@@ -101,11 +97,11 @@ func (g GroupRecord) encode() []byte {
 }
 
 func decodeGroupRecord(b []byte) (GroupRecord, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("consumer group row"); err != nil {
 		return GroupRecord{}, err
 	}
-	g := GroupRecord{CreatedMs: r.int(), Generation: r.uint()}
+	g := GroupRecord{CreatedMs: r.Int64(), Generation: r.Uint64()}
 	return g, r.end("consumer group row")
 }
 
@@ -117,12 +113,12 @@ func (p Checkpoint) encode() []byte {
 }
 
 func decodeCheckpoint(index uint32, b []byte) (Checkpoint, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("checkpoint row"); err != nil {
 		return Checkpoint{}, err
 	}
 	p := Checkpoint{
-		Shard: index, Epoch: r.uint(), Owner: r.owner(), Next: r.position(), Finished: r.bool(), SavedMs: r.int(), Note: r.bytes(),
+		Shard: index, Epoch: r.Uint64(), Owner: r.owner(), Next: r.position(), Finished: r.bool(), SavedMs: r.Int64(), Note: r.Bytes(),
 	}
 	return p, r.end("checkpoint row")
 }
@@ -130,11 +126,11 @@ func decodeCheckpoint(index uint32, b []byte) (Checkpoint, error) {
 func encodeNumbers(last uint64) []byte { return putUint([]byte{rowVersion}, last) }
 
 func decodeNumbers(b []byte) (last uint64, err error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("numbers row"); err != nil {
 		return 0, err
 	}
-	last = r.uint()
+	last = r.Uint64()
 	return last, r.end("numbers row")
 }
 
@@ -143,7 +139,7 @@ func putConsumerGroup(dst []byte, g ConsumerGroup) []byte {
 }
 
 func (r *reader) consumerGroup() ConsumerGroup {
-	return ConsumerGroup{Stream: stream.StreamID(r.uint()), Name: r.text()}
+	return ConsumerGroup{Stream: stream.StreamID(r.Uint64()), Name: r.Text()}
 }
 
 func putOwner(dst []byte, o Owner) []byte {
@@ -152,7 +148,7 @@ func putOwner(dst []byte, o Owner) []byte {
 }
 
 func (r *reader) owner() Owner {
-	return Owner{ID: r.text(), Label: r.text(), SessionMs: r.uint32(), JoinedMs: r.int()}
+	return Owner{ID: r.Text(), Label: r.Text(), SessionMs: r.Uint32(), JoinedMs: r.Int64()}
 }
 
 func putExpectedLease(dst []byte, l ExpectedLease) []byte {
@@ -160,23 +156,10 @@ func putExpectedLease(dst []byte, l ExpectedLease) []byte {
 }
 
 func (r *reader) expectedLease() ExpectedLease {
-	return ExpectedLease{Shard: r.uint32(), Epoch: r.uint()}
+	return ExpectedLease{Shard: r.Uint32(), Epoch: r.Uint64()}
 }
 
 func putText(dst []byte, s string) []byte { return append(putUint(dst, len(s)), s...) }
-
-func (r *reader) text() string { return string(r.bytes()) }
-
-// bytes reads a length and as many bytes; nil if there are none.
-func (r *reader) bytes() []byte {
-	n := r.count(1)
-	if n == 0 {
-		return nil
-	}
-	b := slices.Clone(r.b[:n])
-	r.b = r.b[n:]
-	return b
-}
 
 func putBool(dst []byte, is bool) []byte {
 	if is {
@@ -186,8 +169,8 @@ func putBool(dst []byte, is bool) []byte {
 }
 
 func (r *reader) bool() bool {
-	b := r.byte()
-	r.bad = r.bad || b > 1
+	b := r.Byte()
+	r.Require(b <= 1)
 	return b == 1
 }
 
@@ -201,7 +184,7 @@ func putList[T any](dst []byte, of []T, put func([]byte, T) []byte) []byte {
 
 // list reads a count and as many elements, each of at least size bytes.
 func list[T any](r *reader, size int, read func() T) []T {
-	out := make([]T, r.count(size))
+	out := make([]T, r.Count(size))
 	for i := range out {
 		out[i] = read()
 	}

@@ -92,25 +92,25 @@ type content struct {
 // eachContent tells the blocks of a row.
 func eachContent(row []byte, each func(content)) error {
 	const what = "contents row"
-	r := &reader{b: row}
-	version := r.byte()
+	r := newReader(row)
+	version := r.Byte()
 	if version != rowVersion && version != terseVersion {
 		return fmt.Errorf("%s: version %d is unknown", what, version)
 	}
 	var c content
-	c.First, c.ArrivedMs = r.position(), r.int()
-	for len(r.b) > 0 {
+	c.First, c.ArrivedMs = r.position(), r.Int64()
+	for r.Len() > 0 {
 		c.First += stream.Position(c.Count)
 		var step uint32
 		if version == terseVersion {
-			step = r.uint32()
+			step = r.Uint32()
 		}
 		if step > 0 {
 			c.readStep(r, step)
 		} else {
 			c.readWhole(r)
 		}
-		if r.bad || c.Count == 0 || c.pack == 0 || c.pack > c.First {
+		if r.Failed() || c.Count == 0 || c.pack == 0 || c.pack > c.First {
 			return fmt.Errorf("%s: %w", what, errMalformed)
 		}
 		each(c)
@@ -119,20 +119,20 @@ func eachContent(row []byte, each func(content)) error {
 }
 
 func (c *content) readStep(r *reader, shards uint32) {
-	bytes := r.uint()
+	bytes := r.Uint64()
 	c.shard.Index += shards
 	c.Count, c.Bytes, c.beginsRun = 1, bytes>>1, false
 	if bytes&1 == 1 {
-		c.Count = r.uint32()
+		c.Count = r.Uint32()
 	}
-	r.bad = r.bad || c.shard.Index < shards
+	r.Require(c.shard.Index >= shards)
 }
 
 func (c *content) readWhole(r *reader) {
-	shard, gap, within := r.shard(), r.uint(), r.position()
+	shard, gap, within := r.shard(), r.Uint64(), r.position()
 	c.First += stream.Position(gap >> 1)
 	c.shard, c.pack, c.beginsRun = shard, c.First-within, gap&1 == 1
-	c.Count, c.Bytes = r.uint32(), r.uint()
+	c.Count, c.Bytes = r.Uint32(), r.Uint64()
 }
 
 // writeContents puts the rows of the entry that was applied into the batch.

@@ -87,21 +87,21 @@ func (m *Machine) restoreMoves(r storage.Reader) error {
 // restoreMove reads the row in the place of entry n, which may be of an earlier one.
 func (m *Machine) restoreMove(n uint64, v []byte) error {
 	const what = "moves row"
-	r := &reader{b: v}
+	r := newReader(v)
 	if err := r.version(what); err != nil {
 		return err
 	}
-	if by := r.uint(); by != n {
-		if !r.bad && by < n && by%moveWindow == n%moveWindow {
+	if by := r.Uint64(); by != n {
+		if !r.Failed() && by < n && by%moveWindow == n%moveWindow {
 			return nil
 		}
 		return fmt.Errorf("%s of entry %d: %w", what, n, errMalformed)
 	}
-	ms := r.int()
+	ms := r.Int64()
 	at := n % moveWindow
-	for range r.count(7) {
-		id, last, records, bytes := r.shard(), r.position(), r.uint(), r.uint()
-		segment := SegmentID{Class: r.byte(), Segment: r.uint()}
+	for range r.Count(7) {
+		id, last, records, bytes := r.shard(), r.position(), r.Uint64(), r.Uint64()
+		segment := SegmentID{Class: r.Byte(), Segment: r.Uint64()}
 		s := m.shards[id]
 		if s == nil || s.FirstPosition == 0 { // purged since; perhaps prepared again
 			continue

@@ -95,24 +95,19 @@ func (c Append) encode(dst []byte) []byte {
 }
 
 func decodeAppend(r *reader) Command {
-	if len(r.b) == 0 {
+	if r.Len() == 0 {
 		return Append{}
 	}
-	c := Append{Once: make([]OncePart, r.count(5+len(stream.ProducerID{})))}
+	c := Append{Once: make([]OncePart, r.Count(5+len(stream.ProducerID{})))}
 	for i := range c.Once {
-		c.Once[i] = OncePart{Block: r.uint32(), From: r.uint32(), Count: r.uint32(), Producer: r.producer(), Epoch: r.uint(), Sequence: r.uint()}
+		c.Once[i] = OncePart{Block: r.Uint32(), From: r.Uint32(), Count: r.Uint32(), Producer: r.producer(), Epoch: r.Uint64(), Sequence: r.Uint64()}
 	}
-	r.bad = r.bad || len(c.Once) == 0
+	r.Require(len(c.Once) > 0)
 	return c
 }
 
 func (r *reader) producer() (id stream.ProducerID) {
-	if len(r.b) < len(id) {
-		r.bad, r.b = true, nil
-		return id
-	}
-	copy(id[:], r.b)
-	r.b = r.b[len(id):]
+	r.Fill(id[:])
 	return id
 }
 
@@ -125,10 +120,10 @@ func (l *lastBatch) encode() []byte {
 }
 
 func decodeLastBatch(b []byte) (lastBatch, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("producer row"); err != nil {
 		return lastBatch{}, err
 	}
-	l := lastBatch{epoch: r.uint(), sequence: r.uint(), first: r.position(), count: r.uint32(), arrivedMs: r.int(), livedMs: r.int()}
+	l := lastBatch{epoch: r.Uint64(), sequence: r.Uint64(), first: r.position(), count: r.Uint32(), arrivedMs: r.Int64(), livedMs: r.Int64()}
 	return l, r.end("producer row")
 }

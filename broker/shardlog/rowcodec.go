@@ -69,24 +69,24 @@ func (g *groupState) later(version byte) []uint64 {
 }
 
 func decodeGroup(b []byte) (groupState, error) {
-	r := &reader{b: b}
-	v := r.byte()
-	if r.bad || v < rowVersion || v > packedVersion {
+	r := newReader(b)
+	v := r.Byte()
+	if r.Failed() || v < rowVersion || v > packedVersion {
 		return groupState{}, fmt.Errorf("group row: version %d is unknown", v)
 	}
-	g := groupState{next: r.position(), timeMs: r.int(), segmentBytes: r.uint(), hash: r.fixed64(), entries: r.uint()}
+	g := groupState{next: r.position(), timeMs: r.Int64(), segmentBytes: r.Uint64(), hash: r.Fixed64(), entries: r.Uint64()}
 	for i := range g.current[:ClassRead] {
-		g.current[i] = r.uint()
+		g.current[i] = r.Uint64()
 	}
-	g.livedMs = r.int()
+	g.livedMs = r.Int64()
 	for i := range g.later(v) {
-		g.later(v)[i] = r.uint()
+		g.later(v)[i] = r.Uint64()
 	}
 	return g, r.end("group row")
 }
 
 func (r *reader) version(what string) error {
-	if v := r.byte(); r.bad || v != rowVersion {
+	if v := r.Byte(); r.Failed() || v != rowVersion {
 		return fmt.Errorf("%s: version %d is unknown", what, v)
 	}
 	return nil
@@ -115,18 +115,16 @@ func (s shardRow) encode() []byte {
 }
 
 func decodeShard(b []byte) (shardRow, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("shard row"); err != nil {
 		return shardRow{}, err
 	}
 	var s shardRow
-	s.Phase, s.ShardSpec, s.FloorMs, s.OpenedMs, s.ClosedMs, s.MetaIndex = Phase(r.byte()), r.spec(), r.int(), r.int(), r.int(), r.uint()
+	s.Phase, s.ShardSpec, s.FloorMs, s.OpenedMs, s.ClosedMs, s.MetaIndex = Phase(r.Byte()), r.spec(), r.Int64(), r.Int64(), r.Int64(), r.Uint64()
 	s.FirstPosition, s.LastPosition, s.EndPosition = r.position(), r.position(), r.position()
-	s.LastArrivalMs, s.Records, s.Bytes = r.int(), r.uint(), r.uint()
-	s.last = SegmentID{Class: r.byte(), Segment: r.uint()}
-	if s.Phase < Prepared || s.Phase > Deleting {
-		r.bad = true
-	}
+	s.LastArrivalMs, s.Records, s.Bytes = r.Int64(), r.Uint64(), r.Uint64()
+	s.last = SegmentID{Class: r.Byte(), Segment: r.Uint64()}
+	r.Require(s.Phase >= Prepared && s.Phase <= Deleting)
 	return s, r.end("shard row")
 }
 
@@ -141,13 +139,13 @@ func (s SegmentInfo) encode() []byte {
 }
 
 func decodeSegment(id SegmentID, b []byte) (SegmentInfo, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("segment row"); err != nil {
 		return SegmentInfo{}, err
 	}
 	s := SegmentInfo{
 		SegmentID: id, FirstPosition: r.position(), LastPosition: r.position(),
-		FirstArrivalMs: r.int(), LastArrivalMs: r.int(), Bytes: r.uint(), Blocks: r.uint(),
+		FirstArrivalMs: r.Int64(), LastArrivalMs: r.Int64(), Bytes: r.Uint64(), Blocks: r.Uint64(),
 	}
 	return s, r.end("segment row")
 }
@@ -177,18 +175,19 @@ func (x run) encode() []byte {
 }
 
 func decodeRun(first stream.Position, b []byte) (run, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("shard-segment row"); err != nil {
 		return run{}, err
 	}
-	x := run{first: first, segment: SegmentID{Class: r.byte(), Segment: r.uint()}, firstArrivalMs: r.int(), before: r.uint()}
-	if isPacked(x.segment.Class) && len(r.b) > 0 {
+	x := run{first: first, segment: SegmentID{Class: r.Byte(), Segment: r.Uint64()}, firstArrivalMs: r.Int64(), before: r.Uint64()}
+	if isPacked(x.segment.Class) && r.Len() > 0 {
 		before := r.position()
-		x.packs = make([]inPack, 1+r.count(1))
-		x.packs[0].at, r.bad = first-before, r.bad || before >= first
+		x.packs = make([]inPack, 1+r.Count(1))
+		x.packs[0].at = first - before
+		r.Require(before < first)
 		for i := 1; i < len(x.packs); i++ {
 			x.packs[i].at = x.packs[i-1].at + r.position()
-			r.bad = r.bad || x.packs[i].at <= x.packs[i-1].at
+			r.Require(x.packs[i].at > x.packs[i-1].at)
 		}
 	}
 	return x, r.end("shard-segment row")
@@ -207,11 +206,11 @@ func encodeRuns(firsts []stream.Position) []byte {
 }
 
 func decodeRuns(b []byte) ([]stream.Position, error) {
-	r := &reader{b: b}
+	r := newReader(b)
 	if err := r.version("segment-shard row"); err != nil {
 		return nil, err
 	}
-	firsts := make([]stream.Position, r.count(1))
+	firsts := make([]stream.Position, r.Count(1))
 	for i := range firsts {
 		firsts[i] = r.position()
 	}

@@ -1,0 +1,37 @@
+package shardlog
+
+import (
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+// releasedNumbers is in the logs of running clusters. Add to it; never change it.
+var releasedNumbers = map[kind]string{
+	1: "Append", 2: "Prepare", 3: "OpenShards", 4: "CloseShards", 5: "SetRetention", 6: "DeleteShards",
+	7: "Purge", 8: "Trim", 9: "Configure", 10: "Raise", 11: "SetSealing",
+	20: "KeepGroup", 21: "DropGroups", 22: "LeaseShards", 23: "SaveCheckpoints",
+	24: "MoveCheckpoints", 25: "DropCheckpoints", 26: "MoveCheckpoints", 27: "DropCheckpoints",
+}
+
+func TestCommandNumbersArePinned(t *testing.T) {
+	t.Parallel()
+	doc, err := os.ReadFile("../../docs/format/shardlog.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for number := range 256 {
+		var name string
+		if c := decodeBody(newReader(nil), kind(number)); c != nil {
+			name = reflect.TypeOf(c).Name()
+		}
+		if want := releasedNumbers[kind(number)]; name != want {
+			t.Errorf("command %d is %q, want %q", number, name, want)
+		}
+		if name != "" && !strings.Contains(string(doc), fmt.Sprintf("\n| %d | %s", number, name)) {
+			t.Errorf("docs/format/shardlog.md does not list %s as command %d", name, number)
+		}
+	}
+}
