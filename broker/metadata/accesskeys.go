@@ -65,10 +65,7 @@ func (m *Machine) addKey(c *AddKey) *stream.Error {
 func (m *Machine) setKey(k *AccessKey) {
 	m.keys[k.ID] = k
 	m.changedKeys = append(m.changedKeys, k.ID)
-	w := writer{}
-	w.byte(version)
-	w.accessKey(k)
-	m.batch.Set(key.MetaAccessKey(k.ID), w.b)
+	m.batch.Set(key.MetaAccessKey(k.ID), encode(k.fields))
 }
 
 // changeKey changes what it names and nothing else: whoever asks may not have heard of
@@ -98,31 +95,21 @@ func (m *Machine) changeKey(c *ChangeKey) *stream.Error {
 	return nil
 }
 
-func (w *writer) accessKey(k *AccessKey) {
-	w.string(k.Secret)
-	w.string(k.SessionToken)
-	w.string(k.Account)
-	w.bool(k.Disabled)
-	w.strings(k.Policies)
-	w.time(k.CreatedMs)
-	w.time(k.ExpiresMs)
-	w.string(k.Note)
-}
-
-func (r *reader) accessKey(id string) AccessKey {
-	return AccessKey{
-		ID: id, Secret: r.string(), SessionToken: r.string(), Account: r.string(), Disabled: r.bool(), Policies: r.strings(),
-		CreatedMs: r.time(), ExpiresMs: r.time(), Note: r.string(),
-	}
+// fields omits the ID, which is in the key of the row.
+func (k *AccessKey) fields(f *codec) {
+	f.string(&k.Secret)
+	f.string(&k.SessionToken)
+	f.string(&k.Account)
+	f.bool(&k.Disabled)
+	f.strings(&k.Policies)
+	f.time(&k.CreatedMs)
+	f.time(&k.ExpiresMs)
+	f.string(&k.Note)
 }
 
 func decodeAccessKey(id string, b []byte) (*AccessKey, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata row of access key %q has version %d", id, v)
-	}
-	k := r.accessKey(id)
-	return &k, r.done("metadata row of an access key")
+	k := &AccessKey{ID: id}
+	return k, decode(b, fmt.Sprintf("metadata row of access key %q", id), k.fields)
 }
 
 func (m *Machine) restoreKeys(r storage.Reader) error {

@@ -4,164 +4,176 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/varint"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// writer appends fields. Integers are unsigned varints.
-type writer struct{ b []byte }
+// version is the first byte of every command and row.
+const version = 1
 
-func (w *writer) byte(v byte)     { w.b = append(w.b, v) }
-func (w *writer) uint(v uint64)   { w.b = binary.AppendUvarint(w.b, v) }
-func (w *writer) uint32(v uint32) { w.uint(uint64(v)) }
-
-// time writes milliseconds or seconds, which are never negative.
-func (w *writer) time(v int64)     { w.uint(uint64(max(v, 0))) }
-func (w *writer) bytes(v []byte)   { w.b = append(w.b, v...) }
-func (w *writer) string(v string)  { w.uint(uint64(len(v))); w.b = append(w.b, v...) }
-func (w *writer) optional(v int64) { w.uint(uint64(v + 1)) } // -1 for none
-func (w *writer) key(k stream.HashKey) {
-	w.b = binary.BigEndian.AppendUint64(w.b, k.Hi)
-	w.b = binary.BigEndian.AppendUint64(w.b, k.Lo)
+// codec either encodes or decodes. Each stored type has one fields method that lists its
+// fields in their stored order, so the two directions cannot disagree.
+//
+// An encoding codec never writes through the pointers it is given, because published
+// values are shared between goroutines.
+type codec struct {
+	decoding bool
+	in       varint.Reader
+	out      []byte
 }
 
-func (w *writer) hashRange(r stream.HashRange) {
-	w.key(r.Start)
-	w.key(r.End)
+// encode returns the version byte followed by the fields.
+func encode(fields func(*codec)) []byte {
+	f := codec{out: append(make([]byte, 0, 128), version)}
+	fields(&f)
+	return f.out
 }
 
-func (w *writer) bool(v bool) {
-	if v {
-		w.byte(1)
-		return
+// decode is the inverse of encode. what names the value in errors.
+func decode(b []byte, what string, fields func(*codec)) error {
+	f := codec{decoding: true, in: varint.NewReader(b)}
+	if v := f.in.Byte(); v != version {
+		return fmt.Errorf("%s has version %d; this binary supports version %d", what, v, version)
 	}
-	w.byte(0)
-}
-
-func (w *writer) limits(l Limits) {
-	w.uint32(l.Shards)
-	w.uint32(l.Creating)
-	w.uint32(l.ScalesPerDay)
-	w.uint32(l.OnDemand)
-	w.uint32(l.SwitchesPerDay)
-	w.uint32(l.RekeysPerDay)
-	w.uint32(l.Consumers)
-	w.uint32(l.ConsumersCommitted)
-	w.uint32(l.ConsumersCreating)
-}
-
-// reader takes fields off a buffer and remembers that it ran short.
-type reader struct {
-	b   []byte
-	bad bool
-}
-
-func (r *reader) fail() {
-	r.bad = true
-	r.b = nil
-}
-
-func (r *reader) byte() byte {
-	if len(r.b) == 0 {
-		r.fail()
-		return 0
-	}
-	v := r.b[0]
-	r.b = r.b[1:]
-	return v
-}
-
-func (r *reader) uint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) uint32() uint32 {
-	v := r.uint()
-	if v > 1<<32-1 {
-		r.fail()
-		return 0
-	}
-	return uint32(v)
-}
-
-func (r *reader) time() int64 {
-	v := r.uint()
-	if v > 1<<63-1 {
-		r.fail()
-		return 0
-	}
-	return int64(v)
-}
-
-func (r *reader) optional() int64 {
-	v := r.uint()
-	if v > 1<<32 {
-		r.fail()
-		return -1
-	}
-	return int64(v) - 1
-}
-
-func (r *reader) bytes(dst []byte) {
-	if len(r.b) < len(dst) {
-		r.fail()
-		return
-	}
-	r.b = r.b[copy(dst, r.b):]
-}
-
-func (r *reader) string() string {
-	n := r.uint()
-	if n > uint64(len(r.b)) {
-		r.fail()
-		return ""
-	}
-	s := string(r.b[:n])
-	r.b = r.b[n:]
-	return s
-}
-
-// count reads the number of elements of a list, each at least size bytes long.
-func (r *reader) count(size int) int {
-	n := r.uint()
-	if n > uint64(len(r.b)/size) {
-		r.fail()
-		return 0
-	}
-	return int(n)
-}
-
-func (r *reader) key() stream.HashKey {
-	var b [16]byte
-	r.bytes(b[:])
-	return stream.HashKey{Hi: binary.BigEndian.Uint64(b[:8]), Lo: binary.BigEndian.Uint64(b[8:])}
-}
-
-func (r *reader) hashRange() stream.HashRange {
-	return stream.HashRange{Start: r.key(), End: r.key()}
-}
-
-func (r *reader) bool() bool { return r.byte() != 0 }
-
-func (r *reader) limits() Limits {
-	return Limits{
-		Shards: r.uint32(), Creating: r.uint32(), ScalesPerDay: r.uint32(), OnDemand: r.uint32(), SwitchesPerDay: r.uint32(),
-		RekeysPerDay: r.uint32(), Consumers: r.uint32(), ConsumersCommitted: r.uint32(), ConsumersCreating: r.uint32(),
-	}
-}
-
-// done reports what is wrong with what was read.
-func (r *reader) done(what string) error {
+	fields(&f)
 	switch {
-	case r.bad:
+	case f.in.Failed():
 		return fmt.Errorf("decode %s: truncated or out of range", what)
-	case len(r.b) > 0:
-		return fmt.Errorf("decode %s: %d trailing bytes", what, len(r.b))
+	case f.in.Len() > 0:
+		return fmt.Errorf("decode %s: %d trailing bytes", what, f.in.Len())
 	}
 	return nil
+}
+
+// require makes decoding fail unless ok is true. It has no effect on encoding.
+func (f *codec) require(ok bool) { f.in.Require(ok) }
+
+func (f *codec) put(v uint64) { f.out = binary.AppendUvarint(f.out, v) }
+
+func (f *codec) byte(v *byte) {
+	if f.decoding {
+		*v = f.in.Byte()
+	} else {
+		f.out = append(f.out, *v)
+	}
+}
+
+func (f *codec) bool(v *bool) {
+	switch {
+	case f.decoding:
+		*v = f.in.Byte() != 0
+	case *v:
+		f.put(1)
+	default:
+		f.put(0)
+	}
+}
+
+func (f *codec) uint32(v *uint32) {
+	if f.decoding {
+		*v = f.in.Uint32()
+	} else {
+		f.put(uint64(*v))
+	}
+}
+
+func (f *codec) uint64(v *uint64) {
+	if f.decoding {
+		*v = f.in.Uint64()
+	} else {
+		f.put(*v)
+	}
+}
+
+// time is milliseconds or seconds. A negative time is stored as 0.
+func (f *codec) time(v *int64) {
+	if f.decoding {
+		*v = f.in.Int64()
+	} else {
+		f.put(uint64(max(*v, 0)))
+	}
+}
+
+// optionalIndex is a shard index, or -1 for none.
+func (f *codec) optionalIndex(v *int64) {
+	if f.decoding {
+		*v = int64(f.in.AtMost(1<<32)) - 1
+	} else {
+		f.put(uint64(*v + 1))
+	}
+}
+
+// array is a fixed number of bytes, stored without a length.
+func (f *codec) array(v []byte) {
+	if f.decoding {
+		f.in.Fill(v)
+	} else {
+		f.out = append(f.out, v...)
+	}
+}
+
+func (f *codec) string(v *string) {
+	if f.decoding {
+		*v = f.in.Text()
+	} else {
+		f.put(uint64(len(*v)))
+		f.out = append(f.out, *v...)
+	}
+}
+
+// blob is stored like a string. An empty blob decodes as nil.
+func (f *codec) blob(v *[]byte) {
+	if f.decoding {
+		*v = f.in.Bytes()
+	} else {
+		f.put(uint64(len(*v)))
+		f.array(*v)
+	}
+}
+
+func (f *codec) hashKey(k *stream.HashKey) {
+	if f.decoding {
+		k.Hi, k.Lo = f.in.Fixed64(), f.in.Fixed64()
+	} else {
+		f.out = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(f.out, k.Hi), k.Lo)
+	}
+}
+
+func (f *codec) hashRange(r *stream.HashRange) {
+	f.hashKey(&r.Start)
+	f.hashKey(&r.End)
+}
+
+func (f *codec) streamID(v *stream.StreamID) { f.uint64((*uint64)(v)) }
+func (f *codec) position(v *stream.Position) { f.uint64((*uint64)(v)) }
+func (f *codec) strings(v *[]string)         { list(f, v, 1, f.string) }
+func (f *codec) times(v *[]int64)            { list(f, v, 1, f.time) }
+func (f *codec) uint32s(v *[]uint32)         { list(f, v, 1, f.uint32) }
+
+// added is a field that a later format version appended to a value. It is stored as its tag
+// and its value, and only if it is not 0, so values that do not use it keep their bytes.
+// Added fields come last, in the order of their tags.
+func (f *codec) added(tag byte, v *uint32) {
+	present := *v != 0
+	if f.decoding {
+		ahead := f.in
+		present = ahead.Len() > 0 && ahead.Byte() == tag
+	}
+	if present {
+		f.byte(&tag)
+		f.uint32(v)
+	}
+}
+
+// list is a count followed by the elements, each of which takes at least minBytes. An empty
+// list decodes as nil.
+func list[T any](f *codec, v *[]T, minBytes int, element func(*T)) {
+	if !f.decoding {
+		f.put(uint64(len(*v)))
+	} else if n := f.in.Count(minBytes); n > 0 {
+		*v = make([]T, n)
+	}
+	for i := range *v {
+		element(&(*v)[i])
+	}
 }

@@ -79,9 +79,9 @@ func samples() []Command {
 }
 
 func TestCommandsSurviveTheLog(t *testing.T) {
-	seen := map[kind]bool{}
+	seen := map[byte]bool{}
 	for _, c := range samples() {
-		seen[c.kind()] = true
+		seen[specOf(c).number] = true
 		b := Encode(c, 1234)
 		got, ms, err := Decode(b)
 		if err != nil || ms != 1234 || !reflect.DeepEqual(got, c) {
@@ -96,8 +96,8 @@ func TestCommandsSurviveTheLog(t *testing.T) {
 			t.Fatalf("%T with a byte too many is taken", c)
 		}
 	}
-	for k := kindInit; blank(k) != nil; k++ {
-		if !seen[k] {
+	for k, spec := range commandTable.byNumber {
+		if spec != nil && !seen[byte(k)] {
 			t.Fatalf("kind %d is not tested", k)
 		}
 	}

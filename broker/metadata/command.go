@@ -2,12 +2,11 @@ package metadata
 
 import "github.com/runnel-io/runnel/stream"
 
-// Command is a change that is asked for. Each has a kind and an encoding; see
-// commandcodec.go. Ms, which every command has, is the leader's time.
+// Command is a change to the metadata, and the content of one log entry. commandTable
+// gives each command its number and its effect.
 type Command interface {
-	kind() kind
-	encode(w *writer)
-	decode(r *reader)
+	// fields lists the command's fields in their stored order.
+	fields(f *codec)
 }
 
 // Limits are the limits that the leader's configuration sets. They come in the
@@ -25,12 +24,30 @@ type Limits struct {
 	ConsumersCreating  uint32 // of one stream at once
 }
 
+func (l *Limits) fields(f *codec) {
+	f.uint32(&l.Shards)
+	f.uint32(&l.Creating)
+	f.uint32(&l.ScalesPerDay)
+	f.uint32(&l.OnDemand)
+	f.uint32(&l.SwitchesPerDay)
+	f.uint32(&l.RekeysPerDay)
+	f.uint32(&l.Consumers)
+	f.uint32(&l.ConsumersCommitted)
+	f.uint32(&l.ConsumersCreating)
+}
+
 // Init founds the cluster: data groups 1..Groups, none of them bootstrapped
 // yet. It changes nothing if there is one already.
 type Init struct {
 	Cluster [16]byte
 	Groups  uint32
 	Key     [32]byte // the first key of tokens
+}
+
+func (c *Init) fields(f *codec) {
+	f.array(c.Cluster[:])
+	f.uint32(&c.Groups)
+	f.array(c.Key[:])
 }
 
 // GroupReady says that a data group has been bootstrapped by its home, "" being a
@@ -40,9 +57,19 @@ type GroupReady struct {
 	Home  string
 }
 
+func (c *GroupReady) fields(f *codec) {
+	f.uint32(&c.Group)
+	f.string(&c.Home)
+}
+
 // RotateKey makes Key the current key of tokens if ID is the next one; the
 // current one becomes the previous, whose tokens stay good.
 type RotateKey struct{ Key stream.TokenKey }
+
+func (c *RotateKey) fields(f *codec) {
+	f.uint32(&c.Key.ID)
+	f.array(c.Key.Secret[:])
+}
 
 // CreateStream makes a stream CREATING with even shards, one for each of Groups.
 type CreateStream struct {
@@ -54,12 +81,27 @@ type CreateStream struct {
 	Settings       Settings
 }
 
+func (c *CreateStream) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.RetentionHours)
+	f.uint32s(&c.Groups)
+	f.time(&c.DueMs)
+	c.Limits.fields(f)
+	c.Settings.fields(f)
+}
+
 // DeleteStream makes a stream DELETING. One that has consumers is refused, unless they
 // are to go with it.
 type DeleteStream struct {
 	Name             string
 	EnforceConsumers bool
 	DueMs            int64
+}
+
+func (c *DeleteStream) fields(f *codec) {
+	f.string(&c.Name)
+	f.bool(&c.EnforceConsumers)
+	f.time(&c.DueMs)
 }
 
 // SplitShard plans two children and makes the stream UPDATING.
@@ -72,12 +114,30 @@ type SplitShard struct {
 	Limits Limits
 }
 
+func (c *SplitShard) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.Shard)
+	f.hashKey(&c.At)
+	f.uint32(&c.Groups[0])
+	f.uint32(&c.Groups[1])
+	f.time(&c.DueMs)
+	c.Limits.fields(f)
+}
+
 // MergeShards plans one child and makes the stream UPDATING.
 type MergeShards struct {
 	Name            string
 	Shard, Adjacent uint32
 	Group           uint32
 	DueMs           int64
+}
+
+func (c *MergeShards) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.Shard)
+	f.uint32(&c.Adjacent)
+	f.uint32(&c.Group)
+	f.time(&c.DueMs)
 }
 
 // UpdateShardCount makes the stream UPDATING; rounds are planned afterwards.
@@ -87,6 +147,13 @@ type UpdateShardCount struct {
 	Target uint32
 	DueMs  int64
 	Limits Limits
+}
+
+func (c *UpdateShardCount) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.Target)
+	f.time(&c.DueMs)
+	c.Limits.fields(f)
 }
 
 // ScaleAnswer is the answer of UpdateShardCount.
@@ -100,6 +167,14 @@ type SetRetention struct {
 	MayIncrease bool
 	MayDecrease bool
 	DueMs       int64
+}
+
+func (c *SetRetention) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.Hours)
+	f.bool(&c.MayIncrease)
+	f.bool(&c.MayDecrease)
+	f.time(&c.DueMs)
 }
 
 // RetentionAnswer is the answer of SetRetention.
@@ -116,11 +191,26 @@ type Child struct {
 	Group    uint32
 }
 
+func (f *codec) children(v *[]Child) {
+	list(f, v, 35, func(c *Child) {
+		f.hashRange(&c.Range)
+		f.uint32(&c.Parent)
+		f.optionalIndex(&c.Adjacent)
+		f.uint32(&c.Group)
+	})
+}
+
 // PlanRound plans the children of the next round of a change of the shard count.
 type PlanRound struct {
 	Stream   stream.StreamID
 	First    uint32 // the index the first child will have: holds the command against the state
 	Children []Child
+}
+
+func (c *PlanRound) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.First)
+	f.children(&c.Children)
 }
 
 // Rescale plans a round of splits or merges of an ACTIVE on-demand stream, which stays
@@ -130,6 +220,13 @@ type Rescale struct {
 	First    uint32 // as in PlanRound
 	Children []Child
 	Limits   Limits
+}
+
+func (c *Rescale) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.First)
+	f.children(&c.Children)
+	c.Limits.fields(f)
 }
 
 // Ending is how a parent's group answered Close.
@@ -146,10 +243,25 @@ type Flip struct {
 	Endings []Ending // one for each parent, by shard
 }
 
+func (c *Flip) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.First)
+	list(f, &c.Endings, 3, func(e *Ending) {
+		f.uint32(&e.Shard)
+		f.position(&e.End)
+		f.time(&e.ClosedMs)
+	})
+}
+
 // Opened says that the groups have opened the shards of the round.
 type Opened struct {
 	Stream stream.StreamID
 	First  uint32
+}
+
+func (c *Opened) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.First)
 }
 
 // RetentionDone says that the data groups keep the stream's records that long.
@@ -158,17 +270,31 @@ type RetentionDone struct {
 	Hours  uint32
 }
 
+func (c *RetentionDone) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.Hours)
+}
+
 // Finish ends an operation whose time has come.
 type Finish struct{ Stream stream.StreamID }
 
+func (c *Finish) fields(f *codec) { f.streamID(&c.Stream) }
+
 // Removed says that the data groups have deleted all shards of a stream.
 type Removed struct{ Stream stream.StreamID }
+
+func (c *Removed) fields(f *codec) { f.streamID(&c.Stream) }
 
 // Forget drops closed shards whose records have expired and whose groups have
 // deleted them.
 type Forget struct {
 	Stream stream.StreamID
 	Shards []uint32
+}
+
+func (c *Forget) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32s(&c.Shards)
 }
 
 // SetUp sets how many replicas groups have, and how many data groups there are to be
@@ -181,14 +307,28 @@ type SetUp struct {
 	ReplaceAfterMs int64
 }
 
+func (c *SetUp) fields(f *codec) {
+	f.uint32(&c.Replication)
+	f.uint32(&c.Expect)
+	f.uint32(&c.PerNode)
+	f.time(&c.ReplaceAfterMs)
+}
+
 // Join makes a node a member, or takes its addresses and what it supports anew.
 // State and JoinedMs of the node are not looked at.
 type Join struct{ Node Node }
+
+func (c *Join) fields(f *codec) { c.Node.fields(f) }
 
 // SetNode changes the state of a member.
 type SetNode struct {
 	ID    string
 	State NodeState
+}
+
+func (c *SetNode) fields(f *codec) {
+	f.string(&c.ID)
+	f.byte((*byte)(&c.State))
 }
 
 // Place says which nodes are to hold a data group, which were Was.
@@ -198,10 +338,21 @@ type Place struct {
 	Nodes []string
 }
 
+func (c *Place) fields(f *codec) {
+	f.uint32(&c.Group)
+	f.strings(&c.Was)
+	f.strings(&c.Nodes)
+}
+
 // Grow adds data group number Group, the next one, which Home bootstraps.
 type Grow struct {
 	Group uint32
 	Home  string
+}
+
+func (c *Grow) fields(f *codec) {
+	f.uint32(&c.Group)
+	f.string(&c.Home)
 }
 
 // Complete says that a group has these voters, by a committed configuration.
@@ -210,8 +361,15 @@ type Complete struct {
 	Voters []string
 }
 
+func (c *Complete) fields(f *codec) {
+	f.uint32(&c.Group)
+	f.strings(&c.Voters)
+}
+
 // Formed says that every group has its replicas: records may come.
 type Formed struct{}
+
+func (*Formed) fields(*codec) {}
 
 // Freeze holds off changes of streams until a time, or prolongs that if the token
 // is the same.
@@ -220,8 +378,15 @@ type Freeze struct {
 	UntilMs int64
 }
 
+func (c *Freeze) fields(f *codec) {
+	f.array(c.Token[:])
+	f.time(&c.UntilMs)
+}
+
 // Unfreeze ends a freeze. It is refused if the freeze has not held until now.
 type Unfreeze struct{ Token [16]byte }
+
+func (c *Unfreeze) fields(f *codec) { f.array(c.Token[:]) }
 
 // Recover goes on with one node of a cluster whose majority is lost for good: it
 // gets a new identity, all other nodes are removed, and every group is to be on
@@ -231,5 +396,12 @@ type Recover struct {
 	Node    string
 }
 
+func (c *Recover) fields(f *codec) {
+	f.array(c.Cluster[:])
+	f.string(&c.Node)
+}
+
 // Finalize raises the version of formats in use. There is no way back.
 type Finalize struct{ Version uint32 }
+
+func (c *Finalize) fields(f *codec) { f.uint32(&c.Version) }

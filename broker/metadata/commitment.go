@@ -1,9 +1,6 @@
 package metadata
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -48,34 +45,21 @@ func (m *Machine) setCommitment(c *SetCommitment, answer *any) *stream.Error {
 	return nil
 }
 
-func (c Commitment) encode() []byte {
-	w := writer{}
-	w.byte(version)
-	w.time(c.StartedMs)
-	w.time(c.EndsMs)
-	return w.b
+func (c *Commitment) fields(f *codec) {
+	f.time(&c.StartedMs)
+	f.time(&c.EndsMs)
 }
 
-func decodeCommitment(b []byte) (Commitment, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return Commitment{}, fmt.Errorf("metadata commitment row of version %d", v)
-	}
-	c := Commitment{StartedMs: r.time(), EndsMs: r.time()}
-	return c, r.done("metadata commitment row")
+func (c Commitment) encode() []byte { return encode(c.fields) }
+
+func decodeCommitment(b []byte) (c Commitment, err error) {
+	err = decode(b, "metadata commitment row", c.fields)
+	return c, err
 }
 
 func (m *Machine) restoreCommitment(r storage.Reader) error {
-	v, closer, err := r.Get(key.MetaState(commitmentRow))
-	if errors.Is(err, storage.ErrNotFound) {
-		return nil
-	}
-	if err == nil {
+	return readRow(r, key.MetaState(commitmentRow), commitmentRow, func(v []byte) (err error) {
 		m.commitment, err = decodeCommitment(v)
-		err = errors.Join(err, closer.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("read metadata commitment row: %w", err)
-	}
-	return nil
+		return err
+	})
 }

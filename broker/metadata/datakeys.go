@@ -43,16 +43,10 @@ type RenewDataKey struct {
 // Bound implements Setting: it takes effect at once.
 func (c *RenewDataKey) Bound(int64, Limits) {}
 
-func (*RenewDataKey) kind() kind { return kindRenewDataKey }
-
-func (c *RenewDataKey) encode(w *writer) {
-	w.uint(uint64(c.Stream))
-	w.uint32(c.Number)
-	w.string(string(c.Wrapped))
-}
-
-func (c *RenewDataKey) decode(r *reader) {
-	*c = RenewDataKey{Stream: stream.StreamID(r.uint()), Number: r.uint32(), Wrapped: r.blob()}
+func (c *RenewDataKey) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.Number)
+	f.blob(&c.Wrapped)
 }
 
 func (m *Machine) renewDataKey(c *RenewDataKey) *stream.Error {
@@ -85,11 +79,9 @@ type Sealed struct {
 	Number uint32
 }
 
-func (*Sealed) kind() kind { return kindSealed }
-
-func (c *Sealed) encode(w *writer) { w.uint(uint64(c.Stream)); w.uint32(c.Number) }
-func (c *Sealed) decode(r *reader) {
-	*c = Sealed{Stream: stream.StreamID(r.uint()), Number: r.uint32()}
+func (c *Sealed) fields(f *codec) {
+	f.streamID(&c.Stream)
+	f.uint32(&c.Number)
 }
 
 func (m *Machine) sealed(c *Sealed) *stream.Error {
@@ -135,30 +127,13 @@ func (m *Machine) withDataKey(s *Stream, wrapped []byte) []DataKey {
 	return append(slices.Clone(keys), DataKey{Number: next, SinceMs: now, Wrapped: wrapped})
 }
 
-// blob reads bytes behind their number, nil for none.
-func (r *reader) blob() []byte {
-	if s := r.string(); s != "" {
-		return []byte(s)
-	}
-	return nil
-}
-
-func (w *writer) dataKeys(keys []DataKey) {
-	w.uint(uint64(len(keys)))
-	for _, k := range keys {
-		w.uint32(k.Number)
-		w.time(k.SinceMs)
-		w.string(string(k.Wrapped))
-	}
-}
-
-func (r *reader) dataKeys() (keys []DataKey) {
-	for range r.count(3) {
-		k := DataKey{Number: r.uint32(), SinceMs: r.time(), Wrapped: r.blob()}
-		if n := len(keys); k.Number == 0 || n > 0 && k.Number <= keys[n-1].Number {
-			r.fail()
-		}
-		keys = append(keys, k)
-	}
-	return keys
+func (f *codec) dataKeys(v *[]DataKey) {
+	var previous uint32
+	list(f, v, 3, func(k *DataKey) {
+		f.uint32(&k.Number)
+		f.time(&k.SinceMs)
+		f.blob(&k.Wrapped)
+		f.require(k.Number > previous)
+		previous = k.Number
+	})
 }

@@ -190,10 +190,7 @@ func (m *Machine) delivery(name string) (*Delivery, *stream.Error) {
 func (m *Machine) setDelivery(d *Delivery) {
 	m.deliveries[d.Name] = d
 	m.deliveriesChanged = true
-	w := writer{}
-	w.byte(version)
-	w.delivery(d)
-	m.batch.Set(key.MetaDelivery(d.Name), w.b)
+	m.batch.Set(key.MetaDelivery(d.Name), encode(d.fields))
 }
 
 func (m *Machine) publishDeliveries() {
@@ -223,34 +220,39 @@ func (m *Machine) restoreDeliveries(r storage.Reader) error {
 }
 
 func decodeDelivery(name string, b []byte) (*Delivery, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata row of delivery stream %q has version %d", name, v)
-	}
-	d := r.delivery(name)
-	if d.Status < DeliveryCreating || d.Status > DeliveryDeleting {
-		r.fail()
-	}
-	return &d, r.done("metadata row of a delivery stream")
+	d := &Delivery{Name: name}
+	return d, decode(b, fmt.Sprintf("metadata row of delivery stream %q", name), func(f *codec) {
+		d.fields(f)
+		f.require(d.Status >= DeliveryCreating && d.Status <= DeliveryDeleting)
+	})
 }
 
-func (w *writer) delivery(d *Delivery) {
-	w.uint(d.ID)
-	w.byte(byte(d.Status))
-	w.string(d.Source)
-	w.byte(d.marks())
-	w.uint32(d.Version)
-	w.string(string(d.Definition))
-	w.string(string(d.Previous))
-	w.time(d.CreatedMs)
-	w.time(d.ActiveMs)
-	w.time(d.UpdatedMs)
-	w.tags(d.Tags)
-	if d.KeyID != "" {
-		w.string(d.KeyID)
+// fields omits the name, which is in the key of the row.
+func (d *Delivery) fields(f *codec) {
+	f.uint64(&d.ID)
+	f.byte((*byte)(&d.Status))
+	f.string(&d.Source)
+	marks := d.marks()
+	f.byte(&marks)
+	f.require(marks&^(markOwnSource|markToTable|markKey|markOlder) == 0)
+	if f.decoding {
+		d.OwnSource, d.ToTable = marks&markOwnSource != 0, marks&markToTable != 0
 	}
-	if len(d.Older) > 0 {
-		w.replaced(d.Older)
+	f.uint32(&d.Version)
+	f.blob(&d.Definition)
+	f.blob(&d.Previous)
+	f.time(&d.CreatedMs)
+	f.time(&d.ActiveMs)
+	f.time(&d.UpdatedMs)
+	f.tags(&d.Tags)
+	if marks&markKey != 0 {
+		f.string(&d.KeyID)
+	}
+	if marks&markOlder != 0 {
+		list(f, &d.Older, 2, func(r *Replaced) {
+			f.blob(&r.Definition)
+			f.time(&r.UntilMs)
+		})
 	}
 }
 
@@ -276,22 +278,4 @@ func (d *Delivery) marks() (b byte) {
 		b |= markOlder
 	}
 	return b
-}
-
-func (r *reader) delivery(name string) Delivery {
-	d := Delivery{Name: name, ID: r.uint(), Status: DeliveryStatus(r.byte()), Source: r.string()}
-	marks := r.byte()
-	if marks&^(markOwnSource|markToTable|markKey|markOlder) != 0 {
-		r.fail() // what a newer program means by them is not known here
-	}
-	d.OwnSource, d.ToTable = marks&markOwnSource != 0, marks&markToTable != 0
-	d.Version, d.Definition, d.Previous = r.uint32(), r.blob(), r.blob()
-	d.CreatedMs, d.ActiveMs, d.UpdatedMs, d.Tags = r.time(), r.time(), r.time(), r.tags()
-	if marks&markKey != 0 {
-		d.KeyID = r.string()
-	}
-	if marks&markOlder != 0 {
-		d.Older = r.replaced()
-	}
-	return d
 }

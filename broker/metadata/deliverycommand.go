@@ -1,12 +1,21 @@
 package metadata
 
-import "github.com/runnel-io/runnel/stream"
-
 // CreateDelivery makes a delivery stream CREATING. Of the Delivery the name, the source, the
 // definition and the tags count.
 type CreateDelivery struct {
 	Delivery Delivery
 	Limit    uint32 // how many there may be; 0 = any number
+}
+
+// Bound implements Setting. How many there may be is the caller's to say.
+func (c *CreateDelivery) Bound(int64, Limits) {}
+
+func (c *CreateDelivery) subject() string { return c.Delivery.Name }
+
+func (c *CreateDelivery) fields(f *codec) {
+	f.string(&c.Delivery.Name)
+	c.Delivery.fields(f)
+	f.uint32(&c.Limit)
 }
 
 // UpdateDelivery replaces the definition of an ACTIVE delivery stream, which must be of that
@@ -19,11 +28,33 @@ type UpdateDelivery struct {
 	Forgetful bool
 }
 
+// Bound implements Setting: it takes effect at once.
+func (c *UpdateDelivery) Bound(int64, Limits) {}
+
+func (c *UpdateDelivery) subject() string { return c.Name }
+
+func (c *UpdateDelivery) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.Version)
+	f.blob(&c.Definition)
+}
+
 // MoveDelivery has a delivery stream ACTIVE or DELETING, or with 0 gone.
 type MoveDelivery struct {
 	Name string
 	ID   uint64 // of the incarnation; 0 = whichever bears the name
 	To   DeliveryStatus
+}
+
+// Bound implements Setting: it takes effect at once.
+func (c *MoveDelivery) Bound(int64, Limits) {}
+
+func (c *MoveDelivery) subject() string { return c.Name }
+
+func (c *MoveDelivery) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint64(&c.ID)
+	f.byte((*byte)(&c.To))
 }
 
 // TagDelivery removes tags of a delivery stream and then sets others.
@@ -33,98 +64,13 @@ type TagDelivery struct {
 	Remove []string
 }
 
-// Bound implements Setting. How many there may be is the caller's to say.
-func (c *CreateDelivery) Bound(int64, Limits) {}
-
-// Bound implements Setting: it takes effect at once.
-func (c *UpdateDelivery) Bound(int64, Limits) {}
-
-// Bound implements Setting: it takes effect at once.
-func (c *MoveDelivery) Bound(int64, Limits) {}
-
 // Bound implements Setting: it takes effect at once.
 func (c *TagDelivery) Bound(int64, Limits) {}
 
-func (*CreateDelivery) kind() kind { return kindCreateDelivery }
-func (*MoveDelivery) kind() kind   { return kindMoveDelivery }
-func (*TagDelivery) kind() kind    { return kindTagDelivery }
+func (c *TagDelivery) subject() string { return c.Name }
 
-func (c *UpdateDelivery) kind() kind {
-	if c.Forgetful {
-		return kindUpdateDeliveryForgetful
-	}
-	return kindUpdateDelivery
-}
-
-func blankDelivery(k kind) Command {
-	switch k {
-	case kindCreateDelivery:
-		return &CreateDelivery{}
-	case kindUpdateDeliveryForgetful:
-		return &UpdateDelivery{Forgetful: true}
-	case kindUpdateDelivery:
-		return &UpdateDelivery{}
-	case kindMoveDelivery:
-		return &MoveDelivery{}
-	case kindTagDelivery:
-		return &TagDelivery{}
-	case kindSetDocument:
-		return &SetDocument{}
-	}
-	return nil
-}
-
-func (c *CreateDelivery) encode(w *writer) {
-	w.string(c.Delivery.Name)
-	w.delivery(&c.Delivery)
-	w.uint32(c.Limit)
-}
-
-func (c *CreateDelivery) decode(r *reader) {
-	name := r.string()
-	c.Delivery, c.Limit = r.delivery(name), r.uint32()
-}
-
-func (c *UpdateDelivery) encode(w *writer) {
-	w.string(c.Name)
-	w.uint32(c.Version)
-	w.string(string(c.Definition))
-}
-
-func (c *UpdateDelivery) decode(r *reader) {
-	c.Name, c.Version, c.Definition = r.string(), r.uint32(), r.blob()
-}
-
-func (c *MoveDelivery) encode(w *writer) {
-	w.string(c.Name)
-	w.uint(c.ID)
-	w.byte(byte(c.To))
-}
-
-func (c *MoveDelivery) decode(r *reader) {
-	c.Name, c.ID, c.To = r.string(), r.uint(), DeliveryStatus(r.byte())
-}
-
-func (c *TagDelivery) encode(w *writer) {
-	w.string(c.Name)
-	w.tags(c.Set)
-	w.strings(c.Remove)
-}
-
-func (c *TagDelivery) decode(r *reader) { c.Name, c.Set, c.Remove = r.string(), r.tags(), r.strings() }
-
-func (m *Machine) applyDelivery(c Command) *stream.Error {
-	switch c := c.(type) {
-	case *CreateDelivery:
-		return m.createDelivery(c)
-	case *UpdateDelivery:
-		return m.updateDelivery(c)
-	case *MoveDelivery:
-		return m.moveDelivery(c)
-	case *TagDelivery:
-		return m.tagDelivery(c)
-	case *SetDocument:
-		return m.setDocument(c)
-	}
-	return stream.Errorf(stream.CodeInternal, "unknown metadata command")
+func (c *TagDelivery) fields(f *codec) {
+	f.string(&c.Name)
+	f.tags(&c.Set)
+	f.strings(&c.Remove)
 }

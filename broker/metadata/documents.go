@@ -56,16 +56,12 @@ type SetDocument struct {
 // Bound implements Setting: it takes effect at once.
 func (c *SetDocument) Bound(int64, Limits) {}
 
-func (*SetDocument) kind() kind { return kindSetDocument }
+func (*SetDocument) subject() string { return "" }
 
-func (c *SetDocument) encode(w *writer) {
-	w.string(c.Name)
-	w.uint32(c.Version)
-	w.string(string(c.Value))
-}
-
-func (c *SetDocument) decode(r *reader) {
-	c.Name, c.Version, c.Value = r.string(), r.uint32(), r.blob()
+func (c *SetDocument) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.Version)
+	f.blob(&c.Value)
 }
 
 func (m *Machine) setDocument(c *SetDocument) *stream.Error {
@@ -101,13 +97,12 @@ func (m *Machine) setDocument(c *SetDocument) *stream.Error {
 }
 
 // Row returns the key and value under which the document is stored.
-func (d *Document) Row() (k, v []byte) {
-	w := writer{}
-	w.byte(version)
-	w.uint32(d.Version)
-	w.time(d.ChangedMs)
-	w.string(string(d.Value))
-	return key.MetaDocument(d.Name), w.b
+func (d *Document) Row() (k, v []byte) { return key.MetaDocument(d.Name), encode(d.fields) }
+
+func (d *Document) fields(f *codec) {
+	f.uint32(&d.Version)
+	f.time(&d.ChangedMs)
+	f.blob(&d.Value)
 }
 
 func (d *Document) size() int {
@@ -124,15 +119,14 @@ func (m *Machine) restoreDocuments(r storage.Reader) error {
 		if err != nil {
 			return err
 		}
-		row := reader{b: v}
-		if v := row.byte(); v != version {
-			return fmt.Errorf("metadata row of document %.300q has version %d", name, v)
+		d := &Document{Name: name}
+		if err := decode(v, fmt.Sprintf("metadata row of document %.300q", name), d.fields); err != nil {
+			return err
 		}
-		d := &Document{Name: name, Version: row.uint32(), ChangedMs: row.time(), Value: row.blob()}
 		m.documents[name] = d
 		m.countDocument(name, d.size())
 		m.changedDocuments = append(m.changedDocuments, name)
-		return row.done("metadata row of a document")
+		return nil
 	})
 }
 

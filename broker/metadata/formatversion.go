@@ -31,16 +31,16 @@ func (t *Topology) Readable() error {
 // The leader must call it before proposing c, because an older binary halts at a log entry
 // that it cannot decode.
 func (m *Machine) CheckVersion(c Command) error {
-	if err := m.Topology().checkVersion(c); err != nil {
+	if err := m.Topology().requireVersion(specOf(c).minVersion); err != nil {
 		return err
 	}
 	return nil
 }
 
-func (t *Topology) checkVersion(c Command) *stream.Error {
-	if _, ok := c.(*AddGroups); !ok || t.Version >= VersionKinds {
+func (t *Topology) requireVersion(needed uint32) *stream.Error {
+	if t.Version >= needed {
 		return nil
 	}
 	return stream.Errorf(stream.CodeInvalidArgument,
-		`this feature needs format version %d, but the cluster uses version %d; upgrade every node, then run "runnel cluster finalize"`, VersionKinds, t.Version)
+		`this feature needs format version %d, but the cluster uses version %d; upgrade every node, then run "runnel cluster finalize"`, needed, t.Version)
 }

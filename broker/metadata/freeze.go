@@ -1,9 +1,6 @@
 package metadata
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -27,20 +24,6 @@ func (f freeze) holds(ms int64) bool { return f.token != [16]byte{} && ms < f.un
 
 // Frozen tells whether changes of streams are held off at a time.
 func (m *Machine) Frozen(ms int64) bool { return m.view.freeze.Load().holds(ms) }
-
-// thaw refuses what a freeze holds off. Forgetting expired shards, adding a group and
-// new data keys are held off too: a backup would have them by half.
-func (m *Machine) thaw(c Command) *stream.Error {
-	if !m.freeze.holds(m.sys.timeMs) {
-		return nil
-	}
-	switch c.(type) {
-	case *CreateStream, *DeleteStream, *SplitShard, *MergeShards, *UpdateShardCount, *SetRetention, *Forget, *Grow, *AddGroups, *Rescale,
-		*SetEncryption, *RenewDataKey:
-		return stream.Errorf(stream.CodeUnavailable, "stream changes are briefly blocked while a backup starts; retry shortly")
-	}
-	return nil
-}
 
 func (m *Machine) beginFreeze(c *Freeze) *stream.Error {
 	switch {
@@ -73,36 +56,15 @@ func (m *Machine) endFreeze(c *Unfreeze) *stream.Error {
 
 var errThawed = stream.Errorf(stream.CodeInvalidArgument, "the freeze on stream changes expired before the backup released it; run the backup again")
 
-func (f freeze) encode() []byte {
-	w := writer{}
-	w.byte(version)
-	w.bytes(f.token[:])
-	w.time(f.untilMs)
-	return w.b
+func (f *freeze) fields(c *codec) {
+	c.array(f.token[:])
+	c.time(&f.untilMs)
 }
 
-func decodeFreeze(b []byte) (freeze, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return freeze{}, fmt.Errorf("metadata freeze row of version %d", v)
-	}
-	var f freeze
-	r.bytes(f.token[:])
-	f.untilMs = r.time()
-	return f, r.done("metadata freeze row")
-}
+func (f freeze) encode() []byte { return encode(f.fields) }
 
 func (m *Machine) restoreFreeze(r storage.Reader) error {
-	v, closer, err := r.Get(key.MetaState(freezeRow))
-	if errors.Is(err, storage.ErrNotFound) {
-		return nil
-	}
-	if err == nil {
-		m.freeze, err = decodeFreeze(v)
-		err = errors.Join(err, closer.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("read metadata freeze row: %w", err)
-	}
-	return nil
+	return readRow(r, key.MetaState(freezeRow), freezeRow, func(v []byte) error {
+		return decode(v, "metadata freeze row", m.freeze.fields)
+	})
 }

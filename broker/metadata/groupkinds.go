@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 )
 
 // KindShards is the kind of the data groups that hold shards. A group's kind selects its
-// state machine and never changes. docs/format/metadata.md lists the kinds.
+// state machine and never changes. docs/format/numbers.md lists the kinds.
 const KindShards = 0
 
 // maxGroupsOfKind limits AddGroups.Count.
@@ -30,15 +29,11 @@ type AddGroups struct {
 	Homes []string
 }
 
-func (*AddGroups) kind() kind { return kindAddGroups }
-
-func (c *AddGroups) encode(w *writer) {
-	w.byte(c.Kind)
-	w.uint32(c.Count)
-	w.strings(c.Homes)
+func (c *AddGroups) fields(f *codec) {
+	f.byte(&c.Kind)
+	f.uint32(&c.Count)
+	f.strings(&c.Homes)
 }
-
-func (c *AddGroups) decode(r *reader) { c.Kind, c.Count, c.Homes = r.byte(), r.uint32(), r.strings() }
 
 // groupSet is the consecutive groups that one AddGroups added.
 type groupSet struct {
@@ -126,49 +121,35 @@ func (m *Machine) checkAddGroups(c *AddGroups) *stream.Error {
 	return nil
 }
 
-func (sets groupSets) encode() []byte {
-	w := writer{}
-	w.byte(version)
-	w.uint(uint64(len(sets)))
-	for _, s := range sets {
-		w.byte(s.kind)
-		w.uint32(s.first)
-		w.uint32(s.count)
-	}
-	return w.b
+func (sets *groupSets) fields(f *codec) {
+	list(f, (*[]groupSet)(sets), 3, func(s *groupSet) {
+		f.byte(&s.kind)
+		f.uint32(&s.first)
+		f.uint32(&s.count)
+	})
 }
 
+func (sets groupSets) encode() []byte { return encode(sets.fields) }
+
 // decodeGroupSets reads the kinds row and checks it against the system row.
-func decodeGroupSets(b []byte, sys system) (groupSets, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata kinds row of version %d", v)
+func decodeGroupSets(b []byte, sys system) (sets groupSets, err error) {
+	if err := decode(b, "metadata kinds row", sets.fields); err != nil {
+		return nil, err
 	}
-	var sets groupSets
 	last := uint64(sys.founding) // the founding groups hold shards
-	for range r.count(3) {
-		s := groupSet{r.byte(), r.uint32(), r.uint32()}
+	for i, s := range sets {
 		end := uint64(s.first) + uint64(s.count) - 1
-		if s.kind == KindShards || sets.has(s.kind) || s.count == 0 || uint64(s.first) <= last || end > uint64(sys.groups) {
-			r.fail()
-			break
+		if s.kind == KindShards || sets[:i].has(s.kind) || s.count == 0 || uint64(s.first) <= last || end > uint64(sys.groups) {
+			return nil, fmt.Errorf("kind %d cannot have %d groups from group %d on", s.kind, s.count, s.first)
 		}
-		sets, last = append(sets, s), end
+		last = end
 	}
-	return sets, r.done("metadata kinds row")
+	return sets, nil
 }
 
 func (m *Machine) restoreGroupKinds(r storage.Reader) error {
-	v, closer, err := r.Get(key.MetaState(kindsRow))
-	if errors.Is(err, storage.ErrNotFound) {
-		return nil
-	}
-	if err == nil {
+	return readRow(r, key.MetaState(kindsRow), kindsRow, func(v []byte) (err error) {
 		m.sys.kinds, err = decodeGroupSets(v, m.sys)
-		err = errors.Join(err, closer.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("read metadata kinds row: %w", err)
-	}
-	return nil
+		return err
+	})
 }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -257,79 +258,14 @@ func (m *Machine) ApplyBatch(b *storage.Batch, entries []raftlog.Committed) ([]a
 
 // apply changes the state, or refuses and changes nothing.
 func (m *Machine) apply(c Command, answer *any) *stream.Error {
-	if refused := m.topology.checkVersion(c); refused != nil {
-		return refused
+	spec := specOf(c)
+	if err := m.topology.requireVersion(spec.minVersion); err != nil {
+		return err
 	}
-	if refused := m.thaw(c); refused != nil {
-		return refused
+	if spec.blockedByBackup && m.freeze.holds(m.sys.timeMs) {
+		return stream.Errorf(stream.CodeUnavailable, "stream changes are briefly blocked while a backup starts; retry shortly")
 	}
-	switch c := c.(type) {
-	case *Init:
-		return m.init(c)
-	case *GroupReady:
-		return m.groupReady(c)
-	case *RotateKey:
-		return m.rotateKey(c)
-	case *CreateStream:
-		return m.createStream(c)
-	case *DeleteStream:
-		return m.deleteStream(c)
-	case *SplitShard:
-		return m.splitShard(c)
-	case *MergeShards:
-		return m.mergeShards(c)
-	case *UpdateShardCount:
-		return m.updateShardCount(c, answer)
-	case *SetRetention:
-		return m.setRetention(c, answer)
-	case *PlanRound:
-		return m.planRound(c)
-	case *Flip:
-		return m.flip(c)
-	case *Opened:
-		return m.opened(c)
-	case *RetentionDone:
-		return m.retentionDone(c)
-	case *Finish:
-		return m.finish(c)
-	case *Removed:
-		return m.removed(c)
-	case *Forget:
-		return m.forget(c)
-	case *Rescale:
-		return m.rescale(c)
-	}
-	return m.applyTopology(c, answer)
-}
-
-func (m *Machine) applyTopology(c Command, answer *any) *stream.Error {
-	switch c := c.(type) {
-	case *SetUp:
-		return m.setUp(c)
-	case *Join:
-		return m.join(c)
-	case *SetNode:
-		return m.changeNode(c)
-	case *Place:
-		return m.place(c)
-	case *Grow:
-		return m.grow(c)
-	case *AddGroups:
-		return m.addGroups(c)
-	case *Complete:
-		return m.complete(c)
-	case *Formed:
-		return m.formed()
-	case *Finalize:
-		return m.finalize(c)
-	case *Recover:
-		return m.recover(c)
-	case *Freeze:
-		return m.beginFreeze(c)
-	case *Unfreeze:
-		return m.endFreeze(c)
-	}
-	return m.applySetting(c, answer)
+	return spec.apply(m, c, answer)
 }
 
 // put replaces a stream (old is nil for a new one) and writes its row and the
@@ -458,6 +394,21 @@ func (v *view) remove(s *Stream) {
 	}
 	v.mu.Unlock()
 	close(prev.(*Stream).superseded)
+}
+
+// readRow passes the value of a single row to use. A missing row is not an error.
+func readRow(r storage.Reader, k []byte, name string, use func(v []byte) error) error {
+	v, closer, err := r.Get(k)
+	if errors.Is(err, storage.ErrNotFound) {
+		return nil
+	}
+	if err == nil {
+		err = errors.Join(use(v), closer.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("read metadata %s row: %w", name, err)
+	}
+	return nil
 }
 
 func scan(r storage.Reader, lo, hi []byte, each func(k, v []byte) error) (err error) {

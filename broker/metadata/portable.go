@@ -71,10 +71,7 @@ func portableDelivery(name string, v []byte, definition func([]byte) ([]byte, er
 			return nil, fmt.Errorf("delivery stream %q: %w", name, err)
 		}
 	}
-	w := writer{}
-	w.byte(version)
-	w.delivery(d)
-	return w.b, nil
+	return encode(d.fields), nil
 }
 
 // DeliveryIDs returns the IDs of the delivery streams and channels stored in r.

@@ -44,18 +44,3 @@ func (m *Machine) older(d *Delivery) (kept []Replaced) {
 	}
 	return kept
 }
-
-func (w *writer) replaced(all []Replaced) {
-	w.uint(uint64(len(all)))
-	for _, r := range all {
-		w.string(string(r.Definition))
-		w.time(r.UntilMs)
-	}
-}
-
-func (r *reader) replaced() (all []Replaced) {
-	for range r.count(2) {
-		all = append(all, Replaced{Definition: r.blob(), UntilMs: r.time()})
-	}
-	return all
-}

@@ -7,10 +7,10 @@ import (
 )
 
 func TestOlderDefinitionsAreWhatTheFormatSays(t *testing.T) {
-	w := writer{}
-	w.delivery(&Delivery{ID: 2, Status: DeliveryActive, KeyID: "k", Version: 3, Older: []Replaced{{Definition: []byte{7}, UntilMs: 8}}})
-	if want := []byte{2, 2, 0, 4 | 8, 3, 0, 0, 0, 0, 0, 0, 1, 'k', 1, 1, 7, 8}; !bytes.Equal(w.b, want) {
-		t.Errorf("%x, want %x", w.b, want)
+	d := &Delivery{ID: 2, Status: DeliveryActive, KeyID: "k", Version: 3, Older: []Replaced{{Definition: []byte{7}, UntilMs: 8}}}
+	got := encode(d.fields)
+	if want := []byte{version, 2, 2, 0, 4 | 8, 3, 0, 0, 0, 0, 0, 0, 1, 'k', 1, 1, 7, 8}; !bytes.Equal(got, want) {
+		t.Errorf("%x, want %x", got, want)
 	}
 }
 

@@ -20,150 +20,95 @@ type system struct {
 
 func (s system) founded() bool { return s.groups > 0 }
 
-func (s system) encode() []byte {
-	w := writer{b: make([]byte, 0, 128)}
-	w.byte(version)
-	w.time(s.timeMs)
-	w.uint(uint64(s.nextStream))
-	w.bytes(s.cluster[:])
-	w.uint32(s.groups)
-	w.uint32(s.founding)
-	for _, r := range s.ready {
-		w.bool(r)
+func (s *system) fields(f *codec) {
+	f.time(&s.timeMs)
+	f.streamID(&s.nextStream)
+	f.array(s.cluster[:])
+	f.uint32(&s.groups)
+	f.uint32(&s.founding)
+	if f.decoding && s.groups > 0 && f.in.Require(int(s.groups) <= f.in.Len()) {
+		s.ready = make([]bool, s.groups)
 	}
-	for _, k := range []stream.TokenKey{s.keys.Current, s.keys.Previous} {
-		w.uint32(k.ID)
-		w.bytes(k.Secret[:])
-	}
-	return w.b
-}
-
-func decodeSystem(b []byte) (system, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return system{}, fmt.Errorf("metadata system row of version %d", v)
-	}
-	s := system{timeMs: r.time(), nextStream: stream.StreamID(r.uint())}
-	r.bytes(s.cluster[:])
-	s.groups, s.founding = r.uint32(), r.uint32()
-	if int(s.groups) > len(r.b) {
-		r.fail()
-	}
-	for range s.groups {
-		if r.bad {
-			break
-		}
-		s.ready = append(s.ready, r.bool())
+	for i := range s.ready {
+		f.bool(&s.ready[i])
 	}
 	for _, k := range []*stream.TokenKey{&s.keys.Current, &s.keys.Previous} {
-		k.ID = r.uint32()
-		r.bytes(k.Secret[:])
+		f.uint32(&k.ID)
+		f.array(k.Secret[:])
 	}
-	return s, r.done("metadata system row")
 }
 
-func (s *Stream) encode() []byte {
-	w := writer{b: make([]byte, 0, 64+len(s.Name))}
-	w.byte(version)
-	w.string(s.Name)
-	w.byte(byte(s.Status))
-	w.time(s.CreatedMs)
-	w.time(s.CreatedSec)
-	w.uint32(s.RetentionHours)
-	w.time(s.FloorMs)
-	w.uint32(s.NextShard)
-	w.uint(uint64(len(s.ScaledMs)))
-	for _, ms := range s.ScaledMs {
-		w.time(ms)
-	}
-	w.bool(s.Op != nil)
-	if op := s.Op; op != nil {
-		w.byte(byte(op.Kind))
-		w.byte(byte(op.Step))
-		w.time(op.DueMs)
-		w.uint32(op.Target)
-		w.uint32(op.First)
-		w.uint32(op.Count)
-		w.uint32(op.Hours)
-	}
-	return w.b
+func (s system) encode() []byte { return encode(s.fields) }
+
+func decodeSystem(b []byte) (s system, err error) {
+	err = decode(b, "metadata system row", s.fields)
+	return s, err
 }
+
+func (s *Stream) fields(f *codec) {
+	f.string(&s.Name)
+	f.byte((*byte)(&s.Status))
+	f.time(&s.CreatedMs)
+	f.time(&s.CreatedSec)
+	f.uint32(&s.RetentionHours)
+	f.time(&s.FloorMs)
+	f.uint32(&s.NextShard)
+	f.times(&s.ScaledMs)
+	f.require(s.Status >= Creating && s.Status <= Deleting)
+	hasOp := s.Op != nil
+	f.bool(&hasOp)
+	if !hasOp {
+		return
+	}
+	if f.decoding {
+		s.Op = &Operation{}
+	}
+	s.Op.fields(f)
+}
+
+func (op *Operation) fields(f *codec) {
+	f.byte((*byte)(&op.Kind))
+	f.byte((*byte)(&op.Step))
+	f.time(&op.DueMs)
+	f.uint32(&op.Target)
+	f.uint32(&op.First)
+	f.uint32(&op.Count)
+	f.uint32(&op.Hours)
+	f.require(op.Kind >= OpCreate && op.Kind <= OpUnseal && op.Step >= StepOpen && op.Step <= StepFinish)
+}
+
+func (s *Stream) encode() []byte { return encode(s.fields) }
 
 func decodeStream(id stream.StreamID, b []byte) (*Stream, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata row of stream incarnation %d has version %d", id, v)
-	}
 	s := &Stream{ID: id, settings: &Settings{}, superseded: make(chan struct{})}
-	s.Name = r.string()
-	s.Status = Status(r.byte())
-	s.CreatedMs = r.time()
-	s.CreatedSec = r.time()
-	s.RetentionHours = r.uint32()
-	s.FloorMs = r.time()
-	s.NextShard = r.uint32()
-	for range r.count(1) {
-		s.ScaledMs = append(s.ScaledMs, r.time())
-	}
-	if r.bool() {
-		s.Op = &Operation{
-			Kind: OpKind(r.byte()), Step: Step(r.byte()), DueMs: r.time(), Target: r.uint32(),
-			First: r.uint32(), Count: r.uint32(), Hours: r.uint32(),
-		}
-		if s.Op.Kind < OpCreate || s.Op.Kind > OpUnseal || s.Op.Step < StepOpen || s.Op.Step > StepFinish {
-			r.fail()
-		}
-	}
-	if s.Status < Creating || s.Status > Deleting {
-		r.fail()
-	}
-	return s, r.done(fmt.Sprintf("metadata row of stream incarnation %d", id))
+	return s, decode(b, fmt.Sprintf("metadata row of stream incarnation %d", id), s.fields)
 }
 
-func (s *Shard) encode() []byte {
-	w := writer{b: make([]byte, 0, 80)}
-	w.byte(version)
-	w.byte(byte(s.Phase))
-	w.hashRange(s.Range)
-	w.uint32(s.Group)
-	w.time(s.CreatedSec)
-	w.time(s.OpenedMs)
-	w.time(s.ClosedMs)
-	w.uint(uint64(s.End))
-	w.optional(s.Parent)
-	w.optional(s.Adjacent)
-	return w.b
+func (sh *Shard) fields(f *codec) {
+	f.byte((*byte)(&sh.Phase))
+	f.hashRange(&sh.Range)
+	f.uint32(&sh.Group)
+	f.time(&sh.CreatedSec)
+	f.time(&sh.OpenedMs)
+	f.time(&sh.ClosedMs)
+	f.position(&sh.End)
+	f.optionalIndex(&sh.Parent)
+	f.optionalIndex(&sh.Adjacent)
+	f.require(sh.Phase >= Planned && sh.Phase <= Closed)
 }
+
+func (sh *Shard) encode() []byte { return encode(sh.fields) }
 
 func decodeShard(id stream.ShardID, b []byte) (*Shard, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata row of shard %s has version %d", id, v)
-	}
-	s := &Shard{
-		ID: id, Phase: Phase(r.byte()), Range: r.hashRange(), Group: r.uint32(), CreatedSec: r.time(),
-		OpenedMs: r.time(), ClosedMs: r.time(), End: stream.Position(r.uint()), Parent: r.optional(), Adjacent: r.optional(),
-	}
-	if s.Phase < Planned || s.Phase > Closed {
-		r.fail()
-	}
-	return s, r.done(fmt.Sprintf("metadata row of shard %s", id))
+	sh := &Shard{ID: id}
+	return sh, decode(b, fmt.Sprintf("metadata row of shard %s", id), sh.fields)
 }
 
 // A tombstone keeps the greatest creation second of a name's last stream as
 // long as the clock has not passed it.
-func encodeTombstone(sec int64) []byte {
-	w := writer{}
-	w.byte(version)
-	w.time(sec)
-	return w.b
-}
+func encodeTombstone(sec int64) []byte { return encode(func(f *codec) { f.time(&sec) }) }
 
-func decodeTombstone(name string, b []byte) (int64, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return 0, fmt.Errorf("metadata tombstone of %q has version %d", name, v)
-	}
-	sec := r.time()
-	return sec, r.done("metadata tombstone")
+func decodeTombstone(name string, b []byte) (sec int64, err error) {
+	err = decode(b, fmt.Sprintf("metadata tombstone of %q", name), func(f *codec) { f.time(&sec) })
+	return sec, err
 }

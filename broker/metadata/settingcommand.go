@@ -20,11 +20,17 @@ type SetMode struct {
 	Limits    Limits
 }
 
-// SetMaxRecordSize sets how large records may be.
-type SetMaxRecordSize struct {
-	Name  string
-	KiB   uint32
-	DueMs int64
+// Bound implements Setting.
+func (c *SetMode) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
+
+func (c *SetMode) subject() string { return c.Name }
+
+func (c *SetMode) fields(f *codec) {
+	f.string(&c.Name)
+	f.mode(&c.Mode)
+	f.uint32(&c.WarmMiBps)
+	f.time(&c.DueMs)
+	c.Limits.fields(f)
 }
 
 // SetWarmThroughput sets for how much traffic an on-demand stream is kept ready.
@@ -34,10 +40,31 @@ type SetWarmThroughput struct {
 	DueMs int64
 }
 
+// Bound implements Setting.
+func (c *SetWarmThroughput) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
+
+func (c *SetWarmThroughput) subject() string { return c.Name }
+
+func (c *SetWarmThroughput) fields(f *codec) {
+	f.string(&c.Name)
+	f.uint32(&c.MiBps)
+	f.time(&c.DueMs)
+}
+
 // SetDistribution chooses who places records: their keys, or the cluster.
 type SetDistribution struct {
 	Name    string
 	Scatter bool
+}
+
+// Bound implements Setting: it takes effect at once.
+func (c *SetDistribution) Bound(int64, Limits) {}
+
+func (c *SetDistribution) subject() string { return c.Name }
+
+func (c *SetDistribution) fields(f *codec) {
+	f.string(&c.Name)
+	f.bool(&c.Scatter)
 }
 
 // SetMonitoring adds shard-level metrics or takes them away. Its answer is a
@@ -47,6 +74,18 @@ type SetMonitoring struct {
 	Enable  bool
 	Metrics ShardMetrics
 	DueMs   int64
+}
+
+// Bound implements Setting.
+func (c *SetMonitoring) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
+
+func (c *SetMonitoring) subject() string { return c.Name }
+
+func (c *SetMonitoring) fields(f *codec) {
+	f.string(&c.Name)
+	f.bool(&c.Enable)
+	f.metrics(&c.Metrics)
+	f.time(&c.DueMs)
 }
 
 // SetEncryption begins to encrypt new records with a key, or ends that.
@@ -61,10 +100,35 @@ type SetEncryption struct {
 	Wrapped []byte          // a new data key, unless it ends
 }
 
+// Bound implements Setting.
+func (c *SetEncryption) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
+
+func (c *SetEncryption) subject() string { return c.Name }
+
+func (c *SetEncryption) fields(f *codec) {
+	f.string(&c.Name)
+	f.bool(&c.On)
+	f.string(&c.KeyID)
+	f.time(&c.DueMs)
+	c.Limits.fields(f)
+	f.streamID(&c.Stream)
+	f.blob(&c.Wrapped)
+}
+
 // SetPolicy replaces the policy of a resource; "" removes it.
 type SetPolicy struct {
 	Resource Resource
 	Policy   string
+}
+
+// Bound implements Setting: it takes effect at once.
+func (c *SetPolicy) Bound(int64, Limits) {}
+
+func (c *SetPolicy) subject() string { return c.Resource.Stream }
+
+func (c *SetPolicy) fields(f *codec) {
+	c.Resource.fields(f)
+	f.string(&c.Policy)
 }
 
 // SetTags removes tags of a resource and then sets others.
@@ -72,6 +136,17 @@ type SetTags struct {
 	Resource Resource
 	Set      []Tag
 	Remove   []string
+}
+
+// Bound implements Setting: it takes effect at once.
+func (c *SetTags) Bound(int64, Limits) {}
+
+func (c *SetTags) subject() string { return c.Resource.Stream }
+
+func (c *SetTags) fields(f *codec) {
+	c.Resource.fields(f)
+	f.tags(&c.Set)
+	f.strings(&c.Remove)
 }
 
 // RegisterConsumer adds a consumer, CREATING until its time has come. Its answer is the
@@ -84,23 +159,74 @@ type RegisterConsumer struct {
 	Limits Limits
 }
 
+// Bound implements Setting.
+func (c *RegisterConsumer) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
+
+func (c *RegisterConsumer) subject() string { return c.Stream }
+
+func (c *RegisterConsumer) fields(f *codec) {
+	f.string(&c.Stream)
+	f.string(&c.Name)
+	f.tags(&c.Tags)
+	f.time(&c.DueMs)
+	c.Limits.fields(f)
+}
+
 // DeregisterConsumer makes a consumer DELETING, and gone when its time has come.
 type DeregisterConsumer struct {
 	Resource Resource
 	DueMs    int64
 }
 
+// Bound implements Setting.
+func (c *DeregisterConsumer) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
+
+func (c *DeregisterConsumer) subject() string { return c.Resource.Stream }
+
+func (c *DeregisterConsumer) fields(f *codec) {
+	c.Resource.fields(f)
+	f.time(&c.DueMs)
+}
+
 // SetCommitment makes or ends the account's commitment. Its answer is the *Commitment.
 type SetCommitment struct{ On bool }
 
+// Bound implements Setting: it takes effect at once.
+func (c *SetCommitment) Bound(int64, Limits) {}
+
+func (*SetCommitment) subject() string { return "" }
+
+func (c *SetCommitment) fields(f *codec) { f.bool(&c.On) }
+
 // AddKey adds an access key. One that is there is never replaced.
 type AddKey struct{ Key AccessKey }
+
+// Bound implements Setting: it takes effect at once.
+func (c *AddKey) Bound(int64, Limits) {}
+
+func (*AddKey) subject() string { return "" }
+
+func (c *AddKey) fields(f *codec) {
+	f.string(&c.Key.ID)
+	c.Key.fields(f)
+}
 
 // ChangeKey changes an access key, or removes it. One that is no more does not come back.
 type ChangeKey struct {
 	ID     string
 	Change KeyChange
 	AtMs   int64 // of ExpireKey
+}
+
+// Bound implements Setting: it takes effect at once.
+func (c *ChangeKey) Bound(int64, Limits) {}
+
+func (*ChangeKey) subject() string { return "" }
+
+func (c *ChangeKey) fields(f *codec) {
+	f.string(&c.ID)
+	f.byte((*byte)(&c.Change))
+	f.time(&c.AtMs)
 }
 
 // KeyChange is what becomes of an access key.
@@ -113,224 +239,3 @@ const (
 	DeleteKey
 	ExpireKey // at a time, unless it does so earlier
 )
-
-// Bound implements Setting.
-func (c *SetMode) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
-
-// Bound implements Setting.
-func (c *SetMaxRecordSize) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
-
-// Bound implements Setting.
-func (c *SetWarmThroughput) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
-
-// Bound implements Setting: it takes effect at once.
-func (c *SetDistribution) Bound(int64, Limits) {}
-
-// Bound implements Setting.
-func (c *SetMonitoring) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
-
-// Bound implements Setting.
-func (c *SetEncryption) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
-
-// Bound implements Setting: it takes effect at once.
-func (c *SetPolicy) Bound(int64, Limits) {}
-
-// Bound implements Setting: it takes effect at once.
-func (c *SetTags) Bound(int64, Limits) {}
-
-// Bound implements Setting.
-func (c *RegisterConsumer) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
-
-// Bound implements Setting.
-func (c *DeregisterConsumer) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
-
-// Bound implements Setting: it takes effect at once.
-func (c *SetCommitment) Bound(int64, Limits) {}
-
-// Bound implements Setting: it takes effect at once.
-func (c *AddKey) Bound(int64, Limits) {}
-
-// Bound implements Setting: it takes effect at once.
-func (c *ChangeKey) Bound(int64, Limits) {}
-
-func blankSetting(k kind) Command {
-	switch k {
-	case kindSetMode:
-		return &SetMode{}
-	case kindSetMaxRecordSize:
-		return &SetMaxRecordSize{}
-	case kindSetWarmThroughput:
-		return &SetWarmThroughput{}
-	case kindSetDistribution:
-		return &SetDistribution{}
-	case kindSetMonitoring:
-		return &SetMonitoring{}
-	case kindSetEncryption:
-		return &SetEncryption{}
-	case kindSetPolicy:
-		return &SetPolicy{}
-	case kindSetTags:
-		return &SetTags{}
-	case kindRegisterConsumer:
-		return &RegisterConsumer{}
-	case kindDeregisterConsumer:
-		return &DeregisterConsumer{}
-	case kindSetCommitment:
-		return &SetCommitment{}
-	case kindAddKey:
-		return &AddKey{}
-	case kindChangeKey:
-		return &ChangeKey{}
-	case kindRenewDataKey:
-		return &RenewDataKey{}
-	case kindSealed:
-		return &Sealed{}
-	}
-	return blankDelivery(k)
-}
-
-func (m *Machine) applySetting(c Command, answer *any) *stream.Error {
-	switch c := c.(type) {
-	case *SetMode:
-		return m.setMode(c)
-	case *SetMaxRecordSize:
-		return m.setMaxRecordSize(c)
-	case *SetWarmThroughput:
-		return m.setWarmThroughput(c)
-	case *SetDistribution:
-		return m.setDistribution(c)
-	case *SetMonitoring:
-		return m.setMonitoring(c, answer)
-	case *SetEncryption:
-		return m.setEncryption(c)
-	case *SetPolicy:
-		return m.setPolicy(c)
-	case *SetTags:
-		return m.tag(c)
-	case *RegisterConsumer:
-		return m.registerConsumer(c, answer)
-	case *DeregisterConsumer:
-		return m.deregisterConsumer(c)
-	case *SetCommitment:
-		return m.setCommitment(c, answer)
-	case *AddKey:
-		return m.addKey(c)
-	case *ChangeKey:
-		return m.changeKey(c)
-	case *RenewDataKey:
-		return m.renewDataKey(c)
-	case *Sealed:
-		return m.sealed(c)
-	}
-	return m.applyDelivery(c)
-}
-
-func (*SetMode) kind() kind            { return kindSetMode }
-func (*SetMaxRecordSize) kind() kind   { return kindSetMaxRecordSize }
-func (*SetWarmThroughput) kind() kind  { return kindSetWarmThroughput }
-func (*SetDistribution) kind() kind    { return kindSetDistribution }
-func (*SetMonitoring) kind() kind      { return kindSetMonitoring }
-func (*SetEncryption) kind() kind      { return kindSetEncryption }
-func (*SetPolicy) kind() kind          { return kindSetPolicy }
-func (*SetTags) kind() kind            { return kindSetTags }
-func (*RegisterConsumer) kind() kind   { return kindRegisterConsumer }
-func (*DeregisterConsumer) kind() kind { return kindDeregisterConsumer }
-func (*SetCommitment) kind() kind      { return kindSetCommitment }
-func (*AddKey) kind() kind             { return kindAddKey }
-func (*ChangeKey) kind() kind          { return kindChangeKey }
-
-func (c *SetMode) encode(w *writer) {
-	w.string(c.Name)
-	w.byte(byte(c.Mode))
-	w.uint32(c.WarmMiBps)
-	w.time(c.DueMs)
-	w.limits(c.Limits)
-}
-
-func (c *SetMode) decode(r *reader) {
-	*c = SetMode{Name: r.string(), Mode: r.mode(), WarmMiBps: r.uint32(), DueMs: r.time(), Limits: r.limits()}
-}
-
-func (c *SetMaxRecordSize) encode(w *writer) { w.string(c.Name); w.uint32(c.KiB); w.time(c.DueMs) }
-func (c *SetMaxRecordSize) decode(r *reader) {
-	*c = SetMaxRecordSize{Name: r.string(), KiB: r.uint32(), DueMs: r.time()}
-}
-
-func (c *SetWarmThroughput) encode(w *writer) { w.string(c.Name); w.uint32(c.MiBps); w.time(c.DueMs) }
-func (c *SetWarmThroughput) decode(r *reader) {
-	*c = SetWarmThroughput{Name: r.string(), MiBps: r.uint32(), DueMs: r.time()}
-}
-
-func (c *SetDistribution) encode(w *writer) { w.string(c.Name); w.bool(c.Scatter) }
-func (c *SetDistribution) decode(r *reader) {
-	*c = SetDistribution{Name: r.string(), Scatter: r.bool()}
-}
-
-func (c *SetMonitoring) encode(w *writer) {
-	w.string(c.Name)
-	w.bool(c.Enable)
-	w.byte(byte(c.Metrics))
-	w.time(c.DueMs)
-}
-
-func (c *SetMonitoring) decode(r *reader) {
-	*c = SetMonitoring{Name: r.string(), Enable: r.bool(), Metrics: r.metrics(), DueMs: r.time()}
-}
-
-func (c *SetEncryption) encode(w *writer) {
-	w.string(c.Name)
-	w.bool(c.On)
-	w.string(c.KeyID)
-	w.time(c.DueMs)
-	w.limits(c.Limits)
-	w.uint(uint64(c.Stream))
-	w.string(string(c.Wrapped))
-}
-
-func (c *SetEncryption) decode(r *reader) {
-	*c = SetEncryption{
-		Name: r.string(), On: r.bool(), KeyID: r.string(), DueMs: r.time(), Limits: r.limits(),
-		Stream: stream.StreamID(r.uint()), Wrapped: r.blob(),
-	}
-}
-
-func (c *SetPolicy) encode(w *writer) { w.resource(c.Resource); w.string(c.Policy) }
-func (c *SetPolicy) decode(r *reader) { *c = SetPolicy{Resource: r.resource(), Policy: r.string()} }
-
-func (c *SetTags) encode(w *writer) {
-	w.resource(c.Resource)
-	w.tags(c.Set)
-	w.strings(c.Remove)
-}
-
-func (c *SetTags) decode(r *reader) {
-	*c = SetTags{Resource: r.resource(), Set: r.tags(), Remove: r.strings()}
-}
-
-func (c *RegisterConsumer) encode(w *writer) {
-	w.string(c.Stream)
-	w.string(c.Name)
-	w.tags(c.Tags)
-	w.time(c.DueMs)
-	w.limits(c.Limits)
-}
-
-func (c *RegisterConsumer) decode(r *reader) {
-	*c = RegisterConsumer{Stream: r.string(), Name: r.string(), Tags: r.tags(), DueMs: r.time(), Limits: r.limits()}
-}
-
-func (c *DeregisterConsumer) encode(w *writer) { w.resource(c.Resource); w.time(c.DueMs) }
-func (c *DeregisterConsumer) decode(r *reader) {
-	*c = DeregisterConsumer{Resource: r.resource(), DueMs: r.time()}
-}
-
-func (c *SetCommitment) encode(w *writer) { w.bool(c.On) }
-func (c *SetCommitment) decode(r *reader) { c.On = r.bool() }
-
-func (c *AddKey) encode(w *writer) { w.string(c.Key.ID); w.accessKey(&c.Key) }
-func (c *AddKey) decode(r *reader) { id := r.string(); c.Key = r.accessKey(id) }
-
-func (c *ChangeKey) encode(w *writer) { w.string(c.ID); w.byte(byte(c.Change)); w.time(c.AtMs) }
-func (c *ChangeKey) decode(r *reader) {
-	*c = ChangeKey{ID: r.string(), Change: KeyChange(r.byte()), AtMs: r.time()}
-}

@@ -153,14 +153,6 @@ func (m *Machine) checkNewSettings(c *CreateStream) *stream.Error {
 	return checkMaxRecord(set.MaxRecordKiB)
 }
 
-func checkMaxRecord(kib uint32) *stream.Error {
-	const least, most = stream.DefaultMaxRecordBytes >> 10, stream.MaxRecordBytes >> 10
-	if kib < least || kib > most {
-		return stream.Errorf(stream.CodeValidation, "the maximum record size must be from %d to %d KiB, not %d", least, most, kib)
-	}
-	return nil
-}
-
 func errTooWarm(mibps uint32) *stream.Error {
 	return stream.Errorf(stream.CodeValidation, "warm throughput must be at most %d MiB/s, not %d", MaxWarmMiBps, mibps)
 }
@@ -195,20 +187,6 @@ func (m *Machine) setMode(c *SetMode) *stream.Error {
 		set.Mode = c.Mode
 	}
 	set.WarmMiBps = c.WarmMiBps
-	m.update(old, set, c.DueMs)
-	return nil
-}
-
-func (m *Machine) setMaxRecordSize(c *SetMaxRecordSize) *stream.Error {
-	if err := checkMaxRecord(c.KiB); err != nil {
-		return err
-	}
-	old, err := m.active(c.Name)
-	if err != nil {
-		return err
-	}
-	set := *old.settings
-	set.MaxRecordKiB = c.KiB
 	m.update(old, set, c.DueMs)
 	return nil
 }

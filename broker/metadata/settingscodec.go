@@ -8,118 +8,66 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-func (w *writer) tags(tags []Tag) {
-	w.uint(uint64(len(tags)))
-	for _, t := range tags {
-		w.string(t.Key)
-		w.string(t.Value)
-	}
+func (s *Settings) fields(f *codec) {
+	f.mode(&s.Mode)
+	f.uint32(&s.MaxRecordKiB)
+	f.uint32(&s.WarmMiBps)
+	f.bool(&s.ScatterKeys)
+	f.metrics(&s.Metrics)
+	f.string(&s.KeyID)
+	f.tags(&s.Tags)
+	f.string(&s.Policy)
+	f.times(&s.SwitchedMs)
+	f.times(&s.RekeyedMs)
+	f.time(&s.LastConsumerSec)
+	f.dataKeys(&s.DataKeys)
 }
 
-func (r *reader) tags() (tags []Tag) {
-	for range r.count(2) {
-		tags = append(tags, Tag{r.string(), r.string()})
-	}
-	return tags
+func (f *codec) tags(v *[]Tag) {
+	list(f, v, 2, func(t *Tag) {
+		f.string(&t.Key)
+		f.string(&t.Value)
+	})
 }
 
-func (r *reader) mode() Mode {
-	m := Mode(r.byte())
-	if m > OnDemand {
-		r.fail()
-	}
-	return m
+func (f *codec) mode(v *Mode) {
+	f.byte((*byte)(v))
+	f.require(*v <= OnDemand)
 }
 
-func (r *reader) metrics() ShardMetrics {
-	m := ShardMetrics(r.byte())
-	if m&^AllShardMetrics != 0 {
-		r.fail()
-	}
-	return m
+func (f *codec) metrics(v *ShardMetrics) {
+	f.byte((*byte)(v))
+	f.require(*v&^AllShardMetrics == 0)
 }
 
-func (w *writer) times(times []int64) {
-	w.uint(uint64(len(times)))
-	for _, ms := range times {
-		w.time(ms)
-	}
-}
-
-func (r *reader) times() (times []int64) {
-	for range r.count(1) {
-		times = append(times, r.time())
-	}
-	return times
-}
-
-func (w *writer) settings(s *Settings) {
-	w.byte(byte(s.Mode))
-	w.uint32(s.MaxRecordKiB)
-	w.uint32(s.WarmMiBps)
-	w.bool(s.ScatterKeys)
-	w.byte(byte(s.Metrics))
-	w.string(s.KeyID)
-	w.tags(s.Tags)
-	w.string(s.Policy)
-	w.times(s.SwitchedMs)
-	w.times(s.RekeyedMs)
-	w.time(s.LastConsumerSec)
-	w.dataKeys(s.DataKeys)
-}
-
-func (r *reader) settings() Settings {
-	return Settings{
-		Mode: r.mode(), MaxRecordKiB: r.uint32(), WarmMiBps: r.uint32(), ScatterKeys: r.bool(), Metrics: r.metrics(),
-		KeyID: r.string(), Tags: r.tags(), Policy: r.string(), SwitchedMs: r.times(), RekeyedMs: r.times(), LastConsumerSec: r.time(),
-		DataKeys: r.dataKeys(),
-	}
-}
-
-func (w *writer) resource(v Resource) {
-	w.string(v.Stream)
-	w.string(v.Consumer)
-	w.time(v.CreatedSec)
-}
-
-func (r *reader) resource() Resource {
-	return Resource{Stream: r.string(), Consumer: r.string(), CreatedSec: r.time()}
+func (r *Resource) fields(f *codec) {
+	f.string(&r.Stream)
+	f.string(&r.Consumer)
+	f.time(&r.CreatedSec)
 }
 
 func (m *Machine) putSettings(s *Stream) {
-	w := writer{}
-	w.byte(version)
-	w.settings(s.settings)
-	m.batch.Set(key.MetaSettings(s.ID), w.b)
+	m.batch.Set(key.MetaSettings(s.ID), encode(s.settings.fields))
 }
 
 func decodeSettings(id stream.StreamID, b []byte) (*Settings, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata settings of stream incarnation %d have version %d", id, v)
-	}
-	s := r.settings()
-	return &s, r.done(fmt.Sprintf("metadata settings of stream incarnation %d", id))
+	s := &Settings{}
+	return s, decode(b, fmt.Sprintf("metadata settings row of stream incarnation %d", id), s.fields)
 }
 
-func (c *Consumer) encode() []byte {
-	w := writer{}
-	w.byte(version)
-	w.time(c.CreatedSec)
-	w.time(c.ReadyMs)
-	w.time(c.GoneMs)
-	w.tags(c.Tags)
-	w.string(c.Policy)
-	return w.b
+func (c *Consumer) fields(f *codec) {
+	f.time(&c.CreatedSec)
+	f.time(&c.ReadyMs)
+	f.time(&c.GoneMs)
+	f.tags(&c.Tags)
+	f.string(&c.Policy)
 }
+
+func (c *Consumer) encode() []byte { return encode(c.fields) }
 
 func decodeConsumer(name string, b []byte) (*Consumer, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return nil, fmt.Errorf("metadata row of consumer %q has version %d", name, v)
-	}
-	c := &Consumer{Name: name, CreatedSec: r.time(), ReadyMs: r.time(), GoneMs: r.time(), Tags: r.tags(), Policy: r.string()}
-	return c, r.done("metadata row of a consumer")
+	c := &Consumer{Name: name}
+	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), c.fields)
 }
 
 func (m *Machine) restoreSettings(r storage.Reader) error {

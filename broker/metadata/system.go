@@ -1,9 +1,6 @@
 package metadata
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -17,22 +14,10 @@ const maxGroups = 4096
 func (m *Machine) setSystem() { m.batch.Set(key.MetaState(systemRow), m.sys.encode()) }
 
 func (m *Machine) restoreSystem(r storage.Reader) error {
-	v, closer, err := r.Get(key.MetaState(systemRow))
-	if errors.Is(err, storage.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read metadata system row: %w", err)
-	}
-	sys, err := decodeSystem(v)
-	if cerr := closer.Close(); err == nil && cerr != nil {
-		err = fmt.Errorf("read metadata system row: %w", cerr)
-	}
-	if err != nil {
+	return readRow(r, key.MetaState(systemRow), systemRow, func(v []byte) (err error) {
+		m.sys, err = decodeSystem(v)
 		return err
-	}
-	m.sys = sys
-	return nil
+	})
 }
 
 func (m *Machine) init(c *Init) *stream.Error {

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -274,7 +273,7 @@ func (m *Machine) setComplete(t *Topology, group uint32) {
 	m.setPlacement(t, group, t.Replicas(group))
 }
 
-func (m *Machine) formed() *stream.Error {
+func (m *Machine) formed(*Formed) *stream.Error {
 	for g := uint32(1); g <= m.sys.groups; g++ {
 		if !m.topology.Complete(g) {
 			return stream.Errorf(stream.CodeInvalidArgument, "group %d has too few replicas yet", g)
@@ -345,12 +344,21 @@ func (m *Machine) setPlacement(t *Topology, group uint32, nodes []string) {
 	t.Groups = grown(t.Groups, group)
 	t.Groups[group-1] = nodes
 	m.topology = t
-	w := writer{}
-	w.byte(version)
-	w.strings(nodes)
-	w.string(t.Maker(group))
-	w.bool(int(group) <= len(t.Completed) && t.Completed[group-1])
-	m.batch.Set(key.MetaGroup(group), w.b)
+	row := placementRow{nodes, t.Maker(group), int(group) <= len(t.Completed) && t.Completed[group-1]}
+	m.batch.Set(key.MetaGroup(group), encode(row.fields))
+}
+
+// placementRow is the stored part of a Topology that describes one data group.
+type placementRow struct {
+	nodes    []string
+	maker    string
+	complete bool
+}
+
+func (p *placementRow) fields(f *codec) {
+	f.strings(&p.nodes)
+	f.string(&p.maker)
+	f.bool(&p.complete)
 }
 
 // grown is a list by group - 1 that has a place for a group.
@@ -361,76 +369,38 @@ func grown[T any](list []T, group uint32) []T {
 	return list
 }
 
-func (t *Topology) encode() []byte {
-	w := writer{}
-	w.byte(version)
-	w.uint32(t.Replication)
-	w.uint32(t.Expect)
-	w.uint32(t.PerNode)
-	w.bool(t.Formed)
-	w.uint32(t.Version)
-	w.time(t.ReplaceAfterMs)
-	return w.b
+func (t *Topology) fields(f *codec) {
+	f.uint32(&t.Replication)
+	f.uint32(&t.Expect)
+	f.uint32(&t.PerNode)
+	f.bool(&t.Formed)
+	f.uint32(&t.Version)
+	f.time(&t.ReplaceAfterMs)
 }
 
-func (t *Topology) decode(b []byte) error {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return fmt.Errorf("metadata cluster row of version %d", v)
-	}
-	t.Replication, t.Expect, t.PerNode, t.Formed, t.Version, t.ReplaceAfterMs = r.uint32(), r.uint32(), r.uint32(), r.bool(), r.uint32(), r.time()
-	return r.done("metadata cluster row")
+func (t *Topology) encode() []byte { return encode(t.fields) }
+
+func (t *Topology) decode(b []byte) error { return decode(b, "metadata cluster row", t.fields) }
+
+func (n *Node) fields(f *codec) {
+	f.string(&n.ID)
+	f.byte((*byte)(&n.State))
+	f.string(&n.Zone)
+	f.string(&n.Peer)
+	f.string(&n.HTTP)
+	f.string(&n.GRPC)
+	f.string(&n.Admin)
+	f.string(&n.CertName)
+	f.time(&n.JoinedMs)
+	f.uint32(&n.Supports)
+	f.uint64(&n.Start)
 }
 
-func (n Node) encode() []byte {
-	w := writer{}
-	w.byte(version)
-	w.node(n)
-	return w.b
-}
+func (n Node) encode() []byte { return encode(n.fields) }
 
-func decodeNode(b []byte) (Node, error) {
-	r := reader{b: b}
-	if v := r.byte(); v != version {
-		return Node{}, fmt.Errorf("metadata node row of version %d", v)
-	}
-	n := r.node()
-	return n, r.done("metadata node row")
-}
-
-func (w *writer) node(n Node) {
-	w.string(n.ID)
-	w.byte(byte(n.State))
-	for _, s := range []string{n.Zone, n.Peer, n.HTTP, n.GRPC, n.Admin, n.CertName} {
-		w.string(s)
-	}
-	w.time(n.JoinedMs)
-	w.uint32(n.Supports)
-	w.uint(n.Start)
-}
-
-func (r *reader) node() Node {
-	n := Node{ID: r.string(), State: NodeState(r.byte())}
-	for _, s := range []*string{&n.Zone, &n.Peer, &n.HTTP, &n.GRPC, &n.Admin, &n.CertName} {
-		*s = r.string()
-	}
-	n.JoinedMs, n.Supports, n.Start = r.time(), r.uint32(), r.uint()
-	return n
-}
-
-func (w *writer) strings(list []string) {
-	w.uint(uint64(len(list)))
-	for _, s := range list {
-		w.string(s)
-	}
-}
-
-func (r *reader) strings() []string {
-	var list []string
-	for range r.count(1) {
-		list = append(list, r.string())
-	}
-	return list
+func decodeNode(b []byte) (n Node, err error) {
+	err = decode(b, "metadata node row", n.fields)
+	return n, err
 }
 
 // StoredNodes are the nodes of the cluster as a store has them: for who has not
@@ -453,12 +423,9 @@ func StoredNodes(r storage.Reader) (nodes []Node, err error) {
 
 func (m *Machine) restoreTopology(r storage.Reader) error {
 	t := &Topology{superseded: make(chan struct{})}
-	v, closer, err := r.Get(key.MetaState(clusterRow))
-	if err == nil {
-		err = errors.Join(t.decode(v), closer.Close())
-	}
-	if err != nil && !errors.Is(err, storage.ErrNotFound) {
-		return fmt.Errorf("read metadata cluster row: %w", err)
+	err := readRow(r, key.MetaState(clusterRow), clusterRow, t.decode)
+	if err != nil {
+		return err
 	}
 	if t.Nodes, err = StoredNodes(r); err != nil {
 		return err
@@ -473,12 +440,10 @@ func (m *Machine) restoreTopology(r storage.Reader) error {
 		if !m.hasGroup(g) {
 			return fmt.Errorf("group %d is placed, but there are %d", g, m.sys.groups)
 		}
-		r := reader{b: v}
-		if v := r.byte(); v != version {
-			return fmt.Errorf("metadata row of group %d has version %d", g, v)
-		}
-		t.Groups[g-1], t.Makers[g-1], t.Completed[g-1] = r.strings(), r.string(), r.bool()
-		return r.done("metadata group row")
+		var row placementRow
+		err = decode(v, fmt.Sprintf("metadata row of group %d", g), row.fields)
+		t.Groups[g-1], t.Makers[g-1], t.Completed[g-1] = row.nodes, row.maker, row.complete
+		return err
 	})
 	m.topology = t
 	return err
