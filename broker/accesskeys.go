@@ -2,8 +2,8 @@ package broker
 
 import (
 	"context"
-	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 )
 
@@ -21,7 +21,7 @@ func (b *Broker) Key(id string) (AccessKey, bool) {
 
 // Keys are all access keys, by id.
 func (b *Broker) Keys(ctx context.Context) ([]AccessKey, error) {
-	if err := b.look(ctx, opListKeys, ""); err != nil {
+	if err := b.control.ChargeRead(ctx, control.OpListKeys, ""); err != nil {
 		return nil, err
 	}
 	keys := b.meta.AccessKeys()
@@ -34,20 +34,12 @@ func (b *Broker) Keys(ctx context.Context) ([]AccessKey, error) {
 
 // AddKey adds an access key.
 func (b *Broker) AddKey(ctx context.Context, k AccessKey) error {
-	_, err := b.settle(ctx, &metadata.AddKey{Key: k})
+	_, err := b.control.ProposeSetting(ctx, &metadata.AddKey{Key: k})
 	return err
 }
 
 // ChangeKey changes an access key, or removes it.
 func (b *Broker) ChangeKey(ctx context.Context, c metadata.ChangeKey) error {
-	_, err := b.settle(ctx, &c)
+	_, err := b.control.ProposeSetting(ctx, &c)
 	return err
-}
-
-// KnownFor is how old what this node knows of the metadata may be.
-func (b *Broker) KnownFor() time.Duration {
-	if b.alone() {
-		return 0
-	}
-	return b.known.age(b.cfg.elapsed())
 }

@@ -1,176 +1,124 @@
 package broker
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/datakeys"
+	"github.com/runnel-io/runnel/broker/internal/control"
+	"github.com/runnel-io/runnel/broker/internal/coordinator"
+	"github.com/runnel-io/runnel/broker/internal/deliveries"
+	"github.com/runnel-io/runnel/broker/internal/encryption"
+	"github.com/runnel-io/runnel/broker/internal/export"
+	"github.com/runnel-io/runnel/broker/internal/fetch"
+	"github.com/runnel-io/runnel/broker/internal/ingest"
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/broker/quota"
-	"github.com/runnel-io/runnel/broker/tailcache"
-	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/cluster/controller"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Broker serves the streams of one node.
+// Broker serves the streams of one node. It assembles the packages that do the work and presents
+// them as one API.
 type Broker struct {
 	cfg     Config
-	deps    Deps
 	log     *slog.Logger
 	account metadata.Account
-	startMs int64
-	began   time.Duration // startMs in elapsed time
-	clock   ratchet       // of the metadata
+	meta    *metadata.Machine
 
-	meta     *metadata.Machine
-	metaRaft atomic.Pointer[raftlog.Group]
-	metaLife life
-	reigns   reigns // of the metadata
-	cache    *tailcache.Cache
-	dataKeys *datakeys.Keys
-	groups   atomic.Pointer[map[uint32]*dataGroup] // replaced, never changed
-	hosting  turn                                  // held while groups are opened or closed
-	emptied  chan struct{}                         // a replica was emptied or closed, to come again
-	leaders  leaders
-	distant  distant
-	watches  watches
-	placer   *placer
-	pins     pins
-	methods  map[string]method
-
-	caughtUp atomic.Bool // since it began
-
-	reconciler   *reconciler
-	rates        *controlRates
-	known        knowledge
-	dryRuns      *dryRuns
-	claims       claims
-	coordinators coordinators
-	shards       shardTable
-	inFlight     *putRoom // of puts made here
-	forwarded    *putRoom // of those that other nodes forward
-	parked       budget
-	puts         sync.Pool     // *put
-	turn         atomic.Uint64 // of the shards that take records of any key
-
-	ctx    context.Context // ends when the broker closes
-	cancel context.CancelFunc
-	tasks  tasks
+	cluster     *cluster.Cluster
+	controller  *controller.Controller
+	groups      *shardgroup.Service
+	throttle    *throttle.Service
+	keys        *encryption.Service
+	control     *control.Service
+	ingest      *ingest.Service
+	fetch       *fetch.Service
+	coordinator *coordinator.Service
+	export      *export.Service
 }
 
-// Open starts the groups of the node, founds the cluster if the store is empty,
-// and begins to serve. It returns when the groups have been opened; Ready tells
-// when they have leaders. ctx bounds the opening only.
+// closeTimeout is how long Open waits for what it has started when it fails.
+const closeTimeout = 5 * time.Second
+
+// Open opens the node's groups, bootstraps the cluster if the store is empty, and starts serving.
+// It does not wait for the groups to have leaders; Ready does. ctx bounds only the opening.
 func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("broker configuration: %w", err)
 	}
-	log := deps.Logger
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
+	b := assemble(cfg, deps)
+	if deps.Register != nil {
+		deps.Register(b.cluster)
 	}
-	b := &Broker{
-		cfg: cfg, deps: deps, log: log,
-		account:  metadata.Account{ID: cfg.Account, Region: cfg.Region},
-		startMs:  cfg.Now().UnixMilli(),
-		began:    cfg.elapsed(),
-		clock:    ratchet{wall: cfg.Now, elapsed: cfg.elapsed},
-		cache:    tailcache.New(cfg.TailCacheBytes),
-		rates:    newControlRates(cfg),
-		dryRuns:  newDryRuns(cfg),
-		inFlight: newPutRoom(cfg.InFlightBytes, cfg.InFlightBytes), forwarded: newPutRoom(cfg.InFlightBytes, cfg.InFlightBytes),
-		parked:  budget{most: cfg.ParkedBytes},
-		emptied: make(chan struct{}, 1),
-		watches: watches{groups: map[uint32]*watchedGroup{}},
-	}
-	if cfg.Quotas {
-		b.claims.begun = quota.NewKeyed[claimKey](1)
-	}
-	if !b.alone() {
-		b.inFlight = newPutRoom(cfg.InFlightBytes, cfg.InFlightBytes/2)
-	}
-	b.dataKeys = datakeys.New(datakeys.Config{KMS: deps.Keys, Elapsed: cfg.elapsed, Random: rand.Reader})
-	b.groups.Store(&map[uint32]*dataGroup{})
-	b.hosting = make(turn, 1)
-	b.placer = newPlacer(b)
-	b.methods = b.Local().methodsByName()
-	maps.Copy(b.methods, b.Local().backupMethods())
-	maps.Copy(b.methods, b.Local().consumerMethods())
-	b.ctx, b.cancel = context.WithCancel(context.Background())
-	b.reconciler = newReconciler(b)
-	b.meta = metadata.New(metadata.Config{Account: b.account, Logger: log, Changed: b.reconciler.wake})
-	if err := b.openGroups(ctx); err != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closePatience)
+	if err := b.cluster.Open(ctx); err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
 		return nil, errors.Join(err, b.Close(ctx))
 	}
-	b.followMetadata()
-	b.tasks.Go(func() { b.tidy(b.ctx) })
-	b.tasks.Go(func() { b.rotateKeys(b.ctx) })
-	b.tasks.Go(func() { b.keepDataKeysNew(b.ctx) })
-	b.tasks.Go(func() { newScaler(b).run(b.ctx) })
-	b.tasks.Go(func() { b.keepDeliveries(b.ctx) })
-	if !b.alone() {
-		b.tasks.Go(func() { b.keepHosting(b.ctx) })
-		b.tasks.Go(func() { b.keepPlacing(b.ctx) })
-		b.tasks.Go(func() { b.announce(b.ctx) })
-		b.tasks.Go(func() { keepKnowing(b.ctx, b.freshen) })
+	running := b.cluster.Context()
+	b.control.Start()
+	b.cluster.Go(func() { b.cleanupLoop(running) })
+	b.cluster.Go(func() { deliveries.New(b.cluster, b.control, b.coordinator).Run(running) })
+	if !b.cluster.Standalone() {
+		b.cluster.Go(func() { b.controller.Run(running) })
 	}
 	return b, nil
 }
 
-// closePatience is how long a broker that could not be opened waits for what it
-// has begun.
-const closePatience = 5 * time.Second
-
-// Ready returns when the node leads what it has to lead and takes records.
-func (b *Broker) Ready(ctx context.Context) error {
-	if !b.alone() {
-		return b.clusterReady(ctx)
+// assemble creates the broker's parts, each after those that it depends on.
+func assemble(cfg Config, deps Deps) *Broker {
+	b := &Broker{
+		cfg: cfg, log: cmp.Or(deps.Logger, slog.New(slog.DiscardHandler)),
+		account: metadata.Account{ID: cfg.Account, Region: cfg.Region},
 	}
-	if err := b.metaGroup().Ready(ctx); err != nil {
-		return fmt.Errorf("metadata group: %w", err)
-	}
-	for _, g := range b.groupList() {
-		err := g.raft.Status().Quarantined
-		if err == nil {
-			err = g.coalescer.Ready(ctx)
-		}
-		if err != nil {
-			return fmt.Errorf("data group %d: %w", g.id, err)
-		}
-	}
-	return nil
+	b.meta = metadata.New(metadata.Config{Account: b.account, Logger: b.log, Changed: func(ids []stream.StreamID) { b.control.Wake(ids) }})
+	b.cluster = cluster.New(cfg.cluster(), cluster.Deps{
+		Store: deps.Store, Host: deps.Host, Metadata: b.meta, Peers: callsOver(deps.Peers), Logger: b.log,
+		Exited: deps.Ended, OnErased: deps.OnErased,
+	})
+	b.controller = controller.New(b.cluster)
+	b.groups = shardgroup.New(b.cluster, shardgroup.Config{
+		Account: b.account, TailCacheBytes: cfg.TailCacheBytes, InFlightBytes: cfg.InFlightBytes, Packing: cfg.Packing,
+		TrimEvery: cfg.trimEvery, TrimAfterClockJump: cfg.TrimAfterClockJump, ClockTrusted: cfg.trusted, OnCorrupt: deps.OnCorrupt,
+	})
+	b.throttle = throttle.New(b.groups, cfg.Quotas)
+	b.keys = encryption.New(b.groups, deps.Keys)
+	b.control = control.New(b.groups, b.keys, control.Config{
+		Quotas: cfg.Quotas, ShardLimit: cfg.ShardLimit, LifecycleDelay: cfg.LifecycleDelay, AwaitChanges: cfg.AwaitChanges,
+		ScaleEvery: cfg.scaleEvery, Fault: cfg.fault,
+	})
+	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
+		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout,
+		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
+	})
+	b.fetch = fetch.New(b.groups, b.throttle, b.keys, fetch.Config{
+		UnlimitedConsumers: cfg.UnlimitedConsumers,
+		Peer:               func(node string) fetch.Peer { return deps.Peers.Peer(node) },
+	})
+	b.coordinator = coordinator.New(b.groups, b.fetch)
+	b.export = export.New(b.cluster, b.control)
+	return b
 }
 
-// Close refuses new work, lets what is in flight be answered, and ends every
-// goroutine of the broker. The error is the context's. The store and the host
-// stay open.
+// Ready returns once the node accepts records.
+func (b *Broker) Ready(ctx context.Context) error { return b.groups.Ready(ctx) }
+
+// Close rejects new requests, lets those in flight finish, and waits for the broker's goroutines
+// until ctx ends. The store and the host stay open.
 func (b *Broker) Close(ctx context.Context) error {
-	b.cancel()
-	ended := make(chan struct{})
-	go func() {
-		b.tasks.Wait()
-		b.reconciler.wait()
-		close(ended)
-	}()
-	b.pins.close()
-	err := b.closeGroups(ctx)
-	select {
-	case <-ended:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	b.export.Close()
+	return b.cluster.Close(ctx)
 }
+
+// Cluster returns the cluster that the broker runs on, for services that add their own kinds of group.
+func (b *Broker) Cluster() *cluster.Cluster { return b.cluster }
 
 // Account is the id of the account that owns everything.
 func (b *Broker) Account() string { return b.cfg.Account }
@@ -181,50 +129,22 @@ func (b *Broker) Region() string { return b.cfg.Region }
 // StreamARN is the ARN of a stream of that full name, existing or not.
 func (b *Broker) StreamARN(name string) string { return b.account.Realm().ARN(name) }
 
-func (b *Broker) nowMs() int64 { return b.cfg.Now().UnixMilli() }
-
-// metaMs is the time of metadata commands. It advances whatever the wall does.
-func (b *Broker) metaMs() int64 { return b.clock.nowMs(b.meta.TimeMs()) }
-
-// patience bounds what waits for a group: a disk that hangs must not take the
-// callers along for ever.
-const patience = 30 * time.Second
-
-// propose puts a command into the metadata log and returns its answer. A refusal is the
-// error; only metadata.Rescaling is not told but waited out.
-func (b *Broker) propose(ctx context.Context, c metadata.Command) (any, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
+// cleanupLoop looks for shards whose records have expired, and for what deleted streams have left.
+func (b *Broker) cleanupLoop(ctx context.Context) {
+	tick := time.NewTicker(b.cfg.cleanupEvery)
+	defer tick.Stop()
 	for {
-		answer, err := b.metaGroup().Propose(raftlog.Entry{Command: metadata.Encode(c, b.metaMs())}).Wait(ctx)
-		if err != nil {
-			return nil, proposeError(err)
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
 		}
-		refused, ok := answer.(*stream.Error)
-		if !ok || refused == nil {
-			return answer, nil
+		b.throttle.Sweep()
+		if err := b.control.DropExpiredShards(ctx); err != nil && ctx.Err() == nil {
+			b.log.Warn("cannot drop expired shards; will retry", "error", err)
 		}
-		busy, ok := errors.AsType[*metadata.Rescaling](refused)
-		if !ok || b.await(ctx, busy.Stream, func(s *metadata.Stream) bool { return s.Op == nil }) != nil {
-			return nil, refused
+		if err := b.coordinator.DropOrphans(ctx); err != nil && ctx.Err() == nil {
+			b.log.Warn("cannot drop the consumer groups of deleted streams; will retry", "error", err)
 		}
 	}
-}
-
-// proposeError maps an error of raftlog to the catalogue.
-func proposeError(err error) error {
-	if errors.Is(err, raftlog.ErrNotLeader) || errors.Is(err, raftlog.ErrStopped) || errors.Is(err, raftlog.ErrQuarantined) {
-		return stream.Wrap(stream.CodeUnavailable, err, "this node is not the metadata leader")
-	}
-	return stream.Wrap(stream.CodeUnknownOutcome, err, "the outcome is unknown; the change may still take effect")
-}
-
-// verify makes sure that what this node has published is the latest.
-func verify(ctx context.Context, g *raftlog.Group) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	if err := g.VerifyLeader(ctx); err != nil {
-		return stream.Wrap(stream.CodeUnavailable, err, "this node is not the group's leader")
-	}
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -28,7 +29,7 @@ func TestWaitForCompletionIsBounded(t *testing.T) {
 }
 
 func TestLifecycleDelayIsNotAwaited(t *testing.T) {
-	n := startNode(t, storage.NewCrashableMem(), Config{AwaitChanges: true, LifecycleDelay: maxCompletionWait - time.Second})
+	n := startNode(t, storage.NewCrashableMem(), Config{AwaitChanges: true, LifecycleDelay: control.MaxCompletionWait - time.Second})
 	if err := n.CreateStream(testContext(t), StreamSpec{Name: "s", Shards: 1}); err != nil {
 		t.Fatal(err)
 	}

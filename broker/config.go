@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
@@ -78,15 +80,15 @@ type Config struct {
 	// trusted tells whether the wall is held to other clocks.
 	trusted func() bool
 	// reshardPatience is how long a put waits for the map to flip; 2 s.
-	reshardPatience time.Duration
+	reshardTimeout time.Duration
 	// tidyEvery is how often expired shards are looked for.
-	tidyEvery time.Duration
+	cleanupEvery time.Duration
 	// scaleEvery is how often on-demand streams are fitted to their traffic; 5 s.
 	scaleEvery time.Duration
 	// trimEvery is how often a group looks for segments that have expired; 30 s.
 	trimEvery time.Duration
 	// leaderPatience is how long a call waits for a leader; 2 s.
-	leaderPatience time.Duration
+	leaderTimeout time.Duration
 }
 
 // Addresses are where others reach a node, host:port.
@@ -108,6 +110,10 @@ type Deps struct {
 	OnCorrupt func(group uint32, err error)
 	// OnErased is told that this node's replica of a group is gone, and its damage with it. It may be nil.
 	OnErased func(group uint32)
+
+	// Register, if set, is called once before any group is opened. Services use it to add their
+	// kinds of group and their peer calls.
+	Register func(*cluster.Cluster)
 }
 
 // WithClock is the configuration with another clock, for tests that move it: elapsed
@@ -152,8 +158,8 @@ func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.reshardPatience == 0 {
-		c.reshardPatience = 2 * time.Second
+	if c.reshardTimeout == 0 {
+		c.reshardTimeout = 2 * time.Second
 	}
 	if c.elapsed == nil {
 		c.elapsed = coalesce.System().Elapsed
@@ -161,29 +167,29 @@ func (c Config) withDefaults() Config {
 	if c.trusted == nil {
 		c.trusted = coalesce.Disciplined
 	}
-	if c.tidyEvery == 0 {
-		c.tidyEvery = time.Minute
+	if c.cleanupEvery == 0 {
+		c.cleanupEvery = time.Minute
 	}
 	if c.scaleEvery == 0 {
-		c.scaleEvery = scaleEvery
-	}
-	if c.leaderPatience == 0 {
-		c.leaderPatience = leaderPatience
-	}
-	if c.Replication == 0 {
-		c.Replication = 3
-	}
-	if c.Expect == 0 {
-		c.Expect = 1
-	}
-	if c.Supports == 0 {
-		c.Supports = metadata.ProgramVersion
+		c.scaleEvery = control.ScaleEvery
 	}
 	return c
 }
 
+func (c Config) cluster() cluster.Config {
+	a := c.Advertised
+	return cluster.Config{
+		Self: metadata.Node{
+			ID: c.NodeID, Zone: c.Zone, Peer: a.Peer, HTTP: a.HTTP, GRPC: a.GRPC, Admin: a.Admin,
+			CertName: c.CertName, Supports: c.Supports, Start: c.Start,
+		},
+		Bootstrap: c.Found, ClusterID: c.Cluster, DataGroups: c.DataGroups, Replication: c.Replication, Expect: c.Expect, ReplaceAfter: c.ReplaceAfter,
+		LeaderTimeout: c.leaderTimeout, Now: c.Now, Elapsed: c.elapsed,
+	}
+}
+
 // ExpectUnknown is the number of nodes that an operator has not said again.
-const ExpectUnknown = -1
+const ExpectUnknown = cluster.ExpectUnknown
 
 // validate reports all faults at once.
 func (c Config) validate() error {
@@ -201,9 +207,9 @@ func (c Config) validate() error {
 		}
 	}
 	bad(stream.Hidden(c.Account+"/"+c.Region+"/any"), "region %s is reserved for the internal streams of delivery streams and channels", c.Region)
-	bad(c.LifecycleDelay < 0, "life-cycle delay %v is negative", c.LifecycleDelay)
+	bad(c.LifecycleDelay < 0, "lifecycle delay %v is negative", c.LifecycleDelay)
 	bad(c.ShardLimit < 0, "shard limit %d is negative", c.ShardLimit)
-	bad(c.DataGroups < 1, "%d data groups are too few", c.DataGroups)
+	bad(c.DataGroups < 1, "the number of data groups must be at least 1, got %d", c.DataGroups)
 	bad(c.InFlightBytes < 0 || c.ParkedBytes < 0 || c.TailCacheBytes < 0, "a byte budget is negative")
 	return errors.Join(errs...)
 }

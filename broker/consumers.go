@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -19,7 +20,7 @@ type ConsumerInfo struct {
 
 func (b *Broker) consumerInfo(name string, c *metadata.Consumer) ConsumerInfo {
 	return ConsumerInfo{
-		Name: c.Name, ARN: b.consumerARN(name, c.Name, c.CreatedSec), Status: c.StatusAt(b.metaMs()).String(),
+		Name: c.Name, ARN: b.consumerARN(name, c.Name, c.CreatedSec), Status: c.StatusAt(b.cluster.MetadataTimeMs()).String(),
 		CreatedSec: c.CreatedSec, Stream: name, StreamARN: b.StreamARN(name),
 	}
 }
@@ -29,7 +30,7 @@ func (b *Broker) RegisterConsumer(ctx context.Context, name, consumer string, ta
 	if err := stream.CheckName(consumer); err != nil {
 		return ConsumerInfo{}, err
 	}
-	a, err := b.settle(ctx, &metadata.RegisterConsumer{Stream: name, Name: consumer, Tags: tags})
+	a, err := b.control.ProposeSetting(ctx, &metadata.RegisterConsumer{Stream: name, Name: consumer, Tags: tags})
 	if err != nil {
 		return ConsumerInfo{}, err
 	}
@@ -44,13 +45,13 @@ func (b *Broker) RegisterConsumer(ctx context.Context, name, consumer string, ta
 // DeregisterConsumer removes a consumer. It is DELETING when the call returns; who reads
 // as that consumer is cut off.
 func (b *Broker) DeregisterConsumer(ctx context.Context, r Resource) error {
-	_, err := b.settle(ctx, &metadata.DeregisterConsumer{Resource: r})
+	_, err := b.control.ProposeSetting(ctx, &metadata.DeregisterConsumer{Resource: r})
 	return err
 }
 
 // DescribeConsumer tells about a consumer.
 func (b *Broker) DescribeConsumer(ctx context.Context, r Resource) (ConsumerInfo, error) {
-	s, c, err := b.resource(ctx, opDescribeConsumer, r)
+	s, c, err := b.resource(ctx, control.OpDescribeConsumer, r)
 	if err != nil {
 		return ConsumerInfo{}, err
 	}
@@ -62,11 +63,11 @@ func (b *Broker) DescribeConsumer(ctx context.Context, r Resource) (ConsumerInfo
 
 // ListConsumers lists consumers of a stream whose names come after the given one, by name.
 func (b *Broker) ListConsumers(ctx context.Context, name, after string, limit int) (list []ConsumerInfo, more bool, err error) {
-	s, _, err := b.resource(ctx, opListConsumers, Resource{Stream: name})
+	s, _, err := b.resource(ctx, control.OpListConsumers, Resource{Stream: name})
 	if err != nil {
 		return nil, false, err
 	}
-	for _, c := range s.Consumers(b.metaMs()) {
+	for _, c := range s.Consumers(b.cluster.MetadataTimeMs()) {
 		if c.Name <= after {
 			continue
 		}

@@ -103,7 +103,7 @@ func TestBadArguments(t *testing.T) {
 
 func TestConfigIsCheckedAtOnce(t *testing.T) {
 	err := Config{Account: "12x", LifecycleDelay: -1, ShardLimit: -1, DataGroups: -1}.withDefaults().validate()
-	for _, want := range []string{"12 digits", "only digits", "life-cycle", "shard limit", "data groups"} {
+	for _, want := range []string{"12 digits", "only digits", "lifecycle", "shard limit", "data groups"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Fatalf("%v does not tell of %s", err, want)
 		}
@@ -248,7 +248,7 @@ func TestRetentionHoldsWhenTheCallReturns(t *testing.T) {
 	}
 	s, _ := n.meta.Stream("s")
 	for _, sh := range s.Shards() {
-		if st, ok := n.group(sh.Group).machine.Shard(sh.ID); !ok || st.RetentionHours != 72 {
+		if st, ok := n.groups.Get(sh.Group).Machine.Shard(sh.ID); !ok || st.RetentionHours != 72 {
 			t.Fatalf("shard %s keeps records %d hours", sh.ID, st.RetentionHours)
 		}
 	}
@@ -275,7 +275,7 @@ func TestPageTokens(t *testing.T) {
 	}
 	_, err := n.OpenPage("ListStreams", token)
 	wantCode(t, err, stream.CodeInvalidArgument, "Invalid NextToken")
-	if err := n.rotateKey(testContext(t)); err != nil {
+	if err := n.control.RotateKey(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := n.OpenPage("ListShards", token); err != nil {
@@ -394,14 +394,21 @@ func TestTagRates(t *testing.T) {
 	}
 }
 
-// Who changes documents too fast may go on in a moment, unlike who has no room for more.
-func TestRateOfDocuments(t *testing.T) {
-	rates, now := newControlRates(Config{Quotas: true, Account: "000000000000", Region: "us-east-1"}), time.Now()
-	var err error
-	for range 1000 {
-		if err = rates.charge(opSetDocument, "", now); err != nil {
-			break
-		}
+// A leader of the metadata that was cut off does not say that there is no such stream:
+// it may have been made by the next one.
+func TestWhoWasCutOffDoesNotMissStreams(t *testing.T) {
+	n := startNode(t, storage.NewCrashableMem(), Config{NodeID: here, DataGroups: 1, ShardLimit: 1})
+	ctx := testContext(t)
+	g := n.metaGroup()
+	if err := errors.Join(g.AddLearner(ctx, elsewhere, 0), g.Promote(ctx, elsewhere, 0)); err != nil {
+		t.Fatal(err)
 	}
-	wantError(t, err, stream.CodeOverloaded, "Rate of metadata document changes exceeded for account 000000000000.")
+	shard := stream.ShardName(0)
+	for what, err := range map[string]error{
+		"split":  n.Local().SplitShard(ctx, "made-elsewhere", shard, stream.HashKey{Hi: 1}),
+		"merge":  n.Local().MergeShards(ctx, "made-elsewhere", shard, stream.ShardName(1)),
+		"create": n.Local().CreateStream(ctx, StreamSpec{Name: "made-elsewhere", Shards: 2}),
+	} {
+		t.Run(what, func(t *testing.T) { wantCode(t, err, stream.CodeUnavailable, "lead") })
+	}
 }

@@ -121,7 +121,7 @@ func operations() []operation {
 			s, _ := n.meta.Stream("s")
 			ctx := testContext(n.t)
 			go func() { _ = n.SetRetention(ctx, "s", 50, RetentionSet) }() // returns when all is done, which here it may never be
-			return n.await(ctx, s.ID, func(s *metadata.Stream) bool { return s.Op != nil || s.RetentionHours == 50 })
+			return n.control.Await(ctx, s.ID, func(s *metadata.Stream) bool { return s.Op != nil || s.RetentionHours == 50 })
 		}, func(n *node) {
 			n.active("s")
 			if s, _ := n.meta.Stream("s"); s.RetentionHours != 50 {
@@ -133,12 +133,12 @@ func operations() []operation {
 			ctx := testContext(n.t)
 			go func() { _ = n.StartEncryption(ctx, "s", keyring.DefaultAlias) }() // as above
 			s, _ := n.meta.Stream("s")
-			return n.await(ctx, s.ID, func(s *metadata.Stream) bool { return s.Settings().KeyID != "" })
+			return n.control.Await(ctx, s.ID, func(s *metadata.Stream) bool { return s.Settings().KeyID != "" })
 		}, func(n *node) {
 			n.active("s")
 			s, _ := n.meta.Stream("s")
 			for _, sh := range s.OpenShards() {
-				if st, _ := n.group(sh.Group).machine.Shard(sh.ID); st.Sealing.Takes(0) {
+				if st, _ := n.groups.Get(sh.Group).Machine.Shard(sh.ID); st.Sealing.Takes(0) {
 					n.t.Fatalf("%s takes plain records", sh.ID.Name())
 				}
 			}
@@ -189,7 +189,7 @@ func countSteps(t *testing.T, op operation) int {
 		t.Fatal(err)
 	}
 	op.done(n)
-	n.reconciler.wait()
+	eventually(t, "a reconciler without work", n.reconciled)
 	n.stop()
 	return f.steps(op.points)
 }
@@ -229,7 +229,7 @@ func crashAt(t *testing.T, op operation, at, kept int) {
 // waitSettled returns when no stream has an operation, or the node has ended.
 func waitSettled(n *node) {
 	for _, id := range allStreams(n) {
-		_ = n.await(n.ctx, id, func(s *metadata.Stream) bool { return s.Op == nil })
+		_ = n.control.Await(n.cluster.Context(), id, func(s *metadata.Stream) bool { return s.Op == nil })
 	}
 }
 
@@ -316,12 +316,7 @@ func TestFailedStepsAreTriedAgain(t *testing.T) {
 	}
 	n.gone("a")
 	n.put("b", "k", "v")
-	eventually(t, "a reconciler without work", func() bool {
-		r := n.reconciler
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return len(r.state) == 0 && len(r.queue) == 0 && r.running == 0
-	})
+	eventually(t, "a reconciler without work", n.reconciled)
 }
 
 // A node that is cut off in the middle of anything comes back with what was
@@ -362,31 +357,15 @@ func TestMetadataSurvivesRestarts(t *testing.T) {
 	if after := describe(n); after != before {
 		t.Fatalf("before:\n%s\nafter:\n%s", before, after)
 	}
-	if len(n.groupList()) != 3 {
-		t.Fatalf("%d groups", len(n.groupList()))
+	if len(n.groups.All()) != 3 {
+		t.Fatalf("%d groups", len(n.groups.All()))
 	}
 	if _, err := n.Read(testContext(t), token, 1); err != nil {
 		t.Fatalf("an iterator does not survive the restart: %v", err)
 	}
 }
 
-// If the metadata's log is lost while the store remembers a cluster, the node
-// must not found a new one over it.
-func TestLostMetadataIsNotFoundedAnew(t *testing.T) {
-	files := storage.NewCrashableMem()
-	store, err := storage.Open(storage.Config{Dir: "data", FS: files})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := store.NewBatch()
-	b.Set(foundedKey, []byte{1})
-	if err := errors.Join(b.Commit(true), store.Close()); err != nil {
-		t.Fatal(err)
-	}
-	_, err = openNode(t, files, Config{})
-	wantCode(t, err, stream.CodeCorrupt, "metadata log is missing")
-	n := startNode(t, storage.NewCrashableMem(), Config{})
-	if known, err := n.has(foundedKey); err != nil || !known {
-		t.Fatalf("%v %v", known, err)
-	}
+func (n *node) reconciled() bool {
+	work, _ := n.control.Backlog()
+	return work == 0
 }

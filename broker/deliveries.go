@@ -3,8 +3,8 @@ package broker
 import (
 	"context"
 	"strconv"
-	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -33,42 +33,42 @@ func (b *Broker) CreateDelivery(ctx context.Context, spec DeliverySpec) error {
 		KeyID: spec.KeyID,
 	}}
 	if spec.KeyID != "" { // a key that is not there is told now, and not when it is needed
-		if _, err := b.dataKeys.Generate(ctx, 0, spec.KeyID); err != nil {
+		if _, err := b.keys.DataKeys.Generate(ctx, 0, spec.KeyID); err != nil {
 			return err
 		}
 	}
 	if c.Delivery.OwnSource {
-		c.Delivery.Source = b.account.Realm().BehindName(spec.Name, strconv.FormatInt(b.metaMs(), 36))
+		c.Delivery.Source = b.account.Realm().BehindName(spec.Name, strconv.FormatInt(b.cluster.MetadataTimeMs(), 36))
 	}
 	if b.cfg.Quotas {
 		c.Limit = maxDeliveries
 	}
-	_, err := b.settle(ctx, c)
+	_, err := b.control.ProposeSetting(ctx, c)
 	return err
 }
 
 // UpdateDelivery replaces the definition of that version, or is refused with CodeFenced.
 func (b *Broker) UpdateDelivery(ctx context.Context, name string, version int, definition []byte) error {
-	_, err := b.settle(ctx, &metadata.UpdateDelivery{Name: name, Version: uint32(max(version, 0)), Definition: definition})
+	_, err := b.control.ProposeSetting(ctx, &metadata.UpdateDelivery{Name: name, Version: uint32(max(version, 0)), Definition: definition})
 	return err
 }
 
 // DeleteDelivery returns when the delivery stream is DELETING. What it has not delivered is
 // lost, if it was put into it.
 func (b *Broker) DeleteDelivery(ctx context.Context, name string) error {
-	_, err := b.settle(ctx, &metadata.MoveDelivery{Name: name, To: metadata.DeliveryDeleting})
+	_, err := b.control.ProposeSetting(ctx, &metadata.MoveDelivery{Name: name, To: metadata.DeliveryDeleting})
 	return err
 }
 
 // TagDelivery removes tags and then sets others.
 func (b *Broker) TagDelivery(ctx context.Context, name string, set []Tag, remove []string) error {
-	_, err := b.settle(ctx, &metadata.TagDelivery{Name: name, Set: set, Remove: remove})
+	_, err := b.control.ProposeSetting(ctx, &metadata.TagDelivery{Name: name, Set: set, Remove: remove})
 	return err
 }
 
 // DescribeDelivery tells what a delivery stream is.
 func (b *Broker) DescribeDelivery(ctx context.Context, name string) (Delivery, error) {
-	if err := b.look(ctx, opDescribeDelivery, name); err != nil {
+	if err := b.control.ChargeRead(ctx, control.OpDescribeDelivery, name); err != nil {
 		return Delivery{}, err
 	}
 	return b.LookupDelivery(name)
@@ -85,7 +85,7 @@ func (b *Broker) LookupDelivery(name string) (Delivery, error) {
 
 // LatestDelivery is LookupDelivery once this node has heard what the leader of the metadata knows.
 func (b *Broker) LatestDelivery(ctx context.Context, name string) (Delivery, error) {
-	if err := b.freshen(ctx); err != nil {
+	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return Delivery{}, err
 	}
 	return b.LookupDelivery(name)
@@ -95,8 +95,8 @@ func (b *Broker) LatestDelivery(ctx context.Context, name string) (Delivery, err
 // not matter.
 func (b *Broker) PutDelivery(ctx context.Context, name string, records []PutRecord) ([]PutResult, error) {
 	d, err := b.LookupDelivery(name)
-	if (err != nil || d.Status != metadata.DeliveryActive) && !b.alone() { // this node may not have heard
-		if err := b.freshen(ctx); err != nil {
+	if (err != nil || d.Status != metadata.DeliveryActive) && !b.cluster.Standalone() { // this node may not have heard
+		if err := b.cluster.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
 		d, err = b.LookupDelivery(name)
@@ -122,7 +122,7 @@ func (b *Broker) EncryptsDelivery(name string) bool {
 // names come after the given one. Channels are in a realm of their own, see stream.Realm.
 func (b *Broker) ListDeliveries(ctx context.Context, realm stream.Realm, after string) ([]Delivery, error) {
 	home := b.account.Realm()
-	if err := b.look(ctx, opListDeliveries, home.Full(realm, "")); err != nil {
+	if err := b.control.ChargeRead(ctx, control.OpListDeliveries, home.Full(realm, "")); err != nil {
 		return nil, err
 	}
 	var out []Delivery
@@ -132,16 +132,6 @@ func (b *Broker) ListDeliveries(ctx context.Context, realm stream.Realm, after s
 		}
 	}
 	return out, nil
-}
-
-// channels is how many a stream has, as far as this node knows; "" is for all streams.
-func (b *Broker) channels(source string) (n int) {
-	for _, d := range b.meta.Deliveries().All() {
-		if stream.IsChannel(d.Name) && (source == "" || d.Source == source) {
-			n++
-		}
-	}
-	return n
 }
 
 // ActiveDeliveries are the delivery streams that are to run, as far as this node knows, and
@@ -173,96 +163,3 @@ func (b *Broker) Incarnation(name string) stream.StreamID {
 	}
 	return 0
 }
-
-// keepDeliveries makes the streams that delivery streams need, and removes them, while this
-// node leads the metadata. What to do follows from the metadata alone, and may be repeated.
-func (b *Broker) keepDeliveries(ctx context.Context) {
-	pause := firstDeliveryPause
-	for ctx.Err() == nil {
-		all := b.meta.Deliveries()
-		var again <-chan time.Time
-		if b.moveDeliveries(ctx, all) {
-			again = time.After(pause)
-		}
-		select {
-		case <-all.Superseded():
-			pause = firstDeliveryPause
-		case <-again:
-			pause = min(2*pause, deliveryPause)
-		case <-ctx.Done():
-		}
-	}
-}
-
-// The pause between two looks at delivery streams that are being created or deleted starts short,
-// because a caller may be waiting, and doubles up to deliveryPause.
-const (
-	firstDeliveryPause = 4 * time.Millisecond
-	deliveryPause      = 100 * time.Millisecond
-)
-
-// moveDeliveries takes the next step for each, and tells whether there are others to come.
-func (b *Broker) moveDeliveries(ctx context.Context, all *metadata.Deliveries) (more bool) {
-	leads, _ := b.metaGroup().Leadership()
-	for _, d := range all.All() {
-		if d.Status == metadata.DeliveryActive {
-			continue
-		}
-		more = true
-		if !leads {
-			return true
-		}
-		if err := b.moveDelivery(ctx, d); err != nil && ctx.Err() == nil {
-			b.log.Debug("a delivery stream state change is delayed", "delivery", d.Name, "status", d.Status, "error", err)
-		}
-	}
-	return more
-}
-
-func (b *Broker) moveDelivery(ctx context.Context, d *Delivery) error {
-	source, there := b.meta.Stream(d.Source)
-	next := &metadata.MoveDelivery{Name: d.Name, ID: d.ID}
-	if d.Status == metadata.DeliveryCreating {
-		next.To = metadata.DeliveryActive
-	}
-	switch {
-	case !d.OwnSource && d.Status == metadata.DeliveryDeleting && there:
-		if err := b.forgetReader(ctx, d); err != nil {
-			return err
-		}
-	case !d.OwnSource:
-	case d.Status == metadata.DeliveryCreating && !there:
-		return b.Local().CreateStream(ctx, StreamSpec{Name: d.Source, Shards: 1, RetentionHours: undeliveredHours, OnDemand: true, ScatterKeys: true})
-	case d.Status == metadata.DeliveryCreating && source.Status != metadata.Active:
-		return nil
-	case d.Status == metadata.DeliveryCreating && d.KeyID != "" && source.Settings().KeyID == "":
-		ctx, cancel := context.WithTimeout(ctx, deliveryPatience)
-		defer cancel()
-		return b.StartEncryption(ctx, d.Source, d.KeyID)
-	case d.Status == metadata.DeliveryDeleting && there && source.Status != metadata.Deleting:
-		return b.Local().DeleteStream(ctx, d.Source, true)
-	case d.Status == metadata.DeliveryDeleting && there:
-		return nil
-	}
-	_, err := b.propose(ctx, next)
-	return err
-}
-
-// undeliveredHours is how long records that were put into a delivery stream wait for their
-// destination, if there is room. Those that have arrived there go at once.
-const undeliveredHours = 7 * 24
-
-// forgetReader removes the consumer group of a delivery stream from the stream that it read. Not
-// before every node has left: one that has not heard yet would make the group again.
-func (b *Broker) forgetReader(ctx context.Context, d *Delivery) error {
-	ctx, cancel := context.WithTimeout(ctx, deliveryPatience)
-	defer cancel()
-	err := b.DeleteConsumerGroup(ctx, d.Source, stream.DeliveryGroup(d.Name, d.ID), false)
-	if stream.CodeOf(err) == stream.CodeNotFound {
-		return nil
-	}
-	return err
-}
-
-// deliveryPatience bounds how long one delivery stream that goes holds up the others.
-const deliveryPatience = 5 * time.Second

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/deliveries"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/storage"
@@ -64,9 +65,9 @@ func TestDeliveryStreams(t *testing.T) {
 		t.Fatalf("there are %+v, %v", list, err)
 	}
 	source := list[0].Source
-	for _, g := range n.groupList() {
-		for _, s := range g.machine.Shards() {
-			if !s.UntilRead || s.RetentionHours != undeliveredHours {
+	for _, g := range n.groups.All() {
+		for _, s := range g.Machine.Shards() {
+			if !s.UntilRead || s.RetentionHours != deliveries.UndeliveredHours {
 				t.Errorf("%+v does not wait for its delivery", s)
 			}
 		}

@@ -1,9 +1,16 @@
-// Package broker is the core of a node: it owns the node's groups, routes
-// records to shards and shards to groups, charges quotas, serves reads and
-// subscriptions, and drives streams to the state that was asked for.
+// Package broker is the API of a node's streams. It is a facade: Open assembles package cluster and
+// the packages under broker/internal, and most methods delegate to one of them.
 //
-// It answers every refusal with a *stream.Error; api maps these at its edge. It
-// knows no wire format of the API, no HTTP and no gRPC.
+//	shardgroup   the kind of data group that holds shards
+//	control      creating, changing and describing streams
+//	ingest       the write path
+//	fetch        the read path
+//	coordinator  consumer groups
+//	throttle     quotas of shards
+//	encryption   data keys on the write and read paths
+//	deliveries   the lifecycle of delivery streams
+//	export       online backups
 //
-// All methods of Broker may be called by any goroutine.
+// Errors are *stream.Error, which the api packages translate. The broker knows neither HTTP nor gRPC.
+// All methods of Broker are safe for concurrent use.
 package broker

@@ -13,13 +13,13 @@ type Document = metadata.Document
 // stream.CodeFenced says that it has another version, CodeOverloaded that there are too many changes
 // a second, and CodeLimitExceeded that there is no room.
 func (b *Broker) SetDocument(ctx context.Context, name string, version uint32, value []byte) error {
-	_, err := b.settle(ctx, &metadata.SetDocument{Name: name, Version: version, Value: value})
+	_, err := b.control.ProposeSetting(ctx, &metadata.SetDocument{Name: name, Version: version, Value: value})
 	return err
 }
 
 // Document finds a document, as it was at the time of the call or later; nil if there is none.
 func (b *Broker) Document(ctx context.Context, name string) (*Document, error) {
-	if err := b.freshen(ctx); err != nil {
+	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return nil, err
 	}
 	d, _ := b.meta.Document(name)
@@ -34,7 +34,7 @@ func (b *Broker) LocalDocument(name string) *Document {
 
 // Documents are those whose names begin with a prefix, by name, as Document finds them.
 func (b *Broker) Documents(ctx context.Context, prefix string) ([]*Document, error) {
-	if err := b.freshen(ctx); err != nil {
+	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return nil, err
 	}
 	return b.meta.Documents(prefix), nil

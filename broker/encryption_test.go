@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/storage"
@@ -100,8 +102,8 @@ func (n *node) texts(name string) string {
 // blocks calls each with every stored block.
 func (n *node) blocks(each func(k, v []byte)) {
 	n.t.Helper()
-	for _, g := range n.groupList() {
-		lo, hi := key.AllBlockBounds(g.id)
+	for _, g := range n.groups.All() {
+		lo, hi := key.AllBlockBounds(g.ID)
 		it, err := n.store.NewIter(lo, hi)
 		if err != nil {
 			n.t.Fatal(err)
@@ -287,9 +289,9 @@ func TestDataKeysAreRenewedInTime(t *testing.T) {
 	for _, step := range []struct {
 		wait time.Duration
 		want uint32
-	}{{0, 1}, {dataKeyLife - time.Hour, 1}, {2 * time.Hour, 2}, {time.Hour, 2}} {
+	}{{0, 1}, {control.DataKeyLife - time.Hour, 1}, {2 * time.Hour, 2}, {time.Hour, 2}} {
 		wall.advance(step.wait)
-		n.renewDataKeys(testContext(t))
+		n.control.RenewDataKeys(testContext(t))
 		if got := newest(); got != step.want {
 			t.Fatalf("after %v more key %d is in use, want %d", step.wait, got, step.want)
 		}
@@ -307,14 +309,8 @@ func TestPutsThatHaveNotHeardOfTheEncryption(t *testing.T) {
 	n.create("s", 1)
 	late := func(data string, s *metadata.Stream) {
 		t.Helper()
-		seal, err := n.sealOf(testContext(t), s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := n.newPut([]PutRecord{{PartitionKey: "k", Data: []byte(data)}})
-		p.seal, p.local = seal, true
-		p.run(testContext(t), s)
-		if err := p.results[0].Err; err != nil {
+		results, err := n.ingest.PutInto(testContext(t), s, nil, []PutRecord{{PartitionKey: "k", Data: []byte(data)}}, true)
+		if err := errors.Join(err, resultError(results)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -335,7 +331,7 @@ func TestPutsThatHaveNotHeardOfTheEncryption(t *testing.T) {
 	n.active("s")
 	after, _ := n.meta.Stream("s")
 	for _, sh := range after.OpenShards() {
-		if st, _ := n.group(sh.Group).machine.Shard(sh.ID); st.Sealing.Takes(1) || !st.Sealing.Takes(2) {
+		if st, _ := n.groups.Get(sh.Group).Machine.Shard(sh.ID); st.Sealing.Takes(1) || !st.Sealing.Takes(2) {
 			t.Errorf("a child takes records as %+v says", st.Sealing)
 		}
 	}
@@ -344,19 +340,4 @@ func TestPutsThatHaveNotHeardOfTheEncryption(t *testing.T) {
 	if got := texts(withoutWriter(n.readStream("s"))); got != "duringwith-anotherafter" {
 		t.Error(got)
 	}
-}
-
-// Who waits for a key holds no room that puts to other streams need.
-func TestKeysAreAskedForBeforeThereIsRoom(t *testing.T) {
-	n := startNode(t, storage.NewCrashableMem(), Config{})
-	n.create("s", 1)
-	n.encrypt("s", keyring.DefaultAlias)
-	ringOf(t).set(t, keyring.DefaultAlias, keyring.Disabled)
-	held, err := n.inFlight.enter(testContext(t), n.self(), n.inFlight.most)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.inFlight.leave(n.self(), held)
-	_, err = n.Put(testContext(t), "s", []PutRecord{{PartitionKey: "k", Data: []byte("x")}})
-	wantCode(t, err, stream.CodeKeyDisabled, "disabled")
 }

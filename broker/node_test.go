@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/clustertest"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -132,14 +133,14 @@ func (n *node) active(name string) StreamInfo {
 		n.t.Fatalf("no stream %s", name)
 	}
 	ctx := testContext(n.t)
-	if err := n.await(ctx, s.ID, func(s *metadata.Stream) bool { return s.Status == metadata.Active }); err != nil {
+	if err := n.control.Await(ctx, s.ID, func(s *metadata.Stream) bool { return s.Status == metadata.Active }); err != nil {
 		n.t.Fatalf("stream %s does not become ACTIVE: %v", name, err)
 	}
 	s, ok = n.meta.Stream(name)
 	if !ok || s.Status != metadata.Active {
 		n.t.Fatalf("stream %s is not ACTIVE", name)
 	}
-	return n.info(s)
+	return n.control.Info(s)
 }
 
 // gone waits until a stream is no more.
@@ -149,7 +150,7 @@ func (n *node) gone(name string) {
 	if !ok {
 		return
 	}
-	if err := n.await(testContext(n.t), s.ID, func(*metadata.Stream) bool { return false }); err != nil {
+	if err := n.control.Await(testContext(n.t), s.ID, func(*metadata.Stream) bool { return false }); err != nil {
 		n.t.Fatalf("stream %s does not go: %v", name, err)
 	}
 }
@@ -271,3 +272,10 @@ func checkTiling(t *testing.T, what string, shards []ShardInfo) {
 
 // crashed is what a power cut leaves of a file system: what was synced.
 func crashed(files *storage.MemFS) *storage.MemFS { return files.CrashClone(storage.CrashCloneCfg{}) }
+
+const (
+	here      = clustertest.Here
+	elsewhere = clustertest.Elsewhere
+)
+
+func (b *Broker) metaGroup() *raftlog.Group { return b.cluster.Raft(raftlog.MetadataGroup) }

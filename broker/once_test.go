@@ -89,7 +89,7 @@ func TestPutOnceIntoAShardThatIsExpiring(t *testing.T) {
 	n.active("s")
 	s, _ := n.meta.Stream("s")
 	parent, _ := s.Shard(0)
-	if err := n.dropShards(ctx, []*metadata.Shard{parent}, false); err != nil {
+	if err := n.control.DropShards(ctx, []*metadata.Shard{parent}, false); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := n.once("s", 0, 1, 0, "1"); stream.CodeOf(err) != stream.CodeForgotten {

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -46,86 +44,6 @@ func (n *node) hold(g *gate) {
 	case <-g.reached:
 	case <-testContext(n.t).Done():
 		n.t.Fatalf("the reconciler does not come to %q", g.at)
-	}
-}
-
-// A put that meets a closed shard waits for its children and is stored there.
-func TestAPutFollowsAReshard(t *testing.T) {
-	for _, at := range []string{"reshard: closed", "reshard: flipped"} {
-		t.Run(at, func(t *testing.T) {
-			g := newGate(at)
-			n := startNode(t, storage.NewCrashableMem(), Config{fault: g.pass, reshardPatience: testPatience})
-			n.create("s", 1)
-			n.put("s", "a", "1")
-			n.hold(g)
-			stored := make(chan []PutResult)
-			go func() {
-				var records []PutRecord
-				for i := range 50 {
-					key := fmt.Sprint(i)
-					records = append(records, PutRecord{PartitionKey: key, Data: []byte(key + ",")})
-				}
-				results, err := n.Put(testContext(t), "s", records)
-				if err != nil {
-					t.Error(err)
-				}
-				stored <- results
-			}()
-			eventually(t, "a put that waits", func() bool { return n.parked.used.Load() > 0 })
-			select {
-			case r := <-stored:
-				t.Fatalf("answered before the children take records: %+v", r)
-			default:
-			}
-			close(g.opened)
-			seen := map[uint32]bool{}
-			for _, r := range <-stored {
-				if r.Err != nil {
-					t.Fatal(r.Err)
-				}
-				seen[r.Shard] = true
-			}
-			if len(seen) != 2 || seen[0] {
-				t.Fatalf("stored in shards %v", seen)
-			}
-			if n.parked.used.Load() != 0 || !n.inFlight.free.TryAcquire(n.inFlight.most) {
-				t.Fatal("bytes are still counted")
-			}
-			n.active("s")
-			if got := strings.Count(texts(n.readStream("s")), ","); got != 50 {
-				t.Fatalf("%d records", got)
-			}
-		})
-	}
-}
-
-// It does not wait for ever, and what waits is bounded.
-func TestAPutThatWaitsForAReshardIsRefused(t *testing.T) {
-	g := newGate("reshard: closed")
-	n := startNode(t, storage.NewCrashableMem(), Config{fault: g.pass, reshardPatience: 20 * time.Millisecond, ParkedBytes: 10_000})
-	n.create("s", 1)
-	n.hold(g)
-	put := func(ctx context.Context, size int) error {
-		results, err := n.Put(ctx, "s", []PutRecord{{PartitionKey: "a", Data: make([]byte, size)}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return results[0].Err
-	}
-	wantCode(t, put(testContext(t), 10), stream.CodeUnavailable, "is being resharded")
-	wantCode(t, put(testContext(t), 20_000), stream.CodeUnavailable, "too many records are queued")
-	gone, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := put(gone, 10); err == nil || !stream.CodeOf(err).Retryable() {
-		t.Fatal(err)
-	}
-	if n.parked.used.Load() != 0 {
-		t.Fatal("bytes are still counted")
-	}
-	close(g.opened)
-	n.active("s")
-	if err := put(testContext(t), 20_000); err != nil {
-		t.Fatal(err)
 	}
 }
 

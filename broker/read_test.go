@@ -273,24 +273,6 @@ func TestSubscription(t *testing.T) {
 	}
 }
 
-// Who finds that everything has expired waits for what comes, and not for that.
-func TestSubscribersPassWhatHasExpired(t *testing.T) {
-	c := newStill()
-	n := startNode(t, storage.NewCrashableMem(), c.config())
-	n.create("s", 1)
-	n.put("s", "a", "old")
-	s, err := n.Subscribe(testContext(t), "s", "0", From{Kind: TrimHorizon})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.advance(25 * time.Hour)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	if p, err := s.read(ctx, 1000); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("it is to look again at once: %+v %v", p, err)
-	}
-}
-
 // Who waits is woken when there is nothing more to wait for.
 func TestSubscriptionsEnd(t *testing.T) {
 	n := startNode(t, storage.NewCrashableMem(), Config{})

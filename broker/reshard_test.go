@@ -163,7 +163,7 @@ func TestExpiredShardsAreForgotten(t *testing.T) {
 	}
 	n.active("s")
 	s, _ := n.meta.Stream("s")
-	if err := n.expire(ctx, s.ID, s.Shards()[:1], false); err != nil { // too early: the metadata refuses
+	if err := n.control.Expire(ctx, s.ID, s.Shards()[:1], false); err != nil { // too early: the metadata refuses
 		t.Fatal(err)
 	}
 	if _, ok := n.meta.Stream("s"); !ok || len(n.shards("s", ShardFilter{})) != 3 {
@@ -171,7 +171,7 @@ func TestExpiredShardsAreForgotten(t *testing.T) {
 	}
 	c.advance(25 * time.Hour)
 	s, _ = n.meta.Stream("s")
-	if err := n.expire(ctx, s.ID, s.Shards()[:1], false); err != nil {
+	if err := n.control.Expire(ctx, s.ID, s.Shards()[:1], false); err != nil {
 		t.Fatal(err)
 	}
 	s, _ = n.meta.Stream("s")
@@ -206,14 +206,14 @@ func TestCrashWhileShardsAreForgotten(t *testing.T) {
 		c.advance(25 * time.Hour)
 		f.arm()
 		s, _ := n.meta.Stream("s")
-		if err := n.expire(ctx, s.ID, s.Shards()[:1], false); err == nil {
+		if err := n.control.Expire(ctx, s.ID, s.Shards()[:1], false); err == nil {
 			t.Fatal("the fault did not stop it")
 		}
 		after := crashed(files)
 		n.stop()
 		n = startNode(t, after, Config{Now: c.Now})
 		if s, _ = n.meta.Stream("s"); len(s.Shards()) == 3 {
-			if err := n.expire(testContext(t), s.ID, s.Shards()[:1], false); err != nil {
+			if err := n.control.Expire(testContext(t), s.ID, s.Shards()[:1], false); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -242,7 +242,7 @@ func TestRetentionChangesWhileShardsAreForgotten(t *testing.T) {
 	c.advance(25 * time.Hour)
 	f.arm()
 	s, _ := n.meta.Stream("s")
-	if err := n.expire(ctx, s.ID, s.Shards()[:1], false); err == nil {
+	if err := n.control.Expire(ctx, s.ID, s.Shards()[:1], false); err == nil {
 		t.Fatal("the fault did not stop it")
 	}
 	f.disarm()
@@ -250,7 +250,7 @@ func TestRetentionChangesWhileShardsAreForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, _ = n.meta.Stream("s")
-	if err := n.expire(ctx, s.ID, s.Shards()[:1], false); err != nil {
+	if err := n.control.Expire(ctx, s.ID, s.Shards()[:1], false); err != nil {
 		t.Fatal(err)
 	}
 	if list := n.shards("s", ShardFilter{}); len(list) != 2 {

@@ -1,14 +1,17 @@
 package broker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/scaling"
+	"github.com/runnel-io/runnel/internal/clustertest"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -17,7 +20,7 @@ import (
 // scaled is an on-demand stream whose traffic and time a test makes.
 type scaled struct {
 	*node
-	scaler *scaler
+	scaler *control.Scaler
 	now    time.Duration
 	puts   int
 }
@@ -26,8 +29,8 @@ func startScaled(t *testing.T, files storage.FS, cfg Config) *scaled {
 	t.Helper()
 	cfg.scaleEvery = time.Hour // the test does it
 	n := &scaled{node: startNode(t, files, cfg)}
-	n.scaler = newScaler(n.Broker)
-	n.scaler.elapsed = func() time.Duration { return n.now }
+	n.scaler = control.NewScaler(n.control)
+	n.scaler.Elapsed = func() time.Duration { return n.now }
 	return n
 }
 
@@ -51,7 +54,7 @@ func (n *scaled) pass(d time.Duration, mib int) {
 		}
 	}
 	n.now += d
-	n.scaler.look(testContext(n.t))
+	n.scaler.Look(testContext(n.t))
 	if s, _ := n.meta.Stream("s"); Status(s.Status.String()) != StatusActive {
 		n.t.Fatalf("the stream is %v", s.Status)
 	}
@@ -149,7 +152,7 @@ func TestOwnersDoNotMeetRescaling(t *testing.T) {
 	for i := range 4 {
 		s, _ := n.meta.Stream("s")
 		next := s.OpenShards()[2*i] // those before are halves
-		n.scaler.change(ctx, s, scaling.Stream{Shards: []scaling.Shard{{Index: next.ID.Index, Range: next.Range, Load: 1}}}, n.led(ctx))
+		n.scaler.Change(ctx, s, scaling.Stream{Shards: []scaling.Shard{{Index: next.ID.Index, Range: next.Range, Load: 1}}}, n.control.GroupsWithLeader(ctx))
 		if err := n.SetMaxRecordSize(ctx, "s", 2048+i); err != nil {
 			t.Fatal(err)
 		}
@@ -180,7 +183,7 @@ func TestOwnersWaitQuietly(t *testing.T) {
 	n.active("s")
 	s, _ := n.meta.Stream("s")
 	first := s.OpenShards()[0]
-	n.scaler.change(ctx, s, scaling.Stream{Shards: []scaling.Shard{{Index: first.ID.Index, Range: first.Range, Load: 1}}}, n.led(ctx))
+	n.scaler.Change(ctx, s, scaling.Stream{Shards: []scaling.Shard{{Index: first.ID.Index, Range: first.Range, Load: 1}}}, n.control.GroupsWithLeader(ctx))
 	before := n.meta.Index()
 	brief, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
@@ -193,11 +196,7 @@ func TestOwnersWaitQuietly(t *testing.T) {
 // cutOff takes the majority from a data group: its other voter is nowhere.
 func (n *node) cutOff(group uint32) {
 	n.t.Helper()
-	ctx, g := testContext(n.t), n.group(group).raft
-	if err := errors.Join(g.AddLearner(ctx, elsewhere, 0), g.Promote(ctx, elsewhere, 0)); err != nil {
-		n.t.Fatal(err)
-	}
-	eventually(n.t, "nobody leads the group", func() bool { return g.LeaderID() == "" })
+	clustertest.CutOff(n.t, n.cluster, group)
 }
 
 // inGroup is a key of each open shard of the stream that a group has.
@@ -252,7 +251,7 @@ func TestReshardingSparesSoundGroups(t *testing.T) {
 	}{
 		"the cluster splits": {true, func(ctx context.Context, n *scaled) {
 			s, _ := n.meta.Stream("s")
-			n.scaler.change(ctx, s, full(n), n.led(ctx))
+			n.scaler.Change(ctx, s, full(n), n.control.GroupsWithLeader(ctx))
 		}, 2},
 		"the count changes": {false, func(ctx context.Context, n *scaled) {
 			if _, err := n.UpdateShardCount(ctx, "s", 8); err != nil {
@@ -266,7 +265,7 @@ func TestReshardingSparesSoundGroups(t *testing.T) {
 		}, 0},
 	} {
 		t.Run(what, func(t *testing.T) {
-			n := startScaled(t, storage.NewCrashableMem(), Config{NodeID: here, DataGroups: 2, reshardPatience: 100 * time.Millisecond})
+			n := startScaled(t, storage.NewCrashableMem(), Config{NodeID: here, DataGroups: 2, reshardTimeout: 100 * time.Millisecond})
 			ctx := testContext(t)
 			if err := n.CreateStream(ctx, StreamSpec{Name: "s", Shards: 4, OnDemand: c.onDemand}); err != nil {
 				t.Fatal(err)
@@ -276,12 +275,8 @@ func TestReshardingSparesSoundGroups(t *testing.T) {
 			n.cutOff(2)
 			c.reshard(ctx, n)
 			eventually(t, "a failed step, or none", func() bool {
-				n.reconciler.mu.Lock()
-				defer n.reconciler.mu.Unlock()
-				for _, w := range n.reconciler.state {
-					return w.failed > 0
-				}
-				return true
+				work, failing := n.control.Backlog()
+				return work == 0 || failing > 0
 			})
 			n.wantWritable(sound)
 			if got := len(n.inGroup(1)); got != len(sound)+c.more {
@@ -298,19 +293,19 @@ func TestCountersOutOfServiceAreNotBelieved(t *testing.T) {
 	ctx := testContext(t)
 	n.create("s", 4)
 	s, _ := n.meta.Stream("s")
-	n.group(2).raft.Quarantine(errors.New("damaged"))
-	told := n.trafficOf(ctx, []*metadata.Stream{s})
+	n.groups.Get(2).Raft.Quarantine(errors.New("damaged"))
+	told := n.groups.TrafficOf(ctx, []*metadata.Stream{s})
 	for _, sh := range s.OpenShards() {
 		if _, ok := told[sh.ID]; ok != (sh.Group == 1) {
 			t.Errorf("the load of %v in group %d is told: %v", sh.ID, sh.Group, ok)
 		}
-		answers, err := n.Local().traffic(ctx, trafficCall{sh.Group, []stream.ShardID{sh.ID}})
-		if (err == nil && len(answers) == 1) != (sh.Group == 1) {
-			t.Errorf("others are told %v, %v of group %d", answers, err, sh.Group)
+		request := fmt.Appendf(nil, `{"Group":%d,"Shards":[{"Stream":%d,"Index":%d}]}`, sh.Group, sh.ID.Stream, sh.ID.Index)
+		answers, err := n.Local().Call(ctx, "group.traffic", request)
+		if (err == nil && bytes.Count(answers, []byte(`"Took"`)) == 1) != (sh.Group == 1) {
+			t.Errorf("others are told %s, %v of group %d", answers, err, sh.Group)
 		}
 	}
-	w := n.scaler.watched(s, time.Unix(0, 0))
-	for _, sh := range w.look(s, told, time.Unix(1, 0)).Shards {
+	for _, sh := range n.scaler.Observe(s, told, time.Unix(1, 0)).Shards {
 		if at, _ := s.Shard(sh.Index); sh.Fixed != (at.Group == 2) {
 			t.Errorf("shard %d of group %d: %+v", sh.Index, at.Group, sh)
 		}

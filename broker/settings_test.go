@@ -3,13 +3,13 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/broker/internal/control"
+	"github.com/runnel-io/runnel/broker/internal/fetch"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -28,6 +28,10 @@ func TestSettingsOfAStream(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+	shardMetrics := []string{
+		"IncomingBytes", "IncomingRecords", "OutgoingBytes", "OutgoingRecords",
+		"WriteProvisionedThroughputExceeded", "ReadProvisionedThroughputExceeded", "IteratorAgeMilliseconds",
 	}
 	before, after, err := n.SetMonitoring(ctx, "s", true, []string{AllShardMetrics})
 	do(err)
@@ -101,7 +105,7 @@ func TestSubscriptionsOfAConsumer(t *testing.T) {
 	_, err = begin()
 	wantCode(t, err, stream.CodeInUse, "Another active subscription exists for this consumer: 000000000000:s:shardId-000000000000:reader")
 
-	c.advance(claimRest)
+	c.advance(fetch.TakeoverDelay)
 	second, err := begin()
 	if err != nil {
 		t.Fatalf("after the rest: %v", err)
@@ -132,7 +136,7 @@ func TestSubscriptionsOfAConsumer(t *testing.T) {
 	if err := n.DeregisterConsumer(ctx, of); err != nil {
 		t.Fatal(err)
 	}
-	c.advance(claimEvery)
+	c.advance(fetch.ClaimEvery)
 	_, err = third.Next(ended, 1)
 	wantCode(t, err, stream.CodeNotFound, "Consumer reader of stream s")
 }
@@ -161,137 +165,13 @@ func TestIdleSubscriptionsLookAtTheirClaims(t *testing.T) {
 		return s, ended
 	}
 	_, first := begin()
-	c.advance(claimRest)
+	c.advance(fetch.TakeoverDelay)
 	_, second := begin()
 	wantCode(t, <-first, stream.CodeInUse, "Another active")
 	if err := n.DeregisterConsumer(ctx, of); err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, <-second, stream.CodeNotFound, "Consumer reader of stream s")
-}
-
-// Without a leader a claim is looked at as seldom as with one: each time that takes long.
-func TestClaimsWithoutALeader(t *testing.T) {
-	var c clock
-	n := startNode(t, storage.NewCrashableMem(), Config{NodeID: here, DataGroups: 1, Now: c.Now, leaderPatience: 20 * time.Millisecond})
-	n.create("s", 1)
-	ctx := testContext(t)
-	of := Resource{Stream: "s", Consumer: "reader"}
-	if _, err := n.RegisterConsumer(ctx, "s", "reader", nil); err != nil {
-		t.Fatal(err)
-	}
-	sub, err := n.SubscribeConsumer(ctx, of, "0", From{Kind: TrimHorizon})
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.cutOff(1)
-	n.deps.Peers = answers{}
-	c.advance(time.Hour)
-	if err := sub.hold.goOn(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if c.Now().Sub(sub.hold.asked) > time.Minute {
-		t.Error("it will be asked about again at once")
-	}
-}
-
-func TestClaimsOfDeadSubscriptionsAreForgotten(t *testing.T) {
-	var c claims
-	now := time.Unix(1e9, 0)
-	for i := range 100 {
-		c.take(claimCall{Key: claimKey{Created: int64(i)}, Begin: true, claimant: claimant{Token: "t"}}, 1, now)
-	}
-	now = now.Add(2 * claimLife)
-	if c.take(claimCall{Key: claimKey{Created: 1}, claimant: claimant{Token: "u"}}, 1, now) != claimHeld || len(c.of) != 1 {
-		t.Fatalf("%d claims are held", len(c.of))
-	}
-}
-
-// A node that leads again may not have heard who took over from whom meanwhile.
-func TestOldClaimsSayNothing(t *testing.T) {
-	begun := time.Unix(1e9, 0)
-	for what, c := range map[string]struct {
-		term  uint64
-		after time.Duration
-		mine  bool
-	}{
-		"the same term":            {1, claimLife, false},
-		"a later term":             {2, time.Second, true},
-		"it was not heard so long": {1, claimLife + 1, true},
-	} {
-		var held claims
-		held.swept = begun.Add(claimLife / 2) // what is swept at times must not matter
-		held.take(claimCall{Begin: true, claimant: claimant{Token: "old"}}, 1, begun)
-		if got := held.take(claimCall{claimant: claimant{Token: "goes on"}}, c.term, begun.Add(c.after)) == claimHeld; got != c.mine {
-			t.Errorf("%s: the place is free: %v", what, got)
-		}
-	}
-}
-
-// A consumer begins once a second at each shard, whoever has the place meanwhile. Who goes on
-// after he was cut off does not begin.
-func TestSubscriptionsOfAConsumerHaveARate(t *testing.T) {
-	now := time.Unix(1e9, 0)
-	c := claims{begun: quota.NewKeyed[claimKey](1)}
-	call := func(token string, begin, end bool) claimed {
-		return c.take(claimCall{Begin: begin, End: end, claimant: claimant{Token: token}}, 1, now)
-	}
-	steps := []struct {
-		token      string
-		begin, end bool
-		after      time.Duration
-		want       claimed
-	}{
-		{"a", true, false, 0, claimHeld},
-		{"a", true, false, 0, claimHeld}, // the answer was lost
-		{"b", true, false, 0, claimTaken},
-		{"a", false, true, 0, claimHeld},
-		{"b", true, false, 999 * time.Millisecond, claimEarly},
-		{"c", true, false, time.Millisecond, claimHeld},
-		{"b", true, false, claimRest, claimHeld},
-		{"c", false, false, 0, claimTaken},
-	}
-	for i, s := range steps {
-		now = now.Add(s.after)
-		if got := call(s.token, s.begin, s.end); got != s.want {
-			t.Fatalf("step %d: %d, want %d", i, got, s.want)
-		}
-	}
-}
-
-// Who was cut off takes his place again at once, though nobody has noticed that he was; the
-// attempts that he has given up do not come back.
-func TestWhoWasCutOffKeepsHisPlace(t *testing.T) {
-	now := time.Unix(1e9, 0)
-	c := claims{begun: quota.NewKeyed[claimKey](1)}
-	call := func(holder string, attempt uint32, begin bool) claimed {
-		token := fmt.Sprint(holder, attempt)
-		return c.take(claimCall{Begin: begin, claimant: claimant{token, holder, attempt}}, 1, now)
-	}
-	for i, s := range []struct {
-		holder  string
-		attempt uint32
-		begin   bool
-		want    claimed
-	}{
-		{"a", 0, true, claimHeld},
-		{"a", 2, true, claimHeld},
-		{"a", 0, false, claimTaken},
-		{"a", 1, true, claimTaken},
-		{"b", 7, true, claimTaken},
-		{"a", 2, false, claimHeld},
-	} {
-		if got := call(s.holder, s.attempt, s.begin); got != s.want {
-			t.Fatalf("step %d: %d, want %d", i, got, s.want)
-		}
-	}
-	now = now.Add(claimRest)
-	if got := call("a", 1, true); got != claimTaken {
-		t.Errorf("an attempt that was given up: %d", got)
-	}
-	if got := call("b", 0, true); got != claimHeld {
-		t.Errorf("another, after the rest: %d", got)
-	}
 }
 
 // The rate is told as Kinesis does, and holds once a subscription has ended, too.
@@ -325,28 +205,6 @@ func TestSubscribingTooOften(t *testing.T) {
 	}
 }
 
-// What a consumer wants to be unlimited, the node has to allow.
-func TestUnlimitedConsumers(t *testing.T) {
-	for _, allowed := range []bool{false, true} {
-		n := startNode(t, storage.NewCrashableMem(), Config{Quotas: true, UnlimitedConsumers: allowed})
-		n.create("s", 1)
-		ctx := testContext(t)
-		if _, err := n.RegisterConsumer(ctx, "s", "reader", nil); err != nil {
-			t.Fatal(err)
-		}
-		terms := Terms{Consumer: "reader", Unlimited: true}
-		sub, err := n.SubscribeOn(ctx, "s", "0", From{Kind: TrimHorizon}, terms)
-		if !allowed {
-			wantCode(t, err, stream.CodeAccessDenied, "--unlimited-consumers")
-			continue
-		}
-		if err != nil || !sub.hold.pace.Unlimited() {
-			t.Fatalf("it has a rate: %v", err)
-		}
-		sub.Close()
-	}
-}
-
 func TestCommitmentOfTheAccount(t *testing.T) {
 	n := startNode(t, storage.NewCrashableMem(), Config{Quotas: true})
 	ctx := testContext(t)
@@ -356,7 +214,7 @@ func TestCommitmentOfTheAccount(t *testing.T) {
 	if c, err := n.SetCommitment(ctx, true); err != nil || !c.Holds || c.EarliestEndMs <= c.StartedMs {
 		t.Fatalf("%+v %v", c, err)
 	}
-	if l, err := n.Limits(ctx, stream.Realm{}); err != nil || l != (AccountLimits{ShardLimit: defaultShardLimit, OnDemandLimit: maxOnDemand, ChannelLimit: maxDeliveries}) {
+	if l, err := n.Limits(ctx, stream.Realm{}); err != nil || l != (AccountLimits{ShardLimit: defaultShardLimit, OnDemandLimit: control.MaxOnDemand, ChannelLimit: maxDeliveries}) {
 		t.Fatalf("%+v %v", l, err)
 	}
 	if err := n.ChargeDryRun("s"); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -105,12 +106,14 @@ func askFor(ctx context.Context, b *Broker, name string, ask simAsk) (answer sim
 		err = b.DeleteStream(ctx, name, false)
 	case askDescribe: // by who leads: without a leader others tell what they know
 		var info StreamInfo
-		info, err = atMeta(ctx, b, callSummary, name, b.Local().summarize)
+		if info, err = b.DescribeStreamSummary(ctx, name); info.Stale {
+			err = cluster.ErrStaleMetadata
+		}
 		answer = simAnswer{status: info.Status, hours: info.RetentionHours, count: info.OpenShards}
 	case askList:
-		var a shardsAnswer
-		a, err = atMeta(ctx, b, callShards, shardsCall{name, ShardFilter{Kind: FilterAtLatest}, -1, 1000}, b.Local().shardsOf)
-		shards = a.Shards
+		if shards, _, err = b.ListShards(ctx, name, ShardFilter{Kind: FilterAtLatest}, -1, 1000); len(shards) > 0 && shards[0].Stale {
+			shards, err = nil, cluster.ErrStaleMetadata
+		}
 		answer.open = describeShards(shards)
 	case askSplit:
 		err = b.SplitShard(ctx, name, stream.ShardName(ask.shard), ask.at)

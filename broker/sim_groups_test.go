@@ -12,7 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -163,7 +165,7 @@ func (w *simWorld) consumeAll() error {
 			for _, shard := range slices.Sorted(maps.Keys(m.held)) {
 				if at := (simShard{simConsumed, m.held[shard].Shard}); stream.CodeOf(err) == stream.CodeNotFound && !waited[at.index] && w.closedLongAgo(at) {
 					waited[at.index] = true
-					w.doze(expiryMargin)
+					w.doze(shardgroup.ExpiryMargin)
 				}
 			}
 			return err
@@ -218,28 +220,28 @@ func TestGroupIsNotDescribedWithoutChildren(t *testing.T) {
 			for _, n := range w.living() {
 				at := n.life.Load().broker.Load()
 				if leads, _ := at.metaGroup().Leadership(); leads && n.id != other {
-					return errors.Join(at.metaGroup().Transfer(ctx, other), errNoLeader)
+					return errors.Join(at.metaGroup().Transfer(ctx, other), cluster.ErrNoLeader)
 				}
-				for _, g := range at.groupList() {
-					if leads, _ := g.raft.Leadership(); leads && at != b {
-						return errors.Join(g.raft.Transfer(ctx, b.self()), errNoLeader)
+				for _, g := range at.groups.All() {
+					if leads, _ := g.Raft.Leadership(); leads && at != b {
+						return errors.Join(g.Raft.Transfer(ctx, b.cluster.NodeID()), cluster.ErrNoLeader)
 					}
 				}
 			}
 			return nil
 		}))
-		w.net.Link(b.self(), other, simnet.Refused)
-		w.net.Link(other, b.self(), simnet.Refused)
+		w.net.Link(b.cluster.NodeID(), other, simnet.Refused)
+		w.net.Link(other, b.cluster.NodeID(), simnet.Refused)
 		if g, err := b.ConsumerGroup(t.Context(), simConsumed, simGroup); len(g.Shards) != 2 || err != nil {
 			t.Fatalf("while all shards are open: %+v, %v", g, err)
 		}
 		s, _ := b.meta.Stream(simConsumed)
 		sh := s.OpenShards()[0]
-		_, err := b.do(t.Context(), sh.Group, shardlog.CloseShards{Shards: []stream.ShardID{sh.ID}}, false)
+		_, err := b.groups.Do(t.Context(), sh.Group, shardlog.CloseShards{Shards: []stream.ShardID{sh.ID}}, false)
 		must(err)
-		c := groupCall{Of: shardlog.ConsumerGroup{Stream: s.ID, Name: simGroup}, Stream: simConsumed}
-		if g, err := b.Local().groupHere(t.Context(), c); !errors.Is(err, errNotFresh) {
-			t.Errorf("with a shard that is closed: %+v, %v", g, err)
+		request := fmt.Appendf(nil, `{"Of":{"Stream":%d,"Name":%q},"Stream":%q}`, s.ID, simGroup, simConsumed)
+		if g, err := b.Local().Call(t.Context(), "consumers.describe", request); !errors.Is(err, cluster.ErrStaleMetadata) {
+			t.Errorf("with a shard that is closed: %s, %v", g, err)
 		}
 	})
 }

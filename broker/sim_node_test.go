@@ -80,7 +80,7 @@ func (n *simNode) start(ctx context.Context) error {
 	b, err := Open(ctx, Config{
 		NodeID: n.id, Cluster: simCluster, Found: n.founds, Expect: simVoters, DataGroups: 2,
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
-		trimEvery: time.Second, tidyEvery: 5 * time.Second,
+		trimEvery: time.Second, cleanupEvery: 5 * time.Second,
 		TailCacheBytes: 1 << 20, Packing: simPacking[int(n.id[15])%len(simPacking)],
 	}, Deps{Store: v.store, Host: v.host, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
 	if err != nil {
@@ -248,4 +248,15 @@ func payload(number uint64) []byte {
 		data[i] = byte(number >> (8 * (i % 8)))
 	}
 	return data
+}
+
+// notReady returns why a node of a cluster does not serve, without waiting.
+func notReady(b *Broker) error {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return b.Ready(ended)
+}
+
+func voters(members []raftlog.Member) int {
+	return len(slices.DeleteFunc(slices.Clone(members), func(m raftlog.Member) bool { return !m.Voter }))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -123,7 +124,7 @@ func (p *simProducer) settle(at simShard, batch []simOnce, floors map[simShard]s
 			return true // it was in doubt while segments expired
 		case code == stream.CodeForgotten && time.Duration(p.w.slept.Load()-p.slept) > simExpiry:
 			return true // the shard was closed after it was listed, and has expired
-		case p.stale && err.Error() == errExpired(at.index).Error() && p.w.closedLongAgo(at):
+		case p.stale && strings.Contains(err.Error(), "shard "+stream.ShardName(at.index)+" has expired") && p.w.closedLongAgo(at):
 			return true // or before
 		case !code.Retryable():
 			p.w.register.fail("batch %+v of %s: %v", o, at.stream, err)

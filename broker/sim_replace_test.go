@@ -94,7 +94,7 @@ func (w *simWorld) replace(victim, fresh *simNode) error {
 	}
 	return errors.Join(
 		retry("join", someone(func(ctx context.Context, b *Broker) error {
-			_, err := b.Join(ctx, fresh.life.Load().broker.Load().member())
+			_, err := b.Join(ctx, fresh.life.Load().broker.Load().cluster.Self())
 			return err
 		})),
 		retry("replace", someone(func(ctx context.Context, b *Broker) error {

@@ -84,8 +84,8 @@ func (w *simWorld) compareNow() error {
 		if err := w.states.note(v, 0, b.meta); err != nil {
 			return err
 		}
-		for _, g := range b.groupList() {
-			if err := w.states.note(v, g.id, g.machine); err != nil {
+		for _, g := range b.groups.All() {
+			if err := w.states.note(v, g.ID, g.Machine); err != nil {
 				return err
 			}
 		}
@@ -174,11 +174,11 @@ func (w *simWorld) same(group uint32) error {
 			if !slices.Contains(b.meta.Topology().Replicas(group), n.id) {
 				continue
 			}
-			d := b.group(group)
+			d := b.groups.Get(group)
 			if d == nil {
 				return fmt.Errorf("%s has no replica", n.id)
 			}
-			g, m = d.raft, d.machine
+			g, m = d.Raft, d.Machine
 		}
 		at := g.Applied()
 		rows, err := state(v.store, m)

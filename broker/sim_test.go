@@ -339,7 +339,7 @@ func (w *simWorld) form() error {
 		}
 		first, b := w.leading(), n.life.Load().broker.Load()
 		if err := retry("join", func(ctx context.Context) error {
-			_, err := first.Join(ctx, b.member())
+			_, err := first.Join(ctx, b.cluster.Self())
 			return err
 		}); err != nil {
 			return err
@@ -377,15 +377,15 @@ func (w *simWorld) formed() error {
 
 // whole tells why the groups of a node do not have all their voters.
 func (b *Broker) whole(ctx context.Context) error {
-	if err := b.unready(); err != nil {
+	if err := notReady(b); err != nil {
 		return err
 	}
-	for _, g := range b.groupList() {
-		if n := voters(g.raft.Members()); n < simVoters {
-			return fmt.Errorf("group %d has %d voters", g.id, n)
+	for _, g := range b.groups.All() {
+		if n := voters(g.Raft.Members()); n < simVoters {
+			return fmt.Errorf("group %d has %d voters", g.ID, n)
 		}
 	}
-	if len(b.groupList()) < 2 || voters(b.metaGroup().Members()) < simVoters {
+	if len(b.groups.All()) < 2 || voters(b.metaGroup().Members()) < simVoters {
 		return errors.New("groups are missing")
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
 )
 
@@ -95,9 +96,9 @@ func (w *simWorld) expire(d time.Duration) error {
 func (w *simWorld) expired() (out []simSegment, err error) {
 	latest := w.now().Add(-simSlack).UnixMilli()
 	for group, g := range w.furthest() {
-		for _, info := range g.machine.Segments() {
+		for _, info := range g.Machine.Segments() {
 			id := simSegment{group, info.SegmentID}
-			ms, err := g.machine.Expiry(info.SegmentID)
+			ms, err := g.Machine.Expiry(info.SegmentID)
 			if err != nil {
 				return nil, err
 			}
@@ -111,16 +112,16 @@ func (w *simWorld) expired() (out []simSegment, err error) {
 }
 
 // furthest finds, of each data group, the replica that has applied most.
-func (w *simWorld) furthest() map[uint32]*dataGroup {
-	out := map[uint32]*dataGroup{}
+func (w *simWorld) furthest() map[uint32]*shardgroup.Group {
+	out := map[uint32]*shardgroup.Group{}
 	for _, n := range w.living() {
 		b := n.life.Load().broker.Load()
 		if b == nil {
 			continue
 		}
-		for _, g := range b.groupList() {
-			if o := out[g.id]; o == nil || o.raft.Applied() < g.raft.Applied() {
-				out[g.id] = g
+		for _, g := range b.groups.All() {
+			if o := out[g.ID]; o == nil || o.Raft.Applied() < g.Raft.Applied() {
+				out[g.ID] = g
 			}
 		}
 	}
@@ -164,7 +165,7 @@ func (w *simWorld) vanish() error {
 		return err
 	}
 	for group, g := range w.furthest() {
-		if left := g.machine.Segments(); len(left) > 0 {
+		if left := g.Machine.Segments(); len(left) > 0 {
 			return fmt.Errorf("group %d keeps %v for ever", group, left)
 		}
 	}

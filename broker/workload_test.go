@@ -36,7 +36,7 @@ func newWriter(n *node, name string) *writer {
 	for range 2 {
 		i := writers.Add(1)
 		w.done.Go(func() {
-			for seq := 0; ctx.Err() == nil && n.ctx.Err() == nil; seq++ {
+			for seq := 0; ctx.Err() == nil && n.cluster.Context().Err() == nil; seq++ {
 				w.put(ctx, n, name, fmt.Sprintf("%s%d-%d", writerMark, i, seq))
 			}
 		})
@@ -112,7 +112,7 @@ type watcher struct {
 // watchTiling fails the test if the open shards of a stream do not tile the
 // hash space in any state.
 func watchTiling(n *node) *watcher {
-	ctx, cancel := context.WithCancel(n.ctx)
+	ctx, cancel := context.WithCancel(n.cluster.Context())
 	w := &watcher{cancel: cancel}
 	for _, id := range allStreams(n) {
 		w.done.Go(func() {
@@ -164,8 +164,8 @@ func cutOff(files *storage.MemFS, percent int, seed uint64) *storage.MemFS {
 // trimmers have been at work.
 func wantErased(n *node, id stream.StreamID) {
 	n.t.Helper()
-	for _, g := range n.groupList() {
-		if err := g.trimmer.Pass(testContext(n.t)); err != nil {
+	for _, g := range n.groups.All() {
+		if err := g.Trimmer.Pass(testContext(n.t)); err != nil {
 			n.t.Fatal(err)
 		}
 	}
@@ -199,21 +199,21 @@ func (n *node) rowsOf(id stream.StreamID) map[string]int {
 			n.t.Fatal(err)
 		}
 	}
-	for _, g := range n.groupList() {
-		lo, hi := key.ShardBounds(g.id)
+	for _, g := range n.groups.All() {
+		lo, hi := key.ShardBounds(g.ID)
 		count("shard rows", lo, hi, func(k []byte) (stream.StreamID, error) {
 			_, sh, err := key.ParseShard(k)
 			return sh.Stream, err
 		})
 		for class := range uint8(7) {
-			lo, _ := key.SegmentBounds(g.id, class, 0)
-			hi, _ := key.SegmentBounds(g.id, class, 1<<62)
+			lo, _ := key.SegmentBounds(g.ID, class, 0)
+			hi, _ := key.SegmentBounds(g.ID, class, 1<<62)
 			count("blocks", lo, hi, func(k []byte) (stream.StreamID, error) {
 				b, err := key.ParseBlock(k)
 				return b.Shard.Stream, err
 			})
-			lo, _ = key.SegmentShardBounds(g.id, class, 0)
-			hi, _ = key.SegmentShardBounds(g.id, class, 1<<62)
+			lo, _ = key.SegmentShardBounds(g.ID, class, 0)
+			hi, _ = key.SegmentShardBounds(g.ID, class, 1<<62)
 			count("segment rows", lo, hi, func(k []byte) (stream.StreamID, error) {
 				_, _, _, sh, err := key.ParseSegmentShard(k)
 				return sh.Stream, err

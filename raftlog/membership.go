@@ -13,8 +13,8 @@ import (
 // Member is a replica of a group. A node that is no voter follows the log
 // without counting for its majority.
 type Member struct {
-	Node  string
-	Voter bool
+	Node  string `json:"Node"`
+	Voter bool   `json:"Voter"`
 }
 
 // Members are the replicas by the latest configuration in this node's log,

@@ -101,3 +101,10 @@ func Retryable(err error) bool {
 // MayBeStored tells whether a proposal that failed with err may nevertheless
 // be applied.
 func MayBeStored(err error) bool { return errors.Is(err, ErrUnknownOutcome) }
+
+// Mark is a hash of a state machine after a number of entries. Replicas that have applied the same
+// entries have the same hash.
+type Mark struct {
+	Entries uint64 `json:"Entries"`
+	Hash    uint64 `json:"Hash"`
+}

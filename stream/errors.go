@@ -69,9 +69,9 @@ func (c Code) Retryable() bool {
 
 // Error is the error type of all Runnel APIs.
 type Error struct {
-	Code    Code
-	Message string // human-readable; matches the Kinesis text where the API defines one
-	Err     error  // the cause, or nil; never sent to a remote caller
+	Code    Code   `json:"Code"`
+	Message string `json:"Message"` // human-readable; matches the Kinesis text where the API defines one
+	Err     error  `json:"Err"`     // the cause, or nil; never sent to a remote caller
 	told    bool   // Message tells the cause already
 }
 

@@ -9,7 +9,10 @@ import (
 )
 
 // HashKey is a point in the hash space, a 128-bit unsigned integer.
-type HashKey struct{ Hi, Lo uint64 }
+type HashKey struct {
+	Hi uint64 `json:"Hi"`
+	Lo uint64 `json:"Lo"`
+}
 
 // MaxHashKey is the largest hash key, 2^128-1.
 var MaxHashKey = HashKey{Hi: 1<<64 - 1, Lo: 1<<64 - 1}
@@ -97,7 +100,10 @@ func (k HashKey) sub(o HashKey) HashKey {
 }
 
 // HashRange is the range of hash keys from Start to End, inclusive.
-type HashRange struct{ Start, End HashKey }
+type HashRange struct {
+	Start HashKey `json:"Start"`
+	End   HashKey `json:"End"`
+}
 
 // Contains reports whether k is in r.
 func (r HashRange) Contains(k HashKey) bool { return k.Compare(r.Start) >= 0 && k.Compare(r.End) <= 0 }

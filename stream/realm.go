@@ -6,7 +6,10 @@ import (
 )
 
 // Realm is an account and a region. Each realm is a separate namespace for streams.
-type Realm struct{ Account, Region string }
+type Realm struct {
+	Account string `json:"Account"`
+	Region  string `json:"Region"`
+}
 
 // Full returns the full name of a stream that belongs to realm of, in a cluster whose home realm is
 // r. That is the plain name in the home realm, and "account/region/name" in any other.

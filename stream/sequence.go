@@ -13,10 +13,10 @@ import (
 // It is printed as 56 decimal digits. Because CreatedSec comes first, a child shard with a later
 // CreatedSec has greater numbers than its parents. Within a shard, Position determines the order.
 type Sequence struct {
-	CreatedSec int64    // shard creation time in Unix seconds; may run ahead of the clock to keep numbers ordered
-	Position   Position // at most MaxPosition
-	ArrivedSec int64    // record arrival time in Unix seconds
-	Shard      uint32   // shard index
+	CreatedSec int64    `json:"CreatedSec"` // shard creation time in Unix seconds; may run ahead of the clock to keep numbers ordered
+	Position   Position `json:"Position"`   // at most MaxPosition
+	ArrivedSec int64    `json:"ArrivedSec"` // record arrival time in Unix seconds
+	Shard      uint32   `json:"Shard"`      // shard index
 }
 
 const (

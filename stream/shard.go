@@ -14,8 +14,8 @@ type StreamID uint64
 // ShardID identifies a shard within a cluster. Index numbers all shards ever created in the stream,
 // from 0.
 type ShardID struct {
-	Stream StreamID
-	Index  uint32
+	Stream StreamID `json:"Stream"`
+	Index  uint32   `json:"Index"`
 }
 
 // Name returns the shard's public ID, which is unique only within its stream.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -367,10 +368,7 @@ const markEvery = 10_000
 
 // Mark is the running hash after a round number of entries. Replicas that differ
 // at the same one have not the same state.
-type Mark struct {
-	Entries uint64 `json:"Entries"`
-	Hash    uint64 `json:"Hash"`
-}
+type Mark = raftlog.Mark
 
 // Mark is the latest, zero if there was none since the start.
 func (m *Machine) Mark() Mark {

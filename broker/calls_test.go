@@ -1,0 +1,20 @@
+package broker
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/clustertest"
+)
+
+// The golden messages were encoded by the types of the release with format version 3, except those
+// of cluster.add-groups, which version 4 added. Nodes of that release run in one cluster with ours,
+// so the files must never be regenerated.
+func TestPeerCallsKeepTheirWireFormat(t *testing.T) {
+	b := assemble(Config{}.withDefaults(), Deps{})
+	clustertest.CheckCalls(t, b.cluster, "testdata/calls", "")
+	// A forwarded read has its own gRPC method, whose response holds a Part as JSON.
+	if err := clustertest.CheckMessage("testdata/read.response", reflect.TypeFor[Part]()); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,102 @@
+package control
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+)
+
+// MaxCompletionWait bounds how long a call waits for its change under Config.AwaitChanges.
+const MaxCompletionWait = 10 * time.Second
+
+// awaitChange waits until the change that the metadata leader accepted for a request is complete.
+// A timeout is not an error: the change continues, and the caller sees it in progress, as on AWS.
+//
+// The wait is on the node that the client called and reads only that node's metadata, so it needs
+// nothing of the leader's program version and survives a change of leader.
+func (svc *Service) awaitChange(ctx context.Context, request any) {
+	if !svc.cfg.AwaitChanges || svc.cfg.LifecycleDelay > 0 {
+		return
+	}
+	pending := svc.pendingChange(request)
+	if pending == nil {
+		return
+	}
+	limit := MaxCompletionWait
+	if deadline, ok := ctx.Deadline(); ok {
+		// The response must reach the caller in time, or it would retry a change that was made.
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	defer context.AfterFunc(svc.cluster.Context(), cancel)()
+	// Until this node has applied the change, its metadata would show nothing pending.
+	for svc.cluster.ReadBarrier(ctx) != nil && ctx.Err() == nil {
+		select {
+		case <-time.After(minBackoff):
+		case <-ctx.Done():
+		}
+	}
+	for changed := pending(); changed != nil; changed = pending() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// pendingChange returns a function that watches what a request changes, or nil if the request is
+// complete once it is committed, as those for tags and consumers are. The function returns nil
+// when the change is complete, and otherwise a channel that is closed when it is worth asking again.
+func (svc *Service) pendingChange(request any) func() <-chan struct{} {
+	switch c := request.(type) {
+	case StreamSpec:
+		return svc.pendingStream(c.Name)
+	case deleteCall:
+		return svc.pendingStream(c.Name)
+	case splitCall:
+		return svc.pendingStream(c.Name)
+	case mergeCall:
+		return svc.pendingStream(c.Name)
+	case scaleCall:
+		return svc.pendingStream(c.Name)
+	case retainCall:
+		return svc.pendingStream(c.Name)
+	case *metadata.SetMode:
+		return svc.pendingStream(c.Name)
+	case *metadata.SetMaxRecordSize:
+		return svc.pendingStream(c.Name)
+	case *metadata.SetWarmThroughput:
+		return svc.pendingStream(c.Name)
+	case *metadata.SetMonitoring:
+		return svc.pendingStream(c.Name)
+	case *metadata.SetEncryption:
+		return svc.pendingStream(c.Name)
+	case *metadata.CreateDelivery:
+		return svc.pendingDelivery(c.Delivery.Name)
+	case *metadata.MoveDelivery:
+		return svc.pendingDelivery(c.Name)
+	}
+	return nil
+}
+
+func (svc *Service) pendingStream(name string) func() <-chan struct{} {
+	return func() <-chan struct{} {
+		if s, ok := svc.meta.Stream(name); ok && s.Status != metadata.Active {
+			return s.Superseded()
+		}
+		return nil
+	}
+}
+
+func (svc *Service) pendingDelivery(name string) func() <-chan struct{} {
+	return func() <-chan struct{} {
+		all := svc.meta.Deliveries()
+		if d, ok := all.Find(name); ok && d.Status != metadata.DeliveryActive {
+			return all.Superseded()
+		}
+		return nil
+	}
+}

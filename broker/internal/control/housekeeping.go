@@ -1,0 +1,86 @@
+package control
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// DropExpiredShards drops expired shards of streams that are not being changed.
+func (svc *Service) DropExpiredShards(ctx context.Context) error {
+	if !svc.cluster.LeadsMetadata() || svc.meta.Frozen(svc.cluster.MetadataTimeMs()) {
+		return nil
+	}
+	now := svc.cluster.NowMs() - shardgroup.ExpiryMargin.Milliseconds()
+	expired := make(map[stream.StreamID][]*metadata.Shard)
+	svc.meta.All(func(s *metadata.Stream) bool {
+		if s.Status != metadata.Active || s.Op != nil {
+			return true
+		}
+		for _, sh := range s.Shards() {
+			if sh.Phase == metadata.Closed && sh.ClosedMs < s.HorizonMs(now) {
+				expired[s.ID] = append(expired[s.ID], sh)
+			}
+		}
+		return true
+	})
+	for id, shards := range expired {
+		if err := svc.Expire(ctx, id, shards, true); err != nil {
+			return fmt.Errorf("stream incarnation %d: %w", id, err)
+		}
+	}
+	return nil
+}
+
+// Expire drops shards; careful leaves them if a leader's clock is in doubt.
+func (svc *Service) Expire(ctx context.Context, id stream.StreamID, shards []*metadata.Shard, careful bool) error {
+	err := svc.DropShards(ctx, shards, careful)
+	if careful && stream.CodeOf(err) == shardgroup.ErrClockUnconfirmed.Code {
+		return nil // later
+	}
+	if err != nil {
+		return err
+	}
+	if err := svc.fault(fault.ExpireShards); err != nil {
+		return err
+	}
+	c := &metadata.Forget{Stream: id}
+	for _, sh := range shards {
+		c.Shards = append(c.Shards, sh.ID.Index)
+	}
+	return svc.commit(ctx, fault.ExpireRecorded, c)
+}
+
+// keyLife is how long a token key is the current one.
+const keyLife = 24 * time.Hour
+
+func (svc *Service) rotateKeys(ctx context.Context) {
+	tick := time.NewTicker(keyLife)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if !svc.cluster.LeadsMetadata() {
+			continue
+		}
+		if err := svc.RotateKey(ctx); err != nil {
+			svc.log.Warn("cannot rotate the token signing key", "error", err)
+		}
+	}
+}
+
+func (svc *Service) RotateKey(ctx context.Context) error {
+	c := &metadata.RotateKey{Key: stream.TokenKey{ID: svc.meta.Keyring().Current.ID + 1}}
+	rand.Read(c.Key.Secret[:])
+	_, err := svc.propose(ctx, c)
+	return err
+}

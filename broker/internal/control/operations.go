@@ -1,0 +1,317 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// PendingStreams are the streams that wait for something.
+func (svc *Service) PendingStreams() []stream.StreamID {
+	var ids []stream.StreamID
+	svc.meta.All(func(s *metadata.Stream) bool {
+		if s.Op != nil {
+			ids = append(ids, s.ID)
+		}
+		return true
+	})
+	slices.Sort(ids)
+	return ids
+}
+
+// advance works on a stream until its operation has ended or has to wait;
+// after tells how long, steps how far it has come.
+func (svc *Service) advance(ctx context.Context, id stream.StreamID) (after time.Duration, steps int, err error) {
+	var before *metadata.Stream
+	for ; ; steps++ {
+		s, ok := svc.meta.StreamByID(id)
+		if !ok || s.Op == nil {
+			return 0, steps, nil
+		}
+		if s == before {
+			return 0, steps - 1, fmt.Errorf("stream %s: the metadata group rejected the last step", s.Name)
+		}
+		before = s
+		if wait := svc.until(s); wait > 0 {
+			return wait, steps, nil
+		}
+		if err := svc.stepInTime(ctx, s); err != nil {
+			if now, _ := svc.meta.StreamByID(id); now != s {
+				steps++
+			}
+			return 0, steps, fmt.Errorf("stream %s: %w", s.Name, err)
+		}
+	}
+}
+
+// until is how long the next step has to wait for the life-cycle delay: a
+// stream is seen in its new state only when the delay has passed.
+func (svc *Service) until(s *metadata.Stream) time.Duration {
+	op := s.Op
+	waits := op.Step == metadata.StepFinish || op.Step == metadata.StepClose || op.Step == metadata.StepPlan || op.Kind == metadata.OpDelete
+	if !waits {
+		return 0
+	}
+	return max(0, time.Duration(op.DueMs-svc.cluster.MetadataTimeMs())*time.Millisecond)
+}
+
+// stepInTime gives up what takes too long. All steps may be repeated.
+func (svc *Service) stepInTime(ctx context.Context, s *metadata.Stream) error {
+	ctx, cancel := context.WithTimeout(ctx, cluster.OperationTimeout)
+	defer cancel()
+	return svc.step(ctx, s)
+}
+
+// step does the next step of the operation and says so in the metadata.
+func (svc *Service) step(ctx context.Context, s *metadata.Stream) error {
+	switch {
+	case s.Op.Step == metadata.StepFinish:
+		return svc.commit(ctx, fault.Finished, &metadata.Finish{Stream: s.ID})
+	case s.Op.Kind == metadata.OpCreate:
+		return svc.finishCreation(ctx, s)
+	case s.Op.Kind == metadata.OpDelete:
+		return svc.finishDeletion(ctx, s)
+	case s.Op.Kind == metadata.OpRetention:
+		return svc.changeRetention(ctx, s)
+	case s.Op.Kind == metadata.OpSeal, s.Op.Kind == metadata.OpUnseal:
+		return svc.changeEncryption(ctx, s)
+	case s.Op.Step == metadata.StepPlan:
+		return svc.planRound(ctx, s)
+	case s.Op.Step == metadata.StepClose:
+		return svc.closeRound(ctx, s)
+	case s.Op.Step == metadata.StepOpen:
+		return svc.openRound(ctx, s)
+	}
+	return fmt.Errorf("operation %d has no step %d", s.Op.Kind, s.Op.Step)
+}
+
+// commit records a step. A command that no longer fits is no error: the
+// metadata has moved on, and the next look at it tells what to do.
+func (svc *Service) commit(ctx context.Context, at fault.Point, c metadata.Command) error {
+	if _, err := svc.propose(ctx, c); err != nil && stream.CodeOf(err) != stream.CodeInvalidArgument {
+		return err
+	}
+	return svc.fault(at)
+}
+
+func (svc *Service) finishCreation(ctx context.Context, s *metadata.Stream) error {
+	if err := svc.prepare(ctx, s, s.Shards()); err != nil {
+		return err
+	}
+	if err := svc.fault(fault.CreatePrepared); err != nil {
+		return err
+	}
+	if err := svc.open(ctx, s.Shards()); err != nil {
+		return err
+	}
+	if err := svc.fault(fault.CreateOpened); err != nil {
+		return err
+	}
+	return svc.commit(ctx, fault.CreateRecorded, &metadata.Opened{Stream: s.ID})
+}
+
+func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) error {
+	if err := svc.DropShards(ctx, s.Shards(), false); err != nil {
+		return err
+	}
+	if err := svc.fault(fault.DeleteShards); err != nil {
+		return err
+	}
+	return svc.commit(ctx, fault.DeleteRecorded, &metadata.Removed{Stream: s.ID})
+}
+
+// changeRetention tells the data groups before the metadata: the call that
+// asked for it returns when the metadata has it.
+func (svc *Service) changeRetention(ctx context.Context, s *metadata.Stream) error {
+	_, err := svc.each(ctx, s.Shards(), func(shards []*metadata.Shard) shardlog.Command {
+		return shardlog.SetRetention{Shards: shardIDs(shards), Hours: s.Op.Hours}
+	})
+	if err != nil {
+		return err
+	}
+	if err := svc.fault(fault.RetentionSet); err != nil {
+		return err
+	}
+	return svc.commit(ctx, fault.RetentionRecorded, &metadata.RetentionDone{Stream: s.ID, Hours: s.Op.Hours})
+}
+
+func (svc *Service) planRound(ctx context.Context, s *metadata.Stream) error {
+	children := metadata.Plan(s.OpenShards(), stream.EvenRanges(int(s.Op.Target)))
+	if len(children) == 0 {
+		return svc.commit(ctx, fault.Finished, &metadata.Finish{Stream: s.ID})
+	}
+	if err := svc.placeRound(ctx, s, svc.GroupsWithLeader(ctx), children); err != nil {
+		return err
+	}
+	return svc.commit(ctx, fault.ReshardPlanned, &metadata.PlanRound{Stream: s.ID, First: s.NextShard, Children: children})
+}
+
+// closeRound makes the children known to their groups, ends the parents, and
+// then flips the map in one entry. Between closing and flipping nobody takes
+// records for these hash keys; puts wait.
+func (svc *Service) closeRound(ctx context.Context, s *metadata.Stream) error {
+	if err := svc.prepare(ctx, s, s.Round()); err != nil {
+		return err
+	}
+	if err := svc.fault(fault.ReshardPrepared); err != nil {
+		return err
+	}
+	parents, err := svc.parentsOf(ctx, s)
+	if err != nil {
+		return err
+	}
+	if planted.On(planted.FlipFirst) {
+		early := &metadata.Flip{Stream: s.ID, First: s.Op.First}
+		for _, p := range parents {
+			early.Endings = append(early.Endings, metadata.Ending{Shard: p.ID.Index, ClosedMs: svc.cluster.MetadataTimeMs()})
+		}
+		if err := svc.commit(ctx, fault.ReshardFlipped, early); err != nil {
+			return err
+		}
+	}
+	flipped := svc.meta.Index() + 1 // the flip comes after everything published so far
+	states, err := svc.each(ctx, parents, func(shards []*metadata.Shard) shardlog.Command {
+		return shardlog.CloseShards{Shards: shardIDs(shards), MetaIndex: flipped}
+	})
+	if err != nil {
+		return err
+	}
+	if err := svc.fault(fault.ReshardClosed); err != nil {
+		return err
+	}
+	c := &metadata.Flip{Stream: s.ID, First: s.Op.First}
+	for _, p := range parents {
+		st := states[p.ID]
+		c.Endings = append(c.Endings, metadata.Ending{Shard: p.ID.Index, End: st.EndPosition, ClosedMs: st.ClosedMs})
+	}
+	return svc.commit(ctx, fault.ReshardFlipped, c)
+}
+
+// parentsOf finds the parents of a round whose children are prepared, and makes sure once
+// more that all of them can be closed: one alone would take no records for nothing.
+func (svc *Service) parentsOf(ctx context.Context, s *metadata.Stream) (parents []*metadata.Shard, err error) {
+	answered := make(map[uint32]bool)
+	for _, child := range s.Round() {
+		answered[child.Group] = true
+	}
+	var groups []uint32
+	for _, index := range s.RoundParents() {
+		sh, ok := s.Shard(index)
+		if !ok {
+			return nil, fmt.Errorf("parent shard %s of the resharding round not found", stream.ShardName(index))
+		}
+		parents = append(parents, sh)
+		if !answered[sh.Group] {
+			groups = append(groups, sh.Group)
+		}
+	}
+	return parents, svc.probeGroups(ctx, groups)
+}
+
+func (svc *Service) openRound(ctx context.Context, s *metadata.Stream) error {
+	if err := svc.open(ctx, s.Round()); err != nil {
+		return err
+	}
+	if err := svc.fault(fault.ReshardOpened); err != nil {
+		return err
+	}
+	return svc.commit(ctx, fault.ReshardRecorded, &metadata.Opened{Stream: s.ID, First: s.Op.First})
+}
+
+// prepare makes shards known to their groups. They take no records yet.
+func (svc *Service) prepare(ctx context.Context, s *metadata.Stream, shards []*metadata.Shard) error {
+	_, err := svc.each(ctx, shards, func(shards []*metadata.Shard) shardlog.Command {
+		specs := make([]shardlog.ShardSpec, len(shards))
+		for i, sh := range shards {
+			specs[i] = shardlog.ShardSpec{ID: sh.ID, CreatedSec: sh.CreatedSec, RetentionHours: s.RetentionHours, Sealing: sealingOf(s), UntilRead: stream.BehindDelivery(s.Name)}
+		}
+		return shardlog.Prepare{Shards: specs}
+	})
+	return err
+}
+
+// open lets shards take records. None is stamped before the shard was in the map.
+func (svc *Service) open(ctx context.Context, shards []*metadata.Shard) error {
+	_, err := svc.each(ctx, shards, func(shards []*metadata.Shard) shardlog.Command {
+		openings := make([]shardlog.Opening, len(shards))
+		for i, sh := range shards {
+			openings[i] = shardlog.Opening{ID: sh.ID, ArrivalFloorMs: sh.OpenedMs}
+		}
+		return shardlog.OpenShards{Shards: openings}
+	})
+	return err
+}
+
+func (svc *Service) DropShards(ctx context.Context, shards []*metadata.Shard, expired bool) error {
+	_, err := svc.eachGroup(ctx, shards, expired, func(shards []*metadata.Shard) shardlog.Command {
+		return shardlog.DeleteShards{Shards: shardIDs(shards)}
+	})
+	return err
+}
+
+func shardIDs(shards []*metadata.Shard) []stream.ShardID {
+	ids := make([]stream.ShardID, len(shards))
+	for i, sh := range shards {
+		ids[i] = sh.ID
+	}
+	return ids
+}
+
+// each gives every group one command for its shards (or a few, if they are
+// very many), all groups at once, and returns what became of the shards.
+func (svc *Service) each(ctx context.Context, shards []*metadata.Shard, command func([]*metadata.Shard) shardlog.Command) (map[stream.ShardID]shardlog.ShardState, error) {
+	return svc.eachGroup(ctx, shards, false, command)
+}
+
+func (svc *Service) eachGroup(ctx context.Context, shards []*metadata.Shard, expired bool, command func([]*metadata.Shard) shardlog.Command) (map[stream.ShardID]shardlog.ShardState, error) {
+	parts := make(map[uint32][]*metadata.Shard)
+	for _, sh := range shards {
+		parts[sh.Group] = append(parts[sh.Group], sh)
+	}
+	type told struct {
+		shards  []*metadata.Shard
+		answers []shardlog.ShardAnswer
+	}
+	answers := make(chan told, len(shards)/shardgroup.ShardsPerEntry+len(parts))
+	all, ctx := errgroup.WithContext(ctx)
+	for group, mine := range parts {
+		all.Go(func() error {
+			for part := range slices.Chunk(mine, shardgroup.ShardsPerEntry) {
+				answer, err := svc.groups.Do(ctx, group, command(part), expired)
+				if err != nil {
+					return fmt.Errorf("group %d: %w", group, err)
+				}
+				answers <- told{part, answer.Shards}
+			}
+			return nil
+		})
+	}
+	if err := all.Wait(); err != nil {
+		return nil, err
+	}
+	close(answers)
+	states := make(map[stream.ShardID]shardlog.ShardState, len(shards))
+	for part := range answers {
+		for i, a := range part.answers {
+			if part.shards[i].Phase == metadata.Closed && stream.CodeOf(a.Err) == stream.CodeNotFound {
+				continue // it has expired, which the metadata is yet to be told
+			}
+			if a.Err != nil {
+				return nil, a.Err
+			}
+			states[a.State.ID] = a.State
+		}
+	}
+	return states, nil
+}

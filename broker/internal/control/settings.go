@@ -1,0 +1,233 @@
+package control
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Limits that hold while quotas are on.
+const (
+	MaxOnDemand           = 50 // on-demand streams of the account
+	maxSwitchesPerDay     = 2  // of one stream's mode
+	maxRekeysPerDay       = 25 // of one stream
+	maxConsumers          = 20 // of one stream
+	maxConsumersCommitted = 50
+	maxConsumersCreating  = 5
+)
+
+// settingOp is the rate that a setting is charged to, and the stream that it is about.
+func settingOp(c metadata.Setting) (op Op, name string, err error) {
+	switch c := c.(type) {
+	case *metadata.SetMode:
+		return OpSetMode, c.Name, nil
+	case *metadata.SetMaxRecordSize:
+		return OpSetMaxRecordSize, c.Name, nil
+	case *metadata.SetWarmThroughput:
+		return OpSetWarmThroughput, c.Name, nil
+	case *metadata.SetDistribution:
+		return OpSetDistribution, c.Name, nil
+	case *metadata.SetMonitoring:
+		return OpSetMonitoring, c.Name, nil
+	case *metadata.SetEncryption:
+		return OpSetEncryption, c.Name, nil
+	case *metadata.SetPolicy:
+		return OpSetPolicy, c.Resource.Stream, nil
+	case *metadata.SetTags:
+		if len(c.Set) == 0 {
+			return OpUntagResource, c.Resource.Stream, nil
+		}
+		return OpTagResource, c.Resource.Stream, nil
+	case *metadata.RegisterConsumer:
+		return OpRegisterConsumer, c.Stream, nil
+	case *metadata.DeregisterConsumer:
+		return OpDeregisterConsumer, c.Resource.Stream, nil
+	case *metadata.SetCommitment:
+		return OpSetCommitment, "", nil
+	case *metadata.ChangeKey:
+		if c.Change != metadata.EnableKey {
+			return OpLockOutKey, "", nil
+		}
+		return OpSetKey, "", nil
+	case *metadata.AddKey:
+		return OpSetKey, "", nil
+	}
+	return deliveryOp(c)
+}
+
+func deliveryOp(c metadata.Setting) (op Op, name string, err error) {
+	switch c := c.(type) {
+	case *metadata.CreateDelivery:
+		return OpCreateDelivery, c.Delivery.Name, nil
+	case *metadata.UpdateDelivery:
+		return OpUpdateDelivery, c.Name, nil
+	case *metadata.MoveDelivery:
+		return OpDeleteDelivery, c.Name, nil
+	case *metadata.TagDelivery:
+		return OpTagDelivery, c.Name, nil
+	case *metadata.SetDocument:
+		return OpSetDocument, "", nil
+	}
+	return 0, "", stream.Errorf(stream.CodeInternal, "unsupported setting type %T", c)
+}
+
+// SettingResult is what a change of a setting is answered with, if anything.
+type SettingResult struct {
+	Metrics    *metadata.MetricsAnswer `json:"Metrics"`
+	Consumer   *metadata.Consumer      `json:"Consumer"`
+	Commitment *metadata.Commitment    `json:"Commitment"`
+}
+
+// ProposeSetting has the leader of the metadata change a setting.
+func (svc *Service) ProposeSetting(ctx context.Context, c metadata.Setting) (SettingResult, error) {
+	a, err := changeMetadata(ctx, svc, callSetting, metadata.Encode(c, 0))
+	if err == nil {
+		svc.awaitChange(ctx, c) // changeMeta sees only the encoded setting
+	}
+	return a, err
+}
+
+func (svc *Service) handleSetting(ctx context.Context, command []byte) (SettingResult, error) {
+	return svc.applySetting(ctx, command, settingOp)
+}
+
+// applySetting changes a setting that is charged to the rate that charged tells.
+func (svc *Service) applySetting(ctx context.Context, command []byte, charged func(metadata.Setting) (Op, string, error)) (SettingResult, error) {
+	decoded, _, err := metadata.Decode(command)
+	if err != nil {
+		return SettingResult{}, stream.Wrap(stream.CodeInvalidArgument, err, "decode the setting")
+	}
+	c, ok := decoded.(metadata.Setting)
+	if !ok {
+		return SettingResult{}, stream.Errorf(stream.CodeInvalidArgument, "unsupported setting type %T", decoded)
+	}
+	op, name, err := charged(c)
+	if err != nil {
+		return SettingResult{}, err
+	}
+	if err := svc.admit(op, name); err != nil {
+		return SettingResult{}, err
+	}
+	c.Bound(svc.dueMs(), svc.limits())
+	if e, ok := c.(*metadata.SetEncryption); ok && e.On {
+		if err := svc.addDataKey(ctx, e); err != nil {
+			return SettingResult{}, err
+		}
+	}
+	answer, err := svc.propose(ctx, c)
+	if e, ok := c.(*metadata.SetEncryption); ok && err == nil {
+		err = svc.awaitEncryption(ctx, e.Name)
+	}
+	if err != nil {
+		return SettingResult{}, err
+	}
+	switch a := answer.(type) {
+	case nil:
+		return SettingResult{}, nil
+	case *metadata.MetricsAnswer:
+		return SettingResult{Metrics: a}, nil
+	case *metadata.Consumer:
+		return SettingResult{Consumer: a}, nil
+	case *metadata.Commitment:
+		return SettingResult{Commitment: a}, nil
+	}
+	return SettingResult{}, stream.Errorf(stream.CodeInternal, "request %T got unexpected response %T", c, answer)
+}
+
+// AllShardMetrics stands for every shard-level metric.
+const AllShardMetrics = "ALL"
+
+// shardMetrics are the names of the shard-level metrics, in the order of their bits.
+var shardMetrics = []string{
+	"IncomingBytes", "IncomingRecords", "OutgoingBytes", "OutgoingRecords",
+	"WriteProvisionedThroughputExceeded", "ReadProvisionedThroughputExceeded", "IteratorAgeMilliseconds",
+}
+
+func MetricNames(m metadata.ShardMetrics) []string {
+	names := []string{}
+	for i, name := range shardMetrics {
+		if m&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func MetricBits(names []string) (m metadata.ShardMetrics, err error) {
+next:
+	for _, name := range names {
+		if name == AllShardMetrics {
+			m = metadata.AllShardMetrics
+			continue
+		}
+		for i, known := range shardMetrics {
+			if name == known {
+				m |= 1 << i
+				continue next
+			}
+		}
+		return 0, stream.Errorf(stream.CodeValidation, "unknown shard-level metric %.128q", name)
+	}
+	return m, nil
+}
+
+// ChangeStreamTags is ChangeTags for a stream, by operations that have rates of their own.
+func (svc *Service) ChangeStreamTags(ctx context.Context, name string, set []metadata.Tag, remove []string) error {
+	c := &metadata.SetTags{Resource: metadata.Resource{Stream: name}, Set: set, Remove: remove}
+	_, err := changeMetadata(ctx, svc, callTagStream, metadata.Encode(c, 0))
+	return err
+}
+
+func (svc *Service) handleTagStream(ctx context.Context, command []byte) (SettingResult, error) {
+	return svc.applySetting(ctx, command, func(c metadata.Setting) (Op, string, error) {
+		t, ok := c.(*metadata.SetTags)
+		switch {
+		case !ok:
+			return 0, "", stream.Errorf(stream.CodeInvalidArgument, "%T is not a stream tagging command", c)
+		case len(t.Set) == 0:
+			return OpRemoveStreamTags, t.Resource.Stream, nil
+		}
+		return OpAddStreamTags, t.Resource.Stream, nil
+	})
+}
+
+// readCall is a question that is charged to a rate.
+type readCall struct {
+	Op   Op     `json:"Op"`
+	Name string `json:"Name"`
+}
+
+// ChargeRead charges a question to its rate and returns when this node knows the metadata as
+// its leader knew it at the time of the call. Without a leader for a while it is what
+// this node knows.
+func (svc *Service) ChargeRead(ctx context.Context, op Op, name string) error {
+	index, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callRead, readCall{op, name})
+	if svc.leaderless(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return svc.cluster.WaitApplied(ctx, index)
+}
+
+func (svc *Service) handleRead(ctx context.Context, c readCall) (uint64, error) {
+	if int(c.Op) >= len(controlLimits) {
+		return 0, stream.Errorf(stream.CodeInvalidArgument, "unknown operation %d", c.Op)
+	}
+	if err := svc.rates.charge(c.Op, c.Name, svc.cluster.Now()); err != nil {
+		return 0, err
+	}
+	return svc.cluster.ReadIndex(ctx)
+}
+
+// AccountKey is what a call about a realm is charged to. The zero Realm is the cluster's own.
+func (svc *Service) AccountKey(of stream.Realm) string {
+	if of == (stream.Realm{}) {
+		return ""
+	}
+	return svc.account.Realm().Full(of, "")
+}

@@ -1,0 +1,291 @@
+package control
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/scaling"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// controlBytes is what a control-plane change may take on disk, with its
+// entries in the data groups.
+const controlBytes = 1 << 20
+
+// Limits that hold while quotas are on.
+const (
+	maxCreating     = 5  // streams CREATING at once
+	maxScalesPerDay = 10 // UpdateShardCount calls for one stream
+)
+
+func (svc *Service) limits() metadata.Limits {
+	l := metadata.Limits{Shards: uint32(svc.cfg.ShardLimit)}
+	if svc.cfg.Quotas {
+		l.Creating, l.ScalesPerDay = maxCreating, maxScalesPerDay
+		l.OnDemand, l.SwitchesPerDay, l.RekeysPerDay = MaxOnDemand, maxSwitchesPerDay, maxRekeysPerDay
+		l.Consumers, l.ConsumersCommitted, l.ConsumersCreating = maxConsumers, maxConsumersCommitted, maxConsumersCreating
+	}
+	return l
+}
+
+// dueMs is when a life-cycle state that begins now may end.
+func (svc *Service) dueMs() int64 {
+	return svc.cluster.MetadataTimeMs() + svc.cfg.LifecycleDelay.Milliseconds()
+}
+
+// admit charges the control plane's rate and checks that the disk has room for
+// a change.
+func (svc *Service) admit(op Op, name string) error {
+	if err := svc.rates.charge(op, name, svc.cluster.Now()); err != nil {
+		return err
+	}
+	switch op {
+	case OpDeleteStream, OpDecreaseRetention, OpDeregisterConsumer, OpDeleteDelivery: // these give space back
+		return nil
+	case OpLockOutKey: // this can not wait, and takes next to none
+		return nil
+	}
+	if err := svc.cluster.Store().CheckWritable(controlBytes); err != nil {
+		return stream.Wrap(stream.CodeDiskFull, err, "the disk is full")
+	}
+	return nil
+}
+
+// CreateStreamLocal is Broker.CreateStream by the leader of the metadata.
+func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) error {
+	name, shards, retentionHours := spec.Name, spec.Shards, spec.RetentionHours
+	if err := stream.CheckFullName(name); err != nil {
+		return err
+	}
+	if spec.OnDemand && shards == 0 {
+		shards = max(scaling.Initial, svc.warmShards(spec.WarmMiBps, svc.warmStreams()+1))
+	}
+	if shards < 1 {
+		return stream.Errorf(stream.CodeValidation, "a stream needs at least one shard, not %d", shards)
+	}
+	if retentionHours == 0 {
+		retentionHours = stream.DefaultRetentionHours
+	}
+	if err := metadata.CheckRetention(retentionHours); err != nil {
+		return err
+	}
+	if err := svc.admit(OpCreateStream, name); err != nil {
+		return err
+	}
+	if t := svc.meta.Topology(); !svc.cluster.Standalone() && !t.Formed {
+		return stream.Errorf(stream.CodeUnavailable, "the cluster is forming: %d of %d nodes have joined", len(t.Nodes), t.Expect)
+	}
+	// What cannot be granted is not worth an entry as long as its shards.
+	if svc.meta.ChargedShards()+shards > svc.cfg.ShardLimit {
+		switch _, err := svc.streamAtLeader(ctx, name); {
+		case err == nil:
+			return svc.account.Exists(name)
+		case stream.CodeOf(err) != stream.CodeNotFound:
+			return err
+		}
+		if have := svc.meta.ChargedShards(); have+shards > svc.cfg.ShardLimit {
+			return svc.account.ShardLimit(name, have, svc.cfg.ShardLimit, shards)
+		}
+	}
+	groups, err := svc.place(svc.GroupsWithLeader(ctx), shards)
+	if err != nil {
+		return err
+	}
+	_, err = svc.propose(ctx, &metadata.CreateStream{
+		Name: name, RetentionHours: uint32(retentionHours), Groups: groups, DueMs: svc.dueMs(), Limits: svc.limits(), Settings: spec.settings(),
+	})
+	return err
+}
+
+// warmShards is how many shards keep a stream ready for a throughput. Streams that are kept
+// ready have at most half of the account's shards for it, in equal parts: the others are for
+// traffic that is there.
+func (svc *Service) warmShards(mibps, streams int) int {
+	return min(mibps, svc.cfg.ShardLimit/2/max(streams, 1))
+}
+
+// warmStreams is how many streams are kept ready for a throughput.
+func (svc *Service) warmStreams() (n int) {
+	svc.meta.All(func(s *metadata.Stream) bool {
+		if s.Settings().WarmMiBps > 0 {
+			n++
+		}
+		return true
+	})
+	return n
+}
+
+func (s StreamSpec) settings() metadata.Settings {
+	set := metadata.Settings{
+		MaxRecordKiB: uint32(max(s.MaxRecordKiB, 0)), WarmMiBps: uint32(max(s.WarmMiBps, 0)), ScatterKeys: s.ScatterKeys, Tags: s.Tags,
+	}
+	if s.OnDemand {
+		set.Mode = metadata.OnDemand
+	}
+	return set
+}
+
+// DeleteStreamLocal is Broker.DeleteStream by the leader of the metadata.
+func (svc *Service) DeleteStreamLocal(ctx context.Context, name string, enforceConsumerDeletion bool) error {
+	if err := svc.admit(OpDeleteStream, name); err != nil {
+		return err
+	}
+	_, err := svc.propose(ctx, &metadata.DeleteStream{Name: name, EnforceConsumers: enforceConsumerDeletion, DueMs: svc.dueMs()})
+	return err
+}
+
+// SplitShardLocal is Broker.SplitShard by the leader of the metadata.
+func (svc *Service) SplitShardLocal(ctx context.Context, name, shard string, at stream.HashKey) error {
+	if err := svc.admit(OpSplitShard, name); err != nil {
+		return err
+	}
+	index, err := svc.shardIndex(name, shard)
+	if err != nil {
+		return err
+	}
+	half := metadata.Child{Parent: index, Adjacent: -1}
+	halves := []metadata.Child{half, half}
+	if err := svc.placeChildren(ctx, name, halves); err != nil {
+		return err
+	}
+	_, err = svc.propose(ctx, &metadata.SplitShard{
+		Name: name, Shard: index, At: at, Groups: [2]uint32{halves[0].Group, halves[1].Group}, DueMs: svc.dueMs(), Limits: svc.limits(),
+	})
+	return err
+}
+
+// MergeShardsLocal is Broker.MergeShards by the leader of the metadata.
+func (svc *Service) MergeShardsLocal(ctx context.Context, name, shard, adjacent string) error {
+	if err := svc.admit(OpMergeShards, name); err != nil {
+		return err
+	}
+	index, err := svc.shardIndex(name, shard)
+	if err != nil {
+		return err
+	}
+	upper, err := svc.shardIndex(name, adjacent)
+	if err != nil {
+		return err
+	}
+	whole := []metadata.Child{{Parent: index, Adjacent: int64(upper)}}
+	if err := svc.placeChildren(ctx, name, whole); err != nil {
+		return err
+	}
+	_, err = svc.propose(ctx, &metadata.MergeShards{
+		Name: name, Shard: index, Adjacent: upper, Group: whole[0].Group, DueMs: svc.dueMs(),
+	})
+	return err
+}
+
+// placeChildren is placeRound for what the owner of a stream asks for.
+func (svc *Service) placeChildren(ctx context.Context, name string, children []metadata.Child) error {
+	s, err := svc.streamAtLeader(ctx, name)
+	if err != nil {
+		return err
+	}
+	return svc.placeRound(ctx, s, svc.GroupsWithLeader(ctx), children)
+}
+
+// streamAtLeader finds a stream by its name for a change. A node that led until a moment ago may
+// not know it, or know one that is gone: it does not answer.
+func (svc *Service) streamAtLeader(ctx context.Context, name string) (*metadata.Stream, error) {
+	if err := cluster.VerifyLeader(ctx, svc.cluster.Raft(raftlog.MetadataGroup)); err != nil {
+		return nil, err
+	}
+	s, ok := svc.meta.Stream(name)
+	if !ok {
+		return nil, svc.account.NoStream(name)
+	}
+	return s, nil
+}
+
+func (svc *Service) shardIndex(name, shard string) (uint32, error) {
+	index, err := stream.ParseShardName(shard)
+	if err != nil {
+		return 0, svc.account.NoShard(shard, name)
+	}
+	return index, nil
+}
+
+// UpdateShardCountLocal is Broker.UpdateShardCount by the leader of the metadata.
+func (svc *Service) UpdateShardCountLocal(ctx context.Context, name string, target int) (current int, err error) {
+	if target < 1 {
+		return 0, stream.Errorf(stream.CodeValidation, "a stream needs at least one shard, not %d", target)
+	}
+	if err := svc.admit(OpUpdateShardCount, name); err != nil {
+		return 0, err
+	}
+	answer, err := svc.propose(ctx, &metadata.UpdateShardCount{
+		Name: name, Target: uint32(min(target, 1<<31)), DueMs: svc.dueMs(), Limits: svc.limits(),
+	})
+	if err != nil {
+		return 0, err
+	}
+	a, ok := answer.(*metadata.ScaleAnswer)
+	if !ok {
+		return 0, stream.Errorf(stream.CodeInternal, "unexpected response %T to a shard count change", answer)
+	}
+	return a.Current, nil
+}
+
+// SetRetentionLocal is Broker.SetRetention by the leader of the metadata.
+func (svc *Service) SetRetentionLocal(ctx context.Context, name string, hours int, dir stream.RetentionChange) error {
+	if err := metadata.CheckRetention(hours); err != nil {
+		return err
+	}
+	op := OpIncreaseRetention
+	if dir == stream.RetentionDecrease {
+		op = OpDecreaseRetention
+	}
+	if err := svc.admit(op, name); err != nil {
+		return err
+	}
+	answer, err := svc.propose(ctx, &metadata.SetRetention{
+		Name: name, Hours: uint32(hours), MayIncrease: dir != stream.RetentionDecrease, MayDecrease: dir != stream.RetentionIncrease, DueMs: svc.dueMs(),
+	})
+	if err != nil {
+		return err
+	}
+	a, ok := answer.(*metadata.RetentionAnswer)
+	if !ok {
+		return stream.Errorf(stream.CodeInternal, "unexpected response %T to a retention change", answer)
+	}
+	if !a.Begun {
+		return nil
+	}
+	return svc.Await(ctx, a.Stream, func(s *metadata.Stream) bool {
+		return s.Op == nil || s.Op.Kind != metadata.OpRetention || s.Op.Step == metadata.StepFinish
+	})
+}
+
+// Await returns when done holds for the stream's published state, or the stream
+// is gone.
+func (svc *Service) Await(ctx context.Context, id stream.StreamID, done func(*metadata.Stream) bool) error {
+	for {
+		s, ok := svc.meta.StreamByID(id)
+		if !ok || done(s) {
+			return nil
+		}
+		select {
+		case <-s.Superseded():
+		case <-ctx.Done():
+			return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the request ended early; the change will still take effect")
+		case <-svc.cluster.Context().Done():
+			return stream.Errorf(stream.CodeUnknownOutcome, "the node is shutting down; the change will still take effect")
+		}
+	}
+}
+
+// StreamSpec is what a new stream is to be.
+type StreamSpec struct {
+	Name           string         `json:"Name"` // full, see stream.Realm
+	Shards         int            `json:"Shards"`
+	RetentionHours int            `json:"RetentionHours"` // 0 = 24
+	OnDemand       bool           `json:"OnDemand"`
+	WarmMiBps      int            `json:"WarmMiBps"`    // of an on-demand stream, 0 = as it comes
+	MaxRecordKiB   int            `json:"MaxRecordKiB"` // data and key of one record, 0 = 1024
+	ScatterKeys    bool           `json:"ScatterKeys"`  // records go to any shard, whatever their key
+	Tags           []metadata.Tag `json:"Tags"`
+}

@@ -1,0 +1,278 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// GroupCheckpoint tells how far the holder of a lease has come.
+type GroupCheckpoint struct {
+	HeldLease
+	Next     stream.Position // everything before it is done
+	Finished bool
+	Note     []byte
+}
+
+// Checkpoint implements broker.Broker.Checkpoint, which documents it.
+func (svc *Service) Checkpoint(ctx context.Context, name, group, member string, at []GroupCheckpoint) (errs []error, err error) {
+	s, err := svc.groups.StreamNamed(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	errs = make([]error, len(at))
+	parts := make(map[uint32]*savePart)
+	for i, c := range at {
+		sh, err := svc.shardNamed(ctx, &s, c.Shard)
+		if err != nil {
+			errs[i] = err
+			continue
+		}
+		part := parts[sh.Group]
+		if part == nil {
+			part = &savePart{command: shardlog.SaveCheckpoints{Of: shardlog.ConsumerGroup{Stream: s.ID, Name: group}, Member: member}}
+			parts[sh.Group] = part
+		}
+		part.which = append(part.which, i)
+		part.command.Saves = append(part.command.Saves, shardlog.Save{
+			ExpectedLease: shardlog.ExpectedLease{Shard: sh.ID.Index, Epoch: c.Epoch}, Next: c.Next, Finished: c.Finished, Note: c.Note,
+		})
+	}
+	ctx, cancel := withHalfDeadline(ctx)
+	defer cancel()
+	var all sync.WaitGroup
+	for group, part := range parts {
+		all.Go(func() { part.save(ctx, svc, group, errs) })
+	}
+	all.Wait()
+	return errs, nil
+}
+
+// withHalfDeadline ends in half of the time that there is, so that who calls hears what could be done
+// though some of it could not.
+func withHalfDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	end, has := ctx.Deadline()
+	if !has {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(end)/2)
+}
+
+// savePart are the checkpoints in shards of one data group.
+type savePart struct {
+	command shardlog.SaveCheckpoints
+	which   []int
+}
+
+func (p *savePart) save(ctx context.Context, svc *Service, group uint32, errs []error) {
+	a, err := svc.groups.Do(ctx, group, p.command, false)
+	for n, i := range p.which {
+		switch {
+		case err != nil:
+			errs[i] = asRetryable(err)
+		case a.Checkpoints[n].Refused != nil:
+			errs[i] = a.Checkpoints[n].Refused
+		}
+	}
+}
+
+// shardNamed finds a shard of a stream, which may have been opened a moment ago.
+func (svc *Service) shardNamed(ctx context.Context, s **metadata.Stream, name string) (*metadata.Shard, error) {
+	index, err := stream.ParseShardName(name)
+	if err != nil {
+		return nil, svc.account.NoShard(name, (*s).Name)
+	}
+	sh, ok := (*s).Shard(index)
+	if !ok && !svc.cluster.Standalone() {
+		if err := svc.cluster.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+		if now, there := svc.meta.StreamByID((*s).ID); there {
+			*s = now
+			sh, ok = now.Shard(index)
+		}
+	}
+	if !ok {
+		return nil, svc.account.NoShard(name, (*s).Name)
+	}
+	return sh, nil
+}
+
+// atShards has something done for shards, a data group at a time, all at once. One that fails
+// ends no other: a group without a leader would else hold up the shards of all.
+func atShards(ctx context.Context, s *metadata.Stream, indexes []uint32, f func(ctx context.Context, group uint32, indexes []uint32) error) error {
+	parts := make(map[uint32][]uint32)
+	for _, index := range indexes {
+		if sh, ok := s.Shard(index); ok {
+			parts[sh.Group] = append(parts[sh.Group], index)
+		}
+	}
+	var all errgroup.Group
+	for group, mine := range parts {
+		all.Go(func() error {
+			for part := range slices.Chunk(mine, shardgroup.ShardsPerEntry) {
+				if err := f(ctx, group, part); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return all.Wait()
+}
+
+// progressCall asks the leader of a data group how far a consumer group is in shards.
+type progressCall struct {
+	Group  uint32                 `json:"Group"`
+	Of     shardlog.ConsumerGroup `json:"Of"`
+	Shards []uint32               `json:"Shards"`
+	Lag    bool                   `json:"Lag"`
+}
+
+type progress struct {
+	shardlog.Checkpoint
+	LagRecords uint64 `json:"LagRecords"`
+	LagMs      int64  `json:"LagMs"`
+	Closed     bool   `json:"Closed"` // the shard, as its data group knows it
+}
+
+// progress tells how far a consumer group has come in shards, in no order.
+func (svc *Service) progress(ctx context.Context, s *metadata.Stream, of shardlog.ConsumerGroup, shards []uint32, lag bool) ([]progress, error) {
+	var mu sync.Mutex
+	var all []progress
+	err := atShards(ctx, s, shards, func(ctx context.Context, group uint32, mine []uint32) error {
+		c := progressCall{Group: group, Of: of, Shards: mine, Lag: lag}
+		told, err := cluster.AtLeader(ctx, svc.cluster, group, callProgress, c)
+		if err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			all = append(all, told...)
+		}
+		return err
+	})
+	return all, err
+}
+
+func (svc *Service) handleProgress(_ context.Context, c progressCall) ([]progress, error) {
+	g := svc.groups.Get(c.Group)
+	if g == nil || !g.Coalescer.Serving() {
+		return nil, cluster.ErrNoLeader
+	}
+	out := make([]progress, len(c.Shards))
+	for i, index := range c.Shards {
+		p, err := g.Machine.Checkpoint(c.Of, index)
+		if err != nil {
+			return nil, stream.Wrap(stream.CodeInternal, err, "read a checkpoint")
+		}
+		s, _ := g.Machine.Shard(stream.ShardID{Stream: c.Of.Stream, Index: index})
+		out[i].Checkpoint, out[i].Closed = p, s.Phase == shardlog.Closed
+		if !c.Lag || p.Finished {
+			continue
+		}
+		if out[i].LagRecords, out[i].LagMs, err = lagOf(g, c.Of.Stream, p); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// lagOf is how many records are behind a checkpoint, at most, and how old the first is.
+func lagOf(g *shardgroup.Group, of stream.StreamID, p shardlog.Checkpoint) (records uint64, ms int64, err error) {
+	id := stream.ShardID{Stream: of, Index: p.Shard}
+	s, ok := g.Machine.Shard(id)
+	if !ok || s.Phase == shardlog.Deleting {
+		return 0, 0, nil
+	}
+	lag, err := g.Machine.Lag(id, p.Next, s.HorizonMs(g.Coalescer.ExpiryMs()))
+	if err != nil || lag.Records == 0 {
+		return 0, 0, err
+	}
+	return lag.Records, max(0, g.Coalescer.NowMs()-lag.ArrivedMs), nil
+}
+
+// moveCall has the leader of a data group set where a consumer group goes on in shards.
+type moveCall struct {
+	Group  uint32                 `json:"Group"`
+	Of     shardlog.ConsumerGroup `json:"Of"`
+	Shards []uint32               `json:"Shards"`
+	To     stream.From            `json:"To"`
+	Fence  shardlog.Fence         `json:"Fence"`
+}
+
+// epochs are the highest that a consumer group's checkpoints had at some time, by data group.
+type epochs map[uint32]uint64
+
+func (e epochs) fence(group uint32) shardlog.Fence { return shardlog.Fence(e[group] + 1) }
+
+// firstRefusal leaves out shards that have gone.
+func firstRefusal(answers []shardlog.CheckpointAnswer) error {
+	for _, a := range answers {
+		if a.Refused != nil && a.Refused.Code != stream.CodeNotFound {
+			return a.Refused
+		}
+	}
+	return nil
+}
+
+// move sets where a consumer group goes on in shards that were not leased since their epochs
+// were seen, and tells the checkpoints that it has set, in no order.
+func (t *session) move(ctx context.Context, shards []uint32, to stream.From, seen epochs) ([]shardlog.Checkpoint, error) {
+	var mu sync.Mutex
+	var all []shardlog.Checkpoint
+	err := atShards(ctx, t.s, shards, func(ctx context.Context, group uint32, mine []uint32) error {
+		c := moveCall{Group: group, Of: t.of, Shards: mine, To: to, Fence: seen.fence(group)}
+		answers, err := cluster.AtLeader(ctx, t.svc.cluster, group, callMoveGroups, c)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, a := range answers {
+			if a.Refused == nil {
+				all = append(all, a.Checkpoint)
+			}
+		}
+		return firstRefusal(answers)
+	})
+	return all, err
+}
+
+func (svc *Service) handleMove(ctx context.Context, c moveCall) ([]shardlog.CheckpointAnswer, error) {
+	g := svc.groups.Get(c.Group)
+	if g == nil || !g.Coalescer.Serving() {
+		return nil, cluster.ErrNoLeader
+	}
+	command := shardlog.MoveCheckpoints{Of: c.Of, Fence: c.Fence}
+	for _, index := range c.Shards {
+		next, err := svc.placeOf(ctx, g, stream.ShardID{Stream: c.Of.Stream, Index: index}, c.To)
+		if stream.CodeOf(err) == stream.CodeNotFound && err != nil {
+			continue // it has expired
+		}
+		if err != nil {
+			return nil, err
+		}
+		command.To = append(command.To, shardlog.Place{Shard: index, Next: next})
+	}
+	a, err := g.Coalescer.Do(ctx, command)
+	return a.Checkpoints, asRetryable(err)
+}
+
+// placeOf is the position of a place in a shard, as MoveCheckpoints takes it.
+func (svc *Service) placeOf(ctx context.Context, g *shardgroup.Group, id stream.ShardID, to stream.From) (stream.Position, error) {
+	switch to.Kind {
+	case stream.TrimHorizon:
+		return 0, nil
+	case stream.Latest:
+		return stream.MaxPosition, nil
+	}
+	return svc.fetch.Position(ctx, g, id, to, "ResetGroup")
+}

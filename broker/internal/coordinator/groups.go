@@ -1,0 +1,208 @@
+package coordinator
+
+import (
+	"context"
+	"hash/fnv"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Limits of consumer groups.
+const (
+	MaxConsumerGroups   = 1000 // of a stream
+	MaxGroupMembers     = 1000 // of a consumer group
+	MaxCheckpointNote   = 1 << 10
+	MinGroupSession     = 3 * time.Second
+	MaxGroupSession     = 5 * time.Minute
+	DefaultGroupSession = 10 * time.Second
+)
+
+// Heartbeat is what a member of a consumer group says again and again.
+type Heartbeat struct {
+	Member  string        `json:"Member"`
+	Label   string        `json:"Label"`
+	Held    []HeldLease   `json:"Held"` // what it still works on
+	Leave   bool          `json:"Leave"`
+	Session time.Duration `json:"Session"` // how long it may be silent
+	Start   stream.From   `json:"Start"`   // of shards without a checkpoint, if this makes the group
+}
+
+// HeldLease names a lease.
+type HeldLease struct {
+	Shard string `json:"Shard"`
+	Epoch uint64 `json:"Epoch"`
+}
+
+// GroupLease is a shard that a member is to read.
+type GroupLease struct {
+	Shard uint32          `json:"Shard"`
+	Epoch uint64          `json:"Epoch"`
+	Next  stream.Position `json:"Next"` // 0: from the horizon
+	Note  []byte          `json:"Note"`
+}
+
+// GroupLeases are all shards that a member is to read.
+type GroupLeases struct {
+	Leases     []GroupLease  `json:"Leases"`
+	Next       time.Duration `json:"Next"` // until the next heartbeat
+	Generation uint64        `json:"Generation"`
+}
+
+// ConsumerGroupInfo is a consumer group in short.
+type ConsumerGroupInfo struct {
+	Name       string `json:"Name"`
+	Size       int    `json:"Size"` // members, as far as the coordinator has heard of them
+	Generation uint64 `json:"Generation"`
+	CreatedMs  int64  `json:"CreatedMs"`
+}
+
+// ConsumerGroupState is a consumer group with all there is to say.
+type ConsumerGroupState struct {
+	ConsumerGroupInfo
+	Members []GroupMember `json:"Members"`
+	Shards  []GroupShard  `json:"Shards"`
+}
+
+// GroupMember is a member of a consumer group.
+type GroupMember struct {
+	ID       string `json:"ID"`
+	Label    string `json:"Label"`
+	Shards   int    `json:"Shards"`
+	JoinedMs int64  `json:"JoinedMs"`
+	HeardMs  int64  `json:"HeardMs"`
+}
+
+// GroupShard is how far a consumer group has come in a shard.
+type GroupShard struct {
+	shardlog.Checkpoint        // its Owner is the member that reads it now
+	Waiting             bool   `json:"Waiting"`
+	LagRecords          uint64 `json:"LagRecords"`
+	LagMs               int64  `json:"LagMs"`
+}
+
+// groupCall is a call for the coordinator of a consumer group.
+type groupCall struct {
+	Of     shardlog.ConsumerGroup `json:"Of"`
+	Stream string                 `json:"Stream"` // its name, for texts
+	Beat   Heartbeat              `json:"Beat"`
+	To     stream.From            `json:"To"`
+	Shards []uint32               `json:"Shards"`
+	Force  bool                   `json:"Force"`
+}
+
+// coordinatedBy is the data group whose leader coordinates a consumer group: one of those
+// that were founded with the cluster, since their number never changes.
+func coordinatedBy(of shardlog.ConsumerGroup, founding uint32) uint32 {
+	h := fnv.New64a()
+	var id [8]byte
+	for i := range id {
+		id[i] = byte(of.Stream >> (56 - 8*i))
+	}
+	_, _ = h.Write(id[:]) // never fails
+	_, _ = h.Write([]byte(of.Name))
+	return 1 + uint32(h.Sum64()%uint64(max(founding, 1)))
+}
+
+// atCoordinator has a call done by the coordinator of a consumer group. All of them may be
+// repeated, so that an unknown outcome is one to try again.
+func atCoordinator[A any](ctx context.Context, svc *Service, call cluster.Call[groupCall, A], name, group string, c groupCall) (answer A, err error) {
+	s, err := svc.groups.StreamNamed(ctx, name)
+	if err != nil {
+		return answer, err
+	}
+	c.Of, c.Stream = shardlog.ConsumerGroup{Stream: s.ID, Name: group}, name
+	answer, err = cluster.AtLeader(ctx, svc.cluster, coordinatedBy(c.Of, svc.meta.Founding()), call, c)
+	return answer, asRetryable(err)
+}
+
+func asRetryable(err error) error {
+	if stream.CodeOf(err) == stream.CodeUnknownOutcome {
+		return stream.Wrap(stream.CodeUnavailable, err, "the request timed out; it is safe to retry")
+	}
+	return err
+}
+
+// Heartbeat implements broker.Broker.Heartbeat, which documents it.
+func (svc *Service) Heartbeat(ctx context.Context, name, group string, beat Heartbeat) (GroupLeases, error) {
+	return atCoordinator(ctx, svc, callHeartbeat, name, group, groupCall{Beat: beat})
+}
+
+// ConsumerGroup describes a consumer group. Errors: CodeNotFound.
+func (svc *Service) ConsumerGroup(ctx context.Context, name, group string) (ConsumerGroupState, error) {
+	return atCoordinator(ctx, svc, callGroup, name, group, groupCall{})
+}
+
+// ResetConsumerGroup implements broker.Broker.ResetConsumerGroup, which documents it.
+func (svc *Service) ResetConsumerGroup(ctx context.Context, name, group string, to stream.From, shards []string) error {
+	c := groupCall{To: to}
+	for _, text := range shards {
+		index, err := stream.ParseShardName(text)
+		if err != nil {
+			return svc.account.NoShard(text, name)
+		}
+		c.Shards = append(c.Shards, index)
+	}
+	slices.Sort(c.Shards)
+	c.Shards = slices.Compact(c.Shards) // a second move of a shard would be fenced by the first
+	_, err := atCoordinator(ctx, svc, callReset, name, group, c)
+	return err
+}
+
+// DeleteConsumerGroup implements broker.Broker.DeleteConsumerGroup, which documents it.
+func (svc *Service) DeleteConsumerGroup(ctx context.Context, name, group string, force bool) error {
+	_, err := atCoordinator(ctx, svc, callDeleteGroup, name, group, groupCall{Force: force})
+	return err
+}
+
+// ConsumerGroups lists consumer groups of a stream whose names come after one, by name.
+func (svc *Service) ConsumerGroups(ctx context.Context, name, after string, limit int) (groups []ConsumerGroupInfo, more bool, err error) {
+	s, err := svc.groups.StreamNamed(ctx, name)
+	if err != nil {
+		return nil, false, err
+	}
+	told := make([][]ConsumerGroupInfo, svc.meta.Founding())
+	all, ctx := errgroup.WithContext(ctx)
+	for i := range told {
+		c := consumersCall{Group: uint32(i + 1), After: shardlog.ConsumerGroup{Stream: s.ID, Name: after}, Limit: limit + 1}
+		all.Go(func() (err error) {
+			told[i], err = cluster.AtLeader(ctx, svc.cluster, c.Group, callConsumers, c)
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil {
+		return nil, false, err
+	}
+	groups = slices.Concat(told...)
+	slices.SortFunc(groups, func(x, y ConsumerGroupInfo) int { return strings.Compare(x.Name, y.Name) })
+	return groups[:min(limit, len(groups))], len(groups) > limit, nil
+}
+
+type consumersCall struct {
+	Group uint32                 `json:"Group"`
+	After shardlog.ConsumerGroup `json:"After"`
+	Limit int                    `json:"Limit"`
+}
+
+// handleList lists the consumer groups that one data group coordinates.
+func (svc *Service) handleList(_ context.Context, c consumersCall) ([]ConsumerGroupInfo, error) {
+	g := svc.groups.Get(c.Group)
+	if g == nil || !g.Coalescer.Serving() {
+		return nil, cluster.ErrNoLeader
+	}
+	records, err := g.Machine.ConsumerGroups(c.After, c.Limit)
+	if err != nil {
+		return nil, stream.Wrap(stream.CodeInternal, err, "read the consumer groups")
+	}
+	infos := make([]ConsumerGroupInfo, len(records))
+	for i, r := range records {
+		infos[i] = ConsumerGroupInfo{Name: r.Name, Generation: r.Generation, CreatedMs: r.CreatedMs, Size: svc.table.members(r.ConsumerGroup)}
+	}
+	return infos, nil
+}

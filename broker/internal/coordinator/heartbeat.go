@@ -1,0 +1,273 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/consumergroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// handleHeartbeat answers the heartbeat of a member.
+func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeases, error) {
+	begin := &c.Beat.Start
+	if c.Beat.Leave {
+		begin = nil
+	}
+	t, err := svc.coordinate(ctx, c, begin)
+	if err != nil {
+		if c.Beat.Leave && stream.CodeOf(err) == stream.CodeNotFound {
+			err = nil // who is to leave is not there
+		}
+		return GroupLeases{}, err
+	}
+	defer t.unlock()
+	if c.Beat.Leave {
+		return GroupLeases{Generation: t.record.Generation}, t.removeMember(ctx, c.Beat.Member)
+	}
+	if err := t.join(c.Beat); err != nil {
+		return GroupLeases{}, err
+	}
+	t.learnFinished(ctx, t.group.Holds(c.Beat.Member, held(c.Beat.Held), t.now))
+	return t.assign(ctx, c.Beat)
+}
+
+func held(leases []HeldLease) []consumergroup.Held {
+	out := make([]consumergroup.Held, 0, len(leases))
+	for _, l := range leases {
+		if index, err := stream.ParseShardName(l.Shard); err == nil {
+			out = append(out, consumergroup.Held{Shard: index, Epoch: l.Epoch})
+		}
+	}
+	return out
+}
+
+// join takes the member in, if there is room.
+func (t *session) join(beat Heartbeat) error {
+	m := consumergroup.Member{ID: beat.Member, Label: beat.Label, Session: beat.Session, JoinedMs: t.svc.cluster.NowMs(), HeardMs: t.svc.cluster.NowMs()}
+	if t.group.Size() >= MaxGroupMembers && !t.group.Has(m.ID) {
+		return stream.Errorf(stream.CodeLimitExceeded, "Consumer group %s has %d members, which is the limit.", t.of.Name, MaxGroupMembers)
+	}
+	if t.group.Join(m, t.now) {
+		t.changed = true
+	}
+	return nil
+}
+
+// removeMember lets a member go. Nobody has its leases then, whoever coordinates next.
+func (t *session) removeMember(ctx context.Context, member string) error {
+	if !t.group.Has(member) {
+		return nil
+	}
+	had := t.group.Leave(member)
+	t.changed = true
+	if err := t.nextGeneration(ctx); err != nil {
+		return err
+	}
+	return t.lease(ctx, shardlog.Owner{}, had)
+}
+
+// learnFinished looks whether closed shards came back because they are finished: their
+// children can be read then. Those that it can not learn of are looked at when they are leased.
+func (t *session) learnFinished(ctx context.Context, back []uint32) {
+	back = slices.DeleteFunc(back, func(index uint32) bool {
+		sh, ok := t.s.Shard(index)
+		return !ok || sh.Phase != metadata.Closed
+	})
+	if len(back) == 0 {
+		return
+	}
+	known, err := t.svc.progress(ctx, t.s, t.of, back, false)
+	if err != nil {
+		t.svc.log.Warn("cannot determine a consumer group's finished shards yet", "group", t.of.Name, "error", err)
+	}
+	for i := range known {
+		if known[i].Finished {
+			t.group.Learn(leaseOf(&known[i].Checkpoint), true)
+		}
+	}
+}
+
+// assign gives a member what it is to read. If some of it can not be had at the moment, the
+// member gets the rest and asks again soon.
+func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, error) {
+	duty := t.group.For(beat.Member, t.now)
+	take := t.leasable(duty.Take)
+	if t.changed || len(take) > 0 {
+		if err := t.nextGeneration(ctx); err != nil {
+			return GroupLeases{}, err
+		}
+	}
+	again := duty.Waiting || len(take) < len(duty.Take)
+	if len(take) > 0 {
+		member := shardlog.Owner{ID: beat.Member, Label: beat.Label, SessionMs: uint32(beat.Session.Milliseconds()), JoinedMs: t.group.JoinedMs(beat.Member)}
+		if err := t.lease(ctx, member, take); err != nil {
+			t.svc.log.Warn("cannot lease shards right now", "group", t.of.Name, "error", err)
+			again = true
+		}
+		duty = t.group.For(beat.Member, t.now)
+		again = again || duty.Waiting || len(duty.Take) > 0 // shards that were finished have made way for others
+	}
+	out := GroupLeases{Generation: t.record.Generation, Next: beat.Session / 3}
+	if again {
+		out.Next = min(out.Next, retryHeartbeat)
+	}
+	for _, l := range duty.Keep {
+		out.Leases = append(out.Leases, GroupLease{Shard: l.Shard, Epoch: l.Epoch, Next: l.Next, Note: l.Note})
+	}
+	return out, nil
+}
+
+const (
+	// leaseTimeout is how long a heartbeat waits for the leaders of shards.
+	leaseTimeout = time.Second
+	// leaseBackoff is how long those are left alone that did not answer in time.
+	leaseBackoff = 2 * time.Second
+)
+
+// leasable leaves out shards whose data group has just failed to lease some: the other
+// members wait while one is answered.
+func (t *session) leasable(shards []consumergroup.Held) (out []consumergroup.Held) {
+	for _, h := range shards {
+		if sh, ok := t.s.Shard(h.Shard); ok && t.now >= t.backoffUntil[sh.Group] {
+			out = append(out, h)
+		}
+	}
+	return out
+}
+
+// lease gives shards to a member, or to nobody, and learns what became of them.
+func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consumergroup.Held) error {
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	epochs := make(map[uint32]uint64, len(shards))
+	indexes := make([]uint32, len(shards))
+	for i, h := range shards {
+		indexes[i], epochs[h.Shard] = h.Shard, h.Epoch
+	}
+	var mu sync.Mutex
+	return atShards(ctx, t.s, indexes, func(ctx context.Context, group uint32, mine []uint32) error {
+		c := shardlog.LeaseShards{Of: t.of, Owner: to}
+		for _, index := range mine {
+			c.Shards = append(c.Shards, shardlog.ExpectedLease{Shard: index, Epoch: epochs[index]})
+		}
+		a, err := t.svc.groups.Do(ctx, group, c, false)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			t.backoffUntil[group] = t.svc.cluster.Elapsed() + leaseBackoff
+		}
+		for i := range a.Checkpoints {
+			if a.Checkpoints[i].Refused == nil {
+				t.group.Learn(leaseOf(&a.Checkpoints[i].Checkpoint), true)
+			}
+		}
+		return err
+	})
+}
+
+// handleDescribe describes a consumer group.
+func (svc *Service) handleDescribe(ctx context.Context, c groupCall) (ConsumerGroupState, error) {
+	// A node that has just come back may not know the latest shards, and would call a group
+	// done that has not begun with them. Without a leader of the metadata it tells what it knows,
+	// as long as no shard is closed whose children it lacks.
+	stale := svc.cluster.ReadBarrier(ctx)
+	t, err := svc.coordinate(ctx, c, nil)
+	if err != nil {
+		return ConsumerGroupState{}, err
+	}
+	members, shards := t.group.Members()
+	out := ConsumerGroupState{ConsumerGroupInfo: ConsumerGroupInfo{
+		Name: t.of.Name, Size: len(members), Generation: t.record.Generation, CreatedMs: t.record.CreatedMs,
+	}}
+	for i, m := range members {
+		out.Members = append(out.Members, GroupMember{ID: m.ID, Label: m.Label, Shards: shards[i], JoinedMs: m.JoinedMs, HeardMs: m.HeardMs})
+	}
+	owners, ready, done := map[uint32]string{}, map[uint32]bool{}, map[uint32]bool{}
+	for _, index := range t.indexes() {
+		owners[index], ready[index], done[index] = t.group.Owner(index), t.group.Ready(index), t.group.Done(index)
+	}
+	s, indexes := t.s, t.indexes()
+	t.unlock() // the rest may take a while
+	known, err := svc.progress(ctx, s, c.Of, indexes, true)
+	if err != nil {
+		return ConsumerGroupState{}, err
+	}
+	slices.SortFunc(known, func(x, y progress) int { return int(x.Shard) - int(y.Shard) })
+	for _, p := range known {
+		if sh, ok := s.Shard(p.Shard); stale != nil && p.Closed && ok && sh.Phase != metadata.Closed {
+			return ConsumerGroupState{}, stale
+		}
+		one := GroupShard{Checkpoint: p.Checkpoint, LagRecords: p.LagRecords, LagMs: p.LagMs}
+		one.Owner, one.Finished = shardlog.Owner{ID: owners[p.Shard]}, p.Finished || done[p.Shard]
+		one.Waiting = !ready[p.Shard] && !one.Finished
+		out.Shards = append(out.Shards, one)
+	}
+	return out, nil
+}
+
+// handleReset has a consumer group go on elsewhere. Members keep their shards, and hear of the
+// new leases by their next heartbeat.
+func (svc *Service) handleReset(ctx context.Context, c groupCall) (cluster.Empty, error) {
+	t, err := svc.coordinate(ctx, c, nil)
+	if err != nil {
+		return cluster.Empty{}, err
+	}
+	defer t.unlock()
+	if err := t.refresh(ctx); err != nil {
+		return cluster.Empty{}, err
+	}
+	t.list()
+	shards := c.Shards
+	for _, index := range shards {
+		if _, ok := t.s.Shard(index); !ok {
+			return cluster.Empty{}, svc.account.NoShard(stream.ShardName(index), c.Stream)
+		}
+	}
+	if len(shards) == 0 {
+		shards = t.indexes()
+	}
+	seen, err := t.epochs(ctx, shards)
+	if err != nil {
+		return cluster.Empty{}, err
+	}
+	if err := t.nextGeneration(ctx); err != nil {
+		return cluster.Empty{}, err
+	}
+	moved, err := t.move(ctx, shards, c.To, seen)
+	for i := range moved {
+		t.group.Learn(leaseOf(&moved[i]), false)
+	}
+	return cluster.Empty{}, err
+}
+
+// handleDelete deletes a consumer group: its checkpoints first, so that who tries again after
+// a failure finds the group and deletes the rest.
+func (svc *Service) handleDelete(ctx context.Context, c groupCall) (cluster.Empty, error) {
+	t, err := svc.coordinate(ctx, c, nil)
+	if err != nil {
+		return cluster.Empty{}, err
+	}
+	defer t.unlock()
+	if n := t.group.Size(); n > 0 && !c.Force {
+		return cluster.Empty{}, stream.Errorf(stream.CodeInUse, "Consumer group %s still has %d members. Stop them first.", t.of.Name, n)
+	}
+	seen, err := t.epochs(ctx, t.indexes())
+	if err != nil {
+		return cluster.Empty{}, err
+	}
+	if err := t.nextGeneration(ctx); err != nil {
+		return cluster.Empty{}, err
+	}
+	t.group = nil
+	if err := t.drop(ctx, seen); err != nil {
+		return cluster.Empty{}, err
+	}
+	_, err = t.data.Coalescer.Do(ctx, shardlog.DropGroups{Stream: t.of.Stream, Names: []string{t.of.Name}})
+	return cluster.Empty{}, err
+}

@@ -1,0 +1,116 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// GroupLag is how far a consumer group is behind in a shard that this node leads.
+type GroupLag struct {
+	Stream, Group string
+	Shard         uint32
+	Records       uint64 // at most
+	Ms            int64  // how old the first of them is
+}
+
+// maxLags bounds what one look at all lags costs.
+const maxLags = 2000
+
+// GroupLags implements broker.Broker.GroupLags, which documents it.
+func (svc *Service) GroupLags() []GroupLag {
+	var out []GroupLag
+	for _, g := range svc.groups.All() {
+		if !g.Coalescer.Serving() {
+			continue
+		}
+		err := g.Machine.EachCheckpoint(func(of shardlog.ConsumerGroup, p shardlog.Checkpoint) bool {
+			s, ok := svc.meta.StreamByID(of.Stream)
+			if !ok || p.Finished {
+				return true
+			}
+			if records, ms, err := lagOf(g, of.Stream, p); err == nil {
+				out = append(out, GroupLag{Stream: s.Name, Group: of.Name, Shard: p.Shard, Records: records, Ms: ms})
+			}
+			return len(out) < maxLags
+		})
+		if err != nil {
+			svc.log.Warn("cannot read consumer group checkpoints", "group", g.ID, "error", err)
+		}
+	}
+	return out
+}
+
+// GroupActivity is what happens in a consumer group that this node coordinates.
+type GroupActivity struct {
+	Stream, Group string
+	Members       int
+	Rebalances    uint64 // since this node coordinates it
+}
+
+// GroupActivities tells of the consumer groups that this node coordinates.
+func (svc *Service) GroupActivities() []GroupActivity {
+	var out []GroupActivity
+	svc.table.each(func(of shardlog.ConsumerGroup, members int, rebalances uint64) {
+		if s, ok := svc.meta.StreamByID(of.Stream); ok {
+			out = append(out, GroupActivity{Stream: s.Name, Group: of.Name, Members: members, Rebalances: rebalances})
+		}
+	})
+	return out
+}
+
+// DropOrphans forgets consumer groups of streams that are no more, and what this node no
+// longer has to know of others.
+func (svc *Service) DropOrphans(ctx context.Context) error {
+	svc.table.sweep(svc.cluster.Elapsed(), func(k *groupState) bool {
+		g := svc.groups.Get(coordinatedBy(k.of, svc.meta.Founding()))
+		if g == nil {
+			return false
+		}
+		leads, term := g.Raft.Leadership()
+		return leads && term == k.term
+	})
+	var errs []error
+	for _, g := range svc.groups.All() {
+		if g.Coalescer.Serving() {
+			errs = append(errs, svc.dropOrphans(ctx, g))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// dropOrphans deletes the rows of consumer groups whose streams are gone. Their checkpoints
+// went with the shards.
+func (svc *Service) dropOrphans(ctx context.Context, g *shardgroup.Group) error {
+	all, err := g.Machine.ConsumerGroups(shardlog.ConsumerGroup{}, maxOrphans)
+	if err != nil {
+		return err
+	}
+	gone := map[stream.StreamID]bool{}
+	for _, r := range all {
+		if _, ok := svc.meta.StreamByID(r.Stream); !ok {
+			gone[r.Stream] = true
+		}
+	}
+	if len(gone) == 0 {
+		return nil
+	}
+	if err := svc.cluster.ReadBarrier(ctx); err != nil { // a stream may be newer than what this node knew
+		return err
+	}
+	for id := range gone {
+		if _, ok := svc.meta.StreamByID(id); ok {
+			continue
+		}
+		if _, err := g.Coalescer.Do(ctx, shardlog.DropGroups{Stream: id}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxOrphans bounds how many rows one look reads.
+const maxOrphans = 100_000

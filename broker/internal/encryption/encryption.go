@@ -1,0 +1,121 @@
+// Package encryption finds the data keys with which records are encrypted on the write path, and
+// decrypts blocks on the read path. Package control changes a stream's keys.
+package encryption
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+
+	"github.com/runnel-io/runnel/broker/datakeys"
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Service is safe for concurrent use.
+type Service struct {
+	// DataKeys caches the unwrapped keys.
+	DataKeys *datakeys.Keys
+
+	cluster *cluster.Cluster
+	meta    *metadata.Machine
+	account metadata.Account
+	log     *slog.Logger
+	groups  *shardgroup.Service
+}
+
+// New returns a Service whose data keys are wrapped by kms. With a nil kms, streams cannot be encrypted.
+func New(groups *shardgroup.Service, kms keyring.KMS) *Service {
+	c := groups.Cluster()
+	keys := datakeys.New(datakeys.Config{KMS: kms, Elapsed: c.Elapsed, Random: rand.Reader})
+	return &Service{DataKeys: keys, cluster: c, meta: c.Metadata(), account: groups.Account(), log: c.Logger(), groups: groups}
+}
+
+// SealFor is what new records of a stream are encrypted with, nil if they are not. The
+// error tells why its key cannot be used.
+func (svc *Service) SealFor(ctx context.Context, s *metadata.Stream) (*stream.Seal, error) {
+	newest, ok := s.Settings().NewestKey()
+	if !ok {
+		return nil, nil //nolint:nilnil // most streams are not encrypted
+	}
+	key, err := svc.DataKeys.Get(ctx, datakeys.Name{Stream: s.ID, Number: newest.Number}, newest.Wrapped)
+	if err != nil {
+		return nil, err
+	}
+	return key.Seal()
+}
+
+// OpenBlocks makes the blocks of one read readable, and returns those before the first
+// that is not. The error tells why there is none.
+func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, blocks []stream.Block) ([]stream.Block, error) {
+	var number uint32
+	var key *stream.DataKey
+	for i, block := range blocks {
+		if block.KeyNumber() == 0 {
+			continue
+		}
+		var err error
+		if number != block.KeyNumber() {
+			number = block.KeyNumber()
+			key, err = svc.dataKey(ctx, r, number)
+		}
+		// Another reader may have opened the block already; but its key may have been disabled since.
+		if err == nil && block.Sealed() {
+			blocks[i], err = svc.openBlock(r, g, key, block)
+		}
+		if err != nil && i > 0 {
+			return blocks[:i], nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return blocks, nil
+}
+
+func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *stream.DataKey, block stream.Block) (stream.Block, error) {
+	opened, err := key.Open(block, r.Shard.ID)
+	if stream.CodeOf(err) == stream.CodeCorrupt { // though its checksum is right
+		err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, g.ID, err)
+		svc.log.Error("stored data is corrupt", "error", err)
+		svc.groups.ReportCorrupt(g.ID, err)
+		return stream.Block{}, stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
+	}
+	if err != nil {
+		return stream.Block{}, err
+	}
+	svc.groups.Cache.Opened(g.ID, r.Shard.ID, opened)
+	return opened, nil
+}
+
+// dataKey is the data key of this number. A new one may be in use before this node has
+// heard of it.
+func (svc *Service) dataKey(ctx context.Context, r shardgroup.ShardRef, number uint32) (*stream.DataKey, error) {
+	wrapped, err := svc.wrappedKey(r, number)
+	if stream.CodeOf(err) == stream.CodeKeyInvalidState && !svc.cluster.Standalone() {
+		if err := svc.cluster.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+		wrapped, err = svc.wrappedKey(r, number)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return svc.DataKeys.Get(ctx, datakeys.Name{Stream: r.Stream.ID, Number: number}, wrapped)
+}
+
+func (svc *Service) wrappedKey(r shardgroup.ShardRef, number uint32) ([]byte, error) {
+	s, ok := svc.meta.StreamByID(r.Stream.ID)
+	if !ok {
+		return nil, svc.account.ShardGone(r.Shard.ID.Index, r.Stream.Name)
+	}
+	key, ok := s.Settings().DataKey(number)
+	if !ok {
+		return nil, stream.Errorf(stream.CodeKeyInvalidState, "The data key for these records was not found.")
+	}
+	return key.Wrapped, nil
+}

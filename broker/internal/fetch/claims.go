@@ -1,0 +1,264 @@
+package fetch
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// TakeoverDelay is how long a new subscription can not be taken over.
+	TakeoverDelay = 5 * time.Second
+	// ClaimEvery is how often a subscription makes sure that it has not been taken over.
+	ClaimEvery = time.Second
+	// claimLife is how long the leader remembers one that does not say that it goes on.
+	claimLife = 10 * time.Second
+	// consumerBytes is what a registered consumer gets of a shard in a second.
+	consumerBytes = 2 << 20
+)
+
+// claimKey is what only one subscription has at a time: a shard, for a consumer.
+type claimKey struct {
+	Shard    stream.ShardID `json:"Shard"`
+	Consumer string         `json:"Consumer"`
+	Created  int64          `json:"Created"`
+}
+
+// claim is a subscription as the leader of the shard's group knows it. A new leader learns
+// of it when it next says that it goes on.
+type claim struct {
+	claimant
+	term  uint64 // of the leader that it was made known to
+	since time.Time
+	heard time.Time
+}
+
+// claimant is a subscription. Those of one holder follow each other: a later one has been
+// made because the one before was cut off, though nobody has told that yet.
+type claimant struct {
+	Token   string `json:"Token"`
+	Holder  string `json:"Holder,omitempty"`
+	Attempt uint32 `json:"Attempt,omitempty"`
+}
+
+func (c claimant) follows(o claimant) bool {
+	return c.Holder != "" && c.Holder == o.Holder && c.Attempt > o.Attempt
+}
+
+// claims are the subscriptions to the shards that this node leads.
+type claims struct {
+	mu    sync.Mutex
+	of    map[claimKey]claim
+	swept time.Time
+	begun *quota.Keyed[claimKey] // subscriptions, one a second each; nil without quotas
+}
+
+// claimCall takes a shard for a consumer, or says that a subscription goes on, or ends it.
+type claimCall struct {
+	Key claimKey `json:"Key"`
+	claimant
+	Begin bool `json:"Begin"`
+	End   bool `json:"End"`
+}
+
+// claimResult is what becomes of a claim.
+type claimResult uint8
+
+const (
+	claimHeld  claimResult = iota // the shard is the caller's
+	claimTaken                    // it is another's
+	claimEarly                    // it is free, but the consumer had it less than a second ago
+)
+
+// take answers whether the shard is the caller's. What this node was told in an earlier
+// term, or too long ago, says nothing: another may have led since.
+func (c *claims) take(call claimCall, term uint64, now time.Time) claimResult {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.of == nil {
+		c.of = make(map[claimKey]claim)
+	}
+	c.sweep(now)
+	held, ok := c.of[call.Key]
+	ok = ok && held.term == term && now.Sub(held.heard) <= claimLife
+	mine := ok && held.Token == call.Token
+	free := !ok || call.follows(held.claimant) || call.Begin && now.Sub(held.since) >= TakeoverDelay && !held.follows(call.claimant)
+	switch {
+	case call.End:
+		if mine {
+			delete(c.of, call.Key)
+		}
+		return claimHeld
+	case mine:
+		held.heard = now
+		c.of[call.Key] = held
+		return claimHeld
+	case !free:
+		return claimTaken
+	case call.Begin && call.Attempt == 0 && c.begun != nil && !c.begun.Take(now, call.Key):
+		return claimEarly
+	}
+	c.of[call.Key] = claim{claimant: call.claimant, term: term, since: now, heard: now}
+	return claimHeld
+}
+
+func (c *claims) sweep(now time.Time) {
+	if now.Sub(c.swept) < claimLife {
+		return
+	}
+	c.swept = now
+	for k, held := range c.of {
+		if now.Sub(held.heard) > claimLife {
+			delete(c.of, k)
+		}
+	}
+}
+
+func (svc *Service) handleClaim(ctx context.Context, c claimCall) (claimResult, error) {
+	r, err := svc.groups.ShardByID(ctx, c.Key.Shard)
+	if err != nil {
+		return claimTaken, err
+	}
+	g := svc.groups.Get(r.Shard.Group)
+	if g == nil || !svc.cluster.Standalone() && !g.Coalescer.Serving() {
+		return claimTaken, cluster.ErrNoLeader
+	}
+	_, term := g.Raft.Leadership()
+	return svc.claims.take(c, term, svc.cluster.Now()), nil
+}
+
+// heldClaim is a subscription's side of its claim, and its rate.
+type heldClaim struct {
+	svc   *Service
+	of    metadata.Resource
+	call  claimCall
+	group uint32
+	asked time.Time
+	pace  quota.Bucket
+}
+
+// SubscribeConsumer implements broker.Broker.SubscribeConsumer, which documents it.
+func (svc *Service) SubscribeConsumer(ctx context.Context, of metadata.Resource, shard string, from stream.From) (*Subscription, error) {
+	return svc.subscribeFor(ctx, of, shard, from, Terms{})
+}
+
+func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shard string, from stream.From, t Terms) (*Subscription, error) {
+	if t.Unlimited && svc.throttle.Enabled() && !svc.cfg.UnlimitedConsumers {
+		return nil, errLimited
+	}
+	c, err := svc.activeConsumer(ctx, of)
+	if err != nil {
+		return nil, err
+	}
+	s, err := svc.Subscribe(ctx, of.Stream, shard, from)
+	if err != nil {
+		return nil, err
+	}
+	of.CreatedSec = c.CreatedSec
+	h := &heldClaim{svc: svc, of: of, group: s.r.Shard.Group, call: claimCall{
+		Key:      claimKey{Shard: s.r.Shard.ID, Consumer: c.Name, Created: c.CreatedSec},
+		claimant: claimant{Token: rand.Text(), Holder: t.Holder, Attempt: t.Attempt}, Begin: true,
+	}}
+	if svc.throttle.Enabled() && !t.Unlimited {
+		h.pace = quota.NewBucket(consumerBytes, consumerBytes, svc.cluster.Now())
+	}
+	if err := h.ask(ctx); err != nil {
+		return nil, err
+	}
+	h.call.Begin = false
+	s.claim = h
+	return s, nil
+}
+
+// errLimited refuses a consumer who wants no rate.
+var errLimited = stream.Errorf(stream.CodeAccessDenied, "unlimited consumers are disabled; start the node with --unlimited-consumers to allow them")
+
+// activeConsumer finds a consumer that may read.
+func (svc *Service) activeConsumer(ctx context.Context, of metadata.Resource) (*metadata.Consumer, error) {
+	s, err := svc.groups.StreamNamed(ctx, of.Stream)
+	if err != nil {
+		return nil, err
+	}
+	c, ok := s.Consumer(of.Consumer, of.CreatedSec, svc.cluster.MetadataTimeMs())
+	if !ok && !svc.cluster.Standalone() {
+		if err := svc.cluster.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+		if s, ok = svc.meta.StreamByID(s.ID); ok {
+			c, ok = s.Consumer(of.Consumer, of.CreatedSec, svc.cluster.MetadataTimeMs())
+		}
+	}
+	if !ok {
+		return nil, svc.account.NoConsumer(of.Consumer, of.Stream)
+	}
+	if c.StatusAt(svc.cluster.MetadataTimeMs()) != metadata.ConsumerActive {
+		return nil, svc.account.ConsumerNotActive(of.Stream, c)
+	}
+	return c, nil
+}
+
+// ask has the leader of the shard's group say whether the shard is this subscription's.
+func (h *heldClaim) ask(ctx context.Context) error {
+	became, err := cluster.AtLeader(ctx, h.svc.cluster, h.group, callClaim, h.call)
+	switch {
+	case err != nil:
+		return err
+	case became == claimTaken:
+		return h.svc.account.Subscribed(h.of, h.call.Key.Shard.Index)
+	case became == claimEarly:
+		return h.svc.account.SubscribedTooSoon(h.of, h.call.Key.Shard.Index)
+	}
+	h.asked = h.svc.cluster.Now()
+	return nil
+}
+
+// renew returns when the subscription may read again, if it may.
+func (h *heldClaim) renew(ctx context.Context) error {
+	if h.svc.cluster.Now().Sub(h.asked) >= ClaimEvery {
+		if _, err := h.svc.activeConsumer(ctx, h.of); err != nil {
+			return err
+		}
+		if err := h.ask(ctx); err != nil {
+			if stream.CodeOf(err) != stream.CodeUnavailable {
+				return err
+			}
+			h.asked = h.svc.cluster.Now() // without a leader there is nobody who could have taken over
+		}
+	}
+	wait := h.pace.Wait(h.svc.cluster.Now())
+	if wait == 0 {
+		return nil
+	}
+	select {
+	case <-time.After(wait):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-h.svc.cluster.Context().Done():
+		return cluster.ErrStopping
+	}
+}
+
+// Rest is for how long the consumer's rate will keep Next from reading.
+func (s *Subscription) Rest() time.Duration {
+	if s.claim == nil {
+		return 0
+	}
+	return s.claim.pace.Wait(s.svc.cluster.Now())
+}
+
+// release ends the claim. Nobody waits for it: one that is not ended dies by itself.
+func (h *heldClaim) release() {
+	h.call.End = true
+	ctx, cancel := context.WithTimeout(h.svc.cluster.Context(), h.svc.cluster.LeaderTimeout())
+	h.svc.cluster.Go(func() {
+		defer cancel()
+		_ = h.ask(ctx)
+	})
+}

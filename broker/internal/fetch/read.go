@@ -1,0 +1,311 @@
+package fetch
+
+import (
+	"context"
+	"math"
+
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Read implements broker.Broker.Read, which documents it.
+func (svc *Service) Read(ctx context.Context, token string, limit int) (stream.ReadResult, error) {
+	return svc.ReadUpTo(ctx, token, limit, stream.MaxReadBytes)
+}
+
+// ReadUpTo is Read for a caller who has memory for so many bytes only.
+func (svc *Service) ReadUpTo(ctx context.Context, token string, limit, maxBytes int) (stream.ReadResult, error) {
+	if limit < 1 || limit > stream.MaxReadRecords {
+		return stream.ReadResult{}, stream.Errorf(stream.CodeValidation, "the read limit must be 1 to %d records, not %d", stream.MaxReadRecords, limit)
+	}
+	if svc.cluster.Context().Err() != nil || ctx.Err() != nil {
+		return stream.ReadResult{}, cluster.ErrStopping
+	}
+	r, from, err := svc.openIterator(ctx, token)
+	if err != nil {
+		return stream.ReadResult{}, err
+	}
+	p, err := svc.read(ctx, r, ReadRequest{From: from, MaxRecords: limit, MaxBytes: min(maxBytes, stream.MaxReadBytes), Charge: true})
+	if err != nil {
+		return stream.ReadResult{}, err
+	}
+	res := stream.ReadResult{
+		StreamName: r.Stream.Name, Shard: p.Shard, Blocks: p.Blocks,
+		MillisBehind: p.MillisBehind, Children: p.Children, Stale: p.Stale, Forwarded: p.Forwarded,
+	}
+	if !p.Ended {
+		res.NextToken = svc.iteratorToken(r, p.Next)
+	}
+	return res, nil
+}
+
+// IteratorStream implements broker.Broker.IteratorStream, which documents it.
+func (svc *Service) IteratorStream(ctx context.Context, token string) (name string, err error) {
+	r, _, err := svc.openIterator(ctx, token)
+	if err != nil {
+		return "", err
+	}
+	return r.Stream.Name, nil
+}
+
+// LeastRead implements broker.Broker.LeastRead, which documents it.
+func (svc *Service) LeastRead(token string) int {
+	it, err := svc.meta.Keyring().OpenIterator(Unquote(token), svc.cluster.NowMs())
+	if err != nil {
+		return stream.DefaultMaxRecordBytes // nothing will be read
+	}
+	s, ok := svc.meta.StreamByID(it.Stream)
+	if !ok {
+		return stream.DefaultMaxRecordBytes
+	}
+	return s.Settings().MaxRecordBytes()
+}
+
+// ReadRequest asks for a part of a shard.
+type ReadRequest struct {
+	Shard      stream.ShardID
+	From       stream.Position
+	MaxRecords int
+	MaxBytes   int
+	Whole      bool // blocks are not cut, and one is returned however large
+	Charge     bool // the shard's read quota
+	Wait       bool // until there is something, or the context ends
+	Stale      bool // by any replica: the group has no leader
+	follower   bool // by this replica: who asks knows how far it has come
+}
+
+// Part is what one read of a shard gave. Its records alias memory shared with
+// other readers and must not be modified.
+type Part struct {
+	Shard        stream.ShardInfo    `json:"Shard"`
+	Blocks       []stream.ReadBlock  `json:"Blocks"`
+	Next         stream.Position     `json:"Next"`
+	ArrivedMs    int64               `json:"ArrivedMs"` // of the last record, 0 without one
+	Records      int                 `json:"Records"`
+	Bytes        int                 `json:"Bytes"`
+	MillisBehind int64               `json:"MillisBehind"`
+	Ended        bool                `json:"Ended"` // closed and read to the end
+	Children     []stream.ChildShard `json:"Children"`
+	Stale        bool                `json:"Stale"`     // there may be more that this replica does not know of
+	Forwarded    bool                `json:"Forwarded"` // another node was asked, which leads
+}
+
+// read reads where the shard's group is led, or, when it has had no leader for a
+// while, from a replica.
+func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadRequest) (p Part, err error) {
+	req.Shard = r.Shard.ID
+	if svc.cluster.LongLeaderless(r.Shard.Group) {
+		return svc.readStale(ctx, r, req, cluster.ErrNoLeader)
+	}
+	err = svc.cluster.WithLeader(ctx, r.Shard.Group, func(ctx context.Context, node string) (err error) {
+		if node == "" {
+			p, err = svc.ReadLocal(ctx, req)
+		} else {
+			p, err = svc.cfg.Peer(node).Read(ctx, req)
+		}
+		p.Forwarded = node != ""
+		return err
+	})
+	if stream.CodeOf(err) != stream.CodeUnavailable || svc.cluster.Standalone() || !svc.cluster.MayBeStale(r.Shard.Group) {
+		return p, svc.readError(r, err) // who was asked knows no name of what is gone
+	}
+	return svc.readStale(ctx, r, req, err)
+}
+
+// readStale asks one replica after the other.
+func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, req ReadRequest, err error) (Part, error) {
+	req.Stale = true
+	if g := svc.groups.Get(r.Shard.Group); g != nil && g.Raft.Status().Quarantined == nil {
+		return svc.ReadLocal(ctx, req)
+	}
+	for _, node := range svc.meta.Topology().Replicas(r.Shard.Group) {
+		if node == svc.cluster.NodeID() {
+			continue
+		}
+		if p, perr := svc.cfg.Peer(node).Read(ctx, req); perr == nil {
+			return p, nil
+		}
+	}
+	return Part{}, err
+}
+
+// ReadLocal reads from this node's replica of the shard's group, which must lead
+// unless the request takes what is stale.
+func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error) {
+	r, err := svc.groups.ShardByID(ctx, req.Shard)
+	if err != nil {
+		return Part{}, err
+	}
+	g := svc.groups.Get(r.Shard.Group)
+	if g == nil || !svc.canServe(g, req) {
+		return Part{}, cluster.ErrNoLeader
+	}
+	if req.Charge {
+		if err := svc.throttle.ChargeRead(r, g); err != nil {
+			return Part{}, err
+		}
+	}
+	for {
+		p, err := svc.readPart(ctx, r, g, req)
+		if err != nil {
+			return Part{}, err
+		}
+		if p.Stale = req.Stale; p.Stale { // nobody knows that this is all
+			p.MillisBehind = max(p.MillisBehind, 1)
+		}
+		if p.Records > 0 || p.Ended || !req.Wait {
+			if req.Charge {
+				svc.throttle.PayRead(r, p.Bytes)
+			}
+			svc.recordRead(r, g, p)
+			return p, nil
+		}
+		if err := svc.waitFor(ctx, r, g, p.Next); err != nil {
+			return Part{}, err
+		}
+		if !svc.canServe(g, req) {
+			return Part{}, cluster.ErrNoLeader
+		}
+	}
+}
+
+// canServe tells whether this node's replica serves a read.
+func (svc *Service) canServe(g *shardgroup.Group, req ReadRequest) bool {
+	return svc.cluster.Standalone() || req.Stale || req.follower || g.Coalescer.Serving()
+}
+
+// readPart reads from a position.
+func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) (Part, error) {
+	// The state is looked at before the blocks: if the shard is closed then, no
+	// record comes after those that the read sees.
+	st, err := svc.state(r, g)
+	if err != nil {
+		return Part{}, err
+	}
+	horizon := st.HorizonMs(g.Coalescer.ExpiryMs())
+	blocks, next, err := g.Machine.Read(r.Shard.ID, req.From, horizon, req.MaxRecords, req.MaxBytes)
+	if err != nil {
+		return Part{}, svc.readError(r, err)
+	}
+	if blocks, err = svc.keys.OpenBlocks(ctx, r, g, blocks); err != nil {
+		return Part{}, err
+	}
+	p := Part{Shard: shardgroup.ShardInfo(r.Shard), Next: next}
+	fill := (*Part).fill
+	if req.Whole {
+		fill = (*Part).fillWhole
+	}
+	fill(&p, blocks, req.From, req.MaxRecords, req.MaxBytes)
+	svc.finishPart(r, &p, st, g.Coalescer)
+	return p, nil
+}
+
+// fill takes the records at and after from, up to the bounds.
+func (p *Part) fill(blocks []stream.Block, from stream.Position, maxRecords, maxBytes int) {
+	for _, block := range blocks {
+		h := block.Header()
+		rb := stream.ReadBlock{Block: block, First: max(from, h.First), Last: block.Last()}
+		whole := rb.First == h.First && p.Records+int(h.Count) <= maxRecords && p.Bytes+int(h.Bytes) <= maxBytes
+		full := false
+		if whole {
+			p.Records += int(h.Count)
+			p.Bytes += int(h.Bytes)
+		} else {
+			full = p.fillPart(&rb, maxRecords, maxBytes)
+		}
+		if rb.Last >= rb.First {
+			p.Blocks = append(p.Blocks, rb)
+			p.Next = rb.Last + 1
+			p.ArrivedMs = h.ArrivedMs
+		}
+		if full {
+			return
+		}
+	}
+}
+
+// fillWhole takes whole blocks up to the bounds, and at least one, so that no
+// block crosses the wire twice. Only the first may begin before from.
+func (p *Part) fillWhole(blocks []stream.Block, from stream.Position, maxRecords, maxBytes int) {
+	for i, block := range blocks {
+		h := block.Header()
+		if i > 0 && (p.Records+int(h.Count) > maxRecords || p.Bytes+int(h.Bytes) > maxBytes) {
+			return
+		}
+		rb := stream.ReadBlock{Block: block, First: max(from, h.First), Last: block.Last()}
+		if rb.First == h.First {
+			p.Records += int(h.Count)
+			p.Bytes += int(h.Bytes)
+		} else {
+			p.fillPart(&rb, math.MaxInt, math.MaxInt)
+		}
+		p.Blocks = append(p.Blocks, rb)
+		p.Next = rb.Last + 1
+		p.ArrivedMs = h.ArrivedMs
+	}
+}
+
+// fillPart finds the last record of rb that is within the bounds, and tells
+// whether they are reached.
+func (p *Part) fillPart(rb *stream.ReadBlock, maxRecords, maxBytes int) (full bool) {
+	last := rb.First - 1
+	for pos, rec := range rb.Block.From(rb.First) {
+		if p.Records >= maxRecords || p.Records > 0 && p.Bytes+rec.Size() > maxBytes {
+			full = true
+			break
+		}
+		p.Records++
+		p.Bytes += rec.Size()
+		last = pos
+	}
+	rb.Last = last
+	return full
+}
+
+// finishPart tells how far behind the reader is, and whether it has come to
+// the end of the shard: only when its children can be named too.
+func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.ShardState, clock interface{ NowMs() int64 }) {
+	if p.Next <= st.LastPosition {
+		nowMs := clock.NowMs()
+		p.MillisBehind = max(1, nowMs-p.ArrivedMs)
+		if p.ArrivedMs == 0 {
+			p.MillisBehind = max(1, nowMs-st.LastArrivalMs)
+		}
+		return
+	}
+	if st.Phase != shardlog.Closed {
+		return
+	}
+	s, ok := svc.meta.StreamByID(r.Stream.ID)
+	if !ok {
+		return
+	}
+	sh, ok := s.Shard(r.Shard.ID.Index)
+	if !ok || sh.Phase != metadata.Closed {
+		return // the map has not flipped yet
+	}
+	p.Shard = shardgroup.ShardInfo(sh)
+	p.Children = childShards(s, sh.ID.Index)
+	p.Ended = len(p.Children) > 0
+}
+
+// recordRead counts what a reader was given and how far behind it is.
+func (svc *Service) recordRead(r shardgroup.ShardRef, g *shardgroup.Group, p Part) {
+	g.Machine.Served(r.Shard.ID, p.Records, p.Bytes)
+	svc.throttle.RecordLag(r.Shard.ID, p.MillisBehind)
+}
+
+func childShards(s *metadata.Stream, index uint32) []stream.ChildShard {
+	var out []stream.ChildShard
+	for _, sh := range s.Children(index) {
+		c := stream.ChildShard{ID: sh.ID, Range: sh.Range, Parents: []uint32{uint32(sh.Parent)}}
+		if sh.Adjacent >= 0 {
+			c.Parents = append(c.Parents, uint32(sh.Adjacent))
+		}
+		out = append(out, c)
+	}
+	return out
+}

@@ -1,0 +1,63 @@
+// Package fetch is the read path: shard iterators, reads, subscriptions and watches. Reads go to the
+// leader of the shard's group, except those that accept stale data.
+package fetch
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/broker/internal/encryption"
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/throttle"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Peer is the read path of another node: its ReadLocal.
+type Peer interface {
+	Read(ctx context.Context, req ReadRequest) (Part, error)
+}
+
+// Config holds the fields of broker.Config that concern reads.
+type Config struct {
+	UnlimitedConsumers bool
+	// Peer returns another node. It is not called on a standalone node.
+	Peer func(node string) Peer
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	cfg      Config
+	cluster  *cluster.Cluster
+	meta     *metadata.Machine
+	account  metadata.Account
+	groups   *shardgroup.Service
+	throttle *throttle.Service
+	keys     *encryption.Service
+
+	claims  claims
+	watches watches
+}
+
+var (
+	callLocate = cluster.Call[locateCall, stream.Position]{Name: "group.locate", Idempotent: true}
+	callClaim  = cluster.Call[claimCall, claimResult]{Name: "shard.claim", Idempotent: true}
+	callWatch  = cluster.Call[watchCall, []int]{Name: "group.watch", Idempotent: true}
+)
+
+// New returns the read path of a node and registers its peer calls.
+func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.Service, cfg Config) *Service {
+	c := groups.Cluster()
+	svc := &Service{
+		cfg: cfg, cluster: c, meta: c.Metadata(), account: groups.Account(), groups: groups, throttle: quotas, keys: keys,
+		watches: watches{groups: map[uint32]*watchedGroup{}},
+	}
+	if quotas.Enabled() {
+		svc.claims.begun = quota.NewKeyed[claimKey](1)
+	}
+	cluster.Handle(c, callLocate, svc.handleLocate)
+	cluster.Handle(c, callClaim, svc.handleClaim)
+	cluster.Handle(c, callWatch, svc.handleWatch)
+	return svc
+}

@@ -1,0 +1,427 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/tracing"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// recordCost is what a record in flight costs beside its own bytes.
+const recordCost = 128
+
+// Put implements broker.Broker.Put, which documents it.
+func (svc *Service) Put(ctx context.Context, name string, records []stream.PutRecord) ([]stream.PutResult, error) {
+	return svc.put(ctx, name, nil, records, false)
+}
+
+// PutLocal is Broker.Put of records whose groups this node leads.
+func (svc *Service) PutLocal(ctx context.Context, name string, records []stream.PutRecord) ([]stream.PutResult, error) {
+	return svc.put(ctx, name, nil, records, true)
+}
+
+func (svc *Service) put(ctx context.Context, name string, once *stream.Once, records []stream.PutRecord, local bool) ([]stream.PutResult, error) {
+	if svc.cluster.Context().Err() != nil {
+		return nil, cluster.ErrStopping
+	}
+	s, err := svc.accept(ctx, name, records)
+	if err != nil {
+		return nil, err
+	}
+	return svc.PutInto(ctx, s, once, records, local)
+}
+
+// PutInto stores records that have been checked against s, which may be an outdated state of the
+// stream. once may be nil. If local is set, no records are forwarded to other nodes.
+func (svc *Service) PutInto(ctx context.Context, s *metadata.Stream, once *stream.Once, records []stream.PutRecord, local bool) ([]stream.PutResult, error) {
+	seal, err := svc.keys.SealFor(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	p := svc.newPut(records)
+	p.seal, p.once = seal, once
+	p.local = local || svc.cluster.Standalone()
+	if local {
+		p.semaphore = svc.forwarded
+	}
+	p.scattered = s.Settings().ScatterKeys && !local // who forwards has chosen
+	p.run(ctx, s)
+	results := p.results
+	svc.releasePut(p)
+	tracing.Stored(ctx, s.Name, len(results), func(i int) (uint32, stream.Position, bool) {
+		return results[i].Sequence.Shard, results[i].Sequence.Position, results[i].Err == nil
+	})
+	if !slices.ContainsFunc(results, func(r stream.PutResult) bool { return r.Err != error(errBufferFull) }) {
+		return nil, errBufferFull
+	}
+	return results, nil
+}
+
+// accept finds the stream and holds the records against its settings. What this node would
+// refuse may have been allowed a moment ago.
+func (svc *Service) accept(ctx context.Context, name string, records []stream.PutRecord) (*metadata.Stream, error) {
+	s, err := svc.writable(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	err = checkPut(records, s.Settings())
+	if err == nil || svc.cluster.Standalone() || svc.cluster.ReadBarrier(ctx) != nil {
+		return s, err
+	}
+	now, ok := svc.meta.StreamByID(s.ID)
+	if !ok || now == s {
+		return nil, err
+	}
+	return now, checkPut(records, now.Settings())
+}
+
+// writable finds a stream that takes records.
+func (svc *Service) writable(ctx context.Context, name string) (*metadata.Stream, error) {
+	s, ok := svc.meta.Stream(name)
+	if !svc.cluster.Standalone() && (!ok || s.Status == metadata.Creating || s.Status == metadata.Deleting) { // it may have been created, or created again
+		if err := svc.cluster.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+		s, ok = svc.meta.Stream(name)
+	}
+	if !ok || s.Status == metadata.Creating {
+		return nil, svc.account.NoStream(name)
+	}
+	return s, nil
+}
+
+func checkPut(records []stream.PutRecord, set *metadata.Settings) error {
+	var bytes int64
+	most := set.MaxRecordBytes()
+	if len(records) == 0 || len(records) > stream.MaxPutRecords {
+		return stream.Errorf(stream.CodeValidation, "a put must have 1 to %d records, not %d", stream.MaxPutRecords, len(records))
+	}
+	for i := range records {
+		size := len(records[i].Data) + len(records[i].PartitionKey)
+		if size > most {
+			return tooLarge(records, i, most)
+		}
+		if records[i].PartitionKey == "" && records[i].ExplicitHashKey == nil && !set.ScatterKeys {
+			return keyMissing(records, i)
+		}
+		if len(records[i].PartitionKey) > 4*stream.MaxPartitionKeyRunes {
+			return stream.Errorf(stream.CodeValidation, "a partition key is limited to %d characters", stream.MaxPartitionKeyRunes)
+		}
+		bytes += int64(size)
+	}
+	if bytes > stream.MaxPutBytes {
+		return stream.Errorf(stream.CodeInvalidArgument, "Records size exceeds %d MB limit", stream.MaxPutBytes>>20)
+	}
+	return nil
+}
+
+// put is one call under way. It is used again by later calls.
+type put struct {
+	svc       *Service
+	records   []stream.PutRecord
+	results   []stream.PutResult
+	local     bool            // no other node is asked
+	semaphore *writeSemaphore // that records need on their way
+	seal      *stream.Seal    // of the stream, nil if it is not encrypted
+	once      *stream.Once    // the records are one batch for one shard; nil: they are not
+	onceTo    *metadata.Shard // that shard, which the stream of the call may not know yet
+
+	scattered bool // records go to any shard
+	unsealed  bool // records were refused because the encryption has changed
+
+	keys    []stream.HashKey
+	todo    []int32 // places of records still to be stored, in order
+	moved   []int32 // of those that met a closed shard
+	again   []int32 // of those whose group had no leader to take them, or that are unsealed
+	places  []int32 // by place in todo: that of its batch
+	which   []int32 // room for those of all batches
+	batches []shardBatch
+	backing []stream.Record
+	sends   []groupSend
+}
+
+// shardBatch is the records of one shard.
+type shardBatch struct {
+	id         stream.ShardID
+	createdSec int64
+	groupID    uint32
+
+	group *shardgroup.Group // this node's replica, which leads; nil: node does
+	node  string            // "" if nobody is known to lead
+	count int32             // of records that were routed to it
+	which []int32
+	bytes int
+}
+
+// groupSend is what goes to one group, of this node or of another.
+type groupSend struct {
+	id      uint32
+	group   *shardgroup.Group // nil: to node
+	node    string
+	bytes   int64 // that are counted while they are on their way
+	batches []coalesce.Batch
+	from    []int32 // places of the batches in put.batches
+	results []coalesce.Result
+	err     error
+
+	which   []int32 // of records for another node, in order
+	records []stream.PutRecord
+	answers []stream.PutResult
+}
+
+func (svc *Service) newPut(records []stream.PutRecord) *put {
+	p, ok := svc.puts.Get().(*put)
+	if !ok {
+		p = &put{svc: svc}
+	}
+	p.records, p.semaphore = records, svc.inFlight
+	p.results = make([]stream.PutResult, len(records))
+	p.keys = p.keys[:0]
+	p.todo = p.todo[:0]
+	for i := range records {
+		if k := records[i].ExplicitHashKey; k != nil {
+			p.keys = append(p.keys, *k)
+		} else {
+			p.keys = append(p.keys, stream.HashOf(records[i].PartitionKey))
+		}
+		p.todo = append(p.todo, int32(i))
+	}
+	return p
+}
+
+func (svc *Service) releasePut(p *put) {
+	p.records, p.results, p.seal, p.once, p.onceTo = nil, nil, nil, nil, nil
+	clear(p.backing)
+	p.dropBatches()
+	svc.puts.Put(p)
+}
+
+func (p *put) dropBatches() {
+	clear(p.batches)
+	p.batches = p.batches[:0]
+	for i := range p.sends {
+		clear(p.sends[i].batches)
+		clear(p.sends[i].records)
+		p.sends[i].group = nil
+	}
+	p.sends = p.sends[:0]
+}
+
+// run stores what is to be stored, again for records that met a closed shard or a
+// node that does not lead any more.
+func (p *put) run(ctx context.Context, s *metadata.Stream) {
+	var w *rerouting
+	var retry *cluster.Retry
+	defer func() {
+		w.end()
+		if retry != nil {
+			retry.Stop()
+		}
+	}()
+	for first := true; ; first = false {
+		p.moved, p.again, p.unsealed = p.moved[:0], p.again[:0], false
+		switch {
+		case p.once != nil && !planted.On(planted.OnceRerouted):
+			p.routeOnce(ctx, s)
+		case p.scattered:
+			p.scatter(s)
+			fallthrough
+		default:
+			p.route(s)
+		}
+		p.findLeaders(ctx)
+		p.charge(s, !first)
+		p.send(ctx, s)
+		if len(p.moved) == 0 && len(p.again) == 0 {
+			return
+		}
+		if len(p.again) > 0 {
+			if retry == nil {
+				begun := p.svc.cluster.NewRetry(ctx)
+				retry = &begun
+			}
+			s = p.wait(ctx, s, *retry)
+		}
+		if len(p.moved) > 0 {
+			if w == nil {
+				w = p.svc.beginRerouting(ctx)
+			}
+			next, err := w.next(s, p)
+			if err != nil {
+				p.fail(p.moved, err)
+				p.moved = p.moved[:0]
+			} else {
+				s = next
+			}
+		}
+		p.next()
+		if len(p.todo) == 0 {
+			return
+		}
+	}
+}
+
+// wait gives the records that are to be sent again their time, and the encryption that
+// they lack.
+func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry) *metadata.Stream {
+	if !retry.Wait() {
+		p.again = p.again[:0] // they have their errors
+		return s
+	}
+	if !p.unsealed {
+		return s
+	}
+	next, err := p.reseal(ctx, s)
+	if err != nil {
+		p.fail(p.again, err)
+		p.again = p.again[:0]
+	}
+	return next
+}
+
+// next decides which records are sent again: those that moved or found no leader,
+// unless an earlier one of their shard has failed for good or may have been stored.
+// Then they fail with it: stored, they would come before it when it is put again.
+func (p *put) next() {
+	waits := make([]bool, len(p.records))
+	for _, which := range [][]int32{p.moved, p.again} {
+		for _, i := range which {
+			waits[i] = true
+		}
+	}
+	p.todo = p.todo[:0]
+	for n := range p.batches {
+		var failed error
+		for _, i := range p.batches[n].which {
+			switch {
+			case !waits[i]:
+				failed = cmp.Or(failed, p.results[i].Err)
+			case failed != nil:
+				p.results[i].Err = failed
+			default:
+				p.todo = append(p.todo, i)
+			}
+		}
+	}
+	slices.Sort(p.todo)
+}
+
+func (p *put) fail(which []int32, err error) {
+	for _, i := range which {
+		p.results[i].Err = err
+	}
+}
+
+// route sorts the records into batches by the open shard that holds their key.
+func (p *put) route(s *metadata.Stream) {
+	p.dropBatches()
+	signposts := s.Signposts()
+	if len(signposts) == 0 {
+		p.fail(p.todo, p.svc.account.NoStream(s.Name)) // being deleted before it ever opened
+		return
+	}
+	s.Expect(p.keys)
+	var batchOf [2 * stream.MaxPutRecords]uint16 // plus one; by the place of its shard in the map, or behind that
+	p.places = p.places[:0]
+	for _, i := range p.todo {
+		place := s.Route(p.keys[i])
+		to, at := &signposts[place], place%len(batchOf)
+		for batchOf[at] != 0 && p.batches[batchOf[at]-1].id.Index != to.Index {
+			at = (at + 1) % len(batchOf)
+		}
+		if batchOf[at] == 0 {
+			p.batches = append(p.batches, newBatch(s.ID, to))
+			batchOf[at] = uint16(len(p.batches))
+		}
+		p.places = append(p.places, int32(batchOf[at]-1))
+		p.batches[batchOf[at]-1].count++
+	}
+	p.which = slices.Grow(p.which[:0], len(p.todo))
+	rest := p.which[:len(p.todo)]
+	for i := range p.batches {
+		batch := &p.batches[i]
+		batch.which, rest = rest[:0:batch.count], rest[batch.count:]
+	}
+	for n, i := range p.todo {
+		p.batches[p.places[n]].add(i, &p.records[i])
+	}
+}
+
+func newBatch(of stream.StreamID, to *metadata.Signpost) shardBatch {
+	return shardBatch{id: stream.ShardID{Stream: of, Index: to.Index}, groupID: to.Group, createdSec: to.CreatedSec}
+}
+
+func (b *shardBatch) add(i int32, r *stream.PutRecord) {
+	b.which = append(b.which, i)
+	b.bytes += len(r.Data) + len(r.PartitionKey)
+}
+
+// charge takes each shard's quota for its records in order. What was charged
+// once is not charged again when it is routed anew.
+func (p *put) charge(s *metadata.Stream, paid bool) {
+	if !p.svc.throttle.Enabled() || paid || stream.BehindDelivery(s.Name) {
+		return
+	}
+	now := p.svc.cluster.Now()
+	for i := range p.batches {
+		batch := &p.batches[i]
+		if batch.group == nil {
+			continue // who leads it charges
+		}
+		sh := p.onceTo
+		if sh == nil {
+			sh, _ = s.Shard(batch.id.Index)
+		}
+		n := p.svc.throttle.ChargeWrite(now, sh, batch.group, p.records, batch.which, p.once != nil)
+		if n < len(batch.which) {
+			p.fail(batch.which[n:], p.svc.account.ShardRateExceeded(batch.id.Index, s.Name))
+			batch.which = batch.which[:n]
+		}
+	}
+}
+
+// tooLarge is how the API refuses a record.
+func tooLarge(records []stream.PutRecord, i, most int) *stream.Error {
+	path := memberPath(records, i, "data")
+	n := len(records[i].Data)
+	return stream.Errorf(stream.CodeValidation, "1 validation error detected: Value 'java.nio.HeapByteBuffer[pos=0 lim=%d cap=%d]' at '%s' "+
+		"failed to satisfy constraint: Member must have length less than or equal to %d", n, n, path, most)
+}
+
+func keyMissing(records []stream.PutRecord, i int) *stream.Error {
+	return stream.Errorf(stream.CodeValidation, "1 validation error detected: Value null at '%s' failed to satisfy constraint: Member must not be null",
+		memberPath(records, i, "partitionKey"))
+}
+
+// memberPath names a member of record i as the API does.
+func memberPath(records []stream.PutRecord, i int, member string) string {
+	if len(records) == 1 {
+		return member
+	}
+	return fmt.Sprintf("records.%d.member.%s", i+1, member)
+}
+
+// reseal takes the encryption of the stream as it is now for what was refused because
+// this node had not heard of it.
+func (p *put) reseal(ctx context.Context, s *metadata.Stream) (*metadata.Stream, error) {
+	if err := p.svc.cluster.ReadBarrier(ctx); err != nil {
+		return s, err
+	}
+	now, ok := p.svc.meta.StreamByID(s.ID)
+	if !ok {
+		return s, p.svc.account.NoStream(s.Name)
+	}
+	seal, err := p.svc.keys.SealFor(ctx, now)
+	if err == nil {
+		p.seal = seal
+	}
+	return now, err
+}

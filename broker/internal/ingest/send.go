@@ -1,0 +1,344 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/tracing"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// findLeaders tells for each batch who leads its group. That may have to be asked for: once, and not
+// for each of the batches.
+func (p *put) findLeaders(ctx context.Context) {
+	firsts := make([]*shardBatch, 0, 16) // of each group
+	for i := range p.batches {
+		batch := &p.batches[i]
+		if at := slices.IndexFunc(firsts, func(first *shardBatch) bool { return first.groupID == batch.groupID }); at >= 0 {
+			batch.group, batch.node = firsts[at].group, firsts[at].node
+			continue
+		}
+		firsts = append(firsts, batch)
+		if !p.local {
+			batch.node = p.svc.cluster.Leader(ctx, batch.groupID)
+		}
+		if p.local || batch.node == p.svc.cluster.NodeID() {
+			batch.group = p.svc.groups.Get(batch.groupID)
+		}
+	}
+}
+
+// send gives every group its batches, all at once, and takes the answers.
+func (p *put) send(ctx context.Context, s *metadata.Stream) {
+	p.collect()
+	switch len(p.sends) {
+	case 0:
+		return
+	case 1:
+		p.store(ctx, &p.sends[0], s.Name)
+	default:
+		var others sync.WaitGroup
+		for i := 1; i < len(p.sends); i++ {
+			others.Go(func() { p.store(ctx, &p.sends[i], s.Name) })
+		}
+		p.store(ctx, &p.sends[0], s.Name)
+		others.Wait()
+	}
+	for i := range p.sends {
+		if p.sends[i].group != nil {
+			p.take(s, &p.sends[i])
+		} else {
+			p.takeAnswers(&p.sends[i])
+		}
+	}
+}
+
+// collect makes one send for each group out of the batches.
+func (p *put) collect() {
+	n := 0
+	for i := range p.batches {
+		n += len(p.batches[i].which)
+	}
+	if cap(p.backing) < n {
+		p.backing = make([]stream.Record, 0, n)
+	}
+	clear(p.backing)
+	p.backing = p.backing[:0]
+	for i := range p.batches {
+		batch := &p.batches[i]
+		if len(batch.which) == 0 {
+			continue
+		}
+		if batch.group == nil && (p.local || batch.node == "" || batch.node == p.svc.cluster.NodeID()) {
+			p.fail(batch.which, cluster.ErrNoLeader)
+			if !p.local {
+				p.again = append(p.again, batch.which...)
+			}
+			continue
+		}
+		send := p.sendFor(batch)
+		send.bytes += int64(batch.bytes) + recordCost*int64(len(batch.which))
+		if batch.group == nil {
+			for _, r := range batch.which {
+				send.which = append(send.which, r)
+				send.records = append(send.records, p.records[r])
+				if p.scattered { // or the other node would go by the partition key
+					send.records[len(send.records)-1].ExplicitHashKey = &p.keys[r]
+				}
+			}
+			continue
+		}
+		from := len(p.backing)
+		for _, r := range batch.which {
+			p.backing = append(p.backing, stream.Record{PartitionKey: p.records[r].PartitionKey, Data: p.records[r].Data})
+		}
+		send.batches = append(send.batches, coalesce.Batch{Shard: batch.id, Records: p.backing[from:len(p.backing):len(p.backing)], Seal: p.seal, Once: p.once})
+		send.from = append(send.from, int32(i))
+	}
+}
+
+func (p *put) sendFor(batch *shardBatch) *groupSend {
+	for i := range p.sends {
+		if p.sends[i].id == batch.groupID && p.sends[i].group == batch.group {
+			return &p.sends[i]
+		}
+	}
+	if len(p.sends) < cap(p.sends) {
+		p.sends = p.sends[:len(p.sends)+1] // keeps the room of its batches
+	} else {
+		p.sends = append(p.sends, groupSend{})
+	}
+	send := &p.sends[len(p.sends)-1]
+	send.id = batch.groupID
+	send.group, send.node, send.bytes, send.batches, send.from = batch.group, batch.node, 0, send.batches[:0], send.from[:0]
+	send.which, send.records = send.which[:0], send.records[:0]
+	return send
+}
+
+// store has a group store its records when there is room for them.
+func (p *put) store(ctx context.Context, g *groupSend, name string) {
+	held, err := p.semaphore.acquire(ctx, g.node, g.bytes)
+	if err != nil {
+		g.err = err
+		return
+	}
+	defer p.semaphore.release(g.node, held)
+	ctx, commit := tracing.Commit(ctx, name, g.id)
+	g.store(ctx, p.svc, name, p.once)
+	commit.End(g.err)
+}
+
+func (g *groupSend) store(ctx context.Context, svc *Service, name string, once *stream.Once) {
+	if g.group != nil {
+		if !svc.meta.Topology().Complete(g.id) { // as after a restore
+			g.err = stream.Errorf(stream.CodeUnavailable, "data group %d does not have enough replicas yet", g.id)
+			return
+		}
+		g.results, g.err = g.group.Coalescer.Append(ctx, g.batches)
+		return
+	}
+	ctx, cancel := svc.cluster.WhileLeader(ctx, g.id, g.node)
+	defer cancel()
+	g.answers, g.err = forward(ctx, svc.cfg.Peer(g.node), name, once, g.records)
+	if g.err != nil && planted.On(planted.ForwardUnsure) {
+		g.answers, g.err = make([]stream.PutResult, len(g.records)), nil
+	}
+	if g.err == nil && len(g.answers) != len(g.records) {
+		g.err = stream.Errorf(stream.CodeInternal, "node %s returned %d results for %d records", g.node, len(g.answers), len(g.records))
+	}
+}
+
+// refuse gives records an error, and notes those that may yet find a leader.
+func (p *put) refuse(which []int32, err error) {
+	p.fail(which, err)
+	if !p.local && stream.CodeOf(err) == stream.CodeUnavailable {
+		p.again = append(p.again, which...)
+	}
+}
+
+// takeAnswers takes what another node says of the records that were for it.
+func (p *put) takeAnswers(g *groupSend) {
+	defer func() { g.answers, g.err = nil, nil }()
+	if g.leaderMayHaveChanged() {
+		p.svc.cluster.ForgetLeader(g.id, g.node)
+	}
+	for i, r := range g.which {
+		switch {
+		case g.err != nil:
+			p.refuse(g.which[i:i+1], g.err)
+		case g.answers[i].Err != nil:
+			p.refuse(g.which[i:i+1], g.answers[i].Err)
+		default:
+			p.results[r] = g.answers[i]
+			p.results[r].Forwarded = true
+		}
+	}
+}
+
+// leaderMayHaveChanged tells whether the node that records were sent to may lead no more.
+func (g *groupSend) leaderMayHaveChanged() bool {
+	lost := func(err error) bool {
+		code := stream.CodeOf(err)
+		return err != nil && (code == stream.CodeUnavailable || code == stream.CodeUnknownOutcome)
+	}
+	return lost(g.err) || slices.ContainsFunc(g.answers, func(r stream.PutResult) bool { return lost(r.Err) })
+}
+
+// take writes the answers of a group to the results of the records.
+func (p *put) take(s *metadata.Stream, g *groupSend) {
+	for i, at := range g.from {
+		batch := &p.batches[at]
+		if g.err != nil {
+			p.refuse(batch.which, g.err)
+			continue
+		}
+		done := 0
+		for _, span := range g.results[i].Spans {
+			which := batch.which[done : done+span.Count]
+			done += span.Count
+			p.takeSpan(s, batch, which, span)
+		}
+	}
+	g.results, g.err = nil, nil
+}
+
+func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, span coalesce.Span) {
+	switch {
+	case span.Err == nil:
+		seq := stream.Sequence{CreatedSec: batch.createdSec, ArrivedSec: span.ArrivedMs / 1000, Shard: batch.id.Index}
+		for n, i := range which {
+			seq.Position = span.First + stream.Position(n)
+			p.results[i] = stream.PutResult{Shard: batch.id.Index, Sequence: seq}
+		}
+	case p.once != nil && errors.As(span.Err, new(*shardlog.ClosedError)):
+		p.fail(which, errShardClosed(batch.id))
+	case p.once == nil && notInMap(span.Err):
+		p.moved = append(p.moved, which...)
+	case errors.Is(span.Err, shardlog.ErrNotSealed): // also if another node has sent them: it asks nobody else
+		p.fail(which, span.Err)
+		p.again = append(p.again, which...)
+		p.unsealed = true
+	case stream.CodeOf(span.Err) == stream.CodeNotFound:
+		p.fail(which, p.svc.account.NoStream(s.Name)) // deleted meanwhile
+	default:
+		p.refuse(which, span.Err)
+	}
+}
+
+// notInMap tells whether a shard refused records because the map has flipped,
+// or is about to: the parent is closed, or the child not open yet.
+func notInMap(err error) bool {
+	var closed *shardlog.ClosedError
+	return errors.As(err, &closed) || errors.Is(err, shardlog.ErrNotOpen)
+}
+
+// rerouting is a put that waits for the map to flip. A nil one has not begun.
+type rerouting struct {
+	svc    *Service
+	ctx    context.Context
+	cancel context.CancelFunc
+	parked int64
+}
+
+func (svc *Service) beginRerouting(ctx context.Context) *rerouting {
+	w := &rerouting{svc: svc}
+	w.ctx, w.cancel = context.WithTimeout(ctx, svc.cfg.ReshardTimeout)
+	return w
+}
+
+func (w *rerouting) end() {
+	if w == nil {
+		return
+	}
+	w.cancel()
+	w.svc.parked.release(w.parked)
+	w.parked = 0
+}
+
+// next returns a state of the stream in which the records that moved may find
+// an open shard: any that is newer than the one they were routed by, or the
+// same if the shard has been opened since.
+func (w *rerouting) next(s *metadata.Stream, p *put) (*metadata.Stream, error) {
+	if err := w.park(p); err != nil {
+		return nil, err
+	}
+	for {
+		now, ok := w.svc.meta.StreamByID(s.ID)
+		if !ok {
+			return nil, w.svc.account.NoStream(s.Name)
+		}
+		if w.ctx.Err() == nil && w.reachable(now, p) && w.pause() {
+			return now, nil
+		}
+		select {
+		case <-now.Superseded():
+		case <-w.ctx.Done():
+			return nil, stream.Errorf(stream.CodeUnavailable, "the shard is being resharded")
+		case <-w.svc.cluster.Context().Done():
+			return nil, cluster.ErrStopping
+		}
+	}
+}
+
+// pause keeps those apart who ask another node whether a shard is open by now.
+func (w *rerouting) pause() bool {
+	if w.svc.cluster.Standalone() {
+		return true
+	}
+	select {
+	case <-time.After(cluster.RetryInterval):
+		return true
+	case <-w.ctx.Done():
+		return false
+	}
+}
+
+// park counts the bytes that wait: memory for them is bounded apart from that
+// of puts which do not wait.
+func (w *rerouting) park(p *put) error {
+	if w.parked > 0 {
+		return nil
+	}
+	var bytes int64
+	for _, i := range p.moved {
+		bytes += int64(len(p.records[i].Data)+len(p.records[i].PartitionKey)) + recordCost
+	}
+	if !w.svc.parked.take(bytes) {
+		return stream.Errorf(stream.CodeUnavailable, "the shard is being resharded, and too many records are queued for it")
+	}
+	w.parked = bytes
+	return nil
+}
+
+// reachable tells whether every moved record's shard takes records, as far as
+// this node knows.
+func (w *rerouting) reachable(s *metadata.Stream, p *put) bool {
+	last := -1
+	for _, i := range p.moved {
+		place := s.Route(p.keys[i])
+		if place < 0 {
+			return false
+		}
+		if place == last {
+			continue
+		}
+		last = place
+		sh := s.OpenShards()[place]
+		g := w.svc.groups.Get(sh.Group)
+		if g == nil || !g.Coalescer.Serving() {
+			continue // who leads its group will say
+		}
+		if st, known := g.Machine.Shard(sh.ID); !known || st.Phase != shardlog.Open {
+			return false
+		}
+	}
+	return true
+}

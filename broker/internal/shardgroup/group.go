@@ -1,0 +1,113 @@
+package shardgroup
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/raftlog"
+)
+
+// Group is this node's replica of a group of shards.
+type Group struct {
+	ID        uint32
+	Raft      *raftlog.Group
+	Machine   *shardlog.Machine
+	Coalescer *coalesce.Coalescer
+	Trimmer   *coalesce.Trimmer
+
+	freshness followerFreshness
+}
+
+// Get returns this node's replica of a group, or nil if it has none or the group is of another kind.
+func (svc *Service) Get(id uint32) *Group {
+	r := svc.cluster.Replica(id)
+	if r == nil {
+		return nil
+	}
+	g, _ := r.State.(*Group)
+	return g
+}
+
+// All returns this node's replicas of groups of shards, ordered by ID.
+func (svc *Service) All() []*Group {
+	var groups []*Group
+	for _, r := range svc.cluster.Replicas() {
+		if g, ok := r.State.(*Group); ok {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+// Ready returns once the node serves and, if it is standalone, every group accepts records.
+func (svc *Service) Ready(ctx context.Context) error {
+	if err := svc.cluster.Ready(ctx); err != nil || !svc.cluster.Standalone() {
+		return err
+	}
+	for _, g := range svc.All() {
+		if err := g.Coalescer.Ready(ctx); err != nil {
+			return fmt.Errorf("data group %d: %w", g.ID, err)
+		}
+	}
+	return nil
+}
+
+func (svc *Service) newMachine(id uint32) raftlog.StateMachine {
+	return shardlog.New(shardlog.Config{
+		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Logger: svc.log,
+		OnCorrupt: func(err error) { svc.ReportCorrupt(id, err) },
+	})
+}
+
+// start implements cluster.Kind.Start.
+func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(context.Context) error, err error) {
+	believed, err := svc.TrustedTime(r.ID)
+	if err != nil {
+		return nil, err
+	}
+	store, log := svc.cluster.Store(), svc.log.With("group", r.ID)
+	packing := svc.cfg.Packing
+	if svc.cluster.Standalone() { // its flushes come between segments (storage.Store.MakeRoom)
+		packing.Large = 0
+	}
+	g := &Group{ID: r.ID, Raft: r.Raft, Machine: r.Machine.(*shardlog.Machine)}
+	g.Coalescer = coalesce.New(coalesce.Config{
+		Group: coalesce.Raft(g.Raft), Machine: g.Machine,
+		Clock:      coalesce.NewClock(coalesce.Source{Wall: svc.cluster.Now, Elapsed: svc.cluster.Elapsed}),
+		Writable:   store.CheckWritable,
+		Agrees:     func(ctx context.Context) error { return svc.cluster.CheckClock(ctx, r) },
+		QueueBytes: 2 * svc.cfg.InFlightBytes, // what the two write semaphores admit
+		Packing:    packing,
+		Version2:   func() bool { return svc.meta.Topology().Version >= metadata.VersionPacks },
+		Version3:   func() bool { return svc.meta.Topology().Version >= metadata.VersionDense },
+		Logger:     log,
+	})
+	g.Trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{
+		Coalescer: g.Coalescer, Machine: g.Machine, Every: svc.cfg.TrimEvery, Logger: log,
+		AfterClockJump: svc.cfg.TrimAfterClockJump, Trusted: svc.cfg.ClockTrusted,
+		Crowded: store.Crowded, Followed: g.Raft.Followed,
+		Believed: believed, Doubted: func(ms int64) error { return svc.storeTrustedTime(r.ID, ms) },
+	})
+	r.State = g
+	svc.cluster.Go(func() { g.Trimmer.Run(ctx) })
+	return g.Coalescer.Close, nil
+}
+
+// MayExpire holds the clock to what the trimmer holds it to: a clock that is
+// wrong by a year must not delete anything.
+func (g *Group) MayExpire() bool {
+	st := g.Trimmer.Status()
+	return st.Leading && !st.Asking && st.QuietFor == 0
+}
+
+// ReportCorrupt tells of damage in a group, whose other replicas take over.
+func (svc *Service) ReportCorrupt(id uint32, err error) {
+	if svc.cfg.OnCorrupt != nil {
+		svc.cfg.OnCorrupt(id, err)
+	}
+	svc.cluster.Quarantine(id, err)
+}

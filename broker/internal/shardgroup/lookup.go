@@ -1,0 +1,80 @@
+package shardgroup
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// ExpiryMargin is how long an expired shard is kept beyond its time.
+const ExpiryMargin = 10 * time.Minute
+
+// StreamNamed finds a stream. One that this node has not heard of may have been
+// made a moment ago.
+func (svc *Service) StreamNamed(ctx context.Context, name string) (*metadata.Stream, error) {
+	s, ok := svc.meta.Stream(name)
+	if !ok && !svc.cluster.Standalone() {
+		if err := svc.cluster.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+		s, ok = svc.meta.Stream(name)
+	}
+	if !ok {
+		return nil, svc.account.NoStream(name)
+	}
+	return s, nil
+}
+
+func FutureTimestamp(ms, nowMs int64) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"The timestampInMillis parameter cannot be greater than the currentTimestampInMillis. timestampInMillis: %d, currentTimestampInMillis: %d",
+		ms, nowMs)
+}
+
+func ShardInfo(sh *metadata.Shard) stream.ShardInfo {
+	info := stream.ShardInfo{
+		ID: sh.ID, Range: sh.Range, Start: stream.StartingSequence(sh.CreatedSec, sh.ID.Index),
+		Parent: sh.Parent, AdjacentParent: sh.Adjacent, OpenedMs: sh.OpenedMs,
+	}
+	if sh.Phase == metadata.Closed {
+		info.Closed = true
+		info.ClosedMs = sh.ClosedMs
+		info.End = stream.EndingSequence(sh.CreatedSec, sh.ClosedMs/1000, sh.ID.Index)
+	}
+	return info
+}
+
+// ShardRef is a shard that somebody reads, as it stands.
+type ShardRef struct {
+	Stream *metadata.Stream
+	Shard  *metadata.Shard
+}
+
+func (svc *Service) ShardOf(s *metadata.Stream, index uint32) (ShardRef, error) {
+	sh, ok := s.Shard(index)
+	if !ok || s.Status == metadata.Creating || sh.Phase == metadata.Planned || sh.Phase == metadata.Closed && sh.ClosedMs < s.HorizonMs(svc.cluster.NowMs()) {
+		return ShardRef{}, svc.account.ShardGone(index, s.Name)
+	}
+	return ShardRef{Stream: s, Shard: sh}, nil
+}
+
+// ShardByID finds a shard by its id.
+func (svc *Service) ShardByID(ctx context.Context, id stream.ShardID) (ShardRef, error) {
+	find := func() (ShardRef, error) {
+		s, ok := svc.meta.StreamByID(id.Stream)
+		if !ok {
+			return ShardRef{}, svc.account.ShardGone(id.Index, "")
+		}
+		return svc.ShardOf(s, id.Index)
+	}
+	r, err := find()
+	if err == nil || svc.cluster.Standalone() {
+		return r, err
+	}
+	if err := svc.cluster.ReadBarrier(ctx); err != nil { // stream and shard may have been made, or opened, a moment ago
+		return ShardRef{}, err
+	}
+	return find()
+}

@@ -1,0 +1,62 @@
+// Package shardgroup is the kind of data group that holds shards. It starts what runs beside each
+// replica (the coalescer and the trimmer), sends commands to a group's leader, and finds streams and
+// shards in the metadata. The other packages of the broker reach shards through it.
+package shardgroup
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/cluster"
+)
+
+// Config holds the fields of broker.Config that concern groups.
+type Config struct {
+	Account            metadata.Account
+	TailCacheBytes     int64
+	InFlightBytes      int64
+	Packing            coalesce.Packing
+	TrimEvery          time.Duration
+	TrimAfterClockJump bool
+	// ClockTrusted reports whether the wall clock is synchronized with other clocks.
+	ClockTrusted func() bool
+	// OnCorrupt, if set, is called for each block that is not served because it is corrupt.
+	OnCorrupt func(group uint32, err error)
+}
+
+// Service hosts this node's groups of shards. It is safe for concurrent use.
+type Service struct {
+	// Cache holds the recent blocks of all groups.
+	Cache *tailcache.Cache
+
+	cfg     Config
+	cluster *cluster.Cluster
+	meta    *metadata.Machine
+	account metadata.Account
+	log     *slog.Logger
+}
+
+var (
+	callDo         = cluster.Call[doCall, doAnswer]{Name: "group.do", Idempotent: true}
+	callTraffic    = cluster.Call[trafficCall, []shardTraffic]{Name: "group.traffic", Idempotent: true}
+	callGroupIndex = cluster.Call[uint32, uint64]{Name: "group.index", Idempotent: true}
+)
+
+// New registers the kind and its peer calls with c, which must not be open yet.
+func New(c *cluster.Cluster, cfg Config) *Service {
+	svc := &Service{Cache: tailcache.New(cfg.TailCacheBytes), cfg: cfg, cluster: c, meta: c.Metadata(), account: cfg.Account, log: c.Logger()}
+	c.AddKind(cluster.Kind{ID: metadata.KindShards, Name: "streams", NewMachine: svc.newMachine, Start: svc.start, Erased: svc.Cache.DropGroup})
+	cluster.Handle(c, callDo, svc.handleDo)
+	cluster.Handle(c, callTraffic, svc.handleTraffic)
+	cluster.Handle(c, callGroupIndex, svc.handleIndex)
+	return svc
+}
+
+// Cluster returns the cluster that hosts the groups.
+func (svc *Service) Cluster() *cluster.Cluster { return svc.cluster }
+
+// Account returns the account that owns the streams.
+func (svc *Service) Account() metadata.Account { return svc.account }

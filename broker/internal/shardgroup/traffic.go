@@ -1,0 +1,100 @@
+package shardgroup
+
+import (
+	"context"
+	"sync"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Traffic is what a shard has taken since it was opened. All replicas of its group count
+// alike.
+type Traffic struct {
+	Bytes   uint64 `json:"Bytes"`
+	Records uint64 `json:"Records"`
+}
+
+// shardTraffic is traffic on its way between nodes.
+type shardTraffic struct {
+	Shard stream.ShardID `json:"Shard"`
+	Took  Traffic        `json:"Took"`
+}
+
+// TrafficOf is what the open shards of streams have taken. Those that nobody can be asked
+// about are absent: they are not idle.
+func (svc *Service) TrafficOf(ctx context.Context, streams []*metadata.Stream) map[stream.ShardID]Traffic {
+	out := make(map[stream.ShardID]Traffic)
+	elsewhere := make(map[uint32][]stream.ShardID)
+	for _, s := range streams {
+		for _, sh := range s.OpenShards() {
+			if t, ok := svc.localTraffic(sh.Group, sh.ID); ok {
+				out[sh.ID] = t
+			} else {
+				elsewhere[sh.Group] = append(elsewhere[sh.Group], sh.ID)
+			}
+		}
+	}
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for group, ids := range elsewhere {
+		all.Go(func() {
+			told := svc.remoteTraffic(ctx, group, ids)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, a := range told {
+				out[a.Shard] = a.Took
+			}
+		})
+	}
+	all.Wait()
+	return out
+}
+
+// remoteTraffic asks one replica after the other. One that is frozen must not use up
+// the time of the next.
+func (svc *Service) remoteTraffic(ctx context.Context, group uint32, ids []stream.ShardID) []shardTraffic {
+	for _, node := range svc.meta.Topology().Replicas(group) {
+		if node == svc.cluster.NodeID() {
+			continue
+		}
+		brief, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
+		told, err := cluster.AtNode(brief, svc.cluster, node, callTraffic, trafficCall{group, ids})
+		cancel()
+		if err == nil && len(told) > 0 {
+			return told
+		}
+	}
+	return nil
+}
+
+// localTraffic is what this node's replica has counted, if it keeps up with its group: the
+// counters of one that is out of service stand still.
+func (svc *Service) localTraffic(group uint32, id stream.ShardID) (Traffic, bool) {
+	g := svc.Get(group)
+	if g == nil || g.Raft.LeaderID() == "" {
+		return Traffic{}, false
+	}
+	st, ok := g.Machine.Shard(id)
+	return Traffic{st.Bytes, st.Records}, ok
+}
+
+type trafficCall struct {
+	Group  uint32           `json:"Group"`
+	Shards []stream.ShardID `json:"Shards"`
+}
+
+// handleTraffic tells what shards of a group have taken, by the replica of this node.
+func (svc *Service) handleTraffic(_ context.Context, c trafficCall) ([]shardTraffic, error) {
+	if g := svc.Get(c.Group); g == nil || g.Raft.LeaderID() == "" {
+		return nil, cluster.ErrNoLeader
+	}
+	out := make([]shardTraffic, 0, len(c.Shards))
+	for _, id := range c.Shards {
+		if t, ok := svc.localTraffic(c.Group, id); ok {
+			out = append(out, shardTraffic{id, t})
+		}
+	}
+	return out, nil
+}

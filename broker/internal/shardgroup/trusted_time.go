@@ -1,0 +1,44 @@
+package shardgroup
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+)
+
+// trustedTimeKey is where a node keeps the time that it believes while its clock is
+// in doubt for a group.
+func trustedTimeKey(group uint32) []byte { return key.Node(fmt.Sprintf("clock-believed-%d", group)) }
+
+const trustedTimeVersion = 1
+
+// TrustedTime is what keepBelieved has kept, in milliseconds, 0 if nothing.
+func (svc *Service) TrustedTime(group uint32) (int64, error) {
+	v, closer, err := svc.cluster.Store().Get(trustedTimeKey(group))
+	if errors.Is(err, storage.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer closer.Close()
+	if len(v) != 9 || v[0] != trustedTimeVersion {
+		return 0, fmt.Errorf("trusted-time row %x of group %d does not have version %d", v, group, trustedTimeVersion)
+	}
+	return int64(binary.BigEndian.Uint64(v[1:])), nil
+}
+
+// storeTrustedTime survives a power cut. 0 stands for a clock that is not in doubt.
+func (svc *Service) storeTrustedTime(group uint32, ms int64) error {
+	batch := svc.cluster.Store().NewBatch()
+	defer batch.Close()
+	if ms == 0 {
+		batch.Delete(trustedTimeKey(group))
+	} else {
+		batch.Set(trustedTimeKey(group), binary.BigEndian.AppendUint64([]byte{trustedTimeVersion}, uint64(ms)))
+	}
+	return batch.Commit(true)
+}

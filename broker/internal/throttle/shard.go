@@ -1,0 +1,135 @@
+package throttle
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// shardTable is what this node keeps of shards while it runs: quotas and
+// counters. A shard that nobody uses has no entry.
+type shardTable struct{ m sync.Map }
+
+// shardState is the run-time state of one shard.
+type shardState struct {
+	writeThrottles atomic.Uint64
+	readThrottles  atomic.Uint64
+	ageMs          atomic.Int64 // how far behind the last read was
+	readAt         atomic.Int64 // when that was, by a clock that never goes back
+
+	mu       sync.Mutex
+	write    *quota.Write  // nil before the first charge
+	read     *quota.Read   // likewise
+	iterator *quota.Bucket // likewise
+}
+
+// readerGone is after how long without a read nobody is behind any more.
+const readerGone = 5 * time.Minute
+
+func (rt *shardState) readBehind(ms int64, now time.Duration) {
+	rt.ageMs.Store(ms)
+	rt.readAt.Store(int64(now))
+}
+
+// behindMs is how far behind readers are, 0 if there are none.
+func (rt *shardState) behindMs(now time.Duration) int64 {
+	if now-time.Duration(rt.readAt.Load()) > readerGone {
+		return 0
+	}
+	return rt.ageMs.Load()
+}
+
+func (t *shardTable) get(id stream.ShardID) *shardState {
+	if rt, ok := t.m.Load(id); ok {
+		return rt.(*shardState)
+	}
+	rt, _ := t.m.LoadOrStore(id, &shardState{})
+	return rt.(*shardState)
+}
+
+// sweep drops shards that are no more.
+func (t *shardTable) sweep(meta *metadata.Machine) {
+	t.m.Range(func(k, _ any) bool {
+		id := k.(stream.ShardID)
+		s, ok := meta.StreamByID(id.Stream)
+		if ok {
+			_, ok = s.Shard(id.Index)
+		}
+		if !ok {
+			t.m.Delete(k)
+		}
+		return true
+	})
+}
+
+// chargeWrite charges records one after the other and tells how many the quota
+// allows: after the first it refuses, none is charged. As a whole it allows all or none.
+func (rt *shardState) chargeWrite(now time.Time, fresh bool, records []stream.PutRecord, which []int32, whole bool) int {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.write == nil {
+		w := quota.NewWrite(quota.Kinesis(), now)
+		if !fresh {
+			w.Halve()
+		}
+		rt.write = &w
+	}
+	if whole {
+		bytes := 0
+		for _, i := range which {
+			bytes += len(records[i].Data) + len(records[i].PartitionKey)
+		}
+		if !rt.write.TakeAll(now, len(which), bytes) {
+			rt.writeThrottles.Add(uint64(len(which)))
+			return 0
+		}
+		return len(which)
+	}
+	for n, i := range which {
+		if !rt.write.Take(now, len(records[i].Data)+len(records[i].PartitionKey)) {
+			rt.writeThrottles.Add(uint64(len(which) - n))
+			return n
+		}
+	}
+	return len(which)
+}
+
+func (rt *shardState) takeRead(now time.Time, fresh bool) bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.read == nil {
+		r := quota.NewRead(quota.Kinesis(), now)
+		if !fresh {
+			r.Halve()
+		}
+		rt.read = &r
+	}
+	return rt.read.Take(now)
+}
+
+// payRead takes what a read returned, which may put the shard in debt.
+func (rt *shardState) payRead(now time.Time, bytes int) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.read != nil {
+		rt.read.Pay(now, bytes)
+	}
+}
+
+func (rt *shardState) takeIterator(now time.Time, fresh bool) bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.iterator == nil {
+		perSecond := quota.Kinesis().Iterators
+		b := quota.NewBucket(perSecond, perSecond, now)
+		if !fresh {
+			b.Halve()
+		}
+		rt.iterator = &b
+	}
+	return rt.iterator.Take(now, 1)
+}

@@ -1,0 +1,116 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/runnel-io/runnel/broker/internal/fetch"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// FindName returns the sorted full names of the streams, or delivery streams, that have the given
+// plain name in any account and region. It reads this node's copy of the metadata, which may lag.
+func (b *Broker) FindName(name string, delivery bool) (matches []string) {
+	home := b.account.Realm()
+	match := func(full string) {
+		if _, plain := home.Split(full); plain == name && !stream.Hidden(full) {
+			matches = append(matches, full)
+		}
+	}
+	if delivery {
+		for _, d := range b.meta.Deliveries().All() {
+			match(d.Name)
+		}
+	} else {
+		b.meta.All(func(s *metadata.Stream) bool {
+			match(s.Name)
+			return true
+		})
+	}
+	slices.Sort(matches)
+	return matches
+}
+
+// Exists tells whether there is a stream of that name.
+func (b *Broker) Exists(name string) bool {
+	_, ok := b.meta.Stream(name)
+	return ok
+}
+
+// Latest is Lookup once this node has heard what the leader of the metadata knows.
+func (b *Broker) Latest(ctx context.Context, name string) (StreamInfo, error) {
+	if err := b.cluster.ReadBarrier(ctx); err != nil {
+		return StreamInfo{}, err
+	}
+	return b.Lookup(name)
+}
+
+// Encrypts tells whether records that are put into a stream are encrypted.
+func (b *Broker) Encrypts(name string) bool {
+	s, ok := b.meta.Stream(name)
+	return ok && s.Settings().KeyID != ""
+}
+
+// ConsumerCreated is the second in the ARN of a consumer that is given by name, 0 if there is none.
+func (b *Broker) ConsumerCreated(of Resource) (second int64) {
+	s, ok := b.meta.Stream(of.Stream)
+	if !ok {
+		return 0
+	}
+	c, ok := s.Consumer(of.Consumer, of.CreatedSec, b.cluster.MetadataTimeMs())
+	if !ok {
+		return 0
+	}
+	return c.CreatedSec
+}
+
+// ConsumerARN is the ARN of who is registered now as a consumer of that name. If nobody is, it
+// is one that nobody has.
+func (b *Broker) ConsumerARN(name, consumer string) string {
+	return b.consumerARN(name, consumer, b.ConsumerCreated(Resource{Stream: name, Consumer: consumer}))
+}
+
+func (b *Broker) consumerARN(name, consumer string, createdSec int64) string {
+	return fmt.Sprintf("%s/consumer/%s:%d", b.StreamARN(name), consumer, createdSec)
+}
+
+// Route tells clients which node leads each open shard of a stream, in the order of
+// their ranges; "" if nobody is known to. A stream that takes no records has none.
+func (b *Broker) Route(ctx context.Context, name string) (shards []*metadata.Shard, leaders []string) {
+	s, ok := b.meta.Stream(name)
+	if !ok {
+		return nil, nil
+	}
+	byGroup := map[uint32]string{}
+	leaders = make([]string, len(s.OpenShards()))
+	for i, sh := range s.OpenShards() {
+		node, asked := byGroup[sh.Group]
+		if !asked {
+			node = b.cluster.Leader(ctx, sh.Group)
+			byGroup[sh.Group] = node
+		}
+		leaders[i] = node
+	}
+	return s.OpenShards(), leaders
+}
+
+// SealPage makes a page token of a kind, valid for five minutes.
+func (b *Broker) SealPage(kind string, payload []byte) string {
+	return b.meta.Keyring().SealPage(kind, b.cluster.NowMs(), payload)
+}
+
+// OpenPage reads a page token of that kind. Errors: CodeInvalidArgument for
+// what is not one, CodeExpiredToken.
+func (b *Broker) OpenPage(kind, token string) ([]byte, error) {
+	payload, _, err := b.meta.Keyring().OpenPage(kind, fetch.Unquote(token), b.cluster.NowMs())
+	switch {
+	case errors.Is(err, stream.ErrExpiredToken):
+		return nil, stream.Errorf(stream.CodeExpiredToken, "NextToken has expired: it is valid for 300 seconds.")
+	case err != nil:
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "Invalid NextToken.")
+	}
+	return payload, nil
+}

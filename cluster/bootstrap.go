@@ -1,0 +1,175 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// openGroups opens the metadata group, founds the cluster if this node is to, and
+// opens the data groups that are here.
+func (c *Cluster) openGroups(ctx context.Context) error {
+	if err := c.openMetadata(ctx); err != nil {
+		return fmt.Errorf("open metadata group: %w", err)
+	}
+	if err := c.unfit(c.meta.Topology()); err != nil {
+		return err
+	}
+	if c.Standalone() || c.cfg.Bootstrap {
+		if err := c.bootstrapCluster(ctx); err != nil {
+			return fmt.Errorf("bootstrap cluster: %w", err)
+		}
+	}
+	err := c.hostAll(ctx)
+	if code := stream.CodeOf(err); !c.Standalone() && (code == stream.CodeUnavailable || code == stream.CodeUnknownOutcome) {
+		// A new group wants the leader of the metadata, who need not be there when a
+		// node starts; keepHosting goes on.
+		c.log.Warn("some groups could not be opened yet", "error", err)
+		return nil
+	}
+	return err
+}
+
+// bootstrappedKey tells that the metadata group was bootstrapped on this store: if
+// its log is then found empty, it has been lost and must not be made anew.
+var bootstrappedKey = key.Node("metadata-bootstrapped")
+
+// MarkBootstrapped notes in the store of a new node that it has metadata: its groups were
+// seeded, and it must not bootstrap them.
+func MarkBootstrapped(store *storage.Store) error {
+	batch := store.NewBatch()
+	defer batch.Close()
+	batch.Set(bootstrappedKey, []byte{1})
+	return batch.Commit(true)
+}
+
+// errMetadataLost is why a node does not start.
+var errMetadataLost = stream.Wrap(stream.CodeCorrupt, storage.ErrCorrupt, "this node's metadata log is missing, although the node had one before")
+
+func (c *Cluster) openMetadata(ctx context.Context) error {
+	known, err := c.hasNodeRow(bootstrappedKey)
+	if err != nil {
+		return err
+	}
+	founder := c.Standalone() || c.cfg.Bootstrap
+	if !known && founder {
+		if err := c.bootstrapGroup(raftlog.MetadataGroup); err != nil {
+			return err
+		}
+		c.faultPoint(fault.Bootstrapped)
+		if err := MarkBootstrapped(c.deps.Store); err != nil {
+			return err
+		}
+		c.faultPoint(fault.BootstrapChecked)
+	}
+	if err := c.openMetadataReplica(); err != nil {
+		return err
+	}
+	if st := c.metaGroup().Status(); founder && st.Last == 0 && st.Applied == 0 {
+		return errMetadataLost
+	}
+	if c.Standalone() {
+		return c.metaGroup().Ready(ctx)
+	}
+	return nil
+}
+
+// bootstrapGroup may be repeated, as after a crash.
+func (c *Cluster) bootstrapGroup(id uint32) error {
+	if err := c.deps.Host.Bootstrap(id); err != nil && !errors.Is(err, raftlog.ErrBootstrapped) {
+		return err
+	}
+	return nil
+}
+
+func (c *Cluster) hasNodeRow(k []byte) (bool, error) {
+	v, err := c.nodeRow(k)
+	return v != nil, err
+}
+
+// nodeRow reads a row of the node, nil if there is none.
+func (c *Cluster) nodeRow(k []byte) ([]byte, error) {
+	v, closer, err := c.deps.Store.Get(k)
+	if errors.Is(err, storage.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return bytes.Clone(v), closer.Close()
+}
+
+// bootstrapCluster writes the first entries of a new cluster. Until the last of them nobody
+// may join, so that this node leads; after a crash in between they go on.
+func (c *Cluster) bootstrapCluster(ctx context.Context) error {
+	if err := c.leadsOrFollows(ctx); err != nil || c.Bootstrapped() {
+		return err
+	}
+	if c.cfg.Expect == ExpectUnknown {
+		return stream.Errorf(stream.CodeInvalidArgument, "this node did not finish bootstrapping a cluster; restart it with the same --bootstrap-expect as before")
+	}
+	if c.meta.Founded() == 0 {
+		cmd := &metadata.Init{Groups: uint32(c.cfg.DataGroups), Cluster: c.cfg.ClusterID}
+		rand.Read(cmd.Key[:])
+		if cmd.Cluster == [16]byte{} {
+			rand.Read(cmd.Cluster[:])
+		}
+		if _, err := c.ProposeMetadata(ctx, cmd); err != nil {
+			return err
+		}
+		if c.Standalone() {
+			return c.UseNewestVersion(ctx)
+		}
+		c.faultPoint(fault.FoundingBegun)
+	}
+	if _, err := c.ProposeMetadata(ctx, &metadata.Join{Node: c.Self()}); err != nil {
+		return err
+	}
+	c.faultPoint(fault.FoundingJoined)
+	for id := uint32(1); id <= c.meta.Founded(); id++ {
+		if len(c.meta.Topology().Replicas(id)) > 0 {
+			continue
+		}
+		if _, err := c.ProposeMetadata(ctx, &metadata.Place{Group: id, Nodes: []string{c.NodeID()}}); err != nil {
+			return err
+		}
+		c.faultPoint(fault.FoundingPlaced)
+	}
+	_, err := c.ProposeMetadata(ctx, &metadata.SetUp{
+		Replication: uint32(c.cfg.Replication), Expect: uint32(c.cfg.Expect), PerNode: uint32(c.cfg.DataGroups / c.cfg.Expect), ReplaceAfterMs: c.cfg.ReplaceAfter.Milliseconds(),
+	})
+	c.faultPoint(fault.FoundingFinished)
+	return err
+}
+
+// leadsOrFollows returns when the cluster is there or this node leads it. A founder may
+// have lost, in a power cut, that it had founded it: then another leads, who tells.
+func (c *Cluster) leadsOrFollows(ctx context.Context) error {
+	for !c.Bootstrapped() {
+		err := c.metaGroup().Ready(ctx)
+		if err == nil || !errors.Is(err, raftlog.ErrNotLeader) || c.Standalone() {
+			return err
+		}
+		select {
+		case <-time.After(RetryInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// Bootstrapped tells whether the cluster is there, as far as this node knows.
+func (c *Cluster) Bootstrapped() bool {
+	return c.meta.Founded() > 0 && (c.Standalone() || c.meta.Topology().Replication > 0)
+}

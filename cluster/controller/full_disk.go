@@ -1,0 +1,37 @@
+package controller
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/raftlog"
+)
+
+// relieveFullDisks takes the lead from nodes whose disks are full: they refuse what others
+// could store. It does not wait for calm.
+func (ctl *Controller) relieveFullDisks(ctx context.Context, s clusterView) (busy bool) {
+	groups := []uint32{raftlog.MetadataGroup}
+	for _, g := range s.groups {
+		groups = append(groups, g.Group)
+	}
+	for _, id := range groups {
+		if to, ok := successor(s.status, id); ok {
+			busy = ctl.applyMemberChange(ctx, s, memberCall{Group: id, Action: memberTransfer, Node: to})
+		}
+	}
+	return busy
+}
+
+// successor is a replica that can take over a group whose leader's disk is full.
+func successor(found map[string]cluster.NodeStatus, group uint32) (node string, ok bool) {
+	leader, lead, ok := leaderOf(found, group)
+	if !ok || !found[leader].Full {
+		return "", false
+	}
+	for _, m := range lead.Members {
+		if m.Voter && m.Node != leader && !found[m.Node].Full && caughtUp(found, group, m.Node, lead) {
+			return m.Node, true
+		}
+	}
+	return "", false
+}

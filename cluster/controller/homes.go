@@ -1,0 +1,72 @@
+package controller
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/placement"
+	"github.com/runnel-io/runnel/internal/fault"
+)
+
+// lostHomeAfter is how long the home of a group that is still to be made may be out
+// of reach before the group gets another.
+const lostHomeAfter = 10 * time.Second
+
+// reassignUncreated gives groups that are still to be made another home, if theirs can not make
+// them or is not to.
+func (ctl *Controller) reassignUncreated(ctx context.Context, s clusterView) (busy bool) {
+	for id := uint32(1); id <= ctl.meta.Founded(); id++ {
+		was := s.topology.Replicas(id)
+		if ctl.meta.Bootstrapped(id) || len(was) == 0 {
+			continue
+		}
+		busy = true
+		ctl.note("group %d is being created on node %s", id, was[0])
+		home := was[0]
+		if ctl.canCreate(s, home) || ctl.meta.Bootstrapped(id) {
+			continue
+		}
+		next := ctl.leastLoaded(s, ctl.meta.GroupKind(id))
+		if next == "" || next == home {
+			continue
+		}
+		if _, err := ctl.cluster.ProposeMetadata(ctx, &metadata.Place{Group: id, Was: was, Nodes: []string{next}}); err != nil {
+			ctl.log.Warn("cannot reassign an uncreated group; will retry", "group", id, "error", err)
+			continue
+		}
+		ctl.faultPoint(fault.GroupPlaced)
+		ctl.log.Info("reassigning an uncreated group to another node", "group", id, "from", home, "to", next)
+	}
+	return busy
+}
+
+// canCreate tells whether a node may be expected to make a group.
+func (ctl *Controller) canCreate(s clusterView, node string) bool {
+	for _, n := range s.nodes {
+		if n.ID == node {
+			return n.State == placement.Active && ctl.lostFor(node) < lostHomeAfter
+		}
+	}
+	return false
+}
+
+// leastLoaded is the active node in reach that has the fewest replicas of a kind, "" if there
+// is none.
+func (ctl *Controller) leastLoaded(s clusterView, kind uint8) (home string) {
+	load := map[string]int{}
+	for _, g := range ctl.ofKind(s.groups, kind) {
+		for _, n := range g.Nodes {
+			load[n]++
+		}
+	}
+	for _, n := range s.nodes {
+		if _, reached := s.status[n.ID]; n.State != placement.Active || !reached {
+			continue
+		}
+		if home == "" || load[n.ID] < load[home] {
+			home = n.ID
+		}
+	}
+	return home
+}

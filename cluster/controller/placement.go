@@ -1,0 +1,233 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/placement"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/planted"
+)
+
+func caughtUp(found map[string]cluster.NodeStatus, group uint32, node string, lead cluster.GroupReport) bool {
+	g, ok := found[node].Group(group)
+	if planted.On(planted.EarlyPromotion) {
+		return ok
+	}
+	return ok && g.Quarantined == "" && g.Last+maxLag >= lead.Last && g.Applied+maxLag >= lead.Applied && g.Last > 0
+}
+
+// replicate decides anew where a group is to be, if where it is to be is not right.
+func (ctl *Controller) replicate(ctx context.Context, s *clusterView, i int) bool {
+	g := s.groups[i]
+	want, why := placement.Replicate(g, ctl.ofKind(s.groups, ctl.meta.GroupKind(g.Group)), s.nodes, int(s.topology.Replication), false)
+	if slices.Equal(want, g.Nodes) {
+		if why != "" {
+			ctl.note("group %d: %s", g.Group, why)
+		}
+		return false
+	}
+	ctl.note("group %d: %s: target nodes %v", g.Group, why, want)
+	return ctl.place(ctx, s, i, want)
+}
+
+func (ctl *Controller) place(ctx context.Context, s *clusterView, i int, want []string) bool {
+	g := &s.groups[i]
+	if _, err := ctl.cluster.ProposeMetadata(ctx, &metadata.Place{Group: g.Group, Was: g.Nodes, Nodes: want}); err != nil {
+		ctl.log.Warn("cannot place a group; will retry", "group", g.Group, "error", err)
+		return true
+	}
+	ctl.faultPoint(fault.GroupPlaced)
+	ctl.log.Info("group placed", "group", g.Group, "from", g.Nodes, "to", want)
+	g.Nodes = want
+	return true
+}
+
+// reconcileMembers brings a group's replicas to where they are to be, by one step: who is
+// missing is added, catches up and votes, before who is too many goes.
+func (ctl *Controller) reconcileMembers(ctx context.Context, s clusterView, g placement.Replicas) bool {
+	leader, lead, ok := leaderOf(s.status, g.Group)
+	if !ok {
+		ctl.note("group %d has no leader", g.Group)
+		return true
+	}
+	votes := map[string]bool{}
+	member := map[string]bool{}
+	for _, m := range lead.Members {
+		member[m.Node], votes[m.Node] = true, m.Voter
+	}
+	if ctl.markComplete(ctx, s, g, leader) {
+		return true
+	}
+	complete := true
+	for _, n := range g.Nodes {
+		switch {
+		case votes[n]:
+			continue
+		case ctl.isHeld(replica{n, g.Group}):
+			complete = false
+			continue
+		case !member[n]:
+			return ctl.applyMemberChange(ctx, s, memberCall{g.Group, memberAdd, n, lead.Since})
+		case caughtUp(s.status, g.Group, n, lead):
+			return ctl.applyMemberChange(ctx, s, memberCall{g.Group, memberPromote, n, lead.Since})
+		}
+		complete = false
+		ctl.note("group %d: node %s is catching up", g.Group, n)
+	}
+	for _, m := range lead.Members {
+		if slices.Contains(g.Nodes, m.Node) || m.Voter && !complete {
+			continue
+		}
+		if m.Node != leader {
+			return ctl.applyMemberChange(ctx, s, memberCall{g.Group, memberRemove, m.Node, lead.Since})
+		}
+		for _, n := range g.Nodes {
+			if n != leader && caughtUp(s.status, g.Group, n, lead) {
+				return ctl.applyMemberChange(ctx, s, memberCall{Group: g.Group, Action: memberTransfer, Node: n})
+			}
+		}
+	}
+	return !complete
+}
+
+// markComplete says that a group has voters enough to take shards, once it has.
+func (ctl *Controller) markComplete(ctx context.Context, s clusterView, g placement.Replicas, leader string) (busy bool) {
+	if s.topology.Complete(g.Group) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	members, err := ctl.cluster.Members(ctx, leader, g.Group)
+	if err != nil {
+		ctl.note("group %d: cannot get the list of voters from its leader", g.Group)
+		return true
+	}
+	c := &metadata.Complete{Group: g.Group}
+	for _, m := range members {
+		if m.Voter && slices.Contains(g.Nodes, m.Node) {
+			c.Voters = append(c.Voters, m.Node)
+		}
+	}
+	if need := s.topology.Enough(); len(c.Voters) < need {
+		ctl.note("group %d cannot host shards yet: %d of %d replicas are voters", g.Group, len(c.Voters), need)
+		return false // those that are missing are on their way
+	}
+	_, err = ctl.cluster.ProposeMetadata(ctx, c)
+	ctl.faultPoint(fault.GroupCompleted)
+	if err != nil {
+		ctl.log.Warn("cannot mark a group as fully replicated; will retry", "group", g.Group, "error", err)
+		return true
+	}
+	ctl.log.Info("data group is ready to host shards", "group", g.Group, "voters", c.Voters)
+	return true
+}
+
+// form says that the cluster takes records, once it has what it is to begin with.
+func (ctl *Controller) form(ctx context.Context, s clusterView) bool {
+	if s.topology.Formed {
+		return false
+	}
+	active := 0
+	for _, n := range s.nodes {
+		if n.State == placement.Active {
+			active++
+		}
+	}
+	if active < int(s.topology.Expect) || len(s.groups) < int(ctl.meta.Founded()) {
+		ctl.note("the cluster is forming: %d of %d nodes have joined", active, s.topology.Expect)
+		return true
+	}
+	err := ctl.cluster.UseNewestVersion(ctx)
+	if err == nil {
+		_, err = ctl.cluster.ProposeMetadata(ctx, &metadata.Formed{})
+	}
+	ctl.faultPoint(fault.ClusterFormed)
+	if err != nil {
+		ctl.log.Warn("cannot mark the cluster as formed; will retry", "error", err)
+	} else {
+		ctl.log.Info("the cluster has formed and is accepting records", "nodes", active, "groups", ctl.meta.Founded())
+	}
+	return true
+}
+
+// grow adds groups of shards, so that every node has one to lead.
+func (ctl *Controller) grow(ctx context.Context, s clusterView) bool {
+	have := int(ctl.meta.Founded())
+	if !s.topology.Formed || len(s.groups) < have {
+		return false
+	}
+	perNode := int(s.topology.PerNode)
+	active, home := 0, ctl.leastLoaded(s, metadata.KindShards)
+	for _, n := range s.nodes {
+		if _, reached := s.status[n.ID]; n.State == placement.Active && reached {
+			active++
+		}
+	}
+	if active*perNode <= len(ctl.meta.GroupsOfKind(metadata.KindShards)) || home == "" {
+		return false
+	}
+	next := uint32(have + 1)
+	ctl.note("adding data group %d on node %s", next, home)
+	_, err := ctl.cluster.ProposeMetadata(ctx, &metadata.Grow{Group: next, Home: home})
+	ctl.faultPoint(fault.ClusterGrown)
+	if err != nil {
+		ctl.log.Warn("cannot add a data group; will retry", "group", next, "error", err)
+	}
+	return true
+}
+
+// rebalance moves one replica or one leader, if that evens out the load.
+func (ctl *Controller) rebalance(ctx context.Context, s clusterView) {
+	var kinds []uint8
+	for _, g := range s.groups {
+		kinds = append(kinds, ctl.meta.GroupKind(g.Group))
+	}
+	slices.Sort(kinds)
+	for _, kind := range slices.Compact(kinds) {
+		view := s
+		view.groups = ctl.ofKind(s.groups, kind)
+		if ctl.rebalanceKind(ctx, view) {
+			ctl.markMoved()
+			return
+		}
+	}
+}
+
+// rebalanceKind is rebalance for a view whose groups are all of one kind.
+func (ctl *Controller) rebalanceKind(ctx context.Context, s clusterView) (moved bool) {
+	if group, from, to, ok := placement.Rebalance(s.groups, s.nodes); ok {
+		i := slices.IndexFunc(s.groups, func(r placement.Replicas) bool { return r.Group == group })
+		want := append(slices.DeleteFunc(slices.Clone(s.groups[i].Nodes), func(n string) bool { return n == from }), to)
+		slices.Sort(want)
+		return ctl.place(ctx, &s, i, want)
+	}
+	leaders := map[uint32]string{}
+	for _, g := range s.groups {
+		if node, _, ok := leaderOf(s.status, g.Group); ok {
+			leaders[g.Group] = node
+		}
+	}
+	ready := func(group uint32, node string) bool {
+		_, lead, ok := leaderOf(s.status, group)
+		return ok && !s.status[node].Full && caughtUp(s.status, group, node, lead)
+	}
+	if group, to, ok := placement.Lead(s.groups, leaders, s.nodes, ready); ok {
+		ctl.applyMemberChange(ctx, s, memberCall{Group: group, Action: memberTransfer, Node: to})
+		ctl.mu.Lock()
+		ctl.pending = nil
+		ctl.mu.Unlock()
+		return true
+	}
+	return false
+}
+
+// markMoved makes the next move for evenness wait.
+func (ctl *Controller) markMoved() {
+	ctl.mu.Lock()
+	defer ctl.mu.Unlock()
+	ctl.moved = time.Now()
+}

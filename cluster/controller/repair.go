@@ -1,0 +1,73 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/raftlog"
+)
+
+// dropLeftovers has nodes remove replicas that do not belong to their groups any more.
+func (ctl *Controller) dropLeftovers(ctx context.Context, s clusterView) {
+	for node, status := range s.status {
+		for _, g := range status.Groups {
+			_, lead, ok := leaderOf(s.status, g.ID)
+			isMember := slices.ContainsFunc(lead.Members, func(m raftlog.Member) bool { return m.Node == node })
+			if g.ID == raftlog.MetadataGroup || !ok || isMember || slices.Contains(ctl.meta.Topology().Replicas(g.ID), node) {
+				continue
+			}
+			ctl.note("group %d: removing the leftover replica on node %s", g.ID, node)
+			if err := ctl.callReplica(ctx, node, callDrop, g.ID); err != nil && ctx.Err() == nil {
+				ctl.log.Warn("cannot remove a leftover replica; will retry", "group", g.ID, "node", node, "error", err)
+			}
+			ctl.faultPoint(fault.ReplicaDropped)
+		}
+	}
+}
+
+// callReplica has a node do something with its replica of a group.
+func (ctl *Controller) callReplica(ctx context.Context, node string, call replicaCall, group uint32) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	_, err := cluster.AtNode(ctx, ctl.cluster, node, call, group)
+	return err
+}
+
+// restartStalled restarts replicas that hear their leader and yet do not follow it.
+func (ctl *Controller) restartStalled(ctx context.Context, s clusterView) {
+	now := time.Now()
+	standing := make(map[replica]stall)
+	for node, status := range s.status {
+		if slices.ContainsFunc(status.Groups, func(g cluster.GroupReport) bool { return g.Receiving }) {
+			continue // its other groups may have to wait for that
+		}
+		for _, g := range status.Groups {
+			leader, lead, ok := leaderOf(s.status, g.ID)
+			if !ok || node == leader || !lags(g, leader, lead) {
+				continue
+			}
+			at := ctl.stalled[replica{node, g.ID}]
+			if at.since.IsZero() || at.last != g.Last+g.Applied {
+				at = stall{g.Last + g.Applied, now}
+			}
+			if now.Sub(at.since) < stallTimeout {
+				standing[replica{node, g.ID}] = at
+				continue
+			}
+			ctl.log.Warn("replica is stalled; restarting it", "node", node, "group", g.ID, "last", g.Last, "leader has", lead.Last)
+			if err := ctl.callReplica(ctx, node, callRestart, g.ID); err != nil && ctx.Err() == nil {
+				ctl.log.Warn("cannot restart a replica; will retry", "node", node, "group", g.ID, "error", err)
+			}
+		}
+	}
+	ctl.stalled = standing
+}
+
+// lags tells whether a replica hears its leader, could follow it, and is behind: by an
+// entry of the log, or by so much of the state that it is not only told later.
+func lags(r cluster.GroupReport, leader string, lead cluster.GroupReport) bool {
+	return r.Quarantined == "" && r.Leader == leader && (r.Last < lead.Last || r.Applied+maxLag < lead.Applied)
+}

@@ -1,0 +1,102 @@
+package controller
+
+import (
+	"context"
+	"encoding/hex"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// leaderOf is the report of the replica that leads a group.
+func leaderOf(found map[string]cluster.NodeStatus, id uint32) (node string, lead cluster.GroupReport, ok bool) {
+	for n, s := range found {
+		if g, here := s.Group(id); here && g.State == "leader" && (!ok || g.Term > lead.Term) {
+			node, lead, ok = n, g, true
+		}
+	}
+	return node, lead, ok
+}
+
+// ClusterStatus is the cluster as one node sees it.
+type ClusterStatus struct {
+	Cluster string            `json:"Cluster"` // its identity
+	By      string            `json:"By"`      // the node that tells
+	Leader  string            `json:"Leader"`  // of the metadata, "" if there is none
+	Stale   bool              `json:"Stale"`   // there is no leader: the desired state may be old
+	Formed  bool              `json:"Formed"`
+	Version uint32            `json:"Version"`
+	Expect  uint32            `json:"Expect"`
+	Nodes   []MemberStatus    `json:"Nodes"`
+	Groups  []PlacementStatus `json:"Groups"`
+	// Todo is what the leader is about to do, or can not do and why.
+	Todo []string `json:"Todo"`
+
+	// The broker leaves these settings zero, for the node that serves the request to fill in.
+	Replication uint32 `json:"Replication,omitempty"`
+	StrictAuth  bool   `json:"StrictAuth,omitempty"`
+	PeerTLS     bool   `json:"PeerTLS,omitempty"`
+}
+
+// MemberStatus is a member and what it told of itself.
+type MemberStatus struct {
+	metadata.Node
+
+	Reached bool               `json:"Reached"`
+	LostFor time.Duration      `json:"LostFor"` // 0 if it is reached
+	SkewMs  int64              `json:"SkewMs"`  // of its clock against that of who tells
+	Status  cluster.NodeStatus `json:"Status"`
+}
+
+// PlacementStatus is a group: where it is to be, and where it is.
+type PlacementStatus struct {
+	ID      uint32           `json:"ID"`
+	Want    []string         `json:"Want"` // of the metadata group: all members
+	Leader  string           `json:"Leader"`
+	Members []raftlog.Member `json:"Members"`
+	Last    uint64           `json:"Last"`
+	Shards  int              `json:"Shards"`
+}
+
+// Status tells how the cluster does: as the leader of the metadata sees it,
+// or, without one, as this node does.
+func (ctl *Controller) Status(ctx context.Context) (ClusterStatus, error) {
+	s, err := cluster.AtLeader(ctx, ctl.cluster, raftlog.MetadataGroup, callCluster, cluster.Empty{})
+	if stream.CodeOf(err) == stream.CodeUnavailable {
+		s, err = ctl.handleStatus(ctx, cluster.Empty{})
+		s.Stale = true
+	}
+	return s, err
+}
+
+func (ctl *Controller) handleStatus(ctx context.Context, _ cluster.Empty) (ClusterStatus, error) {
+	t := ctl.meta.Topology()
+	id := ctl.meta.Cluster()
+	s := ClusterStatus{
+		Cluster: hex.EncodeToString(id[:]), By: ctl.cluster.NodeID(), Leader: ctl.cluster.Raft(raftlog.MetadataGroup).LeaderID(),
+		Formed: t.Formed, Version: t.Version, Expect: t.Expect, Todo: ctl.pendingWork(),
+	}
+	found := ctl.cluster.Survey(ctx, t)
+	now := ctl.cluster.NowMs()
+	for _, n := range t.Nodes {
+		m := MemberStatus{Node: n}
+		m.Status, m.Reached = found[n.ID]
+		if m.Reached {
+			m.SkewMs = m.Status.NowMs - now
+		} else if n.State != metadata.NodeRemoved {
+			m.LostFor = ctl.lostFor(n.ID)
+		}
+		s.Nodes = append(s.Nodes, m)
+	}
+	for id := uint32(0); id <= ctl.meta.Founded(); id++ {
+		p := PlacementStatus{ID: id, Want: t.Replicas(id), Shards: ctl.meta.Load(id)}
+		if node, lead, ok := leaderOf(found, id); ok {
+			p.Leader, p.Members, p.Last = node, lead.Members, lead.Last
+		}
+		s.Groups = append(s.Groups, p)
+	}
+	return s, nil
+}

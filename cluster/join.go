@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"context"
+	"encoding/hex"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// JoinAnswer is what a node that joins is told.
+type JoinAnswer struct {
+	Cluster string          `json:"Cluster"` // hex
+	Nodes   []metadata.Node `json:"Nodes"`
+}
+
+// Join makes a node a member, or takes its addresses anew.
+func (c *Cluster) Join(ctx context.Context, n metadata.Node) (JoinAnswer, error) {
+	return AtLeader(ctx, c, raftlog.MetadataGroup, callJoin, n)
+}
+
+func (c *Cluster) handleJoin(ctx context.Context, n metadata.Node) (JoinAnswer, error) {
+	if !c.Bootstrapped() {
+		return JoinAnswer{}, stream.Errorf(stream.CodeUnavailable, "the cluster is bootstrapping")
+	}
+	if _, err := c.ProposeMetadata(ctx, &metadata.Join{Node: n}); err != nil {
+		return JoinAnswer{}, err
+	}
+	c.faultPoint(fault.NodeJoined)
+	id := c.meta.Cluster()
+	return JoinAnswer{Cluster: hex.EncodeToString(id[:]), Nodes: c.meta.Topology().Nodes}, nil
+}
+
+// announceAfter is when a node tries again to tell the others where it is.
+const announceAfter = time.Second
+
+// announce tells the cluster this node's addresses and program, which may have
+// changed while it was down. It does without only if the cluster has them now: this
+// node's copy of the metadata may be older than what it said last.
+func (c *Cluster) announce(ctx context.Context) {
+	for ctx.Err() == nil {
+		if c.Bootstrapped() {
+			fresh := c.ReadBarrier(ctx) == nil // not if the others look for it elsewhere
+			me := c.Self()
+			if known, ok := c.meta.Topology().Node(me.ID); ok && known.State != metadata.NodeRemoved {
+				me.State, me.JoinedMs = known.State, known.JoinedMs
+				if fresh && known == me {
+					return
+				}
+			}
+			if _, err := c.Join(ctx, c.Self()); err == nil {
+				return
+			} else if code := stream.CodeOf(err); code == stream.CodeInvalidArgument || code == stream.CodeAccessDenied {
+				c.log.Error("the cluster rejected this node", "error", err)
+			}
+		}
+		select {
+		case <-time.After(announceAfter):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Self returns this node as it joins the cluster.
+func (c *Cluster) Self() metadata.Node { return c.cfg.Self }
