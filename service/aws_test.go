@@ -220,6 +220,25 @@ func TestHTTPRoutes(t *testing.T) {
 	n.expect(n.signed(secret(), n.openKey(), "runnel", ""), 200, "the secret")
 }
 
+func TestResponseEndsWithItsKey(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, auth.Strict)
+	key := n.openKey()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	response, err := http.DefaultClient.Do(n.signed(n.request("GET", n.url+"/_mini/endless", "").WithContext(ctx), key, "runnel", ""))
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatal(response, err)
+	}
+	defer response.Body.Close()
+	if err := n.Client(t).SetKeyDisabled(ctx, key.AccessKeyID, true); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.Copy(io.Discard, response.Body); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("the response ends with %v, want it broken off", err)
+	}
+}
+
 // With --auth off, a page that has rebound its name to the node must not read through GET.
 func TestUnsignedRequests(t *testing.T) {
 	t.Parallel()

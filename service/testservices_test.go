@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
@@ -30,6 +31,7 @@ func (m *miniature) Register(r *service.Registry) error {
 	r.HTTP(
 		awsapi.Operation{Name: "Home", Route: "GET /", Public: true, Serve: say("home")},
 		awsapi.Operation{Name: "Page", Route: "GET /_mini/{Page}", Public: true, Serve: say("page")},
+		awsapi.Operation{Name: "Endless", Action: "runnel:Secret", Route: "GET /_mini/endless", Resource: awsapi.WholeAccount, Serve: endless},
 		awsapi.Operation{Name: "Secret", Route: "GET /_mini/secret", Resource: awsapi.WholeAccount, Serve: say("the secret")},
 	)
 	r.GRPC(echoRules()).RegisterService(&echoDesc, nil)
@@ -42,6 +44,15 @@ func say(text string) func(context.Context, http.ResponseWriter, *awsapi.Request
 	return func(_ context.Context, w http.ResponseWriter, _ *awsapi.Request) error {
 		_, err := io.WriteString(w, text)
 		return err
+	}
+}
+
+// endless writes until that fails. Like io.Copy, it does not look at its context.
+func endless(_ context.Context, w http.ResponseWriter, _ *awsapi.Request) error {
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		if _, err := w.Write(make([]byte, 8<<10)); err != nil {
+			return err
+		}
 	}
 }
 

@@ -308,7 +308,7 @@ func (h *Handler) do(ctx context.Context, a *answer, op *operation, req *Request
 		err = h.handle(ctx, a, op, req)
 	}
 	switch {
-	case err != nil && a.raw && ctx.Err() != nil:
+	case err != nil && op.Serve != nil && ctx.Err() != nil:
 		a.fail(&Error{Code: codeClientGone})
 	case err != nil:
 		h.fail(a, err)

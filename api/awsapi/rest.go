@@ -73,7 +73,7 @@ func (h *Handler) openBody(a *answer, r *http.Request, req *Request, op *operati
 		}
 		req.known = true
 		if op.StreamBody && in.ContentLength != 0 { // an empty body is verified below, in case Serve does not read it
-			in.Body = io.NopCloser(&streamedBody{verified, a.control})
+			in.Body = &streamedBody{r.Context(), verified, a.control}
 			_ = a.control.SetReadDeadline(time.Now().Add(streamIdle)) // fails only if the connection has no deadlines
 			return nil, nil
 		}
@@ -107,11 +107,17 @@ func (h *Handler) decodeBody(a *answer, r *http.Request, b *body, input *shape.S
 
 // streamedBody limits how long a sender may stall, and returns errors that a handler can pass on.
 type streamedBody struct {
+	ctx     context.Context
 	from    *sigv4.Body
 	control *http.ResponseController
 }
 
+func (s *streamedBody) Close() error { return nil }
+
 func (s *streamedBody) Read(p []byte) (int, error) {
+	if s.ctx.Err() != nil {
+		return 0, context.Cause(s.ctx)
+	}
 	if s.from.Err() == nil {
 		_ = s.control.SetReadDeadline(time.Now().Add(streamIdle))
 	}
@@ -129,14 +135,24 @@ func (s *streamedBody) Read(p []byte) (int, error) {
 
 // serveRaw calls Operation.Serve.
 func (h *Handler) serveRaw(ctx context.Context, a *answer, op *operation, req *Request) error {
-	w := &response{a, cmp.Or(op.Status, http.StatusOK)}
+	w := &response{a: a, status: cmp.Or(op.Status, http.StatusOK)}
 	// The server flushes what is left after the handler has returned.
 	defer func() { _ = a.control.SetWriteDeadline(writeDeadline(0)) }()
-	serve := Events(func(ctx context.Context, _ func(Event) error) error { return op.Serve(ctx, w, req) })
+	finished := false
+	serve := Events(func(ctx context.Context, _ func(Event) error) error {
+		// Reads and writes fail once the caller has lost the right, even if Serve ignores ctx.
+		w.ctx = ctx
+		if body, ok := req.HTTP.Body.(*streamedBody); ok {
+			body.ctx = ctx
+		}
+		err := op.Serve(ctx, w, req)
+		finished = err == nil
+		return err
+	})
 	if !op.Public {
 		serve = h.watched(serve, req, op)
 	}
-	if err := serve(ctx, nil); err != nil {
+	if err := serve(ctx, nil); !finished {
 		a.w.Header().Del("Content-Encoding") // it was meant for another body
 		return err
 	}
@@ -146,6 +162,7 @@ func (h *Handler) serveRaw(ctx context.Context, a *answer, op *operation, req *R
 
 // response is the http.ResponseWriter of Operation.Serve. It gives each write a deadline.
 type response struct {
+	ctx    context.Context
 	a      *answer
 	status int // unless the handler names another
 }
@@ -176,6 +193,9 @@ func (w *response) Write(p []byte) (n int, err error) {
 func (w *response) FlushError() error { return w.timed(0, w.a.control.Flush) }
 
 func (w *response) timed(bytes int, write func() error) error {
+	if w.ctx.Err() != nil {
+		return context.Cause(w.ctx)
+	}
 	w.WriteHeader(w.status)
 	_ = w.a.control.SetWriteDeadline(writeDeadline(int64(bytes)))
 	defer func() { _ = w.a.control.SetWriteDeadline(time.Time{}) }() // the handler may be silent for long
