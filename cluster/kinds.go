@@ -23,7 +23,8 @@ type Kind struct {
 	// compared by it and one that has diverged is quarantined.
 	NewMachine func(group uint32) raftlog.StateMachine
 	// Start, if set, runs after the Raft group is opened and before the replica is published. ctx
-	// is canceled when the replica closes. Then stop, if not nil, is called, before Raft closes.
+	// is canceled when the replica closes. Then stop, if not nil, is called, before Raft closes;
+	// it is called again only if it failed.
 	Start func(ctx context.Context, r *Replica) (stop func(context.Context) error, err error)
 	// Erased, if set, is called after this node's replica of a group was removed.
 	Erased func(group uint32)
@@ -85,7 +86,11 @@ func (c *Cluster) readyGroups(kind uint8) (groups []uint32, ready bool) {
 	groups = c.Groups(kind)
 	t := c.meta.Topology()
 	for _, id := range groups {
-		if !c.meta.Bootstrapped(id) || !t.Complete(id) || c.Standalone() && c.Replica(id) == nil {
+		if !c.meta.Bootstrapped(id) || !t.Complete(id) {
+			return nil, false
+		}
+		// A standalone node does not retry a call for lack of a leader, so it must lead already.
+		if r := c.Replica(id); c.Standalone() && (r == nil || r.Raft.LeaderID() == "") {
 			return nil, false
 		}
 	}

@@ -50,9 +50,12 @@ func TestStandaloneNodeUpgradesAndHostsANewKind(t *testing.T) {
 		if r.Kind != 1 || r.State != "started" || running.Load() != 2 || n.Replica(1).State != nil {
 			t.Errorf("%d replicas run; group 3 is %+v", running.Load(), r)
 		}
-		n.stop()
+		if err := n.Close(ctx); err != nil {
+			t.Error(err)
+		}
+		n.stop() // closes it a second time
 		if running.Load() != 0 {
-			t.Errorf("%d replicas were not canceled and then stopped", running.Load())
+			t.Errorf("each replica must be canceled and then stopped once, but the balance is %d", running.Load())
 		}
 	}
 	_, err = openNode(t, files, Config{}, nil)

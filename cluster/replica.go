@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,9 +22,10 @@ type Replica struct {
 	// State belongs to the kind, whose Start function sets it.
 	State any
 
-	tenure tenureTracker
-	cancel context.CancelFunc
-	stop   func(context.Context) error
+	tenure  tenureTracker
+	cancel  context.CancelFunc
+	stop    func(context.Context) error
+	stopped atomic.Bool
 }
 
 // Mark is a hash of a state machine after a number of entries.
@@ -105,10 +107,12 @@ func (c *Cluster) openReplica(ctx context.Context, id uint32) error {
 
 func (r *Replica) stopKind(ctx context.Context) error {
 	r.cancel()
-	if r.stop == nil {
+	if r.stop == nil || r.stopped.Load() {
 		return nil
 	}
-	return r.stop(ctx)
+	err := r.stop(ctx)
+	r.stopped.Store(err == nil)
+	return err
 }
 
 // closeReplica closes a replica. If ctx ends first, closing continues in the background, and the
