@@ -16,7 +16,8 @@ func perStream(perSecond float64) Rate  { return Rate{PerSecond: perSecond, PerS
 type Admission struct {
 	// Subject is the full name of the stream or delivery stream, or "" if there is none.
 	Subject string
-	// Class identifies the budget that the request is charged to, and Rate is its size.
+	// Class identifies the budget that the request is charged to, and Rate is its size. It
+	// is the name of the command's type, unless the command has several budgets.
 	Class string
 	Rate  Rate
 	// WhenDiskFull admits the request on a full disk: it frees space or cannot wait.
@@ -39,7 +40,7 @@ func AdmissionOf(c Setting) (Admission, error) {
 	}
 	spec := specOf(c)
 	a := Admission{
-		Subject: r.subject(), Class: typeOf(c).goType.String(), Rate: spec.rate,
+		Subject: r.subject(), Class: typeOf(c).goType.Elem().Name(), Rate: spec.rate,
 		WhenDiskFull: spec.freesSpace, UpdatesStream: spec.updatesStream,
 	}
 	switch c := c.(type) {

@@ -64,20 +64,14 @@ func (svc *Service) pendingChange(request any) func() <-chan struct{} {
 		return svc.pendingStream(c.Name)
 	case retainCall:
 		return svc.pendingStream(c.Name)
-	case *metadata.SetMode:
-		return svc.pendingStream(c.Name)
-	case *metadata.SetMaxRecordSize:
-		return svc.pendingStream(c.Name)
-	case *metadata.SetWarmThroughput:
-		return svc.pendingStream(c.Name)
-	case *metadata.SetMonitoring:
-		return svc.pendingStream(c.Name)
-	case *metadata.SetEncryption:
-		return svc.pendingStream(c.Name)
 	case *metadata.CreateDelivery:
 		return svc.pendingDelivery(c.Delivery.Name)
 	case *metadata.MoveDelivery:
 		return svc.pendingDelivery(c.Name)
+	case metadata.Setting:
+		if a, err := metadata.AdmissionOf(c); err == nil && a.UpdatesStream {
+			return svc.pendingStream(a.Subject)
+		}
 	}
 	return nil
 }

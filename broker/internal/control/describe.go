@@ -30,7 +30,7 @@ func (svc *Service) Lookup(name string) (stream.StreamInfo, error) {
 }
 
 func (svc *Service) describe(ctx context.Context, op Op, name string) (stream.StreamInfo, error) {
-	if err := svc.rates.charge(op, name, svc.cluster.Now()); err != nil {
+	if err := svc.rates.charge(op.admission(name), svc.cluster.Now()); err != nil {
 		return stream.StreamInfo{}, err
 	}
 	if err := cluster.VerifyLeader(ctx, svc.cluster.Raft(raftlog.MetadataGroup)); err != nil {
@@ -55,7 +55,7 @@ func (svc *Service) Info(s *metadata.Stream) stream.StreamInfo {
 
 // ListStreamsLocal is Broker.ListStreams by the leader of the metadata.
 func (svc *Service) ListStreamsLocal(ctx context.Context, realm stream.Realm, after string, limit int) (infos []stream.StreamInfo, more bool, err error) {
-	if err := svc.rates.charge(OpListStreams, svc.AccountKey(realm), svc.cluster.Now()); err != nil {
+	if err := svc.rates.charge(OpListStreams.admission(svc.AccountKey(realm)), svc.cluster.Now()); err != nil {
 		return nil, false, err
 	}
 	if err := cluster.VerifyLeader(ctx, svc.cluster.Raft(raftlog.MetadataGroup)); err != nil {
@@ -71,7 +71,7 @@ func (svc *Service) ListStreamsLocal(ctx context.Context, realm stream.Realm, af
 
 // ListShardsLocal is Broker.ListShards by the leader of the metadata.
 func (svc *Service) ListShardsLocal(ctx context.Context, name string, f stream.ShardFilter, after int64, limit int) (shards []stream.ShardInfo, more bool, err error) {
-	if err := svc.rates.charge(OpListShards, name, svc.cluster.Now()); err != nil {
+	if err := svc.rates.charge(OpListShards.admission(name), svc.cluster.Now()); err != nil {
 		return nil, false, err
 	}
 	if err := cluster.VerifyLeader(ctx, svc.cluster.Raft(raftlog.MetadataGroup)); err != nil {

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"strconv"
 	"sync"
 	"time"
 
@@ -9,150 +10,118 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Op is a call of the control plane that has a rate. Nodes tell each other its number:
-// new ones go to the end.
+// Op is a rate-limited control-plane call other than a metadata.Setting, whose rate is in the
+// table of metadata commands. Peer calls carry the numbers of reads, so a number is never
+// changed or reused. Those up to 41 that are missing here belonged to settings.
 type Op uint8
 
 const (
-	OpCreateStream Op = iota
-	OpDeleteStream
-	OpDescribeStream
-	OpDescribeStreamSummary
-	OpListStreams
-	OpListShards
-	OpSplitShard
-	OpMergeShards
-	OpUpdateShardCount
-	OpIncreaseRetention
-	OpDecreaseRetention
-	OpSetMode
-	OpSetMaxRecordSize
-	OpSetWarmThroughput
-	OpSetDistribution
-	OpSetMonitoring
-	OpSetEncryption
-	OpSetPolicy
-	OpGetPolicy
-	OpTagResource
-	OpListResourceTags
-	OpRegisterConsumer
-	OpDeregisterConsumer
-	OpDescribeConsumer
-	OpListConsumers
-	OpSetCommitment
-	OpGetCommitment
-	OpDescribeLimits
-	OpSetKey
-	OpLockOutKey
-	OpListKeys
-	OpCreateDelivery
-	OpUpdateDelivery
-	OpDeleteDelivery
-	OpTagDelivery
-	OpDescribeDelivery
-	OpListDeliveries
-	OpSetDocument
-	OpUntagResource
-	OpAddStreamTags
-	OpRemoveStreamTags
-	OpListStreamTags
+	OpCreateStream          Op = 0
+	OpDeleteStream          Op = 1
+	OpDescribeStream        Op = 2
+	OpDescribeStreamSummary Op = 3
+	OpListStreams           Op = 4
+	OpListShards            Op = 5
+	OpSplitShard            Op = 6
+	OpMergeShards           Op = 7
+	OpUpdateShardCount      Op = 8
+	OpIncreaseRetention     Op = 9
+	OpDecreaseRetention     Op = 10
+	OpGetPolicy             Op = 18
+	OpListResourceTags      Op = 20
+	OpDescribeConsumer      Op = 23
+	OpListConsumers         Op = 24
+	OpGetCommitment         Op = 26
+	OpDescribeLimits        Op = 27
+	OpListKeys              Op = 30
+	OpDescribeDelivery      Op = 35
+	OpListDeliveries        Op = 36
+	OpAddStreamTags         Op = 39
+	OpRemoveStreamTags      Op = 40
+	OpListStreamTags        Op = 41
 )
 
-// controlLimit is calls per second, of an account in a region or of one stream.
-type controlLimit struct {
-	perSecond float64
-	perStream bool
+var opRates = map[Op]metadata.Rate{
+	OpCreateStream:          {PerSecond: 5},
+	OpDeleteStream:          {PerSecond: 5},
+	OpDescribeStream:        {PerSecond: 10},
+	OpDescribeStreamSummary: {PerSecond: 20},
+	OpListStreams:           {PerSecond: 5},
+	OpListShards:            {PerSecond: 1000, PerStream: true},
+	OpSplitShard:            {PerSecond: 5},
+	OpMergeShards:           {PerSecond: 5},
+	OpUpdateShardCount:      {PerSecond: 10},
+	OpIncreaseRetention:     {PerSecond: 5, PerStream: true},
+	OpDecreaseRetention:     {PerSecond: 5, PerStream: true},
+	OpGetPolicy:             {PerSecond: 5},
+	OpListResourceTags:      {PerSecond: 5, PerStream: true},
+	OpDescribeConsumer:      {PerSecond: 20, PerStream: true},
+	OpListConsumers:         {PerSecond: 5, PerStream: true},
+	OpGetCommitment:         {PerSecond: 5},
+	OpDescribeLimits:        {PerSecond: 1},
+	OpListKeys:              {PerSecond: 100},
+	OpDescribeDelivery:      {PerSecond: 5},
+	OpListDeliveries:        {PerSecond: 5},
+	OpAddStreamTags:         {PerSecond: 5},
+	OpRemoveStreamTags:      {PerSecond: 5, PerStream: true},
+	OpListStreamTags:        {PerSecond: 5, PerStream: true},
 }
 
-var controlLimits = [...]controlLimit{
-	OpCreateStream:          {perSecond: 5},
-	OpDeleteStream:          {perSecond: 5},
-	OpDescribeStream:        {perSecond: 10},
-	OpDescribeStreamSummary: {perSecond: 20},
-	OpListStreams:           {perSecond: 5},
-	OpListShards:            {perSecond: 1000, perStream: true},
-	OpSplitShard:            {perSecond: 5},
-	OpMergeShards:           {perSecond: 5},
-	OpUpdateShardCount:      {perSecond: 10},
-	OpIncreaseRetention:     {perSecond: 5, perStream: true},
-	OpDecreaseRetention:     {perSecond: 5, perStream: true},
-	OpSetMode:               {perSecond: 5},
-	OpSetMaxRecordSize:      {perSecond: 5},
-	OpSetWarmThroughput:     {perSecond: 5},
-	OpSetDistribution:       {perSecond: 5},
-	OpSetMonitoring:         {perSecond: 5, perStream: true},
-	OpSetEncryption:         {perSecond: 5, perStream: true},
-	OpSetPolicy:             {perSecond: 5},
-	OpGetPolicy:             {perSecond: 5},
-	OpTagResource:           {perSecond: 5, perStream: true},
-	OpListResourceTags:      {perSecond: 5, perStream: true},
-	OpRegisterConsumer:      {perSecond: 5, perStream: true},
-	OpDeregisterConsumer:    {perSecond: 5, perStream: true},
-	OpDescribeConsumer:      {perSecond: 20, perStream: true},
-	OpListConsumers:         {perSecond: 5, perStream: true},
-	OpSetCommitment:         {perSecond: 5},
-	OpGetCommitment:         {perSecond: 5},
-	OpDescribeLimits:        {perSecond: 1},
-	OpSetKey:                {perSecond: 100},
-	OpLockOutKey:            {perSecond: 100},
-	OpListKeys:              {perSecond: 100},
-	OpCreateDelivery:        {perSecond: 5},
-	OpUpdateDelivery:        {perSecond: 5},
-	OpDeleteDelivery:        {perSecond: 5},
-	OpTagDelivery:           {perSecond: 5},
-	OpDescribeDelivery:      {perSecond: 5},
-	OpListDeliveries:        {perSecond: 5},
-	OpSetDocument:           {perSecond: 100},
-	OpUntagResource:         {perSecond: 5, perStream: true},
-	OpAddStreamTags:         {perSecond: 5},
-	OpRemoveStreamTags:      {perSecond: 5, perStream: true},
-	OpListStreamTags:        {perSecond: 5, perStream: true},
+// admission describes a call about the stream with the given full name. For a call about an
+// account, the name is the one that AccountKey returns.
+func (op Op) admission(name string) metadata.Admission {
+	return metadata.Admission{
+		Subject: name, Class: strconv.Itoa(int(op)), Rate: opRates[op],
+		WhenDiskFull: op == OpDeleteStream || op == OpDecreaseRetention, // these free space
+	}
 }
 
-// controlRates limit the calls of the control plane. They are kept by the node
-// that leads the metadata.
+// controlRates enforces the rate limits of the control plane on the metadata leader.
 type controlRates struct {
 	account metadata.Account
+	enabled bool
 
-	mu sync.Mutex
-	of []*quota.Keyed[string] // by operation; nil without quotas
+	mu      sync.Mutex
+	byClass map[string]*quota.Keyed[string]
 }
 
 func newControlRates(account metadata.Account, enabled bool) *controlRates {
-	c := &controlRates{account: account}
-	if enabled {
-		for _, l := range controlLimits {
-			c.of = append(c.of, quota.NewKeyed[string](l.perSecond))
-		}
-	}
-	return c
+	return &controlRates{account: account, enabled: enabled, byClass: make(map[string]*quota.Keyed[string])}
 }
 
-// charge counts a call about a stream, or refuses it. A call about an account has the full
-// name of a stream without a name there. Accounts do not use up each other's rates.
-func (c *controlRates) charge(op Op, name string, now time.Time) error {
-	if c.of == nil {
+// charge counts a request against its budget, or returns the throttling error. Each account and
+// region has its own budgets.
+func (c *controlRates) charge(a metadata.Admission, now time.Time) error {
+	if !c.enabled {
 		return nil
 	}
 	home := c.account.Realm()
-	of, plain := home.Split(name)
-	key := name
-	if !controlLimits[op].perStream {
-		key = home.Full(of, "")
+	realm, plain := home.Split(a.Subject)
+	key := a.Subject
+	if !a.Rate.PerStream {
+		key = home.Full(realm, "")
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.of[op].Take(now, key) {
+	budgets := c.byClass[a.Class]
+	if budgets == nil {
+		budgets = quota.NewKeyed[string](a.Rate.PerSecond)
+		c.byClass[a.Class] = budgets
+	}
+	switch {
+	case budgets.Take(now, key):
 		return nil
+	case a.Class == documentClass:
+		// For documents, CodeLimitExceeded means that there is no room, which a retry does not cure.
+		return stream.Errorf(stream.CodeOverloaded, "Rate of metadata document changes exceeded for account %s.", realm.Account)
+	case plain == "":
+		return stream.Errorf(stream.CodeLimitExceeded, "Rate exceeded for account %s.", realm.Account)
 	}
-	if op == OpSetDocument { // CodeLimitExceeded is for a lack of room, which does not pass
-		return stream.Errorf(stream.CodeOverloaded, "Rate of metadata document changes exceeded for account %s.", of.Account)
-	}
-	if plain == "" {
-		return stream.Errorf(stream.CodeLimitExceeded, "Rate exceeded for account %s.", of.Account)
-	}
-	return c.account.RateExceeded(name)
+	return c.account.RateExceeded(a.Subject)
 }
+
+// documentClass is the Admission.Class of metadata.SetDocument.
+const documentClass = "SetDocument"
 
 // dryRuns limit the calls that only ask whether they would succeed, one a second for each
 // stream. They cost little: each node keeps its own.

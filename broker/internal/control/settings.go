@@ -19,61 +19,6 @@ const (
 	maxConsumersCreating  = 5
 )
 
-// settingOp is the rate that a setting is charged to, and the stream that it is about.
-func settingOp(c metadata.Setting) (op Op, name string, err error) {
-	switch c := c.(type) {
-	case *metadata.SetMode:
-		return OpSetMode, c.Name, nil
-	case *metadata.SetMaxRecordSize:
-		return OpSetMaxRecordSize, c.Name, nil
-	case *metadata.SetWarmThroughput:
-		return OpSetWarmThroughput, c.Name, nil
-	case *metadata.SetDistribution:
-		return OpSetDistribution, c.Name, nil
-	case *metadata.SetMonitoring:
-		return OpSetMonitoring, c.Name, nil
-	case *metadata.SetEncryption:
-		return OpSetEncryption, c.Name, nil
-	case *metadata.SetPolicy:
-		return OpSetPolicy, c.Resource.Stream, nil
-	case *metadata.SetTags:
-		if len(c.Set) == 0 {
-			return OpUntagResource, c.Resource.Stream, nil
-		}
-		return OpTagResource, c.Resource.Stream, nil
-	case *metadata.RegisterConsumer:
-		return OpRegisterConsumer, c.Stream, nil
-	case *metadata.DeregisterConsumer:
-		return OpDeregisterConsumer, c.Resource.Stream, nil
-	case *metadata.SetCommitment:
-		return OpSetCommitment, "", nil
-	case *metadata.ChangeKey:
-		if c.Change != metadata.EnableKey {
-			return OpLockOutKey, "", nil
-		}
-		return OpSetKey, "", nil
-	case *metadata.AddKey:
-		return OpSetKey, "", nil
-	}
-	return deliveryOp(c)
-}
-
-func deliveryOp(c metadata.Setting) (op Op, name string, err error) {
-	switch c := c.(type) {
-	case *metadata.CreateDelivery:
-		return OpCreateDelivery, c.Delivery.Name, nil
-	case *metadata.UpdateDelivery:
-		return OpUpdateDelivery, c.Name, nil
-	case *metadata.MoveDelivery:
-		return OpDeleteDelivery, c.Name, nil
-	case *metadata.TagDelivery:
-		return OpTagDelivery, c.Name, nil
-	case *metadata.SetDocument:
-		return OpSetDocument, "", nil
-	}
-	return 0, "", stream.Errorf(stream.CodeInternal, "unsupported setting type %T", c)
-}
-
 // SettingResult is what a change of a setting is answered with, if anything.
 type SettingResult struct {
 	Metrics    *metadata.MetricsAnswer `json:"Metrics"`
@@ -91,11 +36,11 @@ func (svc *Service) ProposeSetting(ctx context.Context, c metadata.Setting) (Set
 }
 
 func (svc *Service) handleSetting(ctx context.Context, command []byte) (SettingResult, error) {
-	return svc.applySetting(ctx, command, settingOp)
+	return svc.applySetting(ctx, command, metadata.AdmissionOf)
 }
 
-// applySetting changes a setting that is charged to the rate that charged tells.
-func (svc *Service) applySetting(ctx context.Context, command []byte, charged func(metadata.Setting) (Op, string, error)) (SettingResult, error) {
+// applySetting admits and proposes an encoded setting on the metadata leader.
+func (svc *Service) applySetting(ctx context.Context, command []byte, admissionOf func(metadata.Setting) (metadata.Admission, error)) (SettingResult, error) {
 	decoded, _, err := metadata.Decode(command)
 	if err != nil {
 		return SettingResult{}, stream.Wrap(stream.CodeInvalidArgument, err, "decode the setting")
@@ -104,11 +49,11 @@ func (svc *Service) applySetting(ctx context.Context, command []byte, charged fu
 	if !ok {
 		return SettingResult{}, stream.Errorf(stream.CodeInvalidArgument, "unsupported setting type %T", decoded)
 	}
-	op, name, err := charged(c)
+	admission, err := admissionOf(c)
 	if err != nil {
 		return SettingResult{}, err
 	}
-	if err := svc.admit(op, name); err != nil {
+	if err := svc.admit(admission); err != nil {
 		return SettingResult{}, err
 	}
 	c.Bound(svc.dueMs(), svc.limits())
@@ -182,15 +127,15 @@ func (svc *Service) ChangeStreamTags(ctx context.Context, name string, set []met
 }
 
 func (svc *Service) handleTagStream(ctx context.Context, command []byte) (SettingResult, error) {
-	return svc.applySetting(ctx, command, func(c metadata.Setting) (Op, string, error) {
+	return svc.applySetting(ctx, command, func(c metadata.Setting) (metadata.Admission, error) {
 		t, ok := c.(*metadata.SetTags)
 		switch {
 		case !ok:
-			return 0, "", stream.Errorf(stream.CodeInvalidArgument, "%T is not a stream tagging command", c)
+			return metadata.Admission{}, stream.Errorf(stream.CodeInvalidArgument, "%T is not a stream tagging command", c)
 		case len(t.Set) == 0:
-			return OpRemoveStreamTags, t.Resource.Stream, nil
+			return OpRemoveStreamTags.admission(t.Resource.Stream), nil
 		}
-		return OpAddStreamTags, t.Resource.Stream, nil
+		return OpAddStreamTags.admission(t.Resource.Stream), nil
 	})
 }
 
@@ -215,10 +160,10 @@ func (svc *Service) ChargeRead(ctx context.Context, op Op, name string) error {
 }
 
 func (svc *Service) handleRead(ctx context.Context, c readCall) (uint64, error) {
-	if int(c.Op) >= len(controlLimits) {
+	if _, known := opRates[c.Op]; !known {
 		return 0, stream.Errorf(stream.CodeInvalidArgument, "unknown operation %d", c.Op)
 	}
-	if err := svc.rates.charge(c.Op, c.Name, svc.cluster.Now()); err != nil {
+	if err := svc.rates.charge(c.Op.admission(c.Name), svc.cluster.Now()); err != nil {
 		return 0, err
 	}
 	return svc.cluster.ReadIndex(ctx)

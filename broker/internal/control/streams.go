@@ -35,17 +35,10 @@ func (svc *Service) dueMs() int64 {
 	return svc.cluster.MetadataTimeMs() + svc.cfg.LifecycleDelay.Milliseconds()
 }
 
-// admit charges the control plane's rate and checks that the disk has room for
-// a change.
-func (svc *Service) admit(op Op, name string) error {
-	if err := svc.rates.charge(op, name, svc.cluster.Now()); err != nil {
+// admit charges a change to its rate limit and checks that the disk has room for it.
+func (svc *Service) admit(a metadata.Admission) error {
+	if err := svc.rates.charge(a, svc.cluster.Now()); err != nil || a.WhenDiskFull {
 		return err
-	}
-	switch op {
-	case OpDeleteStream, OpDecreaseRetention, OpDeregisterConsumer, OpDeleteDelivery: // these give space back
-		return nil
-	case OpLockOutKey: // this can not wait, and takes next to none
-		return nil
 	}
 	if err := svc.cluster.Store().CheckWritable(controlBytes); err != nil {
 		return stream.Wrap(stream.CodeDiskFull, err, "the disk is full")
@@ -71,7 +64,7 @@ func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) erro
 	if err := metadata.CheckRetention(retentionHours); err != nil {
 		return err
 	}
-	if err := svc.admit(OpCreateStream, name); err != nil {
+	if err := svc.admit(OpCreateStream.admission(name)); err != nil {
 		return err
 	}
 	if t := svc.meta.Topology(); !svc.cluster.Standalone() && !t.Formed {
@@ -129,7 +122,7 @@ func (s StreamSpec) settings() metadata.Settings {
 
 // DeleteStreamLocal is Broker.DeleteStream by the leader of the metadata.
 func (svc *Service) DeleteStreamLocal(ctx context.Context, name string, enforceConsumerDeletion bool) error {
-	if err := svc.admit(OpDeleteStream, name); err != nil {
+	if err := svc.admit(OpDeleteStream.admission(name)); err != nil {
 		return err
 	}
 	_, err := svc.propose(ctx, &metadata.DeleteStream{Name: name, EnforceConsumers: enforceConsumerDeletion, DueMs: svc.dueMs()})
@@ -138,7 +131,7 @@ func (svc *Service) DeleteStreamLocal(ctx context.Context, name string, enforceC
 
 // SplitShardLocal is Broker.SplitShard by the leader of the metadata.
 func (svc *Service) SplitShardLocal(ctx context.Context, name, shard string, at stream.HashKey) error {
-	if err := svc.admit(OpSplitShard, name); err != nil {
+	if err := svc.admit(OpSplitShard.admission(name)); err != nil {
 		return err
 	}
 	index, err := svc.shardIndex(name, shard)
@@ -158,7 +151,7 @@ func (svc *Service) SplitShardLocal(ctx context.Context, name, shard string, at 
 
 // MergeShardsLocal is Broker.MergeShards by the leader of the metadata.
 func (svc *Service) MergeShardsLocal(ctx context.Context, name, shard, adjacent string) error {
-	if err := svc.admit(OpMergeShards, name); err != nil {
+	if err := svc.admit(OpMergeShards.admission(name)); err != nil {
 		return err
 	}
 	index, err := svc.shardIndex(name, shard)
@@ -214,7 +207,7 @@ func (svc *Service) UpdateShardCountLocal(ctx context.Context, name string, targ
 	if target < 1 {
 		return 0, stream.Errorf(stream.CodeValidation, "a stream needs at least one shard, not %d", target)
 	}
-	if err := svc.admit(OpUpdateShardCount, name); err != nil {
+	if err := svc.admit(OpUpdateShardCount.admission(name)); err != nil {
 		return 0, err
 	}
 	answer, err := svc.propose(ctx, &metadata.UpdateShardCount{
@@ -239,7 +232,7 @@ func (svc *Service) SetRetentionLocal(ctx context.Context, name string, hours in
 	if dir == stream.RetentionDecrease {
 		op = OpDecreaseRetention
 	}
-	if err := svc.admit(op, name); err != nil {
+	if err := svc.admit(op.admission(name)); err != nil {
 		return err
 	}
 	answer, err := svc.propose(ctx, &metadata.SetRetention{
