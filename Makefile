@@ -58,6 +58,7 @@ test-integration: ## the same, plus slow tests and those that need real servers,
 	$(GO) test -tags integration -timeout 30m ./...
 
 test-all: test-full simulation test-deploy test-real ## what CI runs at a smaller size, or not at all
+	RUNNEL_FULL=1 $(MAKE) delivery
 
 test-full: ## the quick and integration tests at full size
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
@@ -102,7 +103,7 @@ faults: build ## kill -9, power cuts, flipped bits, full disks, at CI size
 cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks, at CI size
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/cluster/...
 
-delivery: build ## nodes that deliver are killed, 40 times; RUNNEL_DELIVERY_KILLS=200 for more
+delivery: build ## delivery while nodes are killed; RUNNEL_DELIVERY_KILLS=200 for more kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery
 
 delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
