@@ -19,12 +19,14 @@ import (
 	"github.com/runnel-io/runnel/api/nodeapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
+	kernel "github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/peer"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/transport"
@@ -94,6 +96,7 @@ type Node struct {
 	store  *storage.Store
 	host   *raftlog.Host
 	broker *broker.Broker
+	kv     *kv.Store
 	open   atomic.Pointer[broker.Broker] // broker, once it is
 
 	memberMu   sync.Mutex
@@ -191,6 +194,9 @@ func (n *Node) openBroker(ctx context.Context) error {
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
 		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
+		Register: func(c *kernel.Cluster) {
+			n.kv = kv.New(c, kv.Config{InFlightBytes: cfg.InFlightBytes / 2, OnCorrupt: n.damages.note})
+		},
 	}
 	if n.peers != nil {
 		var err error
@@ -207,6 +213,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 	n.broker = b
 	if err == nil {
 		n.open.Store(b)
+		n.kv.StartRelay(b.Outbox())
 	}
 	return err
 }
@@ -283,6 +290,9 @@ func (n *Node) ID() string { return n.id }
 
 // Broker is the node's broker, for tests that come in below the servers.
 func (n *Node) Broker() *broker.Broker { return n.broker }
+
+// KV returns the node's key-value store.
+func (n *Node) KV() *kv.Store { return n.kv }
 
 // Ready returns when the node takes records and has what it missed before its start, or why it never will.
 func (n *Node) Ready(ctx context.Context) error {

@@ -24,7 +24,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 // env returns what the node gives its services.
 func (n *Node) env() *service.Env {
 	env := &service.Env{
-		Broker: n.broker, Client: n.internalClient, NodeID: n.id, Home: n.home(), Strict: n.cfg.Auth == auth.Strict,
+		Broker: n.broker, KV: n.kv, Client: n.internalClient, NodeID: n.id, Home: n.home(), Strict: n.cfg.Auth == auth.Strict,
 		Stopping: n.servers.stopping, Now: n.cfg.Broker.Now, Logger: n.log, Trace: n.cfg.Trace,
 	}
 	if env.Now == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/tracing"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -36,6 +37,8 @@ type Service interface {
 // request has been served.
 type Env struct {
 	Broker *broker.Broker
+	// KV holds replicated state. A service starts the names of its partitions with its own.
+	KV *kv.Store
 	// Client returns a client that reaches streams and consumer groups over a connection in memory.
 	// It has every right, so a service must first authorize the user on whose behalf it acts.
 	// The node closes the client when the last Run has returned.

@@ -67,3 +67,10 @@ const (
 	BackwardSave    Bug = "checkpoint-back"    // a checkpoint that is behind the last one takes its place
 	LateMove        Bug = "late-move"          // checkpoints are moved or dropped though they were leased since that was decided
 )
+
+// Bugs of the key-value store.
+const (
+	KVBlindBatch   Bug = "kv-blind-batch"   // a condition ignores earlier writes of the same batch of entries
+	KVBatchDropped Bug = "kv-batch-dropped" // a new leader's relay assumes that the recorded batch was never sent
+	KVNoSearch     Bug = "kv-no-search"     // the relay resends a batch that the shard has forgotten, without looking for it
+)

@@ -90,6 +90,21 @@ func (r *Reader) Text() string { return string(r.prefixed()) }
 // Bytes reads a length and returns a copy of that many bytes, or nil if the length is 0.
 func (r *Reader) Bytes() []byte { return append([]byte(nil), r.prefixed()...) }
 
+// Borrow is Bytes without the copy: the result aliases the buffer.
+func (r *Reader) Borrow() []byte {
+	if b := r.prefixed(); len(b) > 0 {
+		return b[:len(b):len(b)]
+	}
+	return nil
+}
+
+// Rest reads all unread bytes. The result aliases the buffer.
+func (r *Reader) Rest() []byte {
+	b := r.rest
+	r.rest = nil
+	return b
+}
+
 func (r *Reader) prefixed() []byte {
 	n := r.Count(1)
 	b := r.rest[:n]

@@ -7,12 +7,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -34,16 +36,14 @@ type Node struct {
 func Start(t testing.TB, cfg broker.Config, change ...func(*node.Config)) *Node {
 	t.Helper()
 	n := &Node{t: t, addr: free(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Broker: cfg}}
-	for _, f := range change {
-		f(&n.cfg)
-	}
-	n.Restart()
+	n.Restart(change...)
 	t.Cleanup(n.Stop)
 	return n
 }
 
-// StartCluster starts nodes that form a cluster of as many, which ends with the test.
-func StartCluster(t testing.TB, count int) []*Node {
+// StartCluster starts nodes that form a cluster of as many, which ends with the test. change is
+// applied to the configuration of each. If it makes DataDir absolute, the node uses the real disk.
+func StartCluster(t testing.TB, count int, change ...func(*node.Config)) []*Node {
 	t.Helper()
 	nodes, join := make([]*Node, count), make([]string, count)
 	for i := range nodes {
@@ -56,6 +56,7 @@ func StartCluster(t testing.TB, count int) []*Node {
 	errs := make(chan error, count)
 	for _, n := range nodes {
 		n.cfg.Join = join
+		n.configure(change)
 		go func() { errs <- n.start() }()
 	}
 	t.Cleanup(func() {
@@ -72,11 +73,21 @@ func StartCluster(t testing.TB, count int) []*Node {
 }
 
 // Restart starts a node that was stopped, with what it had stored and at the same
-// address.
-func (n *Node) Restart() {
+// address. change may alter its configuration.
+func (n *Node) Restart(change ...func(*node.Config)) {
 	n.t.Helper()
+	n.configure(change)
 	if err := n.start(); err != nil {
 		n.t.Fatalf("start: %v", err)
+	}
+}
+
+func (n *Node) configure(change []func(*node.Config)) {
+	for _, f := range change {
+		f(&n.cfg)
+	}
+	if filepath.IsAbs(n.cfg.DataDir) {
+		n.files = nil
 	}
 }
 
@@ -135,6 +146,9 @@ func (n *Node) ID() string { return n.node.ID() }
 
 // Broker is the node's broker, behind its servers.
 func (n *Node) Broker() *broker.Broker { return n.node.Broker() }
+
+// KV is the node's key-value store.
+func (n *Node) KV() *kv.Store { return n.node.KV() }
 
 // Client makes a client, which ends with the test.
 func (n *Node) Client(t testing.TB, opts ...client.Option) *client.Client {

@@ -10,7 +10,7 @@ func GroupOf(k []byte) (group uint32, ok bool) {
 	}
 	switch k[0] {
 	case spaceLog, spaceStable, spaceGroup, spaceShard, spaceSegment, spaceSegmentShard, spaceShardSegment, spaceConsumerGroup,
-		spaceCheckpoint, spaceProducer, spaceBlock:
+		spaceCheckpoint, spaceProducer, spaceBlock, spaceKV:
 		return binary.BigEndian.Uint32(k[1:]), true
 	}
 	return 0, false

@@ -28,6 +28,7 @@ const (
 	spaceCheckpoint    = 0x0c
 	spaceProducer      = 0x0d
 	spaceBlock         = 0x10
+	spaceKV            = 0x20
 )
 
 // ErrMalformed is matched by every error of a Parse function.

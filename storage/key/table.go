@@ -21,6 +21,7 @@ func InOneSegment(lo, hi []byte) bool {
 // of an old one, which lets them move down the tree without being rewritten.
 // Packs come in the order of their keys within each stream, so a table of them ends with its stream.
 // Logs grow at their ends, too: a table with the ends of two would overlap all of the second.
+// A table of key-value rows ends with its group, so that corruption in it quarantines only that group.
 func TableLimit(start []byte) []byte {
 	if k, err := ParseBlock(start); err == nil && k.IsPack() {
 		_, hi := BlockBounds(k.Group, k.Class, k.Segment, k.Shard)
@@ -32,7 +33,7 @@ func TableLimit(start []byte) []byte {
 	case start[0] == spaceBlock && len(start) >= segmentPrefix:
 		_, hi := bounds(bytes.Clone(start[:segmentPrefix]))
 		return hi
-	case (start[0] == spaceLog || start[0] == spaceBlock) && len(start) >= groupPrefix:
+	case (start[0] == spaceLog || start[0] == spaceBlock || start[0] == spaceKV) && len(start) >= groupPrefix:
 		_, hi := bounds(bytes.Clone(start[:groupPrefix]))
 		return hi
 	default:

@@ -1,0 +1,146 @@
+package kv
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+)
+
+// outcome is what became of one transaction. Exactly one field is set.
+type outcome struct {
+	revision uint64
+	failed   *ConditionError
+	rejected error
+}
+
+// applier applies one batch of entries. The store shows none of the batch's writes until it is
+// committed, so the applier remembers those that later entries of the batch must see.
+type applier struct {
+	group uint32
+	store storage.Reader
+	batch *storage.Batch
+	state groupRow
+	rows  encoder
+
+	written map[string]writtenItem // by storage key
+	cleared []storage.Span         // ranges of items deleted, in order
+
+	outboxes map[outboxID]*outboxRow // a row without events stands for no outbox
+	loaded   []outboxID              // the keys of outboxes, in a deterministic order
+}
+
+type writtenItem struct {
+	revision uint64 // 0 if deleted
+	cleared  int    // len(applier.cleared) at the time; only later ranges remove the item
+}
+
+func newApplier(m *machine, b *storage.Batch) *applier {
+	return &applier{
+		group: m.group, store: m.store, batch: b, state: m.state,
+		written: map[string]writtenItem{}, outboxes: map[outboxID]*outboxRow{},
+	}
+}
+
+func (a *applier) set(k []byte, r row) { a.batch.Set(k, encodeRow(&a.rows, k, r)) }
+
+// finish writes the rows that many entries may have changed.
+func (a *applier) finish() {
+	for _, id := range a.loaded {
+		if o := a.outboxes[id]; o.events > 0 {
+			a.set(id.key(a.group), o)
+		} else {
+			a.batch.Delete(id.key(a.group))
+		}
+	}
+	a.set(groupKey(a.group), &a.state)
+}
+
+func (c raiseCommand) apply(a *applier) (any, error) {
+	if c.floor > a.state.revision {
+		a.state.revision = c.floor - 1
+	}
+	return nil, nil
+}
+
+func (c txnsCommand) apply(a *applier) (any, error) {
+	outcomes := make([]outcome, len(c.txns))
+	for i, encoded := range c.txns {
+		p, t, err := decodeTxn(encoded)
+		if err != nil {
+			return nil, err
+		}
+		if outcomes[i], err = a.applyTxn(p, &t, c.limits); err != nil {
+			return nil, err
+		}
+	}
+	return outcomes, nil
+}
+
+func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, error) {
+	for i, c := range t.If {
+		revision, err := a.revisionOf(key.KVItem(a.group, string(p), c.Key))
+		if err != nil {
+			return outcome{}, err
+		}
+		if revision != c.Revision {
+			return outcome{failed: &ConditionError{Index: i, Revision: revision}}, nil
+		}
+	}
+	if err := a.loadOutboxes(p, t); err != nil {
+		return outcome{}, err
+	}
+	if rejection := a.admitEvents(p, t, limits); rejection != nil {
+		return outcome{rejected: rejection}, nil //nolint:nilerr // a rejection is a result; an error would halt the replica
+	}
+
+	// Nothing has changed so far, and nothing can fail from here on.
+	a.state.revision++
+	for _, r := range t.DeleteRanges {
+		if span := r.span(a.group, p); bytes.Compare(span.Lo, span.Hi) < 0 {
+			a.batch.DeleteRange(span.Lo, span.Hi)
+			a.cleared = append(a.cleared, span)
+		}
+	}
+	for _, item := range t.Delete {
+		k := key.KVItem(a.group, string(p), item)
+		a.batch.Delete(k)
+		a.written[string(k)] = writtenItem{0, len(a.cleared)}
+	}
+	for _, put := range t.Put {
+		k := key.KVItem(a.group, string(p), put.Key)
+		a.set(k, &itemRow{a.state.revision, put.Value})
+		a.written[string(k)] = writtenItem{a.state.revision, len(a.cleared)}
+	}
+	for _, name := range t.DiscardEvents {
+		a.discard(outboxID{p, name})
+	}
+	for _, e := range t.Emit {
+		a.emit(outboxID{p, e.Stream}, e.record())
+	}
+	return outcome{revision: a.state.revision}, nil
+}
+
+// revisionOf returns the current revision of the item at a storage key, or 0 if there is none.
+func (a *applier) revisionOf(k []byte) (uint64, error) {
+	w, written := a.written[string(k)]
+	if slices.ContainsFunc(a.cleared[w.cleared:], func(s storage.Span) bool { return s.Has(k) }) {
+		return 0, nil
+	}
+	if written && !planted.On(planted.KVBlindBatch) {
+		return w.revision, nil
+	}
+	v, closer, err := a.store.Get(k)
+	if errors.Is(err, storage.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	var item itemRow
+	err = errors.Join(decodeRow(k, v, &item), closer.Close())
+	return item.revision, err
+}

@@ -1,0 +1,134 @@
+package kv
+
+import (
+	"context"
+	"errors"
+
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// The calls that a node makes to a group's leader. Names and JSON fields are wire format.
+var (
+	callCommit  = cluster.Call[commitRequest, commitResponse]{Name: "kv.commit"}
+	callGet     = cluster.Call[getRequest, Item]{Name: "kv.get", Idempotent: true}
+	callScan    = cluster.Call[scanRequest, Page]{Name: "kv.scan", Idempotent: true}
+	callBacklog = cluster.Call[backlogRequest, Backlog]{Name: "kv.backlog", Idempotent: true}
+)
+
+type commitRequest struct {
+	Group uint32 `json:"group"`
+	Txn   []byte `json:"txn"` // from encodeTxn
+
+	admitted bool // this node has counted Txn among its bytes in flight; never set by a peer
+}
+
+type commitResponse struct {
+	Revision uint64          `json:"revision,omitempty"`
+	Failed   *ConditionError `json:"failed,omitempty"`
+}
+
+type getRequest struct {
+	Group     uint32    `json:"group"`
+	Partition Partition `json:"partition"`
+	Key       []byte    `json:"key"`
+}
+
+type scanRequest struct {
+	Group     uint32    `json:"group"`
+	Partition Partition `json:"partition"`
+	Query     Query     `json:"query"`
+}
+
+type backlogRequest struct {
+	Group     uint32    `json:"group"`
+	Partition Partition `json:"partition"`
+	Stream    string    `json:"stream"`
+}
+
+var errNotHosted = stream.Errorf(stream.CodeUnavailable, "this node has no replica of the key-value group; nothing was applied")
+
+// atLeader is cluster.AtLeader, whose error for a missing leader speaks of shards.
+func atLeader[Req, Resp any](ctx context.Context, s *Store, group uint32, call cluster.Call[Req, Resp], req Req) (Resp, error) {
+	resp, err := cluster.AtLeader(ctx, s.cluster, group, call, req)
+	if e, _ := errors.AsType[*stream.Error](err); e == cluster.ErrNoLeader { //nolint:errorlint // errors.Is would compare only the codes
+		err = stream.Errorf(stream.CodeUnavailable, "key-value group %d has no leader right now; nothing was applied", group)
+	}
+	return resp, err
+}
+
+func (s *Store) replica(group uint32) (*replica, error) {
+	if hosted := s.cluster.Replica(group); hosted != nil {
+		if r, ok := hosted.State.(*replica); ok {
+			return r, nil
+		}
+	}
+	return nil, errNotHosted
+}
+
+func (s *Store) serveCommit(ctx context.Context, req commitRequest) (commitResponse, error) {
+	// A transaction that cannot be decoded would halt every replica, so it must not enter the log.
+	p, t, err := decodeTxn(req.Txn)
+	if err != nil {
+		return commitResponse{}, invalid("%v", err)
+	}
+	if err := checkTxn(p, &t); err != nil {
+		return commitResponse{}, err
+	}
+	r, err := s.replica(req.Group)
+	if err != nil {
+		return commitResponse{}, err
+	}
+	if !s.cluster.Topology().Complete(req.Group) {
+		return commitResponse{}, stream.Errorf(stream.CodeUnavailable, "key-value group %d does not have enough replicas yet; nothing was applied", req.Group)
+	}
+	if !req.admitted {
+		release, err := s.forwarded.admit(ctx, len(req.Txn))
+		if err != nil {
+			return commitResponse{}, err
+		}
+		defer release()
+	}
+	o := r.commit(ctx, req.Txn, len(t.Put)+len(t.Emit) > 0)
+	return commitResponse{Revision: o.revision, Failed: o.failed}, o.rejected
+}
+
+// readAt runs a linearizable read on this node's replica, which must lead.
+func readAt[T any](ctx context.Context, s *Store, group uint32, read func(*replica, storage.Reader) (T, error)) (result T, err error) {
+	r, err := s.replica(group)
+	if err != nil {
+		return result, err
+	}
+	err = r.read(ctx, func(from storage.Reader) (err error) {
+		result, err = read(r, from)
+		return err
+	})
+	return result, err
+}
+
+func (s *Store) serveGet(ctx context.Context, req getRequest) (Item, error) {
+	return readAt(ctx, s, req.Group, func(_ *replica, from storage.Reader) (Item, error) {
+		return readItem(from, req.Group, req.Partition, req.Key)
+	})
+}
+
+func (s *Store) serveScan(ctx context.Context, req scanRequest) (Page, error) {
+	if err := req.Query.check(); err != nil {
+		return Page{}, err
+	}
+	return readAt(ctx, s, req.Group, func(_ *replica, from storage.Reader) (Page, error) {
+		return readPage(from, req.Group, req.Partition, req.Query)
+	})
+}
+
+func (s *Store) serveBacklog(ctx context.Context, req backlogRequest) (Backlog, error) {
+	id := outboxID{req.Partition, req.Stream}
+	return readAt(ctx, s, req.Group, func(r *replica, from storage.Reader) (Backlog, error) {
+		var o outboxRow
+		if found, err := loadRow(from, id.key(req.Group), &o); err != nil || !found {
+			return Backlog{}, err
+		}
+		return Backlog{Events: o.events, Bytes: o.bytes, Problem: r.relay.problem(id)}, nil
+	})
+}

@@ -1,0 +1,32 @@
+// Package kv is the cluster's replicated key-value store: ordered, on disk, with linearizable
+// reads and conditional transactions. It is the second kind of Raft group, beside streams.
+//
+// # Partitions
+//
+// Every key belongs to a Partition, which is a namespace and the unit of atomicity. A partition
+// needs no creation. Its name alone decides which Raft group stores it, so a service spreads its
+// load by using several partitions.
+//
+// # Revisions
+//
+// Each applied transaction gets a revision, which becomes that of the items it writes. Revisions
+// increase within a partition and never repeat, not even after a restore. To update an item, read
+// it and commit on the condition that its revision is unchanged:
+//
+//	item, err := store.Get(ctx, "leases", key)
+//	...
+//	_, err = store.Commit(ctx, "leases", kv.Txn{
+//		If:  []kv.Condition{{Key: key, Revision: item.Revision}},
+//		Put: []kv.Put{{Key: key, Value: next}},
+//	})
+//
+// # Outboxes
+//
+// A transaction can emit events for streams. They are stored with its writes, in one outbox per
+// partition and stream, and the group's leader relays them. Each event becomes exactly one record.
+// Events with the same partition key arrive in the order of their revisions. While a stream is
+// missing or rejects records, its events wait; once the outbox is full, transactions that emit to
+// it are rejected.
+//
+// docs/format/kv.md describes the log commands and rows, and decision 56 the design and its limits.
+package kv

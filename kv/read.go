@@ -1,0 +1,90 @@
+package kv
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
+)
+
+// Limits of one page of a scan.
+const (
+	MaxPageItems     = 10_000
+	MaxPageBytes     = 4 << 20
+	defaultPageBytes = 1 << 20
+)
+
+// Item is a key with its value.
+type Item struct {
+	Key   []byte `json:"key"`
+	Value []byte `json:"value"`
+	// Revision is that of the transaction that last wrote the item, or 0 if it does not exist.
+	Revision uint64 `json:"revision"`
+}
+
+// Query selects a page of items.
+type Query struct {
+	Range   Range `json:"range"`
+	Reverse bool  `json:"reverse"` // return the greatest key first
+	// MaxItems is at most MaxPageItems, which is the default.
+	MaxItems int `json:"maxItems"`
+	// MaxBytes limits the keys and values of the page, except that a page always has room for one
+	// item. It is at most MaxPageBytes, and 1 MiB by default.
+	MaxBytes int `json:"maxBytes"`
+}
+
+// Page is a consistent view of consecutive items.
+type Page struct {
+	Items []Item `json:"items"`
+	// Next selects the following page. It is nil if the range has no more items.
+	Next *Query `json:"next"`
+}
+
+func (q *Query) check() error {
+	if q.MaxItems < 0 || q.MaxItems > MaxPageItems || q.MaxBytes < 0 || q.MaxBytes > MaxPageBytes {
+		return invalid("a page is limited to %d items and %d bytes; the scan asks for %d and %d", MaxPageItems, MaxPageBytes, q.MaxItems, q.MaxBytes)
+	}
+	return q.Range.check()
+}
+
+// after returns the query for the items that follow the key last.
+func (q Query) after(last []byte) *Query {
+	if q.Reverse {
+		q.Range.End = bytes.Clone(last)
+	} else {
+		q.Range.Start = append(bytes.Clone(last), 0)
+	}
+	return &q
+}
+
+func readItem(from storage.Reader, group uint32, p Partition, k []byte) (Item, error) {
+	var item itemRow
+	if _, err := loadRow(from, key.KVItem(group, string(p), k), &item); err != nil {
+		return Item{}, err
+	}
+	return Item{Key: k, Value: item.value, Revision: item.revision}, nil
+}
+
+func readPage(from storage.Reader, group uint32, p Partition, q Query) (Page, error) {
+	var page Page
+	prefix := len(key.KVItem(group, string(p), nil))
+	maxItems, room := cmp.Or(q.MaxItems, MaxPageItems), cmp.Or(q.MaxBytes, defaultPageBytes)
+	err := scanRows(from, q.Range.span(group, p), q.Reverse, func(k, v []byte) error {
+		var item itemRow
+		if err := decodeRow(k, v, &item); err != nil {
+			return err
+		}
+		room -= len(k) - prefix + len(item.value)
+		if n := len(page.Items); n == maxItems || n > 0 && room < 0 {
+			page.Next = q.after(page.Items[n-1].Key)
+			return errStop
+		}
+		page.Items = append(page.Items, Item{Key: bytes.Clone(k[prefix:]), Value: bytes.Clone(item.value), Revision: item.revision})
+		return nil
+	})
+	if err != nil {
+		return Page{}, err
+	}
+	return page, nil
+}

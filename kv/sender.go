@@ -1,0 +1,328 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// A batch ends at either limit, or where a shard's part would exceed one idempotent put.
+	batchEvents = 2000
+	batchBytes  = 1 << 20
+	// concurrentShards is how many shards a sender calls at once.
+	concurrentShards = 32
+
+	attemptTimeout = 5 * time.Second
+	minBackoff     = 10 * time.Millisecond
+	maxBackoff     = 2 * time.Second
+	warnEvery      = 30 * time.Second
+	// idleTimeout is how long the sender of an empty outbox waits for more events before it ends.
+	idleTimeout = 10 * time.Second
+	// endsTimeout is how long a sender relies on the shard positions that its own puts returned.
+	// An older position is still correct, but makes a search longer.
+	endsTimeout = 10 * time.Second
+)
+
+var (
+	errOutboxChanged = errors.New("the outbox changed during the attempt")
+	errRerouting     = errors.New("waiting for the stream's new shards")
+)
+
+// sender delivers the events of one outbox, one batch at a time. For each batch it
+//
+//  1. replicates which events go to which shard (advanceCommand);
+//  2. puts each shard's part until it knows whether the shard has it;
+//  3. replicates the result together with the next batch.
+//
+// A part that a closed shard rejected stays in the outbox and leads the next batch. Events with the
+// same partition key are always in the same part, so they cannot overtake each other.
+type sender struct {
+	relay   *relay
+	id      outboxID
+	woken   chan struct{}
+	problem string // guarded by relay.mu
+
+	revision   uint64     // of the outbox, for which deliveries is valid
+	deliveries []delivery // one for each part of its batch
+
+	ends      map[stream.ShardID]stream.Position
+	endsSince time.Time
+
+	backoff  time.Duration // 0 after a success
+	warnedAt time.Time
+}
+
+func newSender(r *relay, id outboxID) *sender {
+	return &sender{relay: r, id: id, woken: make(chan struct{}, 1), ends: map[stream.ShardID]stream.Position{}}
+}
+
+func (s *sender) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if s.relay.attempts.Acquire(ctx, 1) != nil {
+			return
+		}
+		empty, err := s.attempt(ctx)
+		s.relay.attempts.Release(1)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			s.failed(err)
+			select {
+			case <-time.After(s.backoff):
+			case <-ctx.Done():
+			}
+		case empty:
+			s.succeeded()
+			select {
+			case <-s.woken:
+			case <-ctx.Done():
+			case <-time.After(idleTimeout):
+				if s.relay.retire(s) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *sender) failed(err error) {
+	if s.backoff == 0 {
+		s.warnedAt = time.Now() // a brief failure, such as an election, is not worth a warning
+	}
+	s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
+	s.setProblem(err.Error())
+	if time.Since(s.warnedAt) >= warnEvery {
+		s.warnedAt = time.Now()
+		s.relay.store.log.Warn("cannot deliver events to a stream; they stay in the outbox", "partition", s.id.partition, "stream", s.id.stream, "error", err)
+	}
+}
+
+func (s *sender) succeeded() {
+	s.backoff = 0
+	s.setProblem("")
+}
+
+func (s *sender) setProblem(text string) {
+	s.relay.mu.Lock()
+	defer s.relay.mu.Unlock()
+	s.problem = text
+}
+
+// attempt tries once to settle the current batch, if there is one, and to record the next.
+func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
+	var o outboxRow
+	found, err := loadRow(s.relay.disk, s.id.key(s.relay.group.ID), &o)
+	if err != nil || !found {
+		return !found && err == nil, s.relay.readError(err)
+	}
+	if o.revision != s.revision {
+		s.track(o.revision, o.batch, true)
+	}
+	if err := s.deliver(ctx, &o); err != nil {
+		return false, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	c := advanceCommand{outbox: s.id, revision: o.revision}
+	var after uint64 // the last event of the batch
+	for i, d := range s.deliveries {
+		c.delivered = append(c.delivered, d.state == delivered)
+		after = max(after, slices.Max(o.batch.parts[i].events))
+	}
+	var planErr error
+	if slices.Contains(c.delivered, false) {
+		planErr = errRerouting // pause first: this node may not know the new shards yet
+	} else {
+		c.next, planErr = s.plan(ctx, max(o.head, after+1))
+	}
+	if len(c.delivered) == 0 && len(c.next.parts) == 0 {
+		return false, cmp.Or(planErr, errOutboxChanged)
+	}
+	if err := s.advance(ctx, c); err != nil {
+		return false, err
+	}
+	if slices.Contains(c.delivered, true) {
+		s.succeeded()
+	}
+	return false, planErr
+}
+
+// track starts tracking a batch. inherited means that another sender may have sent it already.
+func (s *sender) track(revision uint64, b batch, inherited bool) {
+	s.revision, s.deliveries = revision, make([]delivery, len(b.parts))
+	for i, p := range b.parts {
+		s.deliveries[i] = delivery{inherited: inherited, searchStream: b.stream, searchFrom: p.from}
+		if inherited && planted.On(planted.KVBatchDropped) {
+			s.deliveries[i].state = refused
+		}
+	}
+}
+
+func (s *sender) advance(ctx context.Context, c advanceCommand) error {
+	result, err := s.relay.group.Propose(ctx, c.encode())
+	if err != nil {
+		return err
+	}
+	revision, _ := result.(uint64)
+	if revision == 0 {
+		return errOutboxChanged
+	}
+	s.track(revision, c.next, false)
+	return nil
+}
+
+// deliver puts the parts of the batch that are not settled yet. It returns nil once all are.
+func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
+	var last uint64
+	for i, d := range s.deliveries {
+		if d.state == unsettled {
+			last = max(last, slices.Max(o.batch.parts[i].events))
+		}
+	}
+	if last == 0 {
+		return nil
+	}
+	records := map[uint64]stream.Record{}
+	err := s.scanEvents(o.head, func(event uint64, r stream.Record) bool {
+		records[event] = stream.Record{PartitionKey: r.PartitionKey, Data: slices.Clone(r.Data)}
+		return event < last
+	})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	var shards errgroup.Group
+	shards.SetLimit(concurrentShards)
+	for i, p := range o.batch.parts {
+		d := &s.deliveries[i]
+		if d.state != unsettled {
+			continue
+		}
+		shards.Go(func() error {
+			put := idempotentPut{
+				streams: s.relay.store.streams, name: s.id.stream, stream: o.batch.stream, elapsed: s.relay.store.cluster.Elapsed,
+				once: stream.Once{Shard: p.shard, Producer: o.batch.producer, Sequence: o.revision},
+			}
+			for _, event := range p.events {
+				r, ok := records[event]
+				if !ok { // discarded since the outbox was read
+					return errOutboxChanged
+				}
+				put.records = append(put.records, r)
+			}
+			return d.settle(ctx, put)
+		})
+	}
+	if err := shards.Wait(); err != nil {
+		return err
+	}
+	s.rememberEnds(o.batch)
+	return nil
+}
+
+// rememberEnds saves the next batch the round trips that would ask its shards for their ends.
+func (s *sender) rememberEnds(b batch) {
+	for i, p := range b.parts {
+		if id := (stream.ShardID{Stream: b.stream, Index: p.shard}); s.deliveries[i].end > 0 {
+			s.ends[id] = s.deliveries[i].end
+		} else {
+			delete(s.ends, id) // a search from there could find this batch instead of the next
+		}
+	}
+}
+
+// scanEvents calls each, until it returns false, for the outbox's events from a number on.
+func (s *sender) scanEvents(from uint64, each func(event uint64, r stream.Record) bool) error {
+	return s.relay.readError(scanRows(s.relay.disk, s.id.eventSpan(s.relay.group.ID, from), false, func(k, v []byte) error {
+		var r eventRow
+		if err := decodeRow(k, v, &r); err != nil {
+			return err
+		}
+		_, _, _, event, err := key.ParseKVEvent(k)
+		if err == nil && !each(event, stream.Record(r)) {
+			return errStop
+		}
+		return err
+	}))
+}
+
+// plan returns a batch of the oldest events from a number on. It has no parts if there are none.
+func (s *sender) plan(ctx context.Context, from uint64) (batch, error) {
+	streams := s.relay.store.streams
+	if _, _, err := streams.Route(s.id.stream, nil); err != nil { // before reading events for a missing stream
+		return batch{}, err
+	}
+	var events, costs []uint64
+	var keys []string
+	var total uint64
+	err := s.scanEvents(from, func(event uint64, r stream.Record) bool {
+		events, costs, keys = append(events, event), append(costs, eventCost(r)), append(keys, r.PartitionKey)
+		total += eventCost(r)
+		return len(events) < batchEvents && total < batchBytes
+	})
+	if err != nil || len(events) == 0 {
+		return batch{}, err
+	}
+	id, shards, err := streams.Route(s.id.stream, keys)
+	if err != nil {
+		return batch{}, err
+	}
+	b := batch{parts: assign(events, costs, shards), producer: s.relay.producer(s.id), stream: id}
+	if err := s.locate(ctx, b); err != nil {
+		return batch{}, err
+	}
+	return b, nil
+}
+
+// assign divides the longest possible prefix of events into one idempotent put per shard.
+func assign(events, costs []uint64, shards []uint32) []part {
+	var parts []part
+	index := map[uint32]int{}
+	for i, shard := range shards {
+		at, known := index[shard]
+		if !known {
+			at, index[shard], parts = len(parts), len(parts), append(parts, part{shard: shard})
+		}
+		p := &parts[at]
+		if known && (len(p.events) == stream.MaxPutRecords || p.bytes+costs[i] > stream.MaxOnceBytes) {
+			break
+		}
+		p.events, p.bytes = append(p.events, events[i]), p.bytes+costs[i]
+	}
+	return parts
+}
+
+// locate sets the position at which a search for each part would begin.
+func (s *sender) locate(ctx context.Context, b batch) error {
+	if time.Since(s.endsSince) > endsTimeout {
+		clear(s.ends)
+		s.endsSince = time.Now()
+	}
+	var shards errgroup.Group
+	shards.SetLimit(concurrentShards)
+	for i := range b.parts {
+		p := &b.parts[i]
+		if p.from = s.ends[stream.ShardID{Stream: b.stream, Index: p.shard}]; p.from > 0 {
+			continue
+		}
+		shards.Go(func() (err error) {
+			var id stream.StreamID
+			if id, p.from, err = s.relay.store.streams.End(ctx, s.id.stream, p.shard); err == nil && id != b.stream {
+				err = errRerouting
+			}
+			return err
+		})
+	}
+	return shards.Wait()
+}

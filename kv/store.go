@@ -1,0 +1,241 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/crc32"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// admitTimeout is how long a transaction waits for others to leave it memory.
+	admitTimeout = 2 * time.Second
+	// txnOverhead is the memory that a waiting transaction uses beside its own bytes.
+	txnOverhead = 1 << 10
+)
+
+// Config configures a Store. The zero value selects the defaults.
+type Config struct {
+	// InFlightBytes limits the transactions in progress that were submitted to this node and,
+	// separately, those that other nodes forwarded to it. The default is 32 MiB.
+	InFlightBytes int64
+	// BacklogBytes limits the undelivered events in one outbox. An event counts with its data, its
+	// partition key and 64 bytes. The default is 256 MiB.
+	BacklogBytes uint64
+	// OnCorrupt, if set, is called when a read finds a corrupt row.
+	OnCorrupt func(group uint32, err error)
+
+	// Only tests change these.
+	groups   int    // created on first use; the number is then fixed
+	outboxes uint64 // with undelivered events, per group
+	logBytes int    // of applied entries that a replica keeps for lagging followers, at least
+}
+
+func (c Config) withDefaults() Config {
+	c.InFlightBytes = cmp.Or(c.InFlightBytes, 32<<20)
+	c.BacklogBytes = cmp.Or(c.BacklogBytes, 256<<20)
+	c.groups, c.outboxes, c.logBytes = cmp.Or(c.groups, 4), cmp.Or(c.outboxes, 4096), cmp.Or(c.logBytes, 64<<20)
+	return c
+}
+
+// Store is a node's access to the key-value store. Any node serves any call, by forwarding it to
+// the leader of the partition's group. It is safe for concurrent use.
+//
+// Errors are of type *stream.Error, except for *ConditionError.
+type Store struct {
+	cluster *cluster.Cluster
+	cfg     Config
+	limits  outboxLimits
+	log     *slog.Logger
+
+	groups               atomic.Pointer[[]uint32] // nil until they are known to be usable
+	submitted, forwarded budget
+
+	streams     Streams // set before haveStreams is closed
+	haveStreams chan struct{}
+	startRelay  sync.Once
+}
+
+// New registers the key-value store with a cluster that has not been opened yet. Every node must do
+// so, in order to host replicas. The store's groups are created by the first Commit, so an unused
+// store costs nothing. It stops with the cluster.
+func New(c *cluster.Cluster, cfg Config) *Store {
+	cfg = cfg.withDefaults()
+	s := &Store{
+		cluster: c, cfg: cfg, log: c.Logger(), limits: outboxLimits{cfg.BacklogBytes, cfg.outboxes},
+		submitted: newBudget(cfg.InFlightBytes), forwarded: newBudget(cfg.InFlightBytes), haveStreams: make(chan struct{}),
+	}
+	c.AddKind(cluster.Kind{
+		ID: kindID, Name: "the key-value store", Version: metadata.VersionKinds, Start: s.start,
+		NewMachine: func(group uint32) raftlog.StateMachine { return newMachine(group, c.Store()) },
+	})
+	cluster.Handle(c, callCommit, s.serveCommit)
+	cluster.Handle(c, callGet, s.serveGet)
+	cluster.Handle(c, callScan, s.serveScan)
+	cluster.Handle(c, callBacklog, s.serveBacklog)
+	return s
+}
+
+// StartRelay lets this node deliver the events of the groups that it leads. Only the first call has
+// an effect.
+func (s *Store) StartRelay(to Streams) {
+	s.startRelay.Do(func() {
+		s.streams = to
+		close(s.haveStreams)
+	})
+}
+
+// Commit applies a transaction and returns its revision once it is synced on a quorum. It keeps no
+// reference to t. There are three kinds of error:
+//
+//   - *ConditionError: a condition did not hold, and nothing was applied.
+//   - An error for which OutcomeUnknown is true: the transaction may be applied. It is safe to
+//     repeat it if it has a condition that its own writes falsify.
+//   - Any other error: nothing was applied. The code is CodeValidation for a request beyond the
+//     limits, CodeLimitExceeded for a full outbox, CodeInvalidArgument if the cluster needs
+//     "runnel cluster finalize", or CodeUnavailable, CodeOverloaded or CodeDiskFull.
+func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64, err error) {
+	if err := checkTxn(p, &t); err != nil {
+		return 0, err
+	}
+	if ctx.Err() != nil {
+		return 0, errCanceled(ctx)
+	}
+	group, err := s.ensureGroup(ctx, p)
+	if err != nil {
+		return 0, err
+	}
+	release, err := s.submitted.admit(ctx, t.size())
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	resp, err := atLeader(ctx, s, group, callCommit, commitRequest{Group: group, Txn: encodeTxn(p, &t), admitted: true})
+	switch {
+	case err != nil && stream.CodeOf(err) == stream.CodeInternal: // for example, an unreadable response
+		return 0, stream.Wrap(stream.CodeUnknownOutcome, err, "the transaction may have been applied")
+	case err != nil:
+		return 0, err
+	case resp.Failed != nil:
+		return 0, resp.Failed
+	}
+	return resp.Revision, nil
+}
+
+// Get returns the item at a key, with Revision 0 if there is none. It is linearizable.
+func (s *Store) Get(ctx context.Context, p Partition, key []byte) (Item, error) {
+	if err := cmp.Or(p.check(), checkKey(key)); err != nil {
+		return Item{}, err
+	}
+	group, exists, err := s.findGroup(ctx, p)
+	if err != nil || !exists {
+		return Item{Key: key}, err
+	}
+	return atLeader(ctx, s, group, callGet, getRequest{group, p, key})
+}
+
+// Scan returns a page of items in key order. Each page is a linearizable snapshot, but transactions
+// may be applied between two pages.
+func (s *Store) Scan(ctx context.Context, p Partition, q Query) (Page, error) {
+	if err := cmp.Or(p.check(), q.check()); err != nil {
+		return Page{}, err
+	}
+	group, exists, err := s.findGroup(ctx, p)
+	if err != nil || !exists {
+		return Page{}, err
+	}
+	return atLeader(ctx, s, group, callScan, scanRequest{group, p, q})
+}
+
+// Backlog describes the undelivered events in an outbox.
+type Backlog struct {
+	Events uint64 `json:"events"`
+	Bytes  uint64 `json:"bytes"` // as counted against Config.BacklogBytes
+	// Problem is the error of the relay's last attempt, or empty if it succeeded.
+	Problem string `json:"problem"`
+}
+
+// Backlog reports the events of a partition that are not yet known to have reached a stream.
+func (s *Store) Backlog(ctx context.Context, p Partition, streamName string) (Backlog, error) {
+	if err := cmp.Or(p.check(), stream.CheckFullName(streamName)); err != nil {
+		return Backlog{}, err
+	}
+	group, exists, err := s.findGroup(ctx, p)
+	if err != nil || !exists {
+		return Backlog{}, err
+	}
+	return atLeader(ctx, s, group, callBacklog, backlogRequest{group, p, streamName})
+}
+
+func checkTxn(p Partition, t *Txn) error { return cmp.Or(p.check(), t.check()) }
+
+// groupOf returns the group that stores a partition. The mapping is part of the format.
+func groupOf(p Partition, groups []uint32) uint32 {
+	return groups[crc32.Checksum([]byte(p), castagnoli)%uint32(len(groups))]
+}
+
+// ensureGroup returns a partition's group, after creating the store's groups if necessary.
+func (s *Store) ensureGroup(ctx context.Context, p Partition) (uint32, error) {
+	if groups := s.groups.Load(); groups != nil {
+		return groupOf(p, *groups), nil
+	}
+	groups, err := s.cluster.EnsureGroups(ctx, kindID, s.cfg.groups)
+	if _, known := errors.AsType[*stream.Error](err); err != nil && (!known || OutcomeUnknown(err)) {
+		// Whatever became of the groups, the caller's request was not sent.
+		return 0, stream.Wrap(stream.CodeUnavailable, err, "the key-value store is not ready yet; nothing was applied")
+	}
+	if err != nil {
+		return 0, err
+	}
+	s.groups.Store(&groups)
+	return groupOf(p, groups), nil
+}
+
+// findGroup is ensureGroup for reads, which create nothing: a store without groups is empty.
+func (s *Store) findGroup(ctx context.Context, p Partition) (group uint32, exists bool, err error) {
+	if s.groups.Load() == nil && len(s.cluster.Groups(kindID)) == 0 {
+		if err := s.cluster.ReadBarrier(ctx); err != nil { // another node may just have created them
+			return 0, false, stream.Wrap(stream.CodeUnavailable, err, "cannot check whether the key-value store is empty")
+		}
+		if len(s.cluster.Groups(kindID)) == 0 {
+			return 0, false, nil
+		}
+	}
+	group, err = s.ensureGroup(ctx, p)
+	return group, err == nil, err
+}
+
+// budget limits the memory of transactions in progress.
+type budget struct {
+	bytes int64
+	free  *semaphore.Weighted
+}
+
+func newBudget(bytes int64) budget { return budget{bytes, semaphore.NewWeighted(bytes)} }
+
+// admit waits briefly for room. A transaction larger than the whole budget is admitted alone.
+func (b budget) admit(ctx context.Context, size int) (release func(), err error) {
+	n := min(int64(size)+txnOverhead, b.bytes)
+	if !b.free.TryAcquire(n) {
+		waiting, cancel := context.WithTimeout(ctx, admitTimeout)
+		defer cancel()
+		if b.free.Acquire(waiting, n) != nil {
+			if ctx.Err() != nil {
+				return nil, errCanceled(ctx)
+			}
+			return nil, stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes of transactions in progress is reached; nothing was applied", b.bytes)
+		}
+	}
+	return func() { b.free.Release(n) }, nil
+}
