@@ -102,7 +102,7 @@ func newWires(t *testing.T, config func(*Config)) *crashCluster {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := &crashCluster{t: t, rng: rand.New(rand.NewPCG(seed, 0)), ledger: newLedger(), config: config, lines: map[*line]bool{}}
-	c.ctx, c.stop = context.WithTimeout(t.Context(), 3*time.Minute)
+	c.ctx, c.stop = context.WithTimeout(t.Context(), 10*time.Minute)
 	t.Cleanup(c.close)
 	return c
 }
@@ -222,7 +222,7 @@ func (v *crashLife) pass(at fault.Point, group uint32) {
 	if t == nil || t.by != nil || t.at != at || t.group >= 0 && t.group != int(group) {
 		return
 	}
-	if t.instead != nil {
+	if t.instead != nil && t.instead != v.on {
 		v = t.instead.life
 		inBothRoles.note(at)
 	} else {
@@ -336,7 +336,7 @@ func (c *crashCluster) loadOn() {
 func (c *crashCluster) create(name string, shards int) {
 	c.t.Helper()
 	b := c.nodes[0].life.node.Broker()
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		err := b.CreateStream(c.ctx, broker.StreamSpec{Name: name, Shards: shards, RetentionHours: 24})
 		return err == nil || stream.CodeOf(err) == stream.CodeInUse, nil
 	})
@@ -367,6 +367,18 @@ func (c *crashCluster) work(running context.Context, worker string, rng *rand.Ra
 			name = fmt.Sprintf("%s.%d", worker, i)
 		}
 		c.pause(time.Duration(rng.IntN(int(120 * time.Millisecond))))
+	}
+}
+
+// poll calls done until it returns true or an error. Most calls ask every node, so they are spaced out.
+func (c *crashCluster) poll(done func() (bool, error)) error {
+	for {
+		if ok, err := done(); ok || err != nil {
+			return err
+		}
+		if c.pause(20 * time.Millisecond); c.ctx.Err() != nil {
+			return c.ctx.Err()
+		}
 	}
 }
 
@@ -402,7 +414,7 @@ func (c *crashCluster) anyLife(rng *rand.Rand) *crashLife {
 // leader waits for the node that leads a group, and tells the others, too.
 func (c *crashCluster) leader(group uint32) (leads *crashNode, others []*crashNode) {
 	c.t.Helper()
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		v := c.anyLife(rand.New(rand.NewPCG(1, 1)))
 		if v == nil {
 			return false, nil
@@ -443,7 +455,7 @@ func (v *crashLife) id() string {
 func (c *crashCluster) verify(n *crashNode) {
 	c.t.Helper()
 	var last error
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		ctx, cancel := context.WithTimeout(c.ctx, 10*time.Second)
 		defer cancel()
 		last = c.ledger.check(ctx, n.life.node.Broker(), crashStream)
@@ -464,7 +476,7 @@ func (c *crashCluster) same() {
 	c.endLoad()
 	c.load.Wait()
 	var last error
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		last = nil
 		for group := uint32(0); group <= 3; group++ {
 			last = errors.Join(last, c.sameGroup(group))

@@ -95,7 +95,7 @@ func (c *crashCluster) ask(change broker.Change) bool {
 // take it back when it hears of the next leader.
 func crashInSuffixes(t *testing.T) {
 	c := newCrashCluster(t, nil)
-	for _, at := range []fault.Point{fault.SuffixLowered, fault.SuffixCut, fault.SuffixLowered, fault.SuffixCut} {
+	for _, at := range slices.Repeat(suffixPoints, 2) {
 		old := c.deposed()
 		c.pause(300 * time.Millisecond) // in which the others go on
 		trap := c.arm(old, at, 1)
@@ -159,7 +159,7 @@ func crashInTransfers(t *testing.T, otherRole bool) {
 func (c *crashCluster) beyond(n *crashNode, group uint32) {
 	c.t.Helper()
 	var has uint64
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		v := c.anyLife(rand.New(rand.NewPCG(1, 1)))
 		s, err := v.node.Broker().ClusterStatus(c.ctx)
 		if err != nil || s.Stale {
@@ -215,7 +215,7 @@ func crashInRebuilds(t *testing.T, otherRole bool) {
 		}
 	}
 	for _, at := range []fault.Point{fault.EraseLowered, fault.Erased} {
-		trap := c.armAll(at, 1)
+		trap := c.armAll(at, 1, c.insteadOf(nil))
 		var asking sync.WaitGroup
 		asking.Go(func() { rebuild(nil) })
 		c.survive(trap)
@@ -224,7 +224,7 @@ func crashInRebuilds(t *testing.T, otherRole bool) {
 	}
 	for _, at := range []fault.Point{fault.MemberAdded, fault.MemberPromoted} {
 		meta, _ := c.leader(0)
-		c.crashAt(meta, at, 1, rebuild)
+		c.crashLeaderAt(meta, at, 1, rebuild)
 		c.leader(1)
 	}
 	for at, op := range map[fault.Point]broker.Change{
@@ -232,7 +232,7 @@ func crashInRebuilds(t *testing.T, otherRole bool) {
 		fault.NodeChanged: {Op: broker.ChangeActivate, Node: c.nodes[0].life.node.ID()},
 	} {
 		meta, _ := c.leader(0)
-		c.crashAt(meta, at, 0, func(*crashNode) { c.ask(op) })
+		c.crashLeaderAt(meta, at, 0, func(*crashNode) { c.ask(op) })
 	}
 	c.same()
 }
@@ -260,7 +260,7 @@ func crashInDrains(t *testing.T, otherRole bool) {
 		if at == fault.LeadershipGone {
 			c.ask(broker.Change{Op: broker.ChangeTransfer, Group: 1, Node: id})
 		}
-		c.crashAt(meta, at, -1, func(*crashNode) {
+		c.crashLeaderAt(meta, at, -1, func(*crashNode) {
 			for c.ctx.Err() == nil && !c.ask(broker.Change{Op: broker.ChangeDrain, Node: id}) {
 				c.pause(200 * time.Millisecond)
 			}
@@ -276,7 +276,7 @@ func crashInDrains(t *testing.T, otherRole bool) {
 // voter is a node that votes both for the metadata and in group 1, other than one.
 func (c *crashCluster) voter(not *crashNode) (voter *crashNode) {
 	c.t.Helper()
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		s, err := not.life.node.Broker().ClusterStatus(c.ctx)
 		if err != nil || s.Stale {
 			return false, nil
@@ -298,7 +298,7 @@ func (c *crashCluster) voter(not *crashNode) (voter *crashNode) {
 // whenEmpty waits until a node holds no replica of a data group.
 func (c *crashCluster) whenEmpty(n *crashNode) {
 	c.t.Helper()
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		v := c.anyLife(c.rng)
 		if v == nil {
 			return false, nil
@@ -405,7 +405,7 @@ func crashInOperations(t *testing.T, otherRole bool) {
 			if o.prepare {
 				c.create(name, 3)
 			}
-			c.crashAt(meta, at, 0, func(*crashNode) {
+			c.crashLeaderAt(meta, at, 0, func(*crashNode) {
 				ctx, cancel := context.WithTimeout(c.ctx, 10*time.Second)
 				defer cancel()
 				_ = o.run(ctx, meta.life.node.Broker(), name) // its answer is lost with the node
@@ -420,7 +420,7 @@ func crashInOperations(t *testing.T, otherRole bool) {
 func (c *crashCluster) quiet(name string) {
 	c.t.Helper()
 	var last error
-	err := poll(c.ctx, func() (bool, error) {
+	err := c.poll(func() (bool, error) {
 		v := c.anyLife(c.rng)
 		if v == nil {
 			return false, nil

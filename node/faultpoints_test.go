@@ -4,11 +4,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/fault"
@@ -28,6 +30,12 @@ func (p *points) note(at fault.Point) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.all[at]++
+}
+
+func (p *points) count(at fault.Point) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.all[at]
 }
 
 // declared are the points that package fault names.
@@ -59,6 +67,20 @@ var elsewhere = map[fault.Point]string{
 	fault.ExpireRecorded: "TestCrashWhileShardsAreForgotten in broker",
 }
 
+// These points are tested in one role: a cluster has no roles while it is bootstrapped, and only a
+// deposed leader cuts a suffix off its log.
+var (
+	identityPoints = []fault.Point{
+		fault.IdentityBegun, fault.IdentityKept, fault.MembershipBegun, fault.MembershipKept,
+		fault.BootstrapBegun, fault.BootstrapTerm, fault.Bootstrapped, fault.BootstrapChecked,
+	}
+	foundingPoints = []fault.Point{
+		fault.FoundingBegun, fault.FoundingJoined, fault.FoundingPlaced, fault.FoundingFinished,
+		fault.GroupBegun, fault.GroupReady, fault.GroupCompleted, fault.NodeJoined, fault.ClusterFormed, fault.ClusterGrown,
+	}
+	suffixPoints = []fault.Point{fault.SuffixLowered, fault.SuffixCut}
+)
+
 // TestFaultPoints crashes nodes of a cluster under load at every fault point, as
 // leader and as follower of the group that the point concerns. Where only one role
 // passes a point, a node of the other role is crashed in that same moment. What is left of
@@ -72,14 +94,8 @@ func TestFaultPoints(t *testing.T) {
 		"truncation":    crashInTruncation,
 		"elections":     crashInElections,
 		"suffixes":      crashInSuffixes,
-		"identities": func(t *testing.T) {
-			crashInFoundings(t, fault.IdentityBegun, fault.IdentityKept, fault.MembershipBegun, fault.MembershipKept,
-				fault.BootstrapBegun, fault.BootstrapTerm, fault.Bootstrapped, fault.BootstrapChecked)
-		},
-		"foundings": func(t *testing.T) {
-			crashInFoundings(t, fault.FoundingBegun, fault.FoundingJoined, fault.FoundingPlaced, fault.FoundingFinished,
-				fault.GroupBegun, fault.GroupReady, fault.GroupCompleted, fault.NodeJoined, fault.ClusterFormed, fault.ClusterGrown)
-		},
+		"identities":    func(t *testing.T) { crashInFoundings(t, identityPoints...) },
+		"foundings":     func(t *testing.T) { crashInFoundings(t, foundingPoints...) },
 	}
 	for name, scene := range map[string]func(*testing.T, bool){
 		"transfers": crashInTransfers, "rebuilds": crashInRebuilds, "drains": crashInDrains, "operations": crashInOperations,
@@ -89,36 +105,60 @@ func TestFaultPoints(t *testing.T) {
 	}
 	var running sync.WaitGroup
 	var ran atomic.Int32 // -run may leave some out
+	slots := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	for name, scene := range scenes {
-		running.Go(func() { // most of it waits
+		running.Go(func() {
+			slots <- struct{}{}
+			defer func() { <-slots }()
 			t.Run(name, func(t *testing.T) {
 				ran.Add(1)
-				scene(t)
+				onClock(t, scene)
 			})
 		})
 	}
 	running.Wait()
 	whole := !t.Failed() && int(ran.Load()) == len(scenes)
-	t.Logf("%d points of %d in both roles", len(inBothRoles.all), len(all))
-	if whole && len(inBothRoles.all) < 49 {
-		t.Error("there were 49")
-	}
 	for _, at := range all {
-		passed.mu.Lock()
-		n := passed.all[at]
-		passed.mu.Unlock()
-		t.Logf("%-32s %d crashes %s", at, n, elsewhere[at])
-		if n == 0 && elsewhere[at] == "" && whole {
-			t.Errorf("no node was crashed at %s", at)
+		n, both := passed.count(at), inBothRoles.count(at) > 0
+		t.Logf("%-32s %d crashes, in both roles: %-5t %s", at, n, both, elsewhere[at])
+		switch {
+		case !whole || elsewhere[at] != "":
+		case n == 0:
+			t.Errorf("no node was crashed at %q", at)
+		case !both && !slices.Contains(slices.Concat(identityPoints, foundingPoints, suffixPoints), at):
+			t.Errorf("nodes were crashed at %q in only one role, want a leader and a follower", at)
 		}
 	}
+}
+
+// onClock runs a test of a crashCluster. It uses simulated time, in which a busy machine causes no
+// timeouts or elections. The full size uses real time, in which more of the requests overlap.
+func onClock(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	if testenv.Size(true, false) {
+		synctest.Test(t, test)
+	} else {
+		test(t)
+	}
+}
+
+// crashLeaderAt is crashAt for a point that only the metadata leader passes. It arms every node,
+// because the leader may change before the point is reached.
+func (c *crashCluster) crashLeaderAt(leader *crashNode, at fault.Point, group int, do func(*crashNode)) {
+	c.t.Helper()
+	c.provoke(c.armAll(at, group, c.insteadOf(leader)), leader, do)
 }
 
 // crashAt crashes one node at a point, which do has it pass, and checks what has
 // become of the cluster.
 func (c *crashCluster) crashAt(n *crashNode, at fault.Point, group int, do func(*crashNode)) {
 	c.t.Helper()
-	trap := c.arm(n, at, group)
+	c.provoke(c.arm(n, at, group), n, do)
+}
+
+// provoke calls do, which leads a node into the trap, and checks the cluster after the crash.
+func (c *crashCluster) provoke(trap *trap, n *crashNode, do func(*crashNode)) {
+	c.t.Helper()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -129,9 +169,9 @@ func (c *crashCluster) crashAt(n *crashNode, at fault.Point, group int, do func(
 }
 
 // armAll has the node crash that passes a point first.
-func (c *crashCluster) armAll(at fault.Point, group int) *trap {
+func (c *crashCluster) armAll(at fault.Point, group int, instead *crashNode) *trap {
 	c.t.Helper()
-	first := &trap{at: at, group: group, hit: make(chan struct{}), instead: c.insteadOf(nil)}
+	first := &trap{at: at, group: group, hit: make(chan struct{}), instead: instead}
 	c.mu.Lock()
 	for _, n := range c.nodes {
 		n.life.trap = first
