@@ -2,7 +2,6 @@ package client
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -71,4 +70,4 @@ type reply struct {
 	err     *stream.Error
 }
 
-var waiters = sync.Pool{New: func() any { return &waiter{done: make(chan reply, 1)} }}
+func newWaiter() any { return &waiter{done: make(chan reply, 1)} }

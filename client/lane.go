@@ -31,6 +31,10 @@ type lane struct {
 	node   *endpoint
 	conn   grpc.ClientConnInterface
 
+	// waiters is not global because each holds a channel, which must not pass from one
+	// testing/synctest bubble to another.
+	waiters sync.Pool
+
 	mu      sync.Mutex
 	lastID  uint64
 	manys   []*call          // of PutMany
@@ -41,7 +45,7 @@ type lane struct {
 }
 
 func newLane(c *Client, node *endpoint, conn grpc.ClientConnInterface) *lane {
-	return &lane{client: c, node: node, conn: conn, open: make(map[string]*call)}
+	return &lane{client: c, node: node, conn: conn, open: make(map[string]*call), waiters: sync.Pool{New: newWaiter}}
 }
 
 // putOne joins the record to the message that is being filled and waits.
@@ -49,13 +53,13 @@ func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry) (strea
 	if size := wire.EntrySize(e); size > sharedBytes {
 		return l.putAlone(ctx, name, e, size)
 	}
-	w := waiters.Get().(*waiter)
+	w := l.waiters.Get().(*waiter)
 	if err := l.share(ctx, name, e, w); err != nil {
 		return stream.Sequence{}, err
 	}
 	select {
 	case r := <-w.done:
-		waiters.Put(w)
+		l.waiters.Put(w)
 		switch {
 		case r.err != nil:
 			return stream.Sequence{}, r.err
@@ -115,7 +119,7 @@ func (l *lane) begin(ctx context.Context, name string, once *stream.Once, entrie
 		return nil, l.refusal()
 	}
 	c := l.newCall(name, entries)
-	c.once, c.trace, c.count, c.many = once, trace, count, waiters.Get().(*waiter)
+	c.once, c.trace, c.count, c.many = once, trace, count, l.waiters.Get().(*waiter)
 	l.manys = append(l.manys, c)
 	l.wake()
 	return c, nil
@@ -127,7 +131,7 @@ func (l *lane) await(ctx context.Context, c *call) ([]wire.PutResult, error) {
 	w := c.many
 	select {
 	case r := <-w.done:
-		waiters.Put(w)
+		l.waiters.Put(w)
 		if r.err != nil {
 			return nil, r.err
 		}

@@ -99,8 +99,17 @@ func TestReadyWithoutALostGroup(t *testing.T) {
 		back <- err
 	case <-time.After(time.Second):
 	}
-	later.Store(int64(time.Minute))
-	if err := <-back; err != nil {
-		t.Error(err)
-	}
+	until(ctx, t, "it gives up waiting", func() bool {
+		select {
+		case err := <-back:
+			if err != nil {
+				t.Error(err)
+			}
+			return true
+		default: // on a busy machine it may not have begun to wait, so one step of the clock is not enough
+			later.Add(int64(time.Minute))
+			time.Sleep(time.Second)
+			return false
+		}
+	})
 }

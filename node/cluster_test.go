@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -242,6 +244,25 @@ func TestNodesThatHaveEndedAreKnown(t *testing.T) {
 	c.close(1)
 	if !last.refuses(t.Context(), first) {
 		t.Error("a node that has ended is offered the lead")
+	}
+}
+
+// The check whether a peer has exited goes through Config.Dial, like every other connection to it.
+func TestExitCheckUsesConfiguredDial(t *testing.T) {
+	t.Parallel()
+	var refuse atomic.Bool
+	c := startTrio(t, func(_ int, cfg *Config) {
+		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if refuse.Load() {
+				return nil, syscall.ECONNREFUSED
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+	})
+	refuse.Store(true)
+	defer refuse.Store(false)
+	if !c.nodes[2].refuses(t.Context(), c.nodes[0].ID()) {
+		t.Error("the check connected to the peer without Config.Dial")
 	}
 }
 

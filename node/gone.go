@@ -52,8 +52,15 @@ func (n *Node) refused(ctx context.Context, node string) bool {
 
 // refuses tells whether a node's machine answers that nobody listens there.
 func (n *Node) refuses(ctx context.Context, node string) bool {
-	d := net.Dialer{Timeout: goneWait}
-	c, err := d.DialContext(ctx, "tcp", n.whereIs(node))
+	ctx, cancel := context.WithTimeout(ctx, goneWait)
+	defer cancel()
+	dial := n.cfg.Dial
+	if dial == nil {
+		dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+	}
+	c, err := dial(ctx, n.whereIs(node))
 	if err == nil {
 		_ = c.Close() // it is back
 		return false
