@@ -207,6 +207,7 @@ func (w *writer) until(ctx context.Context, t *testing.T, what string, h *heard,
 // Subscriptions and reads go to who leads their shard, and after him when he hands over;
 // each record comes once, and in order.
 func TestReadersFollowTheLeader(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	trio := startCluster(t)
@@ -246,6 +247,7 @@ func TestReadersFollowTheLeader(t *testing.T) {
 
 // Who can reach one node only has everything from there, whoever leads.
 func TestReadersWithOneNode(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	trio := startCluster(t)
@@ -272,6 +274,7 @@ func TestReadersWithOneNode(t *testing.T) {
 
 // A subscriber who takes what is stale is served by the follower that he asks, and is told how stale.
 func TestFollowerServesAndTellsHowStale(t *testing.T) {
+	t.Parallel()
 	const maxStale = time.Minute
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

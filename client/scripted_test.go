@@ -11,11 +11,15 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.Parallelism(8)
+	goleak.VerifyTestMain(m)
+}
 
 // scripted is a server that does what a test wants. What it has no function for,
 // it does not know.

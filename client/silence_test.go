@@ -48,6 +48,7 @@ func (f *fleet) lead(shard, node int) {
 
 // A reader does not wait for a leader that says nothing, once there is another.
 func TestSilentLeadersAreLeft(t *testing.T) {
+	t.Parallel()
 	t.Run("subscription", func(t *testing.T) {
 		f, c, l := silentLeader(t)
 		sub, err := c.Subscribe(limited(t), "s", "shardId-000000000001", Horizon())

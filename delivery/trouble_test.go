@@ -26,6 +26,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination/objects"
 	"github.com/runnel-io/runnel/delivery/objectname"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // trouble is what is wrong with a destination.
@@ -263,6 +264,7 @@ func sameRecords(t *testing.T, where string, got, want []string) {
 // Whatever is wrong with a destination for an hour, it has every record once afterwards, and
 // they have waited in their stream, not in memory.
 func TestAnHourOfTrouble(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	for _, wrong := range []trouble{unreachable, throttling, erring, hanging, crawling, breakingOff, losing} {
 		for _, kind := range []string{"bucket", "endpoint"} {
 			t.Run(kind+" "+string(wrong), func(t *testing.T) {

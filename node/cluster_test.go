@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -294,7 +295,7 @@ func TestWhatIsAllowedIsAllowedEverywhere(t *testing.T) {
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
-	for kib := 2048; kib <= 6144; kib += 1024 {
+	for kib := 2048; kib <= testenv.Size(3072, 6144); kib += 1024 {
 		until(ctx, t, "the size is set", func() bool { return c.nodes[0].Broker().SetMaxRecordSize(ctx, "s", kib) == nil })
 		record := broker.PutRecord{PartitionKey: "k", Data: make([]byte, kib<<10-1)}
 		for i, n := range c.nodes {
@@ -313,7 +314,7 @@ func TestIteratorsAreGoodEverywhere(t *testing.T) {
 	c := startTrio(t, nil)
 	ctx := testTime(t)
 	c.create(ctx, "first", 1)
-	for i := range 20 {
+	for i := range testenv.Size(6, 20) {
 		name := fmt.Sprint("s", i)
 		made := c.nodes[i%3].Broker()
 		if err := made.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: 1}); err != nil {
@@ -342,7 +343,7 @@ func TestNodesKnowWhatWasDoneThroughThem(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 	defer cancel()
 	c.create(ctx, "s", 1)
-	for round := range 10 {
+	for round := range testenv.Size(4, 10) {
 		enable := round%2 == 0
 		for i, n := range c.nodes {
 			metric := []string{"IncomingBytes", "OutgoingBytes", "IncomingRecords"}[i]

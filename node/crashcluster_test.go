@@ -147,6 +147,9 @@ func (v *crashLife) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if to == nil {
 		return nil, fmt.Errorf("there is no node at %s", addr)
 	}
+	if !v.c.connected(v, to) { // checked first, too, because each connection allocates its buffers
+		return nil, fmt.Errorf("%s can not be reached", addr)
+	}
 	conn, err := to.entry.DialContext(ctx)
 	if err != nil {
 		return nil, err
@@ -159,6 +162,12 @@ func (v *crashLife) dial(ctx context.Context, addr string) (net.Conn, error) {
 	w := &line{conn, v, to}
 	v.c.lines[w] = true
 	return w, nil
+}
+
+func (c *crashCluster) connected(a, b *crashLife) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !a.dead && !a.apart && !b.dead && !b.apart
 }
 
 func (c *crashCluster) at(addr string) *crashLife {

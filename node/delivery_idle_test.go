@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Delivery streams that have had nothing to do get their first records on three nodes, whoever leads:
 // at first, when leaders have changed, after a reshard, and from a source that was made anew.
 func TestIdleDeliveriesWake(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	s := &shelf{objects: map[string]string{}}
 	c := startTrio(t, s.serve)

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/internal/cert"
 	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/peer"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -68,6 +69,7 @@ func TestFoundersThatDoNotFit(t *testing.T) {
 
 // Five replicas go on without any two of them.
 func TestFiveReplicas(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	ctx := testTime(t)
 	nodes := make([]*Node, 5)

@@ -13,12 +13,14 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // A record of 10 MiB passes from any node to any group and back, by every way, and one
 // of a byte more by none.
 func TestLargestRecords(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("under the race detector three nodes copy ten megabytes for longer than a leader may be silent")

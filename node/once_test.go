@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/producer"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -63,7 +64,8 @@ func (s *forgetfulStream) Trailer() metadata.MD {
 // producer puts records: each is there once, and those of a key are in order.
 func TestProducerStoresOnce(t *testing.T) {
 	t.Parallel()
-	const keys, records = 20, 4000
+	const keys = 20
+	records := testenv.Size(1600, 4000)
 	var addrs []string
 	c := newWires(t, func(cfg *Config) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -83,7 +84,7 @@ func TestNewStreamIsReadEverywhere(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t, nil)
 	ctx := testTime(t)
-	for i := range 30 {
+	for i := range testenv.Size(10, 30) {
 		name := fmt.Sprintf("s%d", i)
 		c.create(ctx, name, 1)
 		for _, n := range c.nodes {

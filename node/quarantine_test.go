@@ -22,6 +22,7 @@ import (
 // A replica that meets a flipped bit serves none of it and leaves its work to the others. One command
 // mends it, and its node is ready again.
 func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	c, l := startTrio(t, nil), newLedger()
 	ctx := testTime(t)

@@ -19,7 +19,7 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-var cuts = flag.Int("cuts", testenv.Size(40, 150), "how many power cuts TestPowerCuts makes")
+var cuts = flag.Int("cuts", testenv.Size(20, 150), "how many power cuts TestPowerCuts makes")
 
 // plug cuts the power once, when it has counted down: a part of what was not
 // synced is lost.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
@@ -20,10 +21,11 @@ func TestPowerCutAmidOpening(t *testing.T) {
 	for name, start := range map[string]*MemFS{"new": NewCrashableMem(), "used": used} {
 		t.Run(name, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, 2))
-			for at := int64(1); ; at++ {
+			step := testenv.Size[int64](5, 1)
+			for at := int64(1); ; at += step {
 				cuts := cutsAt(t, keepAll(start), at, rng)
 				if cuts == nil {
-					t.Logf("%d operations", at-1)
+					t.Logf("fewer than %d operations", at)
 					return
 				}
 				for _, cut := range cuts {

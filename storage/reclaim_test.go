@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -48,6 +49,7 @@ func TestDeletedSpaceComesBack(t *testing.T) {
 // Blocks of a shard that is deleted lie between those of others, in tables that have to be written again. Pebble
 // would leave the delete in a level above them, as long as other tables can move.
 func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	const segments, old, nearlyAll = 48, 12, 40 // the old ones have left level 0
 	for name, c := range map[string]struct {
 		shards                            uint32 // that are deleted

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -46,6 +47,7 @@ func writeSegment(t *testing.T, s *Store, n uint64) {
 // The rows that lead to blocks are ordered by shard, so each flush overlaps all that there are. If they were
 // merged with it, or with each round, a byte would cost the more the more is stored.
 func TestWhatIsStoredIsNotWrittenAgain(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable})
 		defer mustClose(t, s)

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
@@ -191,7 +192,7 @@ func TestReserveIsNotGuessed(t *testing.T) {
 // TestPowerCuts cuts the power after random numbers of synced commits, loses a
 // random part of what was not synced, and wants every synced batch back whole.
 func TestPowerCuts(t *testing.T) {
-	cuts, synced, err := powerCuts(60, func(fs FS) FS { return fs })
+	cuts, synced, err := powerCuts(testenv.Size(20, 60), func(fs FS) FS { return fs })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 var kinesisTime = time.Date(2026, 11, 4, 23, 59, 58, 0, time.UTC)
@@ -140,7 +142,7 @@ func receive(wire []byte) (*http.Request, []byte, bool) {
 // TestMutations changes single bytes of signed requests. A request that means something
 // else is never accepted.
 func TestMutations(t *testing.T) {
-	const mutations = 100_000
+	mutations := testenv.Size(10_000, 100_000)
 	rng := rand.New(rand.NewPCG(1, 2))
 	v := NewVerifier()
 	type signed struct {

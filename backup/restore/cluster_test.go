@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -248,6 +249,7 @@ func (c *cluster) load(t *testing.T, l *ledger, name string) (stop func()) {
 // TestRestoredClusterGoesOn backs up three nodes under load and while shards are
 // split and merged, and goes on with one node, and then three.
 func TestRestoredClusterGoesOn(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	old, l, to := start(t, 3, ""), newLedger(), backup.Dir(t.TempDir())
 	old.create(t, "load", 2)

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -138,6 +139,7 @@ func TestInterruptedRestoreBeginsAgain(t *testing.T) {
 // TestDeletedStreamsLeaveNothing takes a backup of segments that an earlier one
 // has written with the blocks of a stream that was deleted since.
 func TestDeletedStreamsLeaveNothing(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	c, l, to := start(t, 1, ""), newLedger(), backup.Dir(t.TempDir())
 	c.create(t, "stays", 2)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -37,6 +38,7 @@ func TestDocuments(t *testing.T) {
 
 // There is room for so much, and what is removed makes room.
 func TestDocumentsAreBounded(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	w := newWorld(t)
 	w.init(1)
 	value := make([]byte, MaxDocumentBytes)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
@@ -43,6 +44,7 @@ func (c *trio) wasSent(n *member, want ...byte) int {
 // TestCatchUpCostsWhatWasMissed: beside that only the two segments that were open are
 // sent, and small rows.
 func TestCatchUpCostsWhatWasMissed(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	inTrio(t, func(t *testing.T, c *trio, n *member) {
 		const held = 800
 		c.put(held)
@@ -261,6 +263,7 @@ func TestCatchUpAfterQuarantine(t *testing.T) {
 // TestCatchUpThroughPowerCuts: wherever the receiver loses its power, it has all rows of
 // the old state or all of the new one, and goes on from there.
 func TestCatchUpThroughPowerCuts(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	inTrio(t, func(t *testing.T, c *trio, n *member) {
 		c.put(100)
 		c.same(n)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/valyala/fastjson"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // refused tells whether an error has the words, and whether it took less memory than most to find out.
@@ -57,6 +59,7 @@ func TestColumnsAreBounded(t *testing.T) {
 }
 
 func TestRecordsAreBounded(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	const list = `{"type": "object", "properties": {"tags": {"type": "array", "items": {"type": "string"}}}}`
 	zeros := func(n int) []byte { return []byte(`{"tags":[` + strings.Repeat("0,", n-1) + `0]}`) }
 	for _, c := range []struct {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // clusterNow is the cluster as `runnel cluster status` tells it.
@@ -85,6 +86,7 @@ func TestClusterCommands(t *testing.T) {
 // A node is invited, takes over what another one holds, which leaves for ever,
 // and everything is there afterwards.
 func TestClusterReplacesANode(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
 	must(t, "", "stream", "create", "s", "--shards", "3")

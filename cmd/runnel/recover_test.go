@@ -82,6 +82,7 @@ func restoreBehind(t *testing.T, backups string, given []stream.Sequence) {
 // good. It goes on alone with what it has, and two new nodes join it. At last a backup is
 // restored that is older than all of that.
 func TestClusterGoesOnWithOneNode(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	nodes, peers := startServers(t)
 	left := nodes[2]
@@ -164,6 +165,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 // Of four nodes none has all groups. Two are lost, and the one with the newest metadata goes on with what both
 // that are left have.
 func TestClusterGoesOnWithWhatSurvivorsHave(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	nodes, peers := startServers(t)
 	peers = append(peers, freeAddr(t))

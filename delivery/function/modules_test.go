@@ -1,6 +1,7 @@
 package function
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -59,13 +60,20 @@ func TestModules(t *testing.T) {
 		}
 	}
 	for name, code := range map[string]string{
-		"loop": processing.CodeTimedOut, "trap": processing.CodeFailed, "text": processing.CodeFailed, "none": processing.CodeNoFunction,
+		"trap": processing.CodeFailed, "text": processing.CodeFailed, "none": processing.CodeNoFunction,
 	} {
 		if _, err := all.Invoke(t.Context(), processing.Function{Name: name}, nil); codeOfError(err) != code {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := all.Close(); err != nil {
+	impatient, err := OpenAll(Config{Dir: dir, Timeout: 200 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := impatient.Invoke(t.Context(), processing.Function{Name: "loop"}, nil); codeOfError(err) != processing.CodeTimedOut {
+		t.Errorf("loop: %v", err)
+	}
+	if err := errors.Join(all.Close(), impatient.Close()); err != nil {
 		t.Error(err)
 	}
 	if _, err := all.Invoke(t.Context(), theFunction, nil); err == nil {

@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // A query cannot catch these errors, so each runs inside a try.
 func TestLimits(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	shared := strings.Repeat(`[., .] | `, 60) // 2^60 leaves in 60 arrays
 	record := []byte(`{"a": "` + strings.Repeat("a", 100_000) + `", "b": "` + strings.Repeat("b", 100_000) + `"}`)
 	for query, want := range map[string]error{

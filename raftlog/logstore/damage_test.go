@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog/entry"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
@@ -135,7 +136,7 @@ func newestLog(t *testing.T, fs storage.FS) (path string, size int64) {
 func TestFlippedLog(t *testing.T) {
 	fs := killed(t)
 	path, size := newestLog(t, fs)
-	step := max(1, size/300)
+	step := max(1, size/testenv.Size[int64](50, 300))
 	byMark, byStore, flips := 0, 0, 0
 	for at := int64(0); at < size; at += step {
 		if at > size-100 { // every byte of the end

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 func toTable(c *Catalog) *Destination {
@@ -101,6 +102,7 @@ func TestOtherTables(t *testing.T) {
 
 // What a batch becomes is stored before it fills the memory, and in one snapshot nevertheless.
 func TestLargeBatchIsStoredInParts(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	f, c := newFake(t)
 	f.tables["db t"].Properties = map[string]string{"write.parquet.compression-codec": "uncompressed"}
 	var texts []string
