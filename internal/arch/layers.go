@@ -1,0 +1,63 @@
+package arch
+
+import (
+	"slices"
+	"strings"
+)
+
+// layers orders the top-level folders from the top down. A package may import its own folder and
+// lower layers, but not another folder of its own layer. Tests may import anything.
+// docs/architecture.md draws the same list.
+var layers = [][]string{
+	{"cmd", "deploy", "examples", "test"},
+	{"backup", "bench", "client/clienttest"},
+	{"node"},
+	{"service"},
+	{"api", "objectstore"},
+	{"delivery"},
+	{"catalog"},
+	{"broker", "client"},
+	{"kv"},
+	{"internal/clustertest"},
+	{"cluster"},
+	{"broker/placement"},
+	{"broker/metadata"},
+	{"raftlog"},
+	{"storage"},
+	{"auth", "keyring", "proto"},
+	{"internal"},
+	{"stream"},
+}
+
+// misplaced gives the reason for each package that layers lists apart from its folder.
+var misplaced = map[string]string{
+	"client/clienttest":    "it starts a whole node for the tests of the client's users, who look for it beside the client",
+	"internal/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
+	"broker/metadata":      "the metadata group also holds the topology, which cluster needs, and its import path is released",
+	"broker/placement":     "it also places replicas and leaders for cluster, and its import path is released",
+}
+
+// layerOf returns the most specific entry of layers that contains pkg, and the index of its layer.
+// The entry is "" if there is none.
+func layerOf(pkg string) (entry string, layer int) {
+	for i, entries := range layers {
+		for _, e := range entries {
+			if under(pkg, e) && len(e) > len(entry) {
+				entry, layer = e, i
+			}
+		}
+	}
+	return entry, layer
+}
+
+// mayImport reports whether the layers let one package of the module import another.
+func mayImport(pkg, imported string) bool {
+	from, above := layerOf(pkg)
+	to, below := layerOf(imported)
+	return from != "" && to != "" && (from == to || above < below)
+}
+
+// nested returns the entries of layers that are not top-level folders.
+func nested() []string {
+	return slices.DeleteFunc(slices.Concat(layers...), func(e string) bool { return !strings.Contains(e, "/") })
+}
