@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -159,10 +160,7 @@ func operations() []operation {
 // and nothing that was acknowledged is lost on the way. What was not synced is
 // lost, kept, or lost in part.
 func TestCrashAtEveryStep(t *testing.T) {
-	percents := []int{0, 50, 100}
-	if testing.Short() {
-		percents = percents[:1]
-	}
+	percents := testenv.Size([]int{0}, []int{0, 50, 100})
 	for _, op := range operations() {
 		for _, kept := range percents {
 			t.Run(fmt.Sprintf("%s, %d %% kept", op.name, kept), func(t *testing.T) {
@@ -235,7 +233,7 @@ func waitSettled(n *node) {
 
 // Crashes may follow each other, one operation another.
 func TestCrashAgainAndAgain(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range testenv.Size[uint64](2, 6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			rnd := rand.New(rand.NewPCG(seed, 4))

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/seeded"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -38,7 +39,7 @@ const (
 // streams resharded, and segments expire. RUNNEL_SIM_PARTITIONS and
 // RUNNEL_SIM_POWER_CUTS say how many at least. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
-	partitions, cuts := number(t, "RUNNEL_SIM_PARTITIONS", 30), number(t, "RUNNEL_SIM_POWER_CUTS", 0)
+	partitions, cuts := number(t, "RUNNEL_SIM_PARTITIONS", testenv.Size(10, 30)), number(t, "RUNNEL_SIM_POWER_CUTS", 0)
 	partitions = max(partitions, simPartitions*cuts/simCuts)
 	var total simTally
 	for _, y := range seeded.Run(t, (partitions+simPartitions-1)/simPartitions, judgedSimWorld) {
