@@ -19,7 +19,7 @@ const deliveryPutExample = "runnel delivery put NAME"
 
 func newDeliveryPut(std stdio) *cobra.Command {
 	r := newRemote(std)
-	r.reportRetries = true
+	r.retries = &retryNotice{w: std.err, command: "runnel delivery put"}
 	var in recordInput
 	in.add(r.settings)
 	cmd := &cobra.Command{
@@ -49,7 +49,7 @@ objects have one record per line. A record whose response is lost is sent again,
 		defer input.Close()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		put, err := putBatches(ctx, c, args[0], feed.Batches(ctx, input, format, maxDeliveryRecord-len("\n"), int64(in.skip)))
+		put, err := r.putBatches(ctx, c, args[0], feed.Batches(ctx, input, format, maxDeliveryRecord-len("\n"), int64(in.skip)))
 		if err == nil || put > 0 {
 			r.say("%s stored", plural(put, "line"))
 		}
@@ -69,7 +69,7 @@ objects have one record per line. A record whose response is lost is sent again,
 const maxDeliveryRecord = stream.DefaultMaxRecordBytes
 
 // putBatches stores all records up to the first one that cannot be read, and returns their number.
-func putBatches(ctx context.Context, c *client.Client, name string, batches <-chan feed.Batch) (put int64, err error) {
+func (r *remote) putBatches(ctx context.Context, c *client.Client, name string, batches <-chan feed.Batch) (put int64, err error) {
 	for err == nil {
 		var b feed.Batch
 		select {
@@ -79,18 +79,18 @@ func putBatches(ctx context.Context, c *client.Client, name string, batches <-ch
 		}
 		var records [][]byte
 		err = b.Err
-		for _, r := range b.Records {
-			if r.Err != nil {
-				err = r.Err
+		for _, record := range b.Records {
+			if record.Err != nil {
+				err = record.Err
 				break
 			}
-			if !r.Unended {
-				r.Text = append(r.Text, '\n')
+			if !record.Unended {
+				record.Text = append(record.Text, '\n')
 			}
-			records = append(records, r.Text)
+			records = append(records, record.Text)
 		}
 		if len(records) > 0 {
-			if err := putAll(ctx, c, name, records); err != nil {
+			if err := r.putAll(ctx, c, name, records); err != nil {
 				return put, err
 			}
 		}
@@ -103,18 +103,20 @@ func putBatches(ctx context.Context, c *client.Client, name string, batches <-ch
 }
 
 // putAll puts records until all of them are stored.
-func putAll(ctx context.Context, c *client.Client, name string, records [][]byte) error {
+func (r *remote) putAll(ctx context.Context, c *client.Client, name string, records [][]byte) error {
 	for {
+		began := time.Now()
 		results, err := c.PutDelivery(ctx, name, records)
 		if err != nil && !stream.CodeOf(err).Retryable() {
 			return err
 		}
 		var left [][]byte
-		for i, r := range results {
-			if r.Err != nil && !stream.CodeOf(r.Err).Retryable() {
-				return r.Err
+		for i, result := range results {
+			if result.Err != nil && !stream.CodeOf(result.Err).Retryable() {
+				return result.Err
 			}
-			if r.Err != nil {
+			if result.Err != nil {
+				r.retries.observe(began, result.Err) // the hook sees only errors of the whole call
 				left = append(left, records[i])
 			}
 		}

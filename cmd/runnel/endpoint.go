@@ -18,7 +18,7 @@ type remote struct {
 	cfg      config.Client
 	settings *config.Settings
 
-	reportRetries bool // print a notice when calls keep failing
+	retries *retryNotice // nil if the command does not report that calls keep failing
 
 	region string // "" for the cluster's own
 	// The realm of plain names and that of --region; both are zero until findRegion needs them.
@@ -57,10 +57,9 @@ func (r *remote) bind(cmd *cobra.Command, do func(ctx context.Context, c *client
 			return err
 		}
 		var opts []client.Option
-		if r.reportRetries {
-			notice := &retryNotice{w: r.std.err, command: cmd.CommandPath()}
-			defer notice.stop()
-			opts = append(opts, client.WithHooks(notice))
+		if r.retries != nil {
+			defer r.retries.stop()
+			opts = append(opts, client.WithHooks(r.retries))
 		}
 		c, err := r.connect(opts...)
 		if err != nil {

@@ -69,8 +69,9 @@ func askReady(ctx context.Context, admin string) (string, error) {
 	case ctx.Err() != nil: // a node binds its ports before it opens its data
 		return fail("The node is probably still starting, or waiting for other nodes to form the cluster. Its log says which.",
 			"%s accepted the connection but has not responded", admin)
-	default:
-		return fail("It may be the node's gRPC or peer port. "+adminPortHint, "%s did not respond with HTTP: %w", admin, err)
+	default: // the cut drops the bytes of a gRPC server's greeting
+		cause, _, _ := strings.Cut(err.Error(), ` "\x00`)
+		return fail("It may be the node's gRPC or peer port. "+adminPortHint, "%s did not respond with HTTP: %s", admin, cause)
 	}
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 4096))

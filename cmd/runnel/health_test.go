@@ -1,16 +1,20 @@
 package main
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/node"
 )
 
 func TestHealth(t *testing.T) {
-	isolate(t)
+	t.Parallel()
 	ready := true
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/readyz" {
 			http.NotFound(w, r)
 			return
@@ -21,8 +25,8 @@ func TestHealth(t *testing.T) {
 		}
 		_, _ = w.Write([]byte("ready\n"))
 	}))
-	defer node.Close()
-	admin := strings.TrimPrefix(node.URL, "http://")
+	defer server.Close()
+	admin := strings.TrimPrefix(server.URL, "http://")
 
 	if o := call(t, "", "health", "--admin", admin); o.code != exitOK || o.out != "ready\n" {
 		t.Errorf("of a node that is ready: %+v", o)
@@ -31,8 +35,29 @@ func TestHealth(t *testing.T) {
 	if o := call(t, "", "health", "--admin", admin); o.code != exitUnavailable || !strings.Contains(o.err, "not ready: no leader") {
 		t.Errorf("of one that is not: %+v", o)
 	}
-	node.Close()
+	server.Close()
 	if o := call(t, "", "health", "--admin", admin); o.code != exitUnavailable || !strings.Contains(o.err, "cannot reach the node") {
 		t.Errorf("without a node: %+v", o)
 	}
+}
+
+func TestHealthWhileTheClusterForms(t *testing.T) {
+	t.Parallel()
+	cfg := node.Config{DataDir: t.TempDir(), Admin: listenLoopback(t), Peer: listenLoopback(t), Expect: 3}
+	cfg.Join = []string{cfg.Peer.Addr().String()}
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if _, err := node.Start(ctx, cfg); err == nil {
+			t.Error("one of three nodes started a cluster")
+		}
+	}()
+	defer func() { cancel(); <-ended }()
+	const want = "waiting for 3 nodes to bootstrap the cluster: found 1 so far"
+	var o outcome
+	for deadline := time.Now().Add(time.Minute); !strings.Contains(o.err, want) && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		o = call(t, "", "health", "--admin", cfg.Admin.Addr().String())
+	}
+	wantFailure(t, o, exitUnavailable, want)
 }

@@ -31,7 +31,7 @@ type put struct {
 
 func newPut(std stdio) *cobra.Command {
 	p := &put{remote: newRemote(std, "table", "json")}
-	p.reportRetries = true
+	p.retries = &retryNotice{w: std.err, command: "runnel put"}
 	s := p.settings
 	s.Add(config.Setting{Name: "partition-key", Usage: "use this partition `KEY` for all records, which sends them to one shard in order", Parse: optional(&p.key)})
 	s.Add(config.Setting{Name: "key-field", Usage: "take each record's partition key from this `JSONPATH`, e.g. id or $.user.id", Parse: optional(&p.keyField)})

@@ -40,8 +40,8 @@ func TestRegion(t *testing.T) {
 	wantFailure(t, run("x\n", "put copy --random-key --region eu-west-1"), exitNotFound, `"runnel delivery put 000000000000/eu-west-1/copy"`)
 	wantFailure(t, run("x\n", "delivery put home"), exitNotFound, `"home" is a stream, not a delivery stream`, `"runnel put home"`)
 	wantFailure(t, run("x\n", "put copy --random-key"), exitNotFound, "runnel stream list")
-	if out := run("", "stream list").out; !strings.Contains(out, "home") || !strings.Contains(out, "eu-west-1/orders") || !strings.Contains(out, "ap-south-1/orders") {
-		t.Errorf("stream list without --region does not show every region:\n%s", out)
+	if out := run("", "stream list").out; !strings.Contains(out, "home") || strings.Contains(out, "orders") {
+		t.Errorf("with an access key, stream list must show only the cluster's region:\n%s", out)
 	}
 	wantFailure(t, run("", "stream list --region firehose"), exitUsage, "invalid region")
 	if o := run("", "group describe orders nobody --region eu-west-1"); o.code != exitNotFound || strings.Contains(o.err, "ap-south-1") {
@@ -59,5 +59,15 @@ func TestRegion(t *testing.T) {
 	stranger := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--for-account", "111111111111", "--output", "json"))
 	if o := call(t, "", "tail", "orders", "--region", "us-east-1", stranger); o.code != exitNotFound || strings.Contains(o.err, "exists in") {
 		t.Errorf("a key of another account: %+v", o)
+	}
+}
+
+func TestStreamListShowsAllRegions(t *testing.T) {
+	t.Parallel()
+	startDev(t, t.TempDir(), "--quotas", "off")
+	must(t, "", "stream", "create", "home")
+	must(t, "", "stream", "create", "orders", "--region", "eu-west-1")
+	if out := must(t, "", "stream", "list"); !strings.Contains(out, "home") || !strings.Contains(out, "000000000000/eu-west-1/orders") {
+		t.Errorf("stream list:\n%s", out)
 	}
 }

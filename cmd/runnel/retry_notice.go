@@ -16,6 +16,7 @@ const (
 	// firstNoticeAfter is longer than a leader election, so that an ordinary failover prints nothing.
 	firstNoticeAfter = 5 * time.Second
 	noticeInterval   = 30 * time.Second
+	slowLookup       = 1500 * time.Millisecond // less than a node waits for a leader
 	// maxRetryGap is the longest pause between two attempts of one outage. Backoff stops at a second.
 	maxRetryGap = 2 * time.Second
 
@@ -35,6 +36,7 @@ type retryNotice struct {
 	lastFailure time.Time
 	cause       error // of the last failure
 	printed     time.Time
+	explained   bool // the last notice had a cause other than errSlow
 	stopped     bool
 }
 
@@ -43,40 +45,57 @@ func (n *retryNotice) OnCall(ctx context.Context, c client.Call) (context.Contex
 	if c.Method == "GetTopology" { // runs in the background, and the command does not wait for it
 		return ctx, nil
 	}
+	// Without a leader, a lookup waits for one and then succeeds from the node's own copy, so a slow
+	// lookup is part of an outage. A put may be slow merely because it is large.
+	lookup := c.Method != "Put" && c.Method != "PutDelivery"
+	limit := firstNoticeAfter
+	if lookup {
+		limit = slowLookup
+	}
 	began := time.Now()
-	slow := time.AfterFunc(firstNoticeAfter, func() { n.failed(began, nil) })
+	slow := time.AfterFunc(limit, func() { n.failed(began, errSlow) })
 	return ctx, func(err error) {
-		slow.Stop()
-		// Throttling is the normal way in which a large input is paced.
-		if code := stream.CodeOf(err); err != nil && code.Retryable() && code != stream.CodeThroughputExceeded && !errors.Is(err, context.Canceled) {
-			n.failed(began, err)
+		if !slow.Stop() && lookup && err == nil {
+			n.failed(began, errSlow)
 		}
+		n.observe(began, err)
 	}
 }
 
-// failed records a failed attempt, or with a nil cause one that is still waiting for its response.
+// observe records the result of an attempt. Throttling is no outage: it is how a large input is paced.
+func (n *retryNotice) observe(began time.Time, err error) {
+	if code := stream.CodeOf(err); err != nil && code.Retryable() && code != stream.CodeThroughputExceeded && !errors.Is(err, context.Canceled) {
+		n.failed(began, err)
+	}
+}
+
+// errSlow is the cause of an outage until a node reports a better one.
+var errSlow = errors.New("the node is slow to respond")
+
+// failed extends the current outage or begins one, and prints a notice if one is due.
 func (n *retryNotice) failed(began time.Time, cause error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if began.Sub(n.lastFailure) > maxRetryGap {
-		n.since, n.cause = began, stream.Errorf(stream.CodeUnavailable, "the node has not responded")
+		n.since, n.cause = began, cause
+	}
+	if !errors.Is(cause, errSlow) {
+		n.cause = cause
 	}
 	now := time.Now()
 	n.lastFailure = now
-	if cause != nil {
-		n.cause = cause
-	}
-	if n.stopped || now.Sub(n.since) < firstNoticeAfter || now.Sub(n.printed) < noticeInterval {
+	explained := !errors.Is(n.cause, errSlow)
+	if n.stopped || now.Sub(n.since) < firstNoticeAfter || now.Sub(n.printed) < noticeInterval && (n.explained || !explained) {
 		return
 	}
 	text := fmt.Sprintf("%s: still retrying after %s: %v\n", n.command, now.Sub(n.since).Round(time.Second), n.cause)
-	if code := stream.CodeOf(n.cause); n.printed.IsZero() && (code == stream.CodeUnavailable || code == stream.CodeUnknownOutcome) {
+	if code := stream.CodeOf(n.cause); n.printed.IsZero() && (!explained || code == stream.CodeUnavailable || code == stream.CodeUnknownOutcome) {
 		text += quorumHint
 	}
 	if terminal(n.w) {
-		text = "\n" + text // the cursor is at the end of the progress bar
+		text = "\n" + text // the cursor may be at the end of a progress bar
 	}
-	n.printed = now
+	n.printed, n.explained = now, explained
 	fmt.Fprint(n.w, text)
 }
 

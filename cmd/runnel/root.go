@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"strings"
 
@@ -51,7 +52,11 @@ func checkArgs(cmd *cobra.Command) {
 	case check != nil:
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
-				return &failure{code: exitUsage, err: err, hint: "Usage: " + cmd.UseLine()}
+				hint := "Usage: " + cmd.UseLine()
+				if f, ok := errors.AsType[*failure](err); ok && f.hint != "" {
+					hint += "\n" + f.hint
+				}
+				return &failure{code: exitUsage, err: err, hint: hint}
 			}
 			return nil
 		}

@@ -11,9 +11,10 @@ import (
 func newStreamList(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List all streams",
-		Long:    "List the streams of all regions, or with --region those of one. Streams outside the cluster's own account and region\nare shown as ACCOUNT/REGION/NAME.",
+		Use:   "list",
+		Short: "List all streams",
+		Long: "List the streams of all regions, or with --region those of one. Streams outside the cluster's own account and region\n" +
+			"are shown as ACCOUNT/REGION/NAME. With --auth strict, an access key lists one region at a time, by default the cluster's.",
 		Example: "  runnel stream list\n  runnel stream list --output json",
 		Args:    cobra.NoArgs,
 	}
