@@ -76,7 +76,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		"01" + "ac02" + "02" + "0161" + "0162",
 	}
 	for i, c := range samples() {
-		head := "01" + hex.EncodeToString([]byte{byte(i + 1)}) + "d209"
+		head := "01" + hex.EncodeToString([]byte{specOf(c).number}) + "d209"
 		if got := hex.EncodeToString(Encode(c, 1234)); got != head+want[i] {
 			t.Errorf("%T:\n     %s\nwant %s", c, got, head+want[i])
 		}
