@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"hash/fnv"
+	"hash/maphash"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -486,6 +486,7 @@ func (c *crashCluster) same() {
 	c.load.Wait()
 	var last error
 	err := c.poll(func() (bool, error) {
+		c.pause(250 * time.Millisecond) // a comparison reads everything
 		last = nil
 		for group := uint32(0); group <= 3; group++ {
 			last = errors.Join(last, c.sameGroup(group))
@@ -503,10 +504,11 @@ func (c *crashCluster) sameGroup(group raftlog.GroupID) error {
 		spans = shardlog.New(shardlog.Config{Group: group}).Spans()
 	}
 	var want uint64
+	var h maphash.Hash
 	for i, n := range c.nodes {
-		h := fnv.New64a()
+		h.Reset()
 		for _, span := range spans {
-			if err := hashRows(n.life.node.store, span, h); err != nil {
+			if err := hashRows(n.life.node.store, span, &h); err != nil {
 				return err
 			}
 		}
@@ -524,7 +526,9 @@ func hashRows(s *storage.Store, span storage.Span, h hash.Hash64) error {
 		return err
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		fmt.Fprintf(h, "%x %x\n", it.Key(), it.Value())
+		fmt.Fprintln(h, len(it.Key()), len(it.Value()))
+		h.Write(it.Key())
+		h.Write(it.Value())
 	}
 	return errors.Join(it.Error(), it.Close())
 }
