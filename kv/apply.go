@@ -8,14 +8,23 @@ import (
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // outcome is what became of one transaction. Exactly one field is set.
 type outcome struct {
-	revision uint64
-	failed   *ConditionError
-	rejected error
+	Revision uint64          `json:"revision,omitempty"`
+	Failed   *ConditionError `json:"failed,omitempty"`
+	Rejected *rejection      `json:"rejected,omitempty"`
 }
+
+// rejection is a *stream.Error in the form in which it travels between nodes.
+type rejection struct {
+	Code    stream.Code `json:"code"`
+	Message string      `json:"message"`
+}
+
+func rejected(e *stream.Error) outcome { return outcome{Rejected: &rejection{e.Code, e.Message}} }
 
 // applier applies one batch of entries. The store shows none of the batch's writes until it is
 // committed, so the applier remembers those that later entries of the batch must see.
@@ -87,14 +96,14 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 			return outcome{}, err
 		}
 		if revision != c.Revision {
-			return outcome{failed: &ConditionError{Index: i, Revision: revision}}, nil
+			return outcome{Failed: &ConditionError{Index: i, Revision: revision}}, nil
 		}
 	}
 	if err := a.loadOutboxes(p, t); err != nil {
 		return outcome{}, err
 	}
-	if rejection := a.admitEvents(p, t, limits); rejection != nil {
-		return outcome{rejected: rejection}, nil //nolint:nilerr // a rejection is a result; an error would halt the replica
+	if full := a.admitEvents(p, t, limits); full != nil {
+		return rejected(full), nil
 	}
 
 	// Nothing has changed so far, and nothing can fail from here on.
@@ -121,7 +130,7 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 	for _, e := range t.Emit {
 		a.emit(outboxID{p, e.Stream}, e.record())
 	}
-	return outcome{revision: a.state.revision}, nil
+	return outcome{Revision: a.state.revision}, nil
 }
 
 // revisionOf returns the current revision of the item at a storage key, or 0 if there is none.

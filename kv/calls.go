@@ -18,15 +18,14 @@ var (
 )
 
 type commitRequest struct {
-	Group uint32 `json:"group"`
-	Txn   []byte `json:"txn"` // from encodeTxn
+	Group uint32   `json:"group"`
+	Txns  [][]byte `json:"txns"` // each from encodeTxn
 
-	admitted bool // this node has counted Txn among its bytes in flight; never set by a peer
+	admitted bool // this node has counted Txns among its bytes in flight; never set by a peer
 }
 
 type commitResponse struct {
-	Revision uint64          `json:"revision,omitempty"`
-	Failed   *ConditionError `json:"failed,omitempty"`
+	Outcomes []outcome `json:"outcomes"` // one for each transaction
 }
 
 type getRequest struct {
@@ -68,14 +67,6 @@ func (s *Store) replica(group uint32) (*replica, error) {
 }
 
 func (s *Store) serveCommit(ctx context.Context, req commitRequest) (commitResponse, error) {
-	// A transaction that cannot be decoded would halt every replica, so it must not enter the log.
-	p, t, err := decodeTxn(req.Txn)
-	if err != nil {
-		return commitResponse{}, invalid("%v", err)
-	}
-	if err := checkTxn(p, &t); err != nil {
-		return commitResponse{}, err
-	}
 	r, err := s.replica(req.Group)
 	if err != nil {
 		return commitResponse{}, err
@@ -84,14 +75,38 @@ func (s *Store) serveCommit(ctx context.Context, req commitRequest) (commitRespo
 		return commitResponse{}, stream.Errorf(stream.CodeUnavailable, "key-value group %d does not have enough replicas yet; nothing was applied", req.Group)
 	}
 	if !req.admitted {
-		release, err := s.forwarded.admit(ctx, len(req.Txn))
+		release, err := s.forwarded.admit(ctx, totalSize(req.Txns))
 		if err != nil {
 			return commitResponse{}, err
 		}
 		defer release()
 	}
-	o := r.commit(ctx, req.Txn, len(t.Put)+len(t.Emit) > 0)
-	return commitResponse{Revision: o.revision, Failed: o.failed}, o.rejected
+	outcomes := make([]outcome, len(req.Txns))
+	accepted := make([][]byte, 0, len(req.Txns))
+	for i, encoded := range req.Txns {
+		// A transaction that cannot be decoded would halt every replica, so it must not enter the log.
+		p, t, err := decodeTxn(encoded)
+		if err == nil {
+			err = checkTxn(p, &t)
+		}
+		if err != nil {
+			outcomes[i] = rejected(stream.Errorf(stream.CodeValidation, "%v", err))
+		} else if full := r.checkSpace(&t); full != nil {
+			outcomes[i] = rejected(full)
+		} else {
+			accepted = append(accepted, encoded)
+		}
+	}
+	applied, err := r.commit(ctx, accepted)
+	if err != nil {
+		return commitResponse{}, err
+	}
+	for i := range outcomes {
+		if outcomes[i].Rejected == nil {
+			outcomes[i], applied = applied[0], applied[1:]
+		}
+	}
+	return commitResponse{outcomes}, nil
 }
 
 // readAt runs a linearizable read on this node's replica, which must lead.

@@ -197,12 +197,12 @@ func describeResult(result any) string {
 	var all []string
 	for _, o := range outcomes {
 		switch {
-		case o.failed != nil:
-			all = append(all, fmt.Sprint("failed ", o.failed.Index, o.failed.Revision))
-		case o.rejected != nil:
-			all = append(all, stream.CodeOf(o.rejected).String())
+		case o.Failed != nil:
+			all = append(all, fmt.Sprint("failed ", o.Failed.Index, o.Failed.Revision))
+		case o.Rejected != nil:
+			all = append(all, o.Rejected.Code.String())
 		default:
-			all = append(all, fmt.Sprint(o.revision))
+			all = append(all, fmt.Sprint(o.Revision))
 		}
 	}
 	return fmt.Sprint(all)

@@ -33,7 +33,7 @@ func (a *applier) loadOutboxes(p Partition, t *Txn) error {
 }
 
 // admitEvents returns an error if the events of t would exceed the limits.
-func (a *applier) admitEvents(p Partition, t *Txn, limits outboxLimits) error {
+func (a *applier) admitEvents(p Partition, t *Txn, limits outboxLimits) *stream.Error {
 	if len(t.Emit) == 0 {
 		return nil
 	}

@@ -8,61 +8,50 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Transactions that arrive while entriesInFlight entries await their commit share the next entry.
-// So batches grow with the load, and an idle group adds no delay.
+// Transactions are batched twice: a node's submitter sends many in one call to the leader, and the
+// leader puts many calls into one log entry. Neither waits for a batch to fill. A batch is what
+// arrived while the others were in flight, so it grows with the load and adds no delay when idle.
 const (
 	entriesInFlight = 2
-	entryBytes      = 512 << 10 // an entry takes no further transaction once it has this size
+	fullBatchBytes  = 512 << 10 // a batch of this size takes nothing more
 )
 
-// proposal is a transaction on its way into the log.
+// proposal is the transactions of one call on their way into the log.
 type proposal struct {
-	txn     []byte
-	outcome outcome
-	done    chan struct{}
+	txns     [][]byte
+	outcomes []outcome
+	err      error
+	done     chan struct{}
 }
 
-// commit proposes an encoded transaction, which must be valid, and waits for its outcome. grows is
-// false if the transaction only removes data: that must be possible on a full disk.
-func (r *replica) commit(ctx context.Context, txn []byte, grows bool) outcome {
-	if grows {
-		if err := r.disk.CheckWritable(int64(len(txn))); errors.Is(err, storage.ErrDiskFull) {
-			return outcome{rejected: stream.Wrap(stream.CodeDiskFull, err, "the leader's disk is full; nothing was applied")}
-		} else if err != nil {
-			return outcome{rejected: stream.Wrap(stream.CodeUnavailable, err, "the leader cannot write to its disk; nothing was applied")}
-		}
+func (p *proposal) size() int { return totalSize(p.txns) }
+
+func totalSize(txns [][]byte) (n int) {
+	for _, t := range txns {
+		n += len(t)
 	}
-	p := &proposal{txn: txn, done: make(chan struct{})}
-	if err := send(ctx, r, r.proposals, p); err != nil {
-		return outcome{rejected: err}
-	}
-	select {
-	case <-p.done:
-		return p.outcome
-	case <-ctx.Done():
-		return outcome{rejected: stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the request ended while the transaction was being replicated; it may be applied")}
-	}
+	return n
 }
 
-// proposeTxns proposes one entry at a time until the replica closes.
-func (r *replica) proposeTxns() {
+// serveBatches passes what arrives on queue to serve, one batch at a time, until ctx ends.
+func serveBatches[T interface{ size() int }](ctx context.Context, queue <-chan T, serve func([]T)) {
 	for {
 		select {
-		case first := <-r.proposals:
-			r.propose(r.gather(first))
-		case <-r.ctx.Done():
+		case first := <-queue:
+			serve(gather(first, queue))
+		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// gather returns first and as many waiting proposals as fit into an entry.
-func (r *replica) gather(first *proposal) []*proposal {
-	batch := []*proposal{first}
-	for size := len(first.txn); size < entryBytes; {
+// gather returns first and whatever else is waiting, up to fullBatchBytes.
+func gather[T interface{ size() int }](first T, queue <-chan T) []T {
+	batch := []T{first}
+	for size := first.size(); size < fullBatchBytes; {
 		select {
-		case p := <-r.proposals:
-			batch, size = append(batch, p), size+len(p.txn)
+		case next := <-queue:
+			batch, size = append(batch, next), size+next.size()
 		default:
 			return batch
 		}
@@ -70,21 +59,56 @@ func (r *replica) gather(first *proposal) []*proposal {
 	return batch
 }
 
+// checkSpace returns an error if the disk has no room for a transaction. One that only removes data
+// must be possible on a full disk.
+func (r *replica) checkSpace(t *Txn) *stream.Error {
+	if len(t.Put)+len(t.Emit) == 0 {
+		return nil
+	}
+	switch err := r.disk.CheckWritable(int64(t.size())); {
+	case errors.Is(err, storage.ErrDiskFull):
+		return stream.Wrap(stream.CodeDiskFull, err, "the leader's disk is full; nothing was applied")
+	case err != nil:
+		return stream.Wrap(stream.CodeUnavailable, err, "the leader cannot write to its disk; nothing was applied")
+	}
+	return nil
+}
+
+// commit proposes encoded transactions, which must be valid, and waits for their outcomes.
+func (r *replica) commit(ctx context.Context, txns [][]byte) ([]outcome, error) {
+	if len(txns) == 0 {
+		return nil, nil
+	}
+	p := &proposal{txns: txns, done: make(chan struct{})}
+	if err := send(ctx, r, r.proposals, p); err != nil {
+		return nil, err
+	}
+	select {
+	case <-p.done:
+		return p.outcomes, p.err
+	case <-ctx.Done():
+		return nil, errAbandoned(ctx)
+	}
+}
+
+func errAbandoned(ctx context.Context) error {
+	return stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "the request ended while the transaction was in progress; it may be applied")
+}
+
+// propose appends one entry to the log and distributes its results.
 func (r *replica) propose(batch []*proposal) {
-	c := txnsCommand{limits: r.store.limits, txns: make([][]byte, len(batch))}
-	for i, p := range batch {
-		c.txns[i] = p.txn
+	c := txnsCommand{limits: r.store.limits}
+	for _, p := range batch {
+		c.txns = append(c.txns, p.txns...)
 	}
 	result, err := r.group.Propose(r.ctx, c.encode())
 	outcomes, _ := result.([]outcome)
-	if err == nil && len(outcomes) != len(batch) {
+	if err == nil && len(outcomes) != len(c.txns) {
 		err = stream.Errorf(stream.CodeUnknownOutcome, "the log entry was committed, but its result is missing")
 	}
-	for i, p := range batch {
-		if err == nil {
-			p.outcome = outcomes[i]
-		} else {
-			p.outcome.rejected = err
+	for _, p := range batch {
+		if p.err = err; err == nil {
+			p.outcomes, outcomes = outcomes[:len(p.txns)], outcomes[len(p.txns):]
 		}
 		close(p.done)
 	}

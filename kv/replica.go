@@ -57,7 +57,7 @@ func (s *Store) start(ctx context.Context, group *cluster.Replica) (stop func(co
 	observe := r.applied
 	m.observer.Store(&observe)
 	for range entriesInFlight {
-		r.tasks.Go(r.proposeTxns)
+		r.tasks.Go(func() { serveBatches(ctx, r.proposals, r.propose) })
 	}
 	r.tasks.Go(r.serveBarriers)
 	r.tasks.Go(r.compactLog)

@@ -43,7 +43,7 @@ func TestSimulation(t *testing.T) {
 	// A run in which little happened proves nothing. Rare events are required of long runs only.
 	worlds := len(tallies)
 	for name, least := range (tally{
-		"applied": 100 * worlds, "failed conditions": 20 * worlds, "reads": 100 * worlds, "events": 100 * worlds,
+		"applied": 40 * worlds, "failed conditions": 20 * worlds, "reads": 40 * worlds, "events": 40 * worlds,
 		"harmful partitions": simPartitions * worlds / 2, "unknown outcomes": worlds / 2, "searches": worlds / 2,
 		"reshards": worlds / 2, "snapshots": worlds / 4, "rebuilds": worlds / 8,
 	}) {

@@ -59,7 +59,7 @@ type Store struct {
 	limits  outboxLimits
 	log     *slog.Logger
 
-	groups               atomic.Pointer[[]uint32] // nil until they are known to be usable
+	groups               atomic.Pointer[[]*submitter] // by ascending group; nil until the groups are known to be usable
 	submitted, forwarded budget
 
 	streams     Streams // set before haveStreams is closed
@@ -121,16 +121,7 @@ func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64
 		return 0, err
 	}
 	defer release()
-	resp, err := atLeader(ctx, s, group, callCommit, commitRequest{Group: group, Txn: encodeTxn(p, &t), admitted: true})
-	switch {
-	case err != nil && stream.CodeOf(err) == stream.CodeInternal: // for example, an unreadable response
-		return 0, stream.Wrap(stream.CodeUnknownOutcome, err, "the transaction may have been applied")
-	case err != nil:
-		return 0, err
-	case resp.Failed != nil:
-		return 0, resp.Failed
-	}
-	return resp.Revision, nil
+	return group.commit(ctx, encodeTxn(p, &t))
 }
 
 // Get returns the item at a key, with Revision 0 if there is none. It is linearizable.
@@ -181,25 +172,30 @@ func (s *Store) Backlog(ctx context.Context, p Partition, streamName string) (Ba
 func checkTxn(p Partition, t *Txn) error { return cmp.Or(p.check(), t.check()) }
 
 // groupOf returns the group that stores a partition. The mapping is part of the format.
-func groupOf(p Partition, groups []uint32) uint32 {
+func groupOf[T any](p Partition, groups []T) T {
 	return groups[crc32.Checksum([]byte(p), castagnoli)%uint32(len(groups))]
 }
 
-// ensureGroup returns a partition's group, after creating the store's groups if necessary.
-func (s *Store) ensureGroup(ctx context.Context, p Partition) (uint32, error) {
+// ensureGroup returns the submitter of a partition's group, after creating the store's groups if
+// necessary.
+func (s *Store) ensureGroup(ctx context.Context, p Partition) (*submitter, error) {
 	if groups := s.groups.Load(); groups != nil {
 		return groupOf(p, *groups), nil
 	}
-	groups, err := s.cluster.EnsureGroups(ctx, kindID, s.cfg.groups)
+	ids, err := s.cluster.EnsureGroups(ctx, kindID, s.cfg.groups)
 	if _, known := errors.AsType[*stream.Error](err); err != nil && (!known || OutcomeUnknown(err)) {
 		// Whatever became of the groups, the caller's request was not sent.
-		return 0, stream.Wrap(stream.CodeUnavailable, err, "the key-value store is not ready yet; nothing was applied")
+		return nil, stream.Wrap(stream.CodeUnavailable, err, "the key-value store is not ready yet; nothing was applied")
 	}
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	s.groups.Store(&groups)
-	return groupOf(p, groups), nil
+	groups := make([]*submitter, len(ids))
+	for i, id := range ids {
+		groups[i] = &submitter{store: s, group: id, queue: make(chan *submission)}
+	}
+	s.groups.CompareAndSwap(nil, &groups)
+	return groupOf(p, *s.groups.Load()), nil
 }
 
 // findGroup is ensureGroup for reads, which create nothing: a store without groups is empty.
@@ -212,8 +208,11 @@ func (s *Store) findGroup(ctx context.Context, p Partition) (group uint32, exist
 			return 0, false, nil
 		}
 	}
-	group, err = s.ensureGroup(ctx, p)
-	return group, err == nil, err
+	to, err := s.ensureGroup(ctx, p)
+	if err != nil {
+		return 0, false, err
+	}
+	return to.group, true, nil
 }
 
 // budget limits the memory of transactions in progress.

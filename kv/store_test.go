@@ -139,9 +139,12 @@ func TestRequestsBeyondTheLimitsAreRejected(t *testing.T) {
 
 		// A malformed transaction from a peer would halt the group if it entered the log.
 		commit(t, p, put("k", "v"))
-		_, err = p.serveCommit(t.Context(), commitRequest{Group: testGroup, Txn: []byte{1}})
-		wantError(t, err, stream.CodeValidation, "malformed")
-		commit(t, p, put("k", "v"))
+		valid := put("k", "w")
+		resp, err := p.serveCommit(t.Context(), commitRequest{Group: testGroup, Txns: [][]byte{{1}, encodeTxn("p", &valid)}})
+		check(t, err)
+		if got := describeResult(resp.Outcomes); got != fmt.Sprintf("[Validation %d]", get(t, p, "k").Revision) {
+			t.Errorf("a malformed and a valid transaction had the outcomes %s", got)
+		}
 	})
 }
 
@@ -202,15 +205,15 @@ func TestConcurrentTransactionsShareEntries(t *testing.T) {
 		before := p.cluster.Raft(testGroup).Applied()
 		var callers sync.WaitGroup
 		var won atomic.Int64
-		for range 100 {
+		for i := range 100 {
 			callers.Go(func() {
-				if _, err := p.Commit(t.Context(), "p", Txn{If: []Condition{{Key: []byte("lock")}}, Put: put("lock", "mine").Put}); err == nil {
+				if _, err := w.at(i%3).Commit(t.Context(), "p", Txn{If: []Condition{{Key: []byte("lock")}}, Put: put("lock", "mine").Put}); err == nil {
 					won.Add(1)
 				}
 			})
 		}
 		callers.Wait()
-		if entries := p.cluster.Raft(testGroup).Applied() - before; won.Load() != 1 || entries > 2*entriesInFlight {
+		if entries := p.cluster.Raft(testGroup).Applied() - before; won.Load() != 1 || entries > 20 {
 			t.Errorf("%d of 100 callers took the lock, in %d entries", won.Load(), entries)
 		}
 	})

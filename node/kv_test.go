@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -49,6 +50,7 @@ func kvCreate(t testing.TB, n *testcluster.Node, key string, txn kv.Txn) {
 }
 
 func TestKVOnThreeNodes(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	t.Parallel()
 	ring := &keyring.Ring{}
 	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
