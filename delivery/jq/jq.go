@@ -18,7 +18,9 @@ import (
 )
 
 // Query is a compiled query. It is safe for concurrent use.
-type Query struct{ run filter }
+type Query struct {
+	run *filter // a pointer, so that Query is comparable
+}
 
 const maxQueryBytes = 64 << 10
 
@@ -36,7 +38,7 @@ func Compile(text string) (*Query, error) {
 	if c.err != nil {
 		return nil, fmt.Errorf("cannot compile %.200q: %w", text, c.err)
 	}
-	return &Query{run}, nil
+	return &Query{&run}, nil
 }
 
 // Object runs the query on one JSON value and returns its first result, which must be an object.
@@ -76,7 +78,7 @@ func (b *Batch) Object(ctx context.Context, data []byte, now time.Time) (map[str
 		case err != nil:
 			return fmt.Errorf("the record is not JSON: %w", err)
 		}
-		err = b.query.run(m, nil, item{v: in}, func(found item) error {
+		err = (*b.query.run)(m, nil, item{v: in}, func(found item) error {
 			if o, ok := found.v.(*object); ok {
 				result, _ = m.export(o).(map[string]any)
 			}

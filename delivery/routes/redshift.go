@@ -42,9 +42,9 @@ func (p *Places) database(r *delivery.Route, s *delivery.Stream, version int, to
 		if err != nil {
 			return err
 		}
-		d.OpenObject = func(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
+		d.OpenObjectsWith(func(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
 			return p.openObject(ctx, s, bucket, key)
-		}
+		})
 		r.To = d
 		return nil
 	}

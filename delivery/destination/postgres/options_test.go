@@ -88,12 +88,12 @@ func TestJSONPaths(t *testing.T) {
 	ask(t, fresh)
 	d, _ := open(t, "t", "n,text", "json 's3://lake/conf/paths.json'")
 	file := ""
-	d.OpenObject = func(_ context.Context, bucket, key string) (io.ReadCloser, error) {
+	d.OpenObjectsWith(func(_ context.Context, bucket, key string) (io.ReadCloser, error) {
 		if bucket != "lake" || key != "conf/paths.json" || file == "" {
 			return nil, os.ErrNotExist
 		}
 		return io.NopCloser(strings.NewReader(file)), nil
-	}
+	})
 	const right = `{"jsonpaths": ["$.user.id", "$['tags'][1]"]}`
 	b := deliverytest.Batch([]string{`{"user":{"id":7},"tags":["a","b"]}`})
 	for _, file = range []string{"", `{"jsonpaths": ["$.a"]}`, right + strings.Repeat(" ", 1<<20)} {

@@ -24,14 +24,14 @@ const Kind = "redshift-failed"
 
 // Destination is a destination.Destination.
 type Destination struct {
-	// OpenObject opens the JSONPaths file, if the options name one. Set it before the first Deliver.
-	OpenObject func(ctx context.Context, bucket, key string) (io.ReadCloser, error)
-
 	server  *Server
 	source  string // ARN of the delivery stream
 	command *copycommand.Command
 	format  copycommand.Format
 	notes   string // the table of ours, quoted
+
+	// openObject is a pointer, so that Destination is comparable.
+	openObject *func(ctx context.Context, bucket, key string) (io.ReadCloser, error)
 }
 
 var _ destination.Destination = (*Destination)(nil)
@@ -43,6 +43,12 @@ func New(server *Server, source string, command *copycommand.Command) (*Destinat
 		return nil, err
 	}
 	return &Destination{server: server, source: source, command: command, format: f, notes: command.Beside("runnel_deliveries")}, nil
+}
+
+// OpenObjectsWith sets the function that opens the JSONPaths file, if the options name one. Call it
+// before the first Deliver.
+func (d *Destination) OpenObjectsWith(open func(ctx context.Context, bucket, key string) (io.ReadCloser, error)) {
+	d.openObject = &open
 }
 
 // Deliver implements destination.Destination.
@@ -94,10 +100,10 @@ func (d *Destination) readJSONPaths(ctx context.Context) (file []byte, err error
 	if f.PathsKey == "" {
 		return nil, nil
 	}
-	if d.OpenObject == nil {
-		return nil, errors.New("cannot read the JSONPaths file: Destination.OpenObject is not set")
+	if d.openObject == nil {
+		return nil, errors.New("cannot read the JSONPaths file: Destination.OpenObjectsWith was not called")
 	}
-	r, err := d.OpenObject(ctx, f.PathsBucket, f.PathsKey)
+	r, err := (*d.openObject)(ctx, f.PathsBucket, f.PathsKey)
 	if err == nil {
 		defer r.Close()
 		file, err = destination.ReadUpTo(r, maxBytes)
