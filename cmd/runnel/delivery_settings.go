@@ -71,7 +71,7 @@ func newDeliveryEncrypt(std stdio) *cobra.Command {
 		Use: "encrypt NAME", Short: "Turn encryption of a delivery stream's buffered records on or off",
 		Example: "  runnel delivery encrypt clicks\n  runnel delivery encrypt clicks --off", Args: deliveryName,
 	}
-	cmd.Flags().StringVar(&key, "kms-key", "", "`ID` of the encryption key (default alias/aws/kinesis)")
+	cmd.Flags().StringVar(&key, "kms-key", "", "`ID` of the encryption key (default: alias/aws/kinesis)")
 	cmd.Flags().BoolVar(&off, "off", false, "stop encrypting new records")
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		switch {
