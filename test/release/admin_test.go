@@ -1,0 +1,102 @@
+//go:build release
+
+package release
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+)
+
+// adminRoutes are the released routes of the admin address.
+var adminRoutes = []string{
+	"/", "/healthz", "/readyz", "/metrics",
+	"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/symbol", "/debug/pprof/profile?seconds=1", "/debug/pprof/trace?seconds=0.01",
+}
+
+// TestAdminAPI gives a node of each binary the same work, and compares their routes
+// and metrics. It does not see a metric that only a failure or a peer creates.
+func TestAdminAPI(t *testing.T) {
+	t.Parallel()
+	var apis []document
+	for _, binary := range []string{releasedBinary(t), currentBinary(t)} {
+		n := newNode(t, newSite(t).args("server", "--bootstrap-expect", "1", "--pprof")...)
+		n.start(binary)
+		s := n.connect(n.createAdminKey())
+		data := populate(s, "metrics")
+		data.observe(s)
+		data.checkKeys(s)
+		apis = append(apis, describeAdminAPI(t, "http://"+n.admin))
+		n.stop()
+	}
+	for _, route := range adminRoutes {
+		if status := apis[0]["status of "+route]; status != http.StatusOK {
+			t.Errorf("the release responds to %s with status %v", route, status)
+		}
+	}
+	diffDocuments(apis[0], apis[1]).wantNone(t)
+}
+
+// describeAdminAPI returns the status of each route, and the type and label names
+// of each of Runnel's own metrics.
+func describeAdminAPI(t *testing.T, url string) document {
+	t.Helper()
+	api := document{}
+	for _, route := range adminRoutes {
+		status, _, err := get(url + route)
+		check(t, err)
+		api["status of "+route] = status
+	}
+	_, text, err := get(url + "/metrics")
+	check(t, err)
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
+	check(t, err)
+	for name, family := range families {
+		if !strings.HasPrefix(name, "runnel_") {
+			continue
+		}
+		api["type of "+name] = family.GetType().String()
+		for _, metric := range family.GetMetric() {
+			for _, label := range metric.GetLabel() {
+				api["label "+label.GetName()+" of "+name] = "present"
+			}
+		}
+	}
+	if len(api) == len(adminRoutes) {
+		t.Fatalf("%s/metrics has none of Runnel's metrics", url)
+	}
+	return api
+}
+
+func TestAdminAPIFindsPlantedBreaks(t *testing.T) {
+	t.Parallel()
+	const old = "# TYPE runnel_puts_total counter\nrunnel_puts_total{stream=\"a\"} 1\n"
+	describe := func(t *testing.T, metrics string, missing ...string) document {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if slices.Contains(missing, r.URL.Path) {
+				w.WriteHeader(http.StatusNotFound)
+			}
+			_, _ = io.WriteString(w, metrics)
+		}))
+		defer server.Close()
+		return describeAdminAPI(t, server.URL)
+	}
+	for _, c := range []struct{ name, from, to, missing, want string }{
+		{"other values", `"a"} 1`, `"b"} 2`, "", ""},
+		{"metric renamed", "puts", "writes", "", "type of runnel_puts_total: missing"},
+		{"type changed", "counter", "gauge", "", "changed from COUNTER to GAUGE"},
+		{"label renamed", "stream", "name", "", "label stream of runnel_puts_total: missing"},
+		{"route removed", "", "", "/healthz", "status of /healthz: changed from 200 to 404"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			diffDocuments(describe(t, old), describe(t, strings.ReplaceAll(old, c.from, c.to), c.missing)).want(t, c.want)
+		})
+	}
+}

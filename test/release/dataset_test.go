@@ -1,0 +1,332 @@
+//go:build release
+
+package release
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// site holds the files that a cluster keeps outside its data directories.
+type site struct{ keyring, buckets string }
+
+// newSite creates a key ring with the released binary. Its key has been rotated.
+func newSite(t testing.TB) site {
+	t.Helper()
+	s := site{keyring: filepath.Join(t.TempDir(), "keyring.json"), buckets: t.TempDir()}
+	mustRun(t, releasedBinary(t), "keyring", "create", "--keyring", s.keyring, "--alias", "records")
+	mustRun(t, releasedBinary(t), "keyring", "rotate", "alias/records", "--keyring", s.keyring)
+	return s
+}
+
+// fork returns a site with the same key ring and a copy of the buckets.
+func (s site) fork(t testing.TB) site {
+	t.Helper()
+	fork := site{keyring: s.keyring, buckets: t.TempDir()}
+	check(t, os.CopyFS(fork.buckets, os.DirFS(s.buckets)))
+	return fork
+}
+
+// args returns the arguments of a node at the site. With --pack-from 1, even a
+// small load stores some blocks in packs.
+func (s site) args(subcommand string, flags ...string) []string {
+	return append([]string{subcommand, "--auth", "strict", "--keyring", s.keyring, "--delivery-to", s.buckets, "--pack-from", "1"}, flags...)
+}
+
+// dataset is one of each kind of thing that a cluster stores, together with what
+// the cluster acknowledged while storing it.
+type dataset struct {
+	name string // the prefix of its resources' names
+
+	records   map[string][]record // by stream, in the order of their puts
+	delivered map[string][]string // the lines that each delivery stream must deliver
+
+	reader, disabled client.NewKey
+
+	batch          stream.Once // of a deduplicating producer
+	batchSent      time.Time
+	batchSequences []client.PutResult
+
+	checkpoints map[string]client.ShardCheckpoint // by shard
+}
+
+type record struct {
+	sequence  stream.Sequence
+	key, data string
+	encrypted bool
+}
+
+// These name the streams. The remote stream is the namesake of orders in another region.
+func (d *dataset) orders() string   { return d.name + "-orders" }
+func (d *dataset) remote() string   { return account + "/" + otherRegion + "/" + d.orders() }
+func (d *dataset) secret() string   { return d.name + "-secret" }
+func (d *dataset) elastic() string  { return d.name + "-elastic" }
+func (d *dataset) consumed() string { return d.name + "-consumed" }
+
+// These name the delivery streams. Prompt delivers at once. The others buffer for
+// longer than a test runs, so their records are still pending during an upgrade.
+func (d *dataset) prompt() string  { return d.name + "-prompt" }
+func (d *dataset) pending() string { return d.name + "-pending" }
+func (d *dataset) archive() string { return d.name + "-archive" }
+
+const consumerGroup = "billing"
+
+func streamARN(name string) string {
+	return "arn:aws:kinesis:" + homeRegion + ":" + account + ":stream/" + name
+}
+
+// populate stores a dataset through one node.
+func populate(s *session, name string) *dataset {
+	s.t.Helper()
+	d := &dataset{name: name, records: map[string][]record{}, delivered: map[string][]string{}}
+	d.createReshardedStream(s)
+	d.createOtherStreams(s)
+	d.createProducerAndGroup(s)
+	d.createDeliveryStreams(s)
+	d.createKeys(s)
+	d.createCatalog(s)
+	return d
+}
+
+// clone returns a copy that can continue on a copy of the cluster.
+func (d dataset) clone() *dataset {
+	d.records, d.delivered, d.checkpoints = maps.Clone(d.records), maps.Clone(d.delivered), maps.Clone(d.checkpoints)
+	return &d
+}
+
+// put stores a few batches of records, and returns their data.
+func (d *dataset) put(s *session, name string, encrypted bool) (lines []string) {
+	s.t.Helper()
+	for range 4 {
+		batch := make([]client.Record, 10)
+		for i := range batch {
+			n := len(d.records[name]) + i
+			line := fmt.Sprintf("%s %d %s\n", name, n, strings.Repeat("é", n*7%300))
+			batch[i], lines = client.Record{PartitionKey: fmt.Sprint("key-", n%17), Data: []byte(line)}, append(lines, line)
+		}
+		results, err := s.PutMany(s.ctx, name, batch)
+		check(s.t, err)
+		d.acknowledged(s.t, name, batch, results, encrypted)
+	}
+	return lines
+}
+
+func (d *dataset) acknowledged(t testing.TB, name string, batch []client.Record, results []client.PutResult, encrypted bool) {
+	t.Helper()
+	for i, r := range batch {
+		check(t, results[i].Err)
+		// Clip keeps a clone from appending to the original's array.
+		d.records[name] = append(slices.Clip(d.records[name]), record{results[i].Sequence, r.PartitionKey, string(r.Data), encrypted})
+	}
+}
+
+func (d *dataset) createReshardedStream(s *session) {
+	name := d.orders()
+	s.settled(name, s.CreateStream(s.ctx, name, client.StreamSpec{Shards: 2}))
+	d.put(s, name, false)
+	_, err := s.UpdateShardCount(s.ctx, name, 4)
+	s.settled(name, err)
+	d.put(s, name, false)
+	shards, err := s.ListShards(s.ctx, name, client.ShardFilter{})
+	check(s.t, err)
+	open := slices.DeleteFunc(shards, func(shard client.ShardInfo) bool { return shard.Closed })
+	slices.SortFunc(open, func(a, b client.ShardInfo) int { return a.Range.Start.Compare(b.Range.Start) })
+	s.settled(name, s.MergeShards(s.ctx, name, open[1].ID, open[2].ID))
+	d.put(s, name, false)
+
+	s.settled(name, s.SetRetention(s.ctx, name, 72))
+	s.aws("kinesis:AddTagsToStream", `{"StreamName": %q, "Tags": {"team": "payments", "größe": "groß", "old": ""}}`, name)
+	s.aws("kinesis:RemoveTagsFromStream", `{"StreamName": %q, "TagKeys": ["old"]}`, name)
+	s.aws("kinesis:EnableEnhancedMonitoring", `{"StreamName": %q, "ShardLevelMetrics": ["IncomingBytes"]}`, name)
+	s.settled(name, nil)
+	s.aws("kinesis:RegisterStreamConsumer", `{"StreamARN": %q, "ConsumerName": "audit"}`, streamARN(name))
+	eventually(s.t, func() error {
+		got := s.aws("kinesis:DescribeStreamConsumer", `{"StreamARN": %q, "ConsumerName": "audit"}`, streamARN(name))
+		if !strings.Contains(string(got), `"ACTIVE"`) {
+			return fmt.Errorf("the consumer is not active: %s", got)
+		}
+		return nil
+	})
+	policy := fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow",
+		"Principal": {"AWS": "arn:aws:iam::222222222222:root"}, "Action": "kinesis:GetRecords", "Resource": %q}]}`, streamARN(name))
+	s.aws("kinesis:PutResourcePolicy", `{"ResourceARN": %q, "Policy": %q}`, streamARN(name), policy)
+}
+
+func (d *dataset) createOtherStreams(s *session) {
+	s.in(otherRegion).aws("kinesis:CreateStream", `{"StreamName": %q, "ShardCount": 1, "Tags": {"region": "other"}}`, d.orders())
+	s.settled(d.remote(), nil)
+	d.put(s, d.remote(), false)
+
+	s.settled(d.secret(), s.CreateStream(s.ctx, d.secret(), client.StreamSpec{Shards: 3}))
+	d.put(s, d.secret(), false)
+	s.aws("kinesis:StartStreamEncryption", `{"StreamName": %q, "EncryptionType": "KMS", "KeyId": "alias/records"}`, d.secret())
+	s.settled(d.secret(), nil)
+	d.put(s, d.secret(), true)
+
+	s.settled(d.elastic(), s.CreateStream(s.ctx, d.elastic(), client.StreamSpec{Mode: client.OnDemand}))
+	s.settled(d.elastic(), s.SetMaxRecord(s.ctx, d.elastic(), 2048))
+	large := client.Record{PartitionKey: "large", Data: []byte(strings.Repeat("0123456789", 120_000))}
+	sequence, err := s.Put(s.ctx, d.elastic(), large)
+	d.acknowledged(s.t, d.elastic(), []client.Record{large}, []client.PutResult{{Sequence: sequence, Err: err}}, false)
+
+	deleted := d.name + "-deleted"
+	s.settled(deleted, s.CreateStream(s.ctx, deleted, client.StreamSpec{}))
+	_, err = s.Put(s.ctx, deleted, client.Record{PartitionKey: "gone", Data: []byte("gone")})
+	check(s.t, err)
+	check(s.t, s.DeleteStream(s.ctx, deleted))
+	check(s.t, s.WaitDeleted(s.ctx, deleted))
+}
+
+// producerBatch is the batch of the deduplicating producer. Its records belong to shard 0.
+func producerBatch() []client.Record {
+	return []client.Record{
+		{PartitionKey: "once", ExplicitHashKey: &stream.HashKey{}, Data: []byte("first")},
+		{PartitionKey: "once", ExplicitHashKey: &stream.HashKey{}, Data: []byte("second")},
+	}
+}
+
+func (d *dataset) createProducerAndGroup(s *session) {
+	name := d.consumed()
+	s.settled(name, s.CreateStream(s.ctx, name, client.StreamSpec{Shards: 2}))
+	d.put(s, name, false)
+
+	d.batch, d.batchSent = stream.Once{Producer: stream.ProducerID{1, 2, 3}, Epoch: 2, Sequence: 7}, time.Now()
+	d.batchSequences = d.sendBatch(s)
+	d.acknowledged(s.t, name, producerBatch(), d.batchSequences, false)
+
+	// Each shard's checkpoint is after its last record among the first twenty.
+	next := map[string]stream.Position{}
+	for _, r := range d.records[name][:20] {
+		next[stream.ShardName(r.sequence.Shard)] = r.sequence.Position + 1
+	}
+	d.checkpoints = map[string]client.ShardCheckpoint{}
+	for _, lease := range d.joinGroup(s, "first") {
+		d.checkpoints[lease.Shard] = client.ShardCheckpoint{HeldLease: lease.HeldLease, Next: next[lease.Shard], Note: []byte("note of " + lease.Shard)}
+	}
+	errs, err := s.Checkpoint(s.ctx, name, consumerGroup, "first", slices.Collect(maps.Values(d.checkpoints)))
+	for _, err := range append(errs, err) {
+		check(s.t, err)
+	}
+	d.leaveGroup(s, "first")
+}
+
+// sendBatch sends the producer's batch. PutOnce makes one attempt, so it is
+// repeated here as a producer would repeat it.
+func (d *dataset) sendBatch(s *session) (results []client.PutResult) {
+	s.t.Helper()
+	eventually(s.t, func() (err error) {
+		batch := d.batch
+		batch.Age = time.Since(d.batchSent)
+		if results, err = s.PutOnce(s.ctx, d.consumed(), batch, producerBatch()); !isTransient(err) {
+			check(s.t, err)
+		}
+		return err
+	})
+	return results
+}
+
+// isTransient reports whether a change of leader can cause an error.
+func isTransient(err error) bool {
+	code := stream.CodeOf(err)
+	return err != nil && (code == stream.CodeUnavailable || code == stream.CodeOverloaded || code == stream.CodeUnknownOutcome)
+}
+
+// joinGroup returns once a new member holds the leases of both shards.
+func (d *dataset) joinGroup(s *session, member string) (leases []client.Lease) {
+	s.t.Helper()
+	eventually(s.t, func() error {
+		beat := client.Heartbeat{Group: consumerGroup, Member: member, Session: time.Minute}
+		for _, lease := range leases {
+			beat.Held = append(beat.Held, lease.HeldLease)
+		}
+		got, err := s.Heartbeat(s.ctx, d.consumed(), beat)
+		check(s.t, err)
+		if leases = got.Leases; len(leases) != 2 {
+			return fmt.Errorf("the only member has %d of 2 leases", len(leases))
+		}
+		return nil
+	})
+	return leases
+}
+
+func (d *dataset) leaveGroup(s *session, member string) {
+	s.t.Helper()
+	_, err := s.Heartbeat(s.ctx, d.consumed(), client.Heartbeat{Group: consumerGroup, Member: member, Leave: true})
+	check(s.t, err)
+}
+
+func bucket(delivery string, buffer time.Duration) client.Bucket {
+	return client.Bucket{Name: "lake", Prefix: delivery + "/", BufferMiB: 5, BufferFor: buffer}
+}
+
+func (d *dataset) createDeliveryStreams(s *session) {
+	create := func(name, source string, buffer time.Duration) {
+		check(s.t, s.CreateDelivery(s.ctx, name, source, bucket(name, buffer)))
+		eventually(s.t, func() error {
+			info, err := s.DescribeDelivery(s.ctx, name)
+			if err == nil && info.Status != client.StatusActive {
+				err = fmt.Errorf("%s is %v", name, info.Status)
+			}
+			return err
+		})
+	}
+	create(d.prompt(), "", time.Second)
+	create(d.pending(), "", 15*time.Minute)
+	create(d.archive(), d.secret(), 15*time.Minute)
+	check(s.t, s.TagDelivery(s.ctx, d.pending(), map[string]string{"team": "data"}))
+	d.putForDelivery(s)
+	d.waitDelivered(s, d.prompt())
+}
+
+// putForDelivery gives each delivery stream some records.
+func (d *dataset) putForDelivery(s *session) {
+	s.t.Helper()
+	for _, name := range []string{d.prompt(), d.pending()} {
+		var batch [][]byte
+		for range 10 {
+			line := fmt.Sprintf("%s %d\n", name, len(d.delivered[name]))
+			batch, d.delivered[name] = append(batch, []byte(line)), append(slices.Clip(d.delivered[name]), line)
+		}
+		results, err := s.PutDelivery(s.ctx, name, batch)
+		check(s.t, err)
+		for _, r := range results {
+			check(s.t, r.Err)
+		}
+	}
+	d.delivered[d.archive()] = slices.Concat(d.delivered[d.archive()], d.put(s, d.secret(), true))
+}
+
+func (d *dataset) createKeys(s *session) {
+	readOrders := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"kinesis:Describe*","Resource":%q}]}`, streamARN(d.orders()))
+	var err error
+	d.reader, err = s.CreateKey(s.ctx, client.KeySpec{User: d.name + "-reader", Policies: []string{readOrders}, ExpiresAfter: 24 * time.Hour, Session: true})
+	check(s.t, err)
+	d.disabled, err = s.CreateKey(s.ctx, client.KeySpec{User: d.name + "-disabled", Policies: []string{allowAll}})
+	check(s.t, err)
+	check(s.t, s.SetKeyDisabled(s.ctx, d.disabled.ID, true))
+}
+
+func (d *dataset) createCatalog(s *session) {
+	const (
+		table = `{"DatabaseName": %q, "TableInput": {"Name": "clicks", "PartitionKeys": [{"Name": "year", "Type": "int"}],
+			"StorageDescriptor": {"Location": "s3://lake/clicks/", "Columns": [%s]}}}`
+		id    = `{"Name": "id", "Type": "bigint"}`
+		items = `{"Name": "items", "Type": "array<struct<sku:string>>"}`
+	)
+	s.aws("glue:CreateDatabase", `{"DatabaseInput": {"Name": %q, "Description": "events"}}`, d.name)
+	s.aws("glue:CreateTable", table, d.name, id)
+	s.aws("glue:UpdateTable", table, d.name, id+","+items)
+	s.aws("glue:CreatePartition", `{"DatabaseName": %q, "TableName": "clicks", "PartitionInput": {"Values": ["2026"]}}`, d.name)
+	s.aws("glue:CreateRegistry", `{"RegistryName": %q}`, d.name)
+	s.aws("glue:CreateSchema", `{"RegistryId": {"RegistryName": %q}, "SchemaName": "order", "DataFormat": "JSON",
+		"Compatibility": "BACKWARD", "SchemaDefinition": %q}`, d.name, `{"type": "object"}`)
+}
