@@ -27,7 +27,7 @@ func (c Cluster) Thaw(ctx context.Context, t Token) error {
 // Pin implements Source.
 func (c Cluster) Pin(ctx context.Context, t Token, group uint32) (Pin, error) {
 	resp, err := c.Calls.PinGroup(ctx, &runnelv1.PinGroupRequest{Token: t[:], Group: group})
-	return Pin{Group: group, Node: resp.GetNode(), Index: resp.GetIndex()}, err
+	return Pin{Group: group, Node: resp.GetNode(), Index: resp.GetIndex(), Kind: resp.GetKind()}, err
 }
 
 func (p Pin) message(t Token) *runnelv1.PinnedGroup {

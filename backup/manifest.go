@@ -36,9 +36,12 @@ type Manifest struct {
 
 // Group is one group at the moment at which it was pinned.
 type Group struct {
-	Group    uint32    `json:"group"`
+	Group uint32 `json:"group"`
+	// Kind names the kind of a data group that does not hold shards. It lets a program
+	// that lacks the kind say so; a restore takes the kinds from the metadata.
+	Kind     string    `json:"kind,omitempty"`
 	Index    uint64    `json:"index"` // up to which its log was applied
-	State    []Piece   `json:"state"` // all rows but blocks, in order of keys
+	State    []Piece   `json:"state"` // all rows outside segments, in key order
 	Segments []Segment `json:"segments,omitempty"`
 }
 

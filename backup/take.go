@@ -25,6 +25,7 @@ type Pin struct {
 	Group uint32
 	Node  string
 	Index uint64
+	Kind  string // as in Group
 }
 
 // Source is the cluster that is backed up.
@@ -318,7 +319,7 @@ func (t *taking) list(ctx context.Context, p Pin) ([]Segment, error) {
 }
 
 func (t *taking) group(ctx context.Context, p Pin, segments []Segment) error {
-	t.m.Groups = append(t.m.Groups, Group{Group: p.Group, Index: p.Index})
+	t.m.Groups = append(t.m.Groups, Group{Group: p.Group, Kind: p.Kind, Index: p.Index})
 	g := &t.m.Groups[len(t.m.Groups)-1]
 	t.tell(fmt.Sprintf("group %d: state", p.Group))
 	var err error

@@ -5,88 +5,138 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/storage/key"
-	"github.com/runnel-io/runnel/stream"
 )
 
-// highest is the greatest position that any group would give next. All groups go
-// on from the same one: in the old cluster a shard may have come into being later
-// in a group that was ahead of the one in which the new cluster puts it.
-func (b *building) highest(ctx context.Context) (most stream.Position, err error) {
-	for i, g := range b.Manifest.Groups {
-		if int(g.Group) != i {
-			return 0, fmt.Errorf("%w: manifest %s lists group %d where group %d is expected", backup.ErrDamaged, b.Manifest.ID, g.Group, i)
-		}
-		if g.Group == raftlog.MetadataGroup || len(g.State) == 0 {
-			continue
-		}
-		// The row is among the first of the first piece.
-		err := backup.ReadPiece(ctx, b.From, g.State[0], func(k, v []byte) error {
-			next, ok, err := shardlog.NextPosition(g.Group, k, v)
-			if ok {
-				most = max(most, next)
-			}
-			return err
-		})
-		if err != nil {
-			return 0, err
-		}
-	}
-	return most, nil
+// dataGroup is a data group of the backup.
+type dataGroup struct {
+	listed  backup.Group
+	id      uint32
+	kind    *kind.Kind
+	machine kind.Machine
+	bulk    storage.Span   // empty if the kind has no bulk rows
+	skipped []backup.Piece // state pieces with bulk rows that a dry run has not stored
 }
 
-// group brings a group into the store: first its small rows, then its blocks.
-func (b *building) group(ctx context.Context, g backup.Group) error {
-	t, err := b.store.NewTables(fmt.Sprintf("restore-%d", g.Group))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = t.Discard() }() // the files that are left, if it failed
-	if err := raftlog.Seed(t, g.Group, b.node, g.Index); err != nil {
-		return err
-	}
-	if err := b.rows(ctx, t, g); err != nil {
-		return err
-	}
-	if err := b.ingest(t); err != nil {
-		return err
-	}
-	logs := raftlog.Config{Store: b.store, FS: b.fs, MetaLogDir: b.metaDir, Logger: b.Logger}
-	if err := raftlog.SeedLog(logs, g.Group, g.Index); err != nil || len(g.Segments) == 0 || b.dryRun {
-		return err
-	}
-	blocks, err := b.store.NewTables(fmt.Sprintf("restore-%d-blocks", g.Group))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = blocks.Discard() }()
-	if err := b.blocks(ctx, b.store, g, blocks.Set); err != nil {
-		return err
-	}
-	return b.ingest(blocks)
-}
-
-// blocks checks the block rows of a group and passes on those that a restore
-// keeps. store must hold the group's small rows.
-func (b *building) blocks(ctx context.Context, store storage.Reader, g backup.Group, each func(k, v []byte) error) error {
-	var last []byte
-	for _, s := range g.Segments {
-		filter := blockFilter{store: store, group: g.Group, segment: shardlog.SegmentID{Class: s.Class, Segment: s.Segment}}
-		err := b.pieces(ctx, s.Pieces, func(k, v []byte) error {
-			taken, err := filter.takes(k, v)
-			if err != nil || !taken {
+// restoreMetadata restores group 0, and learns the data groups and their kinds from it.
+func (b *building) restoreMetadata(ctx context.Context) error {
+	meta := metadata.New(metadata.Config{Logger: b.Logger})
+	listed := b.Manifest.Groups[0]
+	err := b.seed(listed, func(t *storage.Tables) error {
+		rows := rowOrder{spans: meta.Spans()}
+		return b.pieces(ctx, listed.State, func(k, v []byte) error {
+			if err := rows.check(k); err != nil {
 				return err
 			}
-			if bytes.Compare(k, last) <= 0 {
-				return fmt.Errorf("%w: block row %x is repeated or out of order", backup.ErrDamaged, k)
+			v, err := metadata.Restored(k, v, b.cluster, b.tokens)
+			if err != nil {
+				return err
 			}
-			last = append(last[:0], k...)
+			return t.Set(k, v)
+		})
+	})
+	if err != nil {
+		return err
+	}
+	if err := meta.Restore(b.store); err != nil {
+		return errBadState(err)
+	}
+	if have := len(b.Manifest.Groups) - 1; have != int(meta.Founded()) {
+		return fmt.Errorf("%w: manifest %s lists %d data groups, but the metadata has %d", backup.ErrDamaged, b.Manifest.ID, have, meta.Founded())
+	}
+	for _, listed := range b.Manifest.Groups[1:] {
+		if err := b.addGroup(listed, meta.GroupKind(listed.Group)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *building) addGroup(listed backup.Group, kindID uint8) error {
+	id := listed.Group
+	k, err := node.Kinds().ByID(id, kindID)
+	switch {
+	case err != nil:
+		return err
+	case listed.Kind != "" && listed.Kind != k.Name:
+		return fmt.Errorf("%w: manifest %s lists group %d as %q, but the metadata has it as %q", backup.ErrDamaged, b.Manifest.ID, id, listed.Kind, k.Name)
+	case len(listed.Segments) > 0 && k.Segments == nil:
+		return fmt.Errorf("%w: manifest %s lists segments for group %d, but kind %q has none", backup.ErrDamaged, b.Manifest.ID, id, k.Name)
+	}
+	g := &dataGroup{listed: listed, id: id, kind: k, machine: k.NewMachine(id, b.store, b.Logger)}
+	if k.Bulk != nil {
+		g.bulk = k.Bulk(id)
+	}
+	b.groups = append(b.groups, g)
+	return nil
+}
+
+// restoreGroup stores a data group: first its state, then its segments.
+func (b *building) restoreGroup(ctx context.Context, g *dataGroup) error {
+	if err := b.seed(g.listed, func(t *storage.Tables) error { return b.stateRows(ctx, g, t.Set) }); err != nil {
+		return err
+	}
+	if err := g.machine.Restore(b.store); err != nil {
+		return errBadState(err)
+	}
+	if len(g.listed.Segments) == 0 || b.dryRun {
+		return nil
+	}
+	return b.ingest(fmt.Sprintf("restore-%d-segments", g.id), func(t *storage.Tables) error { return b.segmentRows(ctx, b.store, g, t.Set) })
+}
+
+// stateRows passes on the rows of a group that are outside segments. A dry run
+// leaves the bulk rows among them for allBulkRows.
+func (b *building) stateRows(ctx context.Context, g *dataGroup, each func(k, v []byte) error) error {
+	rows := rowOrder{spans: g.kind.StateSpans(g.id, g.machine)}
+	for _, p := range g.listed.State {
+		skipped := false
+		err := b.pieces(ctx, []backup.Piece{p}, func(k, v []byte) error {
+			if err := rows.check(k); err != nil {
+				return err
+			}
+			if b.dryRun && g.bulk.Has(k) {
+				skipped = true
+				return nil
+			}
+			return each(k, v)
+		})
+		if err != nil {
+			return err
+		}
+		if skipped {
+			g.skipped = append(g.skipped, p)
+			b.total += p.Bytes // it is read twice
+		}
+	}
+	return nil
+}
+
+// segmentRows checks the rows of a group's segments and passes on those that a
+// restore keeps. state must hold the group's other rows.
+func (b *building) segmentRows(ctx context.Context, state storage.Reader, g *dataGroup, each func(k, v []byte) error) error {
+	rows := rowOrder{spans: []storage.Span{g.bulk}}
+	for _, s := range g.listed.Segments {
+		filter := g.kind.Segments.Filter(state, g.id, kind.SegmentID{Class: s.Class, Segment: s.Segment})
+		err := b.pieces(ctx, s.Pieces, func(k, v []byte) error {
+			keep, err := filter(k, v)
+			if errors.Is(err, kind.ErrBadRow) {
+				return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
+			}
+			if err != nil || !keep {
+				return err
+			}
+			if err := rows.check(k); err != nil {
+				return err
+			}
 			return each(k, v)
 		})
 		if err != nil {
@@ -96,31 +146,71 @@ func (b *building) blocks(ctx context.Context, store storage.Reader, g backup.Gr
 	return nil
 }
 
-// rows brings the small rows, and that of the group's next position even if there was none.
-func (b *building) rows(ctx context.Context, t *storage.Tables, g backup.Group) error {
-	first, unused := shardlog.Unused(g.Group)
-	begun := g.Group == raftlog.MetadataGroup
-	begin := func() error {
-		begun = true
-		return b.small(t, g.Group, first, unused)
+// raise makes all data groups continue from one floor. It is the same for all,
+// because the old cluster may have created a shard after the backup in a group
+// that was ahead of the one in which the new cluster puts that shard.
+func (b *building) raise() error {
+	var highest uint64
+	for _, g := range b.groups {
+		next, _ := g.machine.Progress()
+		highest = max(highest, next)
 	}
-	err := b.pieces(ctx, g.State, func(k, v []byte) error {
-		if order := bytes.Compare(k, first); !begun && order > 0 {
-			if err := begin(); err != nil {
-				return err
-			}
-		} else if order == 0 {
-			begun = true
-		}
-		return b.small(t, g.Group, k, v)
-	})
-	if err != nil || begun {
+	floor, err := kind.Floor(highest, b.Now())
+	if err != nil {
 		return err
 	}
-	return begin()
+	for _, g := range b.groups {
+		if err := b.raiseGroup(g, floor); err != nil {
+			return fmt.Errorf("restore group %d: continue from %d: %w", g.id, floor, err)
+		}
+	}
+	return nil
 }
 
-func (b *building) ingest(t *storage.Tables) error {
+// raiseGroup applies the kind's Raise command as if it were part of the last entry
+// in the backup. It needs no log: other replicas start from a snapshot of this one.
+func (b *building) raiseGroup(g *dataGroup, floor uint64) error {
+	const term = 1
+	batch := b.store.NewBatch()
+	defer batch.Close()
+	results, err := g.machine.ApplyBatch(batch, []raftlog.Committed{{Index: g.listed.Index, Term: term, Command: g.kind.Raise(term, floor)}})
+	if err == nil {
+		err = batch.Commit(true)
+	}
+	if err != nil {
+		return err
+	}
+	g.machine.Published(g.listed.Index)
+	if next, _ := g.machine.Progress(); next < floor {
+		return fmt.Errorf("the state machine stayed at %d, with result %v", next, results[0])
+	}
+	return nil
+}
+
+// seed creates a group with this node as its only voter, and with the rows that fill writes.
+func (b *building) seed(g backup.Group, fill func(*storage.Tables) error) error {
+	err := b.ingest(fmt.Sprintf("restore-%d", g.Group), func(t *storage.Tables) error {
+		if err := raftlog.Seed(t, g.Group, b.node, g.Index); err != nil {
+			return err
+		}
+		return fill(t)
+	})
+	if err != nil {
+		return err
+	}
+	return raftlog.SeedLog(raftlog.Config{Store: b.store, FS: b.fs, MetaLogDir: b.metaDir, Logger: b.Logger}, g.Group, g.Index)
+}
+
+// ingest adds the rows that fill writes to the store, all or none.
+func (b *building) ingest(name string, fill func(*storage.Tables) error) error {
+	t, err := b.store.NewTables(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = t.Discard() }() // removes the files that a failure leaves
+	if err := fill(t); err != nil {
+		return err
+	}
 	if err := t.Finish(); err != nil {
 		return err
 	}
@@ -141,58 +231,23 @@ func (b *building) pieces(ctx context.Context, pieces []backup.Piece, each func(
 	return nil
 }
 
-// small writes a row that is no block.
-func (b *building) small(t *storage.Tables, group uint32, k, v []byte) (err error) {
-	if group == raftlog.MetadataGroup {
-		if lo, hi := key.MetaBounds(); string(k) < string(lo) || string(k) >= string(hi) {
-			return errForeign(k)
-		}
-		v, err = metadata.Restored(k, v, b.cluster, b.tokens)
-	} else {
-		of, ok := key.GroupOf(k)
-		if !ok || of != group {
-			return errForeign(k)
-		}
-		v, err = shardlog.Restored(group, k, v, b.next)
-	}
-	if err != nil {
-		return err
-	}
-	return t.Set(k, v)
+// rowOrder checks that keys lie within spans and ascend.
+type rowOrder struct {
+	spans []storage.Span
+	last  []byte
 }
 
-func errForeign(k []byte) error {
-	return fmt.Errorf("%w: row %.64x does not belong to the group", backup.ErrDamaged, k)
+func (o *rowOrder) check(k []byte) error {
+	if !slices.ContainsFunc(o.spans, func(s storage.Span) bool { return s.Has(k) }) {
+		return fmt.Errorf("%w: row %.64x does not belong to the group", backup.ErrDamaged, k)
+	}
+	if bytes.Compare(k, o.last) <= 0 {
+		return fmt.Errorf("%w: row %.64x is repeated or out of order", backup.ErrDamaged, k)
+	}
+	o.last = append(o.last[:0], k...)
+	return nil
 }
 
-// blockFilter leaves out blocks of shards that were deleted after their segment
-// was written, and checks the others.
-type blockFilter struct {
-	store   storage.Reader
-	group   uint32
-	segment shardlog.SegmentID
-
-	shard stream.ShardID // of the last block
-	known bool           // shard was looked for
-	taken bool
-}
-
-func (f *blockFilter) takes(k, v []byte) (bool, error) {
-	b, err := key.ParseBlock(k)
-	if err != nil || b.Group != f.group || b.Class != f.segment.Class || b.Segment != f.segment.Segment {
-		return false, errors.Join(errForeign(k), err)
-	}
-	if !f.known || b.Shard != f.shard {
-		f.shard, f.known = b.Shard, true
-		if f.taken, err = shardlog.HasShard(f.store, f.group, f.segment, b.Shard); err != nil {
-			return false, err
-		}
-	}
-	if !f.taken {
-		return false, nil
-	}
-	if err := shardlog.EachBlock(b, v, func(key.BlockKey, stream.Block) {}); err != nil {
-		return false, fmt.Errorf("%w: block at position %d: %w", backup.ErrDamaged, b.First, err)
-	}
-	return true, nil
+func errBadState(err error) error {
+	return fmt.Errorf("%w: %s: %w", backup.ErrDamaged, inspect.BadState, err)
 }

@@ -22,11 +22,9 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/stream"
 )
 
 // Config is what a restore is made of. Logger and Progress may be nil.
@@ -58,10 +56,14 @@ var ErrNotEmpty = errors.New("the data directory is not empty")
 const stageDir = "restoring"
 
 // Run makes the data directory. After an error it is as it was, but for what the
-// next Run removes.
+// next Run removes. A backup with a kind of group that this binary lacks is rejected
+// with an error that matches kind.ErrUnknown.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if err := checkManifest(cfg.Manifest); err != nil {
+		return Result{}, err
 	}
 	if err := claim(cfg.Dir); err != nil {
 		return Result{}, err
@@ -76,6 +78,25 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return Result{}, errors.Join(err, os.RemoveAll(stage))
 	}
 	return res, nil
+}
+
+// checkManifest rejects what can be rejected without reading or writing a file.
+func checkManifest(m *backup.Manifest) error {
+	if len(m.Groups) == 0 {
+		return fmt.Errorf("%w: manifest %s lists no groups", backup.ErrDamaged, m.ID)
+	}
+	for i, g := range m.Groups {
+		if int(g.Group) != i {
+			return fmt.Errorf("%w: manifest %s lists group %d where group %d is expected", backup.ErrDamaged, m.ID, g.Group, i)
+		}
+		if g.Kind == "" {
+			continue
+		}
+		if _, err := node.Kinds().ByName(g.Group, g.Kind); err != nil {
+			return fmt.Errorf("backup %s: %w", m.ID, err)
+		}
+	}
+	return nil
 }
 
 // claim makes the directory, or sees that it is empty.
@@ -138,13 +159,6 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 			return res, err
 		}
 	}
-	most, err := b.highest(ctx)
-	if err != nil {
-		return res, err
-	}
-	if b.next, err = shardlog.RaiseTo(most, cfg.Now()); err != nil {
-		return res, err
-	}
 	b.store, err = storage.Open(storage.Config{Dir: node.StoreDir(b.dir), FS: b.fs, Logger: cfg.Logger})
 	if err != nil {
 		return res, err
@@ -153,10 +167,16 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 	if b.node, err = node.Settle(b.store, b.cluster); err != nil {
 		return res, err
 	}
-	for _, g := range cfg.Manifest.Groups {
-		if err := b.group(ctx, g); err != nil {
-			return res, fmt.Errorf("restore group %d: %w", g.Group, err)
+	if err := b.restoreMetadata(ctx); err != nil {
+		return res, fmt.Errorf("restore group 0: %w", err)
+	}
+	for _, g := range b.groups {
+		if err := b.restoreGroup(ctx, g); err != nil {
+			return res, fmt.Errorf("restore group %d: %w", g.id, err)
 		}
+	}
+	if err := b.raise(); err != nil {
+		return res, err
 	}
 	paused, err := b.pauseDelivery()
 	if err != nil {
@@ -172,7 +192,7 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 func (b *building) check(ctx context.Context, res *Result) error {
 	cfg := inspect.Config{Dir: b.dir, FS: b.fs, Logger: b.Logger}
 	if b.dryRun {
-		cfg.Blocks = func(store storage.Reader, each func(k, v []byte) error) error { return b.allBlocks(ctx, store, each) }
+		cfg.Bulk = func(store storage.Reader, each func(k, v []byte) error) error { return b.allBulkRows(ctx, store, each) }
 	} else {
 		cfg.Progress = func(done, total int64) { tell(b.Config, "checking", done, total) }
 	}
@@ -208,13 +228,13 @@ type building struct {
 	dir     string
 	fs      storage.FS // nil: the machine's
 	metaDir string     // "" if fs is in memory
-	dryRun  bool       // blocks are not stored; check reads them from the backup
+	dryRun  bool       // bulk rows are not stored; check reads them from the backup
 
 	store   *storage.Store
 	cluster [16]byte
 	tokens  [32]byte
 	node    string
-	next    stream.Position // of all groups
+	groups  []*dataGroup
 
 	done, total int64
 }

@@ -12,13 +12,17 @@ import (
 
 // Verify checks that Run would accept a backup, by running the same code without
 // writing to disk. It ignores cfg.Dir. The metadata and the indexes of the groups
-// are held in memory; records are checked as they are read and then dropped.
+// are held in memory; records and other bulk rows are checked as they are read and
+// then dropped.
 //
 // The error for a corrupt backup matches backup.ErrDamaged and names every file
 // that is missing or fails its checksum.
 func Verify(ctx context.Context, cfg Config) (Result, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if err := checkManifest(cfg.Manifest); err != nil {
+		return Result{}, err
 	}
 	b := &building{Config: cfg, dir: stageDir, fs: storage.NewCrashableMem(), dryRun: true}
 	res, err := b.run(ctx)
@@ -34,11 +38,20 @@ func Verify(ctx context.Context, cfg Config) (Result, error) {
 	return Result{Streams: res.Streams, Records: res.Records}, nil
 }
 
-// allBlocks passes on the block rows of all groups, in key order.
-func (b *building) allBlocks(ctx context.Context, store storage.Reader, each func(k, v []byte) error) error {
-	for _, g := range b.Manifest.Groups {
-		if err := b.blocks(ctx, store, g, each); err != nil {
-			return fmt.Errorf("group %d: %w", g.Group, err)
+// allBulkRows reads the bulk rows of all groups, which a dry run has not stored.
+func (b *building) allBulkRows(ctx context.Context, store storage.Reader, each func(k, v []byte) error) error {
+	for _, g := range b.groups {
+		err := b.segmentRows(ctx, store, g, each)
+		if err == nil {
+			err = b.pieces(ctx, g.skipped, func(k, v []byte) error {
+				if !g.bulk.Has(k) {
+					return nil
+				}
+				return each(k, v)
+			})
+		}
+		if err != nil {
+			return fmt.Errorf("group %d: %w", g.id, err)
 		}
 	}
 	return nil

@@ -45,6 +45,18 @@ type Kind struct {
 	WritesToOtherGroups bool
 }
 
+// StateSpans returns the keys of a group's rows that are outside segments, in key order.
+func (k *Kind) StateSpans(group uint32, m Machine) []storage.Span {
+	if k.Segments == nil {
+		return m.Spans()
+	}
+	var spans []storage.Span
+	for _, s := range m.Spans() {
+		spans = append(spans, s.Without([]storage.Span{k.Bulk(group)})...)
+	}
+	return spans
+}
+
 // Machine is the state machine of a group, loaded from a store that no node runs on.
 type Machine interface {
 	raftlog.StateMachine

@@ -151,7 +151,7 @@ func (r *recoverCmd) show(p *recovery.Plan) error {
 		}
 		next := "-"
 		if g.ID != 0 {
-			next = number(uint64(g.Next))
+			next = number(g.Next)
 		}
 		t.row(groupName(g.ID), g.Term, g.Last, g.Last-g.Applied, next, stamp(g.TimeMs), g.Shards, strings.Join(others, ", "), dash(g.From))
 	}
@@ -181,6 +181,7 @@ type planView struct {
 
 type planGroupView struct {
 	ID      uint32   `json:"id"`
+	Kind    string   `json:"kind,omitempty"`
 	Here    bool     `json:"here"`
 	From    string   `json:"from,omitempty"`
 	Term    uint64   `json:"term"`
@@ -199,8 +200,8 @@ func viewOfPlan(p *recovery.Plan, cluster string) planView {
 	}
 	for _, g := range p.Groups {
 		v.Groups = append(v.Groups, planGroupView{
-			ID: g.ID, Here: g.Here, From: g.From, Term: g.Term, Last: g.Last, Applied: g.Applied, Members: append([]string{}, g.Members...),
-			Next: uint64(g.Next), Newest: stamp(g.TimeMs), Shards: g.Shards,
+			ID: g.ID, Kind: g.Kind, Here: g.Here, From: g.From, Term: g.Term, Last: g.Last, Applied: g.Applied, Members: append([]string{}, g.Members...),
+			Next: g.Next, Newest: stamp(g.TimeMs), Shards: g.Shards,
 		})
 	}
 	return v

@@ -86,7 +86,8 @@ func inspectDir(ctx context.Context, std stdio, dir string, asJSON bool) error {
 func printReport(std stdio, r *inspect.Report) error {
 	fmt.Fprintf(std.out, "node %s in %s: %s\nmetadata: %s\n", r.Node, home(r.Dir), plural(len(r.Streams), "stream"), logText(r.Metadata))
 	for _, g := range r.Groups {
-		fmt.Fprintf(std.out, "\ngroup %d: next position %s, time %s, %s\n", g.Group, number(g.NextPosition), stamp(g.TimeMs), logText(g.Log))
+		fmt.Fprintf(std.out, "\ngroup %d: next position %s, time %s, %s\n  kind %s, %s\n",
+			g.Group, number(g.NextPosition), stamp(g.TimeMs), logText(g.Log), g.Kind, plural(g.Rows, "row"))
 		if len(g.Shards) > 0 {
 			t := newTable(std.out, "STREAM", "SHARD", "PHASE", "RECORDS", "BYTES", "BLOCKS", "FIRST", "LAST", "NEWEST")
 			for _, s := range g.Shards {

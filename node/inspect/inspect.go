@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,12 +9,10 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -24,17 +23,21 @@ type Config struct {
 	Logger *slog.Logger
 	// Progress is told how many bytes are checked and about how many there are; may be nil.
 	Progress func(done, total int64)
-	// Blocks, if not nil, supplies block rows that the store does not hold, in key
-	// order. They are checked as if it did. This lets a backup be verified without
-	// disk space for its records. An error from Blocks ends the inspection.
-	Blocks func(store storage.Reader, each func(k, v []byte) error) error
+	// Bulk, if not nil, supplies bulk rows that the store does not hold, in key order
+	// within each group. They are checked as if it did. This lets a backup be verified
+	// without space for its bulk data. An error from Bulk ends the inspection.
+	Bulk func(store storage.Reader, each func(k, v []byte) error) error
 }
 
 // Run inspects a directory. Damage is in the report's findings; the error tells
 // why there is no report: storage.ErrLocked while a node runs there,
 // storage.ErrNotFound if it holds no node's data, storage.ErrCorrupt if it is
-// damaged so that it cannot even be opened.
+// damaged so that it cannot even be opened, kind.ErrUnknown if it has a kind of
+// group that this binary lacks.
 func Run(ctx context.Context, cfg Config) (report *Report, err error) {
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
 	store, err := storage.Open(storage.Config{Dir: node.StoreDir(cfg.Dir), FS: cfg.FS, Logger: cfg.Logger, ReadOnly: true})
 	if err != nil {
 		return nil, err
@@ -42,7 +45,7 @@ func Run(ctx context.Context, cfg Config) (report *Report, err error) {
 	defer func() { err = errors.Join(err, store.Close()) }()
 	in := &inspection{
 		cfg: cfg, store: store, report: &Report{Dir: cfg.Dir, Streams: []Stream{}, Groups: []Group{}, Findings: []Finding{}},
-		names: map[stream.StreamID]string{}, groups: map[uint32]*group{},
+		kinds: node.Kinds(), names: map[stream.StreamID]string{}, groups: map[uint32]*group{},
 	}
 	in.identity()
 	if err := in.metadata(); err != nil {
@@ -51,14 +54,14 @@ func Run(ctx context.Context, cfg Config) (report *Report, err error) {
 	if err := in.scan(ctx); err != nil {
 		return nil, err
 	}
-	if cfg.Blocks != nil {
-		if err := cfg.Blocks(store, func(k, v []byte) error { in.row(k, v); return nil }); err != nil {
+	if cfg.Bulk != nil {
+		if err := cfg.Bulk(store, func(k, v []byte) error { in.row(k, v); return nil }); err != nil {
 			return nil, err
 		}
 	}
 	in.total = 0 // segments count the blocks of dense packs as larger than they are stored
 	in.progress()
-	in.conclude()
+	in.finishGroups()
 	return in.report, nil
 }
 
@@ -67,30 +70,10 @@ type inspection struct {
 	store  *storage.Store
 	report *Report
 
+	kinds  kind.Set
 	names  map[stream.StreamID]string
 	groups map[uint32]*group
 	total  int64
-}
-
-// group is what is gathered of a data group.
-type group struct {
-	id        uint32
-	machine   *shardlog.Machine
-	log       raftlog.LogState
-	shards    map[stream.ShardID]*shard
-	segments  map[shardlog.SegmentID]*Segment
-	order     []shardlog.SegmentID
-	unapplied int // rows behind what the shards have
-}
-
-type shard struct {
-	state        shardlog.ShardState
-	found        Shard
-	firstFound   stream.Position
-	firstFoundMs int64
-	lastFound    stream.Position
-	runs         []shardlog.Run     // by first position
-	misled       shardlog.SegmentID // the last one of which it was told that runs do not lead there
 }
 
 // The identity is two lines: what it is, and the node's name.
@@ -147,40 +130,13 @@ func (in *inspection) metadata() error {
 		})
 	}
 	for id := uint32(1); id <= m.Founded(); id++ {
-		in.open(id)
+		k, err := in.kinds.ByID(id, m.GroupKind(id))
+		if err != nil {
+			return err
+		}
+		in.open(id, k)
 	}
 	return nil
-}
-
-// open reads log and small state of a data group.
-func (in *inspection) open(id uint32) *group {
-	if g, ok := in.groups[id]; ok {
-		return g
-	}
-	g := &group{id: id, shards: map[stream.ShardID]*shard{}, segments: map[shardlog.SegmentID]*Segment{}}
-	in.groups[id] = g
-	g.log = in.log(id)
-	g.machine = shardlog.New(shardlog.Config{Group: id, Store: in.store, Cache: tailcache.New(0), Logger: in.cfg.Logger})
-	if err := g.machine.Restore(in.store); err != nil {
-		in.report.find(BadState, groupName(id), "%v", err)
-		return g
-	}
-	for _, s := range g.machine.Shards() {
-		g.shards[s.ID] = &shard{state: s, found: Shard{
-			Stream: in.streamName(s.ID.Stream), Shard: s.ID.Name(), Phase: s.Phase.String(),
-			FirstPosition: uint64(s.FirstPosition), LastPosition: uint64(s.LastPosition), LastArrivalMs: s.LastArrivalMs,
-			EverRecords: s.Records, EverBytes: s.Bytes,
-		}}
-	}
-	for _, s := range g.machine.Segments() {
-		in.total += int64(s.Bytes) //nolint:gosec // bytes on one disk
-		g.order = append(g.order, s.SegmentID)
-		g.segments[s.SegmentID] = &Segment{
-			Class: s.Class, Segment: s.Segment, FirstPosition: uint64(s.FirstPosition), LastPosition: uint64(s.LastPosition),
-			FirstArrivalMs: s.FirstArrivalMs, LastArrivalMs: s.LastArrivalMs, Bytes: s.Bytes, Blocks: s.Blocks,
-		}
-	}
-	return g
 }
 
 func (in *inspection) streamName(id stream.StreamID) string {
@@ -203,7 +159,7 @@ func (in *inspection) scan(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		in.report.find(BadTable, in.near(last), "%v", err)
-		next := behind(last, from)
+		next := in.resumeAt(last, from)
 		if next == nil {
 			return nil
 		}
@@ -245,10 +201,10 @@ func (in *inspection) progress() {
 	}
 }
 
-// near names the place behind a key in words.
+// near describes the place after key last.
 func (in *inspection) near(last []byte) string {
-	if k, err := key.ParseBlock(last); err == nil {
-		return segmentName(k.Group, segmentOf(k))
+	if name, _, ok := in.segmentOf(last); ok {
+		return name
 	}
 	if len(last) == 0 {
 		return "the first rows"
@@ -256,14 +212,33 @@ func (in *inspection) near(last []byte) string {
 	return fmt.Sprintf("rows after key %x", last)
 }
 
-// behind is the key at which to go on after damage: the next segment if the
-// damage was among blocks, else the blocks. nil if that brings nothing new.
-func behind(last, from []byte) []byte {
-	next, _ := key.AllBlockBounds(0)
-	if k, err := key.ParseBlock(last); err == nil {
-		_, next = key.SegmentBounds(k.Group, k.Class, k.Segment)
-	} else if _, err := key.ParseBlock(from); err == nil || string(from) >= string(next) {
-		return nil
+// resumeAt returns the key at which a scan continues that began at from and failed
+// after last: the next segment, or else the next bulk rows. It returns nil if there
+// is nothing further to try.
+func (in *inspection) resumeAt(last, from []byte) (next []byte) {
+	if _, end, ok := in.segmentOf(last); ok {
+		return end
+	}
+	for _, k := range in.kinds {
+		if k.Bulk == nil {
+			continue
+		}
+		lo := k.Bulk(0).Lo
+		if bytes.Compare(lo, last) > 0 && bytes.Compare(lo, from) > 0 && (next == nil || bytes.Compare(lo, next) < 0) {
+			next = lo
+		}
 	}
 	return next
+}
+
+func (in *inspection) segmentOf(rowKey []byte) (name string, end []byte, ok bool) {
+	for _, k := range in.kinds {
+		if k.Segments == nil {
+			continue
+		}
+		if name, end, ok = k.Segments.Locate(rowKey); ok {
+			return name, end, true
+		}
+	}
+	return "", nil, false
 }

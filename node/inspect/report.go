@@ -3,7 +3,7 @@ package inspect
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -31,8 +31,10 @@ type Stream struct {
 // Group is a data group.
 type Group struct {
 	Group        uint32    `json:"group"`
-	NextPosition uint64    `json:"nextPosition"`
+	Kind         string    `json:"kind"`
+	NextPosition uint64    `json:"nextPosition"` // or the next revision, as the kind numbers its writes
 	TimeMs       int64     `json:"timeMs"`
+	Rows         uint64    `json:"rows"` // of its state, without the log
 	Log          Log       `json:"log"`
 	Shards       []Shard   `json:"shards"`
 	Segments     []Segment `json:"segments"`
@@ -59,33 +61,10 @@ func logOf(s raftlog.LogState) Log {
 }
 
 // Shard is a shard as its group knows it, and what was found of it.
-type Shard struct {
-	Stream        string `json:"stream"` // its name, or its number if the metadata does not know it
-	Shard         string `json:"shard"`
-	Phase         string `json:"phase"`
-	FirstPosition uint64 `json:"firstPosition"`
-	LastPosition  uint64 `json:"lastPosition"`
-	LastArrivalMs int64  `json:"lastArrivalMs"`
-	EverRecords   uint64 `json:"everRecords"`
-	EverBytes     uint64 `json:"everBytes"`
-	Records       uint64 `json:"records"` // kept on disk
-	Bytes         uint64 `json:"bytes"`
-	Blocks        uint64 `json:"blocks"`
-}
+type Shard = kind.ShardReport
 
 // Segment is a segment as the directory has it, and what was found in it.
-type Segment struct {
-	Class          uint8  `json:"class"`
-	Segment        uint64 `json:"segment"`
-	FirstPosition  uint64 `json:"firstPosition"`
-	LastPosition   uint64 `json:"lastPosition"`
-	FirstArrivalMs int64  `json:"firstArrivalMs"`
-	LastArrivalMs  int64  `json:"lastArrivalMs"`
-	Bytes          uint64 `json:"bytes"` // written, ever
-	Blocks         uint64 `json:"blocks"`
-	FoundBytes     uint64 `json:"foundBytes"`
-	FoundBlocks    uint64 `json:"foundBlocks"`
-}
+type Segment = kind.SegmentReport
 
 // Verified is what was read and checked.
 type Verified struct {
@@ -96,20 +75,21 @@ type Verified struct {
 	Unapplied uint64 `json:"unapplied"` // blocks of log entries that the next start will apply
 }
 
-// Kind is what is wrong.
-type Kind string
+// Kind classifies a finding.
+type Kind = kind.Problem
 
 // The findings. The help of "runnel inspect" explains each.
 const (
-	BadBlock        Kind = "bad-block"        // a block fails its checksum or does not fit its key
-	BadRow          Kind = "bad-row"          // a row has no place here, or leads to the wrong one
-	BadTable        Kind = "bad-table"        // a file of the store fails its checksum
-	BadState        Kind = "bad-state"        // the small state of a group cannot be read
-	BadIdentity     Kind = "bad-identity"     // the node's identity is missing or damaged
-	BadLog          Kind = "bad-log"          // log, term or vote of a group are not whole, or less than they were
-	MissingRecords  Kind = "missing-records"  // a shard has fewer records than it counted
-	OrphanBlock     Kind = "orphan-block"     // a block belongs to nothing: no segment, or no entry of the log
-	OverlappingRuns Kind = "overlapping-runs" // a position was given twice
+	BadTable    Kind = "bad-table"    // a file of the store fails its checksum
+	BadState    Kind = "bad-state"    // the state of a group cannot be loaded
+	BadIdentity Kind = "bad-identity" // the node's identity is missing or corrupt
+	BadLog      Kind = "bad-log"      // a group's log, term or vote is corrupt or incomplete
+
+	BadBlock        = kind.BadBlock
+	BadRow          = kind.BadRow
+	MissingRecords  = kind.MissingRecords
+	OrphanBlock     = kind.OrphanBlock
+	OverlappingRuns = kind.OverlappingRuns
 )
 
 // Finding is one thing that is wrong.
@@ -124,12 +104,8 @@ func (f Finding) String() string { return fmt.Sprintf("%s: %s: %s", f.Kind, f.Wh
 // maxFindings keeps a report of a directory that is damaged throughout readable.
 const maxFindings = 1000
 
-func (r *Report) find(kind Kind, where, format string, args ...any) {
+func (r *Report) find(problem Kind, where, format string, args ...any) {
 	if len(r.Findings) < maxFindings {
-		r.Findings = append(r.Findings, Finding{kind, where, fmt.Sprintf(format, args...)})
+		r.Findings = append(r.Findings, Finding{problem, where, fmt.Sprintf(format, args...)})
 	}
-}
-
-func segmentName(group uint32, id shardlog.SegmentID) string {
-	return fmt.Sprintf("group %d, %s", group, id)
 }

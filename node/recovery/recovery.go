@@ -11,13 +11,11 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/stream"
 )
 
 // Config says what to recover.
@@ -61,16 +59,18 @@ type Node struct{ ID, Zone, Peer string }
 // Group is what the node, or a survivor, has of a group. What others had behind Last is lost.
 type Group struct {
 	ID      uint32 // 0 is that of the metadata
+	Kind    string // of a data group
 	Here    bool   // there is a replica
 	From    string // the survivor that has it; "" is the node itself
 	Term    uint64
 	Last    uint64 // entry of the log
 	Applied uint64
-	Members []string        // as far as is applied
-	Next    stream.Position // 0 for the metadata
-	TimeMs  int64           // stamp of what was applied last; 0 for the metadata
+	Members []string // as far as is applied
+	Next    uint64   // the next position or revision; 0 for the metadata
+	TimeMs  int64    // stamp of what was applied last; 0 for the metadata
 	Shards  int
 
+	kind        *kind.Kind     // nil for the metadata
 	end         logstore.Place // of what was replicated
 	suspect     bool           // it was out of service
 	damage      error          // why it can not be read
@@ -78,7 +78,7 @@ type Group struct {
 }
 
 // Look tells what the node has. It changes nothing. Errors to tell apart:
-// storage.ErrLocked while the node runs, ErrNotFound, ErrCorrupt, and those above.
+// storage.ErrLocked while the node runs, ErrNotFound, ErrCorrupt, kind.ErrUnknown, and those above.
 func Look(cfg Config) (plan Plan, err error) {
 	store, err := cfg.open(true)
 	if err != nil {
@@ -123,7 +123,13 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	}
 	alone := true
 	for g := range meta.Founded() + 1 {
-		one, err := c.replica(store, g)
+		var k *kind.Kind
+		if g != raftlog.MetadataGroup {
+			if k, err = node.Kinds().ByID(g, meta.GroupKind(g)); err != nil {
+				return Plan{}, err
+			}
+		}
+		one, err := c.replica(store, g, k)
 		if err != nil {
 			return Plan{}, err
 		}
@@ -155,36 +161,35 @@ func (c *Config) metadata(store *storage.Store) (*metadata.Machine, error) {
 	return meta, nil
 }
 
-// replica is what a store has of a group. A damaged one is no error yet: another node may have the group.
-func (c *Config) replica(store *storage.Store, id uint32) (Group, error) {
-	g, err := c.group(store, id)
+// replica describes what a store has of a group. k is nil for the metadata. A corrupt
+// replica is not an error yet, because another node may have the group.
+func (c *Config) replica(store *storage.Store, id uint32, k *kind.Kind) (Group, error) {
+	g, err := c.load(store, id, k)
 	if errors.Is(err, storage.ErrCorrupt) {
-		return Group{ID: id, damage: err}, nil
+		g, err = Group{ID: id, damage: err}, nil
+	}
+	if k != nil {
+		g.Kind, g.kind = k.Name, k
 	}
 	return g, err
 }
 
-func (c *Config) group(store *storage.Store, id uint32) (Group, error) {
+func (c *Config) load(store *storage.Store, id uint32, k *kind.Kind) (Group, error) {
 	s, errs := raftlog.Inspect(c.logs(store), id)
 	if err := errors.Join(errs...); err != nil {
 		return Group{}, fmt.Errorf("group %d: %w", id, err)
 	}
 	g := Group{ID: id, Here: max(s.Last, s.Applied) > 0, Term: s.Term, Last: max(s.Last, s.Applied), Applied: s.Applied, Members: s.Members}
 	g.end, g.suspect = s.Replicated, s.Suspect
-	if id == raftlog.MetadataGroup {
+	if k == nil {
 		return g, nil
 	}
-	m := c.machine(store, id)
+	m := k.NewMachine(id, store, c.Logger)
 	if err := m.Restore(store); err != nil {
 		return Group{}, fmt.Errorf("%w: group %d: %w", storage.ErrCorrupt, id, err)
 	}
-	tip := m.Tip()
-	g.Next, g.TimeMs = tip.Next, tip.TimeMs
+	g.Next, g.TimeMs = m.Progress()
 	return g, nil
-}
-
-func (c *Config) machine(store *storage.Store, id uint32) *shardlog.Machine {
-	return shardlog.New(shardlog.Config{Group: id, Store: store, Cache: tailcache.New(0), Logger: c.Logger})
 }
 
 // Run recovers, and returns what it began with and the new identity. After an error
@@ -214,17 +219,15 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 	if err := broker.Settle(store); err != nil {
 		return plan, "", err
 	}
-	next, err := shardlog.RaiseTo(plan.highest(), cfg.Now())
+	floor, err := kind.Floor(plan.highest(), cfg.Now())
 	if err != nil {
 		return plan, "", err
-	}
-	raise := func(term uint64) [][]byte {
-		return [][]byte{shardlog.Encode(nil, shardlog.Stamp{Term: term}, shardlog.Raise{To: next})}
 	}
 	for _, g := range plan.Groups[1:] {
 		if err := cfg.adopt(store, g); err != nil {
 			return plan, "", err
 		}
+		raise := func(term uint64) [][]byte { return [][]byte{g.kind.Raise(term, floor)} }
 		if err := raftlog.Recover(cfg.logs(store), g.ID, plan.Node, raise); err != nil {
 			return plan, "", err
 		}
@@ -251,7 +254,7 @@ func (p *Plan) missing() (groups []uint32) {
 // highest is the greatest position that any group would give next. All go on from
 // the same one: in the lost majority a shard may have come into being in a group that
 // was ahead of the one in which a shard of the same number will be put now.
-func (p *Plan) highest() (most stream.Position) {
+func (p *Plan) highest() (most uint64) {
 	for _, g := range p.Groups {
 		most = max(most, g.Next)
 	}

@@ -135,7 +135,7 @@ func TestBetterReplicaIsTaken(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				return errors.Join(raftlog.Adopt(store, from, group, cfg.machine(store, group), false), from.Close())
+				return errors.Join(raftlog.Adopt(store, from, group, broker.ShardKind().NewMachine(group, store, nil), false), from.Close())
 			})
 			for range 3 { // each has a later term
 				if _, _, err := Run(Config{Dir: "0", FS: disk, Random: crand.Reader, Now: time.Now}); err != nil {
@@ -236,7 +236,7 @@ func erase(cfg *Config, store *storage.Store, group uint32) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(host.Erase(group, cfg.machine(store, group)), host.Close(context.Background()))
+	return errors.Join(host.Erase(group, broker.ShardKind().NewMachine(group, store, nil)), host.Close(context.Background()))
 }
 
 // goesOn starts a node that was recovered. It has the records, and gives no position that the lost ones may have given.

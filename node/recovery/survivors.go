@@ -31,7 +31,7 @@ func (c *Config) borrow(p *Plan, meta *metadata.Machine, dir string) (err error)
 		return fmt.Errorf("it does not belong to cluster %x", meta.Cluster())
 	}
 	for i, own := range p.Groups {
-		g, err := other.replica(store, own.ID)
+		g, err := other.replica(store, own.ID, own.kind)
 		switch {
 		case err != nil:
 			return err
@@ -94,7 +94,7 @@ func (c *Config) copy(store *storage.Store, g Group) (err error) {
 	if c.Copying != nil {
 		c.Copying(g)
 	}
-	return raftlog.Adopt(store, from, g.ID, c.machine(store, g.ID), g.overSuspect)
+	return raftlog.Adopt(store, from, g.ID, g.kind.NewMachine(g.ID, store, c.Logger), g.overSuspect)
 }
 
 // at is the same for another data directory.

@@ -273,7 +273,9 @@ type PinGroupResponse struct {
 	// The node that holds the snapshot.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// The applied log index of the snapshot.
-	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// The kind of the group, such as "kv". Empty for the metadata and for groups that hold shards.
+	Kind          string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -320,6 +322,13 @@ func (x *PinGroupResponse) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+func (x *PinGroupResponse) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
 }
 
 // PinnedGroup identifies a snapshot created by PinGroup.
@@ -804,10 +813,11 @@ const file_runnel_v1_backup_proto_rawDesc = "" +
 	"\x13ThawStreamsResponse\"=\n" +
 	"\x0fPinGroupRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\rR\x05group\"<\n" +
+	"\x05group\x18\x02 \x01(\rR\x05group\"P\n" +
 	"\x10PinGroupResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"M\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\"M\n" +
 	"\vPinnedGroup\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x12\n" +

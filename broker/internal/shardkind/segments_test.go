@@ -1,20 +1,17 @@
-package restore
+package shardkind
 
 import (
 	"errors"
 	"testing"
 
-	"go.uber.org/goleak"
-
-	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // A segment that was backed up whole may have blocks of a shard that was purged
-// since: they are left out. What belongs elsewhere, or is damaged, is refused.
+// since: they are left out. Misplaced and corrupt rows are rejected.
 func TestBlocksOfPurgedShardsAreLeftOut(t *testing.T) {
 	store, err := storage.Open(storage.Config{Dir: "db", FS: storage.NewCrashableMem()})
 	if err != nil {
@@ -34,7 +31,7 @@ func TestBlocksOfPurgedShardsAreLeftOut(t *testing.T) {
 	}
 	b.Close()
 	block := stream.AppendBlock(nil, stream.BlockHeader{First: 1, ArrivedMs: 1000}, []stream.Record{{PartitionKey: "k", Data: []byte("data")}})
-	f := blockFilter{store: store, group: 3, segment: shardlog.SegmentID{Segment: 5}}
+	keep := Kind.Segments.Filter(store, 3, kind.SegmentID{Segment: 5})
 	at := func(group uint32, segment uint64, shard stream.ShardID) []byte {
 		return key.BlockKey{Group: group, Segment: segment, Shard: shard, First: 1}.Append(nil)
 	}
@@ -44,17 +41,15 @@ func TestBlocksOfPurgedShardsAreLeftOut(t *testing.T) {
 		err        error
 	}{
 		{key: at(3, 5, kept), value: block, taken: true},
-		{key: at(3, 5, kept), value: []byte("damage"), err: backup.ErrDamaged},
+		{key: at(3, 5, kept), value: []byte("damage"), err: kind.ErrBadRow},
 		{key: at(3, 5, purged), value: block},
 		{key: at(3, 5, kept), value: block, taken: true},
-		{key: at(3, 6, kept), value: block, err: backup.ErrDamaged},
-		{key: at(4, 5, kept), value: block, err: backup.ErrDamaged},
-		{key: []byte("key"), value: block, err: backup.ErrDamaged},
+		{key: at(3, 6, kept), value: block, err: kind.ErrBadRow},
+		{key: at(4, 5, kept), value: block, err: kind.ErrBadRow},
+		{key: []byte("key"), value: block, err: kind.ErrBadRow},
 	} {
-		if taken, err := f.takes(c.key, c.value); taken != c.taken || !errors.Is(err, c.err) {
+		if taken, err := keep(c.key, c.value); taken != c.taken || !errors.Is(err, c.err) {
 			t.Errorf("case %d: %v, %v", i, taken, err)
 		}
 	}
 }
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
