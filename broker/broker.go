@@ -103,7 +103,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 		Peer:               func(node string) fetch.Peer { return deps.Peers.Peer(node) },
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)
-	b.export = export.New(b.cluster, b.control)
+	b.export = export.New(b.cluster, b.control, deps.kinds())
 	return b
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
@@ -114,6 +115,8 @@ type Deps struct {
 	// Register, if set, is called once before any group is opened. Services use it to add their
 	// kinds of group and their peer calls.
 	Register func(*cluster.Cluster)
+	// Kinds describes every kind of group to backups. The default is ShardKind alone.
+	Kinds kind.Set
 }
 
 // WithClock is the configuration with another clock, for tests that move it: elapsed

@@ -194,9 +194,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
 		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
-		Register: func(c *kernel.Cluster) {
-			n.kv = kv.New(c, kv.Config{InFlightBytes: cfg.InFlightBytes / 2, OnCorrupt: n.damages.note})
-		},
+		Kinds: Kinds(), Register: func(c *kernel.Cluster) { n.hostKinds(c, cfg) },
 	}
 	if n.peers != nil {
 		var err error

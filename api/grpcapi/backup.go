@@ -80,7 +80,7 @@ func (s *backupService) PinGroup(ctx context.Context, req *runnelv1.PinGroupRequ
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	return &runnelv1.PinGroupResponse{Node: p.Node, Index: p.Index}, nil
+	return &runnelv1.PinGroupResponse{Node: p.Node, Index: p.Index, Kind: p.Kind}, nil
 }
 
 func (s *backupService) ListSegments(ctx context.Context, req *runnelv1.ListSegmentsRequest) (*runnelv1.ListSegmentsResponse, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -22,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/node/recovery"
@@ -171,6 +173,17 @@ func populate(t *testing.T, c *cluster) {
 	_, err := c.client.PutOnce(ctx, "orders", once, []client.Record{{PartitionKey: "k", Data: []byte("encrypted, with a producer ID")}})
 	check(t, err)
 
+	// The event stays in its outbox, because the stream does not exist.
+	txn := kv.Txn{
+		If: []kv.Condition{{Key: []byte("k")}}, Put: []kv.Put{{Key: []byte("k"), Value: []byte("v")}},
+		Emit: []kv.Event{{Stream: "missing", PartitionKey: "k", Data: []byte("undelivered")}},
+	}
+	eventually(t, "a key-value item", func() bool {
+		_, err := c.nodes[0].KV().Commit(ctx, "p", txn)
+		_, exists := errors.AsType[*kv.ConditionError](err)
+		return err == nil || exists
+	})
+
 	var leases client.Leases
 	eventually(t, "a lease", func() bool {
 		leases, err = c.client.Heartbeat(ctx, "orders", client.Heartbeat{Group: "billing", Member: "one", Start: client.Horizon()})
@@ -237,6 +250,11 @@ func describe(t *testing.T, c *cluster) map[string]string {
 		fmt.Fprintf(&positions, "%+v\n", s)
 	}
 	all["DescribeGroup"] = positions.String()
+	item, err := c.nodes[0].KV().Get(t.Context(), "p", []byte("k"))
+	check(t, err)
+	backlog, err := c.nodes[0].KV().Backlog(t.Context(), "p", "missing")
+	check(t, err)
+	all["the key-value store"] = fmt.Sprintf("%+v, %d events of %d bytes", item, backlog.Events, backlog.Bytes)
 	return all
 }
 

@@ -43,6 +43,11 @@ var fates = map[string]fate{
 	"Shard":                 rewritten,
 	"ShardSegment":          copied,
 
+	"GroupState kv": rewritten,
+	"KVEvent":       copied,
+	"KVItem":        copied,
+	"KVOutbox":      copied,
+
 	"MetaAccessKey":           omitted,
 	"MetaConsumer":            copied,
 	"MetaDelivery":            rewritten,
@@ -61,6 +66,7 @@ var fates = map[string]fate{
 	"MetaState cluster":       rewritten,
 	"MetaState commitment":    copied,
 	"MetaState freeze":        omitted,
+	"MetaState kinds":         copied,
 	"MetaState system":        rewritten,
 	"MetaStream":              copied,
 }
@@ -182,7 +188,7 @@ func kindsInSource(t *testing.T) []string {
 	document := regexp.MustCompile(`\.SetDocument\([\w.()]+, ("?[\w.]+)`)
 	for dir, source := range packages {
 		for _, m := range document.FindAllStringSubmatch(source, -1) {
-			if m[1] != "name" || dir != "catalog" && dir != "node" {
+			if m[1] != "name" || dir != "catalog" && dir != "service/catalogsvc" {
 				named("MetaDocument", source, m[1])
 			}
 		}

@@ -98,6 +98,8 @@ func smallSpans(group uint32) []storage.Span {
 // Restored is the row of a group as it stands after a restore: positions go on from
 // the one that RaiseTo tells, so that no number that was given after the backup is
 // given again. So do the epochs of leases. Other rows stay as they are.
+//
+// It remains for programs written against the first release. A restore applies Raise instead.
 func Restored(group uint32, k, v []byte, from stream.Position) ([]byte, error) {
 	if bytes.Equal(k, key.GroupState(group, numbersRow)) {
 		last, err := decodeNumbers(v)
@@ -119,6 +121,8 @@ func Restored(group uint32, k, v []byte, from stream.Position) ([]byte, error) {
 
 // Unused is the row of a group that had none, since nothing was put into it before the
 // backup. Restored makes of it what the others go on with.
+//
+// It remains for programs written against the first release. A restore applies Raise instead.
 func Unused(group uint32) (k, v []byte) {
 	return key.GroupState(group, groupRow), groupState{next: 1, segmentBytes: defaultSegmentBytes}.encode()
 }
@@ -131,6 +135,8 @@ func HasShard(from storage.Reader, group uint32, of SegmentID, shard stream.Shar
 
 // NextPosition reads the next position out of a group's row; ok is false for
 // other rows.
+//
+// It remains for programs written against the first release. A restore applies Raise instead.
 func NextPosition(group uint32, k, v []byte) (next stream.Position, ok bool, err error) {
 	if !bytes.Equal(k, key.GroupState(group, groupRow)) {
 		return 0, false, nil

@@ -74,7 +74,7 @@ func TestNewerFormatsAreNotJudged(t *testing.T) {
 	}
 	create(t, n)
 	stop(t, n)
-	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), "supports only version 3; upgrade Runnel") {
+	if r, err := Run(t.Context(), Config{Dir: dir}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("supports only version %d; upgrade Runnel", metadata.ProgramVersion)) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

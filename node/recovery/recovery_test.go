@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/logstore"
@@ -28,6 +29,7 @@ import (
 // The power is cut before each operation of the disk in turn, and the recovery repeated on what is left.
 // The node lacks the records, or can not read them; they come from a survivor.
 func TestInterruptedRecoveryIsRepeated(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	before, given := survivors(ctx, t)
@@ -65,6 +67,9 @@ func interrupt(ctx context.Context, t *testing.T, disk *storage.MemFS, given []s
 	places := make(chan struct{}, 8) // most of it waits for elections
 	var all sync.WaitGroup
 	for i, left := range cuts {
+		if i%testenv.Size(6, 1) != 0 {
+			continue
+		}
 		all.Go(func() {
 			places <- struct{}{}
 			defer func() { <-places }()
@@ -103,6 +108,7 @@ func soundIsWhole(t *testing.T, disk storage.FS) {
 
 // The node's own replica gives way to a survivor's that is better, whatever was done before.
 func TestBetterReplicaIsTaken(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	before, given := survivors(ctx, t)

@@ -3,19 +3,19 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/redact"
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -26,7 +26,9 @@ type Service struct {
 	cluster *cluster.Cluster
 	meta    *metadata.Machine
 	control *control.Service
+	kinds   kind.Set
 	pins    pins
+	pauses  pauses
 }
 
 var (
@@ -39,47 +41,49 @@ var (
 )
 
 // New returns a Service and registers its peer calls.
-func New(c *cluster.Cluster, streams *control.Service) *Service {
-	svc := &Service{cluster: c, meta: c.Metadata(), control: streams}
+func New(c *cluster.Cluster, streams *control.Service, kinds kind.Set) *Service {
+	svc := &Service{cluster: c, meta: c.Metadata(), control: streams, kinds: kinds, pauses: pauses{starting: make(chan struct{}, 1)}}
 	cluster.Handle(c, callFreeze, svc.freeze)
 	cluster.Handle(c, callThaw, svc.thaw)
 	cluster.Handle(c, callPin, svc.pin)
 	cluster.Handle(c, callSegments, svc.segments)
 	cluster.Handle(c, callRows, svc.rowsRaw)
 	cluster.Handle(c, callRelease, svc.release)
+	cluster.Handle(c, callPause, svc.pause)
+	cluster.Handle(c, callResume, svc.resume)
 	return svc
 }
 
 // Close releases all pinned snapshots and rejects new ones.
-func (svc *Service) Close() { svc.pins.close() }
+func (svc *Service) Close() {
+	svc.pins.close()
+	svc.pauses.endAll()
+}
 
 const (
-	// pinLife is how long a group stays pinned that nobody reads. It keeps files
-	// alive that are of no other use.
-	pinLife = 15 * time.Minute
-	// pendingWait is how long a freeze waits for operations under way before it
-	// tells how many there are.
+	// pendingWait is how long a freeze waits for stream changes in progress before it
+	// returns their number.
 	pendingWait = 2 * time.Second
-	// rowPage is about how many bytes of rows go in one answer.
+	// rowPage is the approximate size of a page of rows, in bytes.
 	rowPage = 1 << 20
-	// segmentPage is how many segments do.
+	// segmentPage is the most segments in one response.
 	segmentPage = 4096
 )
 
 // BackupToken names a backup while it is taken.
 type BackupToken [16]byte
 
-// FreezeCall holds off changes of streams.
+// FreezeCall asks to block changes to streams.
 type FreezeCall struct {
 	Token BackupToken   `json:"Token"`
 	For   time.Duration `json:"For"`
 }
 
-// Frozen is the answer.
+// Frozen is the response to a FreezeCall.
 type Frozen struct {
 	Cluster string `json:"Cluster"` // hex
 	Groups  uint32 `json:"Groups"`
-	Pending int    `json:"Pending"` // streams that are being changed still
+	Pending int    `json:"Pending"` // streams with a change still in progress
 }
 
 // PinCall names a group that is pinned, or is to be.
@@ -88,13 +92,14 @@ type PinCall struct {
 	Group uint32      `json:"Group"`
 }
 
-// Pinned tells who keeps a group, and up to which index of its log it was applied.
+// Pinned names the node that holds a pin, and the applied index of the pinned group.
 type Pinned struct {
 	Node  string `json:"Node"`
 	Index uint64 `json:"Index"`
+	Kind  string `json:"Kind,omitempty"` // empty for the metadata and for shards
 }
 
-// SegmentsCall asks for segments of a pinned group behind one.
+// SegmentsCall asks for the segments of a pinned group that follow After.
 type SegmentsCall struct {
 	PinCall
 
@@ -108,8 +113,8 @@ type HeldSegment struct {
 	Closed bool `json:"Closed"` // it takes no more blocks
 }
 
-// RowsCall asks for rows of a segment of a pinned group; of number 0: for all
-// rows but blocks. Of the metadata it asks for all.
+// RowsCall asks for the rows of a segment of a pinned group. Segment number 0 stands
+// for all rows outside segments.
 type RowsCall struct {
 	PinCall
 
@@ -120,7 +125,7 @@ type RowsCall struct {
 // HeldRows is a page of rows: uvarint length of key and of value, key, value; and so on.
 type HeldRows struct {
 	Rows []byte
-	Next []byte // where to go on; nil if that was all
+	Next []byte // the key at which to continue; nil after the last page
 }
 
 // FreezeStreams implements broker.Broker.FreezeStreams, which documents it.
@@ -135,12 +140,25 @@ func (svc *Service) freeze(ctx context.Context, c FreezeCall) (Frozen, error) {
 	}
 	id := svc.meta.Cluster()
 	f := Frozen{Cluster: hex.EncodeToString(id[:]), Groups: svc.meta.Founded()}
+	if f.Pending = svc.awaitStreams(ctx); f.Pending > 0 {
+		return f, nil // the caller asks again
+	}
+	if err := svc.pauseGroups(ctx, c); err != nil {
+		// Callers do not thaw after a failed freeze. If this fails too, both expire.
+		_, _ = svc.thaw(ctx, c.Token)
+		return Frozen{}, err
+	}
+	return f, nil
+}
+
+// awaitStreams waits briefly for stream changes in progress and returns how many remain.
+func (svc *Service) awaitStreams(ctx context.Context) int {
 	ctx, cancel := context.WithTimeout(ctx, pendingWait)
 	defer cancel()
 	for {
 		pending := svc.control.PendingStreams()
-		if f.Pending = len(pending); f.Pending == 0 {
-			return f, nil
+		if len(pending) == 0 {
+			return 0
 		}
 		s, ok := svc.meta.StreamByID(pending[0])
 		if !ok {
@@ -149,20 +167,25 @@ func (svc *Service) freeze(ctx context.Context, c FreezeCall) (Frozen, error) {
 		select {
 		case <-s.Superseded():
 		case <-ctx.Done():
-			return f, nil
+			return len(pending)
 		}
 	}
 }
 
-// ThawStreams ends a freeze. CodeInvalidArgument: it has not held all the time.
+// ThawStreams ends a freeze. It returns CodeInvalidArgument if the freeze, or the pause of a
+// group, ended early.
 func (svc *Service) ThawStreams(ctx context.Context, t BackupToken) error {
 	_, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callThaw, t)
 	return err
 }
 
 func (svc *Service) thaw(ctx context.Context, t BackupToken) (cluster.Empty, error) {
+	paused := svc.groupsToPause() // groups can be added as soon as the freeze ends
 	_, err := svc.cluster.ProposeMetadata(ctx, &metadata.Unfreeze{Token: t})
-	return cluster.Empty{}, err
+	if err != nil && stream.CodeOf(err) == stream.CodeUnavailable {
+		return cluster.Empty{}, err // the call is retried, and must then find the pauses
+	}
+	return cluster.Empty{}, cmp.Or(err, svc.resumeGroups(ctx, t, paused))
 }
 
 // PinGroup implements broker.Broker.PinGroup, which documents it.
@@ -178,18 +201,30 @@ func (svc *Service) pin(ctx context.Context, c PinCall) (Pinned, error) {
 	if err := cluster.VerifyLeader(ctx, g); err != nil {
 		return Pinned{}, err
 	}
-	p := &pin{group: c.Group, snap: svc.cluster.Store().NewSnapshot()}
-	err := p.open()
+	p := &pin{group: c.Group}
+	pinned := Pinned{Node: svc.cluster.NodeID()}
+	var err error
+	if c.Group != raftlog.MetadataGroup {
+		if p.kind, err = svc.kinds.ByID(c.Group, svc.meta.GroupKind(c.Group)); err != nil {
+			return Pinned{}, stream.Wrap(stream.CodeInvalidArgument, err, "cannot back up the cluster")
+		}
+		p.spans = p.kind.StateSpans(c.Group, p.kind.NewMachine(c.Group, svc.cluster.Store(), svc.cluster.Logger()))
+		if p.kind.ID != metadata.KindShards {
+			pinned.Kind = p.kind.Name
+		}
+	}
+	p.snap = svc.cluster.Store().NewSnapshot()
+	pinned.Index, err = raftlog.AppliedIn(p.snap, c.Group)
 	if err == nil {
 		err = svc.pins.add(c, p)
 	}
 	if err != nil {
 		return Pinned{}, errors.Join(stream.Wrap(stream.CodeInternal, err, fmt.Sprintf("pin group %d", c.Group)), p.snap.Close())
 	}
-	return Pinned{Node: svc.cluster.NodeID(), Index: p.index}, nil
+	return pinned, nil
 }
 
-// Segments tells segments of a pinned group at the node that keeps it.
+// Segments lists segments of a pinned group at the node that holds the pin.
 func (svc *Service) Segments(ctx context.Context, node string, c SegmentsCall) ([]HeldSegment, error) {
 	return cluster.AtNode(ctx, svc.cluster, node, callSegments, c)
 }
@@ -200,20 +235,24 @@ func (svc *Service) segments(_ context.Context, c SegmentsCall) (out []HeldSegme
 		return nil, err
 	}
 	defer done()
-	if p.held == nil {
-		return nil, nil // the metadata has none
+	if !p.segmented() {
+		return nil, nil
 	}
-	infos, err := p.held.Segments(c.After, segmentPage)
+	segments, err := p.kind.Segments.List(p.snap, p.group, kind.SegmentID(c.After), segmentPage)
 	if err != nil {
-		return nil, heldError(err)
+		return nil, readError(err)
 	}
-	for _, s := range infos {
-		out = append(out, HeldSegment{s, p.held.Closed(s.SegmentID)})
+	for _, s := range segments {
+		// The response types are released API, in the terms of the first kind with segments.
+		out = append(out, HeldSegment{Closed: s.Closed, SegmentInfo: shardlog.SegmentInfo{
+			SegmentID: shardlog.SegmentID(s.SegmentID), FirstPosition: s.FirstPosition, LastPosition: s.LastPosition,
+			FirstArrivalMs: s.FirstArrivalMs, LastArrivalMs: s.LastArrivalMs, Bytes: s.Bytes, Blocks: s.Blocks,
+		}})
 	}
 	return out, nil
 }
 
-// Rows reads a page of rows of a pinned group at the node that keeps it.
+// Rows reads a page of rows of a pinned group at the node that holds the pin.
 func (svc *Service) Rows(ctx context.Context, node string, c RowsCall) (HeldRows, error) {
 	if node == svc.cluster.NodeID() {
 		return svc.rows(ctx, c)
@@ -243,13 +282,8 @@ func (svc *Service) rows(_ context.Context, c RowsCall) (page HeldRows, err erro
 		page.Next = append(append(page.Next, k...), 0)
 		return errPage
 	}
-	if p.held == nil {
-		err = metadata.Rows(p.snap, c.From, redact.Delivery, each)
-	} else {
-		err = p.held.Rows(c.Of, c.From, each)
-	}
-	if err != nil && !errors.Is(err, errPage) {
-		return HeldRows{}, heldError(err)
+	if err := p.rows(kind.SegmentID(c.Of), c.From, each); err != nil && !errors.Is(err, errPage) {
+		return HeldRows{}, readError(err)
 	}
 	return page, nil
 }
@@ -275,7 +309,7 @@ func parseHeldRows(raw []byte) (HeldRows, error) {
 	return page, nil
 }
 
-func heldError(err error) error {
+func readError(err error) error {
 	if errors.Is(err, storage.ErrReplaced) {
 		return stream.Wrap(stream.CodeInvalidArgument, err, "the replica being backed up was replaced by a snapshot; run the backup again")
 	}
@@ -285,7 +319,7 @@ func heldError(err error) error {
 	return stream.Wrap(stream.CodeInternal, err, "read data for the backup")
 }
 
-// ReleaseGroup lets go of a pinned group at the node that keeps it.
+// ReleaseGroup releases a pin at the node that holds it.
 func (svc *Service) ReleaseGroup(ctx context.Context, node string, c PinCall) error {
 	_, err := cluster.AtNode(ctx, svc.cluster, node, callRelease, c)
 	return err
@@ -294,103 +328,4 @@ func (svc *Service) ReleaseGroup(ctx context.Context, node string, c PinCall) er
 func (svc *Service) release(_ context.Context, c PinCall) (cluster.Empty, error) {
 	svc.pins.drop(c)
 	return cluster.Empty{}, nil
-}
-
-// pin is a group as it was at one moment.
-type pin struct {
-	group uint32
-	snap  *storage.Snapshot
-	held  *shardlog.Held // nil: the metadata
-	index uint64
-
-	reading sync.RWMutex // held for reading while rows are read
-	gone    bool         // under reading
-	life    *time.Timer
-}
-
-func (p *pin) open() (err error) {
-	if p.index, err = raftlog.AppliedIn(p.snap, p.group); err == nil && p.group != raftlog.MetadataGroup {
-		p.held, err = shardlog.Hold(p.snap, p.group)
-	}
-	return err
-}
-
-func (p *pin) close() {
-	p.reading.Lock()
-	defer p.reading.Unlock()
-	if !p.gone {
-		p.gone = true
-		p.life.Stop()
-		_ = p.snap.Close() // of reading there is nothing to lose
-	}
-}
-
-// pins are what backups keep at this node.
-type pins struct {
-	mu     sync.Mutex
-	all    map[PinCall]*pin
-	closed bool
-}
-
-func (s *pins) add(c PinCall, p *pin) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		return cluster.ErrStopping
-	}
-	if s.all == nil {
-		s.all = map[PinCall]*pin{}
-	}
-	if old := s.all[c]; old != nil {
-		go old.close() // somebody may be reading it
-	}
-	s.all[c] = p
-	p.life = time.AfterFunc(pinLife, func() { s.expire(c, p) })
-	return nil
-}
-
-// use finds a pin and keeps it until done.
-func (s *pins) use(c PinCall) (p *pin, done func(), err error) {
-	s.mu.Lock()
-	p = s.all[c]
-	s.mu.Unlock()
-	if p != nil {
-		p.reading.RLock()
-		if !p.gone {
-			p.life.Reset(pinLife)
-			return p, p.reading.RUnlock, nil
-		}
-		p.reading.RUnlock()
-	}
-	return nil, nil, stream.Errorf(stream.CodeInvalidArgument, "group %d is no longer pinned for this backup; run the backup again", c.Group)
-}
-
-func (s *pins) expire(c PinCall, p *pin) {
-	s.mu.Lock()
-	if s.all[c] == p {
-		delete(s.all, c)
-	}
-	s.mu.Unlock()
-	p.close()
-}
-
-func (s *pins) drop(c PinCall) {
-	s.mu.Lock()
-	p := s.all[c]
-	delete(s.all, c)
-	s.mu.Unlock()
-	if p != nil {
-		p.close()
-	}
-}
-
-// close lets go of everything, for ever.
-func (s *pins) close() {
-	s.mu.Lock()
-	all := s.all
-	s.all, s.closed = nil, true
-	s.mu.Unlock()
-	for _, p := range all {
-		p.close()
-	}
 }
