@@ -27,6 +27,7 @@ import (
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/node/recovery"
+	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -50,7 +51,6 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(buckets, bucket), nil }
 		cfg.HTTP, cfg.Keys = listen(t), ring
 		cfg.Broker.Packing = coalesce.Packing{Many: 4, Enough: 4}
-		// The name of a deleted stream has a row only until the next second.
 		cfg.Broker.Now = func() time.Time { return now }
 	}
 	dir, place := t.TempDir(), backup.Dir(t.TempDir())
@@ -202,9 +202,16 @@ func populate(t *testing.T, c *cluster) {
 	check(t, err)
 	_, err = c.client.CreateKey(ctx, client.KeySpec{User: "ann"})
 	check(t, err)
-	c.create(t, "deleted", 1)
-	check(t, c.client.DeleteStream(ctx, "deleted"))
-	check(t, c.client.WaitDeleted(ctx, "deleted"))
+	// A name keeps a row only if its stream is created and deleted within the same second.
+	eventually(t, "the row of a deleted stream's name", func() bool {
+		c.create(t, "deleted", 1)
+		check(t, c.client.DeleteStream(ctx, "deleted"))
+		check(t, c.client.WaitDeleted(ctx, "deleted"))
+		first := c.nodes[0].Broker().Cluster()
+		check(t, first.ReadBarrier(ctx))
+		_, row, err := first.Store().Get(key.MetaName("deleted"))
+		return err == nil && row.Close() == nil
+	})
 	eventually(t, "the start of delivery", func() bool {
 		d, err := c.client.DescribeDelivery(ctx, "lake")
 		return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node == "" })
