@@ -115,8 +115,9 @@ func TestKVOnThreeNodes(t *testing.T) {
 		nodes     int
 	}{{"restore", restoredDir, 3}, {"recovery", dir, 1}} {
 		c := start(t, after.nodes, after.dir)
-		if revision := c.increment(t); revision < 1<<50 {
-			t.Errorf("after the %s, revision %d may have been issued before", after.name, revision)
+		if revision := c.increment(t); revision < issued+1000 { // the clock has advanced by far more microseconds
+
+			t.Errorf("after the %s, revision %d is too close to %d and may have been issued before", after.name, revision, issued)
 		}
 		c.checkEvents(t)
 		for _, k := range largeKeys {
@@ -257,4 +258,58 @@ func TestInspectFindsCorruptKVRows(t *testing.T) {
 	if corrupted < 4 || len(report.Findings) != corrupted || slices.ContainsFunc(report.Findings, func(f inspect.Finding) bool { return f.Kind != inspect.BadRow }) {
 		t.Errorf("%d rows were corrupted, and the findings are %v", corrupted, report.Findings)
 	}
+}
+
+func TestInspectFindsLostKVRows(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := start(t, 1, dir)
+	c.increment(t)
+	c.stop(t)
+	change := func(f func(*storage.Batch)) {
+		store, err := storage.Open(storage.Config{Dir: node.StoreDir(dir)})
+		check(t, err)
+		batch := store.NewBatch()
+		f(batch)
+		check(t, batch.Commit(true))
+		batch.Close()
+		check(t, store.Close())
+	}
+	rows := rowsIn(t, dir)
+	// One row of each kind is lost in turn, all from the group that has the counter.
+	lost := map[string]string{}
+	for k := range rows {
+		if name := kindOf(k); name == "KVEvent" || name == "KVOutbox" {
+			group, _ := key.GroupOf([]byte(k))
+			lost[name], lost["group"] = k, string(key.GroupState(group, "kv"))
+		}
+	}
+	for _, name := range []string{"KVEvent", "KVOutbox", "group"} {
+		k := lost[name]
+		change(func(b *storage.Batch) { b.Delete([]byte(k)) })
+		if report, err := inspect.Run(t.Context(), inspect.Config{Dir: dir}); err != nil || len(report.Findings) == 0 {
+			t.Errorf("a lost %s row was not found: %v", name, err)
+		}
+		change(func(b *storage.Batch) { b.Set([]byte(k), []byte(rows[k])) })
+	}
+}
+
+// A restore would reject the row, so the backup must not count as complete.
+func TestBackupFailsOnACorruptKVRow(t *testing.T) {
+	t.Parallel()
+	c := start(t, 1, "")
+	c.increment(t)
+	kernel := c.nodes[0].Broker().Cluster()
+	group := kernel.Groups(kv.Kind.ID)[0]
+	batch := kernel.Store().NewBatch()
+	batch.Set(key.KVItem(group, "p", []byte("k")), []byte("corrupt"))
+	check(t, batch.Commit(true))
+	batch.Close()
+	if _, err := c.hookedBackup(t, backup.Dir(t.TempDir()), func(uint32) {}); err == nil || !strings.Contains(err.Error(), "is corrupt") {
+		t.Errorf("the backup returned %v", err)
+	}
+	eventually(t, "the quarantine of the replica", func() bool {
+		leads, _ := kernel.Raft(group).Leadership()
+		return !leads
+	})
 }

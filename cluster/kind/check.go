@@ -2,7 +2,6 @@ package kind
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -45,25 +44,6 @@ const (
 	OrphanBlock     Problem = "orphan-block"     // a block belongs to no segment, or to no log entry
 	OverlappingRuns Problem = "overlapping-runs" // a position was issued twice
 )
-
-// CheckEachRow returns a Kind.NewChecker for a kind whose rows can be checked one
-// by one. Each error from check becomes a BadRow finding.
-func CheckEachRow(check func(k, v []byte) error) func(Inspection) Checker {
-	return func(in Inspection) Checker { return rowChecker{in, check} }
-}
-
-type rowChecker struct {
-	in    Inspection
-	check func(k, v []byte) error
-}
-
-func (c rowChecker) Row(k, v []byte) {
-	if err := c.check(k, v); err != nil {
-		c.in.Report(BadRow, fmt.Sprintf("group %d, row %.64x", c.in.Group, k), "%v", err)
-	}
-}
-
-func (rowChecker) Finish() Contents { return Contents{} }
 
 // Contents lists the stream records that a Checker found. It is empty for a kind
 // that stores none; the inspection itself counts the rows of every group.

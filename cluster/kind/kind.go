@@ -33,6 +33,9 @@ type Kind struct {
 	// NewChecker returns a Checker for the rows of one group.
 	NewChecker func(Inspection) Checker
 
+	// CheckRow returns an error that matches storage.ErrCorrupt unless a row outside
+	// segments is intact. A backup fails on such a row, which a restore would reject.
+	CheckRow func(k, v []byte) error
 	// Bulk returns the keys of the rows that may not fit in memory. Machine.Restore
 	// and the Raise command must not need them: verifying a backup checks these
 	// rows as they stream past and holds only the others.

@@ -42,7 +42,7 @@ var (
 
 // New returns a Service and registers its peer calls.
 func New(c *cluster.Cluster, streams *control.Service, kinds kind.Set) *Service {
-	svc := &Service{cluster: c, meta: c.Metadata(), control: streams, kinds: kinds, pauses: pauses{starting: make(chan struct{}, 1)}}
+	svc := &Service{cluster: c, meta: c.Metadata(), control: streams, kinds: kinds}
 	cluster.Handle(c, callFreeze, svc.freeze)
 	cluster.Handle(c, callThaw, svc.thaw)
 	cluster.Handle(c, callPin, svc.pin)
@@ -283,6 +283,9 @@ func (svc *Service) rows(_ context.Context, c RowsCall) (page HeldRows, err erro
 		return errPage
 	}
 	if err := p.rows(kind.SegmentID(c.Of), c.From, each); err != nil && !errors.Is(err, errPage) {
+		if errors.Is(err, kind.ErrBadRow) {
+			svc.cluster.Quarantine(p.group, err) // so that the next backup reads an intact replica
+		}
 		return HeldRows{}, readError(err)
 	}
 	return page, nil

@@ -91,11 +91,12 @@ func (svc *Service) pause(ctx context.Context, c pauseCall) (cluster.Empty, erro
 	ctx, cancel := context.WithTimeout(ctx, cluster.OperationTimeout)
 	defer cancel()
 	// A repeated call must find the first call's pause, or it would wait for that pause to end.
+	starting := svc.pauses.startLock(c.Group)
 	select {
-	case svc.pauses.starting <- struct{}{}:
-		defer func() { <-svc.pauses.starting }()
+	case starting <- struct{}{}:
+		defer func() { <-starting }()
 	case <-ctx.Done():
-		return cluster.Empty{}, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "another group is still being paused")
+		return cluster.Empty{}, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the group is still being paused")
 	}
 	r, term, err := svc.leading(ctx, c.Group)
 	if err != nil {
@@ -151,10 +152,22 @@ func (p *pause) end() {
 
 // pauses are this node's paused replicas, by group.
 type pauses struct {
-	starting chan struct{} // holds a token while a pause is being started
+	mu       sync.Mutex
+	all      map[uint32]*pause
+	starting map[uint32]chan struct{}
+}
 
-	mu  sync.Mutex
-	all map[uint32]*pause
+// startLock returns the channel that holds a token while a group's pause is being started.
+func (s *pauses) startLock(group uint32) chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.starting == nil {
+		s.starting = map[uint32]chan struct{}{}
+	}
+	if s.starting[group] == nil {
+		s.starting[group] = make(chan struct{}, 1)
+	}
+	return s.starting[group]
 }
 
 func (s *pauses) add(group uint32, p *pause, life time.Duration) {

@@ -3,6 +3,7 @@ package export
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -61,6 +62,11 @@ func (p *pin) scan(s storage.Span, each func(k, v []byte) error) (err error) {
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
+		if check := p.kind.CheckRow; check != nil {
+			if err := check(it.Key(), it.Value()); err != nil {
+				return fmt.Errorf("%w: %w", kind.ErrBadRow, err)
+			}
+		}
 		if err := each(it.Key(), it.Value()); err != nil {
 			return err
 		}

@@ -1,0 +1,83 @@
+package kv
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// checker compares a group's rows with the counters that describe them, and so finds
+// lost outboxes and events. Items are not counted, so it cannot find a lost item.
+type checker struct {
+	in      kind.Inspection
+	corrupt bool // a row could not be decoded, which makes the counts meaningless
+
+	stored, found groupRow
+	counted, have map[outboxID]eventCount // by the outbox rows, and among the event rows
+}
+
+type eventCount struct{ events, bytes uint64 }
+
+func newChecker(in kind.Inspection) kind.Checker {
+	return &checker{in: in, counted: map[outboxID]eventCount{}, have: map[outboxID]eventCount{}}
+}
+
+func (c *checker) Row(k, v []byte) {
+	if err := c.add(k, v); err != nil {
+		c.corrupt = true
+		c.in.Report(kind.BadRow, fmt.Sprintf("group %d, row %.64x", c.in.Group, k), "%v", err)
+	}
+}
+
+func (c *checker) add(k, v []byte) error {
+	r, err := parseRow(k, v)
+	if err != nil {
+		return err
+	}
+	switch r := r.(type) {
+	case *groupRow:
+		c.stored = *r
+	case *itemRow:
+		c.found.revision = max(c.found.revision, r.revision)
+	case *outboxRow:
+		_, p, name, _ := key.ParseKVOutbox(k)
+		c.counted[outboxID{Partition(p), name}] = eventCount{r.events, r.bytes}
+		c.found.revision = max(c.found.revision, r.revision)
+		c.found.outboxes++
+	case *eventRow:
+		_, p, name, event, _ := key.ParseKVEvent(k)
+		id := outboxID{Partition(p), name}
+		c.have[id] = eventCount{c.have[id].events + 1, c.have[id].bytes + eventCost(stream.Record(*r))}
+		if _, ok := c.counted[id]; !ok {
+			c.counted[id] = eventCount{} // so that Finish notices a missing outbox row
+		}
+		c.found.lastEvent = max(c.found.lastEvent, event)
+	}
+	return nil
+}
+
+func (c *checker) Finish() kind.Contents {
+	if c.corrupt {
+		return kind.Contents{}
+	}
+	where := fmt.Sprintf("group %d", c.in.Group)
+	if c.found.revision > c.stored.revision || c.found.lastEvent > c.stored.lastEvent || c.found.outboxes != c.stored.outboxes {
+		c.in.Report(kind.BadRow, where, "its counters are revision %d, event %d and %d outboxes, but its rows have revision %d, event %d and %d outboxes",
+			c.stored.revision, c.stored.lastEvent, c.stored.outboxes, c.found.revision, c.found.lastEvent, c.found.outboxes)
+	}
+	ids := slices.SortedFunc(maps.Keys(c.counted), func(a, b outboxID) int {
+		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.stream, b.stream))
+	})
+	for _, id := range ids {
+		if want, got := c.counted[id], c.have[id]; got != want {
+			c.in.Report(kind.BadRow, fmt.Sprintf("%s, outbox of partition %q for stream %q", where, id.partition, id.stream),
+				"it counts %d events of %d bytes, but %d events of %d bytes were found", want.events, want.bytes, got.events, got.bytes)
+		}
+	}
+	return kind.Contents{}
+}
