@@ -329,6 +329,7 @@ func (n *Node) close(ctx context.Context) error {
 		n.stepDown(ctx, b)
 	}
 	errs = append(errs, n.servers.stop(ctx))
+	n.inProcess.close(n.log) // after the servers, because services use it in their handlers
 	for _, l := range []net.Listener{n.cfg.HTTP, n.cfg.GRPC, n.cfg.Admin, n.cfg.Peer} {
 		if l != nil {
 			_ = l.Close() // closed by its server, if that ever ran

@@ -49,7 +49,6 @@ func (n *Node) startServices(context.Context) error {
 }
 
 func (n *Node) stopServices(ctx context.Context) error {
-	defer n.inProcess.close(n.log)
 	if n.services == nil {
 		return nil
 	}

@@ -41,7 +41,7 @@ type Env struct {
 	KV *kv.Store
 	// Client returns a client that reaches streams and consumer groups over a connection in memory.
 	// It has every right, so a service must first authorize the user on whose behalf it acts.
-	// The node closes the client when the last Run has returned.
+	// The node closes the client when the last Run and the last handler have returned.
 	Client func() (*client.Client, error)
 
 	NodeID string

@@ -3,6 +3,7 @@ package service_test
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -132,6 +133,38 @@ func TestServiceCanUseTheBrokerWhileItStops(t *testing.T) {
 	})
 	if n.Stop(); result != nil {
 		t.Error(result)
+	}
+}
+
+func TestHandlerCanUseTheClientWhileServersDrain(t *testing.T) {
+	t.Parallel()
+	entered, result := make(chan struct{}), make(chan error, 1)
+	n := startNode(t, auth.Form, func(cfg *node.Config) {
+		cfg.Services = append(cfg.Services, func(env *service.Env) service.Service {
+			serve := func(context.Context, http.ResponseWriter, *awsapi.Request) error {
+				close(entered)
+				<-env.Stopping
+				c, err := env.Client()
+				if err == nil {
+					err = c.CreateStream(t.Context(), "last", client.StreamSpec{Shards: 1})
+				}
+				result <- err
+				return nil
+			}
+			return funcs{register: func(r *service.Registry) {
+				r.HTTP(awsapi.Operation{Name: "Drain", Route: "GET /_drain", Public: true, Serve: serve})
+			}}
+		})
+	})
+	go func() {
+		if response, err := http.Get(n.url + "/_drain"); err == nil {
+			_ = response.Body.Close()
+		}
+	}()
+	<-entered
+	n.Stop()
+	if err := <-result; err != nil {
+		t.Error(err)
 	}
 }
 

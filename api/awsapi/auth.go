@@ -47,7 +47,8 @@ func (h *Handler) authorize(req *Request, op *operation) error {
 	if op.Also == nil {
 		return nil
 	}
-	for _, also := range op.Also(req) {
+	req.also = op.Also(req)
+	for _, also := range req.also {
 		if err := h.guard.Authorize(&req.Caller, also.Action, also.Resource); err != nil {
 			return refusal(err)
 		}
@@ -63,7 +64,8 @@ func (h *Handler) watched(events Events, req *Request, op *operation) Events {
 	if !h.guard.Decides() {
 		return events
 	}
-	caller, resource := req.Caller, req.resource // the request ends before its events
+	caller := req.Caller // the request ends before its events
+	rights := append([]Right{{Action: op.action, Resource: req.resource}}, req.also...)
 	return func(ctx context.Context, send func(Event) error) error {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
@@ -76,9 +78,11 @@ func (h *Handler) watched(events Events, req *Request, op *operation) Events {
 				case <-ctx.Done():
 					return
 				}
-				if err := h.guard.Authorize(&caller, op.action, resource); err != nil {
-					cancel(refusal(err))
-					return
+				for _, right := range rights {
+					if err := h.guard.Authorize(&caller, right.Action, right.Resource); err != nil {
+						cancel(refusal(err))
+						return
+					}
 				}
 			}
 		}()

@@ -177,6 +177,45 @@ func TestLockedOutOfEvents(t *testing.T) {
 	}
 }
 
+// narrowing has one key, whose policy stops allowing the resource "source" once narrowed is set.
+type narrowing struct {
+	oneKey
+	narrowed atomic.Bool
+}
+
+func (n *narrowing) Key(id string) (auth.Key, bool) {
+	k, ok := n.oneKey.Key(id)
+	if !n.narrowed.Load() {
+		k.Policies = []string{`{"Statement":{"Effect":"Allow","Action":"test:Echo","Resource":["h*","source"]}}`}
+	}
+	return k, ok
+}
+
+func TestEventsEndWhenAnAdditionalRightIsRevoked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		keys := &narrowing{}
+		service := subscribing(func(context.Context, *Request) (Events, error) {
+			return func(ctx context.Context, _ func(Event) error) error {
+				keys.narrowed.Store(true)
+				select {
+				case <-ctx.Done():
+				case <-time.After(time.Second):
+				}
+				return ctx.Err()
+			}, nil
+		})
+		service.Target = "Test_20131202"
+		op := &service.Operations[0]
+		op.Name, op.Resource = "Echo", func(*Request) (string, error) { return "here", nil }
+		op.Also = func(*Request) []Right { return []Right{{Action: "test:Echo", Resource: "source"}} }
+		h := New(Config{Services: []Service{service}, Guard: auth.New(auth.Config{Mode: auth.Strict, Keys: keys})})
+		w := serve(h, sign(t, request("POST", "Echo", `{"ConsumerARN":"a","ShardId":"b"}`, header{"Authorization": "", "X-Amz-Date": ""}), "KEY"))
+		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "AccessDenied") {
+			t.Errorf("%d %q", w.Code, w.Body)
+		}
+	})
+}
+
 // TestUnknownResource has a caller who may do everything with everything, and a request of which is not
 // known what it is about.
 func TestUnknownResource(t *testing.T) {

@@ -99,6 +99,7 @@ type Request struct {
 	known    bool        // the caller is who he says he is, as far as anybody asks
 	resource string      // an ARN, once it is known
 	guard    *auth.Guard // for Authorize
+	also     []Right     // granted besides the operation itself; checked again during a long response
 	held     bool
 	sent     []func()
 }

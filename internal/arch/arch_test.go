@@ -130,7 +130,7 @@ func TestSource(t *testing.T) {
 			if !strings.HasSuffix(name, ".pb.go") {
 				checkNoInit(t, file, f)
 			}
-			if stateMachines[p.rel()] {
+			if others, ok := stateMachines[p.rel()]; ok && !slices.Contains(others, name) {
 				checkDeterministic(t, file, f)
 			}
 		}

@@ -41,7 +41,8 @@ func testOnly(imp string) bool {
 	return imp == "pgregory.net/rapid" || imp == "go.uber.org/goleak" || imp == "github.com/cockroachdb/datadriven"
 }
 
-var stateMachines = map[string]bool{"broker/metadata": true, "broker/shardlog": true}
+// stateMachines lists the packages that hold a state machine, each with its files that are not part of it.
+var stateMachines = map[string][]string{"broker/metadata": nil, "broker/shardlog": nil, "kv": {"relay.go", "sender.go"}}
 
 var rules = []rule{
 	{
@@ -91,7 +92,7 @@ var rules = []rule{
 		name: "nothing below api knows its errors",
 		why:  "there is one error catalogue; status codes and AWS errors are made at the edge",
 		applies: func(p string) bool {
-			return under(p, "stream", "storage", "raftlog", "broker") && p != "raftlog/transport"
+			return under(p, "stream", "storage", "raftlog", "cluster", "kv", "broker") && p != "raftlog/transport"
 		},
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
