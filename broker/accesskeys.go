@@ -7,10 +7,10 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 )
 
-// AccessKey is what a caller signs requests with.
+// AccessKey is a credential for signing requests.
 type AccessKey = metadata.AccessKey
 
-// Key is an access key as this node knows it.
+// Key returns an access key from this node's metadata.
 func (b *Broker) Key(id string) (AccessKey, bool) {
 	k, ok := b.meta.AccessKey(id)
 	if !ok {
@@ -19,7 +19,7 @@ func (b *Broker) Key(id string) (AccessKey, bool) {
 	return *k, true
 }
 
-// Keys are all access keys, by id.
+// Keys returns all access keys, ordered by ID.
 func (b *Broker) Keys(ctx context.Context) ([]AccessKey, error) {
 	if err := b.control.ChargeRead(ctx, control.OpListKeys, ""); err != nil {
 		return nil, err

@@ -10,19 +10,19 @@ import (
 	"github.com/runnel-io/runnel/storage"
 )
 
-// JoinAnswer is what a node that joins is told.
+// JoinAnswer is the response to a node that joins.
 type JoinAnswer = cluster.JoinAnswer
 
-// NodeStatus is what a node tells of itself.
+// NodeStatus is a node's report about itself.
 type NodeStatus = cluster.NodeStatus
 
-// GroupReport is how one replica does.
+// GroupReport is the state of one replica.
 type GroupReport = cluster.GroupReport
 
-// Change is what an operator asks of the cluster.
+// Change is an operator's request to the cluster.
 type Change = controller.Change
 
-// What can be asked for. All may be repeated.
+// The operations of a Change. All are idempotent.
 const (
 	ChangeDrain    = controller.ChangeDrain
 	ChangeActivate = controller.ChangeActivate
@@ -37,79 +37,76 @@ const (
 // ClusterStatus is the cluster as one node sees it.
 type ClusterStatus = controller.ClusterStatus
 
-// MemberStatus is a member and what it told of itself.
+// MemberStatus is a member and its report.
 type MemberStatus = controller.MemberStatus
 
-// PlacementStatus is a group: where it is to be, and where it is.
+// PlacementStatus is a group's assigned and actual membership.
 type PlacementStatus = controller.PlacementStatus
 
-// KnownFor is how old what this node knows of the metadata may be.
+// KnownFor returns an upper bound on how stale this node's metadata is.
 func (b *Broker) KnownFor() time.Duration {
 	return b.cluster.MetadataAge()
 }
 
-// Quarantine takes this node's replica of a data group out of service, because its
-// data are damaged, if there are others to take over.
+// Quarantine stops this node's replica of a data group from voting and serving because it is corrupt.
+// It does nothing if no other voter could take over.
 func (b *Broker) Quarantine(group uint32, reason error) {
 	b.cluster.Quarantine(group, reason)
 }
 
-// LeadersElsewhere are the other nodes that lead groups which this one has.
+// LeadersElsewhere returns the other nodes that lead groups of which this node has a replica.
 func (b *Broker) LeadersElsewhere() []string {
 	return b.cluster.LeadersElsewhere()
 }
 
-// LeaderGone is told that the process of a node has ended. What it led holds
-// elections now: the replicas stand one after the other, and whoever is heard of
-// as leader before its turn has come, does not. It returns when all have stood.
+// LeaderGone starts elections in the groups led by a node whose process has exited. Voters stand in
+// the order of their IDs, and one that learns of a new leader first does not stand. It returns when
+// this node has had its turn in every group.
 func (b *Broker) LeaderGone(ctx context.Context, node string) {
 	b.cluster.LeaderGone(ctx, node)
 }
 
-// CaughtUp returns when what this node missed before its start is here: each replica
-// that counts for a majority is as far as its leader was a moment ago. Until then writes
-// would have to wait for it if another node went. Once it has returned nil it always
-// does: load that comes later makes no node unready.
+// CaughtUp waits until every voting replica on this node has reached its leader's recent index. Before
+// that, writes would stall if another node failed. Once it has returned nil it always does, so later
+// load cannot make the node unready.
 func (b *Broker) CaughtUp(ctx context.Context) error {
 	return b.cluster.CaughtUp(ctx)
 }
 
-// Unfit is why this node can not be a member of its cluster any more, nil if it can.
+// Unfit returns why this node can no longer be a member of its cluster, or nil.
 func (b *Broker) Unfit() error {
 	return b.cluster.Unfit()
 }
 
-// StepDown hands the leadership of every group that this node leads to another
-// replica, as a node does before it stops. It tries until ctx ends, or nobody is
-// left who could take it.
+// StepDown transfers the leadership of every group that this node leads, in preparation for shutdown.
+// It retries until ctx ends or no other voter is left.
 func (b *Broker) StepDown(ctx context.Context) error {
 	return b.cluster.StepDown(ctx)
 }
 
-// Topology is what the cluster consists of, as far as this node knows.
+// Topology returns the cluster's members and placement according to this node's metadata.
 func (b *Broker) Topology() *metadata.Topology {
 	return b.cluster.Topology()
 }
 
-// MetadataLeader is who leads the metadata, "" if this node knows nobody.
+// MetadataLeader returns the leader of the metadata group, or "" if this node knows of none.
 func (b *Broker) MetadataLeader() string {
 	return b.cluster.MetadataLeader()
 }
 
-// Join makes a node a member, or takes its addresses anew.
+// Join adds a node to the cluster, or updates the addresses of a member.
 func (b *Broker) Join(ctx context.Context, n metadata.Node) (JoinAnswer, error) {
 	return b.cluster.Join(ctx, n)
 }
 
-// Change asks the cluster for something and returns when it has begun; ClusterStatus
-// tells how it goes on. Errors: CodeInvalidArgument for what can not be done, with
-// the reason.
+// Change returns once the change has started; the cluster's status shows its progress. An impossible
+// change fails with CodeInvalidArgument and the reason.
 func (b *Broker) Change(ctx context.Context, c Change) error {
 	return b.controller.Change(ctx, c)
 }
 
-// ClusterStatus tells how the cluster does: as the leader of the metadata sees it,
-// or, without one, as this node does.
+// ClusterStatus returns the cluster's status as seen by the metadata leader or, if there is none, by
+// this node.
 func (b *Broker) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
 	return b.controller.Status(ctx)
 }

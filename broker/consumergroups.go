@@ -6,7 +6,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/coordinator"
 )
 
-// GroupCheckpoint tells how far the holder of a lease has come.
+// GroupCheckpoint is the progress of a lease's holder.
 type GroupCheckpoint = coordinator.GroupCheckpoint
 
 // Limits of consumer groups.
@@ -19,38 +19,38 @@ const (
 	DefaultGroupSession = coordinator.DefaultGroupSession
 )
 
-// Heartbeat is what a member of a consumer group says again and again.
+// Heartbeat is the periodic message of a consumer group's member.
 type Heartbeat = coordinator.Heartbeat
 
 // HeldLease names a lease.
 type HeldLease = coordinator.HeldLease
 
-// GroupLease is a shard that a member is to read.
+// GroupLease is a shard assigned to a member.
 type GroupLease = coordinator.GroupLease
 
-// GroupLeases are all shards that a member is to read.
+// GroupLeases holds all shards assigned to a member.
 type GroupLeases = coordinator.GroupLeases
 
-// ConsumerGroupInfo is a consumer group in short.
+// ConsumerGroupInfo summarizes a consumer group.
 type ConsumerGroupInfo = coordinator.ConsumerGroupInfo
 
-// ConsumerGroupState is a consumer group with all there is to say.
+// ConsumerGroupState describes a consumer group with its members and shards.
 type ConsumerGroupState = coordinator.ConsumerGroupState
 
 // GroupMember is a member of a consumer group.
 type GroupMember = coordinator.GroupMember
 
-// GroupShard is how far a consumer group has come in a shard.
+// GroupShard is a consumer group's progress in a shard.
 type GroupShard = coordinator.GroupShard
 
-// GroupLag is how far a consumer group is behind in a shard that this node leads.
+// GroupLag is a consumer group's lag in a shard that this node leads.
 type GroupLag = coordinator.GroupLag
 
-// GroupActivity is what happens in a consumer group that this node coordinates.
+// GroupActivity holds the counters of a consumer group that this node coordinates.
 type GroupActivity = coordinator.GroupActivity
 
-// Checkpoint stores how far a member has come in shards that are leased to it, each for
-// itself: errs has as many elements. A lease that has ended is refused with CodeFenced.
+// Checkpoint stores a member's progress in the shards leased to it. Each checkpoint succeeds or fails
+// by itself, and errs has one element for each. An expired lease is rejected with CodeFenced.
 func (b *Broker) Checkpoint(ctx context.Context, name, group, member string, at []GroupCheckpoint) (errs []error, err error) {
 	return b.coordinator.Checkpoint(ctx, name, group, member, at)
 }
@@ -66,30 +66,29 @@ func (b *Broker) ConsumerGroup(ctx context.Context, name, group string) (Consume
 	return b.coordinator.ConsumerGroup(ctx, name, group)
 }
 
-// ResetConsumerGroup has a consumer group go on elsewhere, in some shards or, without any, in
-// all. If it fails, some may have been moved.
+// ResetConsumerGroup moves a consumer group's position in the given shards, or in all if none are
+// given. After a failure, some may have been moved.
 func (b *Broker) ResetConsumerGroup(ctx context.Context, name, group string, to From, shards []string) error {
 	return b.coordinator.ResetConsumerGroup(ctx, name, group, to, shards)
 }
 
-// DeleteConsumerGroup forgets a consumer group. One that has members is refused with CodeInUse,
-// unless force is set. If it fails, some checkpoints may be gone.
+// DeleteConsumerGroup deletes a consumer group. One with members is rejected with CodeInUse unless
+// force is set. After a failure, some checkpoints may have been deleted.
 func (b *Broker) DeleteConsumerGroup(ctx context.Context, name, group string, force bool) error {
 	return b.coordinator.DeleteConsumerGroup(ctx, name, group, force)
 }
 
-// ConsumerGroups lists consumer groups of a stream whose names come after one, by name.
+// ConsumerGroups lists a stream's consumer groups in name order, starting after the given name.
 func (b *Broker) ConsumerGroups(ctx context.Context, name, after string, limit int) (groups []ConsumerGroupInfo, more bool, err error) {
 	return b.coordinator.ConsumerGroups(ctx, name, after, limit)
 }
 
-// GroupLags tells how far consumer groups are behind in the shards that this node leads, for
-// the first 2,000 of them.
+// GroupLags returns the lags of consumer groups in the shards that this node leads, up to about 2,000.
 func (b *Broker) GroupLags() []GroupLag {
 	return b.coordinator.GroupLags()
 }
 
-// GroupActivities tells of the consumer groups that this node coordinates.
+// GroupActivities returns the counters of the consumer groups that this node coordinates.
 func (b *Broker) GroupActivities() []GroupActivity {
 	return b.coordinator.GroupActivities()
 }

@@ -42,14 +42,14 @@ func (b *Broker) RegisterConsumer(ctx context.Context, name, consumer string, ta
 	return info, nil
 }
 
-// DeregisterConsumer removes a consumer. It is DELETING when the call returns; who reads
-// as that consumer is cut off.
+// DeregisterConsumer removes a consumer and ends its subscriptions. It is DELETING when the call
+// returns.
 func (b *Broker) DeregisterConsumer(ctx context.Context, r Resource) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.DeregisterConsumer{Resource: r})
 	return err
 }
 
-// DescribeConsumer tells about a consumer.
+// DescribeConsumer describes a registered consumer.
 func (b *Broker) DescribeConsumer(ctx context.Context, r Resource) (ConsumerInfo, error) {
 	s, c, err := b.resource(ctx, control.OpDescribeConsumer, r)
 	if err != nil {
@@ -61,7 +61,7 @@ func (b *Broker) DescribeConsumer(ctx context.Context, r Resource) (ConsumerInfo
 	return b.consumerInfo(s.Name, c), nil
 }
 
-// ListConsumers lists consumers of a stream whose names come after the given one, by name.
+// ListConsumers lists a stream's consumers in name order, starting after the given name.
 func (b *Broker) ListConsumers(ctx context.Context, name, after string, limit int) (list []ConsumerInfo, more bool, err error) {
 	s, _, err := b.resource(ctx, control.OpListConsumers, Resource{Stream: name})
 	if err != nil {

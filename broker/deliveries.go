@@ -12,27 +12,26 @@ import (
 // Delivery is a delivery stream.
 type Delivery = metadata.Delivery
 
-// DeliverySpec is what a new delivery stream is to be.
+// DeliverySpec describes a delivery stream to create.
 type DeliverySpec struct {
-	Name       string // full, see stream.Realm
-	Source     string // full name of the stream that its records come from; "" = they are put into it
+	Name       string // full name; see stream.Realm
+	Source     string // full name of the source stream, or "" for direct puts
 	ToTable    bool   // of a channel
 	Definition []byte
 	Tags       []Tag
-	KeyID      string // that records which are put are encrypted with from the beginning on; "" for none
+	KeyID      string // encryption key for direct puts, or ""
 }
 
-// maxDeliveries is how many delivery streams there may be while quotas are on, and how many
-// channels.
+// maxDeliveries limits delivery streams, and separately channels, while quotas are on.
 const maxDeliveries = 5000
 
-// CreateDelivery makes a delivery stream. It returns when that is CREATING.
+// CreateDelivery creates a delivery stream. It returns when that is CREATING.
 func (b *Broker) CreateDelivery(ctx context.Context, spec DeliverySpec) error {
 	c := &metadata.CreateDelivery{Delivery: metadata.Delivery{
 		Name: spec.Name, Source: spec.Source, OwnSource: spec.Source == "", ToTable: spec.ToTable, Definition: spec.Definition, Tags: spec.Tags,
 		KeyID: spec.KeyID,
 	}}
-	if spec.KeyID != "" { // a key that is not there is told now, and not when it is needed
+	if spec.KeyID != "" { // report a missing key now rather than on first use
 		if _, err := b.keys.DataKeys.Generate(ctx, 0, spec.KeyID); err != nil {
 			return err
 		}
@@ -47,14 +46,15 @@ func (b *Broker) CreateDelivery(ctx context.Context, spec DeliverySpec) error {
 	return err
 }
 
-// UpdateDelivery replaces the definition of that version, or is refused with CodeFenced.
+// UpdateDelivery replaces the definition if it has the given version, and otherwise fails with
+// CodeFenced.
 func (b *Broker) UpdateDelivery(ctx context.Context, name string, version int, definition []byte) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.UpdateDelivery{Name: name, Version: uint32(max(version, 0)), Definition: definition})
 	return err
 }
 
-// DeleteDelivery returns when the delivery stream is DELETING. What it has not delivered is
-// lost, if it was put into it.
+// DeleteDelivery returns when the delivery stream is DELETING. Undelivered records that were put
+// directly are lost.
 func (b *Broker) DeleteDelivery(ctx context.Context, name string) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.MoveDelivery{Name: name, To: metadata.DeliveryDeleting})
 	return err
@@ -66,7 +66,7 @@ func (b *Broker) TagDelivery(ctx context.Context, name string, set []Tag, remove
 	return err
 }
 
-// DescribeDelivery tells what a delivery stream is.
+// DescribeDelivery returns a delivery stream.
 func (b *Broker) DescribeDelivery(ctx context.Context, name string) (Delivery, error) {
 	if err := b.control.ChargeRead(ctx, control.OpDescribeDelivery, name); err != nil {
 		return Delivery{}, err
@@ -74,7 +74,7 @@ func (b *Broker) DescribeDelivery(ctx context.Context, name string) (Delivery, e
 	return b.LookupDelivery(name)
 }
 
-// LookupDelivery is DescribeDelivery as far as this node knows. It has no rate.
+// LookupDelivery returns a delivery stream from this node's metadata. It is not rate-limited.
 func (b *Broker) LookupDelivery(name string) (Delivery, error) {
 	d, ok := b.meta.Deliveries().Find(name)
 	if !ok {
@@ -83,7 +83,7 @@ func (b *Broker) LookupDelivery(name string) (Delivery, error) {
 	return *d, nil
 }
 
-// LatestDelivery is LookupDelivery once this node has heard what the leader of the metadata knows.
+// LatestDelivery is LookupDelivery after a metadata read barrier.
 func (b *Broker) LatestDelivery(ctx context.Context, name string) (Delivery, error) {
 	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return Delivery{}, err
@@ -91,11 +91,10 @@ func (b *Broker) LatestDelivery(ctx context.Context, name string) (Delivery, err
 	return b.LookupDelivery(name)
 }
 
-// PutDelivery stores records that are to be delivered, as Put does. Their partition keys do
-// not matter.
+// PutDelivery stores records for delivery, like Put. Their partition keys are ignored.
 func (b *Broker) PutDelivery(ctx context.Context, name string, records []PutRecord) ([]PutResult, error) {
 	d, err := b.LookupDelivery(name)
-	if (err != nil || d.Status != metadata.DeliveryActive) && !b.cluster.Standalone() { // this node may not have heard
+	if (err != nil || d.Status != metadata.DeliveryActive) && !b.cluster.Standalone() { // the local metadata may be stale
 		if err := b.cluster.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
@@ -112,14 +111,14 @@ func (b *Broker) PutDelivery(ctx context.Context, name string, records []PutReco
 	return b.Put(ctx, d.Source, records)
 }
 
-// EncryptsDelivery tells whether records that are put into a delivery stream are encrypted.
+// EncryptsDelivery reports whether records put into a delivery stream are encrypted.
 func (b *Broker) EncryptsDelivery(name string) bool {
 	d, ok := b.meta.Deliveries().Find(name)
 	return ok && d.OwnSource && b.Encrypts(d.Source)
 }
 
-// ListDeliveries lists delivery streams of a realm, or of all for the zero Realm, whose full
-// names come after the given one. Channels are in a realm of their own, see stream.Realm.
+// ListDeliveries lists the delivery streams of a realm, or of all for the zero Realm, starting after
+// the given full name. Channels have a realm of their own; see stream.Realm.
 func (b *Broker) ListDeliveries(ctx context.Context, realm stream.Realm, after string) ([]Delivery, error) {
 	home := b.account.Realm()
 	if err := b.control.ChargeRead(ctx, control.OpListDeliveries, home.Full(realm, "")); err != nil {
@@ -134,8 +133,8 @@ func (b *Broker) ListDeliveries(ctx context.Context, realm stream.Realm, after s
 	return out, nil
 }
 
-// ActiveDeliveries are the delivery streams that are to run, as far as this node knows, and
-// a channel that is closed when that has changed.
+// ActiveDeliveries returns the active delivery streams in this node's metadata, and a channel that is
+// closed when they change.
 func (b *Broker) ActiveDeliveries() (active []Delivery, changed <-chan struct{}) {
 	all := b.meta.Deliveries()
 	for _, d := range all.All() {
@@ -156,7 +155,7 @@ func (b *Broker) DeliveryIDs() []uint64 {
 	return ids
 }
 
-// Incarnation is the id of the stream that bears a full name, as far as this node knows; 0 for none.
+// Incarnation returns the ID of the stream with that full name in this node's metadata, or 0.
 func (b *Broker) Incarnation(name string) stream.StreamID {
 	if s, ok := b.meta.Stream(name); ok {
 		return s.ID

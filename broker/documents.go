@@ -6,18 +6,18 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 )
 
-// Document is something that another part of the program keeps in the metadata.
+// Document is a small value that a service keeps in the metadata.
 type Document = metadata.Document
 
-// SetDocument replaces that version of a document, 0 being none, or with no value removes it.
-// stream.CodeFenced says that it has another version, CodeOverloaded that there are too many changes
-// a second, and CodeLimitExceeded that there is no room.
+// SetDocument replaces a document if it has the given version, 0 meaning that it does not exist. An
+// empty value deletes it. Errors: CodeFenced for another version, CodeOverloaded for too many changes
+// per second, and CodeLimitExceeded if the size limit is reached.
 func (b *Broker) SetDocument(ctx context.Context, name string, version uint32, value []byte) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.SetDocument{Name: name, Version: version, Value: value})
 	return err
 }
 
-// Document finds a document, as it was at the time of the call or later; nil if there is none.
+// Document returns a document after a metadata read barrier, or nil if it does not exist.
 func (b *Broker) Document(ctx context.Context, name string) (*Document, error) {
 	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (b *Broker) LocalDocument(name string) *Document {
 	return d
 }
 
-// Documents are those whose names begin with a prefix, by name, as Document finds them.
+// Documents returns the documents with a name prefix, in name order, after a metadata read barrier.
 func (b *Broker) Documents(ctx context.Context, prefix string) ([]*Document, error) {
 	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return nil, err

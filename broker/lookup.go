@@ -34,13 +34,13 @@ func (b *Broker) FindName(name string, delivery bool) (matches []string) {
 	return matches
 }
 
-// Exists tells whether there is a stream of that name.
+// Exists reports whether this node's metadata has a stream of that name.
 func (b *Broker) Exists(name string) bool {
 	_, ok := b.meta.Stream(name)
 	return ok
 }
 
-// Latest is Lookup once this node has heard what the leader of the metadata knows.
+// Latest is Lookup after a metadata read barrier.
 func (b *Broker) Latest(ctx context.Context, name string) (StreamInfo, error) {
 	if err := b.cluster.ReadBarrier(ctx); err != nil {
 		return StreamInfo{}, err
@@ -48,13 +48,14 @@ func (b *Broker) Latest(ctx context.Context, name string) (StreamInfo, error) {
 	return b.Lookup(name)
 }
 
-// Encrypts tells whether records that are put into a stream are encrypted.
+// Encrypts reports whether new records of a stream are encrypted.
 func (b *Broker) Encrypts(name string) bool {
 	s, ok := b.meta.Stream(name)
 	return ok && s.Settings().KeyID != ""
 }
 
-// ConsumerCreated is the second in the ARN of a consumer that is given by name, 0 if there is none.
+// ConsumerCreated returns the creation time, in seconds, that appears in a consumer's ARN, or 0 if it
+// does not exist.
 func (b *Broker) ConsumerCreated(of Resource) (second int64) {
 	s, ok := b.meta.Stream(of.Stream)
 	if !ok {
@@ -67,8 +68,8 @@ func (b *Broker) ConsumerCreated(of Resource) (second int64) {
 	return c.CreatedSec
 }
 
-// ConsumerARN is the ARN of who is registered now as a consumer of that name. If nobody is, it
-// is one that nobody has.
+// ConsumerARN returns the ARN of the consumer currently registered under that name. If there is none,
+// the ARN matches no consumer.
 func (b *Broker) ConsumerARN(name, consumer string) string {
 	return b.consumerARN(name, consumer, b.ConsumerCreated(Resource{Stream: name, Consumer: consumer}))
 }
@@ -77,8 +78,8 @@ func (b *Broker) consumerARN(name, consumer string, createdSec int64) string {
 	return fmt.Sprintf("%s/consumer/%s:%d", b.StreamARN(name), consumer, createdSec)
 }
 
-// Route tells clients which node leads each open shard of a stream, in the order of
-// their ranges; "" if nobody is known to. A stream that takes no records has none.
+// Route returns a stream's open shards in hash key order and the leader of each, which is "" if
+// unknown.
 func (b *Broker) Route(ctx context.Context, name string) (shards []*metadata.Shard, leaders []string) {
 	s, ok := b.meta.Stream(name)
 	if !ok {
@@ -97,13 +98,13 @@ func (b *Broker) Route(ctx context.Context, name string) (shards []*metadata.Sha
 	return s.OpenShards(), leaders
 }
 
-// SealPage makes a page token of a kind, valid for five minutes.
+// SealPage returns a signed pagination token of the given kind, valid for five minutes.
 func (b *Broker) SealPage(kind string, payload []byte) string {
 	return b.meta.Keyring().SealPage(kind, b.cluster.NowMs(), payload)
 }
 
-// OpenPage reads a page token of that kind. Errors: CodeInvalidArgument for
-// what is not one, CodeExpiredToken.
+// OpenPage verifies a pagination token and returns its payload. Errors: CodeInvalidArgument,
+// CodeExpiredToken.
 func (b *Broker) OpenPage(kind, token string) ([]byte, error) {
 	payload, _, err := b.meta.Keyring().OpenPage(kind, fetch.Unquote(token), b.cluster.NowMs())
 	switch {

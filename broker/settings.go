@@ -8,8 +8,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// SetStreamMode changes who counts a stream's shards, which stay as they are. It returns
-// when the stream is UPDATING.
+// SetStreamMode switches between provisioned and on-demand mode, without changing the shards. It
+// returns when the stream is UPDATING.
 func (b *Broker) SetStreamMode(ctx context.Context, name string, onDemand bool, warmMiBps int) error {
 	c := &metadata.SetMode{Name: name, WarmMiBps: uint32(max(warmMiBps, 0))}
 	if onDemand {
@@ -26,8 +26,8 @@ func (b *Broker) SetMaxRecordSize(ctx context.Context, name string, kib int) err
 	return err
 }
 
-// SetWarmThroughput sets for how much traffic an on-demand stream is kept ready. It
-// returns when the stream is UPDATING.
+// SetWarmThroughput sets the throughput that an on-demand stream keeps shards ready for. It returns
+// when the stream is UPDATING.
 func (b *Broker) SetWarmThroughput(ctx context.Context, name string, mibps int) (StreamInfo, error) {
 	if _, err := b.control.ProposeSetting(ctx, &metadata.SetWarmThroughput{Name: name, MiBps: uint32(max(mibps, 0))}); err != nil {
 		return StreamInfo{}, err
@@ -35,15 +35,14 @@ func (b *Broker) SetWarmThroughput(ctx context.Context, name string, mibps int) 
 	return b.Lookup(name)
 }
 
-// SetDistribution chooses who places the records of an on-demand stream: their keys, or,
-// with scatter, the cluster. It takes effect at once.
+// SetDistribution sets whether an on-demand stream routes records by partition key or, with scatter,
+// to any shard. It takes effect at once.
 func (b *Broker) SetDistribution(ctx context.Context, name string, scatter bool) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.SetDistribution{Name: name, Scatter: scatter})
 	return err
 }
 
-// SetMonitoring adds shard-level metrics of a stream or takes them away, and tells which
-// there were and which there are to be.
+// SetMonitoring enables or disables shard-level metrics, and returns those enabled before and after.
 func (b *Broker) SetMonitoring(ctx context.Context, name string, enable bool, metrics []string) (before, after []string, err error) {
 	bits, err := control.MetricBits(metrics)
 	if err != nil {
@@ -59,14 +58,13 @@ func (b *Broker) SetMonitoring(ctx context.Context, name string, enable bool, me
 	return control.MetricNames(a.Metrics.Before), control.MetricNames(a.Metrics.After), nil
 }
 
-// StartEncryption has new records encrypted with a key. It returns when that holds for
-// every shard.
+// StartEncryption encrypts new records with a key. It returns when that applies to every shard.
 func (b *Broker) StartEncryption(ctx context.Context, name, keyID string) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.SetEncryption{Name: name, On: true, KeyID: keyID})
 	return err
 }
 
-// StopEncryption leaves new records as they come. keyID is the key in use.
+// StopEncryption stops encrypting new records. keyID must be the key in use.
 func (b *Broker) StopEncryption(ctx context.Context, name, keyID string) error {
 	_, err := b.control.ProposeSetting(ctx, &metadata.SetEncryption{Name: name, KeyID: keyID})
 	return err
@@ -90,12 +88,12 @@ func (b *Broker) SetPolicy(ctx context.Context, r Resource, policy string) error
 	return err
 }
 
-// Tags are the labels of a resource, by key.
+// Tags returns a resource's tags, ordered by key.
 func (b *Broker) Tags(ctx context.Context, r Resource) ([]Tag, error) {
 	return b.tags(ctx, control.OpListResourceTags, r)
 }
 
-// StreamTags is Tags for a stream, by an operation that has a rate of its own.
+// StreamTags is Tags for a stream, with a separate rate limit.
 func (b *Broker) StreamTags(ctx context.Context, name string) ([]Tag, error) {
 	return b.tags(ctx, control.OpListStreamTags, Resource{Stream: name})
 }
@@ -111,7 +109,7 @@ func (b *Broker) tags(ctx context.Context, op control.Op, r Resource) ([]Tag, er
 	return s.Settings().Tags, nil
 }
 
-// Policy is the policy of a resource, "" if it has none.
+// Policy returns a resource's policy, or "".
 func (b *Broker) Policy(ctx context.Context, r Resource) (string, error) {
 	s, c, err := b.resource(ctx, control.OpGetPolicy, r)
 	switch {
@@ -123,8 +121,8 @@ func (b *Broker) Policy(ctx context.Context, r Resource) (string, error) {
 	return s.Settings().Policy, nil
 }
 
-// ResourcePolicy is the policy of a resource as this node knows it, "" if there is none
-// or no such resource.
+// ResourcePolicy returns a resource's policy from this node's metadata, or "" if it has none or does
+// not exist.
 func (b *Broker) ResourcePolicy(r Resource) string {
 	s, ok := b.meta.Stream(r.Stream)
 	if !ok {
@@ -139,7 +137,7 @@ func (b *Broker) ResourcePolicy(r Resource) string {
 	return ""
 }
 
-// resource finds a resource as the leader of the metadata knows it; c is nil for a stream.
+// resource finds a resource in up-to-date metadata. c is nil for a stream.
 func (b *Broker) resource(ctx context.Context, op control.Op, r Resource) (s *metadata.Stream, c *metadata.Consumer, err error) {
 	if err := b.control.ChargeRead(ctx, op, r.Stream); err != nil {
 		return nil, nil, err
@@ -157,8 +155,8 @@ func (b *Broker) resource(ctx context.Context, op control.Op, r Resource) (s *me
 	return s, c, nil
 }
 
-// Commitment is the account's promise to pay for a least throughput. It unlocks warm
-// throughput and more consumers.
+// Commitment is the account's minimum throughput billing commitment. It enables warm throughput and
+// more consumers.
 type Commitment struct {
 	StartedMs     int64 // 0: it was never made
 	EndsMs        int64 // 0: it goes on
@@ -170,8 +168,8 @@ func (b *Broker) commitment(c metadata.Commitment) Commitment {
 	return Commitment{StartedMs: c.StartedMs, EndsMs: c.EndsMs, EarliestEndMs: c.EarliestEndMs(), Holds: c.Holds(b.cluster.MetadataTimeMs())}
 }
 
-// Commitment tells about the cluster's commitment, which is that of its own account and holds
-// for all. by is who asks.
+// Commitment returns the cluster's commitment, which applies to all accounts. by is the caller's
+// realm.
 func (b *Broker) Commitment(ctx context.Context, by stream.Realm) (Commitment, error) {
 	if err := b.control.ChargeRead(ctx, control.OpGetCommitment, b.control.AccountKey(by)); err != nil {
 		return Commitment{}, err
@@ -179,7 +177,7 @@ func (b *Broker) Commitment(ctx context.Context, by stream.Realm) (Commitment, e
 	return b.commitment(b.meta.Commitment()), nil
 }
 
-// SetCommitment makes the cluster's commitment, or ends it as early as it may end.
+// SetCommitment starts the cluster's commitment, or ends it at the earliest allowed time.
 func (b *Broker) SetCommitment(ctx context.Context, on bool) (Commitment, error) {
 	a, err := b.control.ProposeSetting(ctx, &metadata.SetCommitment{On: on})
 	if err != nil {
@@ -191,10 +189,10 @@ func (b *Broker) SetCommitment(ctx context.Context, on bool) (Commitment, error)
 	return b.commitment(*a.Commitment), nil
 }
 
-// AccountLimits are what the account may have and has.
+// AccountLimits holds an account's limits and its current usage.
 type AccountLimits struct{ ShardLimit, OpenShards, OnDemandStreams, OnDemandLimit, Channels, ChannelLimit int }
 
-// Limits tells the limits of all accounts together. by is who asks.
+// Limits returns the limits and usage of all accounts together. by is the caller's realm.
 func (b *Broker) Limits(ctx context.Context, by stream.Realm) (AccountLimits, error) {
 	if err := b.control.ChargeRead(ctx, control.OpDescribeLimits, b.control.AccountKey(by)); err != nil {
 		return AccountLimits{}, err

@@ -34,5 +34,5 @@ func (b *Broker) ShardStats() []ShardStats {
 // TailCacheStats are the counters of the cache of recent blocks.
 type TailCacheStats = tailcache.Stats
 
-// TailCacheStats tells how often readers found recent blocks in memory.
+// TailCacheStats returns how often readers found recent blocks in memory.
 func (b *Broker) TailCacheStats() TailCacheStats { return b.groups.Cache.Stats() }

@@ -7,28 +7,27 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// StreamSpec is what a new stream is to be.
+// StreamSpec describes a stream to create.
 type StreamSpec = control.StreamSpec
 
 // AllShardMetrics stands for every shard-level metric.
 const AllShardMetrics = control.AllShardMetrics
 
-// Lookup is what this node knows of a stream now. It is charged to no rate: it
-// is for the checks of other calls.
+// Lookup describes a stream from this node's metadata. It is not rate-limited, because other calls use
+// it for their checks.
 func (b *Broker) Lookup(name string) (StreamInfo, error) {
 	return b.control.Lookup(name)
 }
 
-// CreateStream makes a stream with even shards. It returns when the stream is
-// CREATING; Describe tells when it is ACTIVE. With Config.AwaitChanges this method and those
-// below return when the change is complete.
-// Errors: CodeInUse if there is one of that name, CodeLimitExceeded.
+// CreateStream creates a stream whose shards have equal hash ranges. It returns when the stream is
+// CREATING. With Config.AwaitChanges, this method and those below return when the change is complete.
+// Errors: CodeInUse if the name is taken, CodeLimitExceeded.
 func (b *Broker) CreateStream(ctx context.Context, spec StreamSpec) error {
 	return b.control.CreateStream(ctx, spec)
 }
 
-// DeleteStream returns when the stream is DELETING. One that has registered consumers is
-// refused with CodeInUse, unless enforceConsumerDeletion takes them along.
+// DeleteStream returns when the stream is DELETING. A stream with registered consumers is rejected
+// with CodeInUse, unless enforceConsumerDeletion deletes them too.
 func (b *Broker) DeleteStream(ctx context.Context, name string, enforceConsumerDeletion bool) error {
 	return b.control.DeleteStream(ctx, name, enforceConsumerDeletion)
 }
@@ -43,8 +42,8 @@ func (b *Broker) MergeShards(ctx context.Context, name, shard, adjacent string) 
 	return b.control.MergeShards(ctx, name, shard, adjacent)
 }
 
-// UpdateShardCount returns when the stream is UPDATING, with the count of open
-// shards before. The final ranges are the even ones.
+// UpdateShardCount returns the previous number of open shards when the stream is UPDATING. The final
+// shards have equal hash ranges.
 func (b *Broker) UpdateShardCount(ctx context.Context, name string, target int) (current int, err error) {
 	return b.control.UpdateShardCount(ctx, name, target)
 }
@@ -54,38 +53,36 @@ func (b *Broker) SetRetention(ctx context.Context, name string, hours int, dir R
 	return b.control.SetRetention(ctx, name, hours, dir)
 }
 
-// DescribeStream tells what is known of a stream, whatever its status. Its
-// shards are ListShards'. Without a leader for a while it tells what this node
-// knows.
+// DescribeStream describes a stream in any status; ListShards lists its shards. If the metadata has
+// been leaderless for a while, the result comes from this node's copy and is marked stale.
 func (b *Broker) DescribeStream(ctx context.Context, name string) (StreamInfo, error) {
 	return b.control.DescribeStream(ctx, name)
 }
 
-// DescribeStreamSummary is DescribeStream at another rate, and with the number of channels.
+// DescribeStreamSummary is DescribeStream with its own rate limit and the number of channels.
 func (b *Broker) DescribeStreamSummary(ctx context.Context, name string) (StreamInfo, error) {
 	return b.control.DescribeStreamSummary(ctx, name)
 }
 
-// ListStreams lists streams whose full names come after the given one, by name: those of a
-// realm, or, for the zero Realm, all.
+// ListStreams lists the streams of a realm, or of all for the zero Realm, in name order, starting
+// after the given full name.
 func (b *Broker) ListStreams(ctx context.Context, realm stream.Realm, after string, limit int) (infos []StreamInfo, more bool, err error) {
 	return b.control.ListStreams(ctx, realm, after, limit)
 }
 
-// ListShards lists shards whose index is greater than after (-1 for all), by
-// index. Errors: CodeInUse unless the stream is ACTIVE or UPDATING. Without a
-// leader for a while it lists what this node knows.
+// ListShards lists the shards with an index greater than after (-1 for all), in index order. It fails
+// with CodeInUse unless the stream is ACTIVE or UPDATING. If the metadata has been leaderless for a
+// while, the result comes from this node's copy and is marked stale.
 func (b *Broker) ListShards(ctx context.Context, name string, f ShardFilter, after int64, limit int) (shards []ShardInfo, more bool, err error) {
 	return b.control.ListShards(ctx, name, f, after, limit)
 }
 
-// ChargeDryRun counts a call that only asks whether it would succeed, or refuses it with
-// CodeLimitExceeded.
+// ChargeDryRun charges a dry-run request to its rate limit, or fails with CodeLimitExceeded.
 func (b *Broker) ChargeDryRun(name string) error {
 	return b.control.ChargeDryRun(name)
 }
 
-// ChangeStreamTags is ChangeTags for a stream, by operations that have rates of their own.
+// ChangeStreamTags is ChangeTags for a stream, with separate rate limits.
 func (b *Broker) ChangeStreamTags(ctx context.Context, name string, set []Tag, remove []string) error {
 	return b.control.ChangeStreamTags(ctx, name, set, remove)
 }

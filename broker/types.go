@@ -2,10 +2,10 @@ package broker
 
 import "github.com/runnel-io/runnel/stream"
 
-// Status is where a stream is in its life.
+// Status is the lifecycle state of a stream.
 type Status = stream.Status
 
-// Statuses, spelt as the API spells them.
+// Stream statuses, as the Kinesis API spells them.
 const (
 	StatusCreating = stream.StatusCreating
 	StatusActive   = stream.StatusActive
@@ -13,7 +13,7 @@ const (
 	StatusDeleting = stream.StatusDeleting
 )
 
-// Modes: who counts the shards of a stream.
+// Capacity modes, which determine who chooses the number of shards.
 const (
 	ModeProvisioned = stream.ModeProvisioned
 	ModeOnDemand    = stream.ModeOnDemand
@@ -39,10 +39,10 @@ const (
 	FilterFromTimestamp   = stream.FilterFromTimestamp
 )
 
-// ShardFilter is what ListShards lists.
+// ShardFilter selects the shards that ListShards returns.
 type ShardFilter = stream.ShardFilter
 
-// RetentionChange tells which direction of change the caller allows.
+// RetentionChange is the direction in which the caller allows the retention to change.
 type RetentionChange = stream.RetentionChange
 
 // Directions of SetRetention.
@@ -55,11 +55,11 @@ const (
 // PutRecord is one record to store. Data is neither modified nor kept.
 type PutRecord = stream.PutRecord
 
-// PutResult is what became of one record. If Err is nil it is stored, synced
-// on a majority, at Sequence of Shard.
+// PutResult is the outcome for one record. If Err is nil, the record is synced on a majority, at
+// Sequence in Shard.
 type PutResult = stream.PutResult
 
-// FromKind is how a reader names the place where it begins.
+// FromKind is the way in which a reader specifies its starting position.
 type FromKind = stream.FromKind
 
 // The kinds of places.
@@ -72,7 +72,7 @@ const (
 	AtPosition    = stream.AtPosition
 )
 
-// From is the place in a shard where a reader begins.
+// From is a reader's starting position in a shard.
 type From = stream.From
 
 // ReadBlock is a block and the part of it that the reader gets: its records
@@ -82,17 +82,16 @@ type ReadBlock = stream.ReadBlock
 // ChildShard is a shard that succeeds a closed one.
 type ChildShard = stream.ChildShard
 
-// Stamp is the public number of a record and the time of its arrival.
+// Stamp is a record's sequence number and arrival time.
 type Stamp = stream.Stamp
 
-// ReadResult is the answer of Read. Its records alias memory shared with other
-// readers and must not be modified.
+// ReadResult is the result of a read. Its records alias memory shared with other readers and must not
+// be modified.
 type ReadResult = stream.ReadResult
 
-// SubscriptionEvent is what a subscription has to say. Its records alias memory
-// shared with other readers and must not be modified.
+// SubscriptionEvent is one event of a subscription. Its records alias memory shared with other readers
+// and must not be modified.
 type SubscriptionEvent = stream.SubscriptionEvent
 
-// ShardStats are the counters of one shard since the node started, but for
-// gauges, which tell what is.
+// ShardStats holds a shard's gauges, and its counters since the node started.
 type ShardStats = stream.ShardStats

@@ -16,8 +16,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// openGroups opens the metadata group, founds the cluster if this node is to, and
-// opens the data groups that are here.
+// openGroups opens the metadata group, bootstraps the cluster if configured to, and opens the data
+// groups assigned to this node.
 func (c *Cluster) openGroups(ctx context.Context) error {
 	if err := c.openMetadata(ctx); err != nil {
 		return fmt.Errorf("open metadata group: %w", err)
@@ -32,20 +32,20 @@ func (c *Cluster) openGroups(ctx context.Context) error {
 	}
 	err := c.hostAll(ctx)
 	if code := stream.CodeOf(err); !c.Standalone() && (code == stream.CodeUnavailable || code == stream.CodeUnknownOutcome) {
-		// A new group wants the leader of the metadata, who need not be there when a
-		// node starts; keepHosting goes on.
+		// Creating a group needs the metadata leader, which may be unavailable at startup. hostingLoop
+		// retries.
 		c.log.Warn("some groups could not be opened yet", "error", err)
 		return nil
 	}
 	return err
 }
 
-// bootstrappedKey tells that the metadata group was bootstrapped on this store: if
-// its log is then found empty, it has been lost and must not be made anew.
+// bootstrappedKey records that the metadata group was bootstrapped on this store. If its log is later
+// found empty, it was lost and must not be bootstrapped again.
 var bootstrappedKey = key.Node("metadata-bootstrapped")
 
-// MarkBootstrapped notes in the store of a new node that it has metadata: its groups were
-// seeded, and it must not bootstrap them.
+// MarkBootstrapped records in a new node's store that its groups were seeded, so that the node does
+// not bootstrap them.
 func MarkBootstrapped(store *storage.Store) error {
 	batch := store.NewBatch()
 	defer batch.Close()
@@ -53,7 +53,7 @@ func MarkBootstrapped(store *storage.Store) error {
 	return batch.Commit(true)
 }
 
-// errMetadataLost is why a node does not start.
+// errMetadataLost prevents a node whose metadata log has disappeared from starting.
 var errMetadataLost = stream.Wrap(stream.CodeCorrupt, storage.ErrCorrupt, "this node's metadata log is missing, although the node had one before")
 
 func (c *Cluster) openMetadata(ctx context.Context) error {
@@ -84,7 +84,7 @@ func (c *Cluster) openMetadata(ctx context.Context) error {
 	return nil
 }
 
-// bootstrapGroup may be repeated, as after a crash.
+// bootstrapGroup is idempotent, so it can be repeated after a crash.
 func (c *Cluster) bootstrapGroup(id uint32) error {
 	if err := c.deps.Host.Bootstrap(id); err != nil && !errors.Is(err, raftlog.ErrBootstrapped) {
 		return err
@@ -97,7 +97,7 @@ func (c *Cluster) hasNodeRow(k []byte) (bool, error) {
 	return v != nil, err
 }
 
-// nodeRow reads a row of the node, nil if there is none.
+// nodeRow returns a node-local row, or nil if it does not exist.
 func (c *Cluster) nodeRow(k []byte) ([]byte, error) {
 	v, closer, err := c.deps.Store.Get(k)
 	if errors.Is(err, storage.ErrNotFound) {
@@ -109,8 +109,8 @@ func (c *Cluster) nodeRow(k []byte) ([]byte, error) {
 	return bytes.Clone(v), closer.Close()
 }
 
-// bootstrapCluster writes the first entries of a new cluster. Until the last of them nobody
-// may join, so that this node leads; after a crash in between they go on.
+// bootstrapCluster writes the first entries of a new cluster. No node may join before the last of
+// them, so this node stays the leader. After a crash it resumes where it stopped.
 func (c *Cluster) bootstrapCluster(ctx context.Context) error {
 	if err := c.leadsOrFollows(ctx); err != nil || c.Bootstrapped() {
 		return err
@@ -152,8 +152,8 @@ func (c *Cluster) bootstrapCluster(ctx context.Context) error {
 	return err
 }
 
-// leadsOrFollows returns when the cluster is there or this node leads it. A founder may
-// have lost, in a power cut, that it had founded it: then another leads, who tells.
+// leadsOrFollows waits until the cluster is bootstrapped or this node leads it. After a power cut the
+// bootstrapping node may have forgotten that it finished; it then learns that from the current leader.
 func (c *Cluster) leadsOrFollows(ctx context.Context) error {
 	for !c.Bootstrapped() {
 		err := c.metaGroup().Ready(ctx)
@@ -169,7 +169,7 @@ func (c *Cluster) leadsOrFollows(ctx context.Context) error {
 	return nil
 }
 
-// Bootstrapped tells whether the cluster is there, as far as this node knows.
+// Bootstrapped reports whether the cluster has been bootstrapped, according to this node's metadata.
 func (c *Cluster) Bootstrapped() bool {
 	return c.meta.Founded() > 0 && (c.Standalone() || c.meta.Topology().Replication > 0)
 }

@@ -10,19 +10,17 @@ import (
 )
 
 const (
-	// catchUpTimeout is how long a replica may take to get what its leader had when
-	// it was asked. One that keeps up takes milliseconds; one that takes longer is
-	// behind, and by then its leader has more.
+	// catchUpTimeout is how long a replica may take to reach the index that its leader reported. A replica
+	// that keeps up needs milliseconds; after longer than this, the leader has moved on.
 	catchUpTimeout = 500 * time.Millisecond
-	// lostAfter is how long after its start a node waits for a data group that has no
-	// leader. One that has lost its majority must not keep the node from serving others.
+	// lostAfter is how long after startup a node waits for a data group without a leader. A group that has
+	// lost its majority must not keep the node from serving the others.
 	lostAfter = time.Minute
 )
 
-// CaughtUp returns when what this node missed before its start is here: each replica
-// that counts for a majority is as far as its leader was a moment ago. Until then writes
-// would have to wait for it if another node went. Once it has returned nil it always
-// does: load that comes later makes no node unready.
+// CaughtUp waits until every voting replica on this node has reached its leader's recent index. Before
+// that, writes would stall if another node failed. Once it has returned nil it always does, so later
+// load cannot make the node unready.
 func (c *Cluster) CaughtUp(ctx context.Context) error {
 	for !c.Standalone() && !c.caughtUp.Load() {
 		err := c.catchUpRound(ctx)
@@ -39,7 +37,7 @@ func (c *Cluster) CaughtUp(ctx context.Context) error {
 	return nil
 }
 
-// catchUpRound is one round: it asks the leaders how far they are, and waits for that.
+// catchUpRound asks each leader for its applied index and waits for the local replica to reach it.
 func (c *Cluster) catchUpRound(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
@@ -67,13 +65,13 @@ func (c *Cluster) catchUpRound(ctx context.Context) error {
 	return nil
 }
 
-// waitForLeaderIndex waits until a replica has what its leader had.
+// waitForLeaderIndex waits until a replica has applied the index in its leader's report.
 func (c *Cluster) waitForLeaderIndex(ctx context.Context, g *raftlog.Group, lead GroupReport) error {
 	if lead.State != "leader" {
 		return fmt.Errorf("group %d has a new leader", g.ID())
 	}
 	if !slices.Contains(lead.Members, raftlog.Member{Node: c.NodeID(), Voter: true}) {
-		return nil // nobody waits for it
+		return nil // not a voter, so writes do not wait for it
 	}
 	for {
 		applied := g.Applied()
@@ -88,13 +86,13 @@ func (c *Cluster) waitForLeaderIndex(ctx context.Context, g *raftlog.Group, lead
 	}
 }
 
-// lost tells whether a group without a leader is no longer waited for: it is a data
-// group, and this node has served before, or had the time to.
+// lost reports whether to stop waiting for a group that has no leader: it is a data group, and this
+// node has caught up before or has waited for lostAfter.
 func (c *Cluster) lost(group uint32) bool {
 	return group != raftlog.MetadataGroup && (c.caughtUp.Load() || c.cfg.Elapsed()-c.began >= lostAfter)
 }
 
-// raftGroups are this node's, that of the metadata first.
+// raftGroups returns this node's Raft groups, the metadata group first.
 func (c *Cluster) raftGroups() []*raftlog.Group {
 	all := []*raftlog.Group{c.metaGroup()}
 	for _, g := range c.Replicas() {

@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// maxSkew is how far a leader's clock may be from those of a majority.
+	// maxSkew is how far a leader's clock may differ from those of a majority.
 	maxSkew = 500 * time.Millisecond
-	// clockTimeout is how long they may take to tell theirs.
+	// clockTimeout is how long other nodes may take to report their clocks.
 	clockTimeout = 500 * time.Millisecond
 	// transferTimeout bounds the transfer of leadership away from a node whose clock is off.
 	transferTimeout = 10 * time.Second
 )
 
-// handleClock is this node's clock, in milliseconds.
+// handleClock returns this node's wall clock in milliseconds.
 func (c *Cluster) handleClock(context.Context, Empty) (int64, error) { return c.NowMs(), nil }
 
-// CheckClock tells whether this node's clock is that of a majority of the group's
-// replicas: stamps follow the clock of the leader, and what expires follows them.
-// If it is not, another replica is to lead.
+// CheckClock returns nil if this node's clock agrees with a majority of the group's replicas.
+// Otherwise it starts to transfer leadership, because arrival times and expiry follow the leader's
+// clock.
 func (c *Cluster) CheckClock(ctx context.Context, g *Replica) error {
 	replicas := c.meta.Topology().Replicas(g.ID)
 	if c.Standalone() || len(replicas) < 2 {
@@ -49,7 +49,7 @@ func (c *Cluster) CheckClock(ctx context.Context, g *Replica) error {
 				told = append(told, fmt.Sprintf("the clock of node %s is %v ahead of this one", node, off.Round(time.Millisecond)))
 			default:
 				if agree++; agree > len(replicas)/2 {
-					cancel() // the others may be out of reach
+					cancel() // do not wait for unreachable nodes
 				}
 			}
 		})
@@ -62,8 +62,8 @@ func (c *Cluster) CheckClock(ctx context.Context, g *Replica) error {
 	return fmt.Errorf("this node's clock agrees with only %d of %d replicas: %s", agree, len(replicas), strings.Join(told, "; "))
 }
 
-// skew is by how much a node's clock is ahead of this one's, the time on the way
-// taken in favour of agreement.
+// skew returns how far a node's clock is ahead of this one's. Uncertainty from the round trip counts
+// in favor of agreement.
 func (c *Cluster) skew(ctx context.Context, node string) (time.Duration, error) {
 	begun := c.cfg.Elapsed()
 	theirs, err := AtNode(ctx, c, node, callClock, Empty{})

@@ -19,12 +19,12 @@ import (
 // metadata names exactly one of them. A node records that it has begun before it bootstraps, so
 // that it can erase a copy that lost this race; opened, that copy would elect itself.
 
-// creatingKey tells that this node has begun to make a group and does not know yet that
-// the metadata have taken it.
+// creatingKey records that this node has begun to create a group and does not yet know whether the
+// metadata accepted its copy.
 func creatingKey(group uint32) []byte { return key.Node(fmt.Sprintf("group-made-%d", group)) }
 
-// ensureCreated makes sure that a group may be opened here: that it is made, and that what is
-// here is no other that was made in vain.
+// ensureCreated creates a group if this node is its home, and erases a local copy that lost the race
+// to another node. The group may be opened if it returns nil.
 func (c *Cluster) ensureCreated(ctx context.Context, id uint32) error {
 	if !c.meta.Bootstrapped(id) {
 		if err := c.setNodeFlag(creatingKey(id)); err != nil {
@@ -59,10 +59,11 @@ func (c *Cluster) ensureCreated(ctx context.Context, id uint32) error {
 	if err := MarkGroupCreated(c.deps.Store, id); err != nil || !void {
 		return err
 	}
-	return stream.Errorf(stream.CodeUnavailable, "group %d was created by another node", id) // is it to be here at all?
+	return stream.Errorf(stream.CodeUnavailable, "group %d was created by another node", id) // the next attempt checks whether to host it
 }
 
-// MarkGroupCreated notes in a store that what it has of a group is nothing that was made in vain.
+// MarkGroupCreated records in a store that its copy of a group is not left over from an interrupted
+// creation.
 func MarkGroupCreated(store *storage.Store, group uint32) error {
 	batch := store.NewBatch()
 	defer batch.Close()
@@ -77,7 +78,7 @@ func (c *Cluster) setNodeFlag(k []byte) error {
 	return batch.Commit(true)
 }
 
-// waitCreated returns when this node knows who has made a group.
+// waitCreated waits until this node's metadata names the node that created a group.
 func (c *Cluster) waitCreated(ctx context.Context, id uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
@@ -91,13 +92,13 @@ func (c *Cluster) waitCreated(ctx context.Context, id uint32) error {
 	return nil
 }
 
-// readyCall says that a node has bootstrapped a group.
+// readyCall reports that a node has bootstrapped a group.
 type readyCall struct {
 	Group uint32 `json:"Group"`
 	Home  string `json:"Home"`
 }
 
-// handleGroupReady notes that a group was bootstrapped.
+// handleGroupReady records in the metadata that a group was bootstrapped.
 func (c *Cluster) handleGroupReady(ctx context.Context, req readyCall) (Empty, error) {
 	_, err := c.ProposeMetadata(ctx, &metadata.GroupReady{Group: req.Group, Home: req.Home})
 	c.faultPoint(fault.GroupReady)

@@ -11,8 +11,8 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 )
 
-// Quarantine takes this node's replica of a data group out of service, because its
-// data are damaged, if there are others to take over.
+// Quarantine stops this node's replica of a data group from voting and serving because it is corrupt.
+// It does nothing if no other voter could take over.
 func (c *Cluster) Quarantine(group uint32, reason error) {
 	g := c.Replica(group)
 	if g == nil || c.Standalone() || voters(g.Raft.Members()) < 2 {
@@ -21,7 +21,7 @@ func (c *Cluster) Quarantine(group uint32, reason error) {
 	g.Raft.Quarantine(reason)
 }
 
-// LeadersElsewhere are the other nodes that lead groups which this one has.
+// LeadersElsewhere returns the other nodes that lead groups of which this node has a replica.
 func (c *Cluster) LeadersElsewhere() []string {
 	var nodes []string
 	for _, g := range c.raftGroups() {
@@ -32,12 +32,12 @@ func (c *Cluster) LeadersElsewhere() []string {
 	return nodes
 }
 
-// electionStagger keeps the replicas apart that would all stand for election at once.
+// electionStagger separates the candidacies of replicas, to avoid split votes.
 const electionStagger = 300 * time.Millisecond
 
-// LeaderGone is told that the process of a node has ended. What it led holds
-// elections now: the replicas stand one after the other, and whoever is heard of
-// as leader before its turn has come, does not. It returns when all have stood.
+// LeaderGone starts elections in the groups led by a node whose process has exited. Voters stand in
+// the order of their IDs, and one that learns of a new leader first does not stand. It returns when
+// this node has had its turn in every group.
 func (c *Cluster) LeaderGone(ctx context.Context, node string) {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -76,9 +76,8 @@ func (c *Cluster) LeaderGone(ctx context.Context, node string) {
 	}
 }
 
-// StepDown hands the leadership of every group that this node leads to another
-// replica, as a node does before it stops. It tries until ctx ends, or nobody is
-// left who could take it.
+// StepDown transfers the leadership of every group that this node leads, in preparation for shutdown.
+// It retries until ctx ends or no other voter is left.
 func (c *Cluster) StepDown(ctx context.Context) error {
 	if c.Standalone() {
 		return nil
@@ -93,14 +92,14 @@ func (c *Cluster) StepDown(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// transferable is what handOver needs of a group.
+// transferable is the part of a Raft group that handOver uses.
 type transferable interface {
 	Leadership() (leads bool, term uint64)
 	Members() []raftlog.Member
 	Transfer(ctx context.Context, node string) error
 }
 
-// handOver returns when another node leads a group, or none can.
+// handOver returns once another node leads the group, or none can.
 func (c *Cluster) handOver(ctx context.Context, g transferable) error {
 	for {
 		if leads, _ := g.Leadership(); !leads || c.otherVotersExited(ctx, g.Members()) {
@@ -118,8 +117,8 @@ func (c *Cluster) handOver(ctx context.Context, g transferable) error {
 	}
 }
 
-// otherVotersExited tells whether no other voter can take a lead: there is none, or the
-// processes of all have ended.
+// otherVotersExited reports whether no other voter can take over, because there is none or all their
+// processes have exited.
 func (c *Cluster) otherVotersExited(ctx context.Context, members []raftlog.Member) bool {
 	var there atomic.Bool
 	var all sync.WaitGroup

@@ -11,20 +11,19 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// chanMutex is a lock that may be held while another node is asked: who waits for it
-// waits as for an answer, which simulated time knows how to pass.
+// chanMutex is a mutex that may be held across a peer call. Waiting on a channel lets simulated time
+// advance, which waiting on a sync.Mutex does not.
 type chanMutex chan struct{}
 
 func (t chanMutex) Lock() { t <- struct{}{} }
 
 func (t chanMutex) Unlock() { <-t }
 
-// hostingRetry is when what could not be opened is tried again.
+// hostingRetry is the delay before another attempt to open a group.
 const hostingRetry = 500 * time.Millisecond
 
-// hostingLoop opens the data groups that the topology gives to this node. It
-// closes none: a replica votes until its group's log says that it is none, and
-// only who leads the metadata knows that (see drop).
+// hostingLoop opens the data groups that the topology assigns to this node. It never closes one: a
+// replica votes until its group's log removes it, and then the controller calls DropReplica.
 func (c *Cluster) hostingLoop(ctx context.Context) {
 	for {
 		t := c.meta.Topology()
@@ -51,8 +50,8 @@ func (c *Cluster) hostingLoop(ctx context.Context) {
 	}
 }
 
-// hostAll opens every group that is to be here, or was, in a store of the format that
-// the cluster uses.
+// hostAll raises the store's format to the cluster's version, and opens every group that is assigned
+// to this node or still has data here.
 func (c *Cluster) hostAll(ctx context.Context) error {
 	c.hosting.Lock()
 	defer c.hosting.Unlock()
@@ -77,7 +76,7 @@ func (c *Cluster) hostAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// hosts tells whether a group has to be open here.
+// hosts reports whether a group must be open on this node.
 func (c *Cluster) hosts(id uint32) (bool, error) {
 	if c.Standalone() {
 		return true, nil
@@ -92,8 +91,8 @@ func (c *Cluster) hosts(id uint32) (bool, error) {
 	return c.deps.Host.Has(id)
 }
 
-// DropReplica closes a replica that its group no longer counts and removes its data. It
-// may be repeated.
+// DropReplica closes a replica that is no longer a member of its group and erases its data. It is
+// idempotent.
 func (c *Cluster) DropReplica(ctx context.Context, id uint32) error {
 	if err := c.ReadBarrier(ctx); err != nil {
 		return err
@@ -104,26 +103,25 @@ func (c *Cluster) DropReplica(ctx context.Context, id uint32) error {
 	return c.erase(ctx, id)
 }
 
-// RebuildReplica removes the data of a replica that was taken out of its group, so that
-// it comes again from the others.
+// RebuildReplica erases a replica that was removed from its group and reopens it empty, to be filled
+// by the leader.
 func (c *Cluster) RebuildReplica(ctx context.Context, id uint32) error {
 	defer c.wakeHosting()
 	return c.erase(ctx, id)
 }
 
-// wakeHosting has keepHosting look for what is to be open and is not.
+// wakeHosting makes hostingLoop look for groups to open.
 func (c *Cluster) wakeHosting() {
 	select {
 	case c.hostingWake <- struct{}{}:
-	default: // it is going to look anyway
+	default: // a wake-up is already pending
 	}
 }
 
-// erase closes a replica and removes its data, if its group does not count it. A
-// request to do so may come late, when the replica is a member again: then what it
-// has acknowledged must stay. So the leader is asked when the replica is closed,
-// since a closed one can not come to be a voter that has caught up; and before, so
-// that a replica that counts is not closed in vain.
+// erase closes a replica and removes its data, unless it is a member of its group. The request may
+// arrive late, when the replica is a member again and what it has acknowledged must be kept. The
+// leader is therefore asked after closing, when the replica can no longer become a caught-up voter. It
+// is also asked before, to avoid closing a member needlessly.
 func (c *Cluster) erase(ctx context.Context, id uint32) (err error) {
 	c.hosting.Lock()
 	defer c.hosting.Unlock()
@@ -150,7 +148,7 @@ func (c *Cluster) erase(ctx context.Context, id uint32) (err error) {
 	return nil
 }
 
-// RestartReplica closes a replica and opens it again: a cure for one that stands still.
+// RestartReplica closes and reopens a replica that has stalled.
 func (c *Cluster) RestartReplica(ctx context.Context, id uint32) error {
 	c.hosting.Lock()
 	defer c.hosting.Unlock()
@@ -161,7 +159,7 @@ func (c *Cluster) RestartReplica(ctx context.Context, id uint32) error {
 	if c.Replica(id) == nil {
 		return stream.Errorf(stream.CodeNotFound, "this node has no replica of group %d", id)
 	}
-	defer c.wakeHosting() // if it can not be opened now
+	defer c.wakeHosting() // in case reopening fails
 	if err := c.closeReplica(ctx, id); err != nil {
 		return stream.Wrap(stream.CodeUnavailable, err, "close the group")
 	}
@@ -171,7 +169,7 @@ func (c *Cluster) RestartReplica(ctx context.Context, id uint32) error {
 	return nil
 }
 
-// handleMembers are those of a group that this node leads.
+// handleMembers returns the committed membership of a group that this node leads.
 func (c *Cluster) handleMembers(ctx context.Context, id uint32) ([]raftlog.Member, error) {
 	g := c.Replica(id)
 	if g == nil {
@@ -184,14 +182,12 @@ func (c *Cluster) handleMembers(ctx context.Context, id uint32) ([]raftlog.Membe
 	return members, nil
 }
 
-// Members are the members of a group by a committed configuration, as its leader
-// tells.
+// Members asks a group's leader for its committed membership.
 func (c *Cluster) Members(ctx context.Context, leader string, id uint32) ([]raftlog.Member, error) {
 	return AtNode(ctx, c, leader, callMembers, id)
 }
 
-// checkNotMember returns nil if the leader of a group, which is another node, says that
-// this node is no member.
+// checkNotMember returns nil if the group's leader confirms that this node is not a member.
 func (c *Cluster) checkNotMember(ctx context.Context, id uint32) error {
 	members, err := AtLeader(ctx, c, id, callMembers, id)
 	if err != nil {

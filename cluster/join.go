@@ -11,13 +11,13 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// JoinAnswer is what a node that joins is told.
+// JoinAnswer is the response to a node that joins.
 type JoinAnswer struct {
 	Cluster string          `json:"Cluster"` // hex
 	Nodes   []metadata.Node `json:"Nodes"`
 }
 
-// Join makes a node a member, or takes its addresses anew.
+// Join adds a node to the cluster, or updates the addresses of a member.
 func (c *Cluster) Join(ctx context.Context, n metadata.Node) (JoinAnswer, error) {
 	return AtLeader(ctx, c, raftlog.MetadataGroup, callJoin, n)
 }
@@ -34,16 +34,16 @@ func (c *Cluster) handleJoin(ctx context.Context, n metadata.Node) (JoinAnswer, 
 	return JoinAnswer{Cluster: hex.EncodeToString(id[:]), Nodes: c.meta.Topology().Nodes}, nil
 }
 
-// announceAfter is when a node tries again to tell the others where it is.
+// announceAfter is the delay between a node's attempts to announce itself.
 const announceAfter = time.Second
 
-// announce tells the cluster this node's addresses and program, which may have
-// changed while it was down. It does without only if the cluster has them now: this
-// node's copy of the metadata may be older than what it said last.
+// announce sends this node's addresses and supported version to the cluster, since they may have
+// changed while it was down. It skips that only if up-to-date metadata has them, because the local
+// copy may predate the last announcement.
 func (c *Cluster) announce(ctx context.Context) {
 	for ctx.Err() == nil {
 		if c.Bootstrapped() {
-			fresh := c.ReadBarrier(ctx) == nil // not if the others look for it elsewhere
+			fresh := c.ReadBarrier(ctx) == nil // fails if the others use an old address
 			me := c.Self()
 			if known, ok := c.meta.Topology().Node(me.ID); ok && known.State != metadata.NodeRemoved {
 				me.State, me.JoinedMs = known.State, known.JoinedMs

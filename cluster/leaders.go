@@ -11,28 +11,28 @@ import (
 )
 
 const (
-	// defaultLeaderTimeout is how long a call waits for a group to have a leader that
-	// takes it. A hand-over takes milliseconds, an election seconds: those who call
-	// then try again.
+	// defaultLeaderTimeout is how long a call waits for a group to have a leader that accepts it. That
+	// covers a leadership transfer. An election takes seconds, so callers then retry.
 	defaultLeaderTimeout = 2 * time.Second
-	RetryInterval        = 15 * time.Millisecond
-	// longCallFactor is after how many times leaderPatience a call has surely found its
-	// leader: if that then fails, it is given as much patience again.
+	// RetryInterval is the pause between attempts to reach a leader.
+	RetryInterval = 15 * time.Millisecond
+	// longCallFactor identifies a call that reached its leader: one that ran for this many leader
+	// timeouts. If it then fails, the timeout starts again.
 	longCallFactor = 3
-	// QueryTimeout is how long another node may take to say who leads.
+	// QueryTimeout bounds a quick query to another node, such as who leads a group.
 	QueryTimeout = time.Second
-	// staleAfter is how long a group has been without a leader before a replica
-	// serves what it has.
+	// staleAfter is how long a group must be leaderless before its replicas serve stale reads.
 	staleAfter = 3 * time.Second
 )
 
 var (
-	ErrNoLeader         = stream.Errorf(stream.CodeUnavailable, "the shard's group has no leader right now")
+	// ErrNoLeader means that the call had no effect because it did not reach the group's leader.
+	ErrNoLeader         = stream.Errorf(stream.CodeUnavailable, "the data group has no leader right now")
 	errNoMetadataLeader = stream.Errorf(stream.CodeUnavailable, "the metadata group has no leader right now: a majority of its nodes must be running")
 )
 
-// leaderCache remembers who leads groups that this node has no replica of, and since
-// when groups have had no leader.
+// leaderCache remembers the leaders of groups that have no replica on this node, and since when each
+// group has been leaderless.
 type leaderCache struct {
 	mu     sync.Mutex
 	known  map[uint32]string
@@ -57,7 +57,7 @@ func (l *leaderCache) set(group uint32, node string) {
 	}
 }
 
-// missing notes that a group has no leader, and tells for how long.
+// missing records that a group has no leader, and returns for how long.
 func (l *leaderCache) missing(group uint32, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,15 +72,14 @@ func (l *leaderCache) missing(group uint32, now time.Time) time.Duration {
 	return now.Sub(since)
 }
 
-// found forgets that a group had no leader.
+// found records that a group has a leader again.
 func (l *leaderCache) found(group uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.absent, group)
 }
 
-// KnownLeader is the node that leads a group as far as this node knows, "" if it
-// does not.
+// KnownLeader returns a group's leader without asking other nodes, or "" if it is unknown.
 func (c *Cluster) KnownLeader(group uint32) string {
 	if group == raftlog.MetadataGroup {
 		return c.metaGroup().LeaderID()
@@ -91,8 +90,8 @@ func (c *Cluster) KnownLeader(group uint32) string {
 	return c.leaders.get(group)
 }
 
-// Leader is the node that leads a group. It asks the group's replicas if it must;
-// "" if none of them knows.
+// Leader returns a group's leader, asking the group's replicas if necessary, or "" if none of them
+// knows.
 func (c *Cluster) Leader(ctx context.Context, group uint32) string {
 	if id := c.KnownLeader(group); id != "" {
 		c.leaders.found(group)
@@ -108,8 +107,8 @@ func (c *Cluster) Leader(ctx context.Context, group uint32) string {
 	return id
 }
 
-// askReplicas asks all replicas of a group at once who leads it, since one that is
-// frozen must not keep this node from hearing it from another.
+// askReplicas asks all replicas of a group in parallel who leads it, so that a frozen one causes no
+// delay.
 func (c *Cluster) askReplicas(ctx context.Context, group uint32, replicas []string) string {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
@@ -133,50 +132,52 @@ func (c *Cluster) askReplicas(ctx context.Context, group uint32, replicas []stri
 	return ""
 }
 
-// isMember tells whether this node has a replica of a group that hears its leader:
-// not one that is empty and to be added, was taken out, or is out of service.
+// isMember reports whether this node has a replica that receives the leader's heartbeats: one that has
+// been added to the group and is neither removed nor quarantined.
 func (c *Cluster) isMember(group uint32) bool {
 	g := c.Replica(group)
 	if g == nil || !slices.Contains(c.meta.Topology().Replicas(group), c.NodeID()) {
 		return false
 	}
-	// By its log: one that was taken out may never hear that this was committed.
+	// Use the latest membership in the log: a removed replica may never learn that its removal was
+	// committed.
 	return g.Raft.Status().Quarantined == nil && slices.ContainsFunc(g.Raft.Members(), func(m raftlog.Member) bool { return m.Node == c.NodeID() })
 }
 
-// ForgetLeader is told that a node did not lead a group after all.
+// ForgetLeader discards the cached leader of a group after node turned out not to lead it.
 func (c *Cluster) ForgetLeader(group uint32, node string) {
 	if c.Replica(group) == nil && c.leaders.get(group) == node {
 		c.leaders.set(group, "")
 	}
 }
 
-// MayBeStale tells whether a group has been without a leader for so long that
-// its replicas serve what they have.
+// MayBeStale reports whether a group has been leaderless for long enough to allow stale reads. Call it
+// only after failing to reach a leader, because the first call starts the clock.
 func (c *Cluster) MayBeStale(group uint32) bool {
 	return c.leaders.missing(group, time.Now()) >= staleAfter
 }
 
-// LongLeaderless tells at once what mayBeStale would after leaderPatience. A replica that does not count
-// would not hear of a leader: its node has to ask.
+// LongLeaderless is like MayBeStale, but can be called before trying the leader. It is false unless
+// the local replica is a member, because no other replica would learn of a new leader.
 func (c *Cluster) LongLeaderless(group uint32) bool {
 	return !c.Standalone() && c.KnownLeader(group) == "" && c.isMember(group) && c.MayBeStale(group)
 }
 
-// Retry repeats something that was refused for want of a leader, for a while.
+// Retry paces the attempts of an operation that failed for lack of a leader, for up to LeaderTimeout.
 type Retry struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	c      *Cluster
 }
 
+// NewRetry starts the timeout of a Retry. The caller must call Stop.
 func (c *Cluster) NewRetry(ctx context.Context) Retry {
 	p := Retry{c: c}
 	p.ctx, p.cancel = context.WithTimeout(ctx, c.cfg.LeaderTimeout)
 	return p
 }
 
-// Wait waits a little and tells whether to go on.
+// Wait pauses briefly and reports whether to try again.
 func (p Retry) Wait() bool {
 	wait := time.NewTimer(RetryInterval)
 	defer wait.Stop()
@@ -190,8 +191,8 @@ func (p Retry) Wait() bool {
 	}
 }
 
-// WithLeader has f done by the leader of a group: with "" by this node, else by the
-// one named. It tries again while nothing is done for want of a leader.
+// WithLeader calls f with the ID of the group's leader, or with "" if that is this node. It retries
+// for up to LeaderTimeout while there is no leader or f fails with CodeUnavailable.
 func (c *Cluster) WithLeader(ctx context.Context, group uint32, f func(ctx context.Context, node string) error) error {
 	if c.Standalone() {
 		return f(ctx, "")
@@ -214,7 +215,7 @@ func (c *Cluster) WithLeader(ctx context.Context, group uint32, f func(ctx conte
 				return err
 			}
 			c.ForgetLeader(group, node)
-			if time.Since(begun) > longCallFactor*c.cfg.LeaderTimeout { // it was done for a while, as a read that waits is
+			if time.Since(begun) > longCallFactor*c.cfg.LeaderTimeout { // a long call, such as a read that waited
 				p.cancel()
 				p = c.NewRetry(ctx)
 			}
@@ -234,7 +235,7 @@ func (c *Cluster) callLeader(ctx context.Context, group uint32, node string, f f
 	return f(ctx, node)
 }
 
-// handleLeader is the leader of a group as far as this node knows.
+// handleLeader returns the leader of a group as known to this node.
 func (c *Cluster) handleLeader(_ context.Context, group uint32) (string, error) {
 	return c.KnownLeader(group), nil
 }

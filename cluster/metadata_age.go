@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	// refreshInterval is how often a node makes sure that it knows the metadata as their leader does.
+	// refreshInterval is how often a node confirms that its metadata is up to date.
 	refreshInterval = 10 * time.Second
-	// refreshRetry is how soon it tries again.
+	// refreshRetry is the delay after a failed confirmation.
 	refreshRetry = time.Second
 )
 
-// metadataAge is since when a node may have missed changes of the metadata. That it hears the
-// leader says nothing: its replica may stand still, or lag behind. The zero value has never
-// known anything.
+// metadataAge tracks when this node's metadata was last confirmed to be up to date. Heartbeats from
+// the leader do not prove that, because the replica may be stalled or lagging. The zero value was
+// never confirmed.
 type metadataAge struct {
-	confirmedAt atomic.Int64 // of what time on the node's own clock, and one: 0 is never
+	confirmedAt atomic.Int64 // monotonic time plus one; 0 means never
 }
 
-// confirm notes that everything is known that the leader knew at a time.
+// confirm records that this node has applied everything that the leader had at the given time.
 func (k *metadataAge) confirm(at time.Duration) {
 	for {
 		was := k.confirmedAt.Load()
@@ -39,7 +39,7 @@ func (k *metadataAge) age(now time.Duration) time.Duration {
 	return now - time.Duration(as-1)
 }
 
-// refreshLoop asks for what is new until ctx ends. freshen notes what it has learnt.
+// refreshLoop runs a read barrier periodically until ctx ends. The barrier records the confirmation.
 func refreshLoop(ctx context.Context, freshen func(context.Context) error) {
 	for {
 		next := refreshInterval
@@ -54,7 +54,7 @@ func refreshLoop(ctx context.Context, freshen func(context.Context) error) {
 	}
 }
 
-// MetadataAge is how old what this node knows of the metadata may be.
+// MetadataAge returns an upper bound on how stale this node's metadata is.
 func (c *Cluster) MetadataAge() time.Duration {
 	if c.Standalone() {
 		return 0

@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// monotonicClock tells the time of metadata commands. It follows the wall forward at
-// once; when the wall is set back it goes on with elapsed time, because the
-// metadata's time never goes back and what is to end must not wait until the
-// wall has caught up.
+// monotonicClock provides the time of metadata commands. It follows the wall clock forward at once.
+// When the wall clock is set back it advances by elapsed time instead, because metadata time never
+// decreases and deadlines must not wait for the wall clock to catch up.
 type monotonicClock struct {
 	wall    func() time.Time
 	elapsed func() time.Duration
@@ -18,7 +17,7 @@ type monotonicClock struct {
 	read time.Duration // elapsed time at last
 }
 
-// nowMs is not before leastMs, the latest time that the metadata knows.
+// nowMs returns a time no earlier than leastMs, the latest time in the metadata.
 func (r *monotonicClock) nowMs(leastMs int64) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,15 +9,15 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// metadataReplica is what runs beside the replica of the metadata group, from its opening to its
-// end. hosting is held when it changes, or nobody else has the broker yet.
+// metadataReplica tracks the goroutines that run while the metadata replica is open. After Open it
+// changes only with Cluster.hosting held.
 type metadataReplica struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
-	closed bool // the replica was closed, and is to be opened again
+	closed bool // closed, and waiting to be reopened
 }
 
-// metaGroup is this node's replica of the metadata group.
+// metaGroup returns this node's replica of the metadata group.
 func (c *Cluster) metaGroup() *raftlog.Group { return c.metaRaft.Load() }
 
 func (c *Cluster) openMetadataReplica() error {
@@ -28,7 +28,7 @@ func (c *Cluster) openMetadataReplica() error {
 	return err
 }
 
-// followMetadata begins to work by who leads the metadata.
+// followMetadata starts the goroutines that follow the metadata group's leadership.
 func (c *Cluster) followMetadata() {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.metaReplica.cancel = cancel
@@ -48,9 +48,8 @@ func (c *Cluster) followMetadata() {
 	}
 }
 
-// restartMetadata closes the replica of the metadata group and opens it again. If it
-// can not be opened now, keepHosting goes on. Until then this node knows what it knew,
-// and asks others for the rest.
+// restartMetadata closes and reopens the metadata replica. If reopening fails, hostingLoop retries,
+// and meanwhile the node serves from the metadata that it has.
 func (c *Cluster) restartMetadata(ctx context.Context) error {
 	if leads, _ := c.metaGroup().Leadership(); leads {
 		return stream.Errorf(stream.CodeInvalidArgument, "cannot restart the metadata replica: this node is the metadata leader")

@@ -10,11 +10,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// OperationTimeout bounds what waits for a group: a disk that hangs must not take the
-// callers along for ever.
+// OperationTimeout bounds every wait for a group, so that a hung disk does not block callers forever.
 const OperationTimeout = 30 * time.Second
 
-// VerifyLeader makes sure that what this node has published is the latest.
+// VerifyLeader returns nil if this node leads g and has applied every acknowledged entry.
 func VerifyLeader(ctx context.Context, g *raftlog.Group) error {
 	ctx, cancel := context.WithTimeout(ctx, OperationTimeout)
 	defer cancel()

@@ -8,11 +8,12 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// ErrStaleMetadata is why this node can not say that there is no such thing.
+// ErrStaleMetadata means that this node could not confirm that its metadata is up to date, so it
+// cannot say that something does not exist.
 var ErrStaleMetadata = stream.Errorf(stream.CodeUnavailable, "this node cannot check right now whether the stream or shard exists")
 
-// ReadBarrier returns when this node knows the metadata as its leader knew it at the
-// time of the call. If it fails, what is not known may be there nevertheless.
+// ReadBarrier waits until this node has applied all metadata that was committed before the call. If it
+// fails, something missing from the local metadata may still exist.
 func (c *Cluster) ReadBarrier(ctx context.Context) error {
 	if c.Standalone() {
 		return nil
@@ -31,10 +32,10 @@ func (c *Cluster) ReadBarrier(ctx context.Context) error {
 	return nil
 }
 
-// appliedPollInterval is how often is looked whether the metadata has come.
+// appliedPollInterval is how often a wait for the metadata checks the applied index.
 const appliedPollInterval = 5 * time.Millisecond
 
-// ReadIndex is the index of the metadata's log up to which everything is known here.
+// ReadIndex verifies that this node leads the metadata group and returns its applied index.
 func (c *Cluster) ReadIndex(ctx context.Context) (uint64, error) {
 	if err := VerifyLeader(ctx, c.metaGroup()); err != nil {
 		return 0, err
@@ -42,7 +43,7 @@ func (c *Cluster) ReadIndex(ctx context.Context) (uint64, error) {
 	return c.metaGroup().Applied(), nil
 }
 
-// WaitApplied returns when this node has applied the metadata up to an index.
+// WaitApplied waits up to QueryTimeout for this node to apply the metadata up to index.
 func (c *Cluster) WaitApplied(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()

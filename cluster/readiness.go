@@ -30,8 +30,8 @@ func (c *Cluster) Ready(ctx context.Context) error {
 	return nil
 }
 
-// clusterReady returns when the cluster takes records, as far as this node sees:
-// it is formed, and every group that is here has a leader, or is lost.
+// clusterReady waits until the cluster has formed and every local group has a leader or is considered
+// lost.
 func (c *Cluster) clusterReady(ctx context.Context) error {
 	for {
 		err := c.notReady()
@@ -46,7 +46,7 @@ func (c *Cluster) clusterReady(ctx context.Context) error {
 	}
 }
 
-// notReady is why this node does not serve, nil if it does.
+// notReady returns why this node does not serve, or nil.
 func (c *Cluster) notReady() error {
 	if damaged := c.metaGroup().Status().Quarantined; damaged != nil {
 		return fmt.Errorf("metadata group: %w", damaged)
@@ -72,8 +72,7 @@ func (c *Cluster) notReady() error {
 	return nil
 }
 
-// unfit is why this node can not be a member of the cluster as it is now, nil if it
-// can.
+// unfit returns why this node cannot be a member of the cluster that t describes, or nil.
 func (c *Cluster) unfit(t *metadata.Topology) error {
 	me, ok := t.Node(c.NodeID())
 	switch {
@@ -87,5 +86,5 @@ func (c *Cluster) unfit(t *metadata.Topology) error {
 	return nil
 }
 
-// Unfit is why this node can not be a member of its cluster any more, nil if it can.
+// Unfit returns why this node can no longer be a member of its cluster, or nil.
 func (c *Cluster) Unfit() error { return c.unfit(c.meta.Topology()) }

@@ -7,25 +7,25 @@ import (
 	"time"
 )
 
-// remotePollInterval is how often replicas elsewhere are asked who leads a group, while
-// something waits for the answer of its leader.
+// remotePollInterval is how often other replicas are asked who leads a group while a forwarded call is
+// outstanding.
 const remotePollInterval = time.Second
 
-// remoteTenures are the reigns of groups that this node has no replica of. Nobody tells
-// it when they end: it asks, as long as something that was forwarded is not answered.
+// remoteTenures tracks the leaders of groups that have no replica on this node. Nothing notifies the
+// node of a change, so it polls while forwarded calls are outstanding.
 type remoteTenures struct {
 	mu     sync.Mutex
 	groups map[uint32]*remoteGroup
 }
 
-// remoteGroup is a group to whose leader something was forwarded.
+// remoteGroup is a group with calls forwarded to its leader.
 type remoteGroup struct {
 	tenure     *tenure
 	waiting    int
-	challenger string // whom the replicas have named last instead
+	challenger string // the other leader that the replicas named last
 }
 
-// while is reigns.while for such a group.
+// while is tenureTracker.while for a group without a local replica.
 func (d *remoteTenures) while(ctx context.Context, c *Cluster, group uint32, node string) (context.Context, context.CancelFunc) {
 	d.mu.Lock()
 	g := d.groups[group]
@@ -55,14 +55,13 @@ func (d *remoteTenures) while(ctx context.Context, c *Cluster, group uint32, nod
 	})
 }
 
-// succeed begins another reign; what waits for the one before has so long yet. d.mu
-// is held.
-func (d *remoteTenures) succeed(c *Cluster, g *remoteGroup, node string, patience time.Duration) {
-	time.AfterFunc(patience, g.tenure.end)
+// succeed starts a new tenure and ends the previous one after a grace period. d.mu must be held.
+func (d *remoteTenures) succeed(c *Cluster, g *remoteGroup, node string, grace time.Duration) {
+	time.AfterFunc(grace, g.tenure.end)
 	g.tenure, g.challenger = newTenure(c.ctx, node), ""
 }
 
-// watch asks as long as something waits.
+// watch polls the group's replicas while calls are outstanding.
 func (d *remoteTenures) watch(c *Cluster, group uint32, g *remoteGroup) {
 	tick := time.NewTicker(remotePollInterval)
 	defer tick.Stop()
@@ -88,8 +87,8 @@ func (d *remoteTenures) watch(c *Cluster, group uint32, g *remoteGroup) {
 	}
 }
 
-// observe takes what the other replicas say. They may lag behind: only who is named
-// twice has taken the leader's place, and is returned.
+// observe processes the leader that other replicas named. They may lag, so a new leader is accepted
+// and returned only when it is named twice in a row.
 func (d *remoteTenures) observe(c *Cluster, g *remoteGroup, leader, named string) (next string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

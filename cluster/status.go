@@ -10,18 +10,18 @@ import (
 	"github.com/runnel-io/runnel/storage"
 )
 
-// NodeStatus is what a node tells of itself.
+// NodeStatus is a node's report about itself.
 type NodeStatus struct {
 	Node      string        `json:"Node"`
 	Supports  uint32        `json:"Supports"` // version of formats
 	NowMs     int64         `json:"NowMs"`    // its wall clock
 	StartedMs int64         `json:"StartedMs"`
-	Ready     string        `json:"Ready"` // why it does not serve; "" if it does
-	Full      bool          `json:"Full"`  // its disk takes no records
+	Ready     string        `json:"Ready"` // why it does not serve, or ""
+	Full      bool          `json:"Full"`  // its disk is too full for records
 	Groups    []GroupReport `json:"Groups"`
 }
 
-// GroupReport is how one replica does.
+// GroupReport is the state of one replica.
 type GroupReport struct {
 	ID          uint32           `json:"ID"`
 	State       string           `json:"State"` // as in raftlog.GroupStatus
@@ -30,14 +30,14 @@ type GroupReport struct {
 	First       uint64           `json:"First"`
 	Last        uint64           `json:"Last"`
 	Applied     uint64           `json:"Applied"`
-	Since       uint64           `json:"Since"` // index of the entry that made the members so
+	Since       uint64           `json:"Since"` // log index of the current membership
 	Members     []raftlog.Member `json:"Members"`
-	Receiving   bool             `json:"Receiving"`   // the whole state, from another node
+	Receiving   bool             `json:"Receiving"`   // a snapshot is arriving
 	Quarantined string           `json:"Quarantined"` // why, "" if it is not
 	Mark        Mark             `json:"Mark"`
 }
 
-// Group finds the report of one group.
+// Group returns the report of one group.
 func (s NodeStatus) Group(id uint32) (GroupReport, bool) {
 	for _, g := range s.Groups {
 		if g.ID == id {
@@ -76,7 +76,8 @@ func report(g *raftlog.Group) GroupReport {
 	return r
 }
 
-// Survey asks every member how it does. Those that do not answer are absent.
+// Survey asks every member for its status. Members that do not respond within QueryTimeout are
+// omitted.
 func (c *Cluster) Survey(ctx context.Context, t *metadata.Topology) map[string]NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()

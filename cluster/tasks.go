@@ -2,15 +2,15 @@ package cluster
 
 import "sync"
 
-// tasks counts goroutines. Unlike a sync.WaitGroup, which would panic, it may get one more
-// while it is waited for: a call that is under way does not know that the broker is being closed.
+// tasks counts goroutines. Unlike a sync.WaitGroup, it allows Go to race with Wait, because a call in
+// flight does not know that the node is closing.
 type tasks struct {
 	mu      sync.Mutex
 	running int
 	none    chan struct{} // closed when running is 0 again
 }
 
-// Go runs f beside the caller.
+// Go runs f in a goroutine.
 func (t *tasks) Go(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -31,7 +31,7 @@ func (t *tasks) done() {
 	}
 }
 
-// Wait returns when for a moment none has run.
+// Wait returns once the count has reached zero.
 func (t *tasks) Wait() {
 	t.mu.Lock()
 	none := t.none

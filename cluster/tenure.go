@@ -9,40 +9,38 @@ import (
 )
 
 const (
-	// deposedTimeout is how long what was forwarded to a leader is waited for when
-	// another has taken its place: a leader that lives knows by then that it is none,
-	// and has said so.
+	// deposedTimeout is how long a forwarded call may continue after another node has become leader. A
+	// live leader has noticed by then and responded.
 	deposedTimeout = 500 * time.Millisecond
-	// leaderlessTimeout is the same for when nobody has taken its place.
+	// leaderlessTimeout is the same limit when the group has no new leader.
 	leaderlessTimeout = 2 * time.Second
 )
 
-// tenure is the time in which a node leads a group, as this node sees it.
+// tenure is the period during which one node leads a group, as seen from this node.
 type tenure struct {
 	node string
-	ctx  context.Context // ends soon after the reign does
+	ctx  context.Context // canceled soon after the tenure ends
 	end  context.CancelFunc
 }
 
-// tenureTracker follows who leads a group of which this node has a replica. A leader that
-// is frozen, cut off or waits for a hung disk never answers what was forwarded to
-// it, and the connection may look sound for long: but the replica hears when
-// another leads.
+// tenureTracker follows the leader of a group that has a local replica. A leader that is frozen,
+// partitioned or blocked on its disk never responds to forwarded calls, and its connection can look
+// healthy for a long time. The local replica learns of its successor much sooner.
 type tenureTracker struct{ current atomic.Pointer[tenure] }
 
-// leaderSource is what reigns need of a group.
+// leaderSource is the part of a Raft group that tenureTracker uses.
 type leaderSource interface {
 	LeaderID() string
-	// Changed is closed with the next change of LeaderID.
+	// Changed returns a channel that is closed when LeaderID next changes.
 	Changed() <-chan struct{}
 }
 
 var _ leaderSource = (*raftlog.Group)(nil)
 
-// follow keeps up with the group until ctx ends.
+// follow tracks the group's leader until ctx ends.
 func (r *tenureTracker) follow(ctx context.Context, g leaderSource) {
 	current := newTenure(ctx, "")
-	var vacant time.Time // since when nobody leads
+	var vacant time.Time // when the group became leaderless
 	for {
 		changed := g.Changed()
 		leader := g.LeaderID()
@@ -86,11 +84,11 @@ func newTenure(ctx context.Context, node string) *tenure {
 	return r
 }
 
-// while makes a context for what is forwarded to a node because it leads: it ends
-// soon after the node's reign. cancel must be called.
+// while returns a context for a call forwarded to node as the leader. It is canceled soon after that
+// node's tenure ends. The caller must call the cancel function.
 func (r *tenureTracker) while(ctx context.Context, node string) (context.Context, context.CancelFunc) {
 	now := r.current.Load()
-	if now == nil || now.node != node { // it has just begun, or ended
+	if now == nil || now.node != node { // the tenure has just begun or ended
 		return context.WithTimeout(ctx, leaderlessTimeout)
 	}
 	ctx, end := context.WithCancel(ctx)
@@ -101,7 +99,8 @@ func (r *tenureTracker) while(ctx context.Context, node string) (context.Context
 	}
 }
 
-// WhileLeader is reigns.while. Of a group that has no replica here others are asked.
+// WhileLeader returns a context for a call forwarded to node as the leader of a group. It is canceled
+// soon after the node loses leadership. The caller must call the cancel function.
 func (c *Cluster) WhileLeader(ctx context.Context, group uint32, node string) (context.Context, context.CancelFunc) {
 	if group == raftlog.MetadataGroup {
 		return c.metaTenure.while(ctx, node)

@@ -10,8 +10,9 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Finalize takes version 0 for the newest that any member knows: an upgrade that has missed a node is refused, not
-// answered as done.
+// Finalize raises the cluster's format version. It must run on the metadata leader. Version 0 means
+// the newest that any member supports, so an upgrade that missed a node fails instead of appearing
+// complete.
 func (c *Cluster) Finalize(ctx context.Context, version uint32) error {
 	if err := c.ReadBarrier(ctx); err != nil {
 		return err
@@ -24,7 +25,7 @@ func (c *Cluster) Finalize(ctx context.Context, version uint32) error {
 	return err
 }
 
-// supported has the newest version of formats that each member can use.
+// supported returns the newest format version of each member.
 func (c *Cluster) supported() []uint32 {
 	versions := []uint32{c.cfg.Self.Supports}
 	for _, n := range c.meta.Topology().Nodes {
@@ -35,8 +36,8 @@ func (c *Cluster) supported() []uint32 {
 	return versions
 }
 
-// UseNewestVersion lets a new cluster begin with the newest formats: it has no program to go back to. One
-// that begins with data, as after a restore, keeps those that it has.
+// UseNewestVersion starts a new cluster at the newest format that all members support, since it has
+// nothing to roll back to. A cluster that starts with data, as after a restore, keeps its version.
 func (c *Cluster) UseNewestVersion(ctx context.Context) error {
 	if !c.meta.Unused() {
 		return nil

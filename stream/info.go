@@ -1,9 +1,9 @@
 package stream
 
-// Status is where a stream is in its life.
+// Status is the lifecycle state of a stream.
 type Status string
 
-// Statuses, spelt as the API spells them.
+// Stream statuses, as the Kinesis API spells them.
 const (
 	StatusCreating Status = "CREATING"
 	StatusActive   Status = "ACTIVE"
@@ -11,10 +11,10 @@ const (
 	StatusDeleting Status = "DELETING"
 )
 
-// Modes: who counts the shards of a stream.
+// Capacity modes, which determine who chooses the number of shards.
 const (
 	ModeProvisioned = "PROVISIONED" // its owner
-	ModeOnDemand    = "ON_DEMAND"   // the cluster, by the traffic
+	ModeOnDemand    = "ON_DEMAND"   // the cluster, based on traffic
 )
 
 // StreamInfo describes a stream at one moment.
@@ -27,17 +27,16 @@ type StreamInfo struct {
 	CreatedMs      int64    `json:"CreatedMs"`
 	RetentionHours int      `json:"RetentionHours"`
 	OpenShards     int      `json:"OpenShards"`
-	MaxRecordBytes int      `json:"MaxRecordBytes"` // data and key of one record
+	MaxRecordBytes int      `json:"MaxRecordBytes"` // limit on a record's data plus key
 
-	WarmMiBps    int      `json:"WarmMiBps"`    // what an on-demand stream is to be ready for, and is
-	CurrentMiBps int      `json:"CurrentMiBps"` // what an on-demand stream is to be ready for, and is
+	WarmMiBps    int      `json:"WarmMiBps"`    // requested warm throughput of an on-demand stream
+	CurrentMiBps int      `json:"CurrentMiBps"` // requested warm throughput of an on-demand stream
 	ScatterKeys  bool     `json:"ScatterKeys"`  // records go to any shard, whatever their key
 	Monitored    []string `json:"Monitored"`    // shard-level metrics
-	KeyID        string   `json:"KeyID"`        // that new records are encrypted with, "" for none
+	KeyID        string   `json:"KeyID"`        // encryption key for new records, or ""
 	Consumers    int      `json:"Consumers"`    // registered
-	Channels     int      `json:"Channels"`     // only DescribeStreamSummary tells
-	// Stale tells that this node has heard no leader for a while: it may be otherwise
-	// by now.
+	Channels     int      `json:"Channels"`     // set only by DescribeStreamSummary
+	// Stale means that the metadata has had no leader for a while, so this may be outdated.
 	Stale bool `json:"Stale"`
 }
 
@@ -69,14 +68,14 @@ const (
 	FilterFromTimestamp
 )
 
-// ShardFilter is what ListShards lists.
+// ShardFilter selects the shards that ListShards returns.
 type ShardFilter struct {
 	Kind        FilterKind `json:"Kind"`
 	ShardID     string     `json:"ShardID"`     // FilterAfterShard
 	TimestampMs int64      `json:"TimestampMs"` // FilterAtTimestamp, FilterFromTimestamp
 }
 
-// RetentionChange tells which direction of change the caller allows.
+// RetentionChange is the direction in which the caller allows the retention to change.
 type RetentionChange uint8
 
 // Directions of SetRetention.
@@ -86,19 +85,18 @@ const (
 	RetentionDecrease
 )
 
-// ShardStats are the counters of one shard since the node started, but for
-// gauges, which tell what is.
+// ShardStats holds a shard's gauges, and its counters since the node started.
 type ShardStats struct {
 	StreamName     string
 	ID             ShardID
 	Open           bool
-	Leads          bool // this node takes records for it
+	Leads          bool // this node leads the shard's group
 	InRecords      uint64
 	InBytes        uint64
 	OutRecords     uint64
 	OutBytes       uint64
 	WriteThrottles uint64   // records refused
 	ReadThrottles  uint64   // calls refused
-	IteratorAgeMs  int64    // gauge: how far behind the last read of the shard was, 0 if that is long ago
-	Monitored      []string // shard-level metrics that are to be told
+	IteratorAgeMs  int64    // gauge: lag of the last read, or 0 if there was none recently
+	Monitored      []string // enabled shard-level metrics
 }

@@ -9,8 +9,8 @@ type PutRecord struct {
 	Data            []byte
 }
 
-// PutResult is what became of one record. If Err is nil it is stored, synced
-// on a majority, at Sequence of Shard.
+// PutResult is the outcome for one record. If Err is nil, the record is synced on a majority, at
+// Sequence in Shard.
 type PutResult struct {
 	Shard     uint32
 	Sequence  Sequence
@@ -18,7 +18,7 @@ type PutResult struct {
 	Forwarded bool  // another node leads the shard
 }
 
-// FromKind is how a reader names the place where it begins.
+// FromKind is the way in which a reader specifies its starting position.
 type FromKind uint8
 
 // The kinds of places.
@@ -50,13 +50,13 @@ func (k FromKind) String() string {
 	return "UNKNOWN"
 }
 
-// From is the place in a shard where a reader begins.
+// From is a reader's starting position in a shard.
 type From struct {
 	Kind        FromKind `json:"Kind"`
 	Sequence    string   `json:"Sequence"`    // as the client sent it; "" if it sent none
 	TimestampMs int64    `json:"TimestampMs"` // AtTimestamp
 	Position    Position `json:"Position"`    // AtPosition
-	// NoTimestamp tells that the client sent none: AtTimestamp is then refused.
+	// NoTimestamp means that the client sent no timestamp, which makes AtTimestamp invalid.
 	NoTimestamp bool `json:"NoTimestamp"`
 }
 
@@ -75,15 +75,15 @@ type ChildShard struct {
 	Range   HashRange `json:"Range"`
 }
 
-// Stamp is the public number of a record and the time of its arrival.
+// Stamp is a record's sequence number and arrival time.
 type Stamp struct {
 	Sequence  Sequence
 	ArrivedMs int64
 	Encrypted bool // where it is stored
 }
 
-// ReadResult is the answer of Read. Its records alias memory shared with other
-// readers and must not be modified.
+// ReadResult is the result of a read. Its records alias memory shared with other readers and must not
+// be modified.
 type ReadResult struct {
 	StreamName   string
 	Shard        ShardInfo
@@ -92,26 +92,26 @@ type ReadResult struct {
 	MillisBehind int64  // 0: caught up
 	Children     []ChildShard
 	Stale        bool // read without a leader: there may be more
-	Forwarded    bool // another node was asked, which leads
+	Forwarded    bool // served by the leader on another node
 }
 
 // Records iterates over the records in order.
 func (r ReadResult) Records() iter.Seq2[Stamp, Record] { return records(r.Shard, r.Blocks) }
 
-// SubscriptionEvent is what a subscription has to say. Its records alias memory
-// shared with other readers and must not be modified.
+// SubscriptionEvent is one event of a subscription. Its records alias memory shared with other readers
+// and must not be modified.
 type SubscriptionEvent struct {
 	Shard        ShardInfo
 	Blocks       []ReadBlock
-	Continuation Sequence // a new subscription goes on with AtSequence or AfterSequence of it
+	Continuation Sequence // resume with AtSequence or AfterSequence of this
 	Next         Position // or AtPosition of it
 	MillisBehind int64
-	// StaleMs is not 0 if a replica told this that does not lead: what was stored since
-	// then, so many milliseconds ago, it may not have known of.
+	// StaleMs is nonzero if a follower served the event. Records stored in the last StaleMs milliseconds
+	// may be missing from it.
 	StaleMs int64
-	// Forwarded tells that another node was asked, which leads.
+	// Forwarded means that the leader on another node served the event.
 	Forwarded bool
-	// Ended tells that the shard is closed and read to its end: Children go on.
+	// Ended means that the shard is closed and fully read. Reading continues in Children.
 	Ended    bool
 	Children []ChildShard
 }

@@ -24,6 +24,8 @@ type Admission struct {
 	WhenDiskFull bool
 	// UpdatesStream reports that the change is complete when Subject is ACTIVE again.
 	UpdatesStream bool
+	// MinVersion is the format version that the setting requires, or 0.
+	MinVersion uint32
 }
 
 // request is a Setting that clients may send.
@@ -41,7 +43,7 @@ func AdmissionOf(c Setting) (Admission, error) {
 	spec := specOf(c)
 	a := Admission{
 		Subject: r.subject(), Class: typeOf(c).goType.Elem().Name(), Rate: spec.rate,
-		WhenDiskFull: spec.freesSpace, UpdatesStream: spec.updatesStream,
+		WhenDiskFull: spec.freesSpace, UpdatesStream: spec.updatesStream, MinVersion: spec.minVersion,
 	}
 	switch c := c.(type) {
 	case *SetTags:

@@ -14,30 +14,29 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Change is what an operator asks of the cluster.
+// Change is an operator's request to the cluster.
 type Change struct {
 	Op      string `json:"Op"`      // one of the Change constants
-	Node    string `json:"Node"`    // its id, or the beginning of it that is no other's
-	With    string `json:"With"`    // ChangeReplace: the node that takes over, "" for whichever
+	Node    string `json:"Node"`    // a node ID, or a unique prefix of one
+	With    string `json:"With"`    // ChangeReplace: the replacement, or "" for any
 	Group   uint32 `json:"Group"`   // ChangeTransfer, ChangeRebuild
-	Version uint32 `json:"Version"` // ChangeFinalize: 0 for the newest that a member knows
+	Version uint32 `json:"Version"` // ChangeFinalize: 0 for the newest that any member supports
 }
 
-// What can be asked for. All may be repeated.
+// The operations of a Change. All are idempotent.
 const (
 	ChangeDrain    = "drain"    // move everything off a node
 	ChangeActivate = "activate" // end that
-	ChangeRemove   = "remove"   // a node that holds nothing leaves for ever
-	ChangeReplace  = "replace"  // a node's replicas go to another
+	ChangeRemove   = "remove"   // permanently remove a node that has no replicas
+	ChangeReplace  = "replace"  // move a node's replicas to another
 	ChangeBalance  = "balance"  // even out at once
-	ChangeTransfer = "transfer" // hand the lead of a group to a node
-	ChangeRebuild  = "rebuild"  // a replica is removed and comes again from the others
+	ChangeTransfer = "transfer" // transfer a group's leadership to a node
+	ChangeRebuild  = "rebuild"  // erase a replica and copy it again from the leader
 	ChangeFinalize = "finalize" // use the newest formats
 )
 
-// Change asks the cluster for something and returns when it has begun; ClusterStatus
-// tells how it goes on. Errors: CodeInvalidArgument for what can not be done, with
-// the reason.
+// Change returns once the change has started; the cluster's status shows its progress. An impossible
+// change fails with CodeInvalidArgument and the reason.
 func (ctl *Controller) Change(ctx context.Context, c Change) error {
 	_, err := cluster.AtLeader(ctx, ctl.cluster, raftlog.MetadataGroup, callChange, c)
 	return err
@@ -84,7 +83,7 @@ func (ctl *Controller) applyChange(ctx context.Context, c Change) error {
 	return stream.Errorf(stream.CodeInvalidArgument, "unknown cluster change %q", c.Op)
 }
 
-// nodeNamed finds the node whose id begins with the text.
+// nodeNamed returns the ID of the only node with the given prefix.
 func (ctl *Controller) nodeNamed(text string) (string, error) {
 	var found []string
 	for _, n := range ctl.meta.Topology().Nodes {
@@ -101,8 +100,8 @@ func (ctl *Controller) nodeNamed(text string) (string, error) {
 	return "", stream.Errorf(stream.CodeInvalidArgument, "node ID prefix %q is ambiguous: it matches %d nodes: %v", text, len(found), found)
 }
 
-// snapshot is what decisions about nodes are made of: where groups are to be and
-// where their logs say that they are.
+// snapshot returns a view of the cluster and, for each group, the nodes that are assigned to it or are
+// members according to its leader.
 func (ctl *Controller) snapshot(ctx context.Context) (clusterView, []placement.Replicas) {
 	t := ctl.meta.Topology()
 	s := clusterView{topology: t, status: ctl.cluster.Survey(ctx, t)}
@@ -145,7 +144,7 @@ func (ctl *Controller) setNode(ctx context.Context, id string, state metadata.No
 	return err
 }
 
-// replaceNode gives what a node holds, or held, to another.
+// replaceNode moves a node's replicas to another node.
 func (ctl *Controller) replaceNode(ctx context.Context, c Change) error {
 	s, _ := ctl.snapshot(ctx)
 	if c.With != "" {
@@ -167,7 +166,7 @@ func (ctl *Controller) replaceNode(ctx context.Context, c Change) error {
 	for id := uint32(1); id <= ctl.meta.Founded(); id++ {
 		was := ctl.meta.Topology().Replicas(id)
 		i := slices.Index(was, c.Node)
-		if i < 0 || !ctl.meta.Bootstrapped(id) || // it is to be made here first; then the placer moves it
+		if i < 0 || !ctl.meta.Bootstrapped(id) || // an uncreated group is moved later, by the controller
 			slices.Contains(was, c.With) {
 			continue
 		}
@@ -182,8 +181,8 @@ func (ctl *Controller) replaceNode(ctx context.Context, c Change) error {
 	return nil
 }
 
-// canReplace says why what a node holds can not go to others, nil if it can: for
-// each of its groups there must be a node that does not hold it yet.
+// canReplace returns nil if, for each of the node's groups, some reachable node does not have a
+// replica yet.
 func (s *clusterView) canReplace(node, with string) error {
 	var spares []string
 	for _, n := range s.nodes {
@@ -203,8 +202,7 @@ func (s *clusterView) canReplace(node, with string) error {
 	return nil
 }
 
-// rebuildReplica takes a replica out of its group and removes its data; the placer
-// adds it again.
+// rebuildReplica removes a replica from its group and erases it. The controller then adds it again.
 func (ctl *Controller) rebuildReplica(ctx context.Context, c Change) error {
 	s, _ := ctl.snapshot(ctx)
 	leader, lead, ok := leaderOf(s.status, c.Group)
@@ -231,9 +229,8 @@ func (ctl *Controller) rebuildReplica(ctx context.Context, c Change) error {
 	return nil
 }
 
-// dispensable returns nil if a group can do without a replica until it comes again:
-// as many vote without it as make a group complete, and a majority of these have what
-// there is. Otherwise one more disk that is lost could take acknowledged records along.
+// dispensable returns nil if a group is safe without a replica: enough voters remain, and a majority
+// of them is caught up. Otherwise the loss of one more disk could lose acknowledged records.
 func dispensable(s clusterView, lead cluster.GroupReport, node string) error {
 	voters, whole := 0, 0
 	var missing []string

@@ -16,41 +16,39 @@ import (
 )
 
 const (
-	// placeEvery is how often the leader of the metadata looks whether every
-	// replica is where it is to be, and moves on by a step; placeIdle, while there
-	// is nothing to do.
+	// placeEvery is the interval between reconciliation passes, and placeIdle the interval when the last
+	// pass found nothing to do.
 	placeEvery = 200 * time.Millisecond
 	placeIdle  = time.Second
-	// rebalanceDelay is for how long nothing must have been moved before a replica or a
-	// leader is moved only to even out the load.
+	// rebalanceDelay is how long the cluster must be stable before a replica or leader is moved only for
+	// balance.
 	rebalanceDelay = 5 * time.Second
 	// maxLag is how many entries a replica may be behind and still count as
 	// caught up.
 	maxLag = 128
 	// stepTimeout bounds one step.
 	stepTimeout = 10 * time.Second
-	// stallTimeout is how long a replica may stand still behind its leader, which it
-	// hears, before it is restarted.
+	// stallTimeout is how long a lagging replica that hears its leader may make no progress before it is
+	// restarted.
 	stallTimeout = 30 * time.Second
 )
 
-// Controller brings members, replicas and leaders to where they are to be. Only the
-// leader of the metadata does; what it does next follows from the metadata and
-// from what the nodes tell, so that another goes on where it stopped. Every step
-// may be repeated.
+// Controller moves members, replicas and leaders to where they belong. It acts only on the metadata
+// leader. Each step follows from the metadata and the nodes' reports and is idempotent, so a new
+// leader resumes where the last one stopped.
 type Controller struct {
 	cluster *cluster.Cluster
 	meta    *metadata.Machine
 	log     *slog.Logger
 
 	mu           sync.Mutex
-	seen         map[string]time.Time // when each node last answered
+	seen         map[string]time.Time // when each node last responded
 	moved        time.Time            // when anything was last moved
-	balanceUntil time.Time            // until then nothing waits for calm
+	balanceUntil time.Time            // until then, rebalanceDelay does not apply
 	notes        []string             // of the last pass
 	pending      []string             // of the pass under way
 	stalled      map[replica]stall
-	held         map[replica]bool // being rebuilt: not to be added before that is done
+	held         map[replica]bool // being rebuilt, so not to be added yet
 }
 
 type replica struct {
@@ -58,7 +56,7 @@ type replica struct {
 	group uint32
 }
 
-// stall is since when a replica has not advanced.
+// stall records since when a replica has made no progress.
 type stall struct {
 	last  uint64
 	since time.Time
@@ -104,14 +102,14 @@ func (ctl *Controller) ofKind(groups []placement.Replicas, kind uint8) []placeme
 	return slices.DeleteFunc(slices.Clone(groups), func(g placement.Replicas) bool { return ctl.meta.GroupKind(g.Group) != kind })
 }
 
-// pendingWork is what the last pass found to do, or could not do.
+// pendingWork describes what the last pass did or could not do.
 func (ctl *Controller) pendingWork() []string {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	return slices.Clone(ctl.notes)
 }
 
-// lostFor is how long a node has not answered.
+// lostFor returns how long a node has been unreachable.
 func (ctl *Controller) lostFor(node string) time.Duration {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
@@ -146,7 +144,7 @@ func (ctl *Controller) note(format string, args ...any) {
 	ctl.pending = append(ctl.pending, fmt.Sprintf(format, args...))
 }
 
-// Run works while this node leads the metadata.
+// Run reconciles the cluster whenever this node leads the metadata, until ctx ends.
 func (ctl *Controller) Run(ctx context.Context) {
 	wait := placeEvery
 	for {
@@ -171,7 +169,7 @@ func (ctl *Controller) Run(ctx context.Context) {
 	}
 }
 
-// reset forgets what only a leader knows.
+// reset discards the state that is valid only on the leader.
 func (ctl *Controller) reset() {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
@@ -183,11 +181,11 @@ type clusterView struct {
 	topology *metadata.Topology
 	status   map[string]cluster.NodeStatus
 	nodes    []placement.Node
-	groups   []placement.Replicas // of data groups that are ready
+	groups   []placement.Replicas // the data groups that have been created
 }
 
-// reconcile looks at everything once, does a step for each thing that is not as it is to
-// be, and tells whether there was any.
+// reconcile makes one pass over the cluster, takes one step for each deviation from the desired state,
+// and reports whether there was any.
 func (ctl *Controller) reconcile(ctx context.Context) (busy bool) {
 	t := ctl.meta.Topology()
 	s := clusterView{topology: t, status: ctl.cluster.Survey(ctx, t)}
@@ -225,7 +223,7 @@ func (ctl *Controller) reconcile(ctx context.Context) (busy bool) {
 	return busy
 }
 
-// classifyNodes tells in which state each member is.
+// classifyNodes fills in the placement state of each member.
 func (ctl *Controller) classifyNodes(s *clusterView) {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// quarantineCall asks for Quarantine.
+// quarantineCall asks a node to quarantine its replica of a group.
 type quarantineCall struct {
 	Group  uint32 `json:"Group"`
 	Reason string `json:"Reason"`
@@ -20,8 +20,8 @@ func (ctl *Controller) handleQuarantine(_ context.Context, c quarantineCall) (cl
 	return cluster.Empty{}, nil
 }
 
-// quarantineDiverged holds the replicas of each group against each other: at the same entry
-// they have the same hash. One that differs from two others is wrong.
+// quarantineDiverged compares the replicas of each group, which must have the same hash after the same
+// entry. It quarantines one that differs from two others.
 func (ctl *Controller) quarantineDiverged(ctx context.Context, s clusterView) {
 	for _, g := range s.groups {
 		odd, entries := divergedReplica(g, s.status)
@@ -37,8 +37,7 @@ func (ctl *Controller) quarantineDiverged(ctx context.Context, s clusterView) {
 	}
 }
 
-// divergedReplica is the node whose replica alone differs from at least two others that
-// agree, "" if there is none.
+// divergedReplica returns the node whose replica alone differs from at least two that agree, or "".
 func divergedReplica(g placement.Replicas, found map[string]cluster.NodeStatus) (node string, entries uint64) {
 	hashes := map[uint64]map[uint64][]string{} // by entries and hash
 	for _, n := range g.Nodes {

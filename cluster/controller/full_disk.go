@@ -7,8 +7,8 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 )
 
-// relieveFullDisks takes the lead from nodes whose disks are full: they refuse what others
-// could store. It does not wait for calm.
+// relieveFullDisks transfers leadership away from nodes with full disks, which reject writes that
+// other replicas could store. It does not wait for rebalanceDelay.
 func (ctl *Controller) relieveFullDisks(ctx context.Context, s clusterView) (busy bool) {
 	groups := []uint32{raftlog.MetadataGroup}
 	for _, g := range s.groups {
@@ -22,7 +22,7 @@ func (ctl *Controller) relieveFullDisks(ctx context.Context, s clusterView) (bus
 	return busy
 }
 
-// successor is a replica that can take over a group whose leader's disk is full.
+// successor returns a replica that can take over from a leader whose disk is full.
 func successor(found map[string]cluster.NodeStatus, group uint32) (node string, ok bool) {
 	leader, lead, ok := leaderOf(found, group)
 	if !ok || !found[leader].Full {

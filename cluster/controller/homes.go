@@ -9,12 +9,11 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 )
 
-// lostHomeAfter is how long the home of a group that is still to be made may be out
-// of reach before the group gets another.
+// lostHomeAfter is how long the home of an uncreated group may be unreachable before the group is
+// reassigned.
 const lostHomeAfter = 10 * time.Second
 
-// reassignUncreated gives groups that are still to be made another home, if theirs can not make
-// them or is not to.
+// reassignUncreated gives uncreated groups a new home if theirs is unreachable or no longer active.
 func (ctl *Controller) reassignUncreated(ctx context.Context, s clusterView) (busy bool) {
 	for id := uint32(1); id <= ctl.meta.Founded(); id++ {
 		was := s.topology.Replicas(id)
@@ -41,7 +40,7 @@ func (ctl *Controller) reassignUncreated(ctx context.Context, s clusterView) (bu
 	return busy
 }
 
-// canCreate tells whether a node may be expected to make a group.
+// canCreate reports whether a node can be expected to create a group.
 func (ctl *Controller) canCreate(s clusterView, node string) bool {
 	for _, n := range s.nodes {
 		if n.ID == node {

@@ -22,19 +22,19 @@ const (
 	memberTransfer = "transfer to"
 )
 
-// memberCall changes the members of a group at its leader, if they are still those
-// that it was decided by: a call that comes late, or twice, would else take members
-// away from a group that has got others. A transfer changes no members.
+// memberCall asks a group's leader to change the membership, provided that it is still the one that
+// the decision was based on. Otherwise a late or repeated call could remove members from a group that
+// has changed since. A transfer is unconditional.
 type memberCall struct {
 	Group  uint32 `json:"Group"`
 	Action string `json:"Action"`
 	Node   string `json:"Node"`
-	Since  uint64 `json:"Since"` // index of the entry that made the members so
+	Since  uint64 `json:"Since"` // log index of the current membership
 }
 
-// changeMember has the leader of a group change its members. Who leads is taken from
-// the picture that the change was decided in: this node may have a replica that was
-// taken out without hearing of it, and hears no leader.
+// changeMember sends a membership change to the leader named in the view that it was decided on. The
+// local replica cannot be asked: it may have been removed without learning of it, and then hears no
+// leader.
 func (ctl *Controller) changeMember(ctx context.Context, leader string, c memberCall) error {
 	_, err := cluster.AtNode(ctx, ctl.cluster, leader, callMember, c)
 	return err
@@ -63,7 +63,7 @@ func (ctl *Controller) handleChangeMember(ctx context.Context, c memberCall) (cl
 	default:
 		return cluster.Empty{}, stream.Errorf(stream.CodeInvalidArgument, "unknown membership action %q", c.Action)
 	}
-	if errors.Is(err, raftlog.ErrNotLeader) || errors.Is(err, raftlog.ErrMembersChanged) { // nothing is done, and who asks has to look again
+	if errors.Is(err, raftlog.ErrNotLeader) || errors.Is(err, raftlog.ErrMembersChanged) { // no effect; the caller must decide again
 		return cluster.Empty{}, stream.Errorf(stream.CodeUnavailable, "%s %s in group %d: %w", c.Action, c.Node, c.Group, err)
 	}
 	if err != nil {
@@ -72,7 +72,8 @@ func (ctl *Controller) handleChangeMember(ctx context.Context, c memberCall) (cl
 	return cluster.Empty{}, nil
 }
 
-// applyMemberChange has the leader of a group change its members, and tells that it was tried.
+// applyMemberChange attempts a membership change. It always returns true, meaning that the pass found
+// work.
 func (ctl *Controller) applyMemberChange(ctx context.Context, s clusterView, c memberCall) bool {
 	leader, _, ok := leaderOf(s.status, c.Group)
 	if !ok {
@@ -92,7 +93,7 @@ func (ctl *Controller) applyMemberChange(ctx context.Context, s clusterView, c m
 	return true
 }
 
-// reconcileMetadataMembers keeps the metadata group: every node follows it, some vote.
+// reconcileMetadataMembers keeps every node in the metadata group, and the chosen ones as voters.
 func (ctl *Controller) reconcileMetadataMembers(ctx context.Context, s clusterView) bool {
 	const meta = raftlog.MetadataGroup
 	var current []string

@@ -20,7 +20,7 @@ func caughtUp(found map[string]cluster.NodeStatus, group uint32, node string, le
 	return ok && g.Quarantined == "" && g.Last+maxLag >= lead.Last && g.Applied+maxLag >= lead.Applied && g.Last > 0
 }
 
-// replicate decides anew where a group is to be, if where it is to be is not right.
+// replicate assigns a group to other nodes if its current assignment is no longer valid.
 func (ctl *Controller) replicate(ctx context.Context, s *clusterView, i int) bool {
 	g := s.groups[i]
 	want, why := placement.Replicate(g, ctl.ofKind(s.groups, ctl.meta.GroupKind(g.Group)), s.nodes, int(s.topology.Replication), false)
@@ -46,8 +46,8 @@ func (ctl *Controller) place(ctx context.Context, s *clusterView, i int, want []
 	return true
 }
 
-// reconcileMembers brings a group's replicas to where they are to be, by one step: who is
-// missing is added, catches up and votes, before who is too many goes.
+// reconcileMembers moves a group's membership one step towards its assignment. New members are added,
+// catch up and are promoted before old ones are removed.
 func (ctl *Controller) reconcileMembers(ctx context.Context, s clusterView, g placement.Replicas) bool {
 	leader, lead, ok := leaderOf(s.status, g.Group)
 	if !ok {
@@ -94,7 +94,7 @@ func (ctl *Controller) reconcileMembers(ctx context.Context, s clusterView, g pl
 	return !complete
 }
 
-// markComplete says that a group has voters enough to take shards, once it has.
+// markComplete records that a group can take writes, once it has enough voters.
 func (ctl *Controller) markComplete(ctx context.Context, s clusterView, g placement.Replicas, leader string) (busy bool) {
 	if s.topology.Complete(g.Group) {
 		return false
@@ -113,8 +113,8 @@ func (ctl *Controller) markComplete(ctx context.Context, s clusterView, g placem
 		}
 	}
 	if need := s.topology.Enough(); len(c.Voters) < need {
-		ctl.note("group %d cannot host shards yet: %d of %d replicas are voters", g.Group, len(c.Voters), need)
-		return false // those that are missing are on their way
+		ctl.note("group %d cannot take writes yet: %d of %d replicas are voters", g.Group, len(c.Voters), need)
+		return false // the missing voters are being added
 	}
 	_, err = ctl.cluster.ProposeMetadata(ctx, c)
 	ctl.faultPoint(fault.GroupCompleted)
@@ -122,11 +122,11 @@ func (ctl *Controller) markComplete(ctx context.Context, s clusterView, g placem
 		ctl.log.Warn("cannot mark a group as fully replicated; will retry", "group", g.Group, "error", err)
 		return true
 	}
-	ctl.log.Info("data group is ready to host shards", "group", g.Group, "voters", c.Voters)
+	ctl.log.Info("data group is ready for writes", "group", g.Group, "voters", c.Voters)
 	return true
 }
 
-// form says that the cluster takes records, once it has what it is to begin with.
+// form marks the cluster as formed once it has its expected nodes and groups.
 func (ctl *Controller) form(ctx context.Context, s clusterView) bool {
 	if s.topology.Formed {
 		return false
@@ -180,7 +180,7 @@ func (ctl *Controller) grow(ctx context.Context, s clusterView) bool {
 	return true
 }
 
-// rebalance moves one replica or one leader, if that evens out the load.
+// rebalance moves one replica or leader if that improves the balance.
 func (ctl *Controller) rebalance(ctx context.Context, s clusterView) {
 	var kinds []uint8
 	for _, g := range s.groups {
@@ -225,7 +225,7 @@ func (ctl *Controller) rebalanceKind(ctx context.Context, s clusterView) (moved 
 	return false
 }
 
-// markMoved makes the next move for evenness wait.
+// markMoved postpones the next rebalancing move by rebalanceDelay.
 func (ctl *Controller) markMoved() {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 )
 
-// dropLeftovers has nodes remove replicas that do not belong to their groups any more.
+// dropLeftovers erases replicas that no longer belong to their groups.
 func (ctl *Controller) dropLeftovers(ctx context.Context, s clusterView) {
 	for node, status := range s.status {
 		for _, g := range status.Groups {
@@ -28,7 +28,7 @@ func (ctl *Controller) dropLeftovers(ctx context.Context, s clusterView) {
 	}
 }
 
-// callReplica has a node do something with its replica of a group.
+// callReplica asks a node to act on its replica of a group.
 func (ctl *Controller) callReplica(ctx context.Context, node string, call replicaCall, group uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -36,13 +36,13 @@ func (ctl *Controller) callReplica(ctx context.Context, node string, call replic
 	return err
 }
 
-// restartStalled restarts replicas that hear their leader and yet do not follow it.
+// restartStalled restarts replicas that hear their leader but make no progress.
 func (ctl *Controller) restartStalled(ctx context.Context, s clusterView) {
 	now := time.Now()
 	standing := make(map[replica]stall)
 	for node, status := range s.status {
 		if slices.ContainsFunc(status.Groups, func(g cluster.GroupReport) bool { return g.Receiving }) {
-			continue // its other groups may have to wait for that
+			continue // a snapshot can delay the node's other groups
 		}
 		for _, g := range status.Groups {
 			leader, lead, ok := leaderOf(s.status, g.ID)
@@ -66,8 +66,8 @@ func (ctl *Controller) restartStalled(ctx context.Context, s clusterView) {
 	ctl.stalled = standing
 }
 
-// lags tells whether a replica hears its leader, could follow it, and is behind: by an
-// entry of the log, or by so much of the state that it is not only told later.
+// lags reports whether a healthy replica that hears its leader lacks a log entry, or has applied so
+// few that a late commit index cannot explain it.
 func lags(r cluster.GroupReport, leader string, lead cluster.GroupReport) bool {
 	return r.Quarantined == "" && r.Leader == leader && (r.Last < lead.Last || r.Applied+maxLag < lead.Applied)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// leaderOf is the report of the replica that leads a group.
+// leaderOf returns the leader with the highest term in a group, and its report.
 func leaderOf(found map[string]cluster.NodeStatus, id uint32) (node string, lead cluster.GroupReport, ok bool) {
 	for n, s := range found {
 		if g, here := s.Group(id); here && g.State == "leader" && (!ok || g.Term > lead.Term) {
@@ -24,15 +24,15 @@ func leaderOf(found map[string]cluster.NodeStatus, id uint32) (node string, lead
 // ClusterStatus is the cluster as one node sees it.
 type ClusterStatus struct {
 	Cluster string            `json:"Cluster"` // its identity
-	By      string            `json:"By"`      // the node that tells
+	By      string            `json:"By"`      // the reporting node
 	Leader  string            `json:"Leader"`  // of the metadata, "" if there is none
-	Stale   bool              `json:"Stale"`   // there is no leader: the desired state may be old
+	Stale   bool              `json:"Stale"`   // there is no leader, so the desired state may be outdated
 	Formed  bool              `json:"Formed"`
 	Version uint32            `json:"Version"`
 	Expect  uint32            `json:"Expect"`
 	Nodes   []MemberStatus    `json:"Nodes"`
 	Groups  []PlacementStatus `json:"Groups"`
-	// Todo is what the leader is about to do, or can not do and why.
+	// Todo describes what the leader is about to do, or cannot do and why.
 	Todo []string `json:"Todo"`
 
 	// The broker leaves these settings zero, for the node that serves the request to fill in.
@@ -41,28 +41,28 @@ type ClusterStatus struct {
 	PeerTLS     bool   `json:"PeerTLS,omitempty"`
 }
 
-// MemberStatus is a member and what it told of itself.
+// MemberStatus is a member and its report.
 type MemberStatus struct {
 	metadata.Node
 
 	Reached bool               `json:"Reached"`
 	LostFor time.Duration      `json:"LostFor"` // 0 if it is reached
-	SkewMs  int64              `json:"SkewMs"`  // of its clock against that of who tells
+	SkewMs  int64              `json:"SkewMs"`  // relative to the reporting node's clock
 	Status  cluster.NodeStatus `json:"Status"`
 }
 
-// PlacementStatus is a group: where it is to be, and where it is.
+// PlacementStatus is a group's assigned and actual membership.
 type PlacementStatus struct {
 	ID      uint32           `json:"ID"`
-	Want    []string         `json:"Want"` // of the metadata group: all members
+	Want    []string         `json:"Want"` // the assigned nodes; empty for the metadata group
 	Leader  string           `json:"Leader"`
 	Members []raftlog.Member `json:"Members"`
 	Last    uint64           `json:"Last"`
 	Shards  int              `json:"Shards"`
 }
 
-// Status tells how the cluster does: as the leader of the metadata sees it,
-// or, without one, as this node does.
+// Status returns the cluster's status as seen by the metadata leader or, if there is none, by this
+// node.
 func (ctl *Controller) Status(ctx context.Context) (ClusterStatus, error) {
 	s, err := cluster.AtLeader(ctx, ctl.cluster, raftlog.MetadataGroup, callCluster, cluster.Empty{})
 	if stream.CodeOf(err) == stream.CodeUnavailable {

@@ -10,12 +10,12 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// DescribeStreamLocal is Broker.DescribeStream by the leader of the metadata.
+// DescribeStreamLocal is Broker.DescribeStream on the metadata leader.
 func (svc *Service) DescribeStreamLocal(ctx context.Context, name string) (stream.StreamInfo, error) {
 	return svc.describe(ctx, OpDescribeStream, name)
 }
 
-// DescribeStreamSummaryLocal is Broker.DescribeStreamSummary by the leader of the metadata.
+// DescribeStreamSummaryLocal is Broker.DescribeStreamSummary on the metadata leader.
 func (svc *Service) DescribeStreamSummaryLocal(ctx context.Context, name string) (stream.StreamInfo, error) {
 	return svc.describe(ctx, OpDescribeStreamSummary, name)
 }
@@ -43,6 +43,7 @@ func (svc *Service) describe(ctx context.Context, op Op, name string) (stream.St
 	return svc.Info(s), nil
 }
 
+// Info returns the public description of a stream.
 func (svc *Service) Info(s *metadata.Stream) stream.StreamInfo {
 	set := s.Settings()
 	return stream.StreamInfo{
@@ -53,7 +54,7 @@ func (svc *Service) Info(s *metadata.Stream) stream.StreamInfo {
 	}
 }
 
-// ListStreamsLocal is Broker.ListStreams by the leader of the metadata.
+// ListStreamsLocal is Broker.ListStreams on the metadata leader.
 func (svc *Service) ListStreamsLocal(ctx context.Context, realm stream.Realm, after string, limit int) (infos []stream.StreamInfo, more bool, err error) {
 	if err := svc.rates.charge(OpListStreams.admission(svc.AccountKey(realm)), svc.cluster.Now()); err != nil {
 		return nil, false, err
@@ -69,7 +70,7 @@ func (svc *Service) ListStreamsLocal(ctx context.Context, realm stream.Realm, af
 	return infos, more, nil
 }
 
-// ListShardsLocal is Broker.ListShards by the leader of the metadata.
+// ListShardsLocal is Broker.ListShards on the metadata leader.
 func (svc *Service) ListShardsLocal(ctx context.Context, name string, f stream.ShardFilter, after int64, limit int) (shards []stream.ShardInfo, more bool, err error) {
 	if err := svc.rates.charge(OpListShards.admission(name), svc.cluster.Now()); err != nil {
 		return nil, false, err
@@ -80,7 +81,7 @@ func (svc *Service) ListShardsLocal(ctx context.Context, name string, f stream.S
 	return svc.listShards(name, f, after, limit)
 }
 
-// listShards lists what this node knows.
+// listShards lists shards from this node's metadata.
 func (svc *Service) listShards(name string, f stream.ShardFilter, after int64, limit int) (shards []stream.ShardInfo, more bool, err error) {
 	s, ok := svc.meta.Stream(name)
 	if !ok {
@@ -105,12 +106,12 @@ func (svc *Service) listShards(name string, f stream.ShardFilter, after int64, l
 	return shards, false, nil
 }
 
-// filter tells which shards a filter lists. A shard is open during [OpenedMs,
-// ClosedMs); the closing of parents is the opening of their children, so that
-// at every time since the horizon exactly one shard is open for each hash key.
+// filter returns the predicate for a shard filter. A shard is open during [OpenedMs, ClosedMs), and
+// parents close at the instant that their children open, so at any time since the trim horizon exactly
+// one shard is open for each hash key.
 func (svc *Service) filter(s *metadata.Stream, f stream.ShardFilter) (func(*metadata.Shard) bool, error) {
-	// The metadata's clock may be ahead of this node's; what it has opened is
-	// not in the future.
+	// Metadata time may be ahead of this node's clock, and a shard that it has opened must not appear to
+	// be in the future.
 	now := max(svc.cluster.NowMs(), svc.meta.TimeMs())
 	horizon := s.HorizonMs(now)
 	listed := func(sh *metadata.Shard) bool {
@@ -152,7 +153,8 @@ func (svc *Service) filter(s *metadata.Stream, f stream.ShardFilter) (func(*meta
 	return nil, stream.Errorf(stream.CodeInvalidArgument, "unknown shard filter type %d", f.Kind)
 }
 
-// Channels is how many a stream has, as far as this node knows; "" is for all streams.
+// Channels returns the number of a stream's channels in this node's metadata, or that of all streams
+// for "".
 func (svc *Service) Channels(source string) (n int) {
 	for _, d := range svc.meta.Deliveries().All() {
 		if stream.IsChannel(d.Name) && (source == "" || d.Source == source) {

@@ -10,14 +10,14 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// sealingOf is how the data groups are to have records of a stream.
+// sealingOf returns the encryption that the data groups must require of a stream's records.
 func sealingOf(s *metadata.Stream) shardlog.Sealing {
 	number, plain := s.Sealing()
 	return shardlog.Sealing{Key: number, Ended: plain && number > 0}
 }
 
-// changeEncryption tells the data groups: from then on a leader that has not heard of the
-// encryption stores nothing for it.
+// changeEncryption sends the new encryption setting to the data groups. From then on they reject
+// records from a node that has not seen it.
 func (svc *Service) changeEncryption(ctx context.Context, s *metadata.Stream) error {
 	sealing := sealingOf(s)
 	_, err := svc.each(ctx, s.OpenShards(), func(shards []*metadata.Shard) shardlog.Command {
@@ -32,7 +32,7 @@ func (svc *Service) changeEncryption(ctx context.Context, s *metadata.Stream) er
 	return svc.commit(ctx, fault.SealingRecorded, &metadata.Sealed{Stream: s.ID, Number: sealing.Key})
 }
 
-// awaitEncryption returns when the data groups know how records of a stream have to come.
+// awaitEncryption waits until the data groups enforce a stream's encryption setting.
 func (svc *Service) awaitEncryption(ctx context.Context, name string) error {
 	s, ok := svc.meta.Stream(name)
 	if !ok {
@@ -43,7 +43,7 @@ func (svc *Service) awaitEncryption(ctx context.Context, name string) error {
 	})
 }
 
-// addDataKey gives the start of an encryption the data key that it needs.
+// addDataKey generates the data key for a command that starts encryption.
 func (svc *Service) addDataKey(ctx context.Context, c *metadata.SetEncryption) (err error) {
 	s, err := svc.streamAtLeader(ctx, c.Name)
 	if err != nil {
@@ -57,7 +57,7 @@ func (svc *Service) addDataKey(ctx context.Context, c *metadata.SetEncryption) (
 const (
 	// DataKeyLife is how long new records are encrypted with the same data key.
 	DataKeyLife = 30 * 24 * time.Hour
-	// renewEvery is how often is looked for those that are older.
+	// renewEvery is how often data keys are checked for their age.
 	renewEvery = time.Hour
 )
 
@@ -77,6 +77,7 @@ func (svc *Service) renewDataKeysLoop(ctx context.Context) {
 	}
 }
 
+// RenewDataKeys replaces the data keys that are older than DataKeyLife.
 func (svc *Service) RenewDataKeys(ctx context.Context) {
 	svc.meta.All(func(s *metadata.Stream) bool {
 		newest, ok := s.Settings().NewestKey()
@@ -90,7 +91,7 @@ func (svc *Service) RenewDataKeys(ctx context.Context) {
 		if err != nil {
 			svc.log.Warn("cannot rotate a data key; the old key stays in use", "stream", s.Name, "error", err)
 		}
-		// Who does not answer for one stream does not for the next.
+		// A key service that throttles one stream will throttle the next.
 		return ctx.Err() == nil && stream.CodeOf(err) != stream.CodeKeyThrottled
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// What the calls of the control plane carry.
+// The requests and responses of the control plane's peer calls.
 type (
 	deleteCall struct {
 		Name             string `json:"Name"`
@@ -140,7 +140,7 @@ func (svc *Service) DescribeStream(ctx context.Context, name string) (stream.Str
 	return info, err
 }
 
-// DescribeStreamSummary is DescribeStream at another rate, and with the number of channels.
+// DescribeStreamSummary is DescribeStream with its own rate limit and the number of channels.
 func (svc *Service) DescribeStreamSummary(ctx context.Context, name string) (stream.StreamInfo, error) {
 	info, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callSummary, name)
 	if svc.leaderless(err) {
@@ -165,7 +165,8 @@ func (svc *Service) ListShards(ctx context.Context, name string, f stream.ShardF
 	return a.Shards, a.More, err
 }
 
-// staleStream is what this node knows of a stream. That there is none it can not know.
+// staleStream describes a stream from this node's metadata, which cannot prove that a stream does not
+// exist.
 func (svc *Service) staleStream(name string) (stream.StreamInfo, error) {
 	s, ok := svc.meta.Stream(name)
 	if !ok {
@@ -176,8 +177,8 @@ func (svc *Service) staleStream(name string) (stream.StreamInfo, error) {
 	return info, nil
 }
 
-// staleShards are the shards that this node knows. It can not know that there are
-// none, that there is no such stream, or that it is not ready yet.
+// staleShards lists shards from this node's metadata, which cannot prove that there are none, or that
+// the stream is missing or not ready.
 func (svc *Service) staleShards(name string, f stream.ShardFilter, after int64, limit int) (shards []stream.ShardInfo, more bool, err error) {
 	shards, more, err = svc.listShards(name, f, after, limit)
 	if code := stream.CodeOf(err); code == stream.CodeNotFound || code == stream.CodeInUse || err == nil && len(shards) == 0 {
@@ -189,18 +190,17 @@ func (svc *Service) staleShards(name string, f stream.ShardFilter, after int64, 
 	return shards, more, err
 }
 
-// leaderless tells whether a call failed because the metadata group has had no
-// leader for a while.
+// leaderless reports whether a call failed because the metadata group has had no leader for a while.
 func (svc *Service) leaderless(err error) bool {
 	return stream.CodeOf(err) == stream.CodeUnavailable && !svc.cluster.Standalone() && svc.cluster.MetadataLeader() == "" && svc.cluster.MayBeStale(0)
 }
 
-// changeMetadata is atMeta for a change. Afterwards this node knows of it, if it can: whoever
-// calls it next finds what he has done.
+// changeMetadata runs a change on the metadata leader and then tries to apply it locally, so that the
+// client's next request to this node sees it.
 func changeMetadata[Q, A any](ctx context.Context, svc *Service, call cluster.Call[Q, A], q Q) (A, error) {
 	answer, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, call, q)
 	if err == nil && !svc.cluster.LeadsMetadata() {
-		_ = svc.cluster.ReadBarrier(ctx) // the change was made, whether this node has heard of it or not
+		_ = svc.cluster.ReadBarrier(ctx) // the change is committed even if this fails
 	}
 	if err == nil {
 		svc.awaitChange(ctx, q)

@@ -38,7 +38,7 @@ func (svc *Service) DropExpiredShards(ctx context.Context) error {
 	return nil
 }
 
-// Expire drops shards; careful leaves them if a leader's clock is in doubt.
+// Expire drops shards. If careful is set, it skips them while a leader's clock is unconfirmed.
 func (svc *Service) Expire(ctx context.Context, id stream.StreamID, shards []*metadata.Shard, careful bool) error {
 	err := svc.DropShards(ctx, shards, careful)
 	if careful && stream.CodeOf(err) == shardgroup.ErrClockUnconfirmed.Code {
@@ -57,7 +57,7 @@ func (svc *Service) Expire(ctx context.Context, id stream.StreamID, shards []*me
 	return svc.commit(ctx, fault.ExpireRecorded, c)
 }
 
-// keyLife is how long a token key is the current one.
+// keyLife is how often the token signing key is rotated.
 const keyLife = 24 * time.Hour
 
 func (svc *Service) rotateKeys(ctx context.Context) {
@@ -78,6 +78,7 @@ func (svc *Service) rotateKeys(ctx context.Context) {
 	}
 }
 
+// RotateKey replaces the key that signs tokens.
 func (svc *Service) RotateKey(ctx context.Context) error {
 	c := &metadata.RotateKey{Key: stream.TokenKey{ID: svc.meta.Keyring().Current.ID + 1}}
 	rand.Read(c.Key.Secret[:])

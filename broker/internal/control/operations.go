@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// PendingStreams are the streams that wait for something.
+// PendingStreams returns the streams that have an operation in progress.
 func (svc *Service) PendingStreams() []stream.StreamID {
 	var ids []stream.StreamID
 	svc.meta.All(func(s *metadata.Stream) bool {
@@ -30,8 +30,8 @@ func (svc *Service) PendingStreams() []stream.StreamID {
 	return ids
 }
 
-// advance works on a stream until its operation has ended or has to wait;
-// after tells how long, steps how far it has come.
+// advance runs the steps of a stream's operation until it ends or must wait. It returns how long to
+// wait and how many steps it took.
 func (svc *Service) advance(ctx context.Context, id stream.StreamID) (after time.Duration, steps int, err error) {
 	var before *metadata.Stream
 	for ; ; steps++ {
@@ -55,8 +55,7 @@ func (svc *Service) advance(ctx context.Context, id stream.StreamID) (after time
 	}
 }
 
-// until is how long the next step has to wait for the life-cycle delay: a
-// stream is seen in its new state only when the delay has passed.
+// until returns how much of the lifecycle delay must pass before the next step.
 func (svc *Service) until(s *metadata.Stream) time.Duration {
 	op := s.Op
 	waits := op.Step == metadata.StepFinish || op.Step == metadata.StepClose || op.Step == metadata.StepPlan || op.Kind == metadata.OpDelete
@@ -66,14 +65,14 @@ func (svc *Service) until(s *metadata.Stream) time.Duration {
 	return max(0, time.Duration(op.DueMs-svc.cluster.MetadataTimeMs())*time.Millisecond)
 }
 
-// stepInTime gives up what takes too long. All steps may be repeated.
+// stepInTime runs a step with a timeout. All steps are idempotent.
 func (svc *Service) stepInTime(ctx context.Context, s *metadata.Stream) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.OperationTimeout)
 	defer cancel()
 	return svc.step(ctx, s)
 }
 
-// step does the next step of the operation and says so in the metadata.
+// step runs the next step of the operation and records it in the metadata.
 func (svc *Service) step(ctx context.Context, s *metadata.Stream) error {
 	switch {
 	case s.Op.Step == metadata.StepFinish:
@@ -96,8 +95,8 @@ func (svc *Service) step(ctx context.Context, s *metadata.Stream) error {
 	return fmt.Errorf("operation %d has no step %d", s.Op.Kind, s.Op.Step)
 }
 
-// commit records a step. A command that no longer fits is no error: the
-// metadata has moved on, and the next look at it tells what to do.
+// commit records a step. A command that no longer applies is not an error: the metadata has moved on,
+// and the next step follows from its new state.
 func (svc *Service) commit(ctx context.Context, at fault.Point, c metadata.Command) error {
 	if _, err := svc.propose(ctx, c); err != nil && stream.CodeOf(err) != stream.CodeInvalidArgument {
 		return err
@@ -131,8 +130,8 @@ func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) erro
 	return svc.commit(ctx, fault.DeleteRecorded, &metadata.Removed{Stream: s.ID})
 }
 
-// changeRetention tells the data groups before the metadata: the call that
-// asked for it returns when the metadata has it.
+// changeRetention updates the data groups before the metadata, because the request returns once the
+// metadata has the change.
 func (svc *Service) changeRetention(ctx context.Context, s *metadata.Stream) error {
 	_, err := svc.each(ctx, s.Shards(), func(shards []*metadata.Shard) shardlog.Command {
 		return shardlog.SetRetention{Shards: shardIDs(shards), Hours: s.Op.Hours}
@@ -157,9 +156,8 @@ func (svc *Service) planRound(ctx context.Context, s *metadata.Stream) error {
 	return svc.commit(ctx, fault.ReshardPlanned, &metadata.PlanRound{Stream: s.ID, First: s.NextShard, Children: children})
 }
 
-// closeRound makes the children known to their groups, ends the parents, and
-// then flips the map in one entry. Between closing and flipping nobody takes
-// records for these hash keys; puts wait.
+// closeRound prepares the children in their groups, closes the parents, and then switches the shard
+// map in one entry. Between the last two steps no shard accepts these hash keys, and puts wait.
 func (svc *Service) closeRound(ctx context.Context, s *metadata.Stream) error {
 	if err := svc.prepare(ctx, s, s.Round()); err != nil {
 		return err
@@ -198,8 +196,8 @@ func (svc *Service) closeRound(ctx context.Context, s *metadata.Stream) error {
 	return svc.commit(ctx, fault.ReshardFlipped, c)
 }
 
-// parentsOf finds the parents of a round whose children are prepared, and makes sure once
-// more that all of them can be closed: one alone would take no records for nothing.
+// parentsOf returns the parents of a prepared round, after checking again that all their groups accept
+// writes. Closing only some would block their writes for nothing.
 func (svc *Service) parentsOf(ctx context.Context, s *metadata.Stream) (parents []*metadata.Shard, err error) {
 	answered := make(map[uint32]bool)
 	for _, child := range s.Round() {
@@ -229,7 +227,7 @@ func (svc *Service) openRound(ctx context.Context, s *metadata.Stream) error {
 	return svc.commit(ctx, fault.ReshardRecorded, &metadata.Opened{Stream: s.ID, First: s.Op.First})
 }
 
-// prepare makes shards known to their groups. They take no records yet.
+// prepare creates shards in their groups. They accept no records yet.
 func (svc *Service) prepare(ctx context.Context, s *metadata.Stream, shards []*metadata.Shard) error {
 	_, err := svc.each(ctx, shards, func(shards []*metadata.Shard) shardlog.Command {
 		specs := make([]shardlog.ShardSpec, len(shards))
@@ -241,7 +239,7 @@ func (svc *Service) prepare(ctx context.Context, s *metadata.Stream, shards []*m
 	return err
 }
 
-// open lets shards take records. None is stamped before the shard was in the map.
+// open lets shards accept records. No arrival time precedes the shard's entry into the map.
 func (svc *Service) open(ctx context.Context, shards []*metadata.Shard) error {
 	_, err := svc.each(ctx, shards, func(shards []*metadata.Shard) shardlog.Command {
 		openings := make([]shardlog.Opening, len(shards))
@@ -253,6 +251,8 @@ func (svc *Service) open(ctx context.Context, shards []*metadata.Shard) error {
 	return err
 }
 
+// DropShards deletes shards from their groups. If expired is set, a leader whose clock is in doubt
+// rejects the deletion.
 func (svc *Service) DropShards(ctx context.Context, shards []*metadata.Shard, expired bool) error {
 	_, err := svc.eachGroup(ctx, shards, expired, func(shards []*metadata.Shard) shardlog.Command {
 		return shardlog.DeleteShards{Shards: shardIDs(shards)}
@@ -268,8 +268,8 @@ func shardIDs(shards []*metadata.Shard) []stream.ShardID {
 	return ids
 }
 
-// each gives every group one command for its shards (or a few, if they are
-// very many), all groups at once, and returns what became of the shards.
+// each sends each group one command for its shards, or several if there are very many. Groups are
+// handled in parallel. It returns the resulting shard states.
 func (svc *Service) each(ctx context.Context, shards []*metadata.Shard, command func([]*metadata.Shard) shardlog.Command) (map[stream.ShardID]shardlog.ShardState, error) {
 	return svc.eachGroup(ctx, shards, false, command)
 }
@@ -305,7 +305,7 @@ func (svc *Service) eachGroup(ctx context.Context, shards []*metadata.Shard, exp
 	for part := range answers {
 		for i, a := range part.answers {
 			if part.shards[i].Phase == metadata.Closed && stream.CodeOf(a.Err) == stream.CodeNotFound {
-				continue // it has expired, which the metadata is yet to be told
+				continue // expired, but still listed in the metadata
 			}
 			if a.Err != nil {
 				return nil, a.Err

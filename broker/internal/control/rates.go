@@ -123,8 +123,8 @@ func (c *controlRates) charge(a metadata.Admission, now time.Time) error {
 // documentClass is the Admission.Class of metadata.SetDocument.
 const documentClass = "SetDocument"
 
-// dryRuns limit the calls that only ask whether they would succeed, one a second for each
-// stream. They cost little: each node keeps its own.
+// dryRuns limits dry-run requests to one per second and stream. They are cheap, so each node counts
+// separately.
 type dryRuns struct {
 	mu sync.Mutex
 	of *quota.Keyed[string]

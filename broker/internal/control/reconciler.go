@@ -11,17 +11,16 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// reconciler drives streams to what their operation asks for. Each stream is
-// worked on by one goroutine at a time; what it does next follows from the
-// published metadata alone, so that a reconciler that starts afresh goes on
-// where another stopped. Every step may be repeated.
+// reconciler carries out the operations of streams. One goroutine at a time works on each stream. Each
+// step follows from the metadata alone and is idempotent, so a new leader resumes where the last one
+// stopped.
 type reconciler struct {
 	svc *Service
 
 	mu      sync.Mutex
 	leading bool
 	queue   []stream.StreamID
-	state   map[stream.StreamID]*work // of streams queued or under way
+	state   map[stream.StreamID]*work // streams that are queued or in progress
 	running int                       // goroutines
 	ended   sync.WaitGroup
 }
@@ -30,7 +29,7 @@ type reconciler struct {
 type work struct {
 	busy   bool
 	again  bool // something changed meanwhile
-	failed int  // times in a row, without a step
+	failed int  // consecutive failures without progress
 	timer  *time.Timer
 }
 
@@ -44,7 +43,7 @@ func newReconciler(svc *Service) *reconciler {
 	return &reconciler{svc: svc, state: make(map[stream.StreamID]*work)}
 }
 
-// lead takes up all pending work whenever this node begins to lead the metadata.
+// lead resumes all pending operations whenever this node becomes the metadata leader.
 func (r *reconciler) lead(ctx context.Context, g *raftlog.Group) {
 	defer r.stop()
 	for ctx.Err() == nil {
@@ -85,8 +84,7 @@ func (r *reconciler) stop() {
 	r.queue = nil
 }
 
-// wait returns when no goroutine works any more; none starts after the broker's
-// context has ended.
+// wait returns when no worker is running. Call stop first, so that none starts afterwards.
 func (r *reconciler) wait() { r.ended.Wait() }
 
 // wake queues streams that have something to do. It does not block.
@@ -141,7 +139,7 @@ func (r *reconciler) drain() {
 	}
 }
 
-// release decides whether the stream is to be looked at again, and when.
+// release decides whether and when to process the stream again.
 func (r *reconciler) release(id stream.StreamID, after time.Duration, steps int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -175,17 +173,17 @@ func (r *reconciler) release(id stream.StreamID, after time.Duration, steps int,
 	}
 }
 
-// errHalted is what an injected fault ends in: the stream is left where it is.
+// errHalted is the result of an injected crash, which leaves the stream as it is.
 var errHalted = errors.New("the reconciler was stopped at a fault point")
 
-// fault passes a point at which a test may also have the step fail.
+// fault marks a point at which a test may crash the node or fail the step.
 func (svc *Service) fault(at fault.Point) error {
 	svc.cluster.Store().Pass(at, raftlog.MetadataGroup)
 	if svc.cfg.Fault == nil {
 		return nil
 	}
 	err := svc.cfg.Fault(string(at))
-	var failed *stream.Error // as a step may fail that is tried again
+	var failed *stream.Error // an ordinary failure, which is retried
 	if err == nil || errors.As(err, &failed) {
 		return err
 	}

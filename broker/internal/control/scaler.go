@@ -11,12 +11,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Scaler fits the shards of on-demand streams to their traffic. Every node watches, so
-// that whoever comes to lead the metadata knows the peaks; the leader alone changes
-// anything. A node that has just started takes for a month what the shards are good for
-// to have been needed.
+// Scaler fits the shards of on-demand streams to their traffic. Every node samples the traffic, so
+// that any new metadata leader knows the peaks, but only the leader makes changes. For a month after
+// it starts, a node assumes that the existing shards were needed.
 //
-// Its time is elapsed time: a clock that jumps is not a calm week.
+// It uses the monotonic clock, so that a jump of the wall clock does not look like a quiet week.
 type Scaler struct {
 	svc     *Service
 	Elapsed func() time.Duration
@@ -26,7 +25,7 @@ type Scaler struct {
 
 type watchedStream struct {
 	peak    scaling.Peaks
-	next    uint32    // index of its next shard when it was last looked at
+	next    uint32    // NextShard at the last sample
 	changed time.Time // when that was another
 	shards  map[uint32]*watchedShard
 }
@@ -34,11 +33,11 @@ type watchedStream struct {
 type watchedShard struct {
 	at     time.Time
 	total  shardgroup.Traffic
-	recent float64 // load between the last two looks
+	recent float64 // load between the last two samples
 	peak   scaling.Peaks
 }
 
-// ScaleEvery is how often loads are looked at. One that lasts for two looks counts.
+// ScaleEvery is how often loads are sampled. A load counts only if it lasts for two samples.
 const ScaleEvery = 5 * time.Second
 
 // NewScaler returns a Scaler that has observed nothing yet.
@@ -59,7 +58,7 @@ func (s *Scaler) run(ctx context.Context) {
 	}
 }
 
-// Look takes the loads of all on-demand streams, and changes them if this node may.
+// Look samples the loads of all on-demand streams and, on the metadata leader, scales them.
 func (s *Scaler) Look(ctx context.Context) {
 	var all []*metadata.Stream
 	s.svc.meta.All(func(st *metadata.Stream) bool {
@@ -106,7 +105,7 @@ func (s *Scaler) watched(st *metadata.Stream, now time.Time) *watchedStream {
 	return &watchedStream{peak: scaling.NewPeaks(scaling.StreamDays, floor, now), next: st.NextShard, changed: now}
 }
 
-// look notes what the shards have taken, and tells what there is to decide on.
+// look records the shards' traffic and returns the input for a scaling decision.
 func (w *watchedStream) look(st *metadata.Stream, totals map[stream.ShardID]shardgroup.Traffic, now time.Time) scaling.Stream {
 	if w.next != st.NextShard {
 		w.next, w.changed = st.NextShard, now
@@ -137,13 +136,13 @@ func (w *watchedStream) look(st *metadata.Stream, totals map[stream.ShardID]shar
 	return out
 }
 
-// lasting is the load that a shard has had since the look before the last.
+// lasting returns the load that a shard has sustained over the last two samples.
 func (w *watchedShard) lasting(total shardgroup.Traffic, now time.Time) float64 {
 	seconds := now.Sub(w.at).Seconds()
 	if seconds <= 0 {
 		return w.recent
 	}
-	// A replica that lags may know less than another that was asked before.
+	// A lagging replica may report less than one that was asked earlier.
 	bytes, records := float64(max(total.Bytes, w.total.Bytes)-w.total.Bytes), float64(max(total.Records, w.total.Records)-w.total.Records)
 	load := scaling.Load(bytes/seconds, records/seconds)
 	lasts := min(load, w.recent)
@@ -152,8 +151,8 @@ func (w *watchedShard) lasting(total shardgroup.Traffic, now time.Time) float64 
 	return lasts
 }
 
-// Change has the metadata plan the next step, if there is one, for the shards of groups
-// that are led. What fails is decided anew at the next look.
+// Change starts the next scaling step, if any, for shards whose groups have a leader. After a failure,
+// the next sample decides again.
 func (s *Scaler) Change(ctx context.Context, st *metadata.Stream, seen scaling.Stream, led map[uint32]bool) {
 	if s.svc.meta.Frozen(s.svc.cluster.MetadataTimeMs()) {
 		return
@@ -176,8 +175,8 @@ func (s *Scaler) Change(ctx context.Context, st *metadata.Stream, seen scaling.S
 	}
 }
 
-// rounds part the children by the groups of their parents. Each round closes the parents of
-// one group (or two, in a merge): one that fails then keeps no others closed.
+// rounds partitions the children by the groups of their parents. Each round closes the parents in one
+// group, or two for a merge, so a failed group keeps no other group's shards closed.
 func rounds(st *metadata.Stream, children []metadata.Child) (out [][]metadata.Child) {
 	places := make(map[[2]uint32]int)
 	for _, ch := range children {
@@ -193,7 +192,7 @@ func rounds(st *metadata.Stream, children []metadata.Child) (out [][]metadata.Ch
 	return out
 }
 
-// round has the metadata plan one round, if need be when that before it has ended.
+// round proposes one round, after waiting for the previous one if follows is set.
 func (s *Scaler) round(ctx context.Context, st *metadata.Stream, children []metadata.Child, led map[uint32]bool, follows bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*s.svc.cluster.LeaderTimeout())
 	defer cancel()
@@ -214,7 +213,7 @@ func (s *Scaler) round(ctx context.Context, st *metadata.Stream, children []meta
 	return err
 }
 
-// childrenOf are the shards that the next step makes, without their groups.
+// childrenOf returns the shards that the next step creates, not yet assigned to groups.
 func childrenOf(st *metadata.Stream, seen scaling.Stream) (children []metadata.Child) {
 	splits, merges := scaling.Next(seen)
 	for _, split := range splits {

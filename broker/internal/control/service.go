@@ -94,6 +94,7 @@ func (svc *Service) Start() {
 	c.Go(func() { NewScaler(svc).run(ctx) })
 	c.Go(func() {
 		<-ctx.Done()
+		svc.reconciler.stop() // takes the lock, so that no enqueue can start a worker after wait
 		svc.reconciler.wait()
 	})
 }

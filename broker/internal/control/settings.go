@@ -19,18 +19,26 @@ const (
 	maxConsumersCreating  = 5
 )
 
-// SettingResult is what a change of a setting is answered with, if anything.
+// SettingResult holds the result of a setting change, if it has one.
 type SettingResult struct {
 	Metrics    *metadata.MetricsAnswer `json:"Metrics"`
 	Consumer   *metadata.Consumer      `json:"Consumer"`
 	Commitment *metadata.Commitment    `json:"Commitment"`
 }
 
-// ProposeSetting has the leader of the metadata change a setting.
+// ProposeSetting changes a setting on the metadata leader.
 func (svc *Service) ProposeSetting(ctx context.Context, c metadata.Setting) (SettingResult, error) {
+	admission, err := metadata.AdmissionOf(c)
+	if err != nil {
+		return SettingResult{}, err
+	}
+	// Check the version before forwarding: an older leader could not even decode the setting.
+	if err := svc.cluster.RequireVersion(ctx, admission.MinVersion, admission.Class); err != nil {
+		return SettingResult{}, err
+	}
 	a, err := changeMetadata(ctx, svc, callSetting, metadata.Encode(c, 0))
 	if err == nil {
-		svc.awaitChange(ctx, c) // changeMeta sees only the encoded setting
+		svc.awaitChange(ctx, c) // changeMetadata sees only the encoded setting
 	}
 	return a, err
 }
@@ -91,6 +99,7 @@ var shardMetrics = []string{
 	"WriteProvisionedThroughputExceeded", "ReadProvisionedThroughputExceeded", "IteratorAgeMilliseconds",
 }
 
+// MetricNames returns the names of a set of shard-level metrics.
 func MetricNames(m metadata.ShardMetrics) []string {
 	names := []string{}
 	for i, name := range shardMetrics {
@@ -101,6 +110,7 @@ func MetricNames(m metadata.ShardMetrics) []string {
 	return names
 }
 
+// MetricBits parses names of shard-level metrics.
 func MetricBits(names []string) (m metadata.ShardMetrics, err error) {
 next:
 	for _, name := range names {
@@ -119,7 +129,7 @@ next:
 	return m, nil
 }
 
-// ChangeStreamTags is ChangeTags for a stream, by operations that have rates of their own.
+// ChangeStreamTags is ChangeTags for a stream, with separate rate limits.
 func (svc *Service) ChangeStreamTags(ctx context.Context, name string, set []metadata.Tag, remove []string) error {
 	c := &metadata.SetTags{Resource: metadata.Resource{Stream: name}, Set: set, Remove: remove}
 	_, err := changeMetadata(ctx, svc, callTagStream, metadata.Encode(c, 0))
@@ -139,15 +149,14 @@ func (svc *Service) handleTagStream(ctx context.Context, command []byte) (Settin
 	})
 }
 
-// readCall is a question that is charged to a rate.
+// readCall charges a metadata read to its rate limit.
 type readCall struct {
 	Op   Op     `json:"Op"`
 	Name string `json:"Name"`
 }
 
-// ChargeRead charges a question to its rate and returns when this node knows the metadata as
-// its leader knew it at the time of the call. Without a leader for a while it is what
-// this node knows.
+// ChargeRead charges a metadata read to its rate limit, and is also a read barrier. If the metadata
+// has been leaderless for a while, it lets the caller use this node's copy.
 func (svc *Service) ChargeRead(ctx context.Context, op Op, name string) error {
 	index, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callRead, readCall{op, name})
 	if svc.leaderless(err) {
@@ -169,7 +178,8 @@ func (svc *Service) handleRead(ctx context.Context, c readCall) (uint64, error) 
 	return svc.cluster.ReadIndex(ctx)
 }
 
-// AccountKey is what a call about a realm is charged to. The zero Realm is the cluster's own.
+// AccountKey returns the name that calls about a whole realm are charged to. The zero Realm is the
+// cluster's own.
 func (svc *Service) AccountKey(of stream.Realm) string {
 	if of == (stream.Realm{}) {
 		return ""

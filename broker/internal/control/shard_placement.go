@@ -18,7 +18,7 @@ import (
 // has responded. A round is therefore planned only after each of those groups has just committed an
 // entry, so that a resharding that cannot finish does not begin.
 
-// GroupsWithLeader are the data groups that have a leader, as far as this node can learn.
+// GroupsWithLeader returns the groups of shards for which this node can find a leader.
 func (svc *Service) GroupsWithLeader(ctx context.Context) map[uint32]bool {
 	out := make(map[uint32]bool)
 	var mu sync.Mutex
@@ -36,7 +36,7 @@ func (svc *Service) GroupsWithLeader(ctx context.Context) map[uint32]bool {
 	return out
 }
 
-// place chooses groups for n new shards, n being at least 1, among those that are led.
+// place chooses groups for n new shards, among those with a leader. n must be at least 1.
 func (svc *Service) place(led map[uint32]bool, n int) ([]uint32, error) {
 	t := svc.meta.Topology()
 	var groups []placement.Group
@@ -51,8 +51,8 @@ func (svc *Service) place(led map[uint32]bool, n int) ([]uint32, error) {
 	return placement.Spread(groups, n), nil
 }
 
-// placeRound gives the children of a round their groups, and returns when these and the
-// parents' have shown that they take entries. The metadata refuses what s does not have.
+// placeRound assigns the children of a round to groups, and checks that those and the parents' groups
+// accept writes. Parents missing from s are left for the metadata to reject.
 func (svc *Service) placeRound(ctx context.Context, s *metadata.Stream, led map[uint32]bool, children []metadata.Child) error {
 	groups, err := svc.place(led, len(children))
 	if err != nil {
@@ -64,7 +64,7 @@ func (svc *Service) placeRound(ctx context.Context, s *metadata.Stream, led map[
 	return svc.probeGroups(ctx, append(groups, parentGroups(s, children)...))
 }
 
-// parentGroups are the groups of the shards that children take the place of.
+// parentGroups returns the groups of the children's parents.
 func parentGroups(s *metadata.Stream, children []metadata.Child) (groups []uint32) {
 	for _, ch := range children {
 		for _, parent := range []int64{int64(ch.Parent), ch.Adjacent} {
@@ -79,7 +79,7 @@ func parentGroups(s *metadata.Stream, children []metadata.Child) (groups []uint3
 	return groups
 }
 
-// probeGroups puts an entry that changes nothing into each of these groups' logs.
+// probeGroups commits a no-op entry in each of the groups.
 func (svc *Service) probeGroups(ctx context.Context, groups []uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cluster.LeaderTimeout())
 	defer cancel()

@@ -10,8 +10,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// controlBytes is what a control-plane change may take on disk, with its
-// entries in the data groups.
+// controlBytes is the disk space reserved for a control-plane change, including its entries in the
+// data groups.
 const controlBytes = 1 << 20
 
 // Limits that hold while quotas are on.
@@ -30,7 +30,7 @@ func (svc *Service) limits() metadata.Limits {
 	return l
 }
 
-// dueMs is when a life-cycle state that begins now may end.
+// dueMs returns the earliest end of a lifecycle state that begins now.
 func (svc *Service) dueMs() int64 {
 	return svc.cluster.MetadataTimeMs() + svc.cfg.LifecycleDelay.Milliseconds()
 }
@@ -46,7 +46,7 @@ func (svc *Service) admit(a metadata.Admission) error {
 	return nil
 }
 
-// CreateStreamLocal is Broker.CreateStream by the leader of the metadata.
+// CreateStreamLocal is Broker.CreateStream on the metadata leader.
 func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) error {
 	name, shards, retentionHours := spec.Name, spec.Shards, spec.RetentionHours
 	if err := stream.CheckFullName(name); err != nil {
@@ -70,7 +70,7 @@ func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) erro
 	if t := svc.meta.Topology(); !svc.cluster.Standalone() && !t.Formed {
 		return stream.Errorf(stream.CodeUnavailable, "the cluster is forming: %d of %d nodes have joined", len(t.Nodes), t.Expect)
 	}
-	// What cannot be granted is not worth an entry as long as its shards.
+	// Reject this early, because the log entry would grow with the number of shards.
 	if svc.meta.ChargedShards()+shards > svc.cfg.ShardLimit {
 		switch _, err := svc.streamAtLeader(ctx, name); {
 		case err == nil:
@@ -92,14 +92,13 @@ func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) erro
 	return err
 }
 
-// warmShards is how many shards keep a stream ready for a throughput. Streams that are kept
-// ready have at most half of the account's shards for it, in equal parts: the others are for
-// traffic that is there.
+// warmShards returns how many shards a stream gets for a warm throughput. All warm streams share at
+// most half of the shard limit equally, which leaves the rest for real traffic.
 func (svc *Service) warmShards(mibps, streams int) int {
 	return min(mibps, svc.cfg.ShardLimit/2/max(streams, 1))
 }
 
-// warmStreams is how many streams are kept ready for a throughput.
+// warmStreams returns the number of streams with a warm throughput.
 func (svc *Service) warmStreams() (n int) {
 	svc.meta.All(func(s *metadata.Stream) bool {
 		if s.Settings().WarmMiBps > 0 {
@@ -120,7 +119,7 @@ func (s StreamSpec) settings() metadata.Settings {
 	return set
 }
 
-// DeleteStreamLocal is Broker.DeleteStream by the leader of the metadata.
+// DeleteStreamLocal is Broker.DeleteStream on the metadata leader.
 func (svc *Service) DeleteStreamLocal(ctx context.Context, name string, enforceConsumerDeletion bool) error {
 	if err := svc.admit(OpDeleteStream.admission(name)); err != nil {
 		return err
@@ -129,7 +128,7 @@ func (svc *Service) DeleteStreamLocal(ctx context.Context, name string, enforceC
 	return err
 }
 
-// SplitShardLocal is Broker.SplitShard by the leader of the metadata.
+// SplitShardLocal is Broker.SplitShard on the metadata leader.
 func (svc *Service) SplitShardLocal(ctx context.Context, name, shard string, at stream.HashKey) error {
 	if err := svc.admit(OpSplitShard.admission(name)); err != nil {
 		return err
@@ -149,7 +148,7 @@ func (svc *Service) SplitShardLocal(ctx context.Context, name, shard string, at 
 	return err
 }
 
-// MergeShardsLocal is Broker.MergeShards by the leader of the metadata.
+// MergeShardsLocal is Broker.MergeShards on the metadata leader.
 func (svc *Service) MergeShardsLocal(ctx context.Context, name, shard, adjacent string) error {
 	if err := svc.admit(OpMergeShards.admission(name)); err != nil {
 		return err
@@ -172,7 +171,7 @@ func (svc *Service) MergeShardsLocal(ctx context.Context, name, shard, adjacent 
 	return err
 }
 
-// placeChildren is placeRound for what the owner of a stream asks for.
+// placeChildren is placeRound for a split or merge that a client requested.
 func (svc *Service) placeChildren(ctx context.Context, name string, children []metadata.Child) error {
 	s, err := svc.streamAtLeader(ctx, name)
 	if err != nil {
@@ -181,8 +180,8 @@ func (svc *Service) placeChildren(ctx context.Context, name string, children []m
 	return svc.placeRound(ctx, s, svc.GroupsWithLeader(ctx), children)
 }
 
-// streamAtLeader finds a stream by its name for a change. A node that led until a moment ago may
-// not know it, or know one that is gone: it does not answer.
+// streamAtLeader finds a stream after verifying leadership, because a deposed leader may miss a new
+// stream or still have a deleted one.
 func (svc *Service) streamAtLeader(ctx context.Context, name string) (*metadata.Stream, error) {
 	if err := cluster.VerifyLeader(ctx, svc.cluster.Raft(raftlog.MetadataGroup)); err != nil {
 		return nil, err
@@ -202,7 +201,7 @@ func (svc *Service) shardIndex(name, shard string) (uint32, error) {
 	return index, nil
 }
 
-// UpdateShardCountLocal is Broker.UpdateShardCount by the leader of the metadata.
+// UpdateShardCountLocal is Broker.UpdateShardCount on the metadata leader.
 func (svc *Service) UpdateShardCountLocal(ctx context.Context, name string, target int) (current int, err error) {
 	if target < 1 {
 		return 0, stream.Errorf(stream.CodeValidation, "a stream needs at least one shard, not %d", target)
@@ -223,7 +222,7 @@ func (svc *Service) UpdateShardCountLocal(ctx context.Context, name string, targ
 	return a.Current, nil
 }
 
-// SetRetentionLocal is Broker.SetRetention by the leader of the metadata.
+// SetRetentionLocal is Broker.SetRetention on the metadata leader.
 func (svc *Service) SetRetentionLocal(ctx context.Context, name string, hours int, dir stream.RetentionChange) error {
 	if err := metadata.CheckRetention(hours); err != nil {
 		return err
@@ -253,8 +252,7 @@ func (svc *Service) SetRetentionLocal(ctx context.Context, name string, hours in
 	})
 }
 
-// Await returns when done holds for the stream's published state, or the stream
-// is gone.
+// Await waits until done is true for the stream's published state, or the stream is deleted.
 func (svc *Service) Await(ctx context.Context, id stream.StreamID, done func(*metadata.Stream) bool) error {
 	for {
 		s, ok := svc.meta.StreamByID(id)
@@ -271,14 +269,14 @@ func (svc *Service) Await(ctx context.Context, id stream.StreamID, done func(*me
 	}
 }
 
-// StreamSpec is what a new stream is to be.
+// StreamSpec describes a stream to create.
 type StreamSpec struct {
-	Name           string         `json:"Name"` // full, see stream.Realm
+	Name           string         `json:"Name"` // full name; see stream.Realm
 	Shards         int            `json:"Shards"`
 	RetentionHours int            `json:"RetentionHours"` // 0 = 24
 	OnDemand       bool           `json:"OnDemand"`
-	WarmMiBps      int            `json:"WarmMiBps"`    // of an on-demand stream, 0 = as it comes
-	MaxRecordKiB   int            `json:"MaxRecordKiB"` // data and key of one record, 0 = 1024
+	WarmMiBps      int            `json:"WarmMiBps"`    // on-demand only; 0 for none
+	MaxRecordKiB   int            `json:"MaxRecordKiB"` // limit on a record's data plus key; 0 = 1024
 	ScatterKeys    bool           `json:"ScatterKeys"`  // records go to any shard, whatever their key
 	Tags           []metadata.Tag `json:"Tags"`
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// GroupCheckpoint tells how far the holder of a lease has come.
+// GroupCheckpoint is the progress of a lease's holder.
 type GroupCheckpoint struct {
 	HeldLease
-	Next     stream.Position // everything before it is done
+	Next     stream.Position // all earlier records are processed
 	Finished bool
 	Note     []byte
 }
@@ -57,8 +57,8 @@ func (svc *Service) Checkpoint(ctx context.Context, name, group, member string, 
 	return errs, nil
 }
 
-// withHalfDeadline ends in half of the time that there is, so that who calls hears what could be done
-// though some of it could not.
+// withHalfDeadline returns a context with half of the remaining time, so that the caller still
+// receives a partial result.
 func withHalfDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	end, has := ctx.Deadline()
 	if !has {
@@ -67,7 +67,7 @@ func withHalfDeadline(ctx context.Context) (context.Context, context.CancelFunc)
 	return context.WithTimeout(ctx, time.Until(end)/2)
 }
 
-// savePart are the checkpoints in shards of one data group.
+// savePart holds the checkpoints for the shards of one data group.
 type savePart struct {
 	command shardlog.SaveCheckpoints
 	which   []int
@@ -107,8 +107,8 @@ func (svc *Service) shardNamed(ctx context.Context, s **metadata.Stream, name st
 	return sh, nil
 }
 
-// atShards has something done for shards, a data group at a time, all at once. One that fails
-// ends no other: a group without a leader would else hold up the shards of all.
+// atShards calls f for the shards of each data group, in parallel. A failure does not cancel the
+// others, or one leaderless group would block all shards.
 func atShards(ctx context.Context, s *metadata.Stream, indexes []uint32, f func(ctx context.Context, group uint32, indexes []uint32) error) error {
 	parts := make(map[uint32][]uint32)
 	for _, index := range indexes {
@@ -130,7 +130,7 @@ func atShards(ctx context.Context, s *metadata.Stream, indexes []uint32, f func(
 	return all.Wait()
 }
 
-// progressCall asks the leader of a data group how far a consumer group is in shards.
+// progressCall asks a data group's leader for a consumer group's progress in some shards.
 type progressCall struct {
 	Group  uint32                 `json:"Group"`
 	Of     shardlog.ConsumerGroup `json:"Of"`
@@ -142,10 +142,10 @@ type progress struct {
 	shardlog.Checkpoint
 	LagRecords uint64 `json:"LagRecords"`
 	LagMs      int64  `json:"LagMs"`
-	Closed     bool   `json:"Closed"` // the shard, as its data group knows it
+	Closed     bool   `json:"Closed"` // according to the shard's data group
 }
 
-// progress tells how far a consumer group has come in shards, in no order.
+// progress returns a consumer group's progress in the given shards, in no particular order.
 func (svc *Service) progress(ctx context.Context, s *metadata.Stream, of shardlog.ConsumerGroup, shards []uint32, lag bool) ([]progress, error) {
 	var mu sync.Mutex
 	var all []progress
@@ -185,7 +185,7 @@ func (svc *Service) handleProgress(_ context.Context, c progressCall) ([]progres
 	return out, nil
 }
 
-// lagOf is how many records are behind a checkpoint, at most, and how old the first is.
+// lagOf returns an upper bound on the records after a checkpoint, and the age of the first.
 func lagOf(g *shardgroup.Group, of stream.StreamID, p shardlog.Checkpoint) (records uint64, ms int64, err error) {
 	id := stream.ShardID{Stream: of, Index: p.Shard}
 	s, ok := g.Machine.Shard(id)
@@ -199,7 +199,7 @@ func lagOf(g *shardgroup.Group, of stream.StreamID, p shardlog.Checkpoint) (reco
 	return lag.Records, max(0, g.Coalescer.NowMs()-lag.ArrivedMs), nil
 }
 
-// moveCall has the leader of a data group set where a consumer group goes on in shards.
+// moveCall asks a data group's leader to set a consumer group's position in some shards.
 type moveCall struct {
 	Group  uint32                 `json:"Group"`
 	Of     shardlog.ConsumerGroup `json:"Of"`
@@ -208,12 +208,12 @@ type moveCall struct {
 	Fence  shardlog.Fence         `json:"Fence"`
 }
 
-// epochs are the highest that a consumer group's checkpoints had at some time, by data group.
+// epochs holds, by data group, the highest lease epoch that a consumer group had at some point.
 type epochs map[uint32]uint64
 
 func (e epochs) fence(group uint32) shardlog.Fence { return shardlog.Fence(e[group] + 1) }
 
-// firstRefusal leaves out shards that have gone.
+// firstRefusal returns the first rejection, ignoring shards that no longer exist.
 func firstRefusal(answers []shardlog.CheckpointAnswer) error {
 	for _, a := range answers {
 		if a.Refused != nil && a.Refused.Code != stream.CodeNotFound {
@@ -223,8 +223,8 @@ func firstRefusal(answers []shardlog.CheckpointAnswer) error {
 	return nil
 }
 
-// move sets where a consumer group goes on in shards that were not leased since their epochs
-// were seen, and tells the checkpoints that it has set, in no order.
+// move sets the position in shards that have not been leased since seen was read, and returns the new
+// checkpoints in no particular order.
 func (t *session) move(ctx context.Context, shards []uint32, to stream.From, seen epochs) ([]shardlog.Checkpoint, error) {
 	var mu sync.Mutex
 	var all []shardlog.Checkpoint
@@ -266,7 +266,7 @@ func (svc *Service) handleMove(ctx context.Context, c moveCall) ([]shardlog.Chec
 	return a.Checkpoints, asRetryable(err)
 }
 
-// placeOf is the position of a place in a shard, as MoveCheckpoints takes it.
+// placeOf resolves a starting position to the form that MoveCheckpoints takes.
 func (svc *Service) placeOf(ctx context.Context, g *shardgroup.Group, id stream.ShardID, to stream.From) (stream.Position, error) {
 	switch to.Kind {
 	case stream.TrimHorizon:

@@ -24,14 +24,14 @@ const (
 	DefaultGroupSession = 10 * time.Second
 )
 
-// Heartbeat is what a member of a consumer group says again and again.
+// Heartbeat is the periodic message of a consumer group's member.
 type Heartbeat struct {
 	Member  string        `json:"Member"`
 	Label   string        `json:"Label"`
-	Held    []HeldLease   `json:"Held"` // what it still works on
+	Held    []HeldLease   `json:"Held"` // leases that the member still works on
 	Leave   bool          `json:"Leave"`
-	Session time.Duration `json:"Session"` // how long it may be silent
-	Start   stream.From   `json:"Start"`   // of shards without a checkpoint, if this makes the group
+	Session time.Duration `json:"Session"` // session timeout
+	Start   stream.From   `json:"Start"`   // starting position, if this heartbeat creates the group
 }
 
 // HeldLease names a lease.
@@ -40,7 +40,7 @@ type HeldLease struct {
 	Epoch uint64 `json:"Epoch"`
 }
 
-// GroupLease is a shard that a member is to read.
+// GroupLease is a shard assigned to a member.
 type GroupLease struct {
 	Shard uint32          `json:"Shard"`
 	Epoch uint64          `json:"Epoch"`
@@ -48,22 +48,22 @@ type GroupLease struct {
 	Note  []byte          `json:"Note"`
 }
 
-// GroupLeases are all shards that a member is to read.
+// GroupLeases holds all shards assigned to a member.
 type GroupLeases struct {
 	Leases     []GroupLease  `json:"Leases"`
 	Next       time.Duration `json:"Next"` // until the next heartbeat
 	Generation uint64        `json:"Generation"`
 }
 
-// ConsumerGroupInfo is a consumer group in short.
+// ConsumerGroupInfo summarizes a consumer group.
 type ConsumerGroupInfo struct {
 	Name       string `json:"Name"`
-	Size       int    `json:"Size"` // members, as far as the coordinator has heard of them
+	Size       int    `json:"Size"` // members known to the coordinator
 	Generation uint64 `json:"Generation"`
 	CreatedMs  int64  `json:"CreatedMs"`
 }
 
-// ConsumerGroupState is a consumer group with all there is to say.
+// ConsumerGroupState describes a consumer group with its members and shards.
 type ConsumerGroupState struct {
 	ConsumerGroupInfo
 	Members []GroupMember `json:"Members"`
@@ -79,9 +79,9 @@ type GroupMember struct {
 	HeardMs  int64  `json:"HeardMs"`
 }
 
-// GroupShard is how far a consumer group has come in a shard.
+// GroupShard is a consumer group's progress in a shard.
 type GroupShard struct {
-	shardlog.Checkpoint        // its Owner is the member that reads it now
+	shardlog.Checkpoint        // Owner is the current reader
 	Waiting             bool   `json:"Waiting"`
 	LagRecords          uint64 `json:"LagRecords"`
 	LagMs               int64  `json:"LagMs"`
@@ -90,15 +90,15 @@ type GroupShard struct {
 // groupCall is a call for the coordinator of a consumer group.
 type groupCall struct {
 	Of     shardlog.ConsumerGroup `json:"Of"`
-	Stream string                 `json:"Stream"` // its name, for texts
+	Stream string                 `json:"Stream"` // for error messages
 	Beat   Heartbeat              `json:"Beat"`
 	To     stream.From            `json:"To"`
 	Shards []uint32               `json:"Shards"`
 	Force  bool                   `json:"Force"`
 }
 
-// coordinatedBy is the data group whose leader coordinates a consumer group: one of those
-// that were founded with the cluster, since their number never changes.
+// coordinatedBy returns the data group whose leader coordinates a consumer group. It is one of the
+// cluster's initial groups, whose number never changes.
 func coordinatedBy(of shardlog.ConsumerGroup, founding uint32) uint32 {
 	h := fnv.New64a()
 	var id [8]byte
@@ -110,8 +110,8 @@ func coordinatedBy(of shardlog.ConsumerGroup, founding uint32) uint32 {
 	return 1 + uint32(h.Sum64()%uint64(max(founding, 1)))
 }
 
-// atCoordinator has a call done by the coordinator of a consumer group. All of them may be
-// repeated, so that an unknown outcome is one to try again.
+// atCoordinator runs a call on a consumer group's coordinator. All such calls are idempotent, so an
+// unknown outcome is reported as retryable.
 func atCoordinator[A any](ctx context.Context, svc *Service, call cluster.Call[groupCall, A], name, group string, c groupCall) (answer A, err error) {
 	s, err := svc.groups.StreamNamed(ctx, name)
 	if err != nil {
@@ -161,7 +161,7 @@ func (svc *Service) DeleteConsumerGroup(ctx context.Context, name, group string,
 	return err
 }
 
-// ConsumerGroups lists consumer groups of a stream whose names come after one, by name.
+// ConsumerGroups lists a stream's consumer groups in name order, starting after the given name.
 func (svc *Service) ConsumerGroups(ctx context.Context, name, after string, limit int) (groups []ConsumerGroupInfo, more bool, err error) {
 	s, err := svc.groups.StreamNamed(ctx, name)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// handleHeartbeat answers the heartbeat of a member.
+// handleHeartbeat processes a member's heartbeat.
 func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeases, error) {
 	begin := &c.Beat.Start
 	if c.Beat.Leave {
@@ -22,7 +22,7 @@ func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeas
 	t, err := svc.coordinate(ctx, c, begin)
 	if err != nil {
 		if c.Beat.Leave && stream.CodeOf(err) == stream.CodeNotFound {
-			err = nil // who is to leave is not there
+			err = nil // there is no group to leave
 		}
 		return GroupLeases{}, err
 	}
@@ -47,7 +47,7 @@ func held(leases []HeldLease) []consumergroup.Held {
 	return out
 }
 
-// join takes the member in, if there is room.
+// join adds or refreshes a member, subject to the limit on members.
 func (t *session) join(beat Heartbeat) error {
 	m := consumergroup.Member{ID: beat.Member, Label: beat.Label, Session: beat.Session, JoinedMs: t.svc.cluster.NowMs(), HeardMs: t.svc.cluster.NowMs()}
 	if t.group.Size() >= MaxGroupMembers && !t.group.Has(m.ID) {
@@ -59,7 +59,8 @@ func (t *session) join(beat Heartbeat) error {
 	return nil
 }
 
-// removeMember lets a member go. Nobody has its leases then, whoever coordinates next.
+// removeMember removes a member and releases its leases durably, so that a later coordinator does not
+// restore them.
 func (t *session) removeMember(ctx context.Context, member string) error {
 	if !t.group.Has(member) {
 		return nil
@@ -72,8 +73,8 @@ func (t *session) removeMember(ctx context.Context, member string) error {
 	return t.lease(ctx, shardlog.Owner{}, had)
 }
 
-// learnFinished looks whether closed shards came back because they are finished: their
-// children can be read then. Those that it can not learn of are looked at when they are leased.
+// learnFinished checks whether returned closed shards are finished, which unblocks their children.
+// Those that cannot be checked now are checked when they are next leased.
 func (t *session) learnFinished(ctx context.Context, back []uint32) {
 	back = slices.DeleteFunc(back, func(index uint32) bool {
 		sh, ok := t.s.Shard(index)
@@ -93,8 +94,8 @@ func (t *session) learnFinished(ctx context.Context, back []uint32) {
 	}
 }
 
-// assign gives a member what it is to read. If some of it can not be had at the moment, the
-// member gets the rest and asks again soon.
+// assign leases shards to a member. If some cannot be leased now, the member gets the rest and is told
+// to retry soon.
 func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, error) {
 	duty := t.group.For(beat.Member, t.now)
 	take := t.leasable(duty.Take)
@@ -111,7 +112,7 @@ func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, erro
 			again = true
 		}
 		duty = t.group.For(beat.Member, t.now)
-		again = again || duty.Waiting || len(duty.Take) > 0 // shards that were finished have made way for others
+		again = again || duty.Waiting || len(duty.Take) > 0 // finished shards may have unblocked their children
 	}
 	out := GroupLeases{Generation: t.record.Generation, Next: beat.Session / 3}
 	if again {
@@ -126,12 +127,12 @@ func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, erro
 const (
 	// leaseTimeout is how long a heartbeat waits for the leaders of shards.
 	leaseTimeout = time.Second
-	// leaseBackoff is how long those are left alone that did not answer in time.
+	// leaseBackoff is how long a data group is skipped after it failed to grant leases.
 	leaseBackoff = 2 * time.Second
 )
 
-// leasable leaves out shards whose data group has just failed to lease some: the other
-// members wait while one is answered.
+// leasable omits shards whose data group has just failed to grant leases, because other members wait
+// while a heartbeat is processed.
 func (t *session) leasable(shards []consumergroup.Held) (out []consumergroup.Held) {
 	for _, h := range shards {
 		if sh, ok := t.s.Shard(h.Shard); ok && t.now >= t.backoffUntil[sh.Group] {
@@ -141,7 +142,7 @@ func (t *session) leasable(shards []consumergroup.Held) (out []consumergroup.Hel
 	return out
 }
 
-// lease gives shards to a member, or to nobody, and learns what became of them.
+// lease assigns shards to a member, or to no one, and records the results.
 func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consumergroup.Held) error {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
@@ -173,9 +174,9 @@ func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consume
 
 // handleDescribe describes a consumer group.
 func (svc *Service) handleDescribe(ctx context.Context, c groupCall) (ConsumerGroupState, error) {
-	// A node that has just come back may not know the latest shards, and would call a group
-	// done that has not begun with them. Without a leader of the metadata it tells what it knows,
-	// as long as no shard is closed whose children it lacks.
+	// A node that has just restarted may lack the newest shards, and would report a group as done that has
+	// not started them. Without a metadata leader it responds from its own copy, unless a shard is closed
+	// whose children it lacks.
 	stale := svc.cluster.ReadBarrier(ctx)
 	t, err := svc.coordinate(ctx, c, nil)
 	if err != nil {
@@ -211,8 +212,8 @@ func (svc *Service) handleDescribe(ctx context.Context, c groupCall) (ConsumerGr
 	return out, nil
 }
 
-// handleReset has a consumer group go on elsewhere. Members keep their shards, and hear of the
-// new leases by their next heartbeat.
+// handleReset moves a consumer group's position. Members keep their shards and receive new leases with
+// their next heartbeat.
 func (svc *Service) handleReset(ctx context.Context, c groupCall) (cluster.Empty, error) {
 	t, err := svc.coordinate(ctx, c, nil)
 	if err != nil {
@@ -246,8 +247,8 @@ func (svc *Service) handleReset(ctx context.Context, c groupCall) (cluster.Empty
 	return cluster.Empty{}, err
 }
 
-// handleDelete deletes a consumer group: its checkpoints first, so that who tries again after
-// a failure finds the group and deletes the rest.
+// handleDelete deletes a consumer group. The checkpoints go first, so that a retry after a failure
+// still finds the group and deletes the rest.
 func (svc *Service) handleDelete(ctx context.Context, c groupCall) (cluster.Empty, error) {
 	t, err := svc.coordinate(ctx, c, nil)
 	if err != nil {

@@ -14,27 +14,27 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// session is one call's turn with a consumer group.
+// session is one call's exclusive access to a consumer group.
 type session struct {
 	*groupState
 	svc  *Service
-	data *shardgroup.Group // whose leader this node is
+	data *shardgroup.Group // the coordinating group, which this node leads
 	s    *metadata.Stream
 	now  time.Duration
 }
 
 const (
-	// relistEvery is how often expired shards are looked for.
+	// relistEvery is how often the shard list is checked for expired shards.
 	relistEvery = time.Second
-	// retryHeartbeat is when a member asks again that waits for shards.
+	// retryHeartbeat is the heartbeat interval of a member that is waiting for shards.
 	retryHeartbeat = 500 * time.Millisecond
-	// unreadableTimeout is after how long a consumer group does without the checkpoints of a data
-	// group that has no leader.
+	// unreadableTimeout is how long a consumer group waits for the checkpoints in a leaderless data group
+	// before it continues without them.
 	unreadableTimeout = 10 * time.Second
 )
 
-// coordinate begins a turn with a consumer group, which is made if it is not there and begin
-// is given. Whoever gets a coordination ends it with leave.
+// coordinate locks a consumer group, creating it if it does not exist and begin is set. The caller
+// must unlock the session.
 func (svc *Service) coordinate(ctx context.Context, c groupCall, begin *stream.From) (*session, error) {
 	s, err := svc.consumable(ctx, c)
 	if err != nil {
@@ -79,7 +79,8 @@ func (svc *Service) consumable(ctx context.Context, c groupCall) (*metadata.Stre
 	return s, nil
 }
 
-// load learns what the store has of the group, unless this node has led all the time.
+// load reads the consumer group from the store, unless this node has been the leader since it last
+// did.
 func (t *session) load(ctx context.Context, c groupCall, begin *stream.From) error {
 	leads, term := t.data.Raft.Leadership()
 	if !leads {
@@ -110,9 +111,8 @@ func (t *session) load(ctx context.Context, c groupCall, begin *stream.From) err
 	return nil
 }
 
-// skipUnreadable tells whether the group goes on though some checkpoints can not be read, which
-// it does after a while. What is not known of a shard is learnt when it is leased; until then
-// its children wait.
+// skipUnreadable reports whether to continue without some checkpoints, which it does after
+// unreadableTimeout. A shard's state is then read when it is leased, and until then its children wait.
 func (t *session) skipUnreadable(err error) bool {
 	if t.unreadableSince == 0 {
 		t.unreadableSince = max(t.now, 1)
@@ -128,7 +128,7 @@ func errNoGroup(group, name string) error {
 	return stream.Errorf(stream.CodeNotFound, "Stream %s has no consumer group %s.", name, group)
 }
 
-// restoreLeases grants everyone who has a lease a full session from now on.
+// restoreLeases gives the holder of every stored lease a full session timeout, starting now.
 func (t *session) restoreLeases(known []progress) {
 	for i := range known {
 		p := &known[i].Checkpoint
@@ -148,8 +148,8 @@ func leaseOf(p *shardlog.Checkpoint) consumergroup.Lease {
 	return consumergroup.Lease{Shard: p.Shard, Epoch: p.Epoch, Owner: p.Owner.ID, Next: p.Next, Finished: p.Finished, Note: p.Note}
 }
 
-// findOrCreate makes the group, unless its data group's log has one: a leader that was deposed and
-// does not know it yet has not heard of groups that were made since.
+// findOrCreate checks through the log that the group does not exist before creating it, because a
+// deposed leader does not know of groups created since.
 func (t *session) findOrCreate(ctx context.Context, name string, begin stream.From) (shardlog.GroupRecord, error) {
 	if err := t.refresh(ctx); err != nil {
 		return shardlog.GroupRecord{}, err
@@ -165,8 +165,8 @@ func (t *session) findOrCreate(ctx context.Context, name string, begin stream.Fr
 	return t.create(ctx, name, begin, seen)
 }
 
-// epochs is asked before checkpoints are moved or dropped, and before the log confirms that
-// this node leads: what a later coordinator leases then has a higher epoch.
+// epochs must be called before checkpoints are moved or dropped, and before the log confirms this
+// node's leadership. Any lease granted by a later coordinator then has a higher epoch.
 func (t *session) epochs(ctx context.Context, shards []uint32) (epochs, error) {
 	known, err := t.svc.progress(ctx, t.s, t.of, shards, false)
 	seen := epochs{}
@@ -178,8 +178,8 @@ func (t *session) epochs(ctx context.Context, shards []uint32) (epochs, error) {
 	return seen, err
 }
 
-// create makes the group. Its checkpoints come first: whoever is told that the group is there
-// finds its start in every shard, and what a group of that name has left is gone.
+// create creates the consumer group. The checkpoints are written first, so that once the group exists,
+// every shard has its starting position and nothing remains of an earlier group with that name.
 func (t *session) create(ctx context.Context, name string, begin stream.From, seen epochs) (shardlog.GroupRecord, error) {
 	others, _, err := t.svc.ConsumerGroups(ctx, name, "", MaxConsumerGroups)
 	if err == nil && len(others) == MaxConsumerGroups {
@@ -188,14 +188,14 @@ func (t *session) create(ctx context.Context, name string, begin stream.From, se
 	if err != nil {
 		return shardlog.GroupRecord{}, err
 	}
-	if _, err := t.move(ctx, t.indexes(), begin, seen); err != nil { // to the horizon too: its epoch fences a late move
+	if _, err := t.move(ctx, t.indexes(), begin, seen); err != nil { // even to the trim horizon: the new epoch fences a late move
 		return shardlog.GroupRecord{}, err
 	}
 	a, err := t.data.Coalescer.Do(ctx, shardlog.KeepGroup{Of: t.of, Make: true})
 	return a.Group, err
 }
 
-// refresh makes sure that all shards are known that can have taken records by now.
+// refresh updates the session's stream to include every shard that may have accepted records.
 func (t *session) refresh(ctx context.Context) error {
 	if t.svc.cluster.Standalone() {
 		return nil
@@ -209,7 +209,7 @@ func (t *session) refresh(ctx context.Context) error {
 	return nil
 }
 
-// indexes are all shards that take records or have.
+// indexes returns all shards that accept or have accepted records.
 func (t *session) indexes() []uint32 {
 	var out []uint32
 	for _, sh := range t.s.Shards() {
@@ -220,7 +220,7 @@ func (t *session) indexes() []uint32 {
 	return out
 }
 
-// list tells the group which shards there are.
+// list passes the current shards to the consumer group.
 func (t *session) list() {
 	if t.stream == t.s && t.now-t.listed < relistEvery {
 		return
@@ -246,8 +246,8 @@ func (t *session) list() {
 	}
 }
 
-// nextGeneration gives the group a new generation. It fails if this node leads no more, so that no
-// lease is given out by one that was deposed.
+// nextGeneration increments the group's generation. It fails on a deposed leader, which therefore
+// grants no leases.
 func (t *session) nextGeneration(ctx context.Context) error {
 	a, err := t.data.Coalescer.Do(ctx, shardlog.KeepGroup{Of: t.of})
 	if err != nil {
@@ -262,7 +262,7 @@ func (t *session) nextGeneration(ctx context.Context) error {
 	return nil
 }
 
-// drop forgets all checkpoints of the group that were not leased since their epochs were seen.
+// drop deletes the checkpoints that have not been leased since seen was read.
 func (t *session) drop(ctx context.Context, seen epochs) error {
 	return atShards(ctx, t.s, t.indexes(), func(ctx context.Context, group uint32, mine []uint32) error {
 		a, err := t.svc.groups.Do(ctx, group, shardlog.DropCheckpoints{Of: t.of, Shards: mine, Fence: seen.fence(group)}, false)

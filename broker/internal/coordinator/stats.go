@@ -9,15 +9,15 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// GroupLag is how far a consumer group is behind in a shard that this node leads.
+// GroupLag is a consumer group's lag in a shard that this node leads.
 type GroupLag struct {
 	Stream, Group string
 	Shard         uint32
 	Records       uint64 // at most
-	Ms            int64  // how old the first of them is
+	Ms            int64  // age of the first unread record
 }
 
-// maxLags bounds what one look at all lags costs.
+// maxLags bounds the work of GroupLags.
 const maxLags = 2000
 
 // GroupLags implements broker.Broker.GroupLags, which documents it.
@@ -44,14 +44,14 @@ func (svc *Service) GroupLags() []GroupLag {
 	return out
 }
 
-// GroupActivity is what happens in a consumer group that this node coordinates.
+// GroupActivity holds the counters of a consumer group that this node coordinates.
 type GroupActivity struct {
 	Stream, Group string
 	Members       int
-	Rebalances    uint64 // since this node coordinates it
+	Rebalances    uint64 // since this node became the coordinator
 }
 
-// GroupActivities tells of the consumer groups that this node coordinates.
+// GroupActivities returns the counters of the consumer groups that this node coordinates.
 func (svc *Service) GroupActivities() []GroupActivity {
 	var out []GroupActivity
 	svc.table.each(func(of shardlog.ConsumerGroup, members int, rebalances uint64) {
@@ -62,8 +62,8 @@ func (svc *Service) GroupActivities() []GroupActivity {
 	return out
 }
 
-// DropOrphans forgets consumer groups of streams that are no more, and what this node no
-// longer has to know of others.
+// DropOrphans deletes the consumer groups of deleted streams, and frees the memory of groups that this
+// node no longer coordinates.
 func (svc *Service) DropOrphans(ctx context.Context) error {
 	svc.table.sweep(svc.cluster.Elapsed(), func(k *groupState) bool {
 		g := svc.groups.Get(coordinatedBy(k.of, svc.meta.Founding()))
@@ -82,8 +82,8 @@ func (svc *Service) DropOrphans(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropOrphans deletes the rows of consumer groups whose streams are gone. Their checkpoints
-// went with the shards.
+// dropOrphans deletes the rows of consumer groups whose streams are gone. Their checkpoints were
+// deleted with the shards.
 func (svc *Service) dropOrphans(ctx context.Context, g *shardgroup.Group) error {
 	all, err := g.Machine.ConsumerGroups(shardlog.ConsumerGroup{}, maxOrphans)
 	if err != nil {
@@ -98,7 +98,7 @@ func (svc *Service) dropOrphans(ctx context.Context, g *shardgroup.Group) error 
 	if len(gone) == 0 {
 		return nil
 	}
-	if err := svc.cluster.ReadBarrier(ctx); err != nil { // a stream may be newer than what this node knew
+	if err := svc.cluster.ReadBarrier(ctx); err != nil { // the stream may be newer than the local metadata
 		return err
 	}
 	for id := range gone {
@@ -112,5 +112,5 @@ func (svc *Service) dropOrphans(ctx context.Context, g *shardgroup.Group) error 
 	return nil
 }
 
-// maxOrphans bounds how many rows one look reads.
+// maxOrphans bounds the rows that one pass reads.
 const maxOrphans = 100_000

@@ -11,37 +11,37 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// groupTable are the consumer groups that this node coordinates, or did. What they know
-// can be learnt again.
+// groupTable holds the consumer groups that this node coordinates or has coordinated. It can be
+// rebuilt from the store.
 type groupTable struct {
 	mu sync.Mutex
 	of map[shardlog.ConsumerGroup]*groupState
 }
 
-// groupState is what the leader of a data group knows of a consumer group: heartbeats are
-// nowhere else. What is below turn belongs to whoever has it.
+// groupState is the coordinator's state of a consumer group; heartbeats are recorded nowhere else.
+// lock guards the fields between it and mu.
 type groupState struct {
 	of   shardlog.ConsumerGroup
 	lock chan struct{} // a mutex that can be awaited with a context
 
-	gone            bool                 // another has taken its place
-	term            uint64               // in which it was learnt
-	group           *consumergroup.Group // nil: nothing is known
+	gone            bool                 // removed from the table
+	term            uint64               // the Raft term in which it was loaded
+	group           *consumergroup.Group // nil until loaded
 	record          shardlog.GroupRecord
-	stream          *metadata.Stream // as the group has heard of it
+	stream          *metadata.Stream // the state last passed to group
 	listed          time.Duration
-	changed         bool // since the generation was raised
+	changed         bool // since the last generation
 	rebalances      uint64
-	unreadableSince time.Duration            // since when checkpoints can not be read; 0: they can
-	backoffUntil    map[uint32]time.Duration // until when data groups are not asked for leases
+	unreadableSince time.Duration            // 0 if all checkpoints can be read
+	backoffUntil    map[uint32]time.Duration // by data group; see leaseBackoff
 
 	mu      sync.Mutex
-	heard   map[string]time.Duration // who has called since the last turn
-	members int                      // for those who do not wait for a turn
+	heard   map[string]time.Duration // heartbeats since the lock was last taken
+	members int                      // readable without lock
 	raised  uint64                   // rebalances, likewise
 }
 
-// take waits for the turn of a consumer group.
+// take locks a consumer group, or fails when ctx ends.
 func (c *groupTable) take(ctx context.Context, of shardlog.ConsumerGroup, member string, now time.Duration) (*groupState, error) {
 	for {
 		k := c.get(of)
@@ -72,7 +72,7 @@ func (c *groupTable) get(of shardlog.ConsumerGroup) *groupState {
 	return k
 }
 
-// forget is called by who has the turn.
+// forget removes a consumer group from the table. The caller holds its lock.
 func (c *groupTable) forget(k *groupState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,7 +80,7 @@ func (c *groupTable) forget(k *groupState) {
 	delete(c.of, k.of)
 }
 
-// hear notes a heartbeat that waits for its turn: nobody expires in the queue.
+// hear records a heartbeat before it waits for the lock, so that no member expires in the queue.
 func (k *groupState) hear(member string, now time.Duration) {
 	if member == "" {
 		return
@@ -90,7 +90,7 @@ func (k *groupState) hear(member string, now time.Duration) {
 	k.heard[member] = now
 }
 
-// expireMembers lets the group know who was heard, and forget who was not.
+// expireMembers applies the queued heartbeats and removes members whose sessions have expired.
 func (k *groupState) expireMembers(now time.Duration) {
 	k.mu.Lock()
 	for id, at := range k.heard {
@@ -103,7 +103,7 @@ func (k *groupState) expireMembers(now time.Duration) {
 	}
 }
 
-// unlock ends a turn.
+// unlock publishes the counters and releases the lock.
 func (k *groupState) unlock() {
 	k.mu.Lock()
 	k.members, k.raised = 0, k.rebalances
@@ -114,7 +114,7 @@ func (k *groupState) unlock() {
 	<-k.lock
 }
 
-// members is how many members a consumer group had at its last heartbeat.
+// members returns a consumer group's size at its last heartbeat.
 func (c *groupTable) members(of shardlog.ConsumerGroup) int {
 	c.mu.Lock()
 	k := c.of[of]
@@ -127,7 +127,7 @@ func (c *groupTable) members(of shardlog.ConsumerGroup) int {
 	return k.members
 }
 
-// sweep forgets consumer groups without members, and those that others coordinate now.
+// sweep removes consumer groups that have no members or that another node coordinates.
 func (c *groupTable) sweep(now time.Duration, leads func(*groupState) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -148,7 +148,7 @@ func (c *groupTable) sweep(now time.Duration, leads func(*groupState) bool) {
 	}
 }
 
-// each tells the counters of consumer groups that have members.
+// each reports the counters of every consumer group in the table.
 func (c *groupTable) each(tell func(of shardlog.ConsumerGroup, members int, rebalances uint64)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -29,8 +29,8 @@ func New(c *cluster.Cluster, streams *control.Service, consumers *coordinator.Se
 	return &Service{cluster: c, meta: c.Metadata(), log: c.Logger(), control: streams, coordinator: consumers}
 }
 
-// Run makes the streams that delivery streams need, and removes them, while this
-// node leads the metadata. What to do follows from the metadata alone, and may be repeated.
+// Run creates and deletes the internal streams of delivery streams while this node leads the metadata.
+// Each step follows from the metadata alone and is idempotent.
 func (svc *Service) Run(ctx context.Context) {
 	pause := firstDeliveryPause
 	for ctx.Err() == nil {
@@ -56,7 +56,7 @@ const (
 	deliveryPause      = 100 * time.Millisecond
 )
 
-// moveDeliveries takes the next step for each, and tells whether there are others to come.
+// moveDeliveries takes the next step for each delivery stream, and reports whether any work remains.
 func (svc *Service) moveDeliveries(ctx context.Context, all *metadata.Deliveries) (more bool) {
 	leads := svc.cluster.LeadsMetadata()
 	for _, d := range all.All() {
@@ -104,12 +104,12 @@ func (svc *Service) moveDelivery(ctx context.Context, d *metadata.Delivery) erro
 	return err
 }
 
-// UndeliveredHours is how long records that were put into a delivery stream wait for their
-// destination, if there is room. Those that have arrived there go at once.
+// UndeliveredHours is how long directly put records wait for their destination, disk space permitting.
+// Delivered records are deleted at once.
 const UndeliveredHours = 7 * 24
 
-// forgetReader removes the consumer group of a delivery stream from the stream that it read. Not
-// before every node has left: one that has not heard yet would make the group again.
+// forgetReader deletes a delivery stream's consumer group from its source. It fails until every node
+// has left the group, because a node that has not seen the deletion would create it again.
 func (svc *Service) forgetReader(ctx context.Context, d *metadata.Delivery) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -120,5 +120,5 @@ func (svc *Service) forgetReader(ctx context.Context, d *metadata.Delivery) erro
 	return err
 }
 
-// stepTimeout bounds how long one delivery stream that goes holds up the others.
+// stepTimeout bounds how long one delivery stream can delay the others.
 const stepTimeout = 5 * time.Second

@@ -35,8 +35,8 @@ func New(groups *shardgroup.Service, kms keyring.KMS) *Service {
 	return &Service{DataKeys: keys, cluster: c, meta: c.Metadata(), account: groups.Account(), log: c.Logger(), groups: groups}
 }
 
-// SealFor is what new records of a stream are encrypted with, nil if they are not. The
-// error tells why its key cannot be used.
+// SealFor returns the key for a stream's new records, or nil if it is not encrypted. An error explains
+// why the key cannot be used.
 func (svc *Service) SealFor(ctx context.Context, s *metadata.Stream) (*stream.Seal, error) {
 	newest, ok := s.Settings().NewestKey()
 	if !ok {
@@ -49,8 +49,8 @@ func (svc *Service) SealFor(ctx context.Context, s *metadata.Stream) (*stream.Se
 	return key.Seal()
 }
 
-// OpenBlocks makes the blocks of one read readable, and returns those before the first
-// that is not. The error tells why there is none.
+// OpenBlocks decrypts the blocks of one read and returns those before the first failure. It returns an
+// error only if the first block fails.
 func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, blocks []stream.Block) ([]stream.Block, error) {
 	var number uint32
 	var key *stream.DataKey
@@ -63,7 +63,7 @@ func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *sh
 			number = block.KeyNumber()
 			key, err = svc.dataKey(ctx, r, number)
 		}
-		// Another reader may have opened the block already; but its key may have been disabled since.
+		// Another reader may have decrypted the block already, but its key may have been disabled since.
 		if err == nil && block.Sealed() {
 			blocks[i], err = svc.openBlock(r, g, key, block)
 		}
@@ -79,7 +79,7 @@ func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *sh
 
 func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *stream.DataKey, block stream.Block) (stream.Block, error) {
 	opened, err := key.Open(block, r.Shard.ID)
-	if stream.CodeOf(err) == stream.CodeCorrupt { // though its checksum is right
+	if stream.CodeOf(err) == stream.CodeCorrupt { // despite a valid checksum
 		err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, g.ID, err)
 		svc.log.Error("stored data is corrupt", "error", err)
 		svc.groups.ReportCorrupt(g.ID, err)
@@ -92,8 +92,8 @@ func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *s
 	return opened, nil
 }
 
-// dataKey is the data key of this number. A new one may be in use before this node has
-// heard of it.
+// dataKey returns a stream's data key by number. A new key may be in use before it reaches this node's
+// metadata.
 func (svc *Service) dataKey(ctx context.Context, r shardgroup.ShardRef, number uint32) (*stream.DataKey, error) {
 	wrapped, err := svc.wrappedKey(r, number)
 	if stream.CodeOf(err) == stream.CodeKeyInvalidState && !svc.cluster.Standalone() {

@@ -13,34 +13,33 @@ import (
 )
 
 const (
-	// TakeoverDelay is how long a new subscription can not be taken over.
+	// TakeoverDelay is the minimum age at which a subscription can be taken over.
 	TakeoverDelay = 5 * time.Second
-	// ClaimEvery is how often a subscription makes sure that it has not been taken over.
+	// ClaimEvery is how often a subscription renews its claim.
 	ClaimEvery = time.Second
-	// claimLife is how long the leader remembers one that does not say that it goes on.
+	// claimLife is how long the leader keeps a claim that is not renewed.
 	claimLife = 10 * time.Second
-	// consumerBytes is what a registered consumer gets of a shard in a second.
+	// consumerBytes is a registered consumer's limit per shard and second.
 	consumerBytes = 2 << 20
 )
 
-// claimKey is what only one subscription has at a time: a shard, for a consumer.
+// claimKey identifies a shard and consumer, which have at most one subscription at a time.
 type claimKey struct {
 	Shard    stream.ShardID `json:"Shard"`
 	Consumer string         `json:"Consumer"`
 	Created  int64          `json:"Created"`
 }
 
-// claim is a subscription as the leader of the shard's group knows it. A new leader learns
-// of it when it next says that it goes on.
+// claim is the leader's record of a subscription. A new leader learns of it at the next renewal.
 type claim struct {
 	claimant
-	term  uint64 // of the leader that it was made known to
+	term  uint64 // the leader's term when it was recorded
 	since time.Time
 	heard time.Time
 }
 
-// claimant is a subscription. Those of one holder follow each other: a later one has been
-// made because the one before was cut off, though nobody has told that yet.
+// claimant identifies a subscription. A holder's later attempt supersedes its earlier ones, which were
+// disconnected even if the leader has not noticed.
 type claimant struct {
 	Token   string `json:"Token"`
 	Holder  string `json:"Holder,omitempty"`
@@ -56,10 +55,10 @@ type claims struct {
 	mu    sync.Mutex
 	of    map[claimKey]claim
 	swept time.Time
-	begun *quota.Keyed[claimKey] // subscriptions, one a second each; nil without quotas
+	begun *quota.Keyed[claimKey] // limits new subscriptions to one per second; nil without quotas
 }
 
-// claimCall takes a shard for a consumer, or says that a subscription goes on, or ends it.
+// claimCall acquires, renews or releases a claim.
 type claimCall struct {
 	Key claimKey `json:"Key"`
 	claimant
@@ -67,17 +66,17 @@ type claimCall struct {
 	End   bool `json:"End"`
 }
 
-// claimResult is what becomes of a claim.
+// claimResult is the outcome of a claimCall.
 type claimResult uint8
 
 const (
-	claimHeld  claimResult = iota // the shard is the caller's
-	claimTaken                    // it is another's
-	claimEarly                    // it is free, but the consumer had it less than a second ago
+	claimHeld  claimResult = iota // the caller has the claim
+	claimTaken                    // another subscription has it
+	claimEarly                    // free, but the consumer subscribed less than a second ago
 )
 
-// take answers whether the shard is the caller's. What this node was told in an earlier
-// term, or too long ago, says nothing: another may have led since.
+// take processes a claimCall. Claims from an earlier term, or too old, are ignored, because another
+// node may have led since.
 func (c *claims) take(call claimCall, term uint64, now time.Time) claimResult {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,7 +132,7 @@ func (svc *Service) handleClaim(ctx context.Context, c claimCall) (claimResult, 
 	return svc.claims.take(c, term, svc.cluster.Now()), nil
 }
 
-// heldClaim is a subscription's side of its claim, and its rate.
+// heldClaim is a subscription's side of its claim, with its rate limit.
 type heldClaim struct {
 	svc   *Service
 	of    metadata.Resource
@@ -176,7 +175,7 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 	return s, nil
 }
 
-// errLimited refuses a consumer who wants no rate.
+// errLimited rejects a request for an unlimited consumer.
 var errLimited = stream.Errorf(stream.CodeAccessDenied, "unlimited consumers are disabled; start the node with --unlimited-consumers to allow them")
 
 // activeConsumer finds a consumer that may read.
@@ -203,7 +202,7 @@ func (svc *Service) activeConsumer(ctx context.Context, of metadata.Resource) (*
 	return c, nil
 }
 
-// ask has the leader of the shard's group say whether the shard is this subscription's.
+// ask sends the claim to the leader of the shard's group.
 func (h *heldClaim) ask(ctx context.Context) error {
 	became, err := cluster.AtLeader(ctx, h.svc.cluster, h.group, callClaim, h.call)
 	switch {
@@ -218,7 +217,7 @@ func (h *heldClaim) ask(ctx context.Context) error {
 	return nil
 }
 
-// renew returns when the subscription may read again, if it may.
+// renew renews the claim if that is due, and waits for the rate limit.
 func (h *heldClaim) renew(ctx context.Context) error {
 	if h.svc.cluster.Now().Sub(h.asked) >= ClaimEvery {
 		if _, err := h.svc.activeConsumer(ctx, h.of); err != nil {
@@ -228,7 +227,7 @@ func (h *heldClaim) renew(ctx context.Context) error {
 			if stream.CodeOf(err) != stream.CodeUnavailable {
 				return err
 			}
-			h.asked = h.svc.cluster.Now() // without a leader there is nobody who could have taken over
+			h.asked = h.svc.cluster.Now() // without a leader, no other subscription can take over
 		}
 	}
 	wait := h.pace.Wait(h.svc.cluster.Now())
@@ -245,7 +244,7 @@ func (h *heldClaim) renew(ctx context.Context) error {
 	}
 }
 
-// Rest is for how long the consumer's rate will keep Next from reading.
+// Rest returns how long the consumer's rate limit will delay Next.
 func (s *Subscription) Rest() time.Duration {
 	if s.claim == nil {
 		return 0
@@ -253,7 +252,7 @@ func (s *Subscription) Rest() time.Duration {
 	return s.claim.pace.Wait(s.svc.cluster.Now())
 }
 
-// release ends the claim. Nobody waits for it: one that is not ended dies by itself.
+// release releases the claim in the background. If that fails, the claim expires.
 func (h *heldClaim) release() {
 	h.call.End = true
 	ctx, cancel := context.WithTimeout(h.svc.cluster.Context(), h.svc.cluster.LeaderTimeout())

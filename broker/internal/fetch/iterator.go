@@ -28,7 +28,7 @@ func (svc *Service) readable(ctx context.Context, name, shard string) (shardgrou
 	if err == nil || svc.cluster.Standalone() {
 		return r, err
 	}
-	if unsure := svc.cluster.ReadBarrier(ctx); unsure != nil { // stream and shard may have been made a moment ago
+	if unsure := svc.cluster.ReadBarrier(ctx); unsure != nil { // the stream or shard may have just been created
 		return shardgroup.ShardRef{}, unsure
 	}
 	var ok bool
@@ -38,7 +38,7 @@ func (svc *Service) readable(ctx context.Context, name, shard string) (shardgrou
 	return svc.groups.ShardOf(s, index)
 }
 
-// state is the shard as its group has it now.
+// state returns the shard's current state in its group.
 func (svc *Service) state(r shardgroup.ShardRef, g *shardgroup.Group) (shardlog.ShardState, error) {
 	if !g.Coalescer.Serving() {
 		if damaged := g.Raft.Status().Quarantined; damaged != nil {
@@ -69,11 +69,11 @@ func (svc *Service) Iterator(ctx context.Context, name, shard string, from strea
 type locateCall struct {
 	Shard  stream.ShardID `json:"Shard"`
 	From   stream.From    `json:"From"`
-	Caller string         `json:"Caller"` // the operation of the API, for texts
+	Caller string         `json:"Caller"` // the API operation, for error messages
 	Charge bool           `json:"Charge"` // the rate of iterators
 }
 
-// locate has the leader of the shard's group find a place.
+// locate resolves a starting position on the leader of the shard's group.
 func (svc *Service) locate(ctx context.Context, r shardgroup.ShardRef, c locateCall) (p stream.Position, err error) {
 	c.Shard = r.Shard.ID
 	byPosition := c.From.Kind != stream.Latest && c.From.Kind != stream.AtTimestamp
@@ -110,8 +110,8 @@ func (svc *Service) iteratorToken(r shardgroup.ShardRef, p stream.Position) stri
 	})
 }
 
-// position is that of the next record to read. g is needed for LATEST and
-// AT_TIMESTAMP only.
+// position returns the position of the next record to read. g is needed only for LATEST and
+// AT_TIMESTAMP.
 func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, c locateCall) (stream.Position, error) {
 	from := c.From
 	if err := checkFrom(from); err != nil {
@@ -134,10 +134,10 @@ func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shar
 	case stream.AtTimestamp:
 		return svc.atTimestamp(r, g, from.TimestampMs)
 	}
-	return 1, nil // TRIM_HORIZON: what has expired is skipped when it is read
+	return 1, nil // TRIM_HORIZON: reads skip expired records
 }
 
-// checkFrom refuses a combination of fields that the API does not know.
+// checkFrom rejects combinations of fields that the API does not allow.
 func checkFrom(f stream.From) error {
 	switch f.Kind {
 	case stream.AtSequence, stream.AfterSequence:
@@ -166,7 +166,7 @@ func wrongFrom(k stream.FromKind, has string) *stream.Error {
 			"(2) TRIM_HORIZON or LATEST and no StartingSequenceNumber. Request specified %s and %s StartingSequenceNumber.", k, has)
 }
 
-// parseSequence holds a client's number against the shard it is used on.
+// parseSequence parses a client's sequence number and checks that it belongs to the shard.
 func (svc *Service) parseSequence(r shardgroup.ShardRef, text, call string) (stream.Sequence, error) {
 	of, name := svc.account.Realm().Split(svc.account.Realm().Shown(r.Stream.Name))
 	seq, err := stream.ParseSequence(text)
@@ -190,7 +190,7 @@ func (svc *Service) parseSequence(r shardgroup.ShardRef, text, call string) (str
 	return seq, nil
 }
 
-// latest is the position after everything that was acknowledged before the call.
+// latest returns the position after every record acknowledged before the call.
 func (svc *Service) latest(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group) (stream.Position, error) {
 	if err := cluster.VerifyLeader(ctx, g.Raft); err != nil {
 		return 0, err
@@ -218,7 +218,7 @@ func (svc *Service) atTimestamp(r shardgroup.ShardRef, g *shardgroup.Group, ms i
 	return p, nil
 }
 
-// readError says to a reader that its shard has gone in the words of the API.
+// readError translates a missing shard to the API's error message.
 func (svc *Service) readError(r shardgroup.ShardRef, err error) error {
 	if stream.CodeOf(err) == stream.CodeNotFound {
 		return svc.account.ShardGone(r.Shard.ID.Index, r.Stream.Name)

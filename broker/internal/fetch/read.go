@@ -16,7 +16,7 @@ func (svc *Service) Read(ctx context.Context, token string, limit int) (stream.R
 	return svc.ReadUpTo(ctx, token, limit, stream.MaxReadBytes)
 }
 
-// ReadUpTo is Read for a caller who has memory for so many bytes only.
+// ReadUpTo is Read with a lower limit on the bytes returned.
 func (svc *Service) ReadUpTo(ctx context.Context, token string, limit, maxBytes int) (stream.ReadResult, error) {
 	if limit < 1 || limit > stream.MaxReadRecords {
 		return stream.ReadResult{}, stream.Errorf(stream.CodeValidation, "the read limit must be 1 to %d records, not %d", stream.MaxReadRecords, limit)
@@ -70,15 +70,15 @@ type ReadRequest struct {
 	From       stream.Position
 	MaxRecords int
 	MaxBytes   int
-	Whole      bool // blocks are not cut, and one is returned however large
-	Charge     bool // the shard's read quota
-	Wait       bool // until there is something, or the context ends
-	Stale      bool // by any replica: the group has no leader
-	follower   bool // by this replica: who asks knows how far it has come
+	Whole      bool // return whole blocks, and at least one
+	Charge     bool // charge the shard's read quota
+	Wait       bool // wait for records until the context ends
+	Stale      bool // any replica may serve it: the group has no leader
+	follower   bool // a follower may serve it: the caller has checked its freshness
 }
 
-// Part is what one read of a shard gave. Its records alias memory shared with
-// other readers and must not be modified.
+// Part is the result of one read of a shard. Its records alias memory shared with other readers and
+// must not be modified.
 type Part struct {
 	Shard        stream.ShardInfo    `json:"Shard"`
 	Blocks       []stream.ReadBlock  `json:"Blocks"`
@@ -89,12 +89,12 @@ type Part struct {
 	MillisBehind int64               `json:"MillisBehind"`
 	Ended        bool                `json:"Ended"` // closed and read to the end
 	Children     []stream.ChildShard `json:"Children"`
-	Stale        bool                `json:"Stale"`     // there may be more that this replica does not know of
-	Forwarded    bool                `json:"Forwarded"` // another node was asked, which leads
+	Stale        bool                `json:"Stale"`     // this replica may lack later records
+	Forwarded    bool                `json:"Forwarded"` // served by the leader on another node
 }
 
-// read reads where the shard's group is led, or, when it has had no leader for a
-// while, from a replica.
+// read reads from the leader of the shard's group or, if it has been leaderless for a while, from any
+// replica.
 func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadRequest) (p Part, err error) {
 	req.Shard = r.Shard.ID
 	if svc.cluster.LongLeaderless(r.Shard.Group) {
@@ -110,12 +110,12 @@ func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadReq
 		return err
 	})
 	if stream.CodeOf(err) != stream.CodeUnavailable || svc.cluster.Standalone() || !svc.cluster.MayBeStale(r.Shard.Group) {
-		return p, svc.readError(r, err) // who was asked knows no name of what is gone
+		return p, svc.readError(r, err) // the leader does not know a deleted stream's name
 	}
 	return svc.readStale(ctx, r, req, err)
 }
 
-// readStale asks one replica after the other.
+// readStale tries the replicas in turn.
 func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, req ReadRequest, err error) (Part, error) {
 	req.Stale = true
 	if g := svc.groups.Get(r.Shard.Group); g != nil && g.Raft.Status().Quarantined == nil {
@@ -132,8 +132,8 @@ func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, req Re
 	return Part{}, err
 }
 
-// ReadLocal reads from this node's replica of the shard's group, which must lead
-// unless the request takes what is stale.
+// ReadLocal reads from this node's replica of the shard's group, which must be the leader unless the
+// request accepts stale data.
 func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error) {
 	r, err := svc.groups.ShardByID(ctx, req.Shard)
 	if err != nil {
@@ -153,7 +153,7 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 		if err != nil {
 			return Part{}, err
 		}
-		if p.Stale = req.Stale; p.Stale { // nobody knows that this is all
+		if p.Stale = req.Stale; p.Stale { // there may be more records
 			p.MillisBehind = max(p.MillisBehind, 1)
 		}
 		if p.Records > 0 || p.Ended || !req.Wait {
@@ -172,15 +172,15 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 	}
 }
 
-// canServe tells whether this node's replica serves a read.
+// canServe reports whether this node's replica may serve a read.
 func (svc *Service) canServe(g *shardgroup.Group, req ReadRequest) bool {
 	return svc.cluster.Standalone() || req.Stale || req.follower || g.Coalescer.Serving()
 }
 
 // readPart reads from a position.
 func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) (Part, error) {
-	// The state is looked at before the blocks: if the shard is closed then, no
-	// record comes after those that the read sees.
+	// Read the state before the blocks. If the shard is closed at this point, no record can follow those
+	// that the read sees.
 	st, err := svc.state(r, g)
 	if err != nil {
 		return Part{}, err
@@ -248,8 +248,7 @@ func (p *Part) fillWhole(blocks []stream.Block, from stream.Position, maxRecords
 	}
 }
 
-// fillPart finds the last record of rb that is within the bounds, and tells
-// whether they are reached.
+// fillPart cuts rb at the last record within the bounds, and reports whether they were reached.
 func (p *Part) fillPart(rb *stream.ReadBlock, maxRecords, maxBytes int) (full bool) {
 	last := rb.First - 1
 	for pos, rec := range rb.Block.From(rb.First) {
@@ -265,8 +264,8 @@ func (p *Part) fillPart(rb *stream.ReadBlock, maxRecords, maxBytes int) (full bo
 	return full
 }
 
-// finishPart tells how far behind the reader is, and whether it has come to
-// the end of the shard: only when its children can be named too.
+// finishPart sets the reader's lag and whether it has reached the end of the shard. The end is
+// reported only once the children are known.
 func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.ShardState, clock interface{ NowMs() int64 }) {
 	if p.Next <= st.LastPosition {
 		nowMs := clock.NowMs()
@@ -285,14 +284,14 @@ func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.Shard
 	}
 	sh, ok := s.Shard(r.Shard.ID.Index)
 	if !ok || sh.Phase != metadata.Closed {
-		return // the map has not flipped yet
+		return // the shard map has not switched yet
 	}
 	p.Shard = shardgroup.ShardInfo(sh)
 	p.Children = childShards(s, sh.ID.Index)
 	p.Ended = len(p.Children) > 0
 }
 
-// recordRead counts what a reader was given and how far behind it is.
+// recordRead updates the shard's read counters and iterator age.
 func (svc *Service) recordRead(r shardgroup.ShardRef, g *shardgroup.Group, p Part) {
 	g.Machine.Served(r.Shard.ID, p.Records, p.Bytes)
 	svc.throttle.RecordLag(r.Shard.ID, p.MillisBehind)

@@ -11,9 +11,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Subscription is a reader that waits. It holds no block between two calls of
-// Next and owns no goroutine: who does not call costs nothing. One goroutine
-// may use it at a time.
+// Subscription reads a shard and waits for new records. Between calls of Next it holds no block and no
+// goroutine. It is not safe for concurrent use.
 type Subscription struct {
 	svc    *Service
 	r      shardgroup.ShardRef
@@ -23,29 +22,30 @@ type Subscription struct {
 	claim  *heldClaim // of a registered consumer
 
 	maxStale     time.Duration // 0: only the leader is read
-	fromFollower bool          // this node's replica told the last part, and does not lead
-	asOf         time.Duration // what it then surely had, on the node's own clock
-	forwarded    bool          // another node told it
+	fromFollower bool          // a local follower served the last part
+	asOf         time.Duration // that follower's freshness, on the monotonic clock
+	forwarded    bool          // another node served it
 }
 
-// Terms are what a subscriber may ask for beside the place. The zero value reads what
-// the leader has, for nobody, at no rate.
+// Terms are the options of a subscription. The zero value reads from the leader, without a registered
+// consumer or a rate limit.
 type Terms struct {
-	// Consumer names a registered consumer of the stream. The subscription then has that
-	// consumer's place at the shard and its rate, as SubscribeConsumer tells.
+	// Consumer names a registered consumer of the stream. The subscription then takes that consumer's
+	// claim on the shard and its rate limit; see SubscribeConsumer.
 	Consumer string
-	// Holder names the subscriber, and Attempt counts how often it has begun: it takes its
-	// own place again at once if it was cut off. Empty: each subscription is another's.
+	// Holder identifies the subscriber, and Attempt counts its reconnections. A later attempt takes over
+	// from an earlier one at once. If Holder is empty, subscriptions are unrelated.
 	Holder  string
 	Attempt uint32
-	// Unlimited lifts the consumer's rate. CodeAccessDenied unless the node allows it.
+	// Unlimited removes the consumer's rate limit. It fails with CodeAccessDenied unless the node allows
+	// that.
 	Unlimited bool
-	// MaxStale lets this node serve from a replica that does not lead, as long as that
-	// surely has all that was stored so long ago.
+	// MaxStale allows a local follower to serve, as long as it is known to have every record older than
+	// this.
 	MaxStale time.Duration
 }
 
-// Subscribe begins to read a shard at a place. It charges no read quota.
+// Subscribe starts reading a shard at a position. It charges no read quota.
 func (svc *Service) Subscribe(ctx context.Context, name, shard string, from stream.From) (*Subscription, error) {
 	if svc.cluster.Context().Err() != nil {
 		return nil, cluster.ErrStopping
@@ -61,7 +61,7 @@ func (svc *Service) Subscribe(ctx context.Context, name, shard string, from stre
 	return &Subscription{svc: svc, r: r, shard: shardgroup.ShardInfo(r.Shard), next: next}, nil
 }
 
-// SubscribeOn is Subscribe on terms.
+// SubscribeOn is Subscribe with options.
 func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from stream.From, t Terms) (*Subscription, error) {
 	begin := svc.Subscribe
 	if t.Consumer != "" {
@@ -77,14 +77,13 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 	return s, nil
 }
 
-// Rewind has the next call of Next begin at a place that it has passed.
+// Rewind moves the subscription back to an earlier position.
 func (s *Subscription) Rewind(to stream.Position) { s.next = min(s.next, to) }
 
-// Next waits until there are records after those it has returned, and returns
-// them: whole blocks of at most maxBytes, or one that is larger. At the end of a
-// closed shard it returns an event with Ended set and the children; after that
-// it returns the same again. The error is the context's, or a *stream.Error. A
-// ctx that has ended already still gets what is there.
+// Next waits for new records and returns whole blocks of at most maxBytes in total, or one larger
+// block. At the end of a closed shard it returns an event with Ended and Children set, on every call.
+// If ctx has already ended, it still returns records that are available. The error is the context's or
+// a *stream.Error.
 func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.SubscriptionEvent, error) {
 	if s.closed {
 		return stream.SubscriptionEvent{}, stream.Errorf(stream.CodeUnavailable, "the subscription is closed")
@@ -109,14 +108,14 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 		if p.Records > 0 || p.Ended {
 			return s.event(p), nil
 		}
-		if p.Stale { // there is nobody to wait for
+		if p.Stale { // there is no leader to wait for
 			return stream.SubscriptionEvent{}, cluster.ErrNoLeader
 		}
 	}
 }
 
-// read gets what is there, or waits for it as long as ctx lasts. The part may be empty: then
-// it is to be asked for again.
+// read returns the available records, or waits until ctx ends. If the part is empty, the caller must
+// read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true}
 	p, here := s.readLocal(ctx, req)
@@ -138,8 +137,8 @@ func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	return p, err
 }
 
-// readLocal gets what this node has at once, if it leads or its replica is new enough. That is
-// nearly all that a subscriber does who is seldom idle: it must cost little.
+// readLocal reads without waiting if this node is the leader or a fresh enough follower. It is the hot
+// path of a busy subscription.
 func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, ok bool) {
 	s.fromFollower = false
 	g := s.svc.groups.Get(s.r.Shard.Group)
@@ -150,7 +149,7 @@ func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, 
 		if s.maxStale == 0 {
 			return Part{}, false
 		}
-		// Looked at before it is read: what comes in between is known, and not promised.
+		// Check freshness before reading, so that the reported time is a lower bound.
 		at, sure := s.svc.groups.FreshAsOf(g)
 		if !sure || s.svc.cluster.Elapsed()-at > s.maxStale {
 			return Part{}, false
@@ -159,15 +158,15 @@ func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, 
 	}
 	req.Shard = s.r.Shard.ID
 	p, err := s.svc.ReadLocal(ctx, req)
-	if err != nil { // who is asked properly says why
+	if err != nil { // the slow path reports the error
 		return Part{}, false
 	}
 	s.fromFollower, s.forwarded = req.follower, false
 	return p, true
 }
 
-// await returns when this node may have more than an empty part, or is to be looked at
-// again: the next read tells what became of it.
+// await waits until the local replica may have more records or the claim is due. The next read reports
+// any error.
 func (s *Subscription) await(ctx context.Context, p Part) (Part, error) {
 	waiting, cancel := ctx, context.CancelFunc(func() {})
 	if s.claim != nil {
@@ -175,13 +174,13 @@ func (s *Subscription) await(ctx context.Context, p Part) (Part, error) {
 	}
 	defer cancel()
 	if g := s.svc.groups.Get(s.r.Shard.Group); g != nil {
-		_ = s.svc.waitFor(waiting, s.r, g, p.Next) // which is behind what has expired
+		_ = s.svc.waitFor(waiting, s.r, g, p.Next) // p.Next is past any expired records
 	}
 	return p, ctx.Err()
 }
 
-// wait reads what is there or comes. A registered consumer waits no longer than until his
-// claim is to be looked at again, and one who takes what is stale until there may be a replica.
+// wait waits for records on the leader. It returns after ClaimEvery if the subscription must renew a
+// claim or could switch to a follower.
 func (s *Subscription) wait(ctx context.Context, req ReadRequest) (Part, error) {
 	if s.claim == nil && s.maxStale == 0 {
 		return s.readFromLeader(ctx, req)
@@ -192,14 +191,14 @@ func (s *Subscription) wait(ctx context.Context, req ReadRequest) (Part, error) 
 	if err == nil || brief.Err() == nil || ctx.Err() != nil {
 		return p, err
 	}
-	req.Wait = false // to read what is there may take longer
+	req.Wait = false // reading the available records may take longer than ClaimEvery
 	p, err = s.readFromLeader(ctx, req)
 	p.Stale = p.Stale && p.Records > 0
 	return p, err
 }
 
-// poll gets what is there, though ctx has ended: it may be at another node, which
-// ctx must not forbid to ask.
+// poll returns the available records although the context has ended. They may be on another node, so
+// the call needs a context of its own.
 func (s *Subscription) poll(ended context.Context, req ReadRequest) (Part, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ended), cluster.OperationTimeout)
 	defer cancel()
@@ -207,13 +206,13 @@ func (s *Subscription) poll(ended context.Context, req ReadRequest) (Part, error
 	switch {
 	case err != nil || p.Records > 0 || p.Ended:
 		return p, err
-	case p.Stale: // there may be more, which only a leader knows
+	case p.Stale: // only a leader knows whether there are more
 		return Part{}, cluster.ErrNoLeader
 	}
 	return Part{}, ended.Err()
 }
 
-// readFromLeader reads wherever the shard is led.
+// readFromLeader reads from the shard's leader, on whichever node that is.
 func (s *Subscription) readFromLeader(ctx context.Context, req ReadRequest) (Part, error) {
 	p, err := s.svc.read(ctx, s.r, req)
 	if err == nil {
@@ -240,10 +239,10 @@ func (s *Subscription) continuation() stream.Sequence {
 	return seq.Gap()
 }
 
-// Idle is what to tell a subscriber that has heard nothing for a while.
+// Idle returns an event without records, to keep an idle subscriber informed.
 func (s *Subscription) Idle() stream.SubscriptionEvent { return s.event(Part{}) }
 
-// waitFor returns when reading again from a position may give something else.
+// waitFor returns when a read from next may have a different result.
 func (svc *Service) waitFor(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, next stream.Position) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -264,8 +263,8 @@ func (svc *Service) waitFor(ctx context.Context, r shardgroup.ShardRef, g *shard
 	return svc.readError(r, err)
 }
 
-// leadershipPollInterval is how often one who waits for records looks whether this node leads
-// still: after that nothing would wake it.
+// leadershipPollInterval is how often a waiting reader checks that this node still leads, because
+// losing leadership does not wake it.
 const leadershipPollInterval = 500 * time.Millisecond
 
 func (svc *Service) waitForRecords(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, next stream.Position) error {
@@ -281,7 +280,7 @@ func (svc *Service) waitForRecords(ctx context.Context, r shardgroup.ShardRef, g
 	return err
 }
 
-// waitForChildren returns when the map has flipped.
+// waitForChildren waits until the shard map lists the shard as closed.
 func (svc *Service) waitForChildren(ctx context.Context, r shardgroup.ShardRef) error {
 	for {
 		now, ok := svc.meta.StreamByID(r.Stream.ID)
@@ -307,7 +306,7 @@ func (s *Subscription) Close() {
 	s.closed = true
 }
 
-// staleMs is how old at most what the subscription last told was, 0 if the leader told it.
+// staleMs returns an upper bound on the staleness of the last part, or 0 if the leader served it.
 func (s *Subscription) staleMs() int64 {
 	if !s.fromFollower {
 		return 0

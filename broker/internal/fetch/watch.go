@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// watchPause is the least time between two questions of a node about a group, and between two
-	// looks of its leader: each costs by the shards that are watched.
+	// watchPause is the minimum interval between a node's watch calls for a group, and between the
+	// leader's scans. The cost of each grows with the number of watched shards.
 	watchPause = 20 * time.Millisecond
-	// watchGrace is how long a question stands before it gives way to one with more places: else
-	// watches that come one after the other would leave no time for an answer.
+	// watchGrace is how long a watch call runs before it may be replaced by one with more positions.
+	// Otherwise a steady arrival of watches would leave no time for a response.
 	watchGrace = 100 * time.Millisecond
-	// watchTimeout is how long a leader keeps a question to which there is no answer.
+	// watchTimeout is how long a leader holds a watch call before it responds with nothing.
 	watchTimeout = 10 * time.Second
 )
 
-// place is where somebody would go on in a shard.
+// place is a reader's next position in a shard.
 type place struct {
 	Shard stream.ShardID  `json:"Shard"`
 	Next  stream.Position `json:"Next"`
@@ -34,7 +34,7 @@ type watch struct {
 	wake context.CancelFunc
 }
 
-// watches are those of this node. A group is there while a goroutine asks its leader.
+// watches holds this node's watches. A group has an entry while its watchLoop runs.
 type watches struct {
 	mu     sync.Mutex
 	groups map[uint32]*watchedGroup
@@ -42,7 +42,7 @@ type watches struct {
 
 type watchedGroup struct {
 	all  map[*watch]struct{}
-	more func() // tells the question that is under way that it lacks one
+	more func() // tells the call in flight that a watch was added
 }
 
 // Watch implements broker.Broker.Watch, which documents it.
@@ -61,7 +61,7 @@ func (svc *Service) Watch(ctx context.Context, name, shard string, next stream.P
 	})
 }
 
-// watchable finds a shard by what this node knows.
+// watchable finds a shard in this node's metadata.
 func (svc *Service) watchable(name, shard string) (shardgroup.ShardRef, bool) {
 	index, err := stream.ParseShardName(shard)
 	s, ok := svc.meta.Stream(name)
@@ -93,8 +93,8 @@ func (ws *watches) remove(group uint32, w *watch) {
 	}
 }
 
-// asking returns the watches of a group; more is called when there is another. If there are none
-// the caller must end.
+// asking returns a group's watches, and arranges for more to be called when one is added. If there are
+// none, the caller must exit.
 func (ws *watches) asking(group uint32, more func()) (all []*watch) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -109,14 +109,15 @@ func (ws *watches) asking(group uint32, more func()) (all []*watch) {
 	return all
 }
 
-// watchLoop asks about a group as long as it has watches.
+// watchLoop polls a group's leader while the group has watches.
 func (svc *Service) watchLoop(group uint32) {
 	for svc.askOnce(group) {
 		sleep(svc.cluster.Context(), watchPause)
 	}
 }
 
-// askOnce wakes the watches that the leader names. It is false if the group had none.
+// askOnce makes one watch call and wakes the watches that it names. It returns false if the group had
+// none.
 func (svc *Service) askOnce(group uint32) bool {
 	ctx, cancel := context.WithCancel(svc.cluster.Context())
 	defer cancel()
@@ -134,7 +135,8 @@ func (svc *Service) askOnce(group uint32) bool {
 	return true
 }
 
-// waitReadable waits for the leader to name some of the watches. None: it is to be asked again.
+// waitReadable waits for the leader to name some of the watches. If it returns none, the caller must
+// ask again.
 func (svc *Service) waitReadable(ctx context.Context, group uint32, all []*watch) (some []*watch) {
 	c := watchCall{Group: group, Places: make([]place, len(all))}
 	for i, w := range all {
@@ -143,7 +145,7 @@ func (svc *Service) waitReadable(ctx context.Context, group uint32, all []*watch
 	var named []int
 	err := svc.cluster.WithLeader(ctx, group, func(asking context.Context, node string) (err error) {
 		if named, err = cluster.AtNode(asking, svc.cluster, node, callWatch, c); ctx.Err() != nil {
-			return nil // who hangs up has no reason to doubt who leads
+			return nil // our own cancellation must not evict the cached leader
 		}
 		return err
 	})
@@ -151,7 +153,7 @@ func (svc *Service) waitReadable(ctx context.Context, group uint32, all []*watch
 	case svc.cluster.Context().Err() != nil:
 		return all
 	case err != nil && !stream.CodeOf(err).Retryable():
-		return all // readers hear why, or do without: the leader may run an older program
+		return all // the readers will get the error, or poll if the leader is an older version
 	}
 	for _, i := range named {
 		if i >= 0 && i < len(all) {
@@ -161,13 +163,14 @@ func (svc *Service) waitReadable(ctx context.Context, group uint32, all []*watch
 	return some
 }
 
-// watchCall asks the leader of a group at which places it is worth reading.
+// watchCall asks a group's leader which positions are readable.
 type watchCall struct {
 	Group  uint32  `json:"Group"`
 	Places []place `json:"Places"`
 }
 
-// handleWatch answers with indexes of places as soon as there are some, and with none after a while.
+// handleWatch returns the indexes of readable positions as soon as there are any, or none after
+// watchTimeout.
 func (svc *Service) handleWatch(ctx context.Context, c watchCall) ([]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
@@ -177,7 +180,7 @@ func (svc *Service) handleWatch(ctx context.Context, c watchCall) ([]int, error)
 		if g == nil || !svc.canServe(g, ReadRequest{}) {
 			return nil, cluster.ErrNoLeader
 		}
-		changed := g.Machine.Changed() // before the look
+		changed := g.Machine.Changed() // before the scan
 		if named := readablePlaces(g, c.Places); len(named) > 0 {
 			return named, nil
 		}
@@ -204,7 +207,7 @@ func readablePlaces(g *shardgroup.Group, places []place) (named []int) {
 	return named
 }
 
-// sleep waits so long, unless ctx ends.
+// sleep waits for d or until ctx ends.
 func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):

@@ -2,7 +2,7 @@ package ingest
 
 import "sync/atomic"
 
-// budget bounds bytes held at once. It refuses, it never waits.
+// budget bounds the bytes held at once. It rejects instead of waiting.
 type budget struct {
 	limit int64
 	used  atomic.Int64

@@ -38,8 +38,8 @@ func (svc *Service) putOnce(ctx context.Context, name string, once stream.Once, 
 	return results, err
 }
 
-// whyGone tells a shard that has expired from one whose stream was deleted: its group knows neither, and
-// the map has it a little longer.
+// whyGone distinguishes an expired shard from one whose stream was deleted. The group knows neither,
+// but the shard map keeps an expired shard a little longer.
 func (svc *Service) whyGone(ctx context.Context, name string, index uint32, notFound error) error {
 	if err := svc.cluster.ReadBarrier(ctx); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (svc *Service) whyGone(ctx context.Context, name string, index uint32, notF
 	if !ok || s.Status == metadata.Deleting || index >= s.NextShard {
 		return notFound
 	}
-	if sh, ok := s.Shard(index); ok && sh.Phase != metadata.Closed { // of another stream of that name
+	if sh, ok := s.Shard(index); ok && sh.Phase != metadata.Closed { // it belongs to a newer stream with that name
 		return notFound
 	}
 	return errExpired(index)
@@ -58,7 +58,7 @@ func errExpired(index uint32) error {
 	return stream.Errorf(stream.CodeForgotten, "shard %s has expired; the batch may have been stored", stream.ShardName(index))
 }
 
-// forward puts records at another node.
+// forward sends records to another node.
 func forward(ctx context.Context, to Peer, name string, once *stream.Once, records []stream.PutRecord) ([]stream.PutResult, error) {
 	if once != nil {
 		return to.PutOnce(ctx, name, *once, records)
@@ -66,8 +66,8 @@ func forward(ctx context.Context, to Peer, name string, once *stream.Once, recor
 	return to.Put(ctx, name, records)
 }
 
-// routeOnce makes one batch for the shard that the producer has named, whoever has its
-// keys by now.
+// routeOnce builds one batch for the shard that the producer named, even if its keys have moved to
+// other shards.
 func (p *put) routeOnce(ctx context.Context, s *metadata.Stream) {
 	p.dropBatches()
 	sh, err := p.svc.shardOnce(ctx, s, p.once.Shard)
@@ -100,7 +100,7 @@ func (svc *Service) shardOnce(ctx context.Context, s *metadata.Stream, index uin
 		return sh, ok && sh.Phase != metadata.Planned
 	}
 	sh, ok := find()
-	if !ok && !svc.cluster.Standalone() { // this node may not have heard of it
+	if !ok && !svc.cluster.Standalone() { // the local metadata may be stale
 		if err := svc.cluster.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}

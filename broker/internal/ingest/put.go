@@ -15,7 +15,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// recordCost is what a record in flight costs beside its own bytes.
+// recordCost is the memory overhead of a record in flight.
 const recordCost = 128
 
 // Put implements broker.Broker.Put, which documents it.
@@ -23,7 +23,7 @@ func (svc *Service) Put(ctx context.Context, name string, records []stream.PutRe
 	return svc.put(ctx, name, nil, records, false)
 }
 
-// PutLocal is Broker.Put of records whose groups this node leads.
+// PutLocal is Broker.Put for records whose groups this node leads.
 func (svc *Service) PutLocal(ctx context.Context, name string, records []stream.PutRecord) ([]stream.PutResult, error) {
 	return svc.put(ctx, name, nil, records, true)
 }
@@ -52,7 +52,7 @@ func (svc *Service) PutInto(ctx context.Context, s *metadata.Stream, once *strea
 	if local {
 		p.semaphore = svc.forwarded
 	}
-	p.scattered = s.Settings().ScatterKeys && !local // who forwards has chosen
+	p.scattered = s.Settings().ScatterKeys && !local // the forwarding node has already chosen the shards
 	p.run(ctx, s)
 	results := p.results
 	svc.releasePut(p)
@@ -65,8 +65,8 @@ func (svc *Service) PutInto(ctx context.Context, s *metadata.Stream, once *strea
 	return results, nil
 }
 
-// accept finds the stream and holds the records against its settings. What this node would
-// refuse may have been allowed a moment ago.
+// accept finds the stream and validates the records against its settings. Before rejecting them it
+// refreshes the metadata, since the settings may have just changed.
 func (svc *Service) accept(ctx context.Context, name string, records []stream.PutRecord) (*metadata.Stream, error) {
 	s, err := svc.writable(ctx, name)
 	if err != nil {
@@ -123,26 +123,26 @@ func checkPut(records []stream.PutRecord, set *metadata.Settings) error {
 	return nil
 }
 
-// put is one call under way. It is used again by later calls.
+// put is the state of one call. It is pooled.
 type put struct {
 	svc       *Service
 	records   []stream.PutRecord
 	results   []stream.PutResult
-	local     bool            // no other node is asked
-	semaphore *writeSemaphore // that records need on their way
+	local     bool            // do not forward to other nodes
+	semaphore *writeSemaphore // bounds the bytes in flight
 	seal      *stream.Seal    // of the stream, nil if it is not encrypted
-	once      *stream.Once    // the records are one batch for one shard; nil: they are not
-	onceTo    *metadata.Shard // that shard, which the stream of the call may not know yet
+	once      *stream.Once    // set for an idempotent batch
+	onceTo    *metadata.Shard // its shard, which may be newer than the call's stream state
 
 	scattered bool // records go to any shard
-	unsealed  bool // records were refused because the encryption has changed
+	unsealed  bool // records were rejected because the encryption changed
 
 	keys    []stream.HashKey
-	todo    []int32 // places of records still to be stored, in order
-	moved   []int32 // of those that met a closed shard
-	again   []int32 // of those whose group had no leader to take them, or that are unsealed
-	places  []int32 // by place in todo: that of its batch
-	which   []int32 // room for those of all batches
+	todo    []int32 // indexes of the records still to be stored, in order
+	moved   []int32 // indexes of those that met a closed shard
+	again   []int32 // indexes of those that found no leader or need a new key
+	places  []int32 // for each element of todo, the index of its batch
+	which   []int32 // backing array for shardBatch.which
 	batches []shardBatch
 	backing []stream.Record
 	sends   []groupSend
@@ -154,25 +154,25 @@ type shardBatch struct {
 	createdSec int64
 	groupID    uint32
 
-	group *shardgroup.Group // this node's replica, which leads; nil: node does
-	node  string            // "" if nobody is known to lead
+	group *shardgroup.Group // the local leader, or nil if node leads
+	node  string            // "" if the leader is unknown
 	count int32             // of records that were routed to it
 	which []int32
 	bytes int
 }
 
-// groupSend is what goes to one group, of this node or of another.
+// groupSend holds the records for one group, local or remote.
 type groupSend struct {
 	id      uint32
 	group   *shardgroup.Group // nil: to node
 	node    string
-	bytes   int64 // that are counted while they are on their way
+	bytes   int64 // charged to the semaphore
 	batches []coalesce.Batch
-	from    []int32 // places of the batches in put.batches
+	from    []int32 // indexes of the batches in put.batches
 	results []coalesce.Result
 	err     error
 
-	which   []int32 // of records for another node, in order
+	which   []int32 // indexes of the forwarded records, in order
 	records []stream.PutRecord
 	answers []stream.PutResult
 }
@@ -215,8 +215,7 @@ func (p *put) dropBatches() {
 	p.sends = p.sends[:0]
 }
 
-// run stores what is to be stored, again for records that met a closed shard or a
-// node that does not lead any more.
+// run stores the records, and retries those that met a closed shard or a deposed leader.
 func (p *put) run(ctx context.Context, s *metadata.Stream) {
 	var w *rerouting
 	var retry *cluster.Retry
@@ -269,11 +268,10 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 	}
 }
 
-// wait gives the records that are to be sent again their time, and the encryption that
-// they lack.
+// wait pauses before records are sent again, and refreshes their encryption key if necessary.
 func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry) *metadata.Stream {
 	if !retry.Wait() {
-		p.again = p.again[:0] // they have their errors
+		p.again = p.again[:0] // their errors are already set
 		return s
 	}
 	if !p.unsealed {
@@ -287,9 +285,9 @@ func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry)
 	return next
 }
 
-// next decides which records are sent again: those that moved or found no leader,
-// unless an earlier one of their shard has failed for good or may have been stored.
-// Then they fail with it: stored, they would come before it when it is put again.
+// next selects the records to send again: those that met a closed shard or found no leader. If an
+// earlier record of the same shard failed permanently or has an unknown outcome, they fail with it.
+// Otherwise they would be stored ahead of the client's retry of that record.
 func (p *put) next() {
 	waits := make([]bool, len(p.records))
 	for _, which := range [][]int32{p.moved, p.again} {
@@ -329,7 +327,7 @@ func (p *put) route(s *metadata.Stream) {
 		return
 	}
 	s.Expect(p.keys)
-	var batchOf [2 * stream.MaxPutRecords]uint16 // plus one; by the place of its shard in the map, or behind that
+	var batchOf [2 * stream.MaxPutRecords]uint16 // hash table from shard to batch index plus one, with linear probing
 	p.places = p.places[:0]
 	for _, i := range p.todo {
 		place := s.Route(p.keys[i])
@@ -364,8 +362,7 @@ func (b *shardBatch) add(i int32, r *stream.PutRecord) {
 	b.bytes += len(r.Data) + len(r.PartitionKey)
 }
 
-// charge takes each shard's quota for its records in order. What was charged
-// once is not charged again when it is routed anew.
+// charge charges each shard's quota for its records, in order. Rerouted records are not charged again.
 func (p *put) charge(s *metadata.Stream, paid bool) {
 	if !p.svc.throttle.Enabled() || paid || stream.BehindDelivery(s.Name) {
 		return
@@ -374,7 +371,7 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 	for i := range p.batches {
 		batch := &p.batches[i]
 		if batch.group == nil {
-			continue // who leads it charges
+			continue // its leader charges it
 		}
 		sh := p.onceTo
 		if sh == nil {
@@ -388,7 +385,7 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 	}
 }
 
-// tooLarge is how the API refuses a record.
+// tooLarge returns the API's error for an oversized record.
 func tooLarge(records []stream.PutRecord, i, most int) *stream.Error {
 	path := memberPath(records, i, "data")
 	n := len(records[i].Data)
@@ -409,8 +406,8 @@ func memberPath(records []stream.PutRecord, i int, member string) string {
 	return fmt.Sprintf("records.%d.member.%s", i+1, member)
 }
 
-// reseal takes the encryption of the stream as it is now for what was refused because
-// this node had not heard of it.
+// reseal refreshes the encryption key for records that were rejected because this node's metadata was
+// stale.
 func (p *put) reseal(ctx context.Context, s *metadata.Stream) (*metadata.Stream, error) {
 	if err := p.svc.cluster.ReadBarrier(ctx); err != nil {
 		return s, err

@@ -2,16 +2,16 @@ package ingest
 
 import "github.com/runnel-io/runnel/broker/metadata"
 
-// scatterBytes is how much of a put goes to one shard before the next has its turn: about
-// what an entry of the log takes, so that batches stay whole.
+// scatterBytes is how much of a put goes to one shard before moving to the next. It is about the size
+// of a log entry, so that batches are not split.
 const scatterBytes = 512 << 10
 
-// scatter chooses a shard for each record that is to be stored, whatever its key: the
-// shards of all puts take turns. What was refused by one is tried at another.
+// scatter assigns records to shards round-robin across all puts, ignoring their keys. A retry goes to
+// another shard.
 func (p *put) scatter(s *metadata.Stream) {
 	open := s.OpenShards()
 	if len(open) == 0 {
-		return // route says so
+		return // route reports it
 	}
 	at, bytes := p.svc.nextShard.Add(1), 0
 	for _, i := range p.todo {

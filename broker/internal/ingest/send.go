@@ -16,8 +16,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// findLeaders tells for each batch who leads its group. That may have to be asked for: once, and not
-// for each of the batches.
+// findLeaders sets the leader of each batch. It looks each group up only once, because that may need a
+// peer call.
 func (p *put) findLeaders(ctx context.Context) {
 	firsts := make([]*shardBatch, 0, 16) // of each group
 	for i := range p.batches {
@@ -36,7 +36,7 @@ func (p *put) findLeaders(ctx context.Context) {
 	}
 }
 
-// send gives every group its batches, all at once, and takes the answers.
+// send sends the batches to their groups in parallel and collects the results.
 func (p *put) send(ctx context.Context, s *metadata.Stream) {
 	p.collect()
 	switch len(p.sends) {
@@ -61,7 +61,7 @@ func (p *put) send(ctx context.Context, s *metadata.Stream) {
 	}
 }
 
-// collect makes one send for each group out of the batches.
+// collect combines the batches into one send for each group.
 func (p *put) collect() {
 	n := 0
 	for i := range p.batches {
@@ -90,7 +90,7 @@ func (p *put) collect() {
 			for _, r := range batch.which {
 				send.which = append(send.which, r)
 				send.records = append(send.records, p.records[r])
-				if p.scattered { // or the other node would go by the partition key
+				if p.scattered { // otherwise the other node would route by partition key
 					send.records[len(send.records)-1].ExplicitHashKey = &p.keys[r]
 				}
 			}
@@ -112,7 +112,7 @@ func (p *put) sendFor(batch *shardBatch) *groupSend {
 		}
 	}
 	if len(p.sends) < cap(p.sends) {
-		p.sends = p.sends[:len(p.sends)+1] // keeps the room of its batches
+		p.sends = p.sends[:len(p.sends)+1] // reuses the element's slices
 	} else {
 		p.sends = append(p.sends, groupSend{})
 	}
@@ -123,7 +123,7 @@ func (p *put) sendFor(batch *shardBatch) *groupSend {
 	return send
 }
 
-// store has a group store its records when there is room for them.
+// store waits for the semaphore and then stores one group's records.
 func (p *put) store(ctx context.Context, g *groupSend, name string) {
 	held, err := p.semaphore.acquire(ctx, g.node, g.bytes)
 	if err != nil {
@@ -156,7 +156,7 @@ func (g *groupSend) store(ctx context.Context, svc *Service, name string, once *
 	}
 }
 
-// refuse gives records an error, and notes those that may yet find a leader.
+// refuse sets the records' error, and queues them for a retry if no leader was available.
 func (p *put) refuse(which []int32, err error) {
 	p.fail(which, err)
 	if !p.local && stream.CodeOf(err) == stream.CodeUnavailable {
@@ -164,7 +164,7 @@ func (p *put) refuse(which []int32, err error) {
 	}
 }
 
-// takeAnswers takes what another node says of the records that were for it.
+// takeAnswers records another node's results for forwarded records.
 func (p *put) takeAnswers(g *groupSend) {
 	defer func() { g.answers, g.err = nil, nil }()
 	if g.leaderMayHaveChanged() {
@@ -183,7 +183,7 @@ func (p *put) takeAnswers(g *groupSend) {
 	}
 }
 
-// leaderMayHaveChanged tells whether the node that records were sent to may lead no more.
+// leaderMayHaveChanged reports whether the node that received the records may have lost leadership.
 func (g *groupSend) leaderMayHaveChanged() bool {
 	lost := func(err error) bool {
 		code := stream.CodeOf(err)
@@ -192,7 +192,7 @@ func (g *groupSend) leaderMayHaveChanged() bool {
 	return lost(g.err) || slices.ContainsFunc(g.answers, func(r stream.PutResult) bool { return lost(r.Err) })
 }
 
-// take writes the answers of a group to the results of the records.
+// take records a local group's results.
 func (p *put) take(s *metadata.Stream, g *groupSend) {
 	for i, at := range g.from {
 		batch := &p.batches[at]
@@ -222,7 +222,7 @@ func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, spa
 		p.fail(which, errShardClosed(batch.id))
 	case p.once == nil && notInMap(span.Err):
 		p.moved = append(p.moved, which...)
-	case errors.Is(span.Err, shardlog.ErrNotSealed): // also if another node has sent them: it asks nobody else
+	case errors.Is(span.Err, shardlog.ErrNotSealed): // retried here even if forwarded, since only the key changes
 		p.fail(which, span.Err)
 		p.again = append(p.again, which...)
 		p.unsealed = true
@@ -233,14 +233,14 @@ func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, spa
 	}
 }
 
-// notInMap tells whether a shard refused records because the map has flipped,
-// or is about to: the parent is closed, or the child not open yet.
+// notInMap reports whether a shard rejected records because of a resharding: the parent is closed, or
+// the child is not open yet.
 func notInMap(err error) bool {
 	var closed *shardlog.ClosedError
 	return errors.As(err, &closed) || errors.Is(err, shardlog.ErrNotOpen)
 }
 
-// rerouting is a put that waits for the map to flip. A nil one has not begun.
+// rerouting is a put that waits for the shard map to switch. It is nil until the wait begins.
 type rerouting struct {
 	svc    *Service
 	ctx    context.Context
@@ -263,9 +263,8 @@ func (w *rerouting) end() {
 	w.parked = 0
 }
 
-// next returns a state of the stream in which the records that moved may find
-// an open shard: any that is newer than the one they were routed by, or the
-// same if the shard has been opened since.
+// next waits for a state of the stream in which the moved records may find an open shard. That is a
+// newer state, or the same one if the shard has opened since.
 func (w *rerouting) next(s *metadata.Stream, p *put) (*metadata.Stream, error) {
 	if err := w.park(p); err != nil {
 		return nil, err
@@ -288,7 +287,7 @@ func (w *rerouting) next(s *metadata.Stream, p *put) (*metadata.Stream, error) {
 	}
 }
 
-// pause keeps those apart who ask another node whether a shard is open by now.
+// pause paces the retries in a cluster, where each may be a peer call.
 func (w *rerouting) pause() bool {
 	if w.svc.cluster.Standalone() {
 		return true
@@ -301,8 +300,7 @@ func (w *rerouting) pause() bool {
 	}
 }
 
-// park counts the bytes that wait: memory for them is bounded apart from that
-// of puts which do not wait.
+// park charges the waiting records to a budget of their own, separate from that of other puts.
 func (w *rerouting) park(p *put) error {
 	if w.parked > 0 {
 		return nil
@@ -318,8 +316,7 @@ func (w *rerouting) park(p *put) error {
 	return nil
 }
 
-// reachable tells whether every moved record's shard takes records, as far as
-// this node knows.
+// reachable reports whether the shard of every moved record is open, as far as this node knows.
 func (w *rerouting) reachable(s *metadata.Stream, p *put) bool {
 	last := -1
 	for _, i := range p.moved {
@@ -334,7 +331,7 @@ func (w *rerouting) reachable(s *metadata.Stream, p *put) bool {
 		sh := s.OpenShards()[place]
 		g := w.svc.groups.Get(sh.Group)
 		if g == nil || !g.Coalescer.Serving() {
-			continue // who leads its group will say
+			continue // its leader will decide
 		}
 		if st, known := g.Machine.Shard(sh.ID); !known || st.Phase != shardlog.Open {
 			return false

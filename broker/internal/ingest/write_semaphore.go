@@ -10,23 +10,22 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// acquireTimeout is how long records wait for room before their put is told to come back.
+// acquireTimeout is how long a put waits for the semaphore before the client is told to retry.
 const acquireTimeout = 5 * time.Second
 
-// writeSemaphore bounds the bytes of records that are on their way to a group's log. Who finds no
-// room waits, and is not overtaken: small records would else keep large ones out for ever.
-// Records for one node have a share at limit, so that one that is slow leaves room for
-// those of the others.
+// writeSemaphore bounds the bytes of records in flight to the groups' logs. Waiters are served in
+// order, or small records could starve large ones. Each destination node gets at most a share, so
+// that a slow node does not block writes to the others.
 //
-// Puts of other nodes have a room of their own. In a common one two nodes could wait
-// for each other, each full of what it forwards.
+// Forwarded puts use a separate semaphore. With a shared one, two nodes could deadlock, each full of
+// records for the other.
 type writeSemaphore struct {
 	limit int64
 	share int64
 	free  *semaphore.Weighted
 
 	mu     sync.Mutex
-	shares map[string]*semaphore.Weighted // by node, "" being this one alone
+	shares map[string]*semaphore.Weighted // by node; "" is this node, for local puts
 }
 
 func newWriteSemaphore(limit, share int64) *writeSemaphore {
@@ -35,7 +34,7 @@ func newWriteSemaphore(limit, share int64) *writeSemaphore {
 
 var errBufferFull = stream.Errorf(stream.CodeOverloaded, "the write buffer is full; retry with backoff")
 
-// shareOf is what is free of a node's share.
+// shareOf returns the semaphore for a node's share.
 func (r *writeSemaphore) shareOf(node string) *semaphore.Weighted {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,8 +46,8 @@ func (r *writeSemaphore) shareOf(node string) *semaphore.Weighted {
 	return s
 }
 
-// acquire waits for room for what goes to a node, and tells how much leave has to give back.
-// What is larger than the share has it for itself.
+// acquire reserves bytes for a send to a node, and returns the amount to release. A send larger than
+// the share takes the whole share.
 func (r *writeSemaphore) acquire(ctx context.Context, node string, bytes int64) (held int64, err error) {
 	held = min(bytes, r.share)
 	share := r.shareOf(node)

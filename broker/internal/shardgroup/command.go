@@ -12,12 +12,11 @@ import (
 type doCall struct {
 	Group   uint32 `json:"Group"`
 	Command []byte `json:"Command"`
-	// Expiry tells that the shards are to go because they have expired: that is
-	// done only by a clock that is not in doubt.
+	// Expiry marks a deletion of expired shards, which the leader runs only if its clock is confirmed.
 	Expiry bool `json:"Expiry"`
 }
 
-// doAnswer is shardlog.Answer on its way between nodes.
+// doAnswer is the wire form of shardlog.Answer.
 type doAnswer struct {
 	States  []shardlog.ShardState `json:"States"`
 	Failed  []doFailure           `json:"Failed"`
@@ -36,7 +35,7 @@ type doFailure struct {
 	Text  string      `json:"Text"`
 }
 
-// Do has the leader of a data group propose a command.
+// Do proposes a command on the leader of a data group.
 func (svc *Service) Do(ctx context.Context, group uint32, c shardlog.Command, expiry bool) (shardlog.Answer, error) {
 	call := doCall{Group: group, Command: shardlog.Encode(nil, shardlog.Stamp{}, c), Expiry: expiry}
 	a, err := cluster.AtLeader(ctx, svc.cluster, group, callDo, call)

@@ -8,29 +8,28 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 )
 
-// freshnessInterval is how often a replica that serves subscriptions asks how far its leader is.
+// freshnessInterval is how often a follower that serves subscriptions asks for its leader's applied
+// index.
 const freshnessInterval = 500 * time.Millisecond
 
-// followerFreshness tells how far a replica has come, against its leader: once it has applied what the
-// leader had at some time, it has all that was acknowledged until then. That a replica hears
-// its leader would not say as much.
+// followerFreshness tracks how fresh a follower is. Once it has applied the index that the leader had
+// at some time, it has everything acknowledged until then. Heartbeats alone would not prove that.
 type followerFreshness struct {
 	mu     sync.Mutex
 	has    appliedMark
-	awaits appliedMark // what the leader was last asked for; as far as has, if that is here
+	awaits appliedMark // the leader's latest mark; equal to has once it is applied
 	asked  time.Duration
 	asking bool
 }
 
-// appliedMark is the index that a leader had applied at a time, or later.
+// appliedMark is an index that the leader had applied at or after a given time.
 type appliedMark struct {
 	index uint64
 	at    time.Duration
 }
 
-// FreshAsOf is the time, on the node's own clock, up to which this node's replica surely has
-// everything; ok is false if that can not be said. While somebody wants to know, the leader
-// is asked, by a goroutine.
+// FreshAsOf returns the monotonic time up to which this node's replica certainly has every record. ok
+// is false if that is unknown. Calling it starts a background query to the leader when one is due.
 func (svc *Service) FreshAsOf(g *Group) (at time.Duration, ok bool) {
 	now, applied := svc.cluster.Elapsed(), g.Raft.Applied()
 	t := &g.freshness
@@ -39,12 +38,13 @@ func (svc *Service) FreshAsOf(g *Group) (at time.Duration, ok bool) {
 	if applied >= t.awaits.index {
 		t.has = t.awaits
 	}
-	// What is awaited comes: to ask for more meanwhile would never end while records flow.
+	// Ask again only once the last mark is applied, or a follower under constant load would never reach
+	// one.
 	if !t.asking && t.has == t.awaits && (t.asked == 0 || now-t.asked >= freshnessInterval) && svc.cluster.Context().Err() == nil {
 		t.asking, t.asked = true, now
 		svc.cluster.Go(func() { svc.askLeaderIndex(g, now) })
 	}
-	return t.has.at, t.has.index > 0 && applied >= t.has.index // less if it was made anew
+	return t.has.at, t.has.index > 0 && applied >= t.has.index // applied is lower after a rebuild
 }
 
 func (svc *Service) askLeaderIndex(g *Group, now time.Duration) {
@@ -62,10 +62,10 @@ func (svc *Service) askLeaderIndex(g *Group, now time.Duration) {
 	}
 }
 
-// handleIndex is the index of a group's log up to which everything is known here, where it is led.
+// handleIndex verifies that this node leads a group and returns its applied index.
 func (svc *Service) handleIndex(ctx context.Context, group uint32) (uint64, error) {
 	g := svc.Get(group)
-	if g == nil || !g.Coalescer.Serving() { // a new leader may not have applied yet what the last one has acknowledged
+	if g == nil || !g.Coalescer.Serving() { // a new leader may not have applied its predecessor's entries yet
 		return 0, cluster.ErrNoLeader
 	}
 	if err := cluster.VerifyLeader(ctx, g.Raft); err != nil {

@@ -97,14 +97,14 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	return g.Coalescer.Close, nil
 }
 
-// MayExpire holds the clock to what the trimmer holds it to: a clock that is
-// wrong by a year must not delete anything.
+// MayExpire reports whether the trimmer trusts this leader's clock. A clock that is wrong by a year
+// must not delete anything.
 func (g *Group) MayExpire() bool {
 	st := g.Trimmer.Status()
 	return st.Leading && !st.Asking && st.QuietFor == 0
 }
 
-// ReportCorrupt tells of damage in a group, whose other replicas take over.
+// ReportCorrupt reports corruption in a group and quarantines the replica if others can take over.
 func (svc *Service) ReportCorrupt(id uint32, err error) {
 	if svc.cfg.OnCorrupt != nil {
 		svc.cfg.OnCorrupt(id, err)

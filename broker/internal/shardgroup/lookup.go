@@ -8,11 +8,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// ExpiryMargin is how long an expired shard is kept beyond its time.
+// ExpiryMargin is how long a shard is kept after it has expired.
 const ExpiryMargin = 10 * time.Minute
 
-// StreamNamed finds a stream. One that this node has not heard of may have been
-// made a moment ago.
+// StreamNamed finds a stream by name. If it is missing, the metadata is refreshed first, since it may
+// have just been created.
 func (svc *Service) StreamNamed(ctx context.Context, name string) (*metadata.Stream, error) {
 	s, ok := svc.meta.Stream(name)
 	if !ok && !svc.cluster.Standalone() {
@@ -27,12 +27,14 @@ func (svc *Service) StreamNamed(ctx context.Context, name string) (*metadata.Str
 	return s, nil
 }
 
+// FutureTimestamp returns the API's error for a timestamp that is later than now.
 func FutureTimestamp(ms, nowMs int64) *stream.Error {
 	return stream.Errorf(stream.CodeInvalidArgument,
 		"The timestampInMillis parameter cannot be greater than the currentTimestampInMillis. timestampInMillis: %d, currentTimestampInMillis: %d",
 		ms, nowMs)
 }
 
+// ShardInfo returns the public description of a shard.
 func ShardInfo(sh *metadata.Shard) stream.ShardInfo {
 	info := stream.ShardInfo{
 		ID: sh.ID, Range: sh.Range, Start: stream.StartingSequence(sh.CreatedSec, sh.ID.Index),
@@ -46,12 +48,13 @@ func ShardInfo(sh *metadata.Shard) stream.ShardInfo {
 	return info
 }
 
-// ShardRef is a shard that somebody reads, as it stands.
+// ShardRef is a shard and the state of its stream.
 type ShardRef struct {
 	Stream *metadata.Stream
 	Shard  *metadata.Shard
 }
 
+// ShardOf returns a shard of s that can be read: one that has been opened and has not expired.
 func (svc *Service) ShardOf(s *metadata.Stream, index uint32) (ShardRef, error) {
 	sh, ok := s.Shard(index)
 	if !ok || s.Status == metadata.Creating || sh.Phase == metadata.Planned || sh.Phase == metadata.Closed && sh.ClosedMs < s.HorizonMs(svc.cluster.NowMs()) {
@@ -73,7 +76,7 @@ func (svc *Service) ShardByID(ctx context.Context, id stream.ShardID) (ShardRef,
 	if err == nil || svc.cluster.Standalone() {
 		return r, err
 	}
-	if err := svc.cluster.ReadBarrier(ctx); err != nil { // stream and shard may have been made, or opened, a moment ago
+	if err := svc.cluster.ReadBarrier(ctx); err != nil { // the stream or shard may have just been created or opened
 		return ShardRef{}, err
 	}
 	return find()

@@ -9,21 +9,20 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Traffic is what a shard has taken since it was opened. All replicas of its group count
-// alike.
+// Traffic is what a shard has received since it was opened. All replicas count the same.
 type Traffic struct {
 	Bytes   uint64 `json:"Bytes"`
 	Records uint64 `json:"Records"`
 }
 
-// shardTraffic is traffic on its way between nodes.
+// shardTraffic is the wire form of a shard's Traffic.
 type shardTraffic struct {
 	Shard stream.ShardID `json:"Shard"`
 	Took  Traffic        `json:"Took"`
 }
 
-// TrafficOf is what the open shards of streams have taken. Those that nobody can be asked
-// about are absent: they are not idle.
+// TrafficOf returns the traffic of the streams' open shards. Shards with no reachable replica are
+// omitted, and must not be taken for idle.
 func (svc *Service) TrafficOf(ctx context.Context, streams []*metadata.Stream) map[stream.ShardID]Traffic {
 	out := make(map[stream.ShardID]Traffic)
 	elsewhere := make(map[uint32][]stream.ShardID)
@@ -52,8 +51,8 @@ func (svc *Service) TrafficOf(ctx context.Context, streams []*metadata.Stream) m
 	return out
 }
 
-// remoteTraffic asks one replica after the other. One that is frozen must not use up
-// the time of the next.
+// remoteTraffic asks the replicas in turn, each with its own timeout, so that a frozen one does not
+// starve the rest.
 func (svc *Service) remoteTraffic(ctx context.Context, group uint32, ids []stream.ShardID) []shardTraffic {
 	for _, node := range svc.meta.Topology().Replicas(group) {
 		if node == svc.cluster.NodeID() {
@@ -69,8 +68,8 @@ func (svc *Service) remoteTraffic(ctx context.Context, group uint32, ids []strea
 	return nil
 }
 
-// localTraffic is what this node's replica has counted, if it keeps up with its group: the
-// counters of one that is out of service stand still.
+// localTraffic returns the local replica's counters if it follows a leader. Those of a quarantined
+// replica no longer advance.
 func (svc *Service) localTraffic(group uint32, id stream.ShardID) (Traffic, bool) {
 	g := svc.Get(group)
 	if g == nil || g.Raft.LeaderID() == "" {
@@ -85,7 +84,7 @@ type trafficCall struct {
 	Shards []stream.ShardID `json:"Shards"`
 }
 
-// handleTraffic tells what shards of a group have taken, by the replica of this node.
+// handleTraffic returns the local replica's counters for shards of a group.
 func (svc *Service) handleTraffic(_ context.Context, c trafficCall) ([]shardTraffic, error) {
 	if g := svc.Get(c.Group); g == nil || g.Raft.LeaderID() == "" {
 		return nil, cluster.ErrNoLeader

@@ -9,13 +9,13 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-// trustedTimeKey is where a node keeps the time that it believes while its clock is
-// in doubt for a group.
+// trustedTimeKey is where a node stores the last time that it trusts for a group, while its clock is
+// in doubt.
 func trustedTimeKey(group uint32) []byte { return key.Node(fmt.Sprintf("clock-believed-%d", group)) }
 
 const trustedTimeVersion = 1
 
-// TrustedTime is what keepBelieved has kept, in milliseconds, 0 if nothing.
+// TrustedTime returns the time saved by storeTrustedTime, in milliseconds, or 0.
 func (svc *Service) TrustedTime(group uint32) (int64, error) {
 	v, closer, err := svc.cluster.Store().Get(trustedTimeKey(group))
 	if errors.Is(err, storage.ErrNotFound) {
@@ -31,7 +31,7 @@ func (svc *Service) TrustedTime(group uint32) (int64, error) {
 	return int64(binary.BigEndian.Uint64(v[1:])), nil
 }
 
-// storeTrustedTime survives a power cut. 0 stands for a clock that is not in doubt.
+// storeTrustedTime saves the time durably. 0 means that the clock is not in doubt.
 func (svc *Service) storeTrustedTime(group uint32, ms int64) error {
 	batch := svc.cluster.Store().NewBatch()
 	defer batch.Close()

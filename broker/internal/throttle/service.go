@@ -35,9 +35,8 @@ func (svc *Service) ChargeWrite(now time.Time, sh *metadata.Shard, g *shardgroup
 	return svc.shards.get(sh.ID).chargeWrite(now, svc.openedUnderThisLeader(sh, g), records, which, whole)
 }
 
-// openedUnderThisLeader tells whether a shard was opened since this node began to lead its group.
-// Else the node does not know what was granted before, and starts with half-full
-// buckets.
+// openedUnderThisLeader reports whether a shard was opened since this node became its group's leader.
+// If not, the node does not know what was granted before, and starts with half-full buckets.
 func (svc *Service) openedUnderThisLeader(sh *metadata.Shard, g *shardgroup.Group) bool {
 	return sh.OpenedMs >= max(svc.startMs, g.Coalescer.SinceMs())
 }
@@ -45,7 +44,7 @@ func (svc *Service) openedUnderThisLeader(sh *metadata.Shard, g *shardgroup.Grou
 // ChargeIterator charges the creation of an iterator, or returns a throttling error.
 func (svc *Service) ChargeIterator(r shardgroup.ShardRef, g *shardgroup.Group) error {
 	if !svc.enabled || r.Shard.Phase == metadata.Closed {
-		return nil // the rate is that of open shards
+		return nil // the limit applies to open shards only
 	}
 	if svc.shards.get(r.Shard.ID).takeIterator(svc.cluster.Now(), svc.openedUnderThisLeader(r.Shard, g)) {
 		return nil

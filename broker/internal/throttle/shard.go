@@ -10,16 +10,15 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// shardTable is what this node keeps of shards while it runs: quotas and
-// counters. A shard that nobody uses has no entry.
+// shardTable holds the quotas and counters of shards. A shard gets an entry on first use.
 type shardTable struct{ m sync.Map }
 
 // shardState is the run-time state of one shard.
 type shardState struct {
 	writeThrottles atomic.Uint64
 	readThrottles  atomic.Uint64
-	ageMs          atomic.Int64 // how far behind the last read was
-	readAt         atomic.Int64 // when that was, by a clock that never goes back
+	ageMs          atomic.Int64 // lag of the last read
+	readAt         atomic.Int64 // monotonic time of that read
 
 	mu       sync.Mutex
 	write    *quota.Write  // nil before the first charge
@@ -27,7 +26,7 @@ type shardState struct {
 	iterator *quota.Bucket // likewise
 }
 
-// readerGone is after how long without a read nobody is behind any more.
+// readerGone is how long after the last read the iterator age drops to 0.
 const readerGone = 5 * time.Minute
 
 func (rt *shardState) readBehind(ms int64, now time.Duration) {
@@ -35,7 +34,7 @@ func (rt *shardState) readBehind(ms int64, now time.Duration) {
 	rt.readAt.Store(int64(now))
 }
 
-// behindMs is how far behind readers are, 0 if there are none.
+// behindMs returns the iterator age, or 0 if there are no readers.
 func (rt *shardState) behindMs(now time.Duration) int64 {
 	if now-time.Duration(rt.readAt.Load()) > readerGone {
 		return 0
@@ -51,7 +50,7 @@ func (t *shardTable) get(id stream.ShardID) *shardState {
 	return rt.(*shardState)
 }
 
-// sweep drops shards that are no more.
+// sweep removes shards that no longer exist.
 func (t *shardTable) sweep(meta *metadata.Machine) {
 	t.m.Range(func(k, _ any) bool {
 		id := k.(stream.ShardID)
@@ -66,8 +65,8 @@ func (t *shardTable) sweep(meta *metadata.Machine) {
 	})
 }
 
-// chargeWrite charges records one after the other and tells how many the quota
-// allows: after the first it refuses, none is charged. As a whole it allows all or none.
+// chargeWrite charges records in order and returns how many the quota admits, stopping at the first
+// rejection. If whole is set, it admits all or none.
 func (rt *shardState) chargeWrite(now time.Time, fresh bool, records []stream.PutRecord, which []int32, whole bool) int {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -111,7 +110,7 @@ func (rt *shardState) takeRead(now time.Time, fresh bool) bool {
 	return rt.read.Take(now)
 }
 
-// payRead takes what a read returned, which may put the shard in debt.
+// payRead charges the bytes that a read returned, which may put the shard in debt.
 func (rt *shardState) payRead(now time.Time, bytes int) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
