@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -294,22 +295,41 @@ func TestInspectFindsLostKVRows(t *testing.T) {
 	}
 }
 
-// A restore would reject the row, so the backup must not count as complete.
+// A restore would reject the row, so the backup must fail. The next one reads another replica.
 func TestBackupFailsOnACorruptKVRow(t *testing.T) {
 	t.Parallel()
-	c := start(t, 1, "")
+	c, place := start(t, 3, ""), backup.Dir(t.TempDir())
 	c.increment(t)
-	kernel := c.nodes[0].Broker().Cluster()
-	group := kernel.Groups(kv.Kind.ID)[0]
-	batch := kernel.Store().NewBatch()
-	batch.Set(key.KVItem(group, "p", []byte("k")), []byte("corrupt"))
-	check(t, batch.Commit(true))
-	batch.Close()
-	if _, err := c.hookedBackup(t, backup.Dir(t.TempDir()), func(uint32) {}); err == nil || !strings.Contains(err.Error(), "is corrupt") {
-		t.Errorf("the backup returned %v", err)
+	group := c.nodes[0].Broker().Cluster().Groups(kv.Kind.ID)[0]
+	corruptLeader := func(pinning uint32) {
+		for _, n := range c.nodes {
+			if kernel := n.Broker().Cluster(); pinning == group && kernel.Raft(group) != nil && kernel.Raft(group).LeaderID() == n.ID() {
+				batch := kernel.Store().NewBatch()
+				batch.Set(key.KVItem(group, "p", []byte("k")), []byte("corrupt"))
+				check(t, batch.Commit(true))
+				batch.Close()
+			}
+		}
 	}
-	eventually(t, "the quarantine of the replica", func() bool {
-		leads, _ := kernel.Raft(group).Leadership()
-		return !leads
+	eventually(t, "three voters", func() bool {
+		status, err := c.client.ClusterStatus(t.Context())
+		return err == nil && !slices.ContainsFunc(status.Groups, func(g client.GroupStatus) bool {
+			return len(g.Members) < 3 || slices.ContainsFunc(g.Members, func(m client.GroupMember) bool { return !m.Voter })
+		})
+	})
+	eventually(t, "a backup that fails on the row", func() bool {
+		_, err := c.hookedBackup(t, place, corruptLeader)
+		if err == nil {
+			t.Fatal("the backup succeeded")
+		}
+		return strings.Contains(err.Error(), "is corrupt") // otherwise a leader has changed
+	})
+	eventually(t, "a backup from an intact replica", func() bool {
+		m, err := c.hookedBackup(t, place, func(uint32) {})
+		if err == nil {
+			_, err = verify(t, place, m)
+			check(t, err)
+		}
+		return err == nil
 	})
 }

@@ -28,7 +28,7 @@ group's log, term and vote are checked as at startup. Nothing is changed.
 
 Exit code 7 means that corruption was found, or that the store cannot be opened. The findings are:
   bad-block         a block fails its checksum or does not match its key; its records are not served
-  bad-row           a row has an unknown kind of key, or a shard's index is malformed or skips a block
+  bad-row           a row is corrupt, misplaced, missing or of an unknown kind, or a shard's index skips a block
   bad-table         a store file fails its checksum; the rest of that segment was not checked
   bad-state         a group's state cannot be read; the group will not start
   bad-identity      the node's identity is missing or corrupt
