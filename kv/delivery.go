@@ -15,6 +15,10 @@ import (
 // relay therefore depends on no wall clock.
 const unknownAge = 365 * 24 * time.Hour
 
+// newFor is how long a batch that was not sent yet counts as new. After a longer delay, this node
+// may have been suspended while another leader delivered the batch.
+const newFor = 30 * time.Second
+
 type deliveryState uint8
 
 const (
@@ -27,7 +31,6 @@ const (
 type idempotentPut struct {
 	streams Streams
 	name    string
-	stream  stream.StreamID // for which the batch was planned
 	once    stream.Once
 	records []stream.Record
 	elapsed func() time.Duration // a monotonic clock that also runs while the machine sleeps
@@ -38,9 +41,9 @@ type delivery struct {
 	state deliveryState
 	end   stream.Position // after the records, if a put returned it
 
-	inherited bool // it may have been sent at an unknown time
-	sent      bool // since the batch was recorded or last searched for
-	firstSent time.Duration
+	inherited bool          // another sender may have sent it, at an unknown time
+	absentAt  time.Duration // otherwise, a time at which the shard certainly did not have it
+	sent      bool          // by this sender, since absentAt
 
 	// A search resumes here, because it may take several attempts.
 	searchStream stream.StreamID
@@ -49,8 +52,10 @@ type delivery struct {
 
 // settle tries once to deliver the records. It returns nil if d.state is then final.
 func (d *delivery) settle(ctx context.Context, put idempotentPut) error {
-	err := d.send(ctx, put)
+	before, _, _ := put.streams.Route(put.name, nil)
+	age, err := d.send(ctx, put)
 	if stream.CodeOf(err) == stream.CodeForgotten {
+		searched := put.elapsed()
 		found, searchErr := d.search(ctx, put)
 		if searchErr != nil {
 			return searchErr
@@ -60,36 +65,37 @@ func (d *delivery) settle(ctx context.Context, put idempotentPut) error {
 			return nil
 		}
 		// No old copy exists, and the shard would recognize a recent one.
-		d.inherited, d.sent = false, false
-		err = d.send(ctx, put)
+		d.inherited, d.sent, d.absentAt = false, false, searched
+		age, err = d.send(ctx, put)
 	}
 	switch code := stream.CodeOf(err); {
 	case err == nil:
 		d.state = delivered
 	case code == stream.CodeShardClosed:
 		d.state = refused
-	case code == stream.CodeForgotten:
+	case code == stream.CodeForgotten && age == 0:
 		// Even as a new batch: the shard has expired, or has a later batch of this producer.
 		d.state = refused
-	case (code == stream.CodeNotFound || code == stream.CodeInvalidArgument) && put.streamReplaced():
-		d.state = refused // the new stream has no such shard, or one with other keys
+	case (code == stream.CodeNotFound || code == stream.CodeInvalidArgument) && put.streamIs(before):
+		// The stream exists, but has no such shard or one with other keys: it was created again.
+		d.state = refused
 	default:
 		return err
 	}
 	return nil
 }
 
-func (d *delivery) send(ctx context.Context, put idempotentPut) (err error) {
-	switch {
+// send puts the records, and returns the age that it claimed for them.
+func (d *delivery) send(ctx context.Context, put idempotentPut) (age time.Duration, err error) {
+	switch age = max(put.elapsed()-d.absentAt, time.Millisecond); {
 	case d.inherited:
-		put.once.Age = unknownAge
-	case !d.sent:
-		d.sent, d.firstSent = true, put.elapsed()
-	default:
-		put.once.Age = max(put.elapsed()-d.firstSent, time.Millisecond)
+		age = unknownAge
+	case !d.sent && age < newFor:
+		age = 0
 	}
+	d.sent, put.once.Age = true, age
 	d.end, err = put.streams.PutOnce(ctx, put.name, put.once, put.records)
-	return err
+	return age, err
 }
 
 // search reports whether the shard contains the records, which a put stores consecutively.
@@ -127,9 +133,8 @@ func containsRun(page, run []stream.Record) bool {
 	return false
 }
 
-// streamReplaced reports whether the stream was deleted and created again after the batch was
-// planned. Stream IDs increase, so a stale view cannot make this true.
-func (put idempotentPut) streamReplaced() bool {
-	id, _, err := put.streams.Route(put.name, nil)
-	return err == nil && id > put.stream
+// streamIs reports whether the put's stream exists and has that ID.
+func (put idempotentPut) streamIs(id stream.StreamID) bool {
+	now, _, err := put.streams.Route(put.name, nil)
+	return err == nil && now == id
 }

@@ -23,10 +23,10 @@
 // # Outboxes
 //
 // A transaction can emit events for streams. They are stored with its writes, in one outbox per
-// partition and stream, and the group's leader relays them. Each event becomes exactly one record.
-// Events with the same partition key arrive in the order of their revisions. While a stream is
-// missing or rejects records, its events wait; once the outbox is full, transactions that emit to
-// it are rejected.
+// partition and stream, and the group's leader relays them. Each event becomes exactly one record,
+// provided that no other writer puts an identical one; see Event. Events with the same partition
+// key arrive in the order of their revisions. While a stream is missing or rejects records, its
+// events wait; once the outbox is full, transactions that emit to it are rejected.
 //
 // docs/format/kv.md describes the log commands and rows, and decision 56 the design and its limits.
 package kv

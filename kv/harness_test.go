@@ -322,6 +322,9 @@ func loseRequest(func() error) error {
 	return stream.Errorf(stream.CodeUnknownOutcome, "the request was lost")
 }
 
+// hangingStream never responds to the relay.
+const hangingStream = "hanging"
+
 type interceptedStreams struct {
 	Streams
 
@@ -329,6 +332,10 @@ type interceptedStreams struct {
 }
 
 func (s interceptedStreams) PutOnce(ctx context.Context, name string, once stream.Once, records []stream.Record) (end stream.Position, err error) {
+	if name == hangingStream {
+		<-ctx.Done()
+		return 0, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "no response")
+	}
 	put := func() (err error) {
 		if end, err = s.Streams.PutOnce(ctx, name, once, records); stream.CodeOf(err) == stream.CodeForgotten {
 			s.w.searches.Add(1)

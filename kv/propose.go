@@ -3,7 +3,9 @@ package kv
 import (
 	"context"
 	"errors"
+	"runtime"
 
+	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -38,6 +40,7 @@ func serveBatches[T interface{ size() int }](ctx context.Context, queue <-chan T
 	for {
 		select {
 		case first := <-queue:
+			runtime.Gosched() // a response wakes many callers; let them queue, or the first goes alone
 			serve(gather(first, queue))
 		case <-ctx.Done():
 			return
@@ -101,7 +104,11 @@ func (r *replica) propose(batch []*proposal) {
 	for _, p := range batch {
 		c.txns = append(c.txns, p.txns...)
 	}
-	result, err := r.group.Propose(r.ctx, c.encode())
+	var result any
+	err := r.initRevisions()
+	if err == nil {
+		result, err = r.group.Propose(r.ctx, c.encode())
+	}
 	outcomes, _ := result.([]outcome)
 	if err == nil && len(outcomes) != len(c.txns) {
 		err = stream.Errorf(stream.CodeUnknownOutcome, "the log entry was committed, but its result is missing")
@@ -112,4 +119,21 @@ func (r *replica) propose(batch []*proposal) {
 		}
 		close(p.done)
 	}
+}
+
+// initRevisions makes a new group's revisions start from the clock, as those of a restored group
+// do. The cluster may have been restored from a backup that is older than the group, and its
+// predecessor may have issued revisions since.
+func (r *replica) initRevisions() error {
+	if r.machine.revision.Load() > 0 {
+		return nil
+	}
+	floor, err := kind.Floor(0, r.store.cluster.Now())
+	if err == nil {
+		_, err = r.group.Propose(r.ctx, raiseCommand{floor}.encode())
+	}
+	if err != nil {
+		return stream.Wrap(stream.CodeUnavailable, err, "cannot initialize the key-value group; nothing was applied")
+	}
+	return nil
 }

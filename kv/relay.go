@@ -36,7 +36,8 @@ type relay struct {
 	*replica
 
 	attempts *semaphore.Weighted
-	secret   string // makes producer IDs unpredictable, so that no client can put under them
+	retries  *semaphore.Weighted // keeps half of the attempts for outboxes that are not failing
+	secret   string              // makes producer IDs unpredictable, so that no client can put under them
 
 	mu      sync.Mutex
 	leading context.Context // ends with the leadership; nil while this node does not lead
@@ -45,7 +46,10 @@ type relay struct {
 }
 
 func newRelay(r *replica) *relay {
-	return &relay{replica: r, attempts: semaphore.NewWeighted(concurrentAttempts), secret: rand.Text()}
+	return &relay{
+		replica: r, secret: rand.Text(),
+		attempts: semaphore.NewWeighted(concurrentAttempts), retries: semaphore.NewWeighted(concurrentAttempts / 2),
+	}
 }
 
 // run returns when the replica closes.

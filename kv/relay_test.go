@@ -222,3 +222,43 @@ func TestPauseWaitsForTheAttemptAndHoldsBackTheNext(t *testing.T) {
 		e.checkArrived()
 	})
 }
+
+func TestFailingOutboxesDoNotStarveAHealthyOne(t *testing.T) {
+	inWorld(t, &world{size: 1}, func(t *testing.T, w *world) {
+		check(t, errors.Join(w.createStream("s", 1), w.createStream(hangingStream, 1)))
+		for i := range 5 * concurrentAttempts {
+			_, err := w.at(0).Commit(t.Context(), Partition(fmt.Sprint(i)), Txn{Emit: []Event{{hangingStream, "k", nil}}})
+			check(t, err)
+		}
+		time.Sleep(2 * time.Minute)
+		newEvents(t, w).emit(1)
+		time.Sleep(time.Second)
+		if b := backlog(t, w); b.Events > 0 {
+			t.Errorf("the healthy outbox has the backlog %+v", b)
+		}
+	})
+}
+
+// ageRecorder is a stream that accepts any put.
+type ageRecorder struct {
+	Streams
+
+	age time.Duration
+}
+
+func (r *ageRecorder) PutOnce(_ context.Context, _ string, once stream.Once, _ []stream.Record) (stream.Position, error) {
+	r.age = once.Age
+	return 1, nil
+}
+
+// A leader that was suspended after recording a batch must not send it as new: its successor may
+// have delivered it so long ago that the shard has forgotten.
+func TestADelayedFirstPutIsNotNew(t *testing.T) {
+	for delay, want := range map[time.Duration]time.Duration{time.Second: 0, 2 * time.Hour: 2 * time.Hour} {
+		var to ageRecorder
+		_, err := (&delivery{}).send(t.Context(), idempotentPut{streams: &to, elapsed: func() time.Duration { return delay }})
+		if err != nil || to.age != want {
+			t.Errorf("after %v the put had the age %v, want %v: %v", delay, to.age, want, err)
+		}
+	}
+}

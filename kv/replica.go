@@ -24,6 +24,7 @@ var errReplicaClosed = stream.Errorf(stream.CodeUnavailable, "the key-value repl
 type replica struct {
 	store   *Store
 	group   *cluster.Replica
+	machine *machine
 	disk    *storage.Store
 	ctx     context.Context // ends when the replica closes
 	tasks   sync.WaitGroup
@@ -48,7 +49,7 @@ func (s *Store) start(ctx context.Context, group *cluster.Replica) (stop func(co
 		return nil, fmt.Errorf("group %d has no key-value state machine", group.ID)
 	}
 	r := &replica{
-		store: s, group: group, disk: s.cluster.Store(), ctx: ctx, stopped: make(chan struct{}),
+		store: s, group: group, machine: m, disk: s.cluster.Store(), ctx: ctx, stopped: make(chan struct{}),
 		proposals: make(chan *proposal), barriers: make(chan chan error),
 		reads: make(chan struct{}, concurrentReads), compactTo: make(chan uint64, 1),
 	}
@@ -135,8 +136,11 @@ func (r *replica) serveBarriers() {
 			}
 		}
 		ctx, cancel := context.WithTimeout(r.ctx, barrierTimeout)
-		err := r.group.ReadBarrier(ctx)
+		err := r.group.Raft.ConfirmLeader(ctx)
 		cancel()
+		if err != nil {
+			err = stream.Wrap(stream.CodeUnavailable, err, "this node cannot confirm that it leads the key-value group")
+		}
 		for _, reply := range waiting {
 			reply <- err
 		}

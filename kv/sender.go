@@ -67,11 +67,7 @@ func newSender(r *relay, id outboxID) *sender {
 
 func (s *sender) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		if s.relay.attempts.Acquire(ctx, 1) != nil {
-			return
-		}
-		empty, err := s.attempt(ctx)
-		s.relay.attempts.Release(1)
+		empty, err := s.takeTurn(ctx)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
@@ -92,6 +88,21 @@ func (s *sender) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// takeTurn makes an attempt once the relay has room for it.
+func (s *sender) takeTurn(ctx context.Context) (empty bool, err error) {
+	if s.backoff > 0 {
+		if err := s.relay.retries.Acquire(ctx, 1); err != nil {
+			return false, err
+		}
+		defer s.relay.retries.Release(1)
+	}
+	if err := s.relay.attempts.Acquire(ctx, 1); err != nil {
+		return false, err
+	}
+	defer s.relay.attempts.Release(1)
+	return s.attempt(ctx)
 }
 
 func (s *sender) failed(err error) {
@@ -125,7 +136,7 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 		return !found && err == nil, s.relay.readError(err)
 	}
 	if o.revision != s.revision {
-		s.track(o.revision, o.batch, true)
+		s.track(o.revision, o.batch, delivery{inherited: true})
 	}
 	if err := s.deliver(ctx, &o); err != nil {
 		return false, err
@@ -157,18 +168,20 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 	return false, planErr
 }
 
-// track starts tracking a batch. inherited means that another sender may have sent it already.
-func (s *sender) track(revision uint64, b batch, inherited bool) {
+// track starts tracking a batch, with initial as the state of each part.
+func (s *sender) track(revision uint64, b batch, initial delivery) {
+	if initial.inherited && planted.On(planted.KVBatchDropped) {
+		initial.state = refused
+	}
 	s.revision, s.deliveries = revision, make([]delivery, len(b.parts))
 	for i, p := range b.parts {
-		s.deliveries[i] = delivery{inherited: inherited, searchStream: b.stream, searchFrom: p.from}
-		if inherited && planted.On(planted.KVBatchDropped) {
-			s.deliveries[i].state = refused
-		}
+		initial.searchStream, initial.searchFrom = b.stream, p.from
+		s.deliveries[i] = initial
 	}
 }
 
 func (s *sender) advance(ctx context.Context, c advanceCommand) error {
+	proposed := s.relay.store.cluster.Elapsed()
 	result, err := s.relay.group.Propose(ctx, c.encode())
 	if err != nil {
 		return err
@@ -177,7 +190,7 @@ func (s *sender) advance(ctx context.Context, c advanceCommand) error {
 	if revision == 0 {
 		return errOutboxChanged
 	}
-	s.track(revision, c.next, false)
+	s.track(revision, c.next, delivery{absentAt: proposed})
 	return nil
 }
 
@@ -211,7 +224,7 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 		}
 		shards.Go(func() error {
 			put := idempotentPut{
-				streams: s.relay.store.streams, name: s.id.stream, stream: o.batch.stream, elapsed: s.relay.store.cluster.Elapsed,
+				streams: s.relay.store.streams, name: s.id.stream, elapsed: s.relay.store.cluster.Elapsed,
 				once: stream.Once{Shard: p.shard, Producer: o.batch.producer, Sequence: o.revision},
 			}
 			for _, event := range p.events {

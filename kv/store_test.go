@@ -269,3 +269,39 @@ func TestACorruptReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 		check(t, retry("compare", w.compareReplicas))
 	})
 }
+
+// A cluster that is restored from a backup without key-value groups creates them again.
+func TestANewStoreDoesNotRepeatTheRevisionsOfAnEarlierOne(t *testing.T) {
+	inWorld(t, &world{size: 1}, func(t *testing.T, w *world) {
+		first := commit(t, w.at(0), put("k", "v"))
+		time.Sleep(time.Second)
+		later := &world{size: 1, kv: w.kv}
+		defer later.close()
+		check(t, later.form(2))
+		if second := commit(t, later.at(0), put("k", "v")); second <= first {
+			t.Errorf("the later store began at revision %d, the earlier one at %d", second, first)
+		}
+	})
+}
+
+// The followers accept a heartbeat, but their responses arrive only after a read has begun. They say
+// nothing about who leads by then.
+func TestAReadIsNotConfirmedByOldResponses(t *testing.T) {
+	inWorld(t, &world{size: 3}, func(t *testing.T, w *world) {
+		commit(t, w.at(0), put("k", "v"))
+		leader := w.leader(t)
+		get(t, w.at(leader), "k")
+		setLinks := func(outgoing, incoming simnet.State) {
+			for _, other := range []int{(leader + 1) % 3, (leader + 2) % 3} {
+				w.net.Link(w.nodes[leader].id, w.nodes[other].id, outgoing)
+				w.net.Link(w.nodes[other].id, w.nodes[leader].id, incoming)
+			}
+		}
+		setLinks(simnet.Open, simnet.Held)
+		time.Sleep(300 * time.Millisecond)
+		setLinks(simnet.Silent, simnet.Held)
+		time.AfterFunc(50*time.Millisecond, func() { setLinks(simnet.Silent, simnet.Open) })
+		_, err := w.at(leader).Get(t.Context(), "p", []byte("k"))
+		wantError(t, err, stream.CodeUnavailable, "")
+	})
+}

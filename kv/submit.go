@@ -9,7 +9,7 @@ import (
 )
 
 // callsInFlight is how many batches of transactions a node sends to a group's leader at once.
-const callsInFlight = 2
+const callsInFlight = 4
 
 // submitter sends this node's transactions for one group to its leader.
 type submitter struct {

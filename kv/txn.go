@@ -55,8 +55,9 @@ type Put struct{ Key, Value []byte }
 type Event struct {
 	Stream       string // full name; see stream.Realm
 	PartitionKey string
-	// Data should be unique, for example by containing an ID. After an outage of more than an
-	// hour, the relay recognizes the records that it has already sent by their content.
+	// Data must differ from what other partitions and writers put into the stream under the same
+	// partition key, for example by containing an ID. After a change of leader or a long outage, the
+	// relay may have to recognize the records that it has already sent by their content.
 	Data []byte
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/runnel-io/runnel/internal/planted"
 )
@@ -12,12 +13,15 @@ import (
 type progress struct {
 	mu    sync.Mutex
 	peers map[string]peer
+
+	requests atomic.Uint64 // numbers the AppendEntries requests, before they are sent
 }
 
 type peer struct {
-	match   uint64 // the entry up to which its log was known to be the leader's
-	answers uint64 // to messages about entries
-	again   uint64 // it may be handed the lead after so many answers
+	match    uint64 // the entry up to which its log was known to be the leader's
+	answers  uint64 // to messages about entries
+	again    uint64 // it may be handed the lead after so many answers
+	accepted uint64 // the latest request that it has accepted
 }
 
 // answered notes that a follower has taken entries up to an index.

@@ -96,8 +96,12 @@ func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 		args.LeaderCommitIndex = g.synced(args.LeaderCommitIndex)
 	}
 	last, heartbeat := args.PrevLogEntry+uint64(len(args.Entries)), args.PrevLogEntry == 0 && len(args.Entries) == 0
+	request := g.peers.requests.Add(1)
 	if err := g.insist(id, to, args, resp, heartbeat); err != nil {
 		return err
+	}
+	if resp != nil && resp.Success {
+		g.peers.accepted(string(id), request)
 	}
 	if resp != nil && resp.Success && !heartbeat {
 		g.peers.answered(string(id), last)
