@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog/entry"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/storage"
@@ -12,6 +13,7 @@ import (
 
 // TestBacklog counts what is committed and not applied, and nothing else.
 func TestBacklog(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	store, err := storage.Open(storage.Config{Dir: "data", FS: storage.NewCrashableMem(), MemtableBytes: 64 << 20, BlockCacheBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -198,6 +199,7 @@ func transferThatHangs(t *testing.T) {
 
 // TestWhoCatchesUpHasEachEntryReadOnce: the library gets 64 entries for each message, of which a few fit into it.
 func TestWhoCatchesUpHasEachEntryReadOnce(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		const entries = 100
 		three := startThree(t, 7, raftlog.Truncation{})
@@ -217,6 +219,7 @@ func TestWhoCatchesUpHasEachEntryReadOnce(t *testing.T) {
 
 // TestWhoCatchesUpMeetsRowsThatAreGone: it is sent what comes before them, and then a snapshot.
 func TestWhoCatchesUpMeetsRowsThatAreGone(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	for _, gone := range []uint64{0, 1, 20} {
 		t.Run(fmt.Sprint(gone), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

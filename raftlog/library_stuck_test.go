@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 )
@@ -178,6 +179,7 @@ func (s sized) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft
 // sends through the library's pipeline may wait for ever for one that has ended.
 // The follower gets heartbeats and never an entry again.
 func TestFollowerIsNotForgotten(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	caughtUp := func(t *testing.T, r rule) (caught bool) {
 		synctest.Test(t, func(t *testing.T) {
 			pipes := &pipes{open: map[raft.ServerAddress]*pipe{}}

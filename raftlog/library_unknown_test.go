@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -15,6 +16,7 @@ import (
 // and the leader is then lost, only the new member can lead, and only the one that
 // does not know it yet can vote for it. Raft wants the vote given.
 func TestWhoLagsVotesForMembersItDoesNotKnow(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	const id = 7
 	p := newPair(t, id)
 	p.startLeader(nodeConfig{dir: "store", fs: storage.NewCrashableMem()})

@@ -165,6 +165,7 @@ func storeWithSegments(t *testing.T) Config {
 
 // A merge needs room before it frees any, and a store whose log or flush finds none stops.
 func TestNoSweepWithoutRoom(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	cfg := storeWithSegments(t)
 	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Uint64
@@ -200,6 +201,7 @@ func TestIngestedTablesHideNothing(t *testing.T) {
 
 // The clock is the real one: the store pauses after a failure while it holds a mutex.
 func TestSweepGoesPastADamagedTable(t *testing.T) {
+	testenv.IntegrationOnly(t)
 	cfg := storeWithSegments(t)
 	var damages atomic.Int64
 	cfg.OnCorruption = func(*CorruptionError) { damages.Add(1) }

@@ -40,19 +40,6 @@ func call(t *testing.T, stdin string, args ...string) outcome {
 	return outcome{code, out.String(), errs.String()}
 }
 
-// isolate keeps the settings of whoever runs the tests away.
-func isolate(t *testing.T) {
-	t.Helper()
-	for _, v := range os.Environ() {
-		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "RUNNEL_") || strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
-		}
-	}
-	t.Setenv("HOME", "/home/me")
-	t.Setenv("XDG_DATA_HOME", "")
-	t.Setenv("XDG_CONFIG_HOME", "")
-}
-
 func TestUsageErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
