@@ -59,6 +59,7 @@ test-integration: ## the same, plus slow tests and those that need real servers,
 
 test-all: test-full simulation test-deploy test-real ## what CI runs at a smaller size, or not at all
 	RUNNEL_FULL=1 $(MAKE) delivery
+	GOFLAGS="$(GOFLAGS) -tags=integration" $(MAKE) race
 
 test-full: ## the quick and integration tests at full size
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
