@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -50,6 +51,9 @@ var errNotHosted = stream.Errorf(stream.CodeUnavailable, "this node has no repli
 
 // atLeader is cluster.AtLeader, whose error for a missing leader speaks of shards.
 func atLeader[Req, Resp any](ctx context.Context, s *Store, group uint32, call cluster.Call[Req, Resp], req Req) (Resp, error) {
+	if call.Idempotent && planted.On(planted.KVStaleRead) {
+		return cluster.AtNode(ctx, s.cluster, "", call, req)
+	}
 	resp, err := cluster.AtLeader(ctx, s.cluster, group, call, req)
 	if e, _ := errors.AsType[*stream.Error](err); e == cluster.ErrNoLeader { //nolint:errorlint // errors.Is would compare only the codes
 		err = stream.Errorf(stream.CodeUnavailable, "key-value group %d has no leader right now; nothing was applied", group)

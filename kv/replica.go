@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -136,7 +137,10 @@ func (r *replica) serveBarriers() {
 			}
 		}
 		ctx, cancel := context.WithTimeout(r.ctx, barrierTimeout)
-		err := r.group.Raft.ConfirmLeader(ctx)
+		var err error
+		if !planted.On(planted.KVStaleRead) {
+			err = r.group.Raft.ConfirmLeader(ctx)
+		}
 		cancel()
 		if err != nil {
 			err = stream.Wrap(stream.CodeUnavailable, err, "this node cannot confirm that it leads the key-value group")

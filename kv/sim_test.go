@@ -32,7 +32,12 @@ const simPartitions = 10
 // explains RUNNEL_SIM_SEED.
 func TestSimulation(t *testing.T) {
 	partitions := max(envNumber(t, "RUNNEL_SIM_PARTITIONS", simPartitions), 2*envNumber(t, "RUNNEL_SIM_POWER_CUTS", 0))
-	tallies := seeded.Run(t, (partitions+simPartitions-1)/simPartitions, simulate)
+	tallies := seeded.Run(t, (partitions+simPartitions-1)/simPartitions, func(world *testing.T, seed uint64) func() (tally, error) {
+		if t.Failed() { // one failing seed is enough
+			return func() (tally, error) { return nil, nil }
+		}
+		return simulate(world, seed)
+	})
 	total := tally{}
 	for _, one := range tallies {
 		for name, n := range one {

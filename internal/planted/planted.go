@@ -72,5 +72,6 @@ const (
 const (
 	KVBlindBatch   Bug = "kv-blind-batch"   // a condition ignores earlier writes of the same batch of entries
 	KVBatchDropped Bug = "kv-batch-dropped" // a new leader's relay assumes that the recorded batch was never sent
+	KVStaleRead    Bug = "kv-stale-read"    // a replica serves reads without confirming that it leads
 	KVNoSearch     Bug = "kv-no-search"     // the relay resends a batch that the shard has forgotten, without looking for it
 )
