@@ -120,13 +120,13 @@ func (b *Broker) Close(ctx context.Context) error {
 // Cluster returns the cluster that the broker runs on, for services that add their own kinds of group.
 func (b *Broker) Cluster() *cluster.Cluster { return b.cluster }
 
-// Account is the id of the account that owns everything.
+// Account returns the ID of the default account.
 func (b *Broker) Account() string { return b.cfg.Account }
 
-// Region is the region that ARNs and texts name.
+// Region returns the default region.
 func (b *Broker) Region() string { return b.cfg.Region }
 
-// StreamARN is the ARN of a stream of that full name, existing or not.
+// StreamARN returns the ARN of the stream with the given full name, whether or not it exists.
 func (b *Broker) StreamARN(name string) string { return b.account.Realm().ARN(name) }
 
 // cleanupLoop looks for shards whose records have expired, and for what deleted streams have left.

@@ -19,14 +19,14 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Config is how a broker behaves. Zero fields stand for the defaults.
+// Config configures a broker. A zero field takes the default that its comment names.
 type Config struct {
 	Account string // 12 digits; "000000000000"
 	Region  string // "us-east-1"
 
-	// Quotas turns the rates of shards and of the control plane on.
+	// Quotas enforces the rate limits of shards and of the control plane.
 	Quotas bool
-	// UnlimitedConsumers lets registered consumers ask for no rate of their own.
+	// UnlimitedConsumers lets a registered consumer ask to read without a rate limit.
 	UnlimitedConsumers bool
 	// LifecycleDelay is how long a stream stays CREATING, UPDATING or DELETING at least.
 	LifecycleDelay time.Duration
@@ -37,24 +37,24 @@ type Config struct {
 	// ShardLimit is how many shards the account may have; 20,000.
 	ShardLimit int
 	// DataGroups is how many data groups a new cluster gets: one, or two with
-	// more than two cores. It is fixed when the cluster is founded.
+	// more than two cores. It is fixed at bootstrap.
 	DataGroups int
 
-	// What follows is of a node that has peers.
+	// The fields below apply only to a node that has peers.
 
 	NodeID      string   // the node's name in every group
-	Start       uint64   // of its process; see metadata.Node.Outdates
-	Cluster     [16]byte // of the cluster that it belongs to; zero and Found: any
-	Found       bool     // this node founds the cluster, or did
+	Start       uint64   // orders the starts of this node; see metadata.Node.Outdates
+	Cluster     [16]byte // the cluster's ID; if zero, bootstrapping picks one
+	Found       bool     // this node bootstraps the cluster, or has done so
 	Zone        string   // replicas are spread over zones
 	Advertised  Addresses
-	CertName    string // that this node's certificate bears
+	CertName    string // the name in this node's certificate
 	Replication int    // replicas of a group; 3
-	// Expect is how many nodes a new cluster waits for before it takes records: 1. A
-	// founding that was left to this node by others is not finished with ExpectUnknown.
+	// Expect is how many nodes a new cluster waits for before it takes records: 1. With
+	// ExpectUnknown, the node fails instead of resuming an unfinished bootstrap.
 	Expect       int
 	ReplaceAfter time.Duration // a node lost for longer is replaced; 0 = never
-	// Supports is the newest version of formats that this node can use;
+	// Supports is the newest format version that this node can use;
 	// metadata.ProgramVersion.
 	Supports uint32
 
@@ -78,9 +78,9 @@ type Config struct {
 	fault func(point string) error
 	// elapsed never goes back; by default it counts while the machine sleeps.
 	elapsed func() time.Duration
-	// trusted tells whether the wall is held to other clocks.
+	// trusted reports whether the wall clock has been checked against other clocks.
 	trusted func() bool
-	// reshardPatience is how long a put waits for the map to flip; 2 s.
+	// reshardPatience is how long a put waits for a reshard to switch the shard map; 2 s.
 	reshardTimeout time.Duration
 	// tidyEvery is how often expired shards are looked for.
 	cleanupEvery time.Duration
@@ -95,21 +95,20 @@ type Config struct {
 // Addresses are where others reach a node, host:port.
 type Addresses struct{ Peer, HTTP, GRPC, Admin string }
 
-// Deps are what a broker stands on. They outlive it.
+// Deps are a broker's dependencies. They must outlive it.
 type Deps struct {
 	Store  *storage.Store
 	Host   *raftlog.Host
 	Peers  Peers        // nil: the node is alone
 	Logger *slog.Logger // nil: none
-	Keys   keyring.KMS  // wraps the data keys of encrypted streams; nil: there can be none
+	Keys   keyring.KMS  // wraps the data keys of encrypted streams; nil disables encryption
 
-	// Ended tells whether the process of another node has surely ended. nil: nobody
-	// can know.
+	// Ended reports whether another node's process is known to have exited. It may be nil.
 	Ended func(ctx context.Context, node string) bool
-	// OnCorrupt is told of every block that was not served because it is damaged.
-	// Any goroutine may call it. nil: nobody is told.
+	// OnCorrupt is called for every block that was not served because it is corrupt.
+	// It must be safe for concurrent use, and may be nil.
 	OnCorrupt func(group uint32, err error)
-	// OnErased is told that this node's replica of a group is gone, and its damage with it. It may be nil.
+	// OnErased is called when this node's replica of a group, and any corruption in it, is erased. It may be nil.
 	OnErased func(group uint32)
 
 	// Register, if set, is called once before any group is opened. Services use it to add their
@@ -119,8 +118,8 @@ type Deps struct {
 	Kinds kind.Set
 }
 
-// WithClock is the configuration with another clock, for tests that move it: elapsed
-// never goes back.
+// WithClock returns the configuration with another clock, for tests. elapsed must
+// never decrease.
 func (c Config) WithClock(now func() time.Time, elapsed func() time.Duration) Config {
 	c.Now, c.elapsed = now, elapsed
 	return c
@@ -191,10 +190,10 @@ func (c Config) cluster() cluster.Config {
 	}
 }
 
-// ExpectUnknown is the number of nodes that an operator has not said again.
+// ExpectUnknown is the value of Expect when a node restarts without --bootstrap-expect.
 const ExpectUnknown = cluster.ExpectUnknown
 
-// validate reports all faults at once.
+// validate reports all errors at once.
 func (c Config) validate() error {
 	var errs []error
 	bad := func(wrong bool, format string, args ...any) {
