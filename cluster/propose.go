@@ -17,7 +17,7 @@ const OperationTimeout = 30 * time.Second
 func VerifyLeader(ctx context.Context, g *raftlog.Group) error {
 	ctx, cancel := context.WithTimeout(ctx, OperationTimeout)
 	defer cancel()
-	if err := g.VerifyLeader(ctx); err != nil {
+	if err := g.ConfirmLeader(ctx); err != nil {
 		return stream.Wrap(stream.CodeUnavailable, err, "this node is not the group's leader")
 	}
 	return nil

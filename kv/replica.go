@@ -139,7 +139,7 @@ func (r *replica) serveBarriers() {
 		ctx, cancel := context.WithTimeout(r.ctx, barrierTimeout)
 		var err error
 		if !planted.On(planted.KVStaleRead) {
-			err = r.group.Raft.ConfirmLeader(ctx)
+			err = r.group.ReadBarrier(ctx)
 		}
 		cancel()
 		if err != nil {
