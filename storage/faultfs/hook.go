@@ -37,8 +37,15 @@ func (h hookFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.Ope
 	return h.file(name, func() (vfs.File, error) { return h.FS.OpenReadWrite(name, c, o...) })
 }
 
+// ReuseForWrite renames and then opens, as the underlying file system would. MemFS's own method takes
+// a read lock twice, and deadlocks with a CrashClone that comes in between.
 func (h hookFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return h.file(to, func() (vfs.File, error) { return h.FS.ReuseForWrite(from, to, c) })
+	return h.file(to, func() (vfs.File, error) {
+		if err := h.FS.Rename(from, to); err != nil {
+			return nil, err
+		}
+		return h.FS.OpenReadWrite(to, c)
+	})
 }
 
 func (h hookFS) OpenDir(name string) (vfs.File, error) {
