@@ -97,7 +97,7 @@ inside() {
 
 	tell "the images"
 	images
-	size=$(docker save runnel | gzip -1 | wc -c)
+	size=$(docker save runnel:latest | gzip -1 | wc -c)
 	tell "the first has $((size >> 20)) MiB to pull"
 	[ "$size" -lt $((40 << 20)) ]
 

@@ -82,7 +82,7 @@ func (r *relay) lead(term uint64) {
 	}
 	r.setLeading(ctx) // before the outboxes are listed, so that none is missed
 	defer func() {
-		r.setLeading(nil) //nolint:staticcheck // nil marks the end of the leadership
+		r.stopLeading()
 		cancel()
 		r.running.Wait()
 	}()
@@ -113,6 +113,12 @@ func (r *relay) setLeading(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.leading, r.senders = ctx, map[outboxID]*sender{}
+}
+
+func (r *relay) stopLeading() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.leading, r.senders = nil, map[outboxID]*sender{}
 }
 
 // wake makes the senders of these outboxes look for new events. It does not block.

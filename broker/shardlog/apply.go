@@ -120,7 +120,7 @@ func (m *Machine) fold(e raftlog.Committed) {
 	}
 	m.state.hash = h
 	if m.state.entries%markEvery == 0 {
-		m.state.mark = Mark{m.state.entries, h}
+		m.state.mark = Mark{Entries: m.state.entries, Hash: h}
 	}
 }
 

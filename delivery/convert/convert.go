@@ -16,11 +16,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/convert/orc"
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/objects"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/stream"
 )
 

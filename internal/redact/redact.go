@@ -33,7 +33,7 @@ func Delivery(encoded []byte) ([]byte, error) {
 			return nil, fmt.Errorf("decode the destination of a delivery stream: %w", err)
 		}
 		if destination[secret] != nil { // an empty secret is not encoded
-			destination[secret], _ = json.Marshal(Missing) // a string always encodes
+			destination[secret], _ = json.Marshal(Missing)  // a string always encodes
 			definition[name], _ = json.Marshal(destination) // and so does what was just decoded
 		}
 	}

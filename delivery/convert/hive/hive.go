@@ -14,23 +14,23 @@ type (
 
 // The kinds of types.
 const (
-Boolean = hive.Boolean
-TinyInt = hive.TinyInt
-SmallInt = hive.SmallInt
-Int = hive.Int
-BigInt = hive.BigInt
-Float = hive.Float
-Double = hive.Double
-Decimal = hive.Decimal
-String = hive.String
-Char = hive.Char
-Varchar = hive.Varchar
-Binary = hive.Binary
-Date = hive.Date
-Timestamp = hive.Timestamp
-Array = hive.Array
-Map = hive.Map
-Struct = hive.Struct
+	Boolean   = hive.Boolean
+	TinyInt   = hive.TinyInt
+	SmallInt  = hive.SmallInt
+	Int       = hive.Int
+	BigInt    = hive.BigInt
+	Float     = hive.Float
+	Double    = hive.Double
+	Decimal   = hive.Decimal
+	String    = hive.String
+	Char      = hive.Char
+	Varchar   = hive.Varchar
+	Binary    = hive.Binary
+	Date      = hive.Date
+	Timestamp = hive.Timestamp
+	Array     = hive.Array
+	Map       = hive.Map
+	Struct    = hive.Struct
 )
 
 // ErrSyntax is the error for a record that is not JSON.

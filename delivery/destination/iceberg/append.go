@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 // NewTable is what a table is to be.

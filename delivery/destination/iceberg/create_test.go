@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 func newTable() *NewTable {

@@ -7,12 +7,11 @@
 package nodev1
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -866,26 +865,24 @@ func file_node_v1_broker_proto_rawDescGZIP() []byte {
 	return file_node_v1_broker_proto_rawDescData
 }
 
-var (
-	file_node_v1_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
-	file_node_v1_broker_proto_goTypes  = []any{
-		(*CallRequest)(nil),    // 0: runnel.node.v1.CallRequest
-		(*CallResponse)(nil),   // 1: runnel.node.v1.CallResponse
-		(*ReadRequest)(nil),    // 2: runnel.node.v1.ReadRequest
-		(*ReadResponse)(nil),   // 3: runnel.node.v1.ReadResponse
-		(*ReadBlock)(nil),      // 4: runnel.node.v1.ReadBlock
-		(*HelloRequest)(nil),   // 5: runnel.node.v1.HelloRequest
-		(*HelloResponse)(nil),  // 6: runnel.node.v1.HelloResponse
-		(*Greeting)(nil),       // 7: runnel.node.v1.Greeting
-		(*PledgeRequest)(nil),  // 8: runnel.node.v1.PledgeRequest
-		(*PledgeResponse)(nil), // 9: runnel.node.v1.PledgeResponse
-		(*JoinRequest)(nil),    // 10: runnel.node.v1.JoinRequest
-		(*JoinResponse)(nil),   // 11: runnel.node.v1.JoinResponse
-		(*InviteRequest)(nil),  // 12: runnel.node.v1.InviteRequest
-		(*InviteResponse)(nil), // 13: runnel.node.v1.InviteResponse
-		nil,                    // 14: runnel.node.v1.HelloResponse.KnownEntry
-	}
-)
+var file_node_v1_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_node_v1_broker_proto_goTypes = []any{
+	(*CallRequest)(nil),    // 0: runnel.node.v1.CallRequest
+	(*CallResponse)(nil),   // 1: runnel.node.v1.CallResponse
+	(*ReadRequest)(nil),    // 2: runnel.node.v1.ReadRequest
+	(*ReadResponse)(nil),   // 3: runnel.node.v1.ReadResponse
+	(*ReadBlock)(nil),      // 4: runnel.node.v1.ReadBlock
+	(*HelloRequest)(nil),   // 5: runnel.node.v1.HelloRequest
+	(*HelloResponse)(nil),  // 6: runnel.node.v1.HelloResponse
+	(*Greeting)(nil),       // 7: runnel.node.v1.Greeting
+	(*PledgeRequest)(nil),  // 8: runnel.node.v1.PledgeRequest
+	(*PledgeResponse)(nil), // 9: runnel.node.v1.PledgeResponse
+	(*JoinRequest)(nil),    // 10: runnel.node.v1.JoinRequest
+	(*JoinResponse)(nil),   // 11: runnel.node.v1.JoinResponse
+	(*InviteRequest)(nil),  // 12: runnel.node.v1.InviteRequest
+	(*InviteResponse)(nil), // 13: runnel.node.v1.InviteResponse
+	nil,                    // 14: runnel.node.v1.HelloResponse.KnownEntry
+}
 var file_node_v1_broker_proto_depIdxs = []int32{
 	4,  // 0: runnel.node.v1.ReadResponse.blocks:type_name -> runnel.node.v1.ReadBlock
 	7,  // 1: runnel.node.v1.HelloRequest.from:type_name -> runnel.node.v1.Greeting

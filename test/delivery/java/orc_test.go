@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/delivery/convert/orc"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 // column is one with values that the reader prints as they are written here.
