@@ -139,8 +139,9 @@ func (s *Service) sign(ctx context.Context, r *request) error {
 }
 
 func (s *Service) plain(r *request) *http.Request {
+	u := *s.url // the signer writes to it
 	return &http.Request{
-		Method: http.MethodPost, URL: s.url, Host: s.url.Host, Header: r.header, ContentLength: int64(len(r.body)),
+		Method: http.MethodPost, URL: &u, Host: s.url.Host, Header: r.header, ContentLength: int64(len(r.body)),
 		Body: io.NopCloser(bytes.NewReader(r.body)),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/bench/overaws"
 	"github.com/runnel-io/runnel/bench/overgrpc"
@@ -67,21 +68,37 @@ func TestThroughAProducer(t *testing.T) {
 	}
 	for name, rate := range map[string]float64{"at a rate": 1000, "as fast as it goes": 0} {
 		t.Run(name, func(t *testing.T) {
-			run, err := scenario.New("produce", scenario.Config{
+			r := runUntilBusy(t.Context(), t, "produce", scenario.Config{
 				Service: service, Shards: 2, Callers: 200, Batch: 1, Pace: load.Pace{Rate: rate}, Duration: 200 * time.Millisecond,
 				Keys: keys, Sizes: load.Fixed(100), Producer: &producer.Config{Linger: time.Millisecond, BatchBytes: 2000},
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			r, err := run.Do(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
 			if r.Put.Records == 0 || r.Put.Latency.Count() != r.Put.Records+r.Put.Missed || len(r.Put.Errors) > 0 {
 				t.Errorf("%d records with %d latencies, %d missed, errors %v", r.Put.Records, r.Put.Latency.Count(), r.Put.Missed, r.Put.Errors)
 			}
 		})
+	}
+}
+
+// runUntilBusy runs a scenario. On a loaded machine no request may finish within a short duration,
+// so a run that counted neither records nor errors is repeated for longer.
+func runUntilBusy(ctx context.Context, t *testing.T, name string, cfg scenario.Config) *figures.Report {
+	t.Helper()
+	for ; ; cfg.Duration *= 4 {
+		run, err := scenario.New(name, cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := run.Do(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		counted := r.Put
+		if name == "consume" {
+			counted = r.Read
+		}
+		if counted.Records > 0 || len(counted.Errors) > 0 || cfg.Duration > 5*time.Second {
+			return r
+		}
 	}
 }
 
@@ -96,17 +113,10 @@ func runOn(t *testing.T, name string, service scenario.Service) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	run, err := scenario.New(name, scenario.Config{
+	r := runUntilBusy(ctx, t, name, scenario.Config{
 		Service: service, Shards: 2, Callers: 4, Batch: batch, Pace: load.Pace{Rate: 200}, Duration: 100 * time.Millisecond,
 		Keys: keys, Sizes: load.Fixed(300), Readers: 2, Push: name == "fanout", Idle: 20 * time.Millisecond, Fill: 50_000,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := run.Do(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
 	if r.Put != nil && (r.Put.Records == 0 || len(r.Put.Errors) > 0 || r.Put.Latency.Count() == 0) {
 		t.Errorf("put: %d records, errors %v", r.Put.Records, r.Put.Errors)
 	}
