@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -35,18 +36,19 @@ func TestLostAnswers(t *testing.T) {
 		s := New(b.Client(), "bucket", "")
 		o, content := deliverytest.Content("once", size)
 		failed := 0
-		for lost := 1; ; lost++ { // the answer to the request of that number
-			n := 0
-			b.Fail = func(*http.Request) int {
-				if n++; n == lost {
-					return http.StatusOK
-				}
-				return 0
+		var left atomic.Int64 // requests until the one whose answer is lost
+		b.Fail = func(*http.Request) int {
+			if left.Add(-1) == 0 {
+				return http.StatusOK
 			}
+			return 0
+		}
+		for lost := int64(1); ; lost++ {
+			left.Store(lost)
 			if err := s.Put(t.Context(), o); err != nil {
 				failed++
 			}
-			if n < lost {
+			if left.Load() > 0 {
 				break
 			}
 		}
