@@ -26,6 +26,8 @@ type answer struct {
 
 	protocol  Protocol
 	namespace string
+	checksum  bool          // see Service.Checksum
+	details   shape.Reply   // further members of an error; usually nil
 	unread    *http.Request // whose body is discarded before an error is sent; usually nil
 	raw       bool          // Operation.Serve has begun the response
 	abort     bool          // and has failed
@@ -110,12 +112,18 @@ func (a *answer) whole(status int, media string, body []byte) {
 
 // reply answers with what reply writes; nil is an answer without a body.
 func (a *answer) reply(status int, reply shape.Reply) error {
+	if reply == nil && a.protocol == JSON10 {
+		reply = func(shape.Out) {}
+	}
 	if reply == nil {
 		a.begin(status, a.codec.media, 0)
 		return nil
 	}
 	e := a.codec.measured(reply)
 	defer a.codec.put(e)
+	if a.checksum {
+		a.w.Header()["x-amz-crc32"] = []string{strconv.FormatUint(uint64(a.codec.checksum(e, reply)), 10)}
+	}
 	a.begin(status, a.codec.media, e.Len())
 	return e.send(a, reply)
 }

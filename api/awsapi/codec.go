@@ -1,6 +1,7 @@
 package awsapi
 
 import (
+	"hash/crc32"
 	"sync"
 
 	"github.com/runnel-io/runnel/api/awsapi/cbor11"
@@ -79,4 +80,18 @@ func (c *codec) measured(reply shape.Reply) *encoder {
 func (c *codec) put(e *encoder) {
 	e.Measure() // lets go of whom it wrote to
 	c.encoders.Put(e)
+}
+
+// checksum returns the CRC-32 of the reply that e has measured. A long reply is encoded once more
+// for it, so that it is never in memory as a whole.
+func (c *codec) checksum(e *encoder, reply shape.Reply) uint32 {
+	if whole, ok := e.Whole(); ok {
+		return crc32.ChecksumIEEE(whole)
+	}
+	sum, second := crc32.NewIEEE(), c.encoders.Get().(*encoder)
+	defer c.put(second)
+	second.Stream(sum)
+	second.encode(reply)
+	_ = second.Flush() // a hash accepts every write
+	return sum.Sum32()
 }

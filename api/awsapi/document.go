@@ -3,10 +3,9 @@ package awsapi
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/awsapi/internal/reference"
 )
 
 // WriteDocument writes what the operations of s take and answer, as Markdown.
@@ -24,8 +23,7 @@ func WriteDocument(w io.Writer, title string, s Service) error {
 		if op.Input == nil || len(op.Input.Members) == 0 {
 			b.WriteString("This operation has no parameters.\n")
 		} else {
-			b.WriteString("| Member | Type | Constraints | Description |\n|---|---|---|---|\n")
-			documentMembers(&b, "", op.Input, nil)
+			reference.WriteMembers(&b, op.Input)
 		}
 		fmt.Fprintf(&b, "\nErrors: %s.\n", strings.Join(op.Errors, ", "))
 		if op.Exceptions != nil {
@@ -37,67 +35,4 @@ func WriteDocument(w io.Writer, title string, s Service) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// documentMembers lists the members of s, unless s is one of the structures that enclose it.
-func documentMembers(b *strings.Builder, prefix string, s *shape.Shape, outer []*shape.Shape) {
-	if slices.Contains(outer, s) {
-		return
-	}
-	outer = append(outer, s)
-	for _, m := range s.Members {
-		name := prefix + m.Name
-		label := "`" + name + "`"
-		if m.Required {
-			label += " (required)"
-		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", label, strings.ToLower(m.Shape.Kind.String()), constraints(m.Shape), m.Doc)
-		switch {
-		case m.Shape.Kind == shape.Structure:
-			documentMembers(b, name+".", m.Shape, outer)
-		case m.Shape.Kind == shape.List && m.Shape.Element.Kind == shape.Structure:
-			documentMembers(b, name+"[].", m.Shape.Element, outer)
-		case m.Shape.Kind == shape.List:
-			documentPart(b, name+"[]", m.Shape.Element, "each element")
-		case m.Shape.Kind == shape.Map:
-			documentPart(b, name+"{key}", m.Shape.Key, "each key")
-			documentPart(b, name+"{value}", m.Shape.Element, "each value")
-		}
-	}
-}
-
-func documentPart(b *strings.Builder, name string, s *shape.Shape, doc string) {
-	fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", name, strings.ToLower(s.Kind.String()), constraints(s), doc)
-}
-
-func constraints(s *shape.Shape) string {
-	var all []string
-	if bounds := s.Bounds; bounds != nil {
-		unit := ""
-		switch s.Kind {
-		case shape.String:
-			unit = " characters"
-		case shape.Blob:
-			unit = " bytes"
-		case shape.List:
-			unit = " elements"
-		case shape.Map:
-			unit = " entries"
-		}
-		switch {
-		case bounds.Max == bounds.Min:
-			all = append(all, fmt.Sprintf("exactly %d", bounds.Min))
-		case bounds.Max == shape.NoMax:
-			all = append(all, fmt.Sprintf("at least %d%s", bounds.Min, unit))
-		default:
-			all = append(all, fmt.Sprintf("%d to %d%s", bounds.Min, bounds.Max, unit))
-		}
-	}
-	if s.Pattern != nil {
-		all = append(all, "`"+strings.ReplaceAll(s.Pattern.Text, "|", `\|`)+"`")
-	}
-	if s.Enum != nil {
-		all = append(all, strings.Join(s.Enum, ", "))
-	}
-	return strings.Join(all, "; ")
 }

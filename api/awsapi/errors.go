@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -20,6 +21,17 @@ func (e *Error) Error() string {
 	}
 	return e.Code + ": " + e.Message
 }
+
+// With returns e with further members in its body, such as DynamoDB's CancellationReasons.
+func (e *Error) With(members shape.Reply) error { return &detailedError{e, members} }
+
+type detailedError struct {
+	cause   *Error
+	members shape.Reply
+}
+
+func (e *detailedError) Error() string { return e.cause.Error() }
+func (e *detailedError) Unwrap() error { return e.cause }
 
 // Codes of errors, as SDKs know them.
 const (

@@ -3,6 +3,7 @@ package awsapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -241,7 +242,7 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 	// AWS reports a malformed body first. In strict mode a body is expanded only for a verified caller.
 	switch {
 	case h.guard.Decides() && op == nil:
-		a.fail(unknownOperation(r))
+		a.fail(a.unknownOperation(r))
 		return nil, false
 	case h.guard.Decides() && denied != nil:
 		h.rejectCaller(a, req, op, denied)
@@ -257,7 +258,7 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 		a.fail(&Error{Code: CodeSerialization, Message: b.arena.Overflow()})
 		return nil, false
 	case op == nil:
-		a.fail(unknownOperation(r))
+		a.fail(a.unknownOperation(r))
 		return nil, false
 	}
 	req.Struct = shape.StructOf(input, v)
@@ -333,7 +334,12 @@ func (h *Handler) handle(ctx context.Context, a *answer, op *operation, req *Req
 	return nil
 }
 
-func (h *Handler) fail(a *answer, err error) { a.fail(h.told(a, err)) }
+func (h *Handler) fail(a *answer, err error) {
+	if e, ok := errors.AsType[*detailedError](err); ok {
+		a.details = e.members
+	}
+	a.fail(h.told(a, err))
+}
 
 // told is what the caller is told of err. The rest is logged.
 func (h *Handler) told(a *answer, err error) *Error {

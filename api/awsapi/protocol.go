@@ -80,6 +80,16 @@ var restStatuses = map[string]Error{
 	CodeUnknownOperation:  {Status: http.StatusNotFound},
 }
 
+const coralService = "com.amazon.coral.service"
+
+// commonNamespaces qualifies the errors that all services share, where the protocol qualifies errors.
+var commonNamespaces = map[string]string{
+	CodeValidation:   "com.amazon.coral.validate",
+	CodeAccessDenied: coralService, CodeSerialization: coralService, CodeUnknownOperation: coralService,
+	sigv4.CodeMissing: coralService, sigv4.CodeIncomplete: coralService, sigv4.CodeInvalid: coralService,
+	auth.CodeUnrecognized: coralService, auth.CodeExpired: coralService,
+}
+
 // translate returns e as the protocol has it. A status that e sets is kept.
 func (p Protocol) translate(e *Error) *Error {
 	to, ok := translations[p][e.Code]
@@ -91,7 +101,7 @@ func (p Protocol) translate(e *Error) *Error {
 
 // speak makes a respond in the protocol of s.
 func (a *answer) speak(s *api) {
-	a.protocol, a.namespace = s.Protocol, s.Namespace
+	a.protocol, a.namespace, a.checksum = s.Protocol, s.Namespace, s.Checksum
 	switch s.Protocol {
 	case JSON10:
 		a.codec = json10Codec
@@ -107,9 +117,14 @@ func (a *answer) speak(s *api) {
 
 // errorBody returns the body of an error response. member names the message in JSON.
 func (a *answer) errorBody(e *Error, status int, member string) shape.Reply {
+	further := a.details
+	if further == nil {
+		further = func(shape.Out) {}
+	}
 	detail := func(o shape.Out) {
 		o.Text("Code", e.Code)
 		o.Text("Message", e.Message)
+		further(o)
 	}
 	switch a.protocol {
 	case Query:
@@ -130,7 +145,10 @@ func (a *answer) errorBody(e *Error, status int, member string) shape.Reply {
 			o.Text("RequestId", a.id)
 		})
 	case JSON10:
-		e = &Error{Code: a.namespace + "#" + e.Code, Message: e.Message}
+		e = &Error{Code: cmp.Or(commonNamespaces[e.Code], a.namespace) + "#" + e.Code, Message: e.Message}
 	}
-	return e.reply(member)
+	return func(o shape.Out) {
+		e.reply(member)(o)
+		further(o)
+	}
 }

@@ -32,6 +32,8 @@ type Service struct {
 	// Unsigned sends a Query or REST service the requests that have no signature to say whom they
 	// are for. They still succeed only with --auth off.
 	Unsigned bool
+	// Checksum adds the header x-amz-crc32 to responses and errors, as DynamoDB does.
+	Checksum bool
 }
 
 // Operation describes one operation and does it.

@@ -93,11 +93,14 @@ func (a *answer) rejectAs(c *codec, media string, reply shape.Reply) {
 }
 
 // unknownOperation returns the error for an unknown operation of a served API. AWS sends no
-// message, but Runnel serves only a part of Glue, so there the operation may well exist on AWS.
-func unknownOperation(r *http.Request) *Error {
+// message, but Runnel serves only a part of some APIs, so there the operation may well exist on AWS.
+func (a *answer) unknownOperation(r *http.Request) *Error {
 	e := &Error{Code: CodeUnknownOperation}
 	if name, ok := strings.CutPrefix(r.Header.Get("X-Amz-Target"), "AWSGlue."); ok {
 		e.Message = fmt.Sprintf("Runnel does not serve the Glue operation %.100q. It serves the operations of the Data Catalog and the Schema Registry that docs/glue-api.md lists.", name)
+	} else if a.protocol != JSON11 {
+		api, name, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
+		e.Message = fmt.Sprintf("Runnel does not serve the operation %.100q of the API %.100q.", name, api)
 	}
 	return e
 }

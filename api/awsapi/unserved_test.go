@@ -69,7 +69,7 @@ func TestUnservedServiceReachesTheSDK(t *testing.T) {
 }
 
 func TestUnservedGlueOperationHasAMessage(t *testing.T) {
-	got := unknownOperation(request("POST", "", "{}", header{"X-Amz-Target": "AWSGlue.GetJobs"}))
+	got := new(answer).unknownOperation(request("POST", "", "{}", header{"X-Amz-Target": "AWSGlue.GetJobs"}))
 	if got.Code != CodeUnknownOperation || !strings.Contains(got.Message, `does not serve the Glue operation "GetJobs"`) {
 		t.Errorf("%+v", got)
 	}

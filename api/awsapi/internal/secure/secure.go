@@ -1,0 +1,70 @@
+// Package secure serves TLS below net/http, so that a client can speak HTTP/2 without negotiating it.
+package secure
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+)
+
+// Listen returns a listener whose connections are encrypted. Its server needs ConnContext and Handler.
+func Listen(l net.Listener, config *tls.Config) net.Listener { return &secureListener{l, config} }
+
+type secureListener struct {
+	net.Listener
+	config *tls.Config
+}
+
+func (l *secureListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	t := tls.Server(c, l.config)
+	return &secureConn{t, t}, nil
+}
+
+// secureConn hides from net/http that it is encrypted. So the protocol is told by how a
+// client begins, and not by what was agreed on: Java clients of some years agree on nothing and
+// begin HTTP/2 all the same. The handshake is made by the first Read.
+type secureConn struct {
+	net.Conn
+	tls *tls.Conn
+}
+
+// Read tells who speaks no TLS what is wrong.
+func (c *secureConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	var plain tls.RecordHeaderError
+	if errors.As(err, &plain) && plain.Conn != nil {
+		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nThis port requires TLS: use https.\n") // he may have gone
+	}
+	return n, err
+}
+
+// CloseWrite lets the other side read what was sent before a connection is cut.
+func (c *secureConn) CloseWrite() error { return c.tls.CloseWrite() }
+
+type secureKey struct{}
+
+// ConnContext remembers how a connection is encrypted.
+func ConnContext(ctx context.Context, c net.Conn) context.Context {
+	if c, ok := c.(*secureConn); ok {
+		return context.WithValue(ctx, secureKey{}, c.tls)
+	}
+	return ctx
+}
+
+// Handler sets the TLS field of requests that arrived encrypted.
+func Handler(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c, ok := r.Context().Value(secureKey{}).(*tls.Conn); ok {
+			state := c.ConnectionState()
+			r.TLS = &state
+		}
+		h.ServeHTTP(w, r)
+	})
+}
