@@ -94,6 +94,7 @@ func everyMessage(t *testing.T, o ...grpc.ServerOption) {
 	var nr raft.TimeoutNowResponse
 	err = a.TimeoutNow("b", "b", n, &nr)
 	check(n, nr, raft.TimeoutNowResponse{RPCHeader: hb}, err)
+	synctest.Wait() // the receiver releases its quota after it has sent the response
 	if used := c.nodes["b"].quota(1).used.Load(); used != 0 {
 		t.Errorf("%d bytes are said to be on their way", used)
 	}
