@@ -96,6 +96,16 @@ type Caller struct {
 	User        string
 	Source      netip.Addr
 	Secure      bool // came through TLS
+
+	defaultOwner string // of resources whose ARN names no account; "" is the cluster's account
+}
+
+// AsOwner returns c such that Authorize takes a resource whose ARN names no account, such as a bucket,
+// to be of the caller's own account. A service that uses it must check the real owner itself.
+func (c *Caller) AsOwner() Caller {
+	owner := *c
+	owner.defaultOwner = c.Account
+	return owner
 }
 
 // ARN is the caller's as a user of his account.
@@ -177,7 +187,7 @@ func (g *Guard) identify(r *http.Request) (c Caller, signature sigv4.Signature, 
 	}
 	if g.isRegion(signature.Region) {
 		c.Region = signature.Region
-	} else if g.cfg.Mode == Strict {
+	} else if g.cfg.Mode == Strict && !signature.Version2() {
 		return c, signature, key, &Error{Code: sigv4.CodeInvalid, Message: "Credential should be scoped to a valid region."}
 	}
 	if g.cfg.Mode != Strict {
@@ -244,7 +254,7 @@ func (g *Guard) Authorize(c *Caller, action, resource string) error {
 	}
 	request := policy.Request{
 		Action: action, Resource: resource, Principal: c.ARN(), Account: c.Account, User: c.User, Region: c.Region,
-		Source: c.Source, Secure: c.Secure, Now: now, DefaultOwner: g.cfg.Home.Account,
+		Source: c.Source, Secure: c.Secure, Now: now, DefaultOwner: cmp.Or(c.defaultOwner, g.cfg.Home.Account),
 	}
 	identity := make([]*policy.Policy, len(key.Policies))
 	for i, text := range key.Policies {

@@ -70,6 +70,27 @@ func Open(ctx context.Context, cfg Config) (*Buckets, error) {
 	return b, nil
 }
 
+// Dir returns the absolute path of the directory that holds the buckets, or "" for a cloud.
+func (b *Buckets) Dir() string { return b.dir }
+
+// Remote describes the cloud location for users, or returns "" for a directory. It leaves out every
+// part of the URL that could hold a secret.
+func (b *Buckets) Remote() string {
+	if b.cloud == nil {
+		return ""
+	}
+	text, query := b.cloud.Scheme+"://"+b.cloud.Host+b.cloud.Path, b.cloud.Query()
+	for _, name := range []string{"account", "region"} {
+		if query.Has(name) {
+			text += ", " + name + " " + query.Get(name)
+		}
+	}
+	if endpoint, err := url.Parse(query.Get("endpoint")); err == nil && endpoint.Host != "" {
+		text += ", endpoint " + endpoint.Scheme + "://" + endpoint.Host
+	}
+	return text
+}
+
 // Bucket opens a bucket whose objects are encrypted with kmsKey, unless that is "".
 func (b *Buckets) Bucket(name, kmsKey string) (destination.Store, error) {
 	switch {

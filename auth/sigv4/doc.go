@@ -6,7 +6,7 @@
 // requests: host, Content-Type and every X-Amz- header that is sent must be signed,
 // signed headers are named once, in order and in lower case, and a query that cannot
 // be read is refused. Signatures for S3 follow its rules: the path is not normalized, and
-// Content-Type need not be signed.
+// Content-Type need not be signed. Presigned S3 URLs may also use Signature Version 2.
 package sigv4
 
 // Error is why a request is refused, in the words that SDKs and people know.

@@ -35,6 +35,9 @@ func Read(r *http.Request) (Signature, error) {
 	case inQuery:
 		return readQuery(query)
 	case !strings.HasPrefix(header, "AWS4-"):
+		if s, ok := readV2(r); ok {
+			return s, nil
+		}
 		return Signature{}, &Error{CodeMissing, messageMissing}
 	}
 	return readHeader(r.Header, header)
@@ -112,6 +115,9 @@ func (s *Signature) missing() (message string) {
 // Service returns the service in the scope of the signature, or "" if there is none. It counts
 // from the end, because a Signature Version 4A scope has no region.
 func (s *Signature) Service() string {
+	if s.Version2() {
+		return serviceS3
+	}
 	scope, ok := strings.CutSuffix(s.credential, "/"+terminator)
 	if !ok {
 		return ""

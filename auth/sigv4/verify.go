@@ -73,6 +73,9 @@ func (v *Verifier) Verify(s *Signature, r *http.Request, body Payload, t Terms) 
 // verify checks the signature of r, given the length of its body and what it claims to be the body's
 // hash. It returns the scope and the time that were signed.
 func (v *Verifier) verify(s *Signature, r *http.Request, length int, payloadHash string, t Terms) (sc scope, stamp string, err error) {
+	if s.Version2() {
+		return sc, "", s.verifyV2(r, payloadHash, t)
+	}
 	if sc, err = s.scope(t.Service); err != nil {
 		return sc, "", err
 	}
@@ -173,6 +176,8 @@ func (s *Signature) stamp(scopeDate string, now time.Time) (string, error) {
 	}
 	text := func(t time.Time) string { return t.UTC().Format(basicTime) }
 	switch {
+	case at.Before(now.Add(-life)) && s.expires != "" && s.Service() == serviceS3:
+		return "", errURLExpired
 	case at.Before(now.Add(-life)):
 		return "", invalid("Signature expired: " + stamp + " is now earlier than " + text(now.Add(-life)) + " (" + text(now) + " - " + lifeText + ")")
 	case at.After(now.Add(Window)):

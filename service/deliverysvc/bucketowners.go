@@ -2,53 +2,32 @@ package deliverysvc
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Nodes write to all buckets with the same credentials, so in strict mode they must keep accounts
 // apart themselves. A bucket belongs to the cluster's own account unless another account has
 // claimed it. An account claims a bucket by being the first to deliver to it while it is empty.
-// The claim lapses when the bucket is empty again and no delivery stream of the account names it.
+// The claim lapses when the bucket is empty again and no delivery stream of the account names it,
+// unless the account has created the bucket through the S3 API.
 const (
-	claimPrefix      = "delivery/bucket/" // followed by the bucket's name in lower case
-	claimVersion     = 1
-	maxClaims        = 1000 // per account
-	claimTimeout     = 15 * time.Second
-	bucketOfAnother  = "Access denied to bucket %s: it belongs to another account. Choose an empty bucket that no other account uses, or ask an operator to assign this one."
-	claimNotReadable = "The owner of bucket %s is stored in a format that this node cannot read. Upgrade the node."
+	claimTimeout    = 15 * time.Second
+	bucketOfAnother = "Access denied to bucket %s: it belongs to another account. Choose an empty bucket that no other account uses, or ask an operator to assign this one."
 )
 
 var (
 	bucketName = regexp.MustCompile(`^[\w.-]{1,255}$`)
 	accountID  = regexp.MustCompile(`^[0-9]{12}$`)
 )
-
-type bucketClaim struct {
-	Version int    `json:"version"`
-	Account string `json:"account"`
-}
-
-// claimant returns the account that a claim document names; "" if doc is nil.
-func claimant(doc *broker.Document) (string, error) {
-	if doc == nil {
-		return "", nil
-	}
-	var c bucketClaim
-	if err := json.Unmarshal(doc.Value, &c); err != nil || c.Version != claimVersion {
-		return "", stream.Errorf(stream.CodeAccessDenied, claimNotReadable, strings.TrimPrefix(doc.Name, claimPrefix))
-	}
-	return c.Account, nil
-}
 
 // bucketUsers indexes the buckets that the active delivery streams and channels name. It is
 // immutable, and valid until changed is closed.
@@ -93,6 +72,11 @@ func (s *Service) currentBucketUsers() *bucketUsers {
 	return u
 }
 
+// BucketUsers returns the accounts whose delivery streams and channels name a bucket.
+func (s *Service) BucketUsers(bucket string) []string {
+	return slices.Clone(s.currentBucketUsers().accounts[strings.ToLower(bucket)])
+}
+
 // claimBuckets returns an error unless the account of the named delivery stream owns, or can
 // claim, all buckets of d.
 func (s *Service) claimBuckets(name string, d *definition.Definition) error {
@@ -115,20 +99,16 @@ func (s *Service) claimBuckets(name string, d *definition.Definition) error {
 }
 
 func (s *Service) claimBucket(ctx context.Context, account, bucket string) error {
-	home, folded := s.env.Home.Account, strings.ToLower(bucket) // some file systems ignore case
-	doc, err := s.broker.Document(ctx, claimPrefix+folded)
-	if err != nil {
-		return err
-	}
-	owner, err := claimant(doc)
+	claim, err := bucketclaim.Get(ctx, s.broker, bucket)
+	home, owner := s.env.Home.Account, claim.Account
 	if err != nil || owner == account {
 		return err
 	}
-	users := s.currentBucketUsers().accounts[folded]
+	users := s.BucketUsers(bucket)
 	switch {
 	case owner == "" && account == home && (len(users) == 0 || slices.Contains(users, home)):
 		return nil
-	case slices.ContainsFunc(users, func(user string) bool { return user != account }):
+	case claim.Created(), slices.ContainsFunc(users, func(user string) bool { return user != account }):
 		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
 	switch empty, err := s.bucketIsEmpty(ctx, bucket); {
@@ -142,10 +122,11 @@ func (s *Service) claimBucket(ctx context.Context, account, bucket string) error
 	case !empty:
 		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
-	if err := s.checkClaimLimit(ctx, account); err != nil {
+	if err := bucketclaim.CheckLimit(ctx, s.broker, account); err != nil {
 		return err
 	}
-	return s.setClaim(ctx, folded, doc, account)
+	claim.Account = account
+	return bucketclaim.Set(ctx, s.broker, bucket, claim)
 }
 
 // assignBucket gives a bucket to an account, whatever it holds and whoever uses it.
@@ -156,42 +137,12 @@ func (s *Service) assignBucket(ctx context.Context, bucket, account string) erro
 	if !accountID.MatchString(account) {
 		return stream.Errorf(stream.CodeInvalidArgument, "%.50q is not an account ID, which has 12 digits", account)
 	}
-	folded := strings.ToLower(bucket)
-	doc, err := s.broker.Document(ctx, claimPrefix+folded)
+	claim, err := bucketclaim.Get(ctx, s.broker, bucket)
 	if err != nil {
 		return err
 	}
-	return s.setClaim(ctx, folded, doc, account)
-}
-
-// setClaim replaces the claim old, which is nil if there is none.
-func (s *Service) setClaim(ctx context.Context, bucket string, old *broker.Document, account string) error {
-	var version uint32
-	if old != nil {
-		version = old.Version
-	}
-	value, err := json.Marshal(bucketClaim{Version: claimVersion, Account: account})
-	if err != nil {
-		return err
-	}
-	return s.broker.SetDocument(ctx, claimPrefix+bucket, version, value)
-}
-
-func (s *Service) checkClaimLimit(ctx context.Context, account string) error {
-	all, err := s.broker.Documents(ctx, claimPrefix)
-	if err != nil {
-		return err
-	}
-	claims := 0
-	for _, doc := range all {
-		if owner, _ := claimant(doc); owner == account {
-			claims++
-		}
-	}
-	if claims >= maxClaims {
-		return stream.Errorf(stream.CodeLimitExceeded, "Account %s already owns %d buckets, which is the limit. Deliver to one of those.", account, maxClaims)
-	}
-	return nil
+	claim.Account = account
+	return bucketclaim.Set(ctx, s.broker, bucket, claim)
 }
 
 func (s *Service) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {
@@ -219,7 +170,8 @@ func (s *Service) foreignBucket(id uint64) string {
 	home, users := s.env.Home.Account, s.currentBucketUsers()
 	user := users.streams[id]
 	for _, bucket := range user.buckets {
-		owner, err := claimant(s.broker.LocalDocument(claimPrefix + bucket))
+		claim, err := bucketclaim.Local(s.broker, bucket)
+		owner := claim.Account
 		if owner == "" && slices.Contains(users.accounts[bucket], home) {
 			owner = home
 		}

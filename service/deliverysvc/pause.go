@@ -21,7 +21,7 @@ type decodedPauses struct {
 // PauseReason returns why the delivery stream with that ID must not deliver from this node, and
 // how to resume it. It returns "" if the delivery stream may run. It does not block.
 func (s *Service) PauseReason(id uint64) string {
-	if s.cfg.OwnBuckets && s.hasOtherNodes() {
+	if s.BucketsUnshared() {
 		return "the cluster has several nodes, and this one would write objects to its own data directory; " +
 			"restart all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://"
 	}

@@ -36,6 +36,8 @@ type Config struct {
 	// Buckets opens a bucket whose objects are encrypted with kmsKey, unless that is "". If Buckets
 	// is nil, the node delivers nothing and rejects new delivery streams.
 	Buckets func(bucket, kmsKey string) (destination.Store, error)
+	// Place says where Buckets keeps its objects. If it is zero, the node does not serve the S3 API.
+	Place Place
 	// OwnBuckets is set if no other node sees the objects in Buckets.
 	OwnBuckets bool
 	// Memory limits the bytes of records on their way to destinations; 0 is delivery.DefaultMemory.
@@ -51,6 +53,12 @@ type Config struct {
 	Secrets   *secrets.Directory      // that delivery streams may name
 	Functions processing.Functions    // that delivery streams may call; the service closes them
 	Iceberg   *iceberg.Catalog        // of the tables that delivery streams append to
+}
+
+// Place is where the buckets are. At most one field is set.
+type Place struct {
+	Dir    string // a directory with one subdirectory for each bucket
+	Remote string // the URL of an object store, which is shown to users
 }
 
 // Service implements service.Service. Its other methods are safe for concurrent use.
@@ -129,7 +137,7 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 	if s.cfg.Buckets == nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "Delivery is not enabled on this server.")
 	}
-	if s.cfg.OwnBuckets && s.hasOtherNodes() {
+	if s.BucketsUnshared() {
 		return stream.Errorf(stream.CodeInvalidArgument, "Each node of this cluster would write objects to its own data "+
 			"directory. Start all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://.")
 	}
@@ -139,8 +147,12 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 	return s.claimBuckets(name, d)
 }
 
-func (s *Service) hasOtherNodes() bool {
-	return slices.ContainsFunc(s.broker.Topology().Nodes, func(m metadata.Node) bool { return m.ID != s.env.NodeID && m.State != metadata.NodeRemoved })
+// BucketPlace returns where the buckets are.
+func (s *Service) BucketPlace() Place { return s.cfg.Place }
+
+// BucketsUnshared reports whether the cluster has other nodes that cannot see this node's buckets.
+func (s *Service) BucketsUnshared() bool {
+	return s.cfg.OwnBuckets && slices.ContainsFunc(s.broker.Topology().Nodes, func(m metadata.Node) bool { return m.ID != s.env.NodeID && m.State != metadata.NodeRemoved })
 }
 
 // Status returns the status of a delivery stream on this node, or false if it does not run here.

@@ -147,10 +147,16 @@ func (p patient) Write(b []byte) (int, error) {
 // publish gives a file its name, and has every directory on the way to it on disk.
 func (s *Store) publish(file, name string) error {
 	dir := path.Dir(name)
-	if err := s.root.MkdirAll(dir, 0o755); err != nil {
-		return err
+	// The S3 API removes directories that become empty, so dir can vanish at any time.
+	const attempts = 10
+	err := s.root.Rename(file, name)
+	for i := 0; i < attempts && errors.Is(err, fs.ErrNotExist); i++ {
+		s.synced.Store(nil)
+		if err = s.root.MkdirAll(dir, 0o755); err == nil {
+			err = s.root.Rename(file, name)
+		}
 	}
-	if err := s.root.Rename(file, name); err != nil {
+	if err != nil {
 		return err
 	}
 	if err := s.sync(dir); err != nil {
@@ -171,6 +177,9 @@ func (s *Store) publish(file, name string) error {
 
 func (s *Store) sync(dir string) error {
 	d, err := s.root.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // its objects have been deleted in the meantime
+	}
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func Open(ctx context.Context, cfg *config.Node, log *slog.Logger) (c deliverysv
 	if err != nil {
 		return c, err
 	}
-	c.Buckets = buckets.Bucket
+	c.Buckets, c.Place = buckets.Bucket, deliverysvc.Place{Dir: buckets.Dir(), Remote: buckets.Remote()}
 	if cfg.DeliverySecrets != "" {
 		if c.Secrets, err = secrets.Open(cfg.DeliverySecrets); err != nil {
 			return c, invalid("--delivery-secrets: %w", err)
