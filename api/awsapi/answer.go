@@ -32,7 +32,8 @@ type answer struct {
 	raw       bool          // Operation.Serve has begun the response
 	abort     bool          // and has failed
 
-	exceptions []string // of a stream
+	errorShapes map[string]string // see Service.ErrorShapes
+	exceptions  []string          // of a stream
 }
 
 // A client must accept an answer within writePatience and the time that bodyRate gives it.
@@ -159,6 +160,9 @@ func (a *answer) failNaming(e *Error, member string) {
 	}
 	if a.unread != nil {
 		discard(a.control, a.unread)
+	}
+	if a.errorShapes != nil && e.Code != "" {
+		e = a.queryCompatible(e)
 	}
 	status := e.Status
 	if status == 0 {

@@ -36,14 +36,14 @@ func Check(services []Service) error {
 
 func (a *api) check() error {
 	switch {
-	case a.Protocol > HTTP:
+	case a.Protocol > RPCv2CBOR:
 		return errors.New("unknown protocol")
 	case !signingName.MatchString(a.SigningName):
 		return errors.New("it needs a SigningName of letters, digits and hyphens")
 	case a.Protocol.hasTarget() != (a.Target != ""):
-		return errors.New("a Target is required for the protocols JSON11 and JSON10, and not allowed for others")
-	case a.Protocol == JSON10 && a.Namespace == "":
-		return errors.New("the protocol JSON10 needs a Namespace")
+		return errors.New("a Target is required for the protocols JSON11, JSON10 and RPCv2CBOR, and not allowed for others")
+	case (a.Protocol == JSON10 || a.Protocol == RPCv2CBOR) && a.Namespace == "":
+		return errors.New("its protocol needs a Namespace")
 	case a.Protocol == Query && a.Version == "":
 		return errors.New("the protocol Query needs a Version")
 	}
@@ -58,7 +58,7 @@ func (a *api) identify(op *Operation) (string, error) {
 	case !a.Protocol.hasRoutes() && op.Route != "":
 		return "", errors.New("its protocol has no routes")
 	case a.Protocol.hasTarget():
-		return a.Target + "." + op.Name, nil
+		return a.target() + "." + op.Name, nil
 	case a.Protocol == Query:
 		return a.SigningName + " " + a.Version + " " + op.Name, nil
 	}
@@ -76,7 +76,9 @@ func (a *api) identify(op *Operation) (string, error) {
 
 func (a *api) checkAccess(op *Operation) error {
 	switch {
-	case !op.Public && op.Resource == nil:
+	case op.AnyCaller && (op.Handle == nil || op.Resource != nil || op.Also != nil):
+		return errors.New("only an operation with Handle and without Resource and Also can allow AnyCaller")
+	case !op.Public && !op.AnyCaller && op.Resource == nil:
 		return errors.New("it has no access rule: set Resource")
 	case op.Public && (a.Protocol != HTTP || op.StreamBody || op.Resource != nil || op.Also != nil):
 		return errors.New("only an HTTP route without StreamBody, Resource and Also can be Public")
@@ -94,7 +96,7 @@ func (a *api) checkHandler(op *Operation) error {
 	switch rest := a.Protocol.hasRoutes(); {
 	case handlers != 1:
 		return errors.New("it needs exactly one of Handle, Stream and Serve")
-	case op.Stream != nil && !a.Protocol.hasTarget():
+	case op.Stream != nil && a.Protocol != JSON11 && a.Protocol != JSON10:
 		return errors.New("only the protocols JSON11 and JSON10 have event streams")
 	case !rest && (op.Serve != nil || op.Input == nil):
 		return errors.New("its protocol needs an Input, and has no Serve")

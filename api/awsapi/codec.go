@@ -44,6 +44,10 @@ var (
 		e := query.NewEncoder(encoderBuffer)
 		return &encoder{&e.Buffer, e.Encode}
 	}}}
+	rpcCodec = &codec{media: "application/cbor", decode: cbor11.DecodeV2, encoders: sync.Pool{New: func() any {
+		e := cbor11.NewEncoder(nil, encoderBuffer)
+		return &encoder{&e.Buffer, e.EncodeV2}
+	}}}
 	cborCodec = &codec{media: typeCBOR11, decode: cbor11.Decode, encoders: sync.Pool{New: func() any {
 		e := cbor11.NewEncoder(nil, encoderBuffer)
 		return &encoder{&e.Buffer, e.Encode}

@@ -24,8 +24,10 @@ func (h *Handler) serveForm(a *answer, r *http.Request, services []*api) {
 	}
 	req := &Request{}
 	defer func() { h.bodies.release(b, req.held) }()
-	if err := h.authenticate(req, r, h.guard.Payload(b.buf), unknown); err != nil {
-		h.rejectCaller(a, req, unknown, err)
+	// Outside strict mode an unserved action is reported first, because SDKs send some of them unsigned.
+	denied := h.authenticate(req, r, h.guard.Payload(b.buf), unknown)
+	if denied != nil && h.guard.Decides() {
+		h.rejectCaller(a, req, unknown, denied)
 		return
 	}
 	op, form, fault := h.parseForm(r, b, services)
@@ -34,6 +36,10 @@ func (h *Handler) serveForm(a *answer, r *http.Request, services []*api) {
 		return
 	}
 	a.speak(op.api)
+	if denied != nil {
+		h.rejectCaller(a, req, op, denied)
+		return
+	}
 	a.operation = op.metric
 	defer h.audited(a, req, op)
 	v, err := form.Decode(op.Input, &b.arena)

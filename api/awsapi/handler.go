@@ -110,7 +110,7 @@ func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.allowOrigin(r)
-	op := h.router.targets[r.Header.Get("X-Amz-Target")]
+	op := h.router.targets[targetOf(r)]
 	if op != nil {
 		a.speak(op.api)
 	} else if !isPreflight(r) && h.serveOther(a, r) {
@@ -208,7 +208,7 @@ func mediaType(r *http.Request) string {
 // dispatch finds the operation and does it. It tells whether the body is still looked
 // at by others.
 func (h *Handler) dispatch(a *answer, r *http.Request, b *body) (events Events, held bool) {
-	target := r.Header.Get("X-Amz-Target")
+	target := targetOf(r)
 	op := h.router.targets[target]
 	if op != nil {
 		a.operation = op.metric
@@ -282,7 +282,9 @@ func (h *Handler) execute(a *answer, r *http.Request, req *Request, op *operatio
 			return nil, false
 		}
 	}
-	if err := h.authorize(req, op); err != nil {
+	if op.AnyCaller {
+		req.guard, req.resource = h.guard, "*"
+	} else if err := h.authorize(req, op); err != nil {
 		h.fail(a, err)
 		return nil, false
 	}

@@ -28,9 +28,11 @@ const (
 	// signature says, so each must begin with "/_", which no bucket's name does. The one exception is
 	// "GET /", which receives unsigned requests only.
 	HTTP
+	// RPCv2CBOR is Smithy RPC v2 CBOR, as in CloudWatch. The path is /service/TARGET/operation/NAME.
+	RPCv2CBOR
 )
 
-func (p Protocol) hasTarget() bool { return p == JSON11 || p == JSON10 }
+func (p Protocol) hasTarget() bool { return p == JSON11 || p == JSON10 || p == RPCv2CBOR }
 func (p Protocol) hasRoutes() bool { return p == RESTJSON || p == RESTXML || p == HTTP }
 
 // translations gives the code and status that a protocol has for errors that are not a service's
@@ -102,7 +104,11 @@ func (p Protocol) translate(e *Error) *Error {
 // speak makes a respond in the protocol of s.
 func (a *answer) speak(s *api) {
 	a.protocol, a.namespace, a.checksum = s.Protocol, s.Namespace, s.Checksum
+	a.errorShapes = s.ErrorShapes
 	switch s.Protocol {
+	case RPCv2CBOR:
+		a.codec = rpcCodec
+		a.w.Header()["Smithy-Protocol"] = []string{rpcV2CBOR}
 	case JSON10:
 		a.codec = json10Codec
 	case Query:
@@ -128,13 +134,9 @@ func (a *answer) errorBody(e *Error, status int, member string) shape.Reply {
 	}
 	switch a.protocol {
 	case Query:
-		fault := "Sender"
-		if status >= http.StatusInternalServerError {
-			fault = "Receiver"
-		}
 		return query.Root("ErrorResponse", a.namespace, func(o shape.Out) {
 			o.Struct("Error", func(o shape.Out) {
-				o.Text("Type", fault)
+				o.Text("Type", faultOf(status))
 				detail(o)
 			})
 			o.Text("RequestId", a.id)
@@ -144,11 +146,27 @@ func (a *answer) errorBody(e *Error, status int, member string) shape.Reply {
 			detail(o)
 			o.Text("RequestId", a.id)
 		})
-	case JSON10:
+	case JSON10, RPCv2CBOR:
 		e = &Error{Code: cmp.Or(commonNamespaces[e.Code], a.namespace) + "#" + e.Code, Message: e.Message}
 	}
 	return func(o shape.Out) {
 		e.reply(member)(o)
 		further(o)
 	}
+}
+
+func faultOf(status int) string {
+	if status >= http.StatusInternalServerError {
+		return "Receiver"
+	}
+	return "Sender"
+}
+
+// queryCompatible sends the code that e has in the Query protocol as a header, and returns e under
+// the name of its shape.
+func (a *answer) queryCompatible(e *Error) *Error {
+	old := Query.translate(e)
+	a.code = old.Code
+	a.w.Header()["x-amzn-query-error"] = []string{old.Code + ";" + faultOf(old.Status)}
+	return &Error{Code: cmp.Or(a.errorShapes[old.Code], e.Code), Message: e.Message, Status: old.Status}
 }

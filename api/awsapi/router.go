@@ -35,7 +35,7 @@ type operation struct {
 //  3. among the services that have the signing name in the signature's scope, or else among those
 //     that take unsigned requests: by Action for Query, and by route for REST.
 type router struct {
-	targets map[string]*operation // by X-Amz-Target
+	targets map[string]*operation // by targetOf
 	prefix  map[string]*api       // by the part of X-Amz-Target before the dot
 	http    []*operation
 	scopes  map[string]*scope // by signing name; "" is for requests without one
@@ -54,6 +54,25 @@ func newAPI(s Service) *api {
 	a.ActionPrefix = cmp.Or(s.ActionPrefix, a.SigningName)
 	a.unknown = &operation{api: a, action: a.ActionPrefix + ":*"}
 	return a
+}
+
+const rpcV2CBOR, rpcPath = "rpc-v2-cbor", "/service/"
+
+// target returns the part of targetOf before the dot.
+func (a *api) target() string {
+	if a.Protocol == RPCv2CBOR {
+		return rpcPath + a.Target
+	}
+	return a.Target
+}
+
+// targetOf returns X-Amz-Target or, for a request in RPC v2 CBOR, /service/TARGET.NAME.
+func targetOf(r *http.Request) string {
+	target := r.Header.Get("X-Amz-Target")
+	if target == "" && r.Header.Get("Smithy-Protocol") == rpcV2CBOR {
+		return strings.Replace(r.URL.Path, "/operation/", ".", 1)
+	}
+	return target
 }
 
 // newRouter returns a router for services. It leaves out routes that Check would reject as malformed.
@@ -81,7 +100,7 @@ func (t *router) add(s Service) {
 		var err error
 		switch {
 		case s.Protocol.hasTarget():
-			t.targets[s.Target+"."+o.Name] = op
+			t.targets[a.target()+"."+o.Name] = op
 		case s.Protocol == Query:
 			a.actions[o.Name] = op
 		default:
@@ -95,7 +114,7 @@ func (t *router) add(s Service) {
 		return
 	}
 	if s.Protocol.hasTarget() {
-		t.prefix[s.Target] = a
+		t.prefix[a.target()] = a
 	}
 	names := []string{a.SigningName}
 	if s.Unsigned {
@@ -119,7 +138,7 @@ type routed struct {
 }
 
 func (t *router) find(r *http.Request) routed {
-	target := r.Header.Get("X-Amz-Target")
+	target := targetOf(r)
 	prefix, _, _ := strings.Cut(target, ".")
 	if a := t.prefix[prefix]; a != nil {
 		return routed{api: a}

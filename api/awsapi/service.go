@@ -16,7 +16,7 @@ import (
 // Service is the operations of one AWS API in one protocol. An API that has several protocols is
 // one Service for each.
 type Service struct {
-	Target string // before the dot of X-Amz-Target, e.g. Kinesis_20131202; only for JSON11 and JSON10
+	Target string // before the dot of X-Amz-Target, e.g. Kinesis_20131202; only for JSON11, JSON10 and RPCv2CBOR
 	// Namespace is the Java package that the service's errors name or, for Query, the XML namespace.
 	Namespace  string
 	Operations []Operation
@@ -34,6 +34,9 @@ type Service struct {
 	Unsigned bool
 	// Checksum adds the header x-amz-crc32 to responses and errors, as DynamoDB does.
 	Checksum bool
+	// ErrorShapes marks an API that has moved on from the Query protocol. Its errors keep their Query
+	// codes in x-amzn-query-error. The map gives the names that those codes have in the model.
+	ErrorShapes map[string]string
 }
 
 // Operation describes one operation and does it.
@@ -65,6 +68,7 @@ type Operation struct {
 
 	Action    string // in policies, if it is not ActionPrefix:Name
 	Unaudited bool   // for the data plane, whose calls are too many for the audit log
+	AnyCaller bool   // instead of Resource: every authenticated caller is allowed, whatever policies say
 
 	// The remaining fields are for the protocols RESTJSON, RESTXML and HTTP.
 

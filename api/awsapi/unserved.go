@@ -58,8 +58,8 @@ func (a *answer) rejectUnserved(r *http.Request, service string, served []string
 	case r.Method == http.MethodHead: // there is no body, so the status must say it; S3 clients take 400 for a wrong region
 		header["x-amzn-ErrorType"] = []string{e.Code}
 		a.begin(http.StatusNotImplemented, "", 0)
-	case r.Header.Get("Smithy-Protocol") == "rpc-v2-cbor":
-		header["Smithy-Protocol"] = []string{"rpc-v2-cbor"}
+	case r.Header.Get("Smithy-Protocol") == rpcV2CBOR:
+		header["Smithy-Protocol"] = []string{rpcV2CBOR}
 		a.rejectAs(cborCodec, "application/cbor", e.reply("message"))
 	case r.Header.Get("X-Amz-Target") != "":
 		header["x-amzn-ErrorType"] = []string{e.Code}
@@ -99,7 +99,7 @@ func (a *answer) unknownOperation(r *http.Request) *Error {
 	if name, ok := strings.CutPrefix(r.Header.Get("X-Amz-Target"), "AWSGlue."); ok {
 		e.Message = fmt.Sprintf("Runnel does not serve the Glue operation %.100q. It serves the operations of the Data Catalog and the Schema Registry that docs/glue-api.md lists.", name)
 	} else if a.protocol != JSON11 {
-		api, name, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
+		api, name, _ := strings.Cut(strings.TrimPrefix(targetOf(r), rpcPath), ".")
 		e.Message = fmt.Sprintf("Runnel does not serve the operation %.100q of the API %.100q.", name, api)
 	}
 	return e

@@ -8,6 +8,7 @@ package cbor11
 
 import (
 	"errors"
+	"math"
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
@@ -24,7 +25,16 @@ var ErrSyntax = errors.New("cbor: malformed body")
 // the result is then useless. Syntax is checked to the end all the same. A nil s checks
 // syntax alone.
 func Decode(body []byte, s *shape.Shape, a *shape.Arena) (v shape.Value, mismatch string, err error) {
-	p := parser{b: body, arena: a}
+	return decode(parser{b: body, arena: a}, s)
+}
+
+// DecodeV2 is Decode for Smithy RPC v2 CBOR, whose timestamps are always in seconds. It reports NaN
+// as a mismatch, because a shape.Value cannot hold it.
+func DecodeV2(body []byte, s *shape.Shape, a *shape.Arena) (v shape.Value, mismatch string, err error) {
+	return decode(parser{b: body, arena: a, v2: true}, s)
+}
+
+func decode(p parser, s *shape.Shape) (v shape.Value, mismatch string, err error) {
 	if s == nil {
 		err = p.skip(maxDepth)
 	} else {
@@ -44,6 +54,7 @@ type parser struct {
 	i        int // next byte
 	arena    *shape.Arena
 	mismatch string
+	v2       bool
 }
 
 // fits notes the mismatch, if it is the first, of a value that arrived as got.
@@ -67,6 +78,9 @@ func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 	}
 	switch h.major {
 	case majorUint, majorNegative:
+		if p.v2 && s.Kind == shape.Timestamp {
+			return p.number(s, s.Kind.Fraction(float64(h.integer()))), nil
+		}
 		return p.number(s, s.Kind.Whole(h.integer())), nil
 	case majorBytes:
 		return p.blob(s, h)
@@ -95,6 +109,8 @@ func (p *parser) number(s *shape.Shape, n int64) shape.Value {
 
 func (p *parser) simple(s *shape.Shape, h head) shape.Value {
 	switch {
+	case p.v2 && h.isFloat() && math.IsNaN(h.float()):
+		p.note("NaN is not a supported value")
 	case h.isFloat():
 		return p.number(s, s.Kind.Fraction(h.float()))
 	case h.arg == simpleTrue, h.arg == simpleFalse:

@@ -21,6 +21,16 @@ func NewEncoder(buf []byte, limit int) *Encoder { return &Encoder{sink.New(buf, 
 // Encode writes a structure with the members that reply writes.
 func (e *Encoder) Encode(reply shape.Reply) { shape.Out{Encoder: e}.Item(reply) }
 
+// EncodeV2 is Encode for Smithy RPC v2 CBOR, whose timestamps are in seconds.
+func (e *Encoder) EncodeV2(reply shape.Reply) { shape.Out{Encoder: encoderV2{e}}.Item(reply) }
+
+type encoderV2 struct{ *Encoder }
+
+func (e encoderV2) Time(ms int64) {
+	e.Bytes = append(e.Bytes, timeTag)
+	e.Float(float64(ms) / 1000)
+}
+
 // BeginStructure begins a structure.
 func (e *Encoder) BeginStructure() {
 	e.Room()
