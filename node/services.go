@@ -6,8 +6,11 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/identitysvc"
+	"github.com/runnel-io/runnel/service/tablesvc"
 )
 
 // listServices returns everything that the node serves. A service comes after those that it uses.
@@ -18,6 +21,9 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		core{n},
 		catalog,
 		n.delivery,
+		bucketsvc.New(env, n.delivery),
+		tablesvc.New(env),
+		identitysvc.New(),
 	}
 }
 
