@@ -145,7 +145,7 @@ func (t *router) find(r *http.Request) routed {
 	}
 	signature, _ := sigv4.Read(r) // an unsigned request has no scope
 	name := signature.Service()
-	if name == "" || r.URL.Path != "/" {
+	if name == "" || name != "s3" && r.URL.Path != "/" {
 		if found := matchRoute(t.http, r); found.op != nil {
 			return found
 		}
@@ -173,8 +173,15 @@ func matchRoute(ops []*operation, r *http.Request) routed {
 	escaped, query := r.URL.EscapedPath(), r.URL.Query()
 	clean := path.Clean(escaped)
 	normal := escaped == clean || escaped == clean+"/" && clean != "/"
+	s3Path := sigv4.S3Path(r) // with the bucket, also if the host names it
 	for _, op := range ops {
-		if values, ok := op.route.match(r.Method, escaped, query, r.Header); ok && (normal || op.api.SigningName == "s3") {
+		at := escaped
+		if op.api.SigningName == "s3" {
+			at = s3Path
+		} else if !normal {
+			continue
+		}
+		if values, ok := op.route.match(r.Method, at, query, r.Header); ok {
 			return routed{api: op.api, op: op, values: values}
 		}
 	}

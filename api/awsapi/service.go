@@ -89,6 +89,9 @@ type Operation struct {
 	// Public, instead of Resource, lets everyone call an HTTP route, also in strict mode. It is for
 	// what reveals no data, such as static files. The request's body is limited to 64 KiB.
 	Public bool
+	// PerItem is for a REST batch whose items are allowed or denied one by one. Resource is then only
+	// for the audit log, and Serve must call Request.Authorize for each item.
+	PerItem bool
 }
 
 // Right is to do an action with a resource, an ARN.
