@@ -52,6 +52,8 @@ type Config struct {
 	// Paused returns why the delivery stream with that ID must not deliver, or "" if it may. It
 	// must not block. If it is nil, nothing is paused.
 	Paused func(id uint64) string
+	// Observe, if set, receives events for metrics. It must not block or call the engine.
+	Observe func(Event)
 	// Node is this node, the same after a crash: it then has its shards back at once, and does
 	// not wait until it is missed.
 	Node   string

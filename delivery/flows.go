@@ -70,6 +70,7 @@ func (f *flows) passed(records []Record, failed []destination.Failure) {
 func (p *pipeline) read(records []Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	defer p.observeFlows(p.counts.flows)
 	for i := range records {
 		p.counts.flows.read.add(&records[i])
 	}
@@ -78,6 +79,7 @@ func (p *pipeline) read(records []Record) {
 func (p *pipeline) backedUp(records []Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	defer p.observeFlows(p.counts.flows)
 	for i := range records {
 		p.counts.flows.backedUp.add(&records[i])
 	}

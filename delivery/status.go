@@ -117,16 +117,20 @@ const codes = 50
 func (p *pipeline) delivered(records []Record, failed []destination.Failure, samples []Sample) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	defer p.observeFlows(p.counts.flows)
+	var arrived Flow
 	lost := make(map[stream.Sequence]bool, len(failed)) // a packed one with any that it holds
 	for i := range failed {
 		lost[failed[i].Record.Sequence] = true
 	}
 	for i := range records {
 		if !lost[records[i].Sequence] {
-			p.counts.records++
-			p.counts.bytes += uint64(len(records[i].Data))
+			arrived.add(&records[i])
 		}
 	}
+	p.counts.records += arrived.Records
+	p.counts.bytes += arrived.Bytes
+	p.observe(StepDelivered, arrived, records[0].ArrivedMs)
 	p.counts.flows.passed(records, failed)
 	if len(lost) < len(records) {
 		p.counts.batches++

@@ -198,6 +198,9 @@ func (w *worker) send(ctx context.Context, b *gathered, i *intent) (failed []des
 	}
 	began, before := time.Now(), w.progress.backedUp
 	failed, err = a.run(ctx)
+	if err != nil && ctx.Err() == nil {
+		w.p.observe(StepFailed, Flow{}, b.records[0].ArrivedMs)
+	}
 	if w.progress.backedUp && !before {
 		w.p.backedUp(b.records)
 	}

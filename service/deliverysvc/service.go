@@ -63,6 +63,10 @@ type Place struct {
 
 // Service implements service.Service. Its other methods are safe for concurrent use.
 type Service struct {
+	// OnPut and OnEvent, if set before Register, receive each put call and each event of the engine.
+	OnPut   func(firehose.Usage)
+	OnEvent func(delivery.Event)
+
 	env     *service.Env
 	cfg     Config
 	broker  *broker.Broker
@@ -82,12 +86,18 @@ func New(env *service.Env, cfg Config, c *catalog.Catalog) *Service {
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
 	home, puts := s.env.Home, newPutMetrics(r.Metrics(), s.exists)
-	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, Observe: puts.count}))
+	count := func(u firehose.Usage) {
+		puts.count(u)
+		if s.OnPut != nil {
+			s.OnPut(u)
+		}
+	}
+	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, Observe: count}))
 	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), s.broker, grpcapi.DeliveriesConfig{
 		Home: home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
 		Pauses: pauses{s}, AssignBucket: s.assignBucket,
 		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
-			puts.count(firehose.UsageOf("PutDelivery", name, records, results))
+			count(firehose.UsageOf("PutDelivery", name, records, results))
 		},
 	})
 	if s.cfg.Buckets == nil {
@@ -101,7 +111,7 @@ func (s *Service) Register(r *service.Registry) error {
 	places.Called = newFunctionMetrics(r.Metrics(), s.exists).count
 	s.engine = delivery.New(delivery.Config{
 		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c), Open: places.Open, Paused: s.PauseReason, Node: s.env.NodeID,
-		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Trace: s.env.Trace, Logger: s.log,
+		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
 	})
 	registerEngineMetrics(r.Metrics(), s.engine.Status, s.broker.GroupLags)
 	return nil
