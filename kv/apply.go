@@ -2,7 +2,7 @@ package kv
 
 import (
 	"bytes"
-	"errors"
+	"encoding/binary"
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/planted"
@@ -35,16 +35,18 @@ type applier struct {
 	state groupRow
 	rows  encoder
 
-	written map[string]writtenItem // by storage key
-	cleared []storage.Span         // ranges of items deleted, in order
+	written  map[string]writtenItem // by storage key
+	cleared  []storage.Span         // ranges of items deleted, in order
+	counters [][]byte               // storage keys that were added to, in order
 
 	outboxes map[outboxID]*outboxRow // a row without events stands for no outbox
 	loaded   []outboxID              // the keys of outboxes, in a deterministic order
 }
 
 type writtenItem struct {
-	revision uint64 // 0 if deleted
-	cleared  int    // len(applier.cleared) at the time; only later ranges remove the item
+	itemState      // zero if deleted
+	cleared   int  // len(applier.cleared) at the time; only later ranges remove the item
+	deferred  bool // a counter that is not in the batch yet
 }
 
 func newApplier(m *machine, b *storage.Batch) *applier {
@@ -58,6 +60,11 @@ func (a *applier) set(k []byte, r row) { a.batch.Set(k, encodeRow(&a.rows, k, r)
 
 // finish writes the rows that many entries may have changed.
 func (a *applier) finish() {
+	for _, k := range a.counters {
+		if w := a.written[string(k)]; w.deferred && !a.clearedSince(k, w) {
+			a.set(k, &itemRow{w.revision, binary.BigEndian.AppendUint64(nil, uint64(w.counter))})
+		}
+	}
 	for _, id := range a.loaded {
 		if o := a.outboxes[id]; o.events > 0 {
 			a.set(id.key(a.group), o)
@@ -91,12 +98,12 @@ func (c txnsCommand) apply(a *applier) (any, error) {
 
 func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, error) {
 	for i, c := range t.If {
-		revision, err := a.revisionOf(key.KVItem(a.group, string(p), c.Key))
+		item, err := a.current(key.KVItem(a.group, string(p), c.Key))
 		if err != nil {
 			return outcome{}, err
 		}
-		if revision != c.Revision {
-			return outcome{Failed: &ConditionError{Index: i, Revision: revision}}, nil
+		if item.revision != c.Revision {
+			return outcome{Failed: &ConditionError{Index: i, Revision: item.revision}}, nil
 		}
 	}
 	if err := a.loadOutboxes(p, t); err != nil {
@@ -106,7 +113,7 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 		return rejected(full), nil
 	}
 
-	// Nothing has changed so far, and nothing can fail from here on.
+	// Nothing has changed so far, and only a disk error, which halts the replica, can follow.
 	a.state.revision++
 	for _, r := range t.DeleteRanges {
 		if span := r.span(a.group, p); bytes.Compare(span.Lo, span.Hi) < 0 {
@@ -117,12 +124,17 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 	for _, item := range t.Delete {
 		k := key.KVItem(a.group, string(p), item)
 		a.batch.Delete(k)
-		a.written[string(k)] = writtenItem{0, len(a.cleared)}
+		a.written[string(k)] = writtenItem{cleared: len(a.cleared)}
 	}
 	for _, put := range t.Put {
 		k := key.KVItem(a.group, string(p), put.Key)
 		a.set(k, &itemRow{a.state.revision, put.Value})
-		a.written[string(k)] = writtenItem{a.state.revision, len(a.cleared)}
+		a.written[string(k)] = writtenItem{itemState: itemState{a.state.revision, counterOf(put.Value)}, cleared: len(a.cleared)}
+	}
+	for _, add := range t.Add {
+		if err := a.add(key.KVItem(a.group, string(p), add.Key), add.Delta); err != nil {
+			return outcome{}, err
+		}
 	}
 	for _, name := range t.DiscardEvents {
 		a.discard(outboxID{p, name})
@@ -133,23 +145,31 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 	return outcome{Revision: a.state.revision}, nil
 }
 
-// revisionOf returns the current revision of the item at a storage key, or 0 if there is none.
-func (a *applier) revisionOf(k []byte) (uint64, error) {
+// current returns the state of the item at a storage key, which is zero if there is none.
+func (a *applier) current(k []byte) (itemState, error) {
 	w, written := a.written[string(k)]
-	if slices.ContainsFunc(a.cleared[w.cleared:], func(s storage.Span) bool { return s.Has(k) }) {
-		return 0, nil
+	if a.clearedSince(k, w) {
+		return itemState{}, nil
 	}
 	if written && !planted.On(planted.KVBlindBatch) {
-		return w.revision, nil
+		return w.itemState, nil
 	}
-	v, closer, err := a.store.Get(k)
-	if errors.Is(err, storage.ErrNotFound) {
-		return 0, nil
-	}
+	return readState(a.store, k)
+}
+
+func (a *applier) clearedSince(k []byte, w writtenItem) bool {
+	return slices.ContainsFunc(a.cleared[w.cleared:], func(s storage.Span) bool { return s.Has(k) })
+}
+
+// add changes a counter. Many transactions of a batch change the same one, so finish writes it once.
+func (a *applier) add(k []byte, delta int64) error {
+	old, err := a.current(k)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	var item itemRow
-	err = errors.Join(decodeRow(k, v, &item), closer.Close())
-	return item.revision, err
+	if !a.written[string(k)].deferred {
+		a.counters = append(a.counters, k)
+	}
+	a.written[string(k)] = writtenItem{itemState{a.state.revision, old.counter + delta}, len(a.cleared), true}
+	return nil
 }

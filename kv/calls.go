@@ -14,6 +14,8 @@ import (
 var (
 	callCommit  = cluster.Call[commitRequest, commitResponse]{Name: "kv.commit"}
 	callGet     = cluster.Call[getRequest, Item]{Name: "kv.get", Idempotent: true}
+	callLookup  = cluster.Call[lookupRequest, lookupResponse]{Name: "kv.lookup", Idempotent: true}
+	callClaim   = cluster.Call[claimRequest, cluster.Empty]{Name: "kv.claim", Idempotent: true}
 	callScan    = cluster.Call[scanRequest, Page]{Name: "kv.scan", Idempotent: true}
 	callBacklog = cluster.Call[backlogRequest, Backlog]{Name: "kv.backlog", Idempotent: true}
 )

@@ -19,6 +19,7 @@ var (
 		DeleteRanges:  []Range{{Start: []byte("b"), End: []byte("c")}},
 		Delete:        [][]byte{[]byte("d")},
 		Put:           []Put{{Key: []byte("e"), Value: []byte("val")}},
+		Add:           []Add{{Key: []byte("f"), Delta: 2}},
 		DiscardEvents: []string{"t"},
 		Emit:          []Event{{Stream: "s", PartitionKey: "k", Data: []byte("ev")}},
 	}
@@ -38,7 +39,7 @@ var (
 	}{
 		{
 			txnsCommand{outboxLimits{1000, 8}, [][]byte{encodeTxn("p", &goldenTxn)}},
-			"01 01 e807 08 01 21  0170  01 0161 ac02  01 0162 0163  01 0164  01 0165 0376616c  01 0174  01 0173 016b 026576",
+			"01 01 e807 08 01 25  0170  01 0161 ac02  01 0162 0163  01 0164  01 0165 0376616c  01 0166 02  01 0174  01 0173 016b 026576",
 		},
 		{advanceCommand{outboxID{"p", "s"}, 4, []bool{true, false}, goldenBatch}, "01 02 0170 0173 04 02 01 00 " + goldenBatchHex},
 		{raiseCommand{1 << 50}, "01 03 8080808080808002"},

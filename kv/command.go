@@ -108,12 +108,13 @@ func decodeCommand(b []byte) (command, error) {
 }
 
 func encodeTxn(p Partition, t *Txn) []byte {
-	e := &encoder{make([]byte, 0, 16+len(p)+t.size()+12*t.operations())}
+	e := &encoder{make([]byte, 0, 16+len(p)+t.Size()+12*t.operations())}
 	e.string(string(p))
 	encodeList(e, t.If, func(c Condition) { e.bytes(c.Key); e.uint(c.Revision) })
 	encodeList(e, t.DeleteRanges, func(r Range) { e.bytes(r.Start); e.bytes(r.End) })
 	encodeList(e, t.Delete, e.bytes)
 	encodeList(e, t.Put, func(p Put) { e.bytes(p.Key); e.bytes(p.Value) })
+	encodeList(e, t.Add, func(a Add) { e.bytes(a.Key); e.uint(uint64(a.Delta)) })
 	encodeList(e, t.DiscardEvents, e.string)
 	encodeList(e, t.Emit, func(v Event) { e.string(v.Stream); e.string(v.PartitionKey); e.bytes(v.Data) })
 	return e.b
@@ -129,6 +130,7 @@ func decodeTxn(b []byte) (Partition, Txn, error) {
 		DeleteRanges:  decodeList(d, func() Range { return Range{d.Borrow(), d.Borrow()} }),
 		Delete:        decodeList(d, d.Borrow),
 		Put:           decodeList(d, func() Put { return Put{d.Borrow(), d.Borrow()} }),
+		Add:           decodeList(d, func() Add { return Add{d.Borrow(), int64(d.Uint64())} }),
 		DiscardEvents: decodeList(d, d.name),
 		Emit:          decodeList(d, func() Event { return Event{d.name(), d.Text(), d.Borrow()} }),
 	}

@@ -68,7 +68,7 @@ func (r *replica) checkSpace(t *Txn) *stream.Error {
 	if len(t.Put)+len(t.Emit) == 0 {
 		return nil
 	}
-	switch err := r.disk.CheckWritable(int64(t.size())); {
+	switch err := r.disk.CheckWritable(int64(t.Size())); {
 	case errors.Is(err, storage.ErrDiskFull):
 		return stream.Wrap(stream.CodeDiskFull, err, "the leader's disk is full; nothing was applied")
 	case err != nil:

@@ -3,6 +3,8 @@ package kv
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
+	"errors"
 
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -21,6 +23,40 @@ type Item struct {
 	Value []byte `json:"value"`
 	// Revision is that of the transaction that last wrote the item, or 0 if it does not exist.
 	Revision uint64 `json:"revision"`
+}
+
+const counterBytes = 8
+
+// Counter returns the value of an item that [Add] maintains. An absent item, or one whose value does
+// not have 8 bytes, counts as 0.
+func (i Item) Counter() int64 { return counterOf(i.Value) }
+
+func counterOf(value []byte) int64 {
+	if len(value) != counterBytes {
+		return 0
+	}
+	return int64(binary.BigEndian.Uint64(value))
+}
+
+// itemState is what conditions and counters need of an item.
+type itemState struct {
+	revision uint64
+	counter  int64
+}
+
+// readState reads the item at a storage key without copying its value.
+func readState(from storage.Reader, k []byte) (itemState, error) {
+	v, closer, err := from.Get(k)
+	if errors.Is(err, storage.ErrNotFound) {
+		return itemState{}, nil
+	}
+	if err != nil {
+		return itemState{}, err
+	}
+	var item itemRow
+	err = decodeRow(k, v, &item)
+	state := itemState{item.revision, counterOf(item.value)}
+	return state, errors.Join(err, closer.Close())
 }
 
 // Query selects a page of items.

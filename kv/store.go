@@ -62,6 +62,10 @@ type Store struct {
 	groups               atomic.Pointer[[]*submitter] // by ascending group; nil until the groups are known to be usable
 	submitted, forwarded budget
 
+	turns   keyQueue // of the writers on this node
+	claims  keyQueue // of the writers on any node that have lost a conflict
+	claimed sync.Map // of *ticket in claims, by claimRequest.ID
+
 	streams     Streams // set before haveStreams is closed
 	haveStreams chan struct{}
 	startRelay  sync.Once
@@ -82,6 +86,8 @@ func New(c *cluster.Cluster, cfg Config) *Store {
 	})
 	cluster.Handle(c, callCommit, s.serveCommit)
 	cluster.Handle(c, callGet, s.serveGet)
+	cluster.Handle(c, callLookup, s.serveLookup)
+	cluster.Handle(c, callClaim, s.serveClaim)
 	cluster.Handle(c, callScan, s.serveScan)
 	cluster.Handle(c, callBacklog, s.serveBacklog)
 	return s
@@ -116,7 +122,7 @@ func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64
 	if err != nil {
 		return 0, err
 	}
-	release, err := s.submitted.admit(ctx, t.size())
+	release, err := s.submitted.admit(ctx, t.Size())
 	if err != nil {
 		return 0, err
 	}
@@ -167,6 +173,24 @@ func (s *Store) Backlog(ctx context.Context, p Partition, streamName string) (Ba
 		return Backlog{}, err
 	}
 	return atLeader(ctx, s, group, callBacklog, backlogRequest{group, p, streamName})
+}
+
+// InUse reports whether this node knows that the store has been written to. It calls no other node.
+func (s *Store) InUse() bool { return len(s.cluster.Groups(kindID)) > 0 }
+
+// Leads reports whether this node believes that it leads a partition's group. Services use it to run
+// background work on one node. Two nodes may believe so for a moment.
+func (s *Store) Leads(p Partition) bool {
+	groups := s.cluster.Groups(kindID)
+	if len(groups) == 0 {
+		return false
+	}
+	r, err := s.replica(groupOf(p, groups))
+	if err != nil {
+		return false
+	}
+	leads, _ := r.group.Raft.Leadership()
+	return leads
 }
 
 func checkTxn(p Partition, t *Txn) error { return cmp.Or(p.check(), t.check()) }

@@ -116,7 +116,7 @@ func TestRequestsBeyondTheLimitsAreRejected(t *testing.T) {
 		large := make([]byte, MaxValueBytes+1)
 		for text, txn := range map[string]Txn{
 			"not 0":               {If: []Condition{{}}},
-			"not 8193":            {Delete: [][]byte{large[:MaxKeyBytes+1]}},
+			"not 16385":           {Delete: [][]byte{large[:MaxKeyBytes+1]}},
 			"has 1048577 bytes":   {Put: []Put{{k, large}}},
 			"limit is 8388608":    {Put: slices.Repeat([]Put{{k, large[1:]}}, 8)},
 			"10001 operations":    {Delete: slices.Repeat([][]byte{k}, MaxTxnOperations+1)},

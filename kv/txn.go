@@ -12,7 +12,7 @@ import (
 // Limits of a request. One that exceeds them fails with stream.CodeValidation.
 const (
 	MaxPartitionBytes = 128
-	MaxKeyBytes       = 8 << 10
+	MaxKeyBytes       = 16 << 10
 	MaxValueBytes     = 1 << 20
 	// MaxEventBytes limits an event's data and partition key together. Every stream accepts
 	// records of this size.
@@ -36,6 +36,7 @@ type Txn struct {
 	DeleteRanges []Range
 	Delete       [][]byte
 	Put          []Put
+	Add          []Add
 	// DiscardEvents empties the partition's outboxes for these streams. Events that the relay is
 	// sending at that moment may still arrive.
 	DiscardEvents []string
@@ -44,12 +45,19 @@ type Txn struct {
 
 // Condition requires that the item at Key has Revision or, if Revision is 0, does not exist.
 type Condition struct {
-	Key      []byte
-	Revision uint64
+	Key      []byte `json:"key"`
+	Revision uint64 `json:"revision"`
 }
 
 // Put creates or replaces an item.
 type Put struct{ Key, Value []byte }
+
+// Add changes a counter without reading it, so concurrent transactions do not conflict. The counter
+// is an ordinary item; see [Item.Counter].
+type Add struct {
+	Key   []byte
+	Delta int64
+}
 
 // Event is a record for a stream.
 type Event struct {
@@ -153,7 +161,7 @@ func (t *Txn) check() error {
 	if n := len(t.DeleteRanges) + len(t.DiscardEvents); n > MaxTxnRanges {
 		return invalid("the transaction deletes %d ranges or outboxes; the limit is %d", n, MaxTxnRanges)
 	}
-	if n := t.size(); n > MaxTxnBytes {
+	if n := t.Size(); n > MaxTxnBytes {
 		return invalid("the transaction has %d bytes; the limit is %d", n, MaxTxnBytes)
 	}
 	return cmp.Or(
@@ -161,6 +169,7 @@ func (t *Txn) check() error {
 		firstError(t.DeleteRanges, Range.check),
 		firstError(t.Delete, checkKey),
 		firstError(t.Put, Put.check),
+		firstError(t.Add, func(a Add) error { return checkKey(a.Key) }),
 		firstError(t.DiscardEvents, stream.CheckFullName),
 		firstError(t.Emit, Event.check),
 	)
@@ -176,11 +185,11 @@ func firstError[T any](list []T, check func(T) error) error {
 }
 
 func (t *Txn) operations() int {
-	return len(t.If) + len(t.DeleteRanges) + len(t.Delete) + len(t.Put) + len(t.DiscardEvents) + len(t.Emit)
+	return len(t.If) + len(t.DeleteRanges) + len(t.Delete) + len(t.Put) + len(t.Add) + len(t.DiscardEvents) + len(t.Emit)
 }
 
-// size returns the bytes that count against MaxTxnBytes.
-func (t *Txn) size() (n int) {
+// Size returns the bytes that count against MaxTxnBytes.
+func (t *Txn) Size() (n int) {
 	for _, c := range t.If {
 		n += len(c.Key)
 	}
@@ -192,6 +201,9 @@ func (t *Txn) size() (n int) {
 	}
 	for _, p := range t.Put {
 		n += len(p.Key) + len(p.Value)
+	}
+	for _, a := range t.Add {
+		n += len(a.Key) + counterBytes
 	}
 	for _, name := range t.DiscardEvents {
 		n += len(name)
