@@ -47,6 +47,7 @@ type parser struct {
 	i        int // next byte
 	arena    *shape.Arena
 	mismatch string
+	verbatim bool // strings are not unescaped, so the body stays as it is
 }
 
 func (p *parser) space() {
@@ -105,6 +106,9 @@ func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 		if !p.fits(s, shape.GotMap) {
 			return shape.Value{}, p.skip()
 		}
+		if s.Kind == shape.Document {
+			return p.document()
+		}
 		return p.nested(s)
 	case '[':
 		if !p.fits(s, shape.GotList) {
@@ -123,6 +127,15 @@ func (p *parser) value(s *shape.Shape) (shape.Value, error) {
 	default:
 		return p.number(s)
 	}
+}
+
+// document returns the source text of an object. Its escape sequences are not checked.
+func (p *parser) document() (shape.Value, error) {
+	start := p.i
+	p.verbatim = true
+	err := p.skip()
+	p.verbatim = false
+	return shape.Value{Bytes: p.b[start:p.i:p.i], Set: true}, err
 }
 
 // nested reads a structure, list or map. The arena limits the recursion.
@@ -284,7 +297,7 @@ func (p *parser) string() ([]byte, error) {
 	if !plain && !utf8.Valid(text) {
 		return nil, ErrSyntax
 	}
-	if !escaped {
+	if !escaped || p.verbatim {
 		return text, nil
 	}
 	return unescape(text)

@@ -127,6 +127,12 @@ func (e *Encoder) Blob(b []byte) {
 	e.Bytes = append(e.Bytes, '"')
 }
 
+// Document writes a value that encodes itself.
+func (e *Encoder) Document(value shape.JSONAppender) {
+	e.value()
+	e.Bytes = value.AppendJSON(e.Bytes)
+}
+
 // Text writes a string. What is not UTF-8 becomes the replacement character.
 func (e *Encoder) Text(s string) {
 	e.value()

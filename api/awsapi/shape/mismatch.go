@@ -29,6 +29,7 @@ var javaClass = map[Got]string{
 var takes = [...]uint8{
 	String: 1 << GotString, Blob: 1<<GotString | 1<<GotBlob, Integer: 1 << GotNumber, Long: 1 << GotNumber, Double: 1 << GotNumber,
 	Boolean: 1<<GotBoolean | 1<<GotString, Timestamp: 1 << GotNumber, List: 1 << GotList, Map: 1 << GotMap, Structure: 1 << GotMap,
+	Document: 1 << GotMap,
 }
 
 // Mismatch is the service's message for a value whose form does not fit its
@@ -47,7 +48,7 @@ func Mismatch(want Kind, got Got) string {
 		return structure
 	case want == List:
 		return "Expected list or null"
-	case want == Map:
+	case want == Map || want == Document:
 		return "Expected map or null"
 	case want == Structure:
 		return "Expected null"

@@ -79,3 +79,11 @@ func (o Out) Texts(name string, values ...string) {
 		}
 	})
 }
+
+// JSONAppender appends its JSON form to a buffer.
+type JSONAppender interface{ AppendJSON(dst []byte) []byte }
+
+// Document writes a value of kind Document. It panics unless the protocol is JSON.
+func (o Out) Document(value JSONAppender) {
+	o.Encoder.(interface{ Document(JSONAppender) }).Document(value)
+}

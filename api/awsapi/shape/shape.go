@@ -26,9 +26,12 @@ const (
 	List
 	Map // of strings to Element
 	Structure
+	// Document is a JSON object that the operation parses itself: Value.Bytes is its source text. It
+	// counts as one value, however large it is. Only the JSON protocols support it.
+	Document
 )
 
-var kindNames = [...]string{"", "String", "Blob", "Integer", "Long", "Double", "Boolean", "Timestamp", "List", "Map", "Structure"}
+var kindNames = [...]string{"", "String", "Blob", "Integer", "Long", "Double", "Boolean", "Timestamp", "List", "Map", "Structure", "Document"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) {

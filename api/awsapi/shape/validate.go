@@ -286,7 +286,7 @@ func (s *Shape) constraints() []string {
 // text is how the service prints v.
 func (c *checker) text(s *Shape, v Value) string {
 	switch s.Kind {
-	case String:
+	case String, Document:
 		return string(v.Bytes)
 	case Blob:
 		return BlobText(len(v.Bytes))
