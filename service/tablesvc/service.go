@@ -1,20 +1,39 @@
 // Package tablesvc serves tables through the DynamoDB API, and sends their changes to streams.
+// See docs/tables.md.
 package tablesvc
 
 import (
 	"context"
+	"runtime/debug"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/tablesvc/internal/dynamodb"
+	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
 
 // Service is the table service of one node.
-type Service struct{ env *service.Env }
+type Service struct {
+	env    *service.Env
+	tables *store.Store
+}
 
 // New returns the table service.
-func New(env *service.Env) *Service { return &Service{env: env} }
+func New(env *service.Env) *Service {
+	heap := min(debug.SetMemoryLimit(-1), memory.Plenty) // a negative argument only reads the limit
+	return &Service{env: env, tables: store.New(store.Config{
+		KV: env.KV, DescribeStream: env.Broker.DescribeStream, Home: env.Home, MemoryBytes: heap / 10, Now: env.Now, Logger: env.Logger,
+	})}
+}
 
 // Register implements service.Service.
-func (s *Service) Register(*service.Registry) error { return nil }
+func (s *Service) Register(r *service.Registry) error {
+	r.AWS(dynamodb.Service(s.tables))
+	return registerMetrics(r.Metrics(), s.tables)
+}
 
 // Run implements service.Service.
-func (s *Service) Run(context.Context) error { return nil }
+func (s *Service) Run(ctx context.Context) error {
+	s.tables.Run(ctx)
+	return nil
+}

@@ -1,0 +1,81 @@
+package dynamodb
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
+)
+
+const maxTags = 50
+
+var (
+	tagKey         = text(1, 128)
+	tagList        = list(structure("Tag", required("Key", tagKey, ""), required("Value", text(0, 256), "")), nil)
+	resourceMember = required("ResourceArn", text(1, 1283), "the table's ARN")
+)
+
+func (c call) addTags(t *store.Table) error {
+	for _, tag := range c.List("Tags") {
+		if t.Tags == nil {
+			t.Tags = map[string]string{}
+		}
+		if t.Tags[tag.Text("Key")] = tag.Text("Value"); len(t.Tags) > maxTags {
+			return invalidParameter("A table can have at most %d tags", maxTags)
+		}
+	}
+	return nil
+}
+
+func (s service) tagResource() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "TagResource", Doc: "Adds or replaces tags of a table, which can have 50.",
+		Input:  structure("TagResourceInput", resourceMember, required("Tags", tagList, "")),
+		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
+		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
+			_, err := c.alter(ctx, c.addTags)
+			return nil, err
+		}),
+	}
+}
+
+func (s service) untagResource() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "UntagResource", Doc: "Removes tags from a table.",
+		Input:  structure("UntagResourceInput", resourceMember, required("TagKeys", list(tagKey, nil), "")),
+		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
+		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
+			_, err := c.alter(ctx, func(t *store.Table) error {
+				for _, key := range texts(c.Get("TagKeys")) {
+					delete(t.Tags, key)
+				}
+				return nil
+			})
+			return nil, err
+		}),
+	}
+}
+
+func (s service) listTagsOfResource() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "ListTagsOfResource", Doc: "Returns all tags of a table in one page.",
+		Input:  structure("ListTagsOfResourceInput", resourceMember, unsupported("NextToken", anyText)),
+		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
+		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
+			t, err := c.describe(ctx)
+			return func(o shape.Out) {
+				o.List("Tags", func(o shape.Out) {
+					for _, key := range slices.Sorted(maps.Keys(t.Tags)) {
+						o.Item(func(o shape.Out) {
+							o.Text("Key", key)
+							o.Text("Value", t.Tags[key])
+						})
+					}
+				})
+			}, err
+		}),
+	}
+}

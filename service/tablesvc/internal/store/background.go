@@ -1,0 +1,171 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	minPause = time.Second
+	maxPause = 15 * time.Second
+	// idleFactor keeps the search for work to about 5% of a core, however many tables there are.
+	idleFactor = 20
+	// tableSlice is how long one table's backfill or expiry runs before the next table's.
+	tableSlice    = time.Second
+	sweepInterval = temporaryLifetime / 2
+	warnInterval  = time.Minute
+)
+
+// Run backfills indexes, expires items and watches destinations in the partitions that this node
+// leads, until ctx ends. Every step is a conditional commit, so two nodes may safely overlap.
+func (s *Store) Run(ctx context.Context) {
+	var sweptAt time.Time
+	quietSince := time.Now()
+	for pause := minPause; ; {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+		if !s.cfg.KV.InUse() {
+			continue
+		}
+		began, now := time.Now(), s.cfg.Now()
+		p := pass{sweep: now.Sub(sweptAt).Abs() >= sweepInterval}
+		err := p.run(ctx, s)
+		if p.sweep && !p.sweepFailed {
+			sweptAt = now
+		}
+		if err == nil {
+			quietSince = began
+		} else if time.Since(quietSince) >= warnInterval && ctx.Err() == nil { // an election is not worth a warning
+			quietSince = began
+			s.cfg.Logger.Warn("background work on tables is failing; will retry", "error", err)
+		}
+		pause = min(max(idleFactor*time.Since(began), minPause), maxPause)
+		if p.more {
+			pause = 0
+		}
+	}
+}
+
+// Captures returns the recent status of the destinations in the partitions that this node leads.
+func (s *Store) Captures() []CaptureStatus {
+	if all := s.captures.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// pass is one round of background work. An error in one table does not stop the others.
+type pass struct {
+	sweep, sweepFailed bool
+	more               bool // work remains
+	captures           []CaptureStatus
+	err                error // the first one
+}
+
+func (p *pass) note(what string, err error) {
+	if err != nil && p.err == nil && !isConflict(err) && !errors.Is(err, errStale) {
+		p.err = fmt.Errorf("%s: %w", what, err)
+	}
+}
+
+func (p *pass) run(ctx context.Context, s *Store) error {
+	p.note("list partitions", eachPage(ctx, s.cfg.KV, registry, kv.Range{}, func(rows []kv.Item) error {
+		for _, row := range rows {
+			partition := kv.Partition(row.Key)
+			// The names differ for an account and region that have since become the cluster's own.
+			if session := s.Session(s.realmOf(partition)); session.partition == partition && s.cfg.KV.Leads(partition) {
+				p.note(string(partition), p.partition(ctx, session))
+			}
+		}
+		return nil
+	}))
+	s.captures.Store(&p.captures)
+	return p.err
+}
+
+func (p *pass) partition(ctx context.Context, s *Session) error {
+	if p.sweep {
+		if err := s.sweep(ctx); err != nil {
+			p.sweepFailed = true
+			p.note("delete old request tokens", err)
+		}
+	}
+	// These rows are read before the tables. A destination that is enabled later deletes its row.
+	draining, err := s.kv.Scan(ctx, s.partition, kv.Query{Range: kv.Prefix([]byte{spaceDraining})})
+	if err != nil {
+		return err
+	}
+	inUse := map[string]bool{}
+	err = eachPage(ctx, s.kv, s.partition, kv.Prefix([]byte{spaceWork}), func(rows []kv.Item) error {
+		for _, row := range rows {
+			t, err := s.Describe(ctx, string(row.Key[1:]))
+			if stream.CodeOf(err) == stream.CodeNotFound {
+				continue
+			} else if err != nil {
+				return err
+			}
+			if t.Captured() {
+				inUse[t.Destination.Stream] = true
+				p.note("check the destination of "+t.Name, p.watch(ctx, s, t))
+			}
+			p.note("backfill "+t.Name, p.backfill(ctx, s, t))
+			p.note("expire items of "+t.Name, p.expire(ctx, s, t))
+			s.Close()
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, row := range draining.Items {
+		if !inUse[string(row.Key[1:])] {
+			p.note("drain change records", s.drain(ctx, row))
+		}
+	}
+	return nil
+}
+
+func (p *pass) watch(ctx context.Context, s *Session, t *Table) error {
+	status, err := s.CaptureStatus(ctx, t)
+	if err == nil {
+		p.captures = append(p.captures, status)
+	}
+	return err
+}
+
+func (p *pass) backfill(ctx context.Context, s *Session, t *Table) (err error) {
+	for began := time.Now(); t.backfilling() != nil; {
+		if time.Since(began) >= tableSlice {
+			p.more = true
+			return nil
+		}
+		if err := s.backfill(ctx, t); err != nil {
+			return err
+		}
+		if t, err = s.Describe(ctx, t.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *pass) expire(ctx context.Context, s *Session, t *Table) (err error) {
+	if t.Expiry == nil {
+		return nil
+	}
+	// The first page skips the storage engine's tombstones, so its time is not counted.
+	next, err := s.expire(ctx, t.Name, nil)
+	for began := time.Now(); next != nil && time.Since(began) < tableSlice; {
+		next, err = s.expire(ctx, t.Name, next)
+	}
+	p.more = p.more || next != nil
+	return err
+}
