@@ -30,6 +30,7 @@ type Broker struct {
 	log     *slog.Logger
 	account metadata.Account
 	meta    *metadata.Machine
+	onPut   func(string, []PutRecord, []PutResult, error) // may be nil
 
 	cluster     *cluster.Cluster
 	controller  *controller.Controller
@@ -75,7 +76,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 // assemble creates the broker's parts, each after those that it depends on.
 func assemble(cfg Config, deps Deps) *Broker {
 	b := &Broker{
-		cfg: cfg, log: cmp.Or(deps.Logger, slog.New(slog.DiscardHandler)),
+		cfg: cfg, onPut: deps.OnPut, log: cmp.Or(deps.Logger, slog.New(slog.DiscardHandler)),
 		account: metadata.Account{ID: cfg.Account, Region: cfg.Region},
 	}
 	b.meta = metadata.New(metadata.Config{Account: b.account, Logger: b.log, Changed: func(ids []stream.StreamID) { b.control.Wake(ids) }})

@@ -110,6 +110,9 @@ type Deps struct {
 	OnCorrupt func(group uint32, err error)
 	// OnErased is called when this node's replica of a group, and any corruption in it, is erased. It may be nil.
 	OnErased func(group uint32)
+	// OnPut is called with the outcome of each Put and PutOnce, but not for records that other nodes
+	// forward to this one. It must be safe for concurrent use and keep no argument. It may be nil.
+	OnPut func(name string, records []PutRecord, results []PutResult, err error)
 
 	// Register, if set, is called once before any group is opened. Services use it to add their
 	// kinds of group and their peer calls.

@@ -92,7 +92,11 @@ func (b *Broker) Watch(ctx context.Context, name, shard string, next stream.Posi
 //
 // An error that says that nothing was stored refers to this call only, not to earlier attempts.
 func (b *Broker) PutOnce(ctx context.Context, name string, once stream.Once, records []PutRecord) ([]PutResult, error) {
-	return b.ingest.PutOnce(ctx, name, once, records)
+	results, err := b.ingest.PutOnce(ctx, name, once, records)
+	if b.onPut != nil {
+		b.onPut(name, records, results, err)
+	}
+	return results, err
 }
 
 // Put stores records and returns when each is durable or rejected, with one result per record.
@@ -102,5 +106,9 @@ func (b *Broker) PutOnce(ctx context.Context, name string, once stream.Once, rec
 // Keys and data are never modified. They are not retained either, except that after any error they
 // may still be read for a while.
 func (b *Broker) Put(ctx context.Context, name string, records []PutRecord) ([]PutResult, error) {
-	return b.ingest.Put(ctx, name, records)
+	results, err := b.ingest.Put(ctx, name, records)
+	if b.onPut != nil {
+		b.onPut(name, records, results, err)
+	}
+	return results, err
 }

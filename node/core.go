@@ -17,8 +17,14 @@ type core struct{ n *Node }
 
 func (c core) Register(r *service.Registry) error {
 	n, home := c.n, c.n.home()
+	exported := observe.NewCloudWatch(r.Metrics(), n.broker.ShardStats, c.exists, time.Now)
 	r.AWS(kinesis.Service(n.broker, kinesis.Config{
-		Observe: observe.NewCloudWatch(r.Metrics(), n.broker.ShardStats, c.exists, time.Now).Used,
+		Observe: func(u kinesis.Usage) {
+			exported.Used(u)
+			if !u.Failed || c.exists(u.Stream, u.Consumer) { // a failed call can name anything
+				n.recorder.KinesisCall(u)
+			}
+		},
 		// Channels are delivery streams that are managed through the Kinesis API.
 		Fits: n.delivery.Admit, MakeTable: n.delivery.CreateChannelTable, DropTable: n.delivery.DropChannelTable,
 	}))

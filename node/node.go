@@ -32,6 +32,7 @@ import (
 	"github.com/runnel-io/runnel/raftlog/transport"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -113,6 +114,7 @@ type Node struct {
 	servers    *servers
 	services   *service.Set
 	delivery   *deliverysvc.Service
+	recorder   *metricsvc.Recorder
 	inProcess  inProcess
 
 	failOnce sync.Once
@@ -194,7 +196,14 @@ func (n *Node) openBroker(ctx context.Context) error {
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
 		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
-		Kinds: Kinds(), Register: func(c *kernel.Cluster) { n.hostKinds(c, cfg) },
+		Kinds: Kinds(),
+		Register: func(c *kernel.Cluster) {
+			n.hostKinds(c, cfg)
+			n.recorder = metricsvc.NewRecorder(c, n.home(), n.budget.Bodies/2)
+		},
+		OnPut: func(name string, records []broker.PutRecord, results []broker.PutResult, err error) {
+			n.recorder.StreamPut(name, records, results, err)
+		},
 	}
 	if n.peers != nil {
 		var err error

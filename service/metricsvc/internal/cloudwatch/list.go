@@ -1,0 +1,83 @@
+package cloudwatch
+
+import (
+	"context"
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+)
+
+const pageMetrics = 500
+
+func (a *api) listMetrics() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "ListMetrics", Doc: "Lists the metrics that have received data in the last two weeks, up to 500 on a page.",
+		Notes: []string{"a metric that exists only in the memory of an unreachable node is not listed."},
+		Input: structure("ListMetricsInput",
+			optional("Namespace", shortName, "selects this namespace"),
+			optional("MetricName", shortName, "selects this name"),
+			optional("Dimensions", list(structure("DimensionFilter",
+				required("Name", shortName, "the dimension's name"),
+				optional("Value", printable(1024), "the default is any value"),
+			), 0, 10), "selects metrics that have at least these dimensions"),
+			tokenMember,
+			optional("RecentlyActive", enum("PT3H"), "selects metrics that have received data in the last three hours"),
+			optional("IncludeLinkedAccounts", boolean, "adds OwningAccounts to the response; no accounts are linked"),
+			optional("OwningAccount", shortName, "must be the caller's account"),
+		),
+		Errors: []string{codeValue}, Resource: awsapi.WholeAccount, Handle: a.reading(a.list),
+	}
+}
+
+func (a *api) list(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+	if err := checkAccount(r.Caller.Realm, r.Struct, "OwningAccount"); err != nil {
+		return nil, err
+	}
+	f := series.Filter{
+		Realm: r.Caller.Realm, Namespace: r.Text("Namespace"), Name: r.Text("MetricName"), Dimensions: dimensionsOf(r.Struct),
+		SinceMs: a.now().UnixMilli() - twoWeeksMs, Limit: pageMetrics,
+	}
+	if r.Has("RecentlyActive") {
+		f.SinceMs = a.now().UnixMilli() - 3*series.HourMs
+	}
+	after, err := base64.RawURLEncoding.DecodeString(r.Text("NextToken"))
+	if err != nil || len(after) > 0 && !strings.HasPrefix(string(after), f.Prefix()) {
+		return nil, errorf(codeValue, "The NextToken does not belong to this listing.")
+	}
+	f.After = series.ID(after)
+	ids, next, err := a.backend.List(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	withOwners := r.Bool("IncludeLinkedAccounts")
+	return func(o shape.Out) {
+		writeList(o, "Metrics", ids, func(id series.ID) {
+			m := id.Metric()
+			o.Text("Namespace", m.Namespace)
+			o.Text("MetricName", m.Name)
+			writeList(o, "Dimensions", m.Dimensions, func(d series.Dimension) {
+				o.Text("Name", d.Name)
+				o.Text("Value", d.Value)
+			})
+		})
+		if next != "" {
+			o.Text("NextToken", base64.RawURLEncoding.EncodeToString([]byte(next)))
+		}
+		if withOwners {
+			o.Texts("OwningAccounts", slices.Repeat([]string{f.Realm.Account}, len(ids))...)
+		}
+	}, nil
+}
+
+// writeList writes a list of structures. members writes the members of one to o.
+func writeList[T any](o shape.Out, name string, elements []T, members func(T)) {
+	o.List(name, func(shape.Out) {
+		for _, e := range elements {
+			o.Item(func(shape.Out) { members(e) })
+		}
+	})
+}

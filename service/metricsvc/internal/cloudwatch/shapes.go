@@ -1,0 +1,99 @@
+package cloudwatch
+
+import (
+	"bytes"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+	"github.com/runnel-io/runnel/stream"
+)
+
+func structure(name string, members ...shape.Member) *shape.Shape {
+	return &shape.Shape{Kind: shape.Structure, Name: name, Members: members}
+}
+
+func required(name string, s *shape.Shape, doc string) shape.Member {
+	return shape.Member{Name: name, Shape: s, Doc: doc, Required: true}
+}
+
+func optional(name string, s *shape.Shape, doc string) shape.Member {
+	return shape.Member{Name: name, Shape: s, Doc: doc}
+}
+
+func list(of *shape.Shape, least, most int64) *shape.Shape {
+	return &shape.Shape{Kind: shape.List, Element: of, Bounds: shape.Between(least, most)}
+}
+
+func text(least, most int64) *shape.Shape {
+	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(least, most)}
+}
+
+func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
+
+// printable is a text that can be part of a series.ID and of a Prometheus label.
+func printable(most int64) *shape.Shape {
+	s := text(1, most)
+	s.Pattern = &shape.Pattern{Text: `[^\x00-\x1F\x7F]*`, Good: "a", Bad: "\n", Match: func(b []byte) bool {
+		return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r == 0x7f })
+	}}
+	return s
+}
+
+var (
+	boolean   = &shape.Shape{Kind: shape.Boolean}
+	double    = &shape.Shape{Kind: shape.Double}
+	positive  = &shape.Shape{Kind: shape.Integer, Bounds: shape.AtLeast(1)}
+	timestamp = &shape.Shape{Kind: shape.Timestamp}
+	shortName = printable(255)
+	unit      = enum("Seconds", "Microseconds", "Milliseconds", "Bytes", "Kilobytes", "Megabytes", "Gigabytes", "Terabytes",
+		"Bits", "Kilobits", "Megabits", "Gigabits", "Terabits", "Percent", "Count",
+		"Bytes/Second", "Kilobytes/Second", "Megabytes/Second", "Gigabytes/Second", "Terabytes/Second",
+		"Bits/Second", "Kilobits/Second", "Megabits/Second", "Gigabits/Second", "Terabits/Second", "Count/Second", "None")
+
+	namespaceMember  = required("Namespace", shortName, "the metric's namespace")
+	nameMember       = required("MetricName", shortName, "the metric's name")
+	dimensionsMember = optional("Dimensions", list(structure("Dimension",
+		required("Name", shortName, "unique within the metric"),
+		required("Value", printable(1024), "the dimension's value"),
+	), 0, 30), "all of the metric's dimensions, in any order")
+	startMember  = required("StartTime", timestamp, "inclusive; rounded down to a minute")
+	endMember    = required("EndTime", timestamp, "exclusive; rounded up to a minute")
+	periodMember = required("Period", positive, "seconds for each data point, a multiple of 60")
+	unitMember   = optional("Unit", unit, "selects the data that have this unit")
+	tokenMember  = optional("NextToken", text(0, 2*series.MaxIDBytes), "from the previous page")
+)
+
+func dimensionsOf(s shape.Struct) (all []series.Dimension) {
+	for _, d := range s.List("Dimensions") {
+		all = append(all, series.Dimension{Name: d.Text("Name"), Value: d.Text("Value")})
+	}
+	return all
+}
+
+// idOf returns the metric that the members MetricName and Dimensions of s name.
+func idOf(realm stream.Realm, namespace string, s shape.Struct) (series.ID, error) {
+	m := series.Metric{Realm: realm, Namespace: namespace, Name: s.Text("MetricName"), Dimensions: dimensionsOf(s)}
+	if m.Name == "" || slices.Contains(m.Dimensions, series.Dimension{}) {
+		return "", errorf(codeMissing, "A metric or a dimension is null.")
+	}
+	for i, d := range m.Dimensions {
+		if slices.ContainsFunc(m.Dimensions[:i], func(other series.Dimension) bool { return other.Name == d.Name }) {
+			return "", errorf(codeValue, "The metric %q has the dimension %q twice.", m.Name, d.Name)
+		}
+	}
+	id := m.ID()
+	if len(id) > series.MaxIDBytes {
+		return "", errorf(codeValue, "The namespace, name and dimensions of the metric %q take %d bytes; the limit is %d.", m.Name, len(id), series.MaxIDBytes)
+	}
+	return id, nil
+}
+
+// checkAccount rejects a member that names an account other than the caller's.
+func checkAccount(realm stream.Realm, s shape.Struct, member string) error {
+	if s.Has(member) && s.Text(member) != realm.Account {
+		return errorf(codeValue, "Runnel does not serve linked accounts: %s must be %s.", member, realm.Account)
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package cloudwatch
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+)
+
+const maxStatisticsPoints = 1440
+
+var statisticNames = []string{"SampleCount", "Average", "Sum", "Minimum", "Maximum"}
+
+// statistic returns the statistic of s that has one of statisticNames.
+func statistic(s series.Stats, name string) float64 {
+	return [...]float64{s.Count, s.Sum / s.Count, s.Sum, s.Min, s.Max}[slices.Index(statisticNames, name)]
+}
+
+func checkStatistic(name string) error {
+	if !slices.Contains(statisticNames, name) {
+		return errorf(codeValue, "Runnel does not serve the statistic %q. It serves %s.", name, strings.Join(statisticNames, ", "))
+	}
+	return nil
+}
+
+func (a *api) getMetricStatistics() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "GetMetricStatistics", Doc: "Returns statistics of one metric for up to 1,440 periods, oldest first.",
+		Notes: []string{"if samples may be missing, the response's Label ends in \"(partial: REASON)\"."},
+		Input: structure("GetMetricStatisticsInput", namespaceMember, nameMember, dimensionsMember, startMember, endMember, periodMember,
+			optional("Statistics", list(enum(statisticNames...), 0, 5), "at least one"),
+			optional("ExtendedStatistics", list(shortName, 0, 10), "not served"),
+			unitMember,
+		),
+		Errors: []string{codeValue, codeCombination, codeMissing}, Resource: awsapi.WholeAccount, Handle: a.reading(a.statistics),
+	}
+}
+
+// windowOf combines the times of r, the names in metric, and the Period and Unit of stat.
+func windowOf(r *awsapi.Request, metric, stat shape.Struct) (w series.Window, err error) {
+	startMs, endMs, seconds := r.Int("StartTime", 0), r.Int("EndTime", 0), stat.Int("Period", 0)
+	switch {
+	case startMs >= endMs:
+		return w, errorf(codeValue, "The parameter StartTime must be less than parameter EndTime.")
+	case startMs < 0:
+		return w, errorf(codeValue, "The parameter StartTime must not be before 1970.")
+	case seconds%60 != 0:
+		return w, errorf(codeValue, "The parameter Period must be a multiple of 60: Runnel does not serve high-resolution data.")
+	}
+	w = series.Window{Unit: stat.Text("Unit"), From: startMs / series.MinuteMs, To: (endMs-1)/series.MinuteMs + 1, Period: seconds / 60}
+	w.ID, err = idOf(r.Caller.Realm, metric.Text("Namespace"), metric)
+	return w, err
+}
+
+func (a *api) statistics(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+	wanted := slices.DeleteFunc(slices.Clone(statisticNames), func(name string) bool {
+		return !slices.ContainsFunc(r.Get("Statistics").Items, func(v shape.Value) bool { return v.View() == name })
+	})
+	w, err := windowOf(r, r.Struct, r.Struct)
+	if err != nil {
+		return nil, err
+	}
+	// The limit applies before rounding, so that the last 24 hours can be read by the minute.
+	switch periods := (r.Int("EndTime", 0) - r.Int("StartTime", 0)) / (w.Period * series.MinuteMs); {
+	case r.Len("ExtendedStatistics") > 0:
+		return nil, errorf(codeValue, "Runnel does not serve ExtendedStatistics. Use Statistics.")
+	case len(wanted) == 0:
+		return nil, errorf(codeMissing, "The parameter Statistics is required.")
+	case periods > maxStatisticsPoints:
+		return nil, errorf(codeCombination, "The request covers %d data points; the limit is %d. Increase Period or shorten the time range.", periods, maxStatisticsPoints)
+	}
+	result, err := a.backend.NewReader().Read(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	label := r.Text("MetricName")
+	if len(result.Gaps) > 0 { // the response has no other place for it
+		label += " (partial: " + strings.Join(result.Gaps, "; ") + ")"
+	}
+	return func(o shape.Out) {
+		o.Text("Label", label)
+		writeList(o, "Datapoints", result.Points, func(p series.Point) {
+			o.Time("Timestamp", p.Minute*series.MinuteMs)
+			for _, name := range wanted {
+				o.Float(name, statistic(p.Stats, name))
+			}
+			o.Text("Unit", p.Unit)
+		})
+	}, nil
+}

@@ -1,0 +1,159 @@
+package metricsvc
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const peerTimeout = 3 * time.Second
+
+// reader reads the whole cluster's metrics for one request.
+//
+// It must ask the nodes before the store. A node releases a chunk only after saving it, so in that
+// order a chunk is found in at least one of the two places.
+type reader struct {
+	*metrics
+
+	nodes  []string // that have responded so far; a failed one is not waited for again
+	failed []string
+}
+
+// NewReader implements cloudwatch.Backend.
+func (s *metrics) NewReader() cloudwatch.Reader { return s.newReader() }
+
+func (s *metrics) newReader() *reader {
+	c := s.local.cluster
+	r := &reader{metrics: s, nodes: []string{c.NodeID()}}
+	for _, n := range c.Topology().Nodes {
+		if !c.Standalone() && n.State != metadata.NodeRemoved && n.ID != c.NodeID() {
+			r.nodes = append(r.nodes, n.ID)
+		}
+	}
+	return r
+}
+
+// askAll runs a call on all nodes at once and returns the responses that arrive.
+func askAll[Req, Resp any](ctx context.Context, r *reader, call cluster.Call[Req, Resp], req Req) (responses []Resp) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, node := range r.nodes {
+		calls.Go(func() {
+			response, err := cluster.AtNode(ctx, r.local.cluster, node, call, req)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				r.log.Debug("cannot read a node's metrics", "node", node, "error", err)
+				r.failed = append(r.failed, node)
+			} else {
+				responses = append(responses, response)
+			}
+		})
+	}
+	calls.Wait()
+	r.nodes = slices.DeleteFunc(r.nodes, func(node string) bool { return slices.Contains(r.failed, node) })
+	return responses
+}
+
+// Read implements cloudwatch.Reader.
+func (r *reader) Read(ctx context.Context, w series.Window) (series.Result, error) {
+	m := w.ID.Metric()
+	builtIn := cloudwatch.Reserved(m.Namespace)
+	if builtIn && !usage.Recorded(m) {
+		return series.Result{Gaps: []string{fmt.Sprintf("Runnel does not record %s of %s with these dimensions", m.Name, m.Namespace)}}, nil
+	}
+	newest := r.env.Now().UnixMilli()/series.HourMs + cloudwatch.MaxFutureHours + 1 // another node's clock may be ahead
+	req := readRequest{w.ID, max(w.From/series.HourMinutes, r.firstHour()), min((w.To-1)/series.HourMinutes, newest)}
+	if req.FirstHour > req.LastHour {
+		return series.Result{}, nil
+	}
+	sum, counted, lostBeforeMs := series.NewSum(w), map[uint64]bool{}, int64(0)
+	for _, response := range askAll(ctx, r, callRead, req) {
+		lostBeforeMs = max(lostBeforeMs, response.LostBeforeMs)
+		for _, c := range response.Chunks {
+			counted[c.Tag] = true
+			if err := sum.Add(c); err != nil {
+				return series.Result{}, err
+			}
+		}
+	}
+	fromMs := w.From * series.MinuteMs
+	if builtIn {
+		createdMs := r.createdMs(m)
+		if createdMs == 0 && len(counted) == 0 { // nothing suggests that the resource ever existed
+			createdMs = math.MaxInt64
+		}
+		gaps := r.gaps(max(fromMs, createdMs), max(lostBeforeMs, r.nodeRemovedMs.Load()))
+		return series.Result{Points: sum.Points(), Gaps: gaps}, nil
+	}
+	err := r.store.Chunks(ctx, w.ID, req.FirstHour, req.LastHour, func(c series.Chunk) error {
+		if counted[c.Tag] {
+			return nil
+		}
+		return sum.Add(c)
+	})
+	return series.Result{Points: sum.Points(), Gaps: r.gaps(fromMs, lostBeforeMs)}, err
+}
+
+// gaps returns the reasons why samples since fromMs may be missing.
+func (r *reader) gaps(fromMs, lostBeforeMs int64) (gaps []string) {
+	for _, node := range r.failed {
+		gaps = append(gaps, "node "+node+" did not respond")
+	}
+	if fromMs < lostBeforeMs {
+		gaps = append(gaps, "not every node has its samples from before "+time.UnixMilli(lostBeforeMs).UTC().Format(time.RFC3339))
+	}
+	return gaps
+}
+
+// createdMs returns when the resource of a built-in metric was created, or 0 if it does not exist.
+func (r *reader) createdMs(m series.Metric) int64 {
+	for _, d := range m.Dimensions {
+		if stream.CheckName(d.Value) != nil { // it could be the full name of another account's resource
+			continue
+		}
+		switch name := r.env.Home.Full(m.Realm, d.Value); d.Name {
+		case usage.StreamName:
+			if info, err := r.env.Broker.Lookup(name); err == nil {
+				return info.CreatedMs
+			}
+		case usage.DeliveryStreamName:
+			if info, err := r.env.Broker.LookupDelivery(name); err == nil {
+				return info.CreatedMs
+			}
+		}
+	}
+	return 0
+}
+
+// List implements cloudwatch.Backend.
+func (s *metrics) List(ctx context.Context, f series.Filter) (ids []series.ID, next series.ID, err error) {
+	limit := f.Limit
+	f.Limit++ // shows whether there is another page
+	for _, response := range askAll(ctx, s.newReader(), callList, f) {
+		ids = append(ids, response.IDs...)
+	}
+	if !cloudwatch.Reserved(f.Namespace) {
+		var saved []series.ID
+		if saved, next, err = s.store.List(ctx, f); err != nil {
+			return nil, "", err
+		}
+		ids = slices.DeleteFunc(append(ids, saved...), func(id series.ID) bool { return next != "" && id > next })
+	}
+	if ids = series.First(ids, f.Limit); len(ids) > limit {
+		return ids[:limit], ids[limit-1], nil
+	}
+	return ids, next, nil
+}

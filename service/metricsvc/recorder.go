@@ -1,0 +1,107 @@
+package metricsvc
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	defaultMemory = 32 << 20
+	// builtInHours is how long the metrics of AWS/Kinesis and AWS/Firehose are kept if memory allows.
+	builtInHours = 24
+)
+
+// Recorder holds the metrics in one node's memory and serves them to the other nodes. The node reports
+// its traffic to the methods of the embedded Meter. It is safe for concurrent use.
+type Recorder struct {
+	*usage.Meter
+
+	cluster   *cluster.Cluster
+	startedMs int64
+	wake      chan struct{} // signals that there are new samples
+
+	builtIn, custom           series.Table
+	builtInBytes, customBytes int64        // their limits
+	dropped                   atomic.Int64 // data that were discarded to keep those limits
+
+	draining sync.Mutex // makes readers wait for samples that are between the meter and the table
+}
+
+// NewRecorder registers the service's peer calls with a cluster that has not been opened yet. The
+// service uses about memoryBytes, or 32 MiB if that is 0.
+func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Recorder {
+	memoryBytes = cmp.Or(memoryBytes, defaultMemory)
+	r := &Recorder{
+		cluster: c, startedMs: c.NowMs(), wake: make(chan struct{}, 1),
+		builtInBytes: memoryBytes / 2, customBytes: memoryBytes / 4, // the rest is for the exporter and requests
+	}
+	r.Meter = usage.NewMeter(home, c.Now, r.signal)
+	cluster.Handle(c, callRead, r.serveRead)
+	cluster.Handle(c, callList, r.serveList)
+	return r
+}
+
+func (r *Recorder) signal() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// collect moves the meter's samples into the table of built-in metrics.
+func (r *Recorder) collect() {
+	r.draining.Lock()
+	defer r.draining.Unlock()
+	nowMs := r.cluster.NowMs()
+	trim := func() { r.dropped.Add(r.builtIn.Discard(nowMs/series.HourMs-builtInHours, r.builtInBytes)) }
+	trim()
+	r.Drain(func(d series.Datum) {
+		if r.builtIn.Add(nowMs, d); r.builtIn.Status().Bytes > r.builtInBytes {
+			trim()
+		}
+	})
+}
+
+var (
+	callRead = cluster.Call[readRequest, readResponse]{Name: "cloudwatch.read", Idempotent: true}
+	callList = cluster.Call[series.Filter, listResponse]{Name: "cloudwatch.list", Idempotent: true}
+)
+
+type readRequest struct {
+	ID        series.ID `json:"id"`
+	FirstHour int64     `json:"firstHour"`
+	LastHour  int64     `json:"lastHour"`
+}
+
+type readResponse struct {
+	Chunks []series.Chunk `json:"chunks"`
+	// LostBeforeMs is the time before which samples of this node may be gone.
+	LostBeforeMs int64 `json:"lostBeforeMs"`
+}
+
+type listResponse struct {
+	IDs []series.ID `json:"ids"`
+}
+
+func (r *Recorder) serveRead(_ context.Context, req readRequest) (readResponse, error) {
+	table, sinceMs := &r.custom, int64(0)
+	if cloudwatch.Reserved(req.ID.Metric().Namespace) {
+		r.collect()
+		table, sinceMs = &r.builtIn, r.startedMs
+	}
+	chunks := table.Chunks(req.ID, req.FirstHour, req.LastHour)
+	return readResponse{chunks, max(sinceMs, table.Status().LostBeforeMs)}, nil
+}
+
+func (r *Recorder) serveList(_ context.Context, f series.Filter) (listResponse, error) {
+	r.collect()
+	return listResponse{series.First(append(r.builtIn.List(f), r.custom.List(f)...), f.Limit)}, nil
+}
