@@ -35,7 +35,7 @@ type applier struct {
 	state groupRow
 	rows  encoder
 
-	written  map[string]writtenItem // by storage key
+	written  map[string]writtenItem // by storage key; also holds the items that were only read
 	cleared  []storage.Span         // ranges of items deleted, in order
 	counters [][]byte               // storage keys that were added to, in order
 
@@ -154,7 +154,11 @@ func (a *applier) current(k []byte) (itemState, error) {
 	if written && !planted.On(planted.KVBlindBatch) {
 		return w.itemState, nil
 	}
-	return readState(a.store, k)
+	state, err := readState(a.store, k)
+	if err == nil && !written { // transactions often share a condition, such as one on a schema
+		a.written[string(k)] = writtenItem{itemState: state, cleared: len(a.cleared)}
+	}
+	return state, err
 }
 
 func (a *applier) clearedSince(k []byte, w writtenItem) bool {

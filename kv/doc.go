@@ -20,6 +20,8 @@
 //		Put: []kv.Put{{Key: key, Value: next}},
 //	})
 //
+// If writers compete for a key, run that loop in a [Turn]. To count without conflicts, use [Add].
+//
 // # Outboxes
 //
 // A transaction can emit events for streams. They are stored with its writes, in one outbox per

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"reflect"
@@ -96,6 +97,10 @@ func (m *model) commit(p Partition, t Txn) string {
 	for _, put := range t.Put {
 		items[string(put.Key)] = Item{put.Key, put.Value, revision}
 	}
+	for _, add := range t.Add {
+		sum := items[string(add.Key)].Counter() + add.Delta
+		items[string(add.Key)] = Item{add.Key, binary.BigEndian.AppendUint64(nil, uint64(sum)), revision}
+	}
 	return fmt.Sprint(revision)
 }
 
@@ -140,6 +145,7 @@ func (m *model) drawTxn(t *rapid.T, p Partition) Txn {
 		DeleteRanges:  rapid.SliceOfN(genRange, 0, rarely()).Draw(t, "ranges"),
 		Delete:        rapid.SliceOfN(genKey, 0, rarely()).Draw(t, "delete"),
 		Put:           few(t, "put", 3, func(t *rapid.T) Put { return Put{genKey.Draw(t, "key"), genData.Draw(t, "value")} }),
+		Add:           few(t, "add", 2, func(t *rapid.T) Add { return Add{genKey.Draw(t, "key"), rapid.Int64().Draw(t, "delta")} }),
 		DiscardEvents: few(t, "discard", rarely(), streamName),
 		Emit:          few(t, "emit", 3, func(t *rapid.T) Event { return Event{streamName(t), "k", genData.Draw(t, "data")} }),
 	}

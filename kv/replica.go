@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
@@ -34,6 +35,8 @@ type replica struct {
 	// Both channels are unbuffered: a request that was not received has had no effect.
 	proposals chan *proposal
 	barriers  chan chan error
+
+	confirmedTerm atomic.Uint64 // see awaitBarrier
 
 	reads chan struct{} // holds a token for each read in progress
 	relay *relay
@@ -151,19 +154,33 @@ func (r *replica) serveBarriers() {
 	}
 }
 
-// read calls f once the store contains every transaction that was acknowledged before the call.
-func (r *replica) read(ctx context.Context, f func(from storage.Reader) error) error {
+// awaitBarrier returns once this replica is known to have led, and been up to date, during the call.
+func (r *replica) awaitBarrier(ctx context.Context) error {
+	// A node without peers cannot be deposed unawares, so one confirmation holds for its whole term.
+	leads, term := r.group.Raft.Leadership()
+	alone := leads && r.store.cluster.Standalone()
+	if alone && r.confirmedTerm.Load() == term {
+		return nil
+	}
 	confirmed := make(chan error, 1)
 	if err := send(ctx, r, r.barriers, confirmed); err != nil {
 		return err
 	}
 	select {
 	case err := <-confirmed:
-		if err != nil {
-			return err
+		if err == nil && alone {
+			r.confirmedTerm.Store(term)
 		}
+		return err
 	case <-ctx.Done():
 		return errCanceled(ctx)
+	}
+}
+
+// read calls f once the store contains every transaction that was acknowledged before the call.
+func (r *replica) read(ctx context.Context, f func(from storage.Reader) error) error {
+	if err := r.awaitBarrier(ctx); err != nil {
+		return err
 	}
 	if err := send(ctx, r, r.reads, struct{}{}); err != nil {
 		return err
@@ -190,6 +207,13 @@ func (r *replica) readError(err error) error {
 
 // send sends v unless the caller gives up or the replica closes first.
 func send[T any](ctx context.Context, r *replica, to chan<- T, v T) error {
+	if ctx.Err() == nil && r.ctx.Err() == nil {
+		select { // much cheaper than the select below
+		case to <- v:
+			return nil
+		default:
+		}
+	}
 	select {
 	case to <- v:
 		return nil
