@@ -31,10 +31,6 @@ func (s *Session) Create(ctx context.Context, t *Table) error {
 		return exists
 	case count.Counter() >= maxTables:
 		return stream.Errorf(stream.CodeLimitExceeded, "Subscriber limit exceeded: There is a limit of %d tables per account and region", maxTables)
-	case count.Revision == 0: // registered first, so that background work finds every table
-		if _, err := s.kv.Commit(ctx, registry, kv.Txn{Put: []kv.Put{{Key: []byte(s.partition)}}}); err != nil {
-			return err
-		}
 	}
 	t.ID, t.CreatedMs = uuid.New(), s.store.cfg.Now().UnixMilli()
 	err = s.save(ctx, t, kv.Txn{Add: []kv.Add{{Key: []byte{spaceTableCount}, Delta: 1}}})
@@ -44,8 +40,20 @@ func (s *Session) Create(ctx context.Context, t *Table) error {
 	return err
 }
 
+// register lets background work find the session's partition.
+func (s *Session) register(ctx context.Context) error {
+	row, err := s.kv.Get(ctx, registry, []byte(s.partition))
+	if err == nil && row.Revision == 0 {
+		_, err = s.kv.Commit(ctx, registry, kv.Txn{Put: []kv.Put{{Key: row.Key}}})
+	}
+	return err
+}
+
 // save commits txn together with a definition, unless the stored one has changed since t was read.
 func (s *Session) save(ctx context.Context, t *Table, txn kv.Txn) error {
+	if err := s.register(ctx); err != nil {
+		return err
+	}
 	for _, x := range t.allIndexes() {
 		if x.Number == 0 {
 			t.LastIndex++
