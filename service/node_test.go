@@ -120,3 +120,9 @@ func (n *testNode) expect(r *http.Request, status int, part string) {
 		n.t.Errorf("%s %s: %d %.500s, %v; want %d with %q", r.Method, r.URL.Path, response.StatusCode, body, err, status, part)
 	}
 }
+
+// serveAWS gives a node without miniature a new AWS listener, which it needs for each start.
+func (n *testNode) serveAWS(cfg *node.Config) {
+	cfg.HTTP, cfg.Auth = listen(n.t), auth.Off
+	n.url = "http://" + cfg.HTTP.Addr().String()
+}

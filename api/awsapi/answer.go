@@ -152,6 +152,9 @@ func (a *answer) failType(mismatch string) {
 }
 
 func (a *answer) failNaming(e *Error, member string) {
+	if e == errTooLarge && (a.protocol == Query || a.errorShapes != nil) { // their SDKs cannot parse an empty body
+		e = &Error{Code: "RequestEntityTooLarge", Message: "The request body exceeds 16 MiB.", Status: e.Status}
+	}
 	e = a.protocol.translate(e)
 	a.code = e.Code
 	if a.begun {

@@ -1,0 +1,202 @@
+package service_test
+
+import (
+	"context"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/testcluster"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/service/metricsvc"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	cloudWatchAction = "/?Version=2010-08-01&Action="
+	customMetric     = "Namespace=app&MetricName=m"
+	incomingRecords  = "Namespace=AWS/Kinesis&MetricName=IncomingRecords&Dimensions.member.1.Name=StreamName&Dimensions.member.1.Value=s"
+	releasedFormat   = metadata.VersionKinds - 1
+)
+
+var oneRecord = []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, 200)}}
+
+func supports(version uint32) func(*node.Config) {
+	return func(cfg *node.Config) { cfg.Broker.Supports = version }
+}
+
+// upgraded restarts a node of the released format with support for the key-value store.
+func upgraded(t *testing.T, old *testcluster.Node) *testNode {
+	n := &testNode{t: t, Node: old}
+	n.Stop()
+	n.Restart(supports(metadata.VersionKinds), n.serveAWS)
+	return n
+}
+
+func retry(t *testing.T, f func(context.Context) error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	for err := f(ctx); err != nil; err = f(ctx) {
+		if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func (n *testNode) putSample() {
+	n.expect(n.request("GET", n.url+cloudWatchAction+"PutMetricData&Namespace=app&MetricData.member.1.MetricName=m&MetricData.member.1.Value=1", ""), 200, "")
+}
+
+// putRecord has one put into the stream "s" acknowledged.
+func (n *testNode) putRecord() {
+	retry(n.t, func(ctx context.Context) error {
+		results, err := n.Broker().Put(ctx, "s", oneRecord)
+		if err != nil {
+			return err
+		}
+		return results[0].Err
+	})
+}
+
+// awaitSum waits until a metric has a sum, and is partial for a reason that begins with gap or else complete.
+func (n *testNode) awaitSum(metric string, sum float64, gap string) {
+	n.t.Helper()
+	at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
+	url := n.url + cloudWatchAction + "GetMetricStatistics&Statistics.member.1=Sum&Period=86400&StartTime=" + at(-time.Hour) + "&EndTime=" + at(time.Hour) + "&" + metric
+	retry(n.t, func(context.Context) error {
+		response, err := http.DefaultClient.Do(n.request("GET", url, ""))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		var got struct {
+			Label string  `xml:"GetMetricStatisticsResult>Label"`
+			Sum   float64 `xml:"GetMetricStatisticsResult>Datapoints>member>Sum"`
+		}
+		err = xml.NewDecoder(response.Body).Decode(&got)
+		if _, reason, partial := strings.Cut(got.Label, "(partial: "); got.Sum != sum || partial != (gap != "") || !strings.HasPrefix(reason, gap) {
+			return fmt.Errorf("%s: %s %+v, want %v and %q", metric, response.Status, got, sum, gap)
+		}
+		return err
+	})
+}
+
+func TestStreamMetricsLeaveTheFormatAlone(t *testing.T) {
+	t.Parallel()
+	n := upgraded(t, testcluster.Start(t, broker.Config{}, supports(releasedFormat)))
+	testcluster.Create(t, n.Client(t), "s", 1)
+	n.putRecord()
+	n.awaitSum(incomingRecords, 1, "")
+	n.expect(n.request("GET", n.url+cloudWatchAction+"ListMetrics", ""), 200, "IncomingBytes")
+	n.Stop()
+	n.Restart(n.serveAWS)
+	if version := n.Broker().Topology().Version; version != releasedFormat {
+		t.Errorf("the format version is %d", version)
+	}
+}
+
+func TestMetricsOnThreeNodes(t *testing.T) {
+	testenv.IntegrationOnly(t)
+	t.Parallel()
+	var nodes []*testNode
+	for _, old := range testcluster.StartCluster(t, 3, supports(releasedFormat)) {
+		nodes = append(nodes, upgraded(t, old))
+	}
+	first, last := nodes[0], nodes[2]
+	retry(t, func(ctx context.Context) error {
+		if err := first.Broker().CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); stream.CodeOf(err) != stream.CodeInUse {
+			return err
+		}
+		return nil
+	})
+	for _, n := range nodes {
+		n.putRecord() // two of the three are forwarded
+		n.putSample() // before the cluster is finalized
+	}
+	for _, n := range nodes {
+		n.awaitSum(incomingRecords, 3, "")
+		n.awaitSum(customMetric, 3, "")
+	}
+
+	retry(t, func(ctx context.Context) error {
+		return first.Broker().Change(ctx, broker.Change{Op: broker.ChangeFinalize, Version: metadata.VersionKinds})
+	})
+	retry(t, func(ctx context.Context) error {
+		page, err := first.KV().Scan(ctx, "cloudwatch", kv.Query{Range: kv.Prefix([]byte("c"))})
+		if err == nil && len(page.Items) != len(nodes) {
+			err = fmt.Errorf("%d chunks are saved", len(page.Items))
+		}
+		return err
+	})
+	first.awaitSum(customMetric, 3, "")    // each sample is now both in memory and in the store
+	retry(t, func(context.Context) error { // the store must keep its quorum when a node stops
+		c := first.Broker().Cluster()
+		if len(c.Replicas()) < int(c.Metadata().Founded()) {
+			return errors.New("the first node lacks a replica")
+		}
+		for _, r := range c.Replicas() {
+			if members := r.Raft.Members(); len(members) < 3 || slices.ContainsFunc(members, func(m raftlog.Member) bool { return !m.Voter }) {
+				return fmt.Errorf("group %d has the members %v", r.ID, members)
+			}
+		}
+		return nil
+	})
+
+	silent := "node " + last.ID() + " did not respond"
+	last.Stop()
+	first.awaitSum(incomingRecords, 2, silent)
+	first.awaitSum(customMetric, 3, silent)
+	last.Restart(last.serveAWS)
+	last.putSample()
+	last.awaitSum(incomingRecords, 2, "not every node has its samples")
+	first.awaitSum(customMetric, 4, "")
+}
+
+// BenchmarkMeterOnPuts reports the rate of puts that pass a second meter, relative to those that pass only
+// the node's own. Single records, without a network or a disk, are the worst case.
+//
+//	go test -run '^$' -bench MeterOnPuts -benchtime 100x ./service
+func BenchmarkMeterOnPuts(b *testing.B) {
+	n := testcluster.Start(b, broker.Config{})
+	testcluster.Create(b, n.Client(b), "s", 4)
+	second := metricsvc.NewRecorder(cluster.New(cluster.Config{}, cluster.Deps{Metadata: metadata.New(metadata.Config{})}), stream.Realm{}, 0)
+	round := func(metered bool) float64 {
+		var callers sync.WaitGroup
+		begun := time.Now()
+		for range 64 {
+			callers.Go(func() {
+				for range 50 {
+					results, err := n.Broker().Put(b.Context(), "s", oneRecord)
+					if err != nil || results[0].Err != nil {
+						b.Error(results, err)
+						return
+					}
+					if metered {
+						second.StreamPut("s", oneRecord, results, nil)
+					}
+				}
+			})
+		}
+		callers.Wait()
+		return time.Since(begun).Seconds()
+	}
+	var ratios []float64
+	for b.Loop() {
+		ratios = append(ratios, round(false)/round(true))
+	}
+	slices.Sort(ratios)
+	b.ReportMetric(ratios[len(ratios)/2], "ratio")
+}

@@ -1,0 +1,127 @@
+package cloudwatch
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+)
+
+var update = flag.Bool("update", false, "rewrite docs/cloudwatch-api.md")
+
+func TestDocument(t *testing.T) {
+	const file = "../../../../docs/cloudwatch-api.md"
+	var want bytes.Buffer
+	err := awsapi.WriteDocument(&want, "CloudWatch operations", Services(nil, nil)[0])
+	if err == nil && *update {
+		err = os.WriteFile(file, want.Bytes(), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want.Bytes()) {
+		t.Errorf("%s is out of date: go test ./service/metricsvc/internal/cloudwatch -update (%v)", file, err)
+	}
+}
+
+// inspector is a Backend that checks what the API lets through.
+type inspector struct{ t *testing.T }
+
+func (b inspector) Put(data []series.Datum) error {
+	for _, d := range data {
+		_, err := json.Marshal([]any{d, d.Sum / d.Count}) // fails unless the numbers are finite
+		if m := d.ID.Metric(); err != nil || m.ID() != d.ID || m.Name == "" || d.Count <= 0 || d.Min > d.Max || d.Minute < 0 {
+			b.t.Errorf("accepted %+v: %v", d, err)
+		}
+	}
+	return nil
+}
+
+func (b inspector) List(_ context.Context, f series.Filter) ([]series.ID, series.ID, error) {
+	if f.After != "" && f.After.Metric().Realm != f.Realm {
+		b.t.Errorf("accepted %+v", f)
+	}
+	return nil, "", nil
+}
+
+func (b inspector) NewReader() Reader { return b }
+
+func (b inspector) Read(_ context.Context, w series.Window) (series.Result, error) {
+	if w.From < 0 || w.From >= w.To || w.Period < 1 {
+		b.t.Errorf("accepted %+v", w)
+	}
+	return series.Result{Points: []series.Point{{Stats: series.Sample(1), Minute: w.From}}}, nil
+}
+
+// call sends a body in the protocol that its first byte suggests.
+func call(t *testing.T, operation, body string) *httptest.ResponseRecorder {
+	services := Services(inspector{t}, func() time.Time { return time.Unix(600, 0) })
+	r, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
+	switch {
+	case strings.HasPrefix(body, "{"):
+		r.Header = http.Header{"Content-Type": {"application/x-amz-json-1.0"}, "X-Amz-Target": {services[0].Target + "." + operation}}
+	case body >= "\x80":
+		r.Header = http.Header{"Content-Type": {"application/cbor"}, "Smithy-Protocol": {"rpc-v2-cbor"}}
+		r.URL.Path = "/service/" + services[0].Target + "/operation/" + operation
+	default:
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		r.URL.RawQuery = "Version=2010-08-01&Action=" + operation
+	}
+	awsapi.New(awsapi.Config{Services: services, Guard: auth.New(auth.Config{Mode: auth.Off})}).ServeHTTP(w, r)
+	return w
+}
+
+const (
+	putOne = `{"Namespace":"n","MetricData":[{"MetricName":"m",`
+	getOne = `"StartTime":0,"EndTime":600,"MetricDataQueries":[{"Id":"a","MetricStat":{"Metric":{"Namespace":"n","MetricName":"m"},"Period":120,"Stat":"Sum"}`
+)
+
+var requests = []struct{ operation, body, want string }{
+	{"PutMetricData", putOne + `"Values":[1,2],"Counts":[0,0]}]}`, "{}"},
+	{"PutMetricData", putOne + `"Values":[1,null]}]}`, "Exception"},
+	{"PutMetricData", putOne + `"Values":[1],"Counts":[-1]}]}`, "not a positive number"},
+	{"PutMetricData", putOne + `"Values":[1,2],"Counts":[1]}]}`, "same size"},
+	{"PutMetricData", putOne + `"Value":1,"Dimensions":[null]}]}`, "null"},
+	{"PutMetricData", putOne + `"StatisticValues":{"SampleCount":1e-300,"Sum":1e100,"Minimum":0,"Maximum":1}}]}`, "SampleCount"},
+	{"PutMetricData", `{"Namespace":"n","MetricData":[null]}`, "null"},
+	{"PutMetricData", `{"Namespace":"n","EntityMetricData":[{}]}`, "does not serve EntityMetricData"},
+	{"PutMetricData", "Namespace=n&MetricData.member.1.MetricName=m&MetricData.member.1.Value=1&MetricData.member.1.Values=", "<PutMetricDataResponse"},
+	{"PutMetricData", "\xa2\x69Namespace\x61n\x6aMetricData\x81\xa2\x6aMetricName\x61m\x65Value\xf9\x7e\x00", "NaN"},
+	{"ListMetrics", `{"NextToken":"MQByAA"}`, "NextToken does not belong"},
+	{"GetMetricData", `{"NextToken":"a-2","ScanBy":"TimestampAscending",` + getOne + `}]}`, `"Timestamps":[120]`},
+	{"GetMetricData", `{"NextToken":"a-3",` + getOne + `}]}`, codeToken},
+	{"GetMetricData", `{` + getOne + `,"AccountId":"1"}]}`, "linked accounts"},
+	{ // 120 seconds, sent as an integer and returned as a float
+		"GetMetricStatistics", "\xa6\x69Namespace\x61n\x6aMetricName\x61m\x69StartTime\xc1\x18\x78\x67EndTime\xc1\x18\xf0\x66Period\x18\x3c\x6aStatistics\x81\x63Sum",
+		"Timestamp\xc1\xfb\x40\x5e\x00",
+	},
+}
+
+func TestRequests(t *testing.T) {
+	for _, r := range requests {
+		if got := call(t, r.operation, r.body).Body.String(); !strings.Contains(got, r.want) {
+			t.Errorf("%q: got %q, want %q", r.body, got, r.want)
+		}
+	}
+}
+
+func FuzzRequests(f *testing.F) {
+	for _, r := range requests {
+		f.Add(r.operation, r.body)
+	}
+	f.Fuzz(func(t *testing.T, operation, body string) {
+		if w := call(t, operation, body); w.Code >= 500 {
+			t.Errorf("%d %q", w.Code, w.Body)
+		}
+	})
+}

@@ -1,0 +1,22 @@
+package store
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
+	"github.com/runnel-io/runnel/stream"
+)
+
+func TestRowFormat(t *testing.T) {
+	m := series.Metric{
+		Realm: stream.Realm{Account: "1", Region: "r"}, Namespace: "n", Name: "m",
+		Dimensions: []series.Dimension{{Name: "b", Value: "y"}, {Name: "a", Value: "x"}},
+	}
+	got := fmt.Sprintf("%x", rows(series.Entry{ID: m.ID(), UpdatedMs: 9, Chunk: series.Chunk{Tag: 7, Hour: 2*24 + 5, Data: []byte{1, 0}}}))
+	const want = "[{63" + "00000002" + "f925c86d8bde9bcadd85f7f8cbf104f1" + "05" + "0000000000000007 0100} " +
+		"{6d" + "310072006e006d006100780062007900 01" + "0000000000000009}]"
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
