@@ -41,6 +41,9 @@ func (h *Handler) authorize(req *Request, op *operation) error {
 			return err
 		}
 	}
+	if op.PerItem {
+		return nil
+	}
 	if err := h.guard.Authorize(&req.Caller, op.action, req.resource); err != nil {
 		return refusal(err)
 	}
@@ -101,6 +104,18 @@ func refusal(err error) error {
 		return &Error{Code: e.Code, Message: e.Message}
 	}
 	return err
+}
+
+// AuditItem adds a line to the audit log for one item of a REST request, such as a key of a batch.
+// w is the writer that Serve was given, and err is the item's outcome.
+func (r *Request) AuditItem(w http.ResponseWriter, resource string, err error) {
+	if w, ok := w.(*response); ok {
+		call := auth.Call{Request: w.a.id, Action: w.action, Resource: resource}
+		if err != nil {
+			call.Code = w.a.protocol.translate(ErrorOf(err)).Code
+		}
+		w.audit.Write(time.Now(), &r.Caller, call)
+	}
 }
 
 // audited writes down how a request was answered.

@@ -135,7 +135,7 @@ func (s *streamedBody) Read(p []byte) (int, error) {
 
 // serveRaw calls Operation.Serve.
 func (h *Handler) serveRaw(ctx context.Context, a *answer, op *operation, req *Request) error {
-	w := &response{a: a, status: cmp.Or(op.Status, http.StatusOK)}
+	w := &response{a: a, status: cmp.Or(op.Status, http.StatusOK), audit: h.audit, action: op.action}
 	// The server flushes what is left after the handler has returned.
 	defer func() { _ = a.control.SetWriteDeadline(writeDeadline(0)) }()
 	finished := false
@@ -149,7 +149,7 @@ func (h *Handler) serveRaw(ctx context.Context, a *answer, op *operation, req *R
 		finished = err == nil
 		return err
 	})
-	if !op.Public {
+	if !op.Public && !op.PerItem {
 		serve = h.watched(serve, req, op)
 	}
 	if err := serve(ctx, nil); !finished {
@@ -165,6 +165,8 @@ type response struct {
 	ctx    context.Context
 	a      *answer
 	status int // unless the handler names another
+	audit  *auth.Audit
+	action string
 }
 
 func (w *response) Header() http.Header { return w.a.w.Header() }
@@ -187,6 +189,23 @@ func (w *response) Write(p []byte) (n int, err error) {
 		return err
 	})
 	return n, err
+}
+
+// ReadFrom lets the server use sendfile for io.CopyN from a file. Each step has its own deadline.
+func (w *response) ReadFrom(r io.Reader) (total int64, err error) {
+	const step = 2 << 20
+	limited, ok := r.(*io.LimitedReader)
+	if !ok {
+		return io.Copy(struct{ io.Writer }{w}, r)
+	}
+	for n := int64(step); n == step && err == nil; {
+		err = w.timed(step, func() (err error) {
+			n, err = io.Copy(w.a.w, io.LimitReader(limited.R, min(limited.N, step)))
+			total, limited.N = total+n, limited.N-n
+			return err
+		})
+	}
+	return total, err
 }
 
 // FlushError is for http.ResponseController.

@@ -1,21 +1,104 @@
 // Package bucketsvc serves the S3 API over the directory that delivery writes to.
+//
+// Package store keeps the objects, internal/registry decides which buckets exist and who may use them,
+// and internal/s3api is the protocol. Other services read buckets through Service.Open.
 package bucketsvc
 
 import (
 	"context"
+	"fmt"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/runnel-io/runnel/internal/metric"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3api"
+	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/service/deliverysvc"
 )
 
-// Service implements service.Service.
-type Service struct{}
+// Service implements service.Service. Open is safe for concurrent use.
+type Service struct {
+	env     *service.Env
+	buckets *registry.Registry
+}
 
 // New returns the service for the buckets of delivery.
-func New(*service.Env, *deliverysvc.Service) *Service { return &Service{} }
+func New(env *service.Env, delivery *deliverysvc.Service) *Service {
+	return &Service{env: env, buckets: &registry.Registry{Env: env, Delivery: delivery}}
+}
 
 // Register implements service.Service.
-func (s *Service) Register(*service.Registry) error { return nil }
+func (s *Service) Register(r *service.Registry) (err error) {
+	place := s.buckets.Delivery.BucketPlace()
+	if place == (deliverysvc.Place{}) {
+		return nil
+	}
+	if place.Dir != "" {
+		if s.buckets.Store, err = store.Open(place.Dir); err != nil {
+			return fmt.Errorf("open the directory of the buckets: %w", err)
+		}
+		r.Metrics().MustRegister(storeMetrics(s.buckets.Store))
+	}
+	transferred := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "runnel_bucket_bytes_total", Help: "Bytes of objects and parts that were uploaded (in) and downloaded (out) through the S3 API.",
+	}, []string{"direction"})
+	r.Metrics().MustRegister(transferred)
+	api := &s3api.API{Buckets: s.buckets, BytesIn: transferred.WithLabelValues("in"), BytesOut: transferred.WithLabelValues("out")}
+	for _, served := range api.Services() {
+		r.AWS(served)
+	}
+	return nil
+}
 
-// Run implements service.Service.
-func (s *Service) Run(context.Context) error { return nil }
+func storeMetrics(objects *store.Store) prometheus.Collector {
+	return &metric.Collector[*store.Store]{
+		Items: func(yield func(*store.Store, ...string)) { yield(objects) },
+		Metrics: []metric.Scraped[*store.Store]{
+			metric.Gauge("runnel_bucket_available_bytes", "Bytes that can still be uploaded to buckets before the disk's reserve is reached.", nil,
+				func(s *store.Store) float64 {
+					available, _ := s.Available() // 0 if the disk cannot be asked, and uploads then fail too
+					return float64(available)
+				}),
+			metric.Counter("runnel_bucket_index_builds_total", "Times that a large folder was scanned and sorted for a listing.", nil,
+				func(s *store.Store) float64 { return float64(s.IndexBuilds()) }),
+		},
+	}
+}
+
+// Run implements service.Service. It removes what crashes and abandoned uploads leave behind.
+func (s *Service) Run(ctx context.Context) error {
+	objects := s.buckets.Store
+	if objects == nil {
+		return nil
+	}
+	defer objects.ReleaseIndexes()
+	sweep := func(f func(context.Context, time.Time) error) {
+		if err := f(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			s.env.Logger.Warn("cannot remove leftover files from the directory of the buckets", "error", err)
+		}
+	}
+	for hour := 0; ; hour++ {
+		sweep(objects.Sweep)
+		if hour%24 == 1 {
+			sweep(objects.SweepSidecars)
+		}
+		select {
+		case <-time.After(time.Hour):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// Open opens a bucket on behalf of an account, and fails if that account may not use it. The caller
+// must check the user's policies, with auth.Caller.AsOwner, and close the bucket.
+func (s *Service) Open(ctx context.Context, account, bucket string) (*store.Bucket, error) {
+	b, err := s.buckets.Open(ctx, account, bucket)
+	if err != nil {
+		return nil, err
+	}
+	return b.Bucket, nil
+}

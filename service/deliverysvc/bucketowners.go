@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -146,11 +147,22 @@ func (s *Service) assignBucket(ctx context.Context, bucket, account string) erro
 }
 
 func (s *Service) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {
-	store, err := s.cfg.Buckets(bucket, "")
+	if dir := s.cfg.Place.Dir; dir != "" {
+		// A claim also gives access through the S3 API: to uploads in progress, and to directories
+		// whose names differ only in case.
+		objects, err := store.Open(dir)
+		if err != nil {
+			return false, err
+		}
+		defer objects.Close()
+		used, err := objects.InUse(bucket)
+		return !used && err == nil, err
+	}
+	objects, err := s.cfg.Buckets(bucket, "")
 	if err != nil {
 		return false, err
 	}
-	archive, ok := store.(destination.Archive)
+	archive, ok := objects.(destination.Archive)
 	if !ok {
 		return false, errors.New("the object store cannot list objects")
 	}

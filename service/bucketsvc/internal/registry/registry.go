@@ -1,0 +1,264 @@
+// Package registry decides which buckets exist and which account may use each.
+//
+// A bucket exists if it was created, which the replicated metadata records, or if it has a directory,
+// which delivery or a user may have made. It belongs to the account that has claimed it, or else to the
+// cluster's own account. As in delivery, owners are enforced only in strict mode.
+package registry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc/store"
+	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Errors in addition to those of package store and of the metadata. Their texts are fit for users.
+var (
+	ErrNotServed = errors.New("this endpoint does not serve buckets")
+	ErrName      = errors.New("a bucket name has 3 to 63 lower-case letters, digits, hyphens and single dots, begins and ends with a letter or digit, and is not an IP address")
+	ErrForeign   = errors.New("access denied: the bucket belongs to another account")
+	ErrTaken     = errors.New("the requested bucket name is not available: another account uses it")
+	ErrOwned     = errors.New("your previous request to create the named bucket succeeded and you already own it")
+)
+
+const changeTimeout = 30 * time.Second
+
+var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
+
+// Registry is the buckets of a cluster. It is safe for concurrent use.
+type Registry struct {
+	Env      *service.Env
+	Delivery *deliverysvc.Service
+	Store    *store.Store // nil unless the buckets are in a directory
+}
+
+// Definition describes a bucket.
+type Definition struct {
+	Name string
+	stream.Realm
+	Created time.Time // set by List; for a bucket that was never created, when its directory last changed
+	Tags    map[string]string
+}
+
+// Bucket is an open bucket.
+type Bucket struct {
+	*store.Bucket
+	Definition
+}
+
+// Served returns an error that wraps ErrNotServed if this node has no buckets to serve.
+func (r *Registry) Served() error {
+	switch remote := r.Delivery.BucketPlace().Remote; {
+	case remote != "":
+		return fmt.Errorf("%w: they are in the object store that --delivery-to names (%s). Point your client at that store, for example with AWS_ENDPOINT_URL_S3", ErrNotServed, remote)
+	case r.Store == nil:
+		return fmt.Errorf("%w: the node has no delivery directory", ErrNotServed)
+	case r.Delivery.BucketsUnshared():
+		return fmt.Errorf("%w: each node of this cluster has its own directory, and objects are not replicated. Start all nodes with --delivery-to set to a shared directory, or use an object store", ErrNotServed)
+	}
+	return nil
+}
+
+func (r *Registry) define(name string, c bucketclaim.Claim) Definition {
+	home := r.Env.Home
+	return Definition{Name: name, Realm: stream.Realm{Account: cmp.Or(c.Account, home.Account), Region: cmp.Or(c.Region, home.Region)}, Tags: c.Tags}
+}
+
+// created reports whether c defines the bucket of exactly that name. Claims ignore case.
+func created(name string, c bucketclaim.Claim) bool {
+	return c.Created() && name == strings.ToLower(name)
+}
+
+// claimFor returns the claim on a bucket, or an error if the account may not use it.
+func (r *Registry) claimFor(ctx context.Context, account, name string) (bucketclaim.Claim, error) {
+	c, err := bucketclaim.Get(ctx, r.Env.Broker, name)
+	if err == nil && r.Env.Strict && r.define(name, c).Account != account {
+		err = ErrForeign
+	}
+	return c, err
+}
+
+// Open opens a bucket for an account. The caller must close it.
+func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, error) {
+	if err := r.Served(); err != nil {
+		return nil, err
+	}
+	// The directory is opened before its owner is read. If the name changes hands in between, the
+	// directory is the removed one, which is empty and rejects writes.
+	b, err := r.Store.Bucket(name)
+	if errors.Is(err, store.ErrNoBucket) {
+		b, err = r.restoreDirectory(ctx, name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c, err := r.claimFor(ctx, account, name)
+	if err != nil {
+		b.Close()
+		return nil, err
+	}
+	return &Bucket{b, r.define(name, c)}, nil
+}
+
+// restoreDirectory opens a bucket that was created but has no directory, as after a restore or a crash.
+func (r *Registry) restoreDirectory(ctx context.Context, name string) (*store.Bucket, error) {
+	exists := func() error {
+		c, err := bucketclaim.Get(ctx, r.Env.Broker, name)
+		if err == nil && !created(name, c) {
+			err = store.ErrNoBucket
+		}
+		return err
+	}
+	if err := exists(); err != nil {
+		return nil, err
+	}
+	if err := r.Store.CreateBucket(ctx, name, exists); err != nil {
+		return nil, err
+	}
+	return r.Store.Bucket(name)
+}
+
+// List returns an account's buckets in name order. Outside strict mode, unclaimed buckets are everyone's.
+func (r *Registry) List(ctx context.Context, account string) ([]Definition, error) {
+	if err := r.Served(); err != nil {
+		return nil, err
+	}
+	claims, err := bucketclaim.All(ctx, r.Env.Broker)
+	if err != nil {
+		return nil, err
+	}
+	dirs, err := r.Store.Buckets()
+	if err != nil {
+		return nil, err
+	}
+	times := map[string]time.Time{}
+	for _, dir := range dirs {
+		times[dir.Name] = dir.Modified
+	}
+	for name, c := range claims {
+		if c.Created() {
+			times[name] = time.UnixMilli(c.CreatedMs)
+		}
+	}
+	var all []Definition
+	for _, name := range slices.Sorted(maps.Keys(times)) {
+		c, claimed := claims[strings.ToLower(name)]
+		if d := r.define(name, c); d.Account == account || !claimed && !r.Env.Strict {
+			d.Created = times[name]
+			all = append(all, d)
+		}
+	}
+	return all, nil
+}
+
+// Create creates a bucket. It adopts one that the account has only delivered to so far.
+func (r *Registry) Create(ctx context.Context, d Definition) error {
+	if err := r.Served(); err != nil {
+		return err
+	}
+	if _, err := netip.ParseAddr(d.Name); err == nil || !validName.MatchString(d.Name) || strings.Contains(d.Name, "..") {
+		return ErrName
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	return r.Store.CreateBucket(ctx, d.Name, retrying(ctx, func() error {
+		c, err := bucketclaim.Get(ctx, r.Env.Broker, d.Name)
+		if err == nil {
+			err = r.checkAvailable(ctx, d, c)
+		}
+		if err != nil {
+			return err
+		}
+		c.Account, c.Region, c.CreatedMs = d.Account, d.Region, r.Env.Now().UnixMilli()
+		if len(d.Tags) > 0 {
+			c.Tags = d.Tags
+		}
+		return bucketclaim.Set(ctx, r.Env.Broker, d.Name, c)
+	}))
+}
+
+// checkAvailable returns an error unless d's account can create the bucket, whose claim is c. The rule
+// is delivery's: a name is free if the bucket is empty and no other account delivers to it.
+func (r *Registry) checkAvailable(ctx context.Context, d Definition, c bucketclaim.Claim) error {
+	switch {
+	case c.Created() && c.Account == d.Account:
+		return ErrOwned
+	case c.Created():
+		return ErrTaken
+	case c.Account == d.Account:
+		return nil
+	case !r.Env.Strict:
+	case slices.ContainsFunc(r.Delivery.BucketUsers(d.Name), func(user string) bool { return user != d.Account }):
+		return ErrTaken
+	case r.define(d.Name, c).Account != d.Account:
+		if used, err := r.Store.InUse(d.Name); used || err != nil {
+			return cmp.Or(err, ErrTaken)
+		}
+	}
+	return bucketclaim.CheckLimit(ctx, r.Env.Broker, d.Account)
+}
+
+// Delete deletes an empty bucket.
+func (r *Registry) Delete(ctx context.Context, b *Bucket) error {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	return b.Remove(ctx, retrying(ctx, func() error {
+		c, err := r.claimFor(ctx, b.Account, b.Name)
+		if err != nil || c.Created() && !created(b.Name, c) {
+			return err
+		}
+		used, err := r.Store.InUse(b.Name)
+		if err != nil {
+			return err
+		}
+		if !used && !slices.Contains(r.Delivery.BucketUsers(b.Name), c.Account) {
+			return bucketclaim.Delete(ctx, r.Env.Broker, b.Name, c)
+		}
+		// What the owner's delivery streams write next must remain the owner's.
+		c.Account, c.CreatedMs, c.Region, c.Tags = b.Account, 0, "", nil
+		return bucketclaim.Set(ctx, r.Env.Broker, b.Name, c)
+	}))
+}
+
+// UpdateTags changes the tags of a bucket. change may be called several times.
+func (r *Registry) UpdateTags(ctx context.Context, b *Bucket, change func(tags map[string]string) error) error {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	return retrying(ctx, func() error {
+		c, err := r.claimFor(ctx, b.Account, b.Name)
+		if err == nil && c.Account == "" {
+			c.Account, err = b.Account, bucketclaim.CheckLimit(ctx, r.Env.Broker, b.Account)
+		}
+		if c.Tags == nil {
+			c.Tags = map[string]string{}
+		}
+		if err = cmp.Or(err, change(c.Tags)); err != nil {
+			return err
+		}
+		return bucketclaim.Set(ctx, r.Env.Broker, b.Name, c)
+	})()
+}
+
+// retrying returns a function that repeats a read-modify-write of a claim while it loses to another.
+func retrying(ctx context.Context, attempt func() error) func() error {
+	return func() error {
+		for ctx.Err() == nil {
+			if err := attempt(); stream.CodeOf(err) != stream.CodeFenced {
+				return err
+			}
+		}
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,86 @@
+package s3api
+
+import "net/http"
+
+// operations returns the table from which requests are routed and docs/buckets-api.md is generated.
+func operations() []operation {
+	const (
+		bucket  = " /{Bucket}"
+		object  = " /{Bucket}/{Key+}"
+		tags    = " /v20180820/tags/{Arn+}"
+		listing = "prefix delimiter encoding-type "
+		reading = "versionId partNumber response-cache-control response-content-disposition response-content-encoding " +
+			"response-content-language response-content-type response-expires"
+		writing = "meta-* tagging acl storage-class "
+		copying = "copy-source copy-source-if-* source-expected-bucket-owner "
+		// These two concern archived and locked objects, of which there are none.
+		optional = "optional-object-attributes"
+		bypass   = "bypass-governance-retention"
+	)
+	setting := func(name, selector, action string, serve func(*call) error) operation {
+		return operation{name: name, route: "GET" + bucket + "?" + selector, action: action, serve: serve}
+	}
+	return []operation{
+		{"ListBuckets", "GET /", "ListAllMyBuckets", "prefix bucket-region max-buckets continuation-token", "", noBucket, (*call).listBuckets},
+		{"CreateBucket", "PUT" + bucket, "", "", "acl object-ownership bucket-object-lock-enabled bucket-namespace", noBucket, (*call).createBucket},
+		{"HeadBucket", "HEAD" + bucket, "ListBucket", "", "", unaudited, (*call).headBucket},
+		{"DeleteBucket", "DELETE" + bucket, "", "", "", noContent, (*call).deleteBucket},
+
+		{"ListObjects", "GET" + bucket, "ListBucket", listing + "max-keys marker", optional, unaudited, (*call).listObjects},
+		{"ListObjectsV2", "GET" + bucket + "?list-type=2", "ListBucket", listing + "max-keys continuation-token start-after fetch-owner", optional, unaudited, (*call).listObjectsV2},
+		{"ListObjectVersions", "GET" + bucket + "?versions", "ListBucketVersions", listing + "max-keys key-marker version-id-marker", optional, unaudited, (*call).listVersions},
+
+		{"PutObject", "PUT" + object, "", "", writing, streams, (*call).putObject},
+		{"CopyObject", "PUT" + object, "PutObject", "", writing + copying + "metadata-directive tagging-directive", copies, (*call).copyObject},
+		{"GetObject", "GET" + object, "", reading, "", unaudited, (*call).getObject},
+		{"HeadObject", "HEAD" + object, "GetObject", reading, "", unaudited, (*call).getObject},
+		{"DeleteObject", "DELETE" + object, "", "versionId", bypass, noContent, (*call).deleteObject},
+		{"DeleteObjects", "POST" + bucket + "?delete", "DeleteObject", "", bypass, perKey, (*call).deleteObjects},
+
+		{"CreateMultipartUpload", "POST" + object + "?uploads", "PutObject", "", writing, 0, (*call).createUpload},
+		{"UploadPart", "PUT" + object + "?uploadId", "PutObject", "partNumber", "", streams | unaudited, (*call).uploadPart},
+		{"UploadPartCopy", "PUT" + object + "?uploadId", "PutObject", "partNumber", copying + "copy-source-range", copies | unaudited, (*call).copyPart},
+		{"CompleteMultipartUpload", "POST" + object + "?uploadId", "PutObject", "", "mp-object-size", 0, (*call).completeUpload},
+		{"AbortMultipartUpload", "DELETE" + object + "?uploadId", "", "", "", noContent, (*call).abortUpload},
+		{"ListParts", "GET" + object + "?uploadId", "ListMultipartUploadParts", "max-parts part-number-marker", "", unaudited, (*call).listParts},
+		{"ListMultipartUploads", "GET" + bucket + "?uploads", "ListBucketMultipartUploads", listing + "max-uploads key-marker upload-id-marker", "", unaudited, (*call).listUploads},
+
+		{"GetObjectTagging", "GET" + object + "?tagging", "", "versionId", "", unaudited, (*call).getObjectTags},
+		{"PutObjectTagging", "PUT" + object + "?tagging", "", "versionId", "", 0, (*call).putObjectTags},
+		{"DeleteObjectTagging", "DELETE" + object + "?tagging", "", "versionId", "", noContent, (*call).deleteObjectTags},
+		{"GetBucketTagging", "GET" + bucket + "?tagging", "", "", "", 0, (*call).getBucketTags},
+		{"PutBucketTagging", "PUT" + bucket + "?tagging", "", "", "", noContent, (*call).putBucketTags},
+		{"DeleteBucketTagging", "DELETE" + bucket + "?tagging", "PutBucketTagging", "", "", noContent, (*call).deleteBucketTags},
+		{"ListTagsForResource", "GET" + tags, "", "", "", control, (*call).listResourceTags},
+		{"TagResource", "POST" + tags, "", "", "", control | noContent, (*call).tagResource},
+		{"UntagResource", "DELETE" + tags, "", "tagKeys", "", control | noContent, (*call).untagResource},
+
+		{"GetObjectAcl", "GET" + object + "?acl", "", "versionId", "", unaudited, (*call).getObjectACL},
+		setting("GetBucketAcl", "acl", "", (*call).getACL),
+		setting("GetBucketLocation", "location", "", (*call).getLocation),
+		setting("GetBucketVersioning", "versioning", "", document("VersioningConfiguration")),
+		setting("GetBucketAccelerateConfiguration", "accelerate", "GetAccelerateConfiguration", document("AccelerateConfiguration")),
+		setting("GetBucketRequestPayment", "requestPayment", "", document("RequestPaymentConfiguration", text("Payer", "BucketOwner"))),
+		setting("GetBucketLogging", "logging", "", document("BucketLoggingStatus")),
+		setting("GetBucketNotificationConfiguration", "notification", "GetBucketNotification", document("NotificationConfiguration")),
+		setting("GetBucketPolicy", "policy", "", notConfigured("NoSuchBucketPolicy")),
+		setting("GetBucketCors", "cors", "GetBucketCORS", notConfigured("NoSuchCORSConfiguration")),
+		setting("GetBucketWebsite", "website", "", notConfigured("NoSuchWebsiteConfiguration")),
+		setting("GetBucketLifecycleConfiguration", "lifecycle", "GetLifecycleConfiguration", notConfigured("NoSuchLifecycleConfiguration")),
+		setting("GetBucketReplication", "replication", "GetReplicationConfiguration", notConfigured("ReplicationConfigurationNotFoundError")),
+		setting("GetBucketEncryption", "encryption", "GetEncryptionConfiguration", notConfigured("ServerSideEncryptionConfigurationNotFoundError")),
+		setting("GetObjectLockConfiguration", "object-lock", "GetBucketObjectLockConfiguration", notConfigured("ObjectLockConfigurationNotFoundError")),
+	}
+}
+
+// document serves a setting that always has its default value.
+func document(root string, members ...element) func(*call) error {
+	return func(c *call) error { return c.reply(group(root, members...)) }
+}
+
+// notConfigured serves a setting that no bucket has.
+func notConfigured(code string) func(*call) error {
+	return func(*call) error {
+		return fail(http.StatusNotFound, code, "The bucket has no such configuration, and Runnel does not support one.")
+	}
+}

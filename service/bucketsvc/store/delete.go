@@ -1,0 +1,122 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/dirindex"
+)
+
+// Deletion names an object to delete.
+type Deletion struct {
+	Key  string
+	ETag string // as in Condition
+}
+
+// Delete durably removes objects, and the folders that this leaves empty. It returns an error or nil for
+// each. A key without an object is not an error unless an ETag is given.
+func (b *Bucket) Delete(ctx context.Context, objects ...Deletion) []error {
+	errs, removed := make([]error, len(objects)), make([]*Object, len(objects))
+	for i, d := range objects {
+		errs[i] = b.locked(ctx, func() (err error) {
+			if removed[i], err = b.current(d.Key, Condition{ETag: d.ETag}); removed[i] == nil {
+				return err
+			}
+			return b.remove(removed[i])
+		})
+		removed[i].Close()
+	}
+	synced := map[string]bool{}
+	for i, d := range objects {
+		if path := folderOf(d.Key); errs[i] == nil && !synced[path] {
+			errs[i] = b.store.syncPath(b.dir, path)
+			synced[path] = errs[i] == nil
+		}
+		if errs[i] == nil && removed[i] != nil && !isMarker(d.Key) {
+			b.dropSidecar(d.Key, removed[i].stat)
+		}
+	}
+	return errs
+}
+
+// folderOf returns key up to its last slash.
+func folderOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
+
+// remove removes an object. The caller holds the lock.
+func (b *Bucket) remove(o *Object) (err error) {
+	if isMarker(o.Key) {
+		err = b.unmark(o)
+	} else {
+		err = b.unlink(o.Key, 0)
+	}
+	if err != nil {
+		return err
+	}
+	// Listings ignore empty folders, so one that cannot be removed does no harm.
+	for path := folderOf(o.Key); path != ""; path, _ = split(path) {
+		if b.precheck(path, Condition{Absent: true}) != nil || b.unlink(path, unix.AT_REMOVEDIR) != nil {
+			break
+		}
+	}
+	return nil
+}
+
+func (b *Bucket) unmark(o *Object) error {
+	s, sidecar := b.store, b.sidecar(o.Key, stamp(o.stat))
+	err := s.root.Remove(sidecar)
+	if err == nil {
+		err = s.syncPath(s.top, folderOf(sidecar))
+	}
+	return errors.Join(ifAbsent(err, nil), removeAttribute(o.file))
+}
+
+func (b *Bucket) unlink(path string, flags int) error {
+	parent, name := split(path)
+	dir, err := b.dir.walk(parent)
+	if err == nil {
+		err = errors.Join(dir.unlink(name, flags), dir.Close())
+	}
+	return ifAbsent(err, nil)
+}
+
+// removeHollow removes a tree of folders without objects, such as a crash or "rm" leaves behind. path is
+// the folder's key prefix. The caller holds the lock.
+func (b *Bucket) removeHollow(parent folder, name, path string) error {
+	dir, err := parent.child(name)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if found, err := b.hasObjects(dir, path); err != nil {
+		return err
+	} else if found {
+		return ErrNotEmpty
+	}
+	return removeFolders(parent, name)
+}
+
+func removeFolders(parent folder, name string) error {
+	dir, err := parent.child(name)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	for entry, err := range dirindex.Scan(dir.File) {
+		if child, ok := strings.CutSuffix(entry, "/"); ok {
+			err = removeFolders(dir, child)
+		} else if err == nil {
+			err = fmt.Errorf("%w: its directory holds %q, which is not an object", ErrNotEmpty, entry)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err = parent.unlink(name, unix.AT_REMOVEDIR); errors.Is(err, unix.ENOTEMPTY) {
+		return ErrNotEmpty // delivery has just written to it
+	}
+	return err
+}
