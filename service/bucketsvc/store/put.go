@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 )
 
@@ -11,7 +13,20 @@ var errMarkerContent = fmt.Errorf("%w: a key that ends with a slash is a folder 
 
 // Put stores an object. When it returns nil, the object survives a power cut.
 func (b *Bucket) Put(ctx context.Context, key string, body Body, attributes Attributes, c Condition) (Info, error) {
-	if err := b.precheck(key, c); err != nil {
+	return b.put(ctx, Info{Key: key, Attributes: attributes}, body, c)
+}
+
+// Restore stores a copy of an object that Open has described, with its ETag, checksum and time. The
+// caller vouches for the content.
+func (b *Bucket) Restore(ctx context.Context, info Info, content io.Reader) error {
+	info.UploadID = ""
+	_, err := b.put(ctx, info, Body{Reader: content, Size: info.Size}, Condition{})
+	return err
+}
+
+// put keeps the digest and the time of info if they are set.
+func (b *Bucket) put(ctx context.Context, info Info, body Body, c Condition) (Info, error) {
+	if err := b.precheck(info.Key, c); err != nil {
 		return Info{}, err
 	}
 	t, digest, err := b.store.receive(ctx, body)
@@ -19,9 +34,9 @@ func (b *Bucket) Put(ctx context.Context, key string, body Body, attributes Attr
 		return Info{}, err
 	}
 	defer t.close()
-	info := Info{Key: key, Digest: digest, Attributes: attributes}
+	info.Digest = cmp.Or(info.Digest, digest)
 	switch {
-	case !isMarker(key):
+	case !isMarker(info.Key):
 		return b.publish(ctx, t, info, c)
 	case t.size > 0:
 		return Info{}, errMarkerContent
@@ -44,7 +59,7 @@ func (b *Bucket) publish(ctx context.Context, t *temp, info Info, c Condition) (
 	s := b.store
 	// The kernel's time for files advances in ticks of some milliseconds. With a precise time, the stamp
 	// changes even if another program overwrites the file within the same tick.
-	_ = s.root.Chtimes(tempDir+"/"+t.name, time.Time{}, preciseNow()) // some network file systems forbid it
+	_ = s.root.Chtimes(tempDir+"/"+t.name, time.Time{}, cmp.Or(info.Modified, preciseNow())) // some network file systems forbid it
 	st, err := fstat(t.file)
 	if err != nil {
 		return Info{}, err
@@ -104,7 +119,7 @@ func (b *Bucket) place(t *temp, key string) error {
 
 // mark writes a folder marker.
 func (b *Bucket) mark(ctx context.Context, info Info, c Condition) (Info, error) {
-	info.Modified = time.Now().Truncate(time.Millisecond)
+	info.Modified = cmp.Or(info.Modified, time.Now()).Truncate(time.Millisecond)
 	err := b.locked(ctx, func() error {
 		if err := b.precheck(info.Key, c); err != nil {
 			return err
