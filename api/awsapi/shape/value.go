@@ -30,14 +30,19 @@ type Arena struct {
 	stack   []Value // elements of lists and maps that have not ended
 	depth   int
 	tooDeep bool
+	extra   int // values allowed beyond maxValues
 }
+
+// Allow raises the limit on all values together to n, until Reset. It never lowers the limit, and a
+// single list or map stays within the default.
+func (a *Arena) Allow(n int) { a.extra = max(0, n-maxValues) }
 
 // Reset forgets all values.
 func (a *Arena) Reset() {
 	clear(a.slab)
 	clear(a.stack)
 	a.slab, a.stack, a.used = a.slab[:0], a.stack[:0], 0
-	a.depth, a.tooDeep = 0, false
+	a.depth, a.tooDeep, a.extra = 0, false, 0
 }
 
 // Enter notes that a structure, list or map begins. It returns false if that is nested too deeply;
@@ -57,7 +62,10 @@ func (a *Arena) Leave() { a.depth-- }
 // New returns n absent values, or false if the request has too many.
 func (a *Arena) New(n int) ([]Value, bool) {
 	a.used += n
-	if a.used > maxValues {
+	if n > maxValues { // Gather has cut this list short
+		a.extra = 0
+	}
+	if a.used > maxValues+a.extra {
 		return nil, false
 	}
 	if len(a.slab)+n > cap(a.slab) {
@@ -74,10 +82,10 @@ func (a *Arena) Overflow() string {
 	if a.tooDeep {
 		return fmt.Sprintf("The request nests structures, lists and maps more than %d levels deep.", maxDepth)
 	}
-	if a.used <= maxValues {
+	if a.used <= maxValues+a.extra {
 		return ""
 	}
-	return fmt.Sprintf("The request has more than %d values, counting every member of each structure. Send fewer elements.", maxValues)
+	return fmt.Sprintf("The request has more than %d values, counting every member of each structure. Send fewer elements.", maxValues+a.extra)
 }
 
 // Gather collects the elements of a list or the entries of a map. One that was begun
