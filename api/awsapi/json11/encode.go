@@ -128,9 +128,13 @@ func (e *Encoder) Blob(b []byte) {
 }
 
 // Document writes a value that encodes itself.
-func (e *Encoder) Document(value shape.JSONAppender) {
+func (e *Encoder) Document(value shape.JSONStreamer) {
 	e.value()
-	e.Bytes = value.AppendJSON(e.Bytes)
+	e.Bytes = value.StreamJSON(e.Bytes, func(b []byte) []byte {
+		e.Bytes = b
+		e.Room()
+		return e.Bytes
+	})
 }
 
 // Text writes a string. What is not UTF-8 becomes the replacement character.

@@ -80,10 +80,13 @@ func (o Out) Texts(name string, values ...string) {
 	})
 }
 
-// JSONAppender appends its JSON form to a buffer.
-type JSONAppender interface{ AppendJSON(dst []byte) []byte }
+// JSONStreamer appends its JSON form to a buffer. Between pieces it passes the buffer to spill, which
+// may send and empty it, and continues with the result.
+type JSONStreamer interface {
+	StreamJSON(dst []byte, spill func([]byte) []byte) []byte
+}
 
 // Document writes a value of kind Document. It panics unless the protocol is JSON.
-func (o Out) Document(value JSONAppender) {
-	o.Encoder.(interface{ Document(JSONAppender) }).Document(value)
+func (o Out) Document(value JSONStreamer) {
+	o.Encoder.(interface{ Document(JSONStreamer) }).Document(value)
 }

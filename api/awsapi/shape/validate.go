@@ -192,7 +192,9 @@ func (c *checker) entries(s *Shape, v Value, p *place) {
 	var badKey, badValue bool
 	for i := 0; i+1 < len(v.Items); i += 2 {
 		badKey = badKey || s.Key.violated(v.Items[i])
-		if s.Element.nests() {
+		// AWS reports a list of the wrong length as a bad value of its map.
+		wrongLength := s.Element.Kind == List && v.Items[i+1].Set && s.Element.violated(v.Items[i+1])
+		if s.Element.nests() && !wrongLength {
 			c.member(s.Element, v.Items[i+1], &place{in: p, key: v.Items[i].Bytes}, true)
 		} else {
 			badValue = badValue || s.Element.violated(v.Items[i+1])

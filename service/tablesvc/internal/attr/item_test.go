@@ -103,9 +103,30 @@ func TestBadValues(t *testing.T) {
 }
 
 func TestChangeRecordsEncodeBinaryTwice(t *testing.T) {
-	got := item(`{"a":{"B":"AQ=="},"b":{"L":[{"BS":["AQ=="]},{"S":"AQ=="}]}}`).AppendChangeJSON(nil)
+	got := item(`{"a":{"B":"AQ=="},"b":{"L":[{"BS":["AQ=="]},{"S":"AQ=="}]}}`).AppendChangeJSON(nil, 100)
 	if string(got) != `{"a":{"B":"QVE9PQ=="},"b":{"L":[{"BS":["QVE9PQ=="]},{"S":"AQ=="}]}}` {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestExpandedJSONNeedsLittleMemory(t *testing.T) {
+	it := item(`{"a":{"L":[` + strings.Repeat(`{"N":"1e125"},{"M":{}},`, 100) + `{"S":"` + strings.Repeat(`\u0000`, 1000) + `"}]}}`)
+	want := it.String()
+	var sent []byte
+	rest := it.StreamJSON(nil, func(b []byte) []byte {
+		sent = append(sent, b...)
+		return b[:0]
+	})
+	if string(sent)+string(rest) != want || cap(rest) > 1000 {
+		t.Errorf("streamed %d of %d bytes through a buffer of %d", len(sent)+len(rest), len(want), cap(rest))
+	}
+	if got := it.AppendChangeJSON(nil, len(want)); string(got) != want {
+		t.Error("JSON that just fits was changed")
+	}
+	for _, limit := range []int{0, 500, len(want) - 1} {
+		if n := len(it.AppendChangeJSON(nil, limit)); n <= limit || n > limit+200 {
+			t.Errorf("%d bytes with a limit of %d", n, limit)
+		}
 	}
 }
 

@@ -10,14 +10,35 @@ import (
 // AppendJSON appends the item in DynamoDB's JSON.
 func (it Item) AppendJSON(dst []byte) []byte { return printer{}.item(dst, it) }
 
+// StreamJSON is like AppendJSON, but calls spill between small pieces and continues with the buffer
+// that it returns. The JSON can be 45 times the item's Size, because 1E125 is written out in full.
+func (it Item) StreamJSON(dst []byte, spill func([]byte) []byte) []byte {
+	return printer{spill: spill}.item(dst, it)
+}
+
 // AppendChangeJSON appends the item as it appears in a Kinesis change record, where binary values
-// are base64-encoded twice.
-func (it Item) AppendChangeJSON(dst []byte) []byte { return printer{base64Twice: true}.item(dst, it) }
+// are base64-encoded twice. The buffer stops growing soon after limit bytes: a result longer than
+// limit is incomplete and must be discarded.
+func (it Item) AppendChangeJSON(dst []byte, limit int) []byte {
+	truncate := func(b []byte) []byte { return b[:min(len(b), limit)] }
+	return printer{base64Twice: true, spill: truncate}.item(dst, it)
+}
 
 // AppendJSON appends v in DynamoDB's JSON. An absent value is null.
 func (v Value) AppendJSON(dst []byte) []byte { return printer{}.value(dst, v) }
 
-type printer struct{ base64Twice bool }
+type printer struct {
+	base64Twice bool
+	spill       func([]byte) []byte // optional
+}
+
+// makeRoom may empty the buffer, so something must be appended before the next closeWith.
+func (p printer) makeRoom(dst []byte) []byte {
+	if p.spill == nil {
+		return dst
+	}
+	return p.spill(dst)
+}
 
 func (p printer) item(dst []byte, it Item) []byte {
 	dst = append(dst, '{')
@@ -28,7 +49,7 @@ func (p printer) item(dst []byte, it Item) []byte {
 }
 
 func (p printer) field(dst []byte, name string, v Value) []byte {
-	return append(p.value(append(AppendJSONString(dst, name), ':'), v), ',')
+	return append(p.value(append(p.text(dst, name), ':'), v), ',')
 }
 
 // closeWith ends an object or array whose elements were each followed by a comma.
@@ -49,9 +70,9 @@ func (p printer) value(dst []byte, v Value) []byte {
 
 // content appends v without the object that names its type.
 func (p printer) content(dst []byte, v Value) []byte {
-	switch v.typ {
+	switch dst = p.makeRoom(dst); v.typ {
 	case S:
-		return AppendJSONString(dst, v.payload)
+		return p.text(dst, v.payload)
 	case N:
 		return append(unpack(v.payload).appendText(append(dst, '"')), '"')
 	case B:
@@ -82,7 +103,9 @@ func (p printer) content(dst []byte, v Value) []byte {
 
 // AppendJSONString appends s as a JSON string. Invalid UTF-8 becomes the replacement character.
 // Valid text gets only the escapes that JSON requires, which keeps change records small.
-func AppendJSONString(dst []byte, s string) []byte {
+func AppendJSONString(dst []byte, s string) []byte { return printer{}.text(dst, s) }
+
+func (p printer) text(dst []byte, s string) []byte {
 	if !utf8.ValidString(s) {
 		quoted, _ := json.Marshal(s) // cannot fail for a string
 		return append(dst, quoted...)
@@ -93,7 +116,7 @@ func AppendJSONString(dst []byte, s string) []byte {
 		if dst = append(dst, s[:n]...); n == len(s) {
 			return append(dst, '"')
 		}
-		dst, s = append(dst, escapes[s[n]]...), s[n+1:]
+		dst, s = append(p.makeRoom(dst), escapes[s[n]]...), s[n+1:]
 	}
 }
 

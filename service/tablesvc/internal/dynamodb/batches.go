@@ -19,7 +19,7 @@ const (
 
 var (
 	keysAndAttributes = structure("KeysAndAttributes",
-		required("Keys", list(document, shape.Between(1, maxBatchReads)), ""), attributesMember, consistentMember, projectionMember, namesMember)
+		required("Keys", list(document, shape.AtLeast(1)), "at most 100"), attributesMember, consistentMember, projectionMember, namesMember)
 	writeRequest = structure("WriteRequest",
 		optional("PutRequest", structure("PutRequest", itemMember), ""), optional("DeleteRequest", structure("DeleteRequest", keyMember), ""))
 )
@@ -72,6 +72,9 @@ func (s service) batchGetItem() awsapi.Operation {
 func (c call) parseBatchReads(ctx context.Context) (tables []*tableReads, refs []store.Ref, err error) {
 	for name, v := range entries(c.Get("RequestItems")) {
 		in := shape.StructOf(keysAndAttributes, v)
+		if in.Len("Keys") > maxBatchReads {
+			return nil, nil, memberViolation("RequestItems."+name+".member.Keys", shape.TooLong(maxBatchReads))
+		}
 		if len(refs)+in.Len("Keys") > maxBatchReads {
 			return nil, nil, awsapi.Validation("Too many items requested for the BatchGetItem call")
 		}

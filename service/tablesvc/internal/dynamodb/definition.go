@@ -82,7 +82,7 @@ func parseDefinitions(in shape.Struct) (all definitions, err error) {
 	for _, d := range in.List("AttributeDefinitions") {
 		a := store.Attribute{Name: d.Text("AttributeName"), Type: d.Text("AttributeType")}
 		if _, found := all.find(a.Name); found {
-			return nil, awsapi.Validation("Cannot have two attributes with the same name")
+			return nil, invalidParameter("Duplicate AttributeName in AttributeDefinitions: %s", a.Name)
 		}
 		all = append(all, a)
 	}
@@ -166,6 +166,8 @@ func (k indexKind) add(t *store.Table, defined definitions, in shape.Struct) (er
 		return invalidParameter("ProjectionType is %s, but NonKeyAttributes is specified", x.Projection)
 	case x.Projection == store.ProjectInclude && x.Included == nil:
 		return invalidParameter("ProjectionType is INCLUDE, but NonKeyAttributes is not specified")
+	case len(slices.Compact(slices.Sorted(slices.Values(x.Included)))) < len(x.Included):
+		return invalidParameter("Duplicate element in NonKeyAttributes of index %s", x.Name)
 	case projected > maxProjectedAttributes:
 		return invalidParameter("Number of projected attributes in all indexes exceeds limit of %d", maxProjectedAttributes)
 	}

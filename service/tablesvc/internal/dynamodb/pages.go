@@ -20,11 +20,11 @@ const (
 	maxSegments = 1_000_000
 )
 
-func pageInput(name string, own ...shape.Member) *shape.Shape {
+func pageInput(name string, limit *shape.Bounds, own ...shape.Member) *shape.Shape {
 	return structure(name, append([]shape.Member{
 		tableMember, optional("IndexName", plainName, "read this index instead of the table"),
 		optional("Select", enum(selectSpecific, selectCount, selectAll, selectProjected), ""),
-		optional("Limit", integer(shape.AtLeast(1)), "items to examine; a page also ends after 1 MB"),
+		optional("Limit", integer(limit), "items to examine, at least 1; a page also ends after 1 MB"),
 		optional("ExclusiveStartKey", document, "the previous page's LastEvaluatedKey"),
 		filterMember, projectionMember, namesMember, valuesMember, attributesMember, operatorMember, consistentMember, capacityMember,
 	}, own...)...)
@@ -33,12 +33,15 @@ func pageInput(name string, own ...shape.Member) *shape.Shape {
 func (s service) query() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "Query", Doc: "Returns a page of the items with one hash key, ordered by sort key.",
-		Input: pageInput("QueryInput",
+		Input: pageInput("QueryInput", nil,
 			optional("KeyConditionExpression", anyText, ""), optional("ScanIndexForward", boolean, "false for descending order"),
 			optional("KeyConditions", legacyConditions, "legacy form of KeyConditionExpression"),
 			optional("QueryFilter", legacyConditions, "legacy form of FilterExpression")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource, Unaudited: true,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
+			if c.Int("Limit", 1) < 1 {
+				return nil, memberViolation("Limit", "Member must have value greater than or equal to 1")
+			}
 			compiled, err := compile(c.Struct)
 			if err != nil {
 				return nil, err
@@ -54,7 +57,7 @@ func (s service) query() awsapi.Operation {
 func (s service) scan() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "Scan", Doc: "Returns a page of a table or index. Items with the same hash key are adjacent.",
-		Input: pageInput("ScanInput",
+		Input: pageInput("ScanInput", shape.AtLeast(1),
 			optional("TotalSegments", integer(shape.Between(1, maxSegments)), "parts of a parallel scan"),
 			optional("Segment", integer(shape.Between(0, maxSegments-1)), "the part to read"),
 			optional("ScanFilter", legacyConditions, "legacy form of FilterExpression")),

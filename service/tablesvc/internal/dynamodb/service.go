@@ -73,6 +73,9 @@ func (s service) handle(serve func(context.Context, call) (shape.Reply, error)) 
 }
 
 func apiError(err error) error {
+	if e, ok := errors.AsType[*keyMismatch](err); ok {
+		return canceled(e.reasons())
+	}
 	if e, ok := errors.AsType[*attr.Error](err); ok {
 		if e.Malformed {
 			return &awsapi.Error{Code: awsapi.CodeSerialization, Message: shape.Clip(e.Message)}
@@ -96,4 +99,9 @@ func invalidParameter(format string, args ...any) error {
 // violation returns the ValidationException for a constraint that a shape cannot express.
 func violation(value, path, constraint string) error {
 	return awsapi.Validation(shape.Detected(1, shape.Violation(value, path, constraint)))
+}
+
+// memberViolation is like violation for the few constraints that DynamoDB reports without the value.
+func memberViolation(path, constraint string) error {
+	return awsapi.Validation(shape.Detected(1, "Value at '"+path+"' failed to satisfy constraint: "+constraint))
 }

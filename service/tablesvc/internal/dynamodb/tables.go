@@ -143,8 +143,12 @@ func (c call) updateDefinition(t *store.Table) error {
 			return invalidParameter("Cannot change the type of key attribute %s from %s to %s", a.Name, existing.Type, a.Type)
 		}
 	}
+	before := t.Throughput.Provisioned
 	if err := setSettings(t, c.Struct); err != nil {
 		return err
+	}
+	if c.Has("ProvisionedThroughput") && !t.OnDemand && t.Throughput.Provisioned == before && c.Len("GlobalSecondaryIndexUpdates") == 0 {
+		return awsapi.Validation("The provisioned throughput for the table will not change. The requested value equals the current value.")
 	}
 	structural := 0
 	for _, update := range c.List("GlobalSecondaryIndexUpdates") {
@@ -154,6 +158,8 @@ func (c call) updateDefinition(t *store.Table) error {
 		if structural > 1 {
 			return &awsapi.Error{Code: awsapi.CodeLimitExceeded, Message: "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table"}
 		}
+	}
+	for _, update := range c.List("GlobalSecondaryIndexUpdates") {
 		if err := updateIndex(t, defined, update); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package dynamodb
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
@@ -13,6 +14,7 @@ import (
 const maxTags = 50
 
 var (
+	tagText        = regexp.MustCompile(`^[\pL\pM\pN\pZ\s_.:/=+@-]*$`)
 	tagKey         = text(1, 128)
 	tagList        = list(structure("Tag", required("Key", tagKey, ""), required("Value", text(0, 256), "")), nil)
 	resourceMember = required("ResourceArn", text(1, 1283), "the table's ARN")
@@ -20,6 +22,9 @@ var (
 
 func (c call) addTags(t *store.Table) error {
 	for _, tag := range c.List("Tags") {
+		if !tagText.MatchString(tag.Text("Key") + tag.Text("Value")) {
+			return invalidParameter("The key and value of tag %q may contain only letters, digits, spaces and _.:/=+-@", tag.Text("Key"))
+		}
 		if t.Tags == nil {
 			t.Tags = map[string]string{}
 		}
@@ -36,6 +41,9 @@ func (s service) tagResource() awsapi.Operation {
 		Input:  structure("TagResourceInput", resourceMember, required("Tags", tagList, "")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
+			if c.Len("Tags") == 0 {
+				return nil, invalidParameter("Tags must not be empty")
+			}
 			_, err := c.alter(ctx, c.addTags)
 			return nil, err
 		}),

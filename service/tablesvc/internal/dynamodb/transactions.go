@@ -50,7 +50,7 @@ func (s service) transactGetItems() awsapi.Operation {
 		Name: "TransactGetItems", Doc: "Returns up to 100 items and 4 MB from one snapshot of several tables.",
 		Input: structure("TransactGetItemsInput",
 			required("TransactItems", list(structure("TransactGetItem", get), shape.Between(1, maxTransactionActions)), ""), capacityMember),
-		Errors: []string{awsapi.CodeResourceNotFound}, AnyCaller: true, Unaudited: true, // see authorizedTable
+		Errors: []string{awsapi.CodeResourceNotFound, codeCanceled}, AnyCaller: true, Unaudited: true, // see authorizedTable
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			refs, projections, err := c.parseTransactGets(ctx)
 			if err != nil {
@@ -92,6 +92,11 @@ func (c call) parseTransactGets(ctx context.Context) (refs []store.Ref, projecti
 			return nil, nil, err
 		}
 		refs, projections = append(refs, store.Ref{Table: t, Key: key}), append(projections, compiled.Projection)
+	}
+	for i, ref := range refs {
+		if !ref.Table.Key.Matches(ref.Key) {
+			return nil, nil, &keyMismatch{ref.Table.CheckKey(ref.Key), i, len(refs)}
+		}
 	}
 	return refs, projections, nil
 }
@@ -145,7 +150,27 @@ func (c call) parseTransactWrites(ctx context.Context) (writes []*store.Write, i
 		}
 		writes, inputs = append(writes, w), append(inputs, in)
 	}
+	for i, w := range writes {
+		if !w.Table.Key.Matches(w.Item) {
+			return nil, nil, &keyMismatch{w.Check(), i, len(writes)}
+		}
+	}
 	return writes, inputs, nil
+}
+
+// keyMismatch cancels a transaction because one action's key does not fit its table. It wraps an
+// *attr.Error, so that the session first tries again with a fresh table definition.
+type keyMismatch struct {
+	error
+	action, actions int
+}
+
+func (e *keyMismatch) Unwrap() error { return e.error }
+
+func (e *keyMismatch) reasons() []reason {
+	reasons := slices.Repeat([]reason{{code: "None"}}, e.actions)
+	reasons[e.action] = reason{code: "ValidationError", message: e.Error()}
+	return reasons
 }
 
 // reason is an action's part in the cancellation of a transaction.
@@ -221,7 +246,7 @@ func digest(h hash.Hash, s *shape.Shape, v shape.Value) {
 			digest(h, s.Element, all[key])
 		}
 	case shape.Document:
-		if item, err := attr.ParseItem(v.Bytes); err == nil {
+		if item, err := attr.ParseOperands(v.Bytes); err == nil {
 			v.Bytes = item.Encode(nil)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	maxInOperands      = 100
-	maxUpdateOperators = 300
+	maxInOperands = 100
+	maxOperators  = 300
 )
 
 var functions = map[operator]struct {
@@ -75,7 +75,9 @@ func (p *parser) checkOperands(op operator, args []*node) {
 		p.checkTypes(op, args, attr.S, attr.B, attr.SS, attr.NS, attr.BS, attr.M, attr.L)
 	case opType:
 		p.checkTypes(op, args[1:], attr.S)
-		if _, ok := attr.ParseType(args[1].value.Text()); !ok && args[1].op == opValue {
+		if args[1].op != opValue {
+			p.reject("Operator or function requires an expression attribute value; operator or function: %s", op)
+		} else if _, ok := attr.ParseType(args[1].value.Text()); !ok {
 			p.reject("Invalid attribute type name found; type: %s, valid types: {B,NULL,SS,BOOL,L,BS,N,NS,S,M}", args[1].value.Text())
 		}
 	case opPlus, opMinus:

@@ -40,18 +40,20 @@ type Compiled struct {
 // Compile parses a request's expressions and makes every check that needs no table or item.
 func Compile(r *Request) (Compiled, error) {
 	legacy, expressions := r.legacyParameters(), r.expressionParameters()
+	// KeyConditions is the one legacy parameter that DynamoDB accepts beside expressions.
+	mayMix := legacy == "KeyConditions" && r.KeyCondition == nil
 	switch {
-	case legacy != "" && expressions != "":
+	case legacy != "" && expressions != "" && !mayMix:
 		return Compiled{}, attr.Invalidf("Can not use both expression and non-expression parameters in the same request: "+
 			"Non-expression parameters: {%s} Expression parameters: {%s}", legacy, expressions)
 	case r.Names != nil && expressions == "":
 		return Compiled{}, attr.Invalidf("ExpressionAttributeNames can only be specified when using expressions")
 	case r.Values != nil && r.Condition == nil && r.Update == nil && r.Filter == nil && r.KeyCondition == nil:
 		return Compiled{}, attr.Invalidf("ExpressionAttributeValues can only be specified when using expressions: %s null", r.usersOfValues())
-	case legacy != "":
-		return compileLegacy(r)
 	case expressions != "":
 		return compileExpressions(r)
+	case legacy != "":
+		return compileLegacy(r)
 	}
 	return Compiled{}, nil
 }
@@ -73,9 +75,12 @@ func compileExpressions(r *Request) (Compiled, error) {
 		return Compiled{}, p.err
 	}
 	if key != nil {
-		if c.Key, err = newKeyCondition(key); err != nil {
-			return Compiled{}, err
-		}
+		c.Key, err = newKeyCondition(key)
+	} else {
+		c.Key, err = legacyKeyCondition(r.KeyConditions)
+	}
+	if err != nil {
+		return Compiled{}, err
 	}
 	return c, defined.checkAllUsed()
 }

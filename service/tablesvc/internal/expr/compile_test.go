@@ -35,6 +35,7 @@ var badExpressions = []struct{ kind, source, want string }{
 	{"Condition", "n < :list", "<, operand type: L"},
 	{"Condition", "size(size(s)) = :1", "size, operand type: N"},
 	{"Condition", "attribute_type(s, :a)", "Invalid attribute type name found; type: a"},
+	{"Condition", "attribute_type(s, n)", "requires an expression attribute value"},
 	{"Condition", "n BETWEEN :10 AND :2", "greater than or equal to lower bound; lower bound operand: AttributeValue: {N:10}"},
 	{"Condition", "n BETWEEN :1 AND :byte", "same data type"},
 	{"Update", "INVALID SYNTAX HERE", `Invalid UpdateExpression: Syntax error; token: "INVALID", near: "INVALID SYNTAX"`},
@@ -91,6 +92,7 @@ func TestLimits(t *testing.T) {
 		{"Projection", "Expression size", 4096, func(n int) string { return strings.Repeat("a", n) }},
 		{"Projection", "nesting levels: 33", 32, func(n int) string { return "a" + strings.Repeat(".a", n-1) }},
 		{"Condition", "number of operands: 101", 100, func(n int) string { return "n IN (" + repeated("a%d", n) + ")" }},
+		{"Condition", "operator count: 301", 300, func(n int) string { return strings.Repeat("NOT ", n-3) + "a=b OR a=b" }},
 		{"Update", "operator count: 301", 300, func(n int) string { return "SET " + repeated("a%d=n+n", n) }},
 	} {
 		must(compile(c.kind, c.source(c.limit)))

@@ -16,14 +16,14 @@ func (p *parser) conjunction() *node { return p.chain(opAnd, (*parser).negation)
 func (p *parser) chain(op operator, element func(*parser) *node) *node {
 	n := element(p)
 	for p.accept(string(op)) {
-		n = newNode(op, n, element(p))
+		n = p.operation(op, n, element(p))
 	}
 	return n
 }
 
 func (p *parser) negation() *node {
 	if p.accept("NOT") {
-		return newNode(opNot, p.negation())
+		return p.operation(opNot, p.negation())
 	}
 	return p.comparison()
 }
@@ -105,9 +105,6 @@ func (p *parser) update() *Update {
 		for more := true; more; more = p.accept(",") {
 			u.actions = append(u.actions, p.action(section))
 		}
-	}
-	if p.operators > maxUpdateOperators {
-		p.reject("The expression contains too many operators; operator count: %d", p.operators)
 	}
 	for i, a := range u.actions {
 		p.addPath(&u.targets, a.target, i)

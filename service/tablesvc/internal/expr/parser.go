@@ -43,6 +43,9 @@ func parse[T any](p *parser, parameter string, source *string, rule func(*parser
 	if p.token.kind != tokenEnd {
 		p.syntaxError()
 	}
+	if p.operators > maxOperators {
+		p.reject("The expression contains too many operators; operator count: %d", p.operators)
+	}
 	return result
 }
 

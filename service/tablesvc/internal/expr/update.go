@@ -46,10 +46,10 @@ func (u *Update) Attributes() []string {
 	return u.targets.names()
 }
 
-// CreatesItem reports whether the update creates an item that does not exist. Only legacy
-// AttributeUpdates that are all deletions do not.
+// CreatesItem reports whether the update creates an item that does not exist. An update that only
+// removes attributes or set members does not.
 func (u *Update) CreatesItem() bool {
-	return u == nil || !u.legacy || slices.ContainsFunc(u.actions, func(a action) bool { return a.verb == verbSet || a.verb == verbAdd })
+	return u == nil || slices.ContainsFunc(u.actions, func(a action) bool { return a.verb == verbSet || a.verb == verbAdd })
 }
 
 // Updated returns the parts of an item that the update names. It yields UPDATED_OLD for the old item

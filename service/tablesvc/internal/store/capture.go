@@ -60,6 +60,7 @@ func (t *Table) partitionKey(item attr.Item) string {
 }
 
 // changeRecord returns the JSON that DynamoDB puts into a Kinesis stream, with its members in the same order.
+// A result longer than kv.MaxEventBytes is incomplete.
 func changeRecord(region string, id uuid.UUID, w *Write) []byte {
 	name, identity := "MODIFY", "null"
 	if w.Old == nil {
@@ -79,12 +80,12 @@ func changeRecord(region string, id uuid.UUID, w *Write) []byte {
 	b = fmt.Appendf(b, `,"eventID":"%s","eventName":"%s","userIdentity":%s,"recordFormat":"application/json"`, id, name, identity)
 	b = attr.AppendJSONString(append(b, `,"tableName":`...), t.Name)
 	b = strconv.AppendInt(append(b, `,"dynamodb":{"ApproximateCreationDateTime":`...), w.changedUs/t.Destination.tickUs(), 10)
-	b = key.AppendChangeJSON(append(b, `,"Keys":`...))
+	b = key.AppendChangeJSON(append(b, `,"Keys":`...), kv.MaxEventBytes)
 	if w.New != nil {
-		b = w.New.AppendChangeJSON(append(b, `,"NewImage":`...))
+		b = w.New.AppendChangeJSON(append(b, `,"NewImage":`...), kv.MaxEventBytes)
 	}
 	if w.Old != nil {
-		b = w.Old.AppendChangeJSON(append(b, `,"OldImage":`...))
+		b = w.Old.AppendChangeJSON(append(b, `,"OldImage":`...), kv.MaxEventBytes)
 	}
 	b = strconv.AppendInt(append(b, `,"SizeBytes":`...), int64(size), 10)
 	if t.Destination.Microseconds {

@@ -47,6 +47,11 @@ func (s Schema) check(item attr.Item) error {
 	return nil
 }
 
+// Matches reports whether item has each of the schema's attributes, with the right type.
+func (s Schema) Matches(item attr.Item) bool {
+	return s.Hash.accepts(item.Get(s.Hash.Name)) && (s.Sort.Name == "" || s.Sort.accepts(item.Get(s.Sort.Name)))
+}
+
 // CheckKey returns an error unless key is exactly a primary key of the table.
 func (t *Table) CheckKey(key attr.Item) error {
 	if len(key) != len(t.Key.Attributes()) {
