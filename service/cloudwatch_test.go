@@ -166,11 +166,11 @@ func TestMetricsOnThreeNodes(t *testing.T) {
 }
 
 // BenchmarkMeterOnPuts reports the rate of puts that pass a second meter, relative to those that pass only
-// the node's own. Single records, without a network or a disk, are the worst case.
+// the node's own. Single records without a network are the worst case.
 //
 //	go test -run '^$' -bench MeterOnPuts -benchtime 100x ./service
 func BenchmarkMeterOnPuts(b *testing.B) {
-	n := testcluster.Start(b, broker.Config{})
+	n := testcluster.Start(b, broker.Config{}, func(cfg *node.Config) { cfg.DataDir = b.TempDir() })
 	testcluster.Create(b, n.Client(b), "s", 4)
 	second := metricsvc.NewRecorder(cluster.New(cluster.Config{}, cluster.Deps{Metadata: metadata.New(metadata.Config{})}), stream.Realm{}, 0)
 	round := func(metered bool) float64 {
@@ -178,7 +178,7 @@ func BenchmarkMeterOnPuts(b *testing.B) {
 		begun := time.Now()
 		for range 64 {
 			callers.Go(func() {
-				for range 50 {
+				for range 20 {
 					results, err := n.Broker().Put(b.Context(), "s", oneRecord)
 					if err != nil || results[0].Err != nil {
 						b.Error(results, err)
@@ -195,7 +195,8 @@ func BenchmarkMeterOnPuts(b *testing.B) {
 	}
 	var ratios []float64
 	for b.Loop() {
-		ratios = append(ratios, round(false)/round(true))
+		before, metered, after := round(false), round(true)+round(true), round(false) // cancels drift
+		ratios = append(ratios, (before+after)/metered)
 	}
 	slices.Sort(ratios)
 	b.ReportMetric(ratios[len(ratios)/2], "ratio")

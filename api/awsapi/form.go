@@ -42,6 +42,7 @@ func (h *Handler) serveForm(a *answer, r *http.Request, services []*api) {
 	}
 	a.operation = op.metric
 	defer h.audited(a, req, op)
+	b.arena.Allow(min(op.MaxValues, len(b.buf)/bytesPerValue))
 	v, err := form.Decode(op.Input, &b.arena)
 	if err != nil {
 		a.fail(&Error{Code: CodeSerialization, Message: err.Error()})

@@ -252,6 +252,9 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 		a.fail(fault)
 		return nil, false
 	}
+	if op != nil {
+		b.arena.Allow(min(op.MaxValues, len(b.buf)/bytesPerValue))
+	}
 	v, mismatch, err := a.codec.decode(b.buf, input, &b.arena)
 	switch {
 	case err != nil:

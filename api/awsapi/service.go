@@ -69,6 +69,9 @@ type Operation struct {
 	Action    string // in policies, if it is not ActionPrefix:Name
 	Unaudited bool   // for the data plane, whose calls are too many for the audit log
 	AnyCaller bool   // instead of Resource: every authenticated caller is allowed, whatever policies say
+	// MaxValues lets a long body hold more values than a shape.Arena allows by default: one for every
+	// bytesPerValue bytes, up to this number.
+	MaxValues int
 
 	// The remaining fields are for the protocols RESTJSON, RESTXML and HTTP.
 
@@ -93,6 +96,9 @@ type Operation struct {
 	// for the audit log, and Serve must call Request.Authorize for each item.
 	PerItem bool
 }
+
+// bytesPerValue keeps the memory of decoded values in proportion to that of the body, which is budgeted.
+const bytesPerValue = 6
 
 // Right is to do an action with a resource, an ARN.
 type Right struct{ Action, Resource string }

@@ -97,7 +97,8 @@ def test_put_and_read(cloudwatch):
 def test_compressed_put_and_pages(cloudwatch):
     namespace, names, encodings = new_name(), [f"m{i:04}" for i in range(1000)], []
     cloudwatch.meta.events.register("before-send.cloudwatch.PutMetricData", lambda request, **_: encodings.append(request.headers.get("Content-Encoding")))
-    cloudwatch.put_metric_data(Namespace=namespace, MetricData=[{"MetricName": name, "Value": 1} for name in names])
+    dimensions = [{"Name": f"tag{i}", "Value": "value"} for i in range(8)]  # more values than other operations may have
+    cloudwatch.put_metric_data(Namespace=namespace, MetricData=[{"MetricName": name, "Value": 1, "Dimensions": dimensions} for name in names])
     assert encodings == [b"gzip"]
     pages = cloudwatch.get_paginator("list_metrics").paginate(Namespace=namespace, RecentlyActive="PT3H")
     until(lambda: [[m["MetricName"] for m in page["Metrics"]] for page in pages] == [names[:500], names[500:]])

@@ -115,6 +115,16 @@ func TestRequests(t *testing.T) {
 	}
 }
 
+func TestValuesAreLimitedByTheLengthOfTheBody(t *testing.T) {
+	for value, want := range map[string]string{"1,": "more than 32768 values", "1.234567,": "{}"} {
+		datum := `"Values":[` + strings.Repeat(value, 149) + `1]}`
+		body := putOne + datum + strings.Repeat(`,{"MetricName":"m",`+datum, 300) + "]}"
+		if got := call(t, "PutMetricData", body).Body.String(); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", value, got, want)
+		}
+	}
+}
+
 func FuzzRequests(f *testing.F) {
 	for _, r := range requests {
 		f.Add(r.operation, r.body)

@@ -51,6 +51,7 @@ func (a *api) putMetricData() awsapi.Operation {
 		),
 		Errors:   []string{codeValue, codeCombination, codeMissing, "Throttling"},
 		Resource: awsapi.WholeAccount, Handle: a.put,
+		MaxValues: 1 << 17, // enough for 1,000 data with 30 dimensions each
 	}
 }
 

@@ -58,3 +58,11 @@ func TestPutsAllocateNothing(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func BenchmarkStreamPut(b *testing.B) {
+	m := NewMeter(stream.Realm{}, time.Now, func() {})
+	records, results := make([]stream.PutRecord, 1), make([]stream.PutResult, 1)
+	for b.Loop() {
+		m.StreamPut("orders", records, results, nil)
+	}
+}
