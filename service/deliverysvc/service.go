@@ -59,6 +59,8 @@ type Config struct {
 type Place struct {
 	Dir    string // a directory with one subdirectory for each bucket
 	Remote string // the URL of an object store, which is shown to users
+	// Exposes is a flag whose files are in the directory of the buckets, which is therefore not served.
+	Exposes string
 }
 
 // Service implements service.Service. Its other methods are safe for concurrent use.

@@ -17,7 +17,6 @@ import boto3
 import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
-
 from conftest import ACCOUNT, new_name, refused, until
 from nodes import running
 
@@ -338,6 +337,25 @@ def test_three_nodes():
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(increment, nodes * 10))
         assert [content(s3, "shared", "counter") for s3 in nodes] == [b"30"] * 3
+
+
+def test_definitions_survive_a_backup(strict, tmp_path):
+    key, tags = new_key(strict, "--for-account", "222222222222"), [{"Key": "team", "Value": "a"}]
+    client(strict.endpoint, key, region="us-west-2").create_bucket(Bucket="kept", CreateBucketConfiguration={"LocationConstraint": "us-west-2", "Tags": tags})
+    runnel(strict, "backup", tmp_path / "backup")
+    subprocess.run([os.environ["RUNNEL"], "restore", tmp_path / "backup", "--data-dir", tmp_path / "data"], check=True, capture_output=True)
+    with running("--data-dir", tmp_path / "data", "--delivery-to", tmp_path / "new") as node:
+        s3 = client(node.endpoint, {"id": "222222222222", "secret": "any"})
+        assert [(b["Name"], b["BucketRegion"]) for b in s3.list_buckets()["Buckets"]] == [("kept", "us-west-2")]
+        assert s3.get_bucket_tagging(Bucket="kept")["TagSet"] == tags
+        s3.put_object(Bucket="kept", Key="k")
+        assert keys(s3, "kept") == ["k"]
+
+
+def test_the_data_directory_is_no_bucket(tmp_path):
+    with running("--data-dir", tmp_path / "data", "--delivery-to", tmp_path) as node, refused("NotImplemented") as caught:
+        keys(client(node.endpoint), "data")
+    assert "--data-dir" in str(caught.value)
 
 
 def test_remote_buckets():

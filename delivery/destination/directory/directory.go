@@ -152,7 +152,7 @@ func (s *Store) publish(file, name string) error {
 	err := s.root.Rename(file, name)
 	for i := 0; i < attempts && errors.Is(err, fs.ErrNotExist); i++ {
 		s.synced.Store(nil)
-		if err = s.root.MkdirAll(dir, 0o755); err == nil {
+		if err = s.root.MkdirAll(dir, 0o755); err == nil || errors.Is(err, fs.ErrExist) {
 			err = s.root.Rename(file, name)
 		}
 	}

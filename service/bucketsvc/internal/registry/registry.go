@@ -60,9 +60,11 @@ type Bucket struct {
 
 // Served returns an error that wraps ErrNotServed if this node has no buckets to serve.
 func (r *Registry) Served() error {
-	switch remote := r.Delivery.BucketPlace().Remote; {
-	case remote != "":
-		return fmt.Errorf("%w: they are in the object store that --delivery-to names (%s). Point your client at that store, for example with AWS_ENDPOINT_URL_S3", ErrNotServed, remote)
+	switch place := r.Delivery.BucketPlace(); {
+	case place.Exposes != "":
+		return fmt.Errorf("%w: their directory contains the node's %s. Give --delivery-to a directory of its own", ErrNotServed, place.Exposes)
+	case place.Remote != "":
+		return fmt.Errorf("%w: they are in the object store that --delivery-to names (%s). Point your client at that store, for example with AWS_ENDPOINT_URL_S3", ErrNotServed, place.Remote)
 	case r.Store == nil:
 		return fmt.Errorf("%w: the node has no delivery directory", ErrNotServed)
 	case r.Delivery.BucketsUnshared():
