@@ -1,6 +1,7 @@
 package s3api
 
 import (
+	"bufio"
 	"encoding/base64"
 	"encoding/binary"
 	"net/url"
@@ -56,14 +57,17 @@ func (l *listing) commonPrefix(prefix string) element {
 // replyPage completes result with a page. Each object is an element like entry, with further members.
 func (c *call) replyPage(l *listing, page store.Page, result, entry element) error {
 	result.add(text("Name", c.bucket.Name), number("MaxKeys", l.Limit), boolean("IsTruncated", page.Next != ""))
-	for _, o := range page.Objects {
-		e := group(entry.name, text("Key", l.encode(o.Key)), timestamp("LastModified", o.Modified), text("ETag", quote(o.ETag)),
-			optional("ChecksumAlgorithm", o.Algorithm), optional("ChecksumType", checksumType(o.Digest)), number("Size", o.Size), storageClass)
-		e.add(entry.members...)
-		result.add(e)
-	}
-	for _, prefix := range page.Prefixes {
-		result.add(l.commonPrefix(prefix))
+	result.rest = func(w *bufio.Writer) {
+		for _, o := range page.Objects {
+			e := group(entry.name, text("Key", l.encode(o.Key)), timestamp("LastModified", o.Modified), text("ETag", quote(o.ETag)),
+				optional("ChecksumAlgorithm", o.Algorithm), optional("ChecksumType", checksumType(o.Digest)), number("Size", o.Size), storageClass)
+			e.add(entry.members...)
+			e.write(w)
+		}
+		for _, prefix := range page.Prefixes {
+			e := l.commonPrefix(prefix)
+			e.write(w)
+		}
 	}
 	return c.reply(result)
 }

@@ -23,6 +23,8 @@ type element struct {
 	name, attributes string // written as they are
 	text             string
 	members          []element
+	// rest, if set, writes further members, so that a long list need not be in memory as elements.
+	rest func(*bufio.Writer)
 }
 
 func text(name, value string) element               { return element{name: name, text: value} }
@@ -70,6 +72,9 @@ func (e *element) write(w *bufio.Writer) {
 	}
 	for i := range e.members {
 		e.members[i].write(w)
+	}
+	if e.rest != nil {
+		e.rest(w)
 	}
 	raw("</", e.name, ">")
 }
