@@ -216,7 +216,8 @@ func TestHTTPRoutes(t *testing.T) {
 	n.expect(n.request("GET", n.url+"/_mini/index.html", strings.Repeat("x", 65<<10)), 413, "")
 	n.expect(secret(), 403, "MissingAuthenticationTokenException")
 	n.expect(n.signed(secret(), n.key(client.KeySpec{}), "runnel", ""), 403, "not authorized to perform: runnel:Secret")
-	n.expect(n.signed(secret(), n.openKey(), "s3", ""), 403, "InvalidSignatureException")
+	n.expect(n.signed(secret(), n.openKey(), "lambda", ""), 403, "InvalidSignatureException")
+	n.expect(n.signed(secret(), n.openKey(), "s3", ""), 403, "not authorized to perform: s3:GetObject") // a key can begin with "_"
 	n.expect(n.signed(secret(), n.openKey(), "runnel", ""), 200, "the secret")
 }
 

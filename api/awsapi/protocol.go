@@ -24,8 +24,8 @@ const (
 	RESTJSON
 	// RESTXML finds operations by their Route and has S3's errors. Operations encode their own bodies.
 	RESTXML
-	// HTTP is RESTJSON for routes that belong to no AWS API. They are found by path, whatever the
-	// signature says, so each must begin with "/_", which no bucket's name does. The one exception is
+	// HTTP is RESTJSON for routes that belong to no AWS API. They are found by path, unless
+	// signed for S3, so each must begin with "/_", which no bucket's name does. The one exception is
 	// "GET /", which receives unsigned requests only.
 	HTTP
 	// RPCv2CBOR is Smithy RPC v2 CBOR, as in CloudWatch. The path is /service/TARGET/operation/NAME.

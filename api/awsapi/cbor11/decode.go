@@ -25,16 +25,16 @@ var ErrSyntax = errors.New("cbor: malformed body")
 // the result is then useless. Syntax is checked to the end all the same. A nil s checks
 // syntax alone.
 func Decode(body []byte, s *shape.Shape, a *shape.Arena) (v shape.Value, mismatch string, err error) {
-	return decode(parser{b: body, arena: a}, s)
+	return decodeBody(parser{b: body, arena: a}, s)
 }
 
 // DecodeV2 is Decode for Smithy RPC v2 CBOR, whose timestamps are always in seconds. It reports NaN
 // as a mismatch, because a shape.Value cannot hold it.
 func DecodeV2(body []byte, s *shape.Shape, a *shape.Arena) (v shape.Value, mismatch string, err error) {
-	return decode(parser{b: body, arena: a, v2: true}, s)
+	return decodeBody(parser{b: body, arena: a, v2: true}, s)
 }
 
-func decode(p parser, s *shape.Shape) (v shape.Value, mismatch string, err error) {
+func decodeBody(p parser, s *shape.Shape) (v shape.Value, mismatch string, err error) {
 	if s == nil {
 		err = p.skip(maxDepth)
 	} else {
