@@ -12,13 +12,12 @@ import boto3
 import botocore.model
 import pytest
 from botocore.config import Config
-
 from conftest import ACCOUNT, iterator, new_name, refused, until
 from nodes import Node, free_ports, redirect, running
 from test_cli import CLI, started
 
 MINUTE = datetime.timedelta(minutes=1)
-START = datetime.datetime.now(datetime.timezone.utc).replace(second=0, microsecond=0) - 60 * MINUTE
+START = datetime.datetime.now(datetime.UTC).replace(second=0, microsecond=0) - 60 * MINUTE
 RANGE = {"StartTime": START, "EndTime": START + 360 * MINUTE}
 WHOLE = 360 * 60  # the range as one period
 STATISTICS = ["SampleCount", "Sum", "Minimum", "Maximum"]
