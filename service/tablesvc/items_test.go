@@ -238,9 +238,9 @@ func TestTableSettings(t *testing.T) {
 	n.fails("CreateTable", newTable("things", "id:N"), "ResourceInUse")
 	n.do("ListTables", obj{"Limit": 1}, `["things"],"LastEvaluatedTableName":"things"`)
 	n.do("ListTables", obj{"ExclusiveStartTableName": "things"}, `["things2"]}`)
-	n.do("TagResource", obj{"ResourceArn": arn, "Tags": []obj{{"Key": "a", "Value": "1"}, {"Key": `"b`, "Value": ""}}})
+	n.do("TagResource", obj{"ResourceArn": arn, "Tags": []obj{{"Key": "a", "Value": "1"}, {"Key": "é b", "Value": ""}}})
 	n.do("UntagResource", obj{"ResourceArn": arn, "TagKeys": []string{"a"}})
-	n.do("ListTagsOfResource", obj{"ResourceArn": arn}, `[{"Key":"\"b","Value":""}]`)
+	n.do("ListTagsOfResource", obj{"ResourceArn": arn}, `[{"Key":"é b","Value":""}]`)
 	n.do("UpdateTable", on(arn, "DeletionProtectionEnabled", true))
 	n.fails("DeleteTable", on(arn), "protected")
 

@@ -62,7 +62,9 @@ func (m *model) write(key item) (action string, input obj) {
 		if v := itemOf(":v", m.value(name)); kind == 2 {
 			next[name], input["UpdateExpression"], input["ExpressionAttributeValues"] = v[":v"], "SET #a = :v", v
 		}
-		m.items[id] = next
+		if kind == 2 || m.items[id] != nil { // REMOVE alone creates no item
+			m.items[id] = next
+		}
 		return "Update", input
 	}
 	for _, name := range names {
