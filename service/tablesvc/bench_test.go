@@ -233,17 +233,18 @@ func receive(b *testing.B, sub *client.Subscription, count int) (latencies []flo
 
 const itemsPerHashKey = 500
 
-// The large table has 10 million items with RUNNEL_FULL, and 200,000 without. The small one has 1,000, on
-// a node of its own. Pages have 100 items and start at random keys.
+// The large table has 10 million items with RUNNEL_FULL, and 1 million without. The small one has 1,000, on
+// a node of its own. Pages have 100 items and start at random keys. The store writes past the kernel's page
+// cache, so pages are measured twice: cold, right after loading, and warm, after a scan of the whole table.
 func BenchmarkLargeTable(b *testing.B) {
 	const few = 1000
-	many, binary := testenv.Size(200_000, 10_000_000), runnelBinary(b)
+	many, binary := testenv.Size(1_000_000, 10_000_000), runnelBinary(b)
 	small, large := startRunnel(b, binary, "dev"), startRunnel(b, binary, "dev")
 	load(b, small, few)
 	began := time.Now()
 	load(b, large, many)
 	b.ReportMetric(float64(many)/time.Since(began).Seconds(), "loaded/s")
-	for _, operation := range []string{"Query", "Scan"} {
+	compare := func(operation, state string) {
 		pageUs := func(p *process, items int) func() float64 {
 			one := connect(b, p, 1)
 			return func() float64 {
@@ -251,9 +252,13 @@ func BenchmarkLargeTable(b *testing.B) {
 			}
 		}
 		us, _, ratio := alternate(pageUs(large, many), pageUs(small, few))
-		b.ReportMetric(us, operation+"-µs")
-		b.ReportMetric(ratio, operation+"-ratio")
+		b.ReportMetric(us, state+"-"+operation+"-µs")
+		b.ReportMetric(ratio, state+"-"+operation+"-ratio")
 	}
+	compare("Query", "cold")
+	large.pages("Scan", on("readings", "Select", "COUNT"))
+	compare("Query", "warm")
+	compare("Scan", "warm")
 	if status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", large.cmd.Process.Pid)); err == nil {
 		kib, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
 		b.ReportMetric(float64(kib)/1024, "peak-RSS-MiB")
