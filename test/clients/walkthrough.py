@@ -4,7 +4,8 @@ The blocks become one bash script, with these changes:
 - Ports are replaced by free ones.
 - `go build` links the binary under test and `go test` does nothing: other steps of the checks run both.
 - `runnel dev` runs in the background, in place of a second terminal.
-- A command that ends in `# prints TEXT` must print that text. `find` is retried, because delivery is asynchronous.
+- A command that ends in `# prints TEXT` must print that text. `find` and `aws s3 sync` are retried,
+  because delivery is asynchronous.
 """
 
 import contextlib
@@ -58,7 +59,7 @@ def command(line):
         return "in_another_terminal " + line
     if found := re.fullmatch(r"(.*?) +# prints (.*)", line):
         check = shlex.join(["prints", found[2], found[1]])
-        return f"until {check}; do sleep 1; done" if line.startswith("find ") else check
+        return f"until {check}; do sleep 1; done" if line.startswith(("find ", "aws s3 sync ")) else check
     return line
 
 
