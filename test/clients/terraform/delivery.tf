@@ -10,14 +10,12 @@ locals {
 
 resource "aws_glue_catalog_database" "shop" {
   name        = "shop"
-  catalog_id  = "000000000000" # the provider does not know the account
   description = "of team ${var.team}"
   tags        = local.changed ? {} : { stage = "new" }
 }
 
 resource "aws_glue_catalog_table" "orders" {
   name          = "orders"
-  catalog_id    = aws_glue_catalog_database.shop.catalog_id
   database_name = aws_glue_catalog_database.shop.name
   storage_descriptor {
     columns {

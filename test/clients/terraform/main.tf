@@ -15,18 +15,14 @@ variable "team" { type = string }
 variable "record_kib" { type = number }
 
 provider "aws" {
-  region                      = "us-east-1"
-  access_key                  = "AKIAEXAMPLE"
-  secret_key                  = "any"
-  skip_credentials_validation = true
-  skip_requesting_account_id  = true
-  skip_metadata_api_check     = true
+  region     = "us-east-1"
+  access_key = "AKIAEXAMPLE"
+  secret_key = "any"
 
-  endpoints {
-    kinesis  = var.endpoint
-    firehose = var.endpoint
-    glue     = var.endpoint
-  }
+  # Every endpoint comes from AWS_ENDPOINT_URL. Bucket tags are read from the host ACCOUNT.127.0.0.1,
+  # which does not resolve, so the node is also named as the proxy.
+  http_proxy  = var.endpoint
+  https_proxy = ""
 
   default_tags {
     tags = { team = var.team }

@@ -35,7 +35,7 @@ func TestEveryPlanAfterAnApplyIsEmpty(t *testing.T) {
 		cmd.Dir = work
 		cmd.Env = []string{ // nothing of the machine's AWS configuration
 			"HOME=" + work, "TF_CLI_CONFIG_FILE=/dev/null", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
-			"AWS_ENDPOINT_URL=" + endpoint, "TF_VAR_endpoint=" + endpoint, fmt.Sprint("TF_VAR_step=", step),
+			"AWS_ENDPOINT_URL=" + endpoint, fmt.Sprint("TF_VAR_step=", step),
 		}
 		var report strings.Builder
 		if cmd.Stderr = &report; args[0] == "plan" { // the output of apply buries its errors

@@ -1,6 +1,5 @@
 resource "aws_glue_catalog_database" "shop" {
   name         = "shop"
-  catalog_id   = "000000000000" # the provider does not know the account
   description  = local.full ? "orders" : null
   location_uri = local.full ? "s3://lake/shop/" : null
   parameters   = local.full ? { owner = "ann" } : null
@@ -16,14 +15,12 @@ resource "aws_glue_catalog_database" "shop" {
 
 resource "aws_glue_catalog_table" "bare" {
   name          = "bare"
-  catalog_id    = aws_glue_catalog_database.shop.catalog_id
   database_name = aws_glue_catalog_database.shop.name
   description   = "step ${var.step}"
 }
 
 resource "aws_glue_catalog_table" "orders" {
   name          = "orders"
-  catalog_id    = aws_glue_catalog_database.shop.catalog_id
   database_name = aws_glue_catalog_database.shop.name
   table_type    = local.full ? "EXTERNAL_TABLE" : null
   owner         = local.full ? "ann" : null

@@ -7,23 +7,14 @@ terraform {
   }
 }
 
-variable "endpoint" { type = string }
 variable "step" { type = number }
 
+# The test sets AWS_ENDPOINT_URL.
 provider "aws" {
-  region                      = "us-east-1"
-  access_key                  = "any"
-  secret_key                  = "any"
-  skip_credentials_validation = true
-  skip_requesting_account_id  = true
-  skip_metadata_api_check     = true
-  max_retries                 = 2
-
-  endpoints {
-    kinesis  = var.endpoint
-    firehose = var.endpoint
-    glue     = var.endpoint
-  }
+  region      = "us-east-1"
+  access_key  = "any"
+  secret_key  = "any"
+  max_retries = 2
 
   default_tags {
     tags = local.full ? { team = "data" } : {}
