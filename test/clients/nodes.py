@@ -17,6 +17,8 @@ import urllib.parse
 import boto3
 from botocore.config import Config
 
+NODES = (1, 2, 3)
+
 
 class Node:
     """A runnel process with a data directory of its own: a node, or with --nodes a cluster."""
@@ -100,13 +102,40 @@ class Node:
         Of several nodes, each call goes to the one after that of the call before."""
         config.setdefault("retries", {"total_max_attempts": 1})
         config.setdefault("parameter_validation", False)
-        client = boto3.session.Session().client(
-            service, endpoint_url=self.endpoint, region_name="us-east-1",
-            aws_access_key_id="AKIAEXAMPLE", aws_secret_access_key="any", config=Config(**config))
+        client = connect(self.endpoint, service, **config)
         if len(self.endpoints) > 1:
             turns = itertools.cycle(self.endpoints)
             client.meta.events.register(f"before-sign.{service}", lambda request, **_: redirect(request, next(turns)))
         return client
+
+
+def host(number):
+    return f"127.0.0.{number}"
+
+
+class Member(Node):
+    """A node of a cluster, each at an address of the loopback net of its own."""
+
+    command = "server"
+
+    def __init__(self, directory, number, ports):
+        self.number, self.ports = number, ports
+        self.directory = os.path.join(directory, str(number))
+        os.mkdir(self.directory)
+        self.log = open(os.path.join(self.directory, "log"), "ab")
+        peers = ",".join(f"{host(n)}:{ports['peer']}" for n in NODES)
+        self.flags = ("--peer", f"{host(number)}:{ports['peer']}", "--join", peers,
+                      "--bootstrap-expect", str(len(NODES)), "--quotas", "off", "--config", "/dev/null")
+
+    def addresses(self):
+        at = host(self.number)
+        return ["--http", f"{at}:{self.ports['http']}", "--grpc", f"{at}:0", "--admin", f"{at}:0"]
+
+
+def connect(endpoint, service="kinesis", **config):
+    return boto3.session.Session().client(
+        service, endpoint_url=endpoint, region_name="us-east-1",
+        aws_access_key_id="AKIAEXAMPLE", aws_secret_access_key="any", config=Config(**config))
 
 
 def free_ports(*names, hosts=("127.0.0.1",)):
@@ -138,3 +167,21 @@ def running(*flags):
         finally:
             node.stop()
             node.log.close()
+
+
+@contextlib.contextmanager
+def cluster():
+    """Runs three nodes as separate processes, so that a test can stop or kill each."""
+    ports = free_ports("http", "peer", hosts=[host(n) for n in NODES])
+    with tempfile.TemporaryDirectory(prefix="runnel-clients-") as directory:
+        found = [Member(directory, n, ports) for n in NODES]
+        try:
+            for m in found:
+                m.launch()
+            for m in found:
+                m.await_ready()
+            yield found
+        finally:
+            for m in found:
+                m.kill()
+                m.log.close()

@@ -1,61 +1,22 @@
 """A rolling restart of a cluster under boto3, with botocore's standard retries and no others."""
 
-import os
 import random
 import socket
-import tempfile
 import threading
 import time
 
-import boto3
 import pytest
-from botocore.config import Config
 
 from conftest import active, read, shards_of
-from nodes import Node, free_ports
+from nodes import NODES, cluster, connect, host
 
-NODES = (1, 2, 3)
 STREAM = "rolling"
-
-
-def host(number):
-    return f"127.0.0.{number}"
-
-
-class Member(Node):
-    """A node of a cluster, each at an address of the loopback net of its own."""
-
-    command = "server"
-
-    def __init__(self, directory, number, ports):
-        self.number, self.ports = number, ports
-        self.directory = os.path.join(directory, str(number))
-        os.mkdir(self.directory)
-        self.log = open(os.path.join(self.directory, "log"), "ab")
-        peers = ",".join(f"{host(n)}:{ports['peer']}" for n in NODES)
-        self.flags = ("--peer", f"{host(number)}:{ports['peer']}", "--join", peers,
-                      "--bootstrap-expect", str(len(NODES)), "--quotas", "off", "--config", "/dev/null")
-
-    def addresses(self):
-        at = host(self.number)
-        return ["--http", f"{at}:{self.ports['http']}", "--grpc", f"{at}:0", "--admin", f"{at}:0"]
 
 
 @pytest.fixture
 def members():
-    ports = free_ports("http", "peer", hosts=[host(n) for n in NODES])
-    with tempfile.TemporaryDirectory(prefix="runnel-clients-") as directory:
-        found = [Member(directory, n, ports) for n in NODES]
-        try:
-            for m in found:
-                m.launch()
-            for m in found:
-                m.await_ready()
-            yield found
-        finally:
-            for m in found:
-                m.kill()
-                m.log.close()
+    with cluster() as found:
+        yield found
 
 
 @pytest.fixture
@@ -71,12 +32,6 @@ def endpoints(members, monkeypatch):
 
     monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
     return [f"http://{name}:{members[0].ports['http']}" for name in names]
-
-
-def connect(endpoint, **config):
-    return boto3.session.Session().client(
-        "kinesis", endpoint_url=endpoint, region_name="us-east-1",
-        aws_access_key_id="AKIAEXAMPLE", aws_secret_access_key="any", config=Config(**config))
 
 
 class Caller(threading.Thread):

@@ -1,4 +1,5 @@
 """async-kinesis, a consumer library that is no kin of Amazon's, reads through a split and a merge.
+It keeps its checkpoints in a table, from which a second consumer resumes.
 
 Its producer packs records as the Kinesis Producer Library does. Run by ../run.sh, beside nodes at RUNNEL_ENDPOINTS."""
 
@@ -8,6 +9,7 @@ import os
 
 from aiobotocore.session import get_session
 from kinesis import Consumer, Producer
+from kinesis.dynamodb import DynamoDBCheckPointer
 from kinesis.processors import KPLStringProcessor
 
 STREAM = "async-kinesis"
@@ -17,6 +19,13 @@ MIDDLE = str(2**127)
 
 def at_next():
     return {"stream_name": STREAM, "endpoint_url": next(ENDPOINTS), "region_name": "us-east-1", "processor": KPLStringProcessor()}
+
+
+def new_consumer(name):
+    checkpointer = DynamoDBCheckPointer(STREAM, id=name, endpoint_url=next(ENDPOINTS), region_name="us-east-1")
+    consumer = Consumer(**at_next(), checkpointer=checkpointer, idle_timeout=0.5, sleep_time_no_records=0.1)
+    consumer._shard_refresh_interval = 1  # it looks for new shards once a minute
+    return consumer
 
 
 async def put(numbers):
@@ -43,9 +52,11 @@ async def main():
     seen = []
     async with Producer(**at_next(), create_stream=True, create_stream_shards=1):
         pass
-    await put(range(100))
-    async with Consumer(**at_next(), idle_timeout=0.5, sleep_time_no_records=0.1) as consumer:
-        consumer._shard_refresh_interval = 1  # it looks for new shards once a minute
+    await put(range(50))
+    async with new_consumer("first") as consumer:
+        await read_until(consumer, seen, 50)
+    await put(range(50, 100))
+    async with new_consumer("second") as consumer:
         await read_until(consumer, seen, 100)
         await reshard("split_shard", ShardToSplit="shardId-000000000000", NewStartingHashKey=MIDDLE)
         await put(range(100, 200))
@@ -54,7 +65,7 @@ async def main():
         await put(range(200, 300))
         await read_until(consumer, seen, 300)
     assert sorted(seen) == sorted(f"record {n}" for n in range(300)), seen
-    print("async-kinesis: 300 records read over a split and a merge, each once")
+    print("async-kinesis: 300 records read over a restart, a split and a merge, each once")
 
 
 if __name__ == "__main__":

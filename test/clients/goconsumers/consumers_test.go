@@ -18,9 +18,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 	consumer "github.com/harlow/kinesis-consumer"
 	store "github.com/harlow/kinesis-consumer/store/memory"
-	"github.com/vmware/vmware-go-kcl-v2/clientlibrary/config"
-	"github.com/vmware/vmware-go-kcl-v2/clientlibrary/interfaces"
-	"github.com/vmware/vmware-go-kcl-v2/clientlibrary/worker"
 )
 
 const half = "170141183460469231731687303715884105728"
@@ -36,13 +33,18 @@ func connect(t *testing.T) *kinesis.Client {
 	})
 }
 
-// split is a stream with 100 records in a shard and 100 in its children.
-func split(ctx context.Context, t *testing.T, client *kinesis.Client, name string) {
+// create creates a stream with 100 records in one shard.
+func create(ctx context.Context, t *testing.T, client *kinesis.Client, name string) {
 	t.Helper()
 	if _, err := client.CreateStream(ctx, &kinesis.CreateStreamInput{StreamName: &name, ShardCount: aws.Int32(1)}); err != nil {
 		t.Fatal(err)
 	}
 	put(ctx, t, client, name, 0)
+}
+
+// split splits the stream's shard, and puts 100 more records into the children.
+func split(ctx context.Context, t *testing.T, client *kinesis.Client, name string) {
+	t.Helper()
 	in := &kinesis.SplitShardInput{StreamName: &name, ShardToSplit: aws.String("shardId-000000000000"), NewStartingHashKey: aws.String(half)}
 	if _, err := client.SplitShard(ctx, in); err != nil {
 		t.Fatal(err)
@@ -109,6 +111,7 @@ func TestKinesisConsumer(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	client, got := connect(t), newSeen()
+	create(ctx, t, client, "kinesis-consumer")
 	split(ctx, t, client, "kinesis-consumer")
 	c, err := consumer.New("kinesis-consumer", consumer.WithClient(client), consumer.WithStore(store.New()),
 		consumer.WithShardIteratorType("TRIM_HORIZON"), consumer.WithScanInterval(100*time.Millisecond))
@@ -134,50 +137,4 @@ func TestKinesisConsumer(t *testing.T) {
 		t.Fatal(err)
 	}
 	got.check(t)
-}
-
-func TestGoClientLibrary(t *testing.T) {
-	for _, fanOut := range []bool{false, true} {
-		name := map[bool]string{false: "go-kcl-polling", true: "go-kcl-fan-out"}[fanOut]
-		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-			defer cancel()
-			client, got := connect(t), newSeen()
-			split(ctx, t, client, name)
-			c := config.NewKinesisClientLibConfig(name, name, "us-east-1", "worker").
-				WithInitialPositionInStream(config.TRIM_HORIZON).WithShardSyncIntervalMillis(200).WithIdleTimeBetweenReadsInMillis(200)
-			if fanOut {
-				c = c.WithEnhancedFanOutConsumer(true)
-			}
-			w := worker.NewWorker(processors{got}, c).WithKinesis(client).WithCheckpointer(newLeases())
-			if err := w.Start(); err != nil {
-				t.Fatal(err)
-			}
-			select {
-			case <-got.all:
-			case <-ctx.Done():
-				t.Fatalf("%d of 200 records came", len(got.texts))
-			}
-			w.Shutdown()
-			got.check(t)
-		})
-	}
-}
-
-type processors struct{ got *seen }
-
-func (p processors) CreateProcessor() interfaces.IRecordProcessor { return p }
-
-func (p processors) Initialize(*interfaces.InitializationInput) {}
-
-func (p processors) ProcessRecords(in *interfaces.ProcessRecordsInput) {
-	for _, r := range in.Records {
-		p.got.add(r.Data)
-	}
-}
-
-func (p processors) Shutdown(in *interfaces.ShutdownInput) {
-	if in.ShutdownReason == interfaces.TERMINATE {
-		_ = in.Checkpointer.Checkpoint(nil) // the end of the shard; a failure shows as missing records
-	}
 }

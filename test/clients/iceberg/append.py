@@ -1,6 +1,6 @@
 """Delivery streams append to a table of Iceberg's own REST catalog, or of pyiceberg's in PostgreSQL, in turns with pyiceberg, which reads it.
 
-Usage: append.py NODES rest|sql. Run by ../run.sh, which has put the catalog's jars into bin/clients/iceberg/jars."""
+Usage: append.py NODES rest|sql. Run by ../run.sh, which has put the catalog's jars into bin/clients/iceberg-catalog/jars."""
 
 import contextlib
 import datetime
@@ -23,7 +23,7 @@ sys.path.append(str(pathlib.Path(__file__).parents[1]))
 from nodes import running  # noqa: E402
 from server import postgres  # noqa: E402
 
-JARS = pathlib.Path(__file__).parents[3] / "bin/clients/iceberg/jars"
+JARS = pathlib.Path(__file__).parents[3] / "bin/clients/iceberg-catalog/jars"
 ROLE = "arn:aws:iam::000000000000:role/any"
 COLUMNS = pyarrow.schema([
     pyarrow.field("id", pyarrow.int64(), nullable=False),
@@ -73,7 +73,8 @@ def rest(directory):
     }
     with open(f"{directory}/catalog.log", "wb") as log:
         server = subprocess.Popen(
-            ["java", "-cp", f"{JARS}/*", "org.apache.iceberg.rest.RESTCatalogServer"], env={**os.environ, **settings}, stdout=log, stderr=log)
+            ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{JARS}/*", "org.apache.iceberg.rest.RESTCatalogServer"],
+            env={**os.environ, **settings}, stdout=log, stderr=log)
 
     def answers():
         assert server.poll() is None, pathlib.Path(directory, "catalog.log").read_text()
