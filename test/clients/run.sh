@@ -108,7 +108,12 @@ run_suite() {
 		on_both "Flink's connector and the Kinesis Producer Library" \
 			--http-tls-cert bin/clients/flink/cert.pem --http-tls-key bin/clients/flink/key.pem -- "${maven[@]}" "$here/flink/pom.xml"
 		;;
-	terraform) on_both "Terraform's AWS provider" "$here/terraform/run.sh" bin/clients/programs ;;
+	terraform) # The provider sleeps for ten seconds after each change of a stream, so the two runs overlap.
+		for nodes in 1 3; do
+			step "Terraform's AWS provider, nodes: $nodes" on "$nodes" "$here/terraform/run.sh" bin/clients/programs >"$logs/background-terraform-$nodes" 2>&1 &
+		done
+		wait
+		;;
 	kcl1) kcl "KCL 1" v1 ;;
 	kcl2) kcl "KCL 2" v2 ;;
 	kcl3) kcl "KCL 3" v3 ;;

@@ -29,7 +29,7 @@ def read_through_a_split(endpoint, library, mode, directory):
         app.check_order()
         app.wait("the metrics", lambda: records_processed(app) >= 200)
         assert active_consumers(app) == (1 if mode == "FANOUT" else 0)
-        if library in ("v2", "v3"):
+        if library == "v3":  # The graceful shutdown of KCL 2.5.4 waits forever for the processor of a finished shard.
             worker.shut_down()
 
 
