@@ -13,7 +13,6 @@ import (
 // The calls that a node makes to a group's leader. Names and JSON fields are wire format.
 var (
 	callCommit  = cluster.Call[commitRequest, commitResponse]{Name: "kv.commit"}
-	callGet     = cluster.Call[getRequest, Item]{Name: "kv.get", Idempotent: true}
 	callLookup  = cluster.Call[lookupRequest, lookupResponse]{Name: "kv.lookup", Idempotent: true}
 	callClaim   = cluster.Call[claimRequest, cluster.Empty]{Name: "kv.claim", Idempotent: true}
 	callScan    = cluster.Call[scanRequest, Page]{Name: "kv.scan", Idempotent: true}
@@ -29,12 +28,6 @@ type commitRequest struct {
 
 type commitResponse struct {
 	Outcomes []outcome `json:"outcomes"` // one for each transaction
-}
-
-type getRequest struct {
-	Group     uint32    `json:"group"`
-	Partition Partition `json:"partition"`
-	Key       []byte    `json:"key"`
 }
 
 type scanRequest struct {
@@ -81,7 +74,7 @@ func (s *Store) serveCommit(ctx context.Context, req commitRequest) (commitRespo
 		return commitResponse{}, stream.Errorf(stream.CodeUnavailable, "key-value group %d does not have enough replicas yet; nothing was applied", req.Group)
 	}
 	if !req.admitted {
-		release, err := s.forwarded.admit(ctx, totalSize(req.Txns))
+		release, err := s.forwarded.Admit(ctx, totalSize(req.Txns))
 		if err != nil {
 			return commitResponse{}, err
 		}
@@ -126,12 +119,6 @@ func readAt[T any](ctx context.Context, s *Store, group uint32, read func(*repli
 		return err
 	})
 	return result, err
-}
-
-func (s *Store) serveGet(ctx context.Context, req getRequest) (Item, error) {
-	return readAt(ctx, s, req.Group, func(_ *replica, from storage.Reader) (Item, error) {
-		return readItem(from, req.Group, req.Partition, req.Key)
-	})
 }
 
 func (s *Store) serveScan(ctx context.Context, req scanRequest) (Page, error) {

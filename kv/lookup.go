@@ -88,7 +88,7 @@ func (s *Store) serveLookup(ctx context.Context, req lookupRequest) (lookupRespo
 		return lookupResponse{}, err
 	}
 	if req.Yield {
-		if err := awaitAll(ctx, s.claims.holders(req.Partition, req.Keys)); err != nil {
+		if err := s.claims.Await(ctx, string(req.Partition), req.Keys); err != nil {
 			return lookupResponse{}, err
 		}
 	}

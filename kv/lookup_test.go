@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -80,7 +81,7 @@ func TestWritersOnOneNodeDoNotConflict(t *testing.T) {
 			})
 		}
 		writers.Wait()
-		if n, left := get(t, w.at(0), "hot").Counter(), len(w.at(0).turns.last); n != 20 || left != 0 {
+		if n, left := get(t, w.at(0), "hot").Counter(), w.at(0).turns.Len(); n != 20 || left != 0 {
 			t.Errorf("the counter is %d, and %d keys are still queued", n, left)
 		}
 	})
@@ -111,7 +112,7 @@ func TestASlowWriterOnAnotherNodeDoesNotStarve(t *testing.T) {
 		check(t, err)
 		abandoned.Lost(t.Context())
 		began := time.Now()
-		if _, err := incrementInTurn(t.Context(), w.at(leader), 0); err != nil || time.Since(began).Round(claimTimeout) != claimTimeout {
+		if _, err := incrementInTurn(t.Context(), w.at(leader), 0); err != nil || time.Since(began).Round(schedule.ClaimTimeout) != schedule.ClaimTimeout {
 			t.Errorf("an abandoned claim delayed a writer by %v: %v", time.Since(began), err)
 		}
 	})

@@ -3,7 +3,6 @@ package kv
 import (
 	"context"
 	"errors"
-	"runtime"
 
 	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/storage"
@@ -13,10 +12,7 @@ import (
 // Transactions are batched twice: a node's submitter sends many in one call to the leader, and the
 // leader puts many calls into one log entry. Neither waits for a batch to fill. A batch is what
 // arrived while the others were in flight, so it grows with the load and adds no delay when idle.
-const (
-	entriesInFlight = 2
-	fullBatchBytes  = 512 << 10 // a batch of this size takes nothing more
-)
+const entriesInFlight = 2
 
 // proposal is the transactions of one call on their way into the log.
 type proposal struct {
@@ -26,40 +22,13 @@ type proposal struct {
 	done     chan struct{}
 }
 
-func (p *proposal) size() int { return totalSize(p.txns) }
+func (p *proposal) Size() int { return totalSize(p.txns) }
 
 func totalSize(txns [][]byte) (n int) {
 	for _, t := range txns {
 		n += len(t)
 	}
 	return n
-}
-
-// serveBatches passes what arrives on queue to serve, one batch at a time, until ctx ends.
-func serveBatches[T interface{ size() int }](ctx context.Context, queue <-chan T, serve func([]T)) {
-	for {
-		select {
-		case first := <-queue:
-			runtime.Gosched() // a response wakes many callers; let them queue, or the first goes alone
-			serve(gather(first, queue))
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// gather returns first and whatever else is waiting, up to fullBatchBytes.
-func gather[T interface{ size() int }](first T, queue <-chan T) []T {
-	batch := []T{first}
-	for size := first.size(); size < fullBatchBytes; {
-		select {
-		case next := <-queue:
-			batch, size = append(batch, next), size+next.size()
-		default:
-			return batch
-		}
-	}
-	return batch
 }
 
 // checkSpace returns an error if the disk has no room for a transaction. One that only removes data

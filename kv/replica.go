@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -62,7 +63,7 @@ func (s *Store) start(ctx context.Context, group *cluster.Replica) (stop func(co
 	observe := r.applied
 	m.observer.Store(&observe)
 	for range entriesInFlight {
-		r.tasks.Go(func() { serveBatches(ctx, r.proposals, r.propose) })
+		r.tasks.Go(func() { schedule.ServeBatches(ctx, r.proposals, r.propose) })
 	}
 	r.tasks.Go(r.serveBarriers)
 	r.tasks.Go(r.compactLog)
@@ -173,7 +174,7 @@ func (r *replica) awaitBarrier(ctx context.Context) error {
 		}
 		return err
 	case <-ctx.Done():
-		return errCanceled(ctx)
+		return schedule.Canceled(ctx)
 	}
 }
 
@@ -218,12 +219,8 @@ func send[T any](ctx context.Context, r *replica, to chan<- T, v T) error {
 	case to <- v:
 		return nil
 	case <-ctx.Done():
-		return errCanceled(ctx)
+		return schedule.Canceled(ctx)
 	case <-r.ctx.Done():
 		return errReplicaClosed
 	}
-}
-
-func errCanceled(ctx context.Context) error {
-	return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the request ended before it was served; nothing was applied")
 }

@@ -8,21 +8,12 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
-)
-
-const (
-	// admitTimeout is how long a transaction waits for others to leave it memory.
-	admitTimeout = 2 * time.Second
-	// txnOverhead is the memory that a waiting transaction uses beside its own bytes.
-	txnOverhead = 1 << 10
 )
 
 // Config configures a Store. The zero value selects the defaults.
@@ -60,11 +51,10 @@ type Store struct {
 	log     *slog.Logger
 
 	groups               atomic.Pointer[[]*submitter] // by ascending group; nil until the groups are known to be usable
-	submitted, forwarded budget
+	submitted, forwarded schedule.Budget
 
-	turns   keyQueue // of the writers on this node
-	claims  keyQueue // of the writers on any node that have lost a conflict
-	claimed sync.Map // of *ticket in claims, by claimRequest.ID
+	turns  schedule.Turns
+	claims schedule.Claims
 
 	streams     Streams // set before haveStreams is closed
 	haveStreams chan struct{}
@@ -78,14 +68,13 @@ func New(c *cluster.Cluster, cfg Config) *Store {
 	cfg = cfg.withDefaults()
 	s := &Store{
 		cluster: c, cfg: cfg, log: c.Logger(), limits: outboxLimits{cfg.BacklogBytes, cfg.outboxes},
-		submitted: newBudget(cfg.InFlightBytes), forwarded: newBudget(cfg.InFlightBytes), haveStreams: make(chan struct{}),
+		submitted: schedule.NewBudget(cfg.InFlightBytes), forwarded: schedule.NewBudget(cfg.InFlightBytes), haveStreams: make(chan struct{}),
 	}
 	c.AddKind(cluster.Kind{
 		ID: kindID, Name: "the key-value store", Version: metadata.VersionKinds, Start: s.start,
 		NewMachine: func(group uint32) raftlog.StateMachine { return newMachine(group, c.Store()) },
 	})
 	cluster.Handle(c, callCommit, s.serveCommit)
-	cluster.Handle(c, callGet, s.serveGet)
 	cluster.Handle(c, callLookup, s.serveLookup)
 	cluster.Handle(c, callClaim, s.serveClaim)
 	cluster.Handle(c, callScan, s.serveScan)
@@ -116,13 +105,13 @@ func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64
 		return 0, err
 	}
 	if ctx.Err() != nil {
-		return 0, errCanceled(ctx)
+		return 0, schedule.Canceled(ctx)
 	}
 	group, err := s.ensureGroup(ctx, p)
 	if err != nil {
 		return 0, err
 	}
-	release, err := s.submitted.admit(ctx, t.Size())
+	release, err := s.submitted.Admit(ctx, t.Size())
 	if err != nil {
 		return 0, err
 	}
@@ -132,14 +121,11 @@ func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64
 
 // Get returns the item at a key, with Revision 0 if there is none. It is linearizable.
 func (s *Store) Get(ctx context.Context, p Partition, key []byte) (Item, error) {
-	if err := cmp.Or(p.check(), checkKey(key)); err != nil {
+	items, err := s.Lookup(ctx, p, [][]byte{key})
+	if err != nil {
 		return Item{}, err
 	}
-	group, exists, err := s.findGroup(ctx, p)
-	if err != nil || !exists {
-		return Item{Key: key}, err
-	}
-	return atLeader(ctx, s, group, callGet, getRequest{group, p, key})
+	return items[0], nil
 }
 
 // Scan returns a page of items in key order. Each page is a linearizable snapshot, but transactions
@@ -237,28 +223,4 @@ func (s *Store) findGroup(ctx context.Context, p Partition) (group uint32, exist
 		return 0, false, err
 	}
 	return to.group, true, nil
-}
-
-// budget limits the memory of transactions in progress.
-type budget struct {
-	bytes int64
-	free  *semaphore.Weighted
-}
-
-func newBudget(bytes int64) budget { return budget{bytes, semaphore.NewWeighted(bytes)} }
-
-// admit waits briefly for room. A transaction larger than the whole budget is admitted alone.
-func (b budget) admit(ctx context.Context, size int) (release func(), err error) {
-	n := min(int64(size)+txnOverhead, b.bytes)
-	if !b.free.TryAcquire(n) {
-		waiting, cancel := context.WithTimeout(ctx, admitTimeout)
-		defer cancel()
-		if b.free.Acquire(waiting, n) != nil {
-			if ctx.Err() != nil {
-				return nil, errCanceled(ctx)
-			}
-			return nil, stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes of transactions in progress is reached; nothing was applied", b.bytes)
-		}
-	}
-	return func() { b.free.Release(n) }, nil
 }

@@ -175,7 +175,7 @@ func TestErrorsTellWhetherATransactionMayBeApplied(t *testing.T) {
 			t.Errorf("a forwarded transaction whose condition fails returned %v", err)
 		}
 
-		release, err := w.at(leader).submitted.admit(t.Context(), 4<<10)
+		release, err := w.at(leader).submitted.Admit(t.Context(), 4<<10)
 		check(t, err)
 		_, err = w.at(leader).Commit(t.Context(), "p", put("overloaded", "v"))
 		wantError(t, err, stream.CodeOverloaded, "4096 bytes")

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -26,21 +27,21 @@ type submission struct {
 	done    chan struct{}
 }
 
-func (s *submission) size() int { return len(s.txn) }
+func (s *submission) Size() int { return len(s.txn) }
 
 // commit submits an encoded transaction and waits for its outcome.
 func (s *submitter) commit(ctx context.Context, txn []byte) (revision uint64, err error) {
 	c := s.store.cluster
 	s.start.Do(func() {
 		for range callsInFlight {
-			c.Go(func() { serveBatches(c.Context(), s.queue, s.call) })
+			c.Go(func() { schedule.ServeBatches(c.Context(), s.queue, s.call) })
 		}
 	})
 	sub := &submission{txn: txn, done: make(chan struct{})}
 	select {
 	case s.queue <- sub:
 	case <-ctx.Done():
-		return 0, errCanceled(ctx)
+		return 0, schedule.Canceled(ctx)
 	case <-c.Context().Done():
 		return 0, cluster.ErrStopping
 	}
