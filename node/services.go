@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/service/catalogsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/service/identitysvc"
+	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/tablesvc"
 )
 
@@ -17,6 +18,7 @@ import (
 func (n *Node) listServices(env *service.Env) []service.Service {
 	catalog := catalogsvc.New(env)
 	n.delivery = deliverysvc.New(env, n.cfg.Delivery, catalog.Catalog)
+	n.delivery.OnPut, n.delivery.OnEvent = n.recorder.DeliveryPut, n.recorder.DeliveryEvent
 	return []service.Service{
 		core{n},
 		catalog,
@@ -24,6 +26,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		bucketsvc.New(env, n.delivery),
 		tablesvc.New(env),
 		identitysvc.New(),
+		metricsvc.New(env, n.recorder), // last, so that it stops first and saves while the cluster has a quorum
 	}
 }
 
