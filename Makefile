@@ -57,14 +57,14 @@ test: ## quick tests, which need only Go
 test-integration: ## the same, plus slow tests and those that need real servers, which .ci/install provides
 	$(GO) test -tags integration -timeout 30m ./...
 
-test-all: test-full simulation test-deploy test-real ## what CI runs at a smaller size, or not at all
+test-all: test-full simulation test-deploy test-real test-clients-all ## what CI runs at a smaller size, or not at all
 	RUNNEL_FULL=1 $(MAKE) delivery
 	GOFLAGS="$(GOFLAGS) -tags=integration" $(MAKE) race
 
 test-full: ## the quick and integration tests at full size
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
 
-test-real: build ## tests against Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Terraform and Helm; installs them into bin/
+test-real: build ## tests against Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Dynoxide, Terraform and Helm; installs them into bin/
 	for install in test/real/*/install.sh; do $$install || exit 1; done
 	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/...
 
@@ -77,7 +77,7 @@ race: ## the concurrent packages under the race detector
 test-clients: build ## SDKs, the AWS CLI, Terraform, Flink and consumer libraries against one node and three
 	test/clients/run.sh bin/runnel
 
-test-clients-all: build ## the same, and the Kinesis Client Library
+test-clients-all: build ## the same, with every version of the Kinesis Client Library and its failover test
 	test/clients/run.sh bin/runnel all
 
 test-deploy: ## the image and the compose cluster in a Docker engine of its own, with nodes killed and replaced; root on Debian
