@@ -51,6 +51,7 @@ func work(t *testing.T, node addresses) {
 	for _, again := range []func(context.Context) error{
 		func(ctx context.Context) error { return putAndRead(ctx, api) },
 		func(ctx context.Context) error { return putIntoDelivery(ctx, node.aws) },
+		func(ctx context.Context) error { return captureTable(ctx, node.aws) },
 	} {
 		all.Go(func() error {
 			for ; ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
@@ -110,22 +111,36 @@ func putAndRead(ctx context.Context, c *kinesis.Client) error {
 
 // putIntoDelivery calls PutRecord of Firehose.
 func putIntoDelivery(ctx context.Context, endpoint string) error {
-	const body = `{"DeliveryStreamName": "clicks", "Record": {"Data": "Y2xpY2sK"}}`
+	return post(ctx, endpoint, "firehose", "1.1", "Firehose_20150804.PutRecord", `{"DeliveryStreamName": "clicks", "Record": {"Data": "Y2xpY2sK"}}`)
+}
+
+// captureTable creates a table that sends its changes to a stream. Repeating it changes nothing.
+func captureTable(ctx context.Context, endpoint string) error {
+	return errors.Join(
+		post(ctx, endpoint, "dynamodb", "1.0", "DynamoDB_20120810.CreateTable", `{"TableName": "carts", "BillingMode": "PAY_PER_REQUEST",
+			"KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}`),
+		post(ctx, endpoint, "dynamodb", "1.0", "DynamoDB_20120810.EnableKinesisStreamingDestination",
+			`{"TableName": "carts", "StreamArn": "arn:aws:kinesis:us-east-1:000000000000:stream/orders"}`),
+	)
+}
+
+// post sends a signed JSON request. It ignores the status, because rejected requests are counted too.
+func post(ctx context.Context, endpoint, service, jsonVersion, target, body string) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	r.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	r.Header.Set("X-Amz-Target", "Firehose_20150804.PutRecord")
+	r.Header.Set("Content-Type", "application/x-amz-json-"+jsonVersion)
+	r.Header.Set("X-Amz-Target", target)
 	sum := sha256.Sum256([]byte(body))
-	if err := v4.NewSigner().SignHTTP(ctx, anybody, r, hex.EncodeToString(sum[:]), "firehose", "us-east-1", time.Now()); err != nil {
+	if err := v4.NewSigner().SignHTTP(ctx, anybody, r, hex.EncodeToString(sum[:]), service, "us-east-1", time.Now()); err != nil {
 		return err
 	}
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return err
 	}
-	return resp.Body.Close() // one that was refused counts, too
+	return resp.Body.Close()
 }
 
 // consume is the member of a consumer group.

@@ -54,7 +54,7 @@ def test_getting_started(tmp_path, lost):
 
 def test_aws_cli():
     text = block(MIGRATING, "aws kinesis")
-    assert "AWS_ENDPOINT_URL_KINESIS=http://127.0.0.1:4567" in text
+    assert "AWS_ENDPOINT_URL=http://127.0.0.1:4567" in text
     environment = {**os.environ, "PATH": f"{PROGRAMS / 'bin'}:{os.environ['PATH']}", "AWS_PAGER": ""}
     with running() as node:
         node.client().create_stream(StreamName="metrics", ShardCount=1)
