@@ -164,6 +164,9 @@ func (g *gate) admit(ctx context.Context, c *call, r *Rule, req any) (err error)
 	if c.about, err = r.about(ctx, g, req); err != nil {
 		return err
 	}
+	if r.adjust != nil {
+		r.adjust(&c.caller, req)
+	}
 	for _, action := range r.actions(req) {
 		if err := g.cfg.Guard.Authorize(&c.caller, action, c.about); err != nil {
 			return refusal(err)

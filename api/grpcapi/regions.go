@@ -61,11 +61,14 @@ func (s *regionService) visible(caller auth.Caller, full string, delivery bool) 
 // listRealmKey is the context key of the stream.Realm that a list call asked for.
 type listRealmKey struct{}
 
+// ListRealm returns the account and region that a list call covers, or the zero Realm for all of them.
+func ListRealm(ctx context.Context) stream.Realm { return realmOf(ctx) }
+
 // listRegion applies the header wire.ListRegion to a list call. It must run before the call is
 // authorized, so that policy conditions see the requested region.
 func (g *gate) listRegion(ctx context.Context, c *call, req any) (context.Context, error) {
 	switch req.(type) {
-	case *runnelv1.ListStreamsRequest, *runnelv1.ListDeliveriesRequest, *runnelv1.ListSchemasRequest:
+	case *runnelv1.ListStreamsRequest, *runnelv1.ListDeliveriesRequest, *runnelv1.ListSchemasRequest, *runnelv1.ListTablesRequest:
 	default:
 		return ctx, nil
 	}

@@ -22,6 +22,7 @@ type Rule struct {
 	each      func(ctx context.Context, msg any) (string, error)
 	builtin   bool // the request may be a delivery stream's, which needs further rights
 	unaudited bool
+	adjust    func(c *auth.Caller, req any) // may be nil
 }
 
 // Rules maps full method names, such as /runnel.v1.SchemaService/GetSchema, to their rules.
@@ -60,6 +61,14 @@ func ForOperators(action string) Rule {
 // Unaudited returns r for a data-plane method, whose calls are too many for the audit log.
 func (r Rule) Unaudited() Rule {
 	r.unaudited = true
+	return r
+}
+
+// WithCaller returns r with a function that adjusts what policies see of the caller, such as the
+// region. It runs in strict mode only, after the resource function has accepted the request.
+// r must come from Allow.
+func (r Rule) WithCaller(adjust func(c *auth.Caller, req any)) Rule {
+	r.adjust = adjust
 	return r
 }
 

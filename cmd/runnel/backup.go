@@ -31,9 +31,12 @@ func newBackup(std stdio) *cobra.Command {
 		Use:     "backup DEST",
 		Short:   "Back up a cluster; list, verify and prune backups",
 		GroupID: "use",
-		Long: `Back up the streams of a running cluster to DEST, a directory or s3://BUCKET/PREFIX. The backup contains everything
+		Long: `Back up a running cluster to DEST, a directory or s3://BUCKET/PREFIX. The backup contains everything
 that was acknowledged before the command started. Puts and reads continue. For a moment, while the Raft groups are
 pinned, streams cannot be created, deleted or resharded, and their retention cannot change.
+
+Tables, custom metrics and bucket definitions are included. Objects in buckets are not: they are plain files in the
+delivery directory, which you must copy separately. The command prints a warning if there are such buckets.
 
 Backups are incremental: data in earlier backups of the same cluster in DEST is not written again. An interrupted
 backup cannot be restored, but the next backup reuses its files.
@@ -75,7 +78,8 @@ type backupView struct {
 	Ended   string `json:"ended"`
 	Groups  int    `json:"groups"`
 	Bytes   int64  `json:"bytes"`
-	Written int64  `json:"written"` // by this one
+	Written int64  `json:"written"`           // by this one
+	Warning string `json:"warning,omitempty"` // only of a backup that was just taken
 }
 
 func backupViewOf(m *backup.Manifest) backupView {
@@ -105,8 +109,12 @@ func (r *remote) backup(ctx context.Context, c *client.Client, to backup.Place, 
 	if err != nil {
 		return backupFailure(err)
 	}
+	v := backupViewOf(m)
+	if v.Warning = objectsWarning(ctx, c); v.Warning != "" {
+		defer fmt.Fprintln(r.std.err, v.Warning) // after the result, where it is noticed
+	}
 	if r.json() {
-		return printJSON(r.std.out, backupViewOf(m))
+		return printJSON(r.std.out, v)
 	}
 	r.say("backup %s: %s, %s in total, %s new, in %s", m.ID, plural(len(m.Groups)-1, "group"), size(m.Bytes()), size(m.Written), took(time.Since(begun)))
 	return nil

@@ -99,6 +99,12 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 		if cmd.HasParent() && cmd.Parent().Name() == "schema" && cmd.Name() != "infer" {
 			return exitNotFound, `Run "runnel schema list" to list the tables.`
 		}
+		if cmd.HasParent() && cmd.Parent().Name() == "table" {
+			return exitNotFound, `Run "runnel table list" to list the tables, and select a region with --region.`
+		}
+		if cmd.HasParent() && cmd.Parent().Name() == "bucket" {
+			return exitNotFound, `Run "runnel bucket list" to list the buckets, or "runnel bucket ls BUCKET" to list objects.`
+		}
 		return exitNotFound, `Run "runnel stream list" to list the streams.`
 	case stream.CodeInUse:
 		return exitInUse, ""

@@ -14,8 +14,8 @@ import (
 
 // Policies of keys that are made without one.
 const (
-	// allStreams allows everything with streams, their records and their consumer groups.
-	allStreams = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
+	// allData allows every AWS API that nodes serve, and consumer groups.
+	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","dynamodb:*","s3:*","cloudwatch:*"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
 	// everything allows also what operators do: keys, nodes and backups.
 	everything = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`
 )
@@ -29,7 +29,7 @@ func newKeyCreate(std stdio) *cobra.Command {
 	}
 	r.settings.Add(config.Setting{Name: "user", Usage: "user `NAME` in ARNs and policies (default: the key ID)", Default: "", Parse: text(&spec.User)})
 	r.settings.Add(config.Setting{Name: "for-account", Usage: "account ID of the key, twelve `DIGITS` (default: the cluster's account)", Default: "", Parse: text(&spec.Account)})
-	r.settings.Add(config.Setting{Name: "policy", Usage: "comma-separated IAM policy `FILES` (default: full access to the streams of the key's account)", Default: "", Parse: text(&files)})
+	r.settings.Add(config.Setting{Name: "policy", Usage: "comma-separated IAM policy `FILES` (default: full access to the resources of the key's account)", Default: "", Parse: text(&files)})
 	r.settings.Add(config.Setting{
 		Name: "expires", Usage: "`DURATION` after which the key expires; 0s means never", Default: "0s", Parse: config.Duration(&spec.ExpiresAfter, 0, 10*365*24*time.Hour),
 	})
@@ -46,7 +46,8 @@ func newKeyCreate(std stdio) *cobra.Command {
 		Long: `Create an access key and show its secret. The secret cannot be shown again; --output env prints it as shell
 variables.
 
-IAM-style policies define what the key may do. Without --policy, it has full access to the streams of its account.`,
+IAM-style policies define what the key may do. Without --policy, it has full access to the streams, delivery
+streams, schemas, tables, buckets and metrics of its account.`,
 		Example: `  runnel key create --user billing
   runnel key create --user reports --policy read-only.json
   runnel key create --user admin --operator
@@ -74,7 +75,7 @@ func readPolicies(files string, operator bool) ([]string, error) {
 	case files == "" && operator:
 		return []string{everything}, nil
 	case files == "":
-		return []string{allStreams}, nil
+		return []string{allData}, nil
 	}
 	var policies []string
 	for name := range strings.SplitSeq(files, ",") {

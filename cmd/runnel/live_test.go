@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ type running struct {
 	dir   string
 	addr  string        // of gRPC
 	admin string        // of the first node, once it is ready
+	aws   string        // URL of the first node's AWS port, once it is ready
 	ready <-chan string // gets it when the node is ready, "" if that never was
 	stop  func() outcome
 }
@@ -64,7 +66,7 @@ func runNodeCommand(t *testing.T, dir string, args ...string) *running {
 	n := &running{dir: dir, ready: ready}
 	go func() {
 		addr, out := untilReady(r)
-		n.admin = adminOf(out)
+		n.admin, n.aws = adminOf(out), regexp.MustCompile(`https?://\S+`).FindString(out)
 		ready <- addr
 		b, _ := io.ReadAll(r)
 		all <- out + string(b)

@@ -34,6 +34,7 @@ const (
 	streamSubject   subject = "stream"
 	deliverySubject subject = "delivery stream"
 	schemaSubject   subject = "database"
+	tableSubject    subject = "table"
 )
 
 // subjectOf goes by the top-level command, so that new subcommands follow --region too.
@@ -43,6 +44,8 @@ func subjectOf(cmd *cobra.Command) subject {
 		return streamSubject
 	case "delivery":
 		return deliverySubject
+	case "table":
+		return tableSubject
 	case "schema":
 		if cmd.Name() != "infer" {
 			return schemaSubject

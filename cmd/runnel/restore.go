@@ -34,7 +34,10 @@ backup. It has the same number of Raft groups, on any number of nodes. All data 
 interrupted restore is cleaned up by the next one.
 
 Delivery streams and channels are restored paused, so that a copy does not write to the live destinations. Resume
-them with "runnel delivery resume --all".`,
+them with "runnel delivery resume --all".
+
+A backup has no objects, so buckets are restored empty. Before you start the node, copy the old delivery directory to
+DIRECTORY/delivery with "cp -a", or name it with --delivery-to.`,
 		Example: `  runnel restore /mnt/backups --data-dir /var/lib/runnel
   runnel restore s3://my-bucket/runnel --backup 20260131T235959.999Z-0a1b2c3d --data-dir /var/lib/runnel`,
 		Args: oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
@@ -75,6 +78,7 @@ func restoreTo(ctx context.Context, std stdio, from backup.Place, id, dir string
 	fmt.Fprintf(std.out, "restored %s with %s of backup %s to %s: node %s of the new cluster %s\n",
 		plural(res.Streams, "stream"), plural(res.Records, "record"), m.ID, home(dir), res.Node, res.Cluster)
 	fmt.Fprintf(std.out, "start it with \"runnel server --data-dir %s --bootstrap-expect 1\"\n", dir)
+	fmt.Fprintf(std.out, "objects in buckets are not part of a backup; if you had any, first copy their directory to %s, or name it with --delivery-to\n", filepath.Join(dir, "delivery"))
 	if res.Paused > 0 {
 		fmt.Fprintf(std.out, "%s paused; once the original cluster has stopped delivering, run \"runnel delivery resume --all\"\n", plural(res.Paused, "delivery stream"))
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +39,7 @@ file.`,
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
 		newDev(std), newServer(std), newHealth(std), newDoctor(std), newCert(std), newKeyring(std), newInspect(std), newRestore(std),
-		newStream(std), newGroup(std), newDelivery(std), newSchema(std), newKey(std), newCluster(std), newBackup(std),
+		newStream(std), newGroup(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCluster(std), newBackup(std),
 		newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)
@@ -75,6 +76,16 @@ func checkArgs(cmd *cobra.Command) {
 	for _, c := range cmd.Commands() {
 		checkArgs(c)
 	}
+}
+
+// checkUTF8 rejects arguments that a gRPC string cannot hold.
+func checkUTF8(args ...string) error {
+	for _, arg := range args {
+		if !utf8.ValidString(arg) {
+			return usage("%q is not valid UTF-8", arg)
+		}
+	}
+	return nil
 }
 
 func unknownCommand(cmd *cobra.Command, name string) error {

@@ -32,6 +32,7 @@ func New(env *service.Env, delivery *deliverysvc.Service) *Service {
 
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) (err error) {
+	s.registerGRPC(r)
 	place := s.buckets.Delivery.BucketPlace()
 	if place == (deliverysvc.Place{}) {
 		return nil

@@ -29,6 +29,7 @@ func New(env *service.Env) *Service {
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
 	r.AWS(dynamodb.Service(s.tables))
+	s.registerGRPC(r)
 	return registerMetrics(r.Metrics(), s.tables)
 }
 

@@ -29,7 +29,7 @@ const (
 // RegionService helps clients to name resources in other regions. A resource in the cluster's own
 // account and region has a plain name; every other one is named account/region/name.
 //
-// ListStreams, ListDeliveries and ListSchemas list one region of the caller's account if the call
+// ListStreams, ListDeliveries, ListSchemas and ListTables list one region of the caller's account if the call
 // has the header runnel-region.
 type RegionServiceClient interface {
 	// GetRegions responds from the node's own copy of the metadata, which may lag for a moment.
@@ -62,7 +62,7 @@ func (c *regionServiceClient) GetRegions(ctx context.Context, in *GetRegionsRequ
 // RegionService helps clients to name resources in other regions. A resource in the cluster's own
 // account and region has a plain name; every other one is named account/region/name.
 //
-// ListStreams, ListDeliveries and ListSchemas list one region of the caller's account if the call
+// ListStreams, ListDeliveries, ListSchemas and ListTables list one region of the caller's account if the call
 // has the header runnel-region.
 type RegionServiceServer interface {
 	// GetRegions responds from the node's own copy of the metadata, which may lag for a moment.

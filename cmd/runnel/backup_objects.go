@@ -1,0 +1,28 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/runnel-io/runnel/client"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+)
+
+// objectsWarning returns a warning about the objects that a backup of the cluster leaves out, or ""
+// if the cluster has no buckets in a directory.
+func objectsWarning(ctx context.Context, c *client.Client) string {
+	const advice = `separately, for example with "cp -a"; see docs/backup.md.`
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	storage, err := bucketService(c).DescribeBucketStorage(ctx, &runnelv1.DescribeBucketStorageRequest{})
+	switch {
+	case err != nil: // an older node or a narrow policy must not fail a backup that is complete
+		return "Objects in buckets are not in this backup. If the cluster has any, copy its delivery directory " + advice
+	case storage.GetUnshared():
+		return "Objects in buckets are not in this backup. If the cluster has any, copy each node's delivery directory " + advice
+	case storage.GetBuckets() > 0:
+		return fmt.Sprintf("The objects of %s are not in this backup. Copy the node's directory %s %s", plural(int(storage.GetBuckets()), "bucket"), storage.GetDirectory(), advice)
+	}
+	return ""
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func (u awsUser) createTable(name string) {
+	u.t.Helper()
+	u.dynamoDB("CreateTable", `{"TableName":"`+name+`","BillingMode":"PAY_PER_REQUEST",
+		"AttributeDefinitions":[{"AttributeName":"user","AttributeType":"S"},{"AttributeName":"id","AttributeType":"N"},{"AttributeName":"state","AttributeType":"S"}],
+		"KeySchema":[{"AttributeName":"user","KeyType":"HASH"},{"AttributeName":"id","KeyType":"RANGE"}],
+		"LocalSecondaryIndexes":[{"IndexName":"by-state","Projection":{"ProjectionType":"KEYS_ONLY"},
+			"KeySchema":[{"AttributeName":"user","KeyType":"HASH"},{"AttributeName":"state","KeyType":"RANGE"}]}]}`)
+}
+
+func TestTableCommands(t *testing.T) {
+	t.Parallel()
+	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off"), "")
+	u.expect("table list", exitOK, "There are no tables")
+	u.createTable("orders")
+	for id := range 6 { // more than one page
+		u.dynamoDB("PutItem", fmt.Sprintf(`{"TableName":"orders","Item":{"user":{"S":"ann"},"id":{"N":"%d"},"state":{"S":"new"},"x":{"S":%q}}}`, id, strings.Repeat("x", 300_000)))
+	}
+	must(t, "", "stream", "create", "changes")
+	u.dynamoDB("EnableKinesisStreamingDestination", `{"TableName":"orders","StreamArn":"arn:aws:kinesis:us-east-1:000000000000:stream/changes"}`)
+	u.dynamoDB("UpdateTimeToLive", `{"TableName":"orders","TimeToLiveSpecification":{"Enabled":true,"AttributeName":"expires"}}`)
+	for i := range 101 { // more than one page, with names that sort after those of the next region
+		u.in("eu-west-1").createTable(fmt.Sprintf("t%03d", i))
+	}
+
+	u.expectLines("table list", 103, "000000000000/eu-west-1/t100 orders")
+	u.expectLines("table list --region us-east-1", 2, "NAME orders")
+	u.expect("table describe orders", exitOK, "key user (S), id (N)", "6 items", "time to live expires", "to stream changes: 0 records", "by-state local ACTIVE")
+	u.expect("table describe t007 --region eu-west-1 --output json", exitOK, "eu-west-1:000000000000:table/t007", `{ "name": "id", "type": "N" }`, `"items": 0`)
+	u.expectLines("table scan orders", 6)
+	u.expectLines("table scan orders --limit 5", 5)
+	u.expectLines("table scan orders --index by-state", 6, `{"id":{"N":"5"},"state":{"S":"new"},"user":{"S":"ann"}}`)
+	u.expect("table get orders ann 3.0", exitOK, `"N": "3"`)
+
+	u.expect("table get orders ann 7", exitNotFound, "no item")
+	u.expect("table get orders ann", exitUsage, "sort key")
+	u.expect("table get orders ann three", exitUsage, "three")
+	u.expect("table get orders \xff 1", exitUsage, "UTF-8")
+	u.expect("table scan t007", exitNotFound, "region us-east-1", "runnel table list")
+	u.expect("table scan orders --index missing", exitUsage, "no index missing")
+	u.expect("table scan orders/index/by-state", exitUsage, "invalid table name")
+}
+
+func TestTableCommandsFollowPolicies(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, t.TempDir(), "--auth", "strict")
+	owner := newAWSUser(t, n, "")
+	owner.createTable("orders")
+	owner.in("eu-west-1").createTable("orders")
+	owner.dynamoDB("UpdateTimeToLive", `{"TableName":"orders","TimeToLiveSpecification":{"Enabled":true,"AttributeName":"expires"}}`)
+	owner.expect("table describe orders", exitOK, "expires")
+
+	narrow := newAWSUser(t, n, `{"Effect":"Allow","Action":"dynamodb:DescribeTable","Resource":"arn:aws:dynamodb:us-east-1:000000000000:table/orders"},
+		{"Effect":"Allow","Action":"dynamodb:Scan","Resource":"arn:aws:dynamodb:*:*:table/orders/index/by-state"}`)
+	if out := narrow.expect("table describe orders", exitOK, "lacks dynamodb:DescribeTimeToLive"); strings.Contains(out, "expires") {
+		t.Errorf("the time to live is shown without the right to it:\n%s", out)
+	}
+	narrow.expect("table scan orders --index by-state", exitOK)
+	narrow.expect("table scan orders", exitFailed, "dynamodb:Scan")
+	narrow.expect("table get orders ann 1", exitFailed, "dynamodb:GetItem")
+	narrow.expect("table list", exitFailed, "dynamodb:ListTables")
+
+	regional := newAWSUser(t, n, `{"Effect":"Allow","Action":"dynamodb:*","Resource":"*","Condition":{"StringEquals":{"aws:RequestedRegion":"us-east-1"}}}`)
+	regional.expectLines("table list", 2)
+	regional.expect("table scan orders", exitOK)
+	regional.expect("table list --region eu-west-1", exitFailed, "not authorized")
+	regional.expect("table scan 000000000000/eu-west-1/orders", exitFailed, "not authorized")
+
+	other := newAWSUser(t, n, "", "--for-account", "222222222222")
+	other.createTable("theirs")
+	other.expectLines("table list", 2, "222222222222/us-east-1/theirs")
+	other.expect("table scan theirs --region us-east-1", exitOK)
+	other.expect("table scan orders", exitFailed, "not authorized")
+	owner.expect("table scan 222222222222/us-east-1/theirs", exitFailed, "not authorized")
+}
