@@ -155,15 +155,13 @@ func (v Value) Get(name string) Value {
 	return Value{}
 }
 
-// At returns an element of a list. The result is absent if v is not a list or is too short.
-func (v Value) At(index int) Value {
-	if v.typ == L {
-		for _, child := range v.Children() {
-			if index == 0 {
-				return child
-			}
-			index--
+// at returns the child at a position, or an absent value.
+func (v Value) at(position int) Value {
+	for _, child := range v.Children() {
+		if position == 0 {
+			return child
 		}
+		position--
 	}
 	return Value{}
 }

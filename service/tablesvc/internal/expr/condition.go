@@ -3,7 +3,6 @@ package expr
 import (
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 )
@@ -12,7 +11,9 @@ import (
 type Condition struct{ root *node }
 
 // Match reports whether the condition holds. A nil item is treated as one without attributes.
-func (c *Condition) Match(item attr.Item) bool { return c == nil || c.root.holds(item) }
+func (c *Condition) Match(item attr.Item) bool {
+	return c == nil || c.root.holds(&document{attributes: item})
+}
 
 // Attributes returns the top-level attributes that the condition reads. Names may repeat.
 func (c *Condition) Attributes() []string {
@@ -22,7 +23,7 @@ func (c *Condition) Attributes() []string {
 	return c.root.appendAttributes(nil)
 }
 
-func (n *node) holds(item attr.Item) bool {
+func (n *node) holds(item *document) bool {
 	switch n.op {
 	case opAnd:
 		return n.args[0].holds(item) && n.args[1].holds(item)
@@ -39,6 +40,8 @@ func (n *node) holds(item attr.Item) bool {
 		return !left.Exists()
 	case opBetween:
 		return opGreaterEqual.relates(left, n.args[1].read(item)) && opLessEqual.relates(left, n.args[2].read(item))
+	case opContains:
+		return item.contains(left, n.args[1].read(item))
 	case opIn:
 		return slices.ContainsFunc(n.args[1:], func(arg *node) bool { return opEqual.relates(left, arg.read(item)) })
 	}
@@ -59,8 +62,6 @@ func (op operator) relates(a, b attr.Value) bool {
 		return b == attr.String(a.Type().String())
 	case opBeginsWith:
 		return bothStringsOrBinaries(a, b) && strings.HasPrefix(a.Text(), b.Text())
-	case opContains:
-		return contains(a, b)
 	}
 	switch order, ok := attr.Compare(a, b); {
 	case !ok:
@@ -77,45 +78,31 @@ func bothStringsOrBinaries(a, b attr.Value) bool {
 	return a.Type() == b.Type() && (a.Type() == attr.S || a.Type() == attr.B)
 }
 
-func contains(whole, part attr.Value) bool {
+func (d *document) contains(whole, part attr.Value) bool {
 	if bothStringsOrBinaries(whole, part) {
 		return strings.Contains(whole.Text(), part.Text())
 	}
-	if whole.Type() != attr.M {
-		for _, child := range whole.Children() {
-			if child == part {
-				return true
-			}
-		}
-	}
-	return false
+	return d.finder.Contains(whole, part)
 }
 
 // read returns the value of a path, a constant or size().
-func (n *node) read(item attr.Item) attr.Value {
+func (n *node) read(item *document) attr.Value {
 	switch n.op {
 	case opPath:
 		return n.path.get(item)
 	case opSize:
-		return size(n.args[0].read(item))
+		return item.size(n.args[0].read(item))
 	}
 	return n.value
 }
 
 // size implements the function of that name, which measures strings in UTF-16 code units.
-func size(v attr.Value) attr.Value {
-	n := 0
+func (d *document) size(v attr.Value) attr.Value {
 	switch v.Type() {
 	case attr.None, attr.N, attr.Null, attr.Bool:
 		return attr.Value{}
-	case attr.S:
-		for _, r := range v.Text() {
-			n += utf16.RuneLen(r)
-		}
 	case attr.B:
-		n = v.Size()
-	default:
-		n = v.Len()
+		return attr.Int(int64(v.Size()))
 	}
-	return attr.Int(int64(n))
+	return attr.Int(int64(d.finder.Length(v)))
 }

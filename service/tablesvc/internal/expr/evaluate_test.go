@@ -180,3 +180,27 @@ func BenchmarkConditionalUpdate(b *testing.B) {
 		}
 	}
 }
+
+// Each condition has hundreds of references to one attribute of the largest size.
+func BenchmarkRepeatedReferences(b *testing.B) {
+	var list attr.ListBuilder
+	for range 400_000 {
+		list.Append(attr.String(""))
+	}
+	it := attr.Item{}.With("a", list.Value())
+	in := func(operand string) []string {
+		return slices.Repeat([]string{":1 IN (" + strings.Repeat(operand+",", 97) + operand + ")"}, 4)
+	}
+	for name, terms := range map[string][]string{
+		"element": in("a[399999]"), "size": in("size(a)")[:2], "contains": slices.Repeat([]string{"contains(a, :1)"}, 150),
+	} {
+		c := must(compile("Condition", strings.Join(terms, " OR "))).Condition
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if c.Match(it) {
+					b.Fatal("the condition holds")
+				}
+			}
+		})
+	}
+}

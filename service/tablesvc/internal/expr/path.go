@@ -26,14 +26,20 @@ func (s step) container() attr.Type {
 // path is a document path. Its first step names an attribute of the item.
 type path []step
 
+// document is an item during one evaluation of an expression.
+type document struct {
+	attributes attr.Item
+	finder     attr.Finder
+}
+
 // get returns the value at the path, or an absent value.
-func (p path) get(item attr.Item) attr.Value {
-	v := item.Get(p[0].name)
+func (p path) get(item *document) attr.Value {
+	v := item.attributes.Get(p[0].name)
 	for _, s := range p[1:] {
 		if s.container() == attr.L {
-			v = v.At(s.index)
+			v = item.finder.At(v, s.index)
 		} else {
-			v = v.Get(s.name)
+			v = item.finder.Get(v, s.name)
 		}
 	}
 	return v

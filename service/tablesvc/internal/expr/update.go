@@ -70,9 +70,9 @@ func (u *Update) Apply(old attr.Item) (attr.Item, error) {
 		return old, nil
 	}
 	w := rewriter{results: make([]attr.Value, len(u.actions))}
-	total := 0
+	total, source := 0, &document{attributes: old}
 	for i, a := range u.actions {
-		v, err := a.result(old)
+		v, err := a.result(source)
 		switch total += v.Size(); {
 		case u.legacy && errors.Is(err, errOperandType):
 			return nil, errLegacyType
@@ -96,7 +96,7 @@ func (u *Update) Apply(old attr.Item) (attr.Item, error) {
 }
 
 // result returns the new value of the action's target. An absent value removes the target.
-func (a action) result(old attr.Item) (attr.Value, error) {
+func (a action) result(old *document) (attr.Value, error) {
 	switch a.verb {
 	case verbRemove:
 		return attr.Value{}, nil
@@ -122,7 +122,7 @@ func (a action) result(old attr.Item) (attr.Value, error) {
 }
 
 // choose replaces if_not_exists by the operand that it selects.
-func (n *node) choose(item attr.Item) *node {
+func (n *node) choose(item *document) *node {
 	for ; n.op == opIfNotExists; n = n.args[1] {
 		if n.args[0].read(item).Exists() {
 			return n.args[0]
@@ -132,7 +132,7 @@ func (n *node) choose(item attr.Item) *node {
 }
 
 // compute evaluates the right-hand side of a SET action.
-func (n *node) compute(item attr.Item) (attr.Value, error) {
+func (n *node) compute(item *document) (attr.Value, error) {
 	switch n = n.choose(item); n.op {
 	case opPlus, opMinus:
 		return n.arithmetic(item)
@@ -149,7 +149,7 @@ func (n *node) compute(item attr.Item) (attr.Value, error) {
 	return attr.Value{}, errMissingOperand
 }
 
-func (n *node) arithmetic(item attr.Item) (attr.Value, error) {
+func (n *node) arithmetic(item *document) (attr.Value, error) {
 	a, err := n.args[0].computeAs(attr.N, item)
 	if err != nil {
 		return attr.Value{}, err
@@ -164,7 +164,7 @@ func (n *node) arithmetic(item attr.Item) (attr.Value, error) {
 	return attr.Add(a, b)
 }
 
-func (n *node) computeAs(t attr.Type, item attr.Item) (attr.Value, error) {
+func (n *node) computeAs(t attr.Type, item *document) (attr.Value, error) {
 	v, err := n.compute(item)
 	if err == nil && v.Type() != t {
 		return attr.Value{}, errOperandType
@@ -181,7 +181,7 @@ type concatenation struct {
 
 var emptyListSize = attr.Concat().Size()
 
-func (c *concatenation) add(n *node, item attr.Item) error {
+func (c *concatenation) add(n *node, item *document) error {
 	if n = n.choose(item); n.op == opListAppend {
 		if err := c.add(n.args[0], item); err != nil {
 			return err
