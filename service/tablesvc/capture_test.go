@@ -1,6 +1,7 @@
 package tablesvc_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
+	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -101,11 +103,34 @@ func TestChangesWaitForADeletedStream(t *testing.T) {
 	n.do(describeDestination, on("things"), "recreated")
 }
 
-func TestChangesAreDiscardedWhenTableAndStreamAreGone(t *testing.T) {
+func TestChangesAreDiscardedWhenDestinationAndStreamAreGone(t *testing.T) {
+	for operation, input := range map[string]obj{"DeleteTable": on("things"), "DisableKinesisStreamingDestination": destination("things", "changes")} {
+		t.Run(operation, func(t *testing.T) {
+			n, streams := startCapture(t)
+			deleteChanges(t, streams)
+			n.do("UpdateItem", increment("things", "old"))
+			n.do(operation, input)
+
+			testcluster.Create(t, streams, "changes", 1)
+			n.do("CreateTable", newTable("successor", "id:S"))
+			n.do("EnableKinesisStreamingDestination", destination("successor", "changes"))
+			n.do("UpdateItem", increment("successor", "new"))
+			if first := awaitChanges(t, streams, "changes", 1)[0]; first.DynamoDB.Keys.text("id") != "new" {
+				t.Errorf("the new stream begins with %s", first.data)
+			}
+		})
+	}
+}
+
+func TestBackgroundWorkDiscardsChangesThatDeleteTableLeft(t *testing.T) {
 	n, streams := startCapture(t)
 	deleteChanges(t, streams)
 	n.do("UpdateItem", increment("things", "a"))
-	n.do("DeleteTable", on("things"))
+	n.frontend(func(cfg *store.Config) {
+		cfg.DescribeStream = func(context.Context, string) (stream.StreamInfo, error) {
+			return stream.StreamInfo{}, stream.Errorf(stream.CodeUnavailable, "no leader")
+		}
+	}).do("DeleteTable", on("things"))
 	n.awaitNoRows("o")
 	if backlog, err := n.KV().Backlog(t.Context(), "tables/home", "changes"); err != nil || backlog.Events != 0 {
 		t.Errorf("the outbox has %+v, %v", backlog, err)

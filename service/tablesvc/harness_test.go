@@ -307,23 +307,32 @@ type testNode struct {
 func startNode(t *testing.T, change ...func(*node.Config)) *testNode {
 	t.Helper()
 	t.Parallel()
+	n := &testNode{caller: caller{t: t}}
+	n.Node = testcluster.Start(t, broker.Config{}, append(change, n.listen)...)
+	return n
+}
+
+// listen gives the node new HTTP listeners, which it needs for each start.
+func (n *testNode) listen(cfg *node.Config) {
 	api, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	check(n.t, err)
 	admin, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	n := testcluster.Start(t, broker.Config{}, append(change, func(cfg *node.Config) { cfg.HTTP, cfg.Admin = api, admin })...)
-	return &testNode{n, caller{t: t, url: "http://" + api.Addr().String()}, "http://" + admin.Addr().String()}
+	check(n.t, err)
+	cfg.HTTP, cfg.Admin = api, admin
+	n.url, n.admin = "http://"+api.Addr().String(), "http://"+admin.Addr().String()
+}
+
+func (n *testNode) checkMetric(line string) error {
+	resp, err := httpClient.Get(n.admin + "/metrics")
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	return errors.Join(err, response{body: string(body)}.contains(line+"\n"))
 }
 
 func (n *testNode) awaitMetric(line string) {
 	n.t.Helper()
-	eventually(n.t, func() error {
-		resp, err := httpClient.Get(n.admin + "/metrics")
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		return errors.Join(err, response{body: string(body)}.contains(line+"\n"))
-	})
+	eventually(n.t, func() error { return n.checkMetric(line) })
 }

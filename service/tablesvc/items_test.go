@@ -32,12 +32,16 @@ type frontend struct {
 	skew   atomic.Int64 // a time.Duration
 }
 
-func (n *testNode) frontend() *frontend {
+func (n *testNode) frontend(change ...func(*store.Config)) *frontend {
 	f := &frontend{}
-	f.tables = store.New(store.Config{
+	cfg := store.Config{
 		KV: n.KV(), DescribeStream: n.Broker().DescribeStream, Home: homeRealm, MemoryBytes: 1 << 20, Logger: slog.Default(),
 		Now: func() time.Time { return time.Now().Add(time.Duration(f.skew.Load())) },
-	})
+	}
+	for _, apply := range change {
+		apply(&cfg)
+	}
+	f.tables = store.New(cfg)
 	server := httptest.NewServer(awsapi.New(awsapi.Config{Services: []awsapi.Service{dynamodb.Service(f.tables)}}))
 	n.t.Cleanup(server.Close)
 	f.caller = caller{t: n.t, url: server.URL}
@@ -179,25 +183,30 @@ func TestLargeItemsWithLittleMemory(t *testing.T) {
 		t.Errorf("two batches returned %.500s", all)
 	}
 
-	// While one response holds all the memory, large requests wait and small ones do not.
-	scan := func(ctx context.Context) (*store.Session, error) {
+	// While one response holds all the memory for large requests, those wait and small ones do not.
+	scan := func(ctx context.Context, name string) (*store.Session, error) {
 		s := f.tables.Session(homeRealm)
 		return s, s.Do(ctx, func() error {
-			table, err := s.Table(t.Context(), "large")
+			table, err := s.Table(t.Context(), name)
 			if err == nil {
 				_, err = s.Read(t.Context(), store.Query{Table: table})
 			}
 			return err
 		})
 	}
-	holder, err := scan(t.Context())
+	holder, err := scan(t.Context(), "large")
 	check(t, err)
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := scan(impatient); stream.CodeOf(err) != stream.CodeOverloaded {
+	if _, err := scan(impatient, "large"); stream.CodeOf(err) != stream.CodeOverloaded {
 		t.Errorf("a second scan: %v", err)
 	}
 	f.do("UpdateItem", increment("large", "lease"))
+	f.do("CreateTable", newTable("leases", "id:S"))
+	f.fill("leases", 100, func(i int) item { return itemOf("id", fmt.Sprint(i), "text", strings.Repeat("x", 200)) })
+	leases, err := scan(impatient, "leases")
+	check(t, err)
+	leases.Close()
 	var g errgroup.Group
 	for range 4 {
 		g.Go(func() error {

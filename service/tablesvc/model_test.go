@@ -270,3 +270,23 @@ func TestBackfillConcurrentWithWrites(t *testing.T) {
 		t.Errorf("the index differs from the table: it has %d items and counts %d, want %d", len(got), count, len(want))
 	}
 }
+
+func TestBackfillResumesAfterARestart(t *testing.T) {
+	const items = 1100 // UpdateTable does the first 1,000
+	n := startNode(t)
+	n.do("CreateTable", newTable("big", "id:S"))
+	n.fill("big", items, func(i int) item { return itemOf("id", fmt.Sprint(i), "n", i) })
+	// The test starts over if background work completes the index before the node stops.
+	eventually(t, func() error {
+		n.do("UpdateTable", newIndex("big", "byN", projectAll, "n:N"))
+		n.Stop()
+		n.Restart(n.listen)
+		n.await("DescribeTable", on("big"), `"IndexStatus":"ACTIVE"`)
+		count := n.do("DescribeTable", on("big")).Table.GlobalSecondaryIndexes[0].ItemCount
+		if got := n.pages("Scan", on("big", "IndexName", "byN")); len(got) != items || count != items {
+			t.Fatalf("the index has %d items and counts %d, want %d", len(got), count, items)
+		}
+		n.do("UpdateTable", on("big", "GlobalSecondaryIndexUpdates", []obj{{"Delete": obj{"IndexName": "byN"}}}))
+		return n.checkMetric("runnel_table_items_backfilled_total 100")
+	})
+}

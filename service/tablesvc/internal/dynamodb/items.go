@@ -101,7 +101,8 @@ func (s service) putItem() awsapi.Operation {
 }
 
 func (s service) updateItem() awsapi.Operation {
-	return s.writeOperation("UpdateItem", "Changes attributes of an item, and creates the item if it is absent.", store.Update,
+	return s.writeOperation("UpdateItem",
+		"Changes attributes of an item. An absent item is created, unless the update has only `REMOVE` and `DELETE` actions.", store.Update,
 		keyMember, optional("UpdateExpression", anyText, ""), updatesMember)
 }
 

@@ -104,23 +104,14 @@ func (p *pass) partition(ctx context.Context, s *Session) error {
 		return err
 	}
 	inUse := map[string]bool{}
-	err = eachPage(ctx, s.kv, s.partition, kv.Prefix([]byte{spaceWork}), func(rows []kv.Item) error {
-		for _, row := range rows {
-			t, err := s.Describe(ctx, string(row.Key[1:]))
-			if stream.CodeOf(err) == stream.CodeNotFound {
-				continue
-			} else if err != nil {
-				return err
-			}
-			if t.Captured() {
-				inUse[t.Destination.Stream] = true
-				p.note("check the destination of "+t.Name, p.watch(ctx, s, t))
-			}
-			p.note("backfill "+t.Name, p.backfill(ctx, s, t))
-			p.note("expire items of "+t.Name, p.expire(ctx, s, t))
-			s.Close()
+	err = s.eachTableWithWork(ctx, func(t *Table) {
+		if t.Captured() {
+			inUse[t.Destination.Stream] = true
+			p.note("check the destination of "+t.Name, p.watch(ctx, s, t))
 		}
-		return nil
+		p.note("backfill "+t.Name, p.backfill(ctx, s, t))
+		p.note("expire items of "+t.Name, p.expire(ctx, s, t))
+		s.Close()
 	})
 	if err != nil {
 		return err
@@ -131,6 +122,20 @@ func (p *pass) partition(ctx context.Context, s *Session) error {
 		}
 	}
 	return nil
+}
+
+// eachTableWithWork visits the tables that have a destination, a time to live or an incomplete index.
+func (s *Session) eachTableWithWork(ctx context.Context, visit func(*Table)) error {
+	return eachPage(ctx, s.kv, s.partition, kv.Prefix([]byte{spaceWork}), func(rows []kv.Item) error {
+		for _, row := range rows {
+			if t, err := s.Describe(ctx, string(row.Key[1:])); err == nil {
+				visit(t)
+			} else if stream.CodeOf(err) != stream.CodeNotFound {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func (p *pass) watch(ctx context.Context, s *Session, t *Table) error {

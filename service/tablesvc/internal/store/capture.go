@@ -132,6 +132,34 @@ func (t *Table) drainingRows() []kv.Put {
 	return []kv.Put{{Key: named(spaceDraining, t.Destination.Stream)}}
 }
 
+// streamDeleted reports whether a stream is known to be absent or about to be.
+func (s *Session) streamDeleted(ctx context.Context, name string) (bool, error) {
+	info, err := s.Stream(ctx, name)
+	if stream.CodeOf(err) == stream.CodeNotFound {
+		return true, nil
+	}
+	return err == nil && info.Status == stream.StatusDeleting, err
+}
+
+// drainIfDeleted is for a request that has just ended a destination. Its caller may create a stream of
+// the same name next, so the records for a deleted stream cannot be left to background work.
+func (s *Session) drainIfDeleted(ctx context.Context, name string) error {
+	if deleted, err := s.streamDeleted(ctx, name); !deleted {
+		return err
+	}
+	// The row is read before the tables. A destination that is enabled later deletes it.
+	row, err := s.kv.Get(ctx, s.partition, named(spaceDraining, name))
+	if err != nil || row.Revision == 0 {
+		return err
+	}
+	inUse := false
+	err = s.eachTableWithWork(ctx, func(t *Table) { inUse = inUse || t.Captured() && t.Destination.Stream == name })
+	if err != nil || inUse {
+		return err
+	}
+	return s.drain(ctx, row)
+}
+
 // drain handles a stream that no table sends to any more. Its waiting records are still delivered,
 // unless the stream is deleted: they must not appear in a later stream of the same name.
 func (s *Session) drain(ctx context.Context, row kv.Item) error {
@@ -142,7 +170,7 @@ func (s *Session) drain(ctx context.Context, row kv.Item) error {
 	}
 	txn := kv.Txn{If: []kv.Condition{unchanged(row)}, Delete: [][]byte{row.Key}}
 	if backlog.Events > 0 {
-		if _, err := s.Stream(ctx, name); stream.CodeOf(err) != stream.CodeNotFound {
+		if deleted, err := s.streamDeleted(ctx, name); !deleted {
 			return err
 		}
 		txn.DiscardEvents = []string{s.streamName(name)}

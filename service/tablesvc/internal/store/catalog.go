@@ -125,6 +125,9 @@ func (s *Session) Alter(ctx context.Context, name string, change func(*Table) er
 		} else if err != nil {
 			return nil, err
 		}
+		if draining != nil && !t.Captured() {
+			_ = s.drainIfDeleted(ctx, t.Destination.Stream) // background work retries
+		}
 		if t.LastIndex != lastIndex {
 			// Clients poll slowly, so a small table's index is completed now. After an error the
 			// background work takes over.
@@ -155,6 +158,9 @@ func (s *Session) Drop(ctx context.Context, name string) (*Table, error) {
 		if stream.CodeOf(err) == stream.CodeDiskFull { // a full disk accepts no puts, and this is how to free it
 			txn.Put = nil
 			_, err = s.kv.Commit(ctx, s.partition, txn)
+		}
+		if err == nil && t.Captured() {
+			_ = s.drainIfDeleted(ctx, t.Destination.Stream) // background work retries
 		}
 		if !isConflict(err) {
 			return t, err

@@ -21,25 +21,61 @@ const (
 
 var errNeedsMemory = errors.New("the request must wait for memory")
 
+// pool is memory that requests get in order of arrival.
+type pool struct {
+	*semaphore.Weighted
+	size       int64
+	perRequest int64 // the largest reservation
+}
+
+// pools divides the node's memory for items, so that a small request, such as the scan of a lease
+// table, never waits for a large one. A request that exceeds the large pool has that pool to itself.
+type pools struct{ small, large pool }
+
+func newPools(total int64) *pools {
+	small := total / 4
+	large := total - small
+	return &pools{
+		small: pool{semaphore.NewWeighted(small), small, small / 4},
+		large: pool{semaphore.NewWeighted(large), large, large},
+	}
+}
+
 // reservation is a session's share of the node's memory for items. Their size is known only after they
 // are read. A session that cannot reserve it at once drops what it holds, waits, and starts again,
 // so waiting sessions hold nothing and cannot deadlock.
 type reservation struct {
-	pool       *semaphore.Weighted
-	limit      int64 // the size of the pool; a larger request runs alone
+	pools      *pools
+	pool       *pool // that held is from
 	used, held int64
 }
 
-// use counts n more bytes.
+func (r *reservation) isSmall() bool { return r.used-freeBytes <= r.pools.small.perRequest }
+
+// use counts n more bytes. A small request may also take memory that no large one is waiting for.
 func (r *reservation) use(n int) error {
 	r.used += int64(n)
-	if missing := min(r.used-freeBytes, r.limit) - r.held; missing > 0 {
-		if !r.pool.TryAcquire(missing) {
-			return errNeedsMemory
-		}
-		r.held += missing
+	needed := min(r.used-freeBytes, r.pools.large.perRequest)
+	if needed <= r.held || r.isSmall() && r.tryHold(&r.pools.small, needed) || r.tryHold(&r.pools.large, needed) {
+		return nil
 	}
-	return nil
+	return errNeedsMemory
+}
+
+// tryHold grows the reservation to n bytes, all from p, if that needs no wait.
+func (r *reservation) tryHold(p *pool, n int64) bool {
+	missing := n
+	if p == r.pool {
+		missing -= r.held
+	}
+	if !p.TryAcquire(missing) {
+		return false
+	}
+	if p != r.pool {
+		r.release()
+	}
+	r.pool, r.held = p, n
+	return true
 }
 
 // wait reserves memory for the next attempt. The last one usually stopped at its rows, before it had
@@ -48,9 +84,13 @@ func (r *reservation) wait(ctx context.Context) error {
 	r.release()
 	ctx, cancel := context.WithTimeout(ctx, memoryTimeout)
 	defer cancel()
-	wanted := min(3*r.used, r.limit)
+	r.pool = &r.pools.large
+	if r.isSmall() {
+		r.pool = &r.pools.small
+	}
+	wanted := min(3*r.used, r.pool.perRequest)
 	if r.pool.Acquire(ctx, wanted) != nil {
-		return stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes for table requests in progress is reached; nothing was applied", r.limit)
+		return stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes for table requests of this size is reached; nothing was applied", r.pool.size)
 	}
 	r.held = wanted
 	return nil

@@ -99,7 +99,7 @@ func (s *Session) Read(ctx context.Context, q Query) (Page, error) {
 		if err != nil {
 			return Page{}, err
 		}
-		if err := s.examine(&q, rows, &page); err != nil {
+		if err := s.examine(ctx, &q, rows, &page); err != nil {
 			return Page{}, err
 		}
 		s.memory.used -= int64(rowsMemory(rows))
@@ -117,8 +117,11 @@ func (s *Session) Read(ctx context.Context, q Query) (Page, error) {
 }
 
 // examine adds rows to the page until it is full.
-func (s *Session) examine(q *Query, rows []kv.Item, page *Page) error {
+func (s *Session) examine(ctx context.Context, q *Query, rows []kv.Item, page *Page) error {
 	for _, row := range rows {
+		if err := ended(ctx); err != nil {
+			return err
+		}
 		item, _, err := decodeItem(row)
 		if err != nil {
 			return err

@@ -15,8 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
@@ -43,7 +41,7 @@ type Store struct {
 
 	cfg         Config
 	definitions recent.Map[tableName, *Table] // may be stale; nil for a deleted table
-	memory      *semaphore.Weighted
+	memory      *pools
 	captures    atomic.Pointer[[]CaptureStatus]
 }
 
@@ -59,7 +57,7 @@ type tableName struct {
 
 // New returns a Store. Its background work needs [Store.Run].
 func New(cfg Config) *Store {
-	return &Store{cfg: cfg, definitions: recent.Map[tableName, *Table]{Size: cachedDefinitions}, memory: semaphore.NewWeighted(cfg.MemoryBytes)}
+	return &Store{cfg: cfg, definitions: recent.Map[tableName, *Table]{Size: cachedDefinitions}, memory: newPools(cfg.MemoryBytes)}
 }
 
 // partitionOf does not spell out the home realm, so that its tables, like its streams, follow a change
@@ -96,7 +94,7 @@ type Session struct {
 func (s *Store) Session(realm stream.Realm) *Session {
 	return &Session{
 		Realm: realm, store: s, kv: s.cfg.KV, partition: s.partitionOf(realm),
-		memory: reservation{pool: s.memory, limit: s.cfg.MemoryBytes},
+		memory: reservation{pools: s.memory},
 	}
 }
 
@@ -126,10 +124,18 @@ func (s *Session) Do(ctx context.Context, attempt func() error) error {
 		default:
 			return err
 		}
-		if ctx.Err() != nil {
-			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the request ended before it was served; nothing was applied")
+		if err := ended(ctx); err != nil {
+			return err
 		}
 	}
+}
+
+// ended returns an error if ctx has ended. It must not be called after a commit.
+func ended(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return stream.Wrap(stream.CodeUnavailable, err, "the request ended before it was served; nothing was applied")
+	}
+	return nil
 }
 
 // Table returns a definition for Get, Read and Write, which verify that it is current.

@@ -157,6 +157,9 @@ func (s *Session) tryWrite(ctx context.Context, token Token, writes []*Write, ro
 	}
 	size, rejected := 0, false
 	for _, w := range writes {
+		if err := ended(ctx); err != nil {
+			return err
+		}
 		w.New, w.Err = w.evaluate(m.now)
 		rejected = rejected || w.Err != nil
 		if size += w.New.Size(); size > MaxTransactionBytes {
