@@ -53,10 +53,13 @@ type Node struct {
 
 	LogLevel  slog.Level
 	LogFormat string // text or json
+
+	Paths []Path // of all the command's settings except delivery-to, and of the configuration file
 }
 
 // add adds the settings that fill d.
 func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
+	s.paths = &d.Paths
 	s.Add(Setting{Name: "data-dir", Usage: "`DIR` in which the node stores its data", Default: dataDir, Parse: Text(&d.DataDir)})
 	s.Add(Setting{Name: "http", Usage: "listen `ADDRESS` of the AWS API (HTTP/1.1 and HTTP/2)", Default: "127.0.0.1:4567", Parse: Address(&d.HTTP)})
 	s.Add(Setting{Name: "http-tls-cert", Usage: "PEM `FILE` with the server certificate of the AWS API; enables TLS and is reloaded when it changes", Default: "", Parse: optional(&d.HTTPCert)})

@@ -16,6 +16,25 @@ func (s *Setting) placeholder() string {
 	return word
 }
 
+// Path is a file or directory that a setting names. It need not exist.
+type Path struct {
+	Setting, Name string
+	Dir           bool
+}
+
+// namedPaths returns the configuration file and the values of all FILE and DIR settings.
+func (s *Settings) namedPaths(configFile string) (paths []Path) {
+	for _, set := range s.list {
+		if kind := set.placeholder(); set.Text != "" && (kind == "FILE" || kind == "DIR") {
+			paths = append(paths, Path{Setting: set.Name, Name: set.Text, Dir: kind == "DIR"})
+		}
+	}
+	if configFile != "" {
+		paths = append(paths, Path{Setting: "config", Name: configFile})
+	}
+	return paths
+}
+
 // resolvePath expands the value of a setting that names files or a directory, and returns any
 // other value unchanged. literal is the value as it was written, with quotes and comment.
 func (s *Setting) resolvePath(text, literal string) (path string, err error) {

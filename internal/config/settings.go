@@ -50,6 +50,7 @@ func (s *Setting) Place() string { return s.source }
 type Settings struct {
 	list  []*Setting
 	check []func() error
+	paths *[]Path // if not nil, Load fills it
 }
 
 // Add adds a setting. Names are unique.
@@ -182,6 +183,9 @@ func (s *Settings) Load(src Sources, others ...string) error {
 			faults = append(faults, fmt.Errorf("%s: %w", set.source, err))
 			sound = false
 		}
+	}
+	if s.paths != nil {
+		*s.paths = s.namedPaths(src.File)
 	}
 	for _, rule := range s.check {
 		if !sound {
