@@ -64,7 +64,7 @@ func Open(ctx context.Context, cfg Config) (*Buckets, error) {
 	if b.dir, err = filepath.Abs(dir); err != nil {
 		return nil, err
 	}
-	if b.files, err = directory.Open(b.dir); err != nil {
+	if b.files, err = directory.OpenBuckets(b.dir); err != nil {
 		return nil, fmt.Errorf("open the delivery directory: %w", err)
 	}
 	return b, nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"os"
 	"path"
 	"strings"
 
@@ -29,7 +30,7 @@ func (s *Store) List(ctx context.Context, prefix, after string) iter.Seq2[string
 			yield("", &fs.PathError{Op: "list", Path: top, Err: fs.ErrInvalid})
 			return
 		}
-		err := fs.WalkDir(s.root.FS(), top, func(name string, e fs.DirEntry, err error) error {
+		err := fs.WalkDir(confinedFS{s}, top, func(name string, e fs.DirEntry, err error) error {
 			switch {
 			case errors.Is(err, fs.ErrNotExist): // it is gone, or never was
 				return nil
@@ -67,7 +68,7 @@ func (s *Store) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	if err := objectname.Check(name); err != nil {
 		return nil, err
 	}
-	return s.root.Open(name)
+	return s.open(name)
 }
 
 // Remove implements destination.Archive. What is removed stays so after a power cut.
@@ -75,7 +76,7 @@ func (s *Store) Remove(_ context.Context, name string) error {
 	if err := objectname.Check(name); err != nil {
 		return err
 	}
-	if err := s.root.Remove(name); err != nil {
+	if err := s.confined(name, (*os.Root).Remove); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}

@@ -27,8 +27,9 @@ const abandoned = 24 * time.Hour
 
 // Store is a destination.Store. A file that it has told to be there survives a power cut.
 type Store struct {
-	root   *os.Root
-	synced atomic.Pointer[string] // a directory whose parents are known to be on disk
+	root    *os.Root
+	buckets bool                   // see OpenBuckets
+	synced  atomic.Pointer[string] // a directory whose parents are known to be on disk
 }
 
 var _ destination.Store = (*Store)(nil)
@@ -96,7 +97,7 @@ func (s *Store) Get(ctx context.Context, name string, most int64) ([]byte, error
 	if err := errors.Join(objectname.Check(name), ctx.Err()); err != nil {
 		return nil, err
 	}
-	f, err := s.root.Open(name)
+	f, err := s.open(name)
 	if err != nil {
 		return nil, err
 	}
@@ -149,11 +150,11 @@ func (s *Store) publish(file, name string) error {
 	dir := path.Dir(name)
 	// The S3 API removes directories that become empty, so dir can vanish at any time.
 	const attempts = 10
-	err := s.root.Rename(file, name)
+	err := s.rename(file, name)
 	for i := 0; i < attempts && errors.Is(err, fs.ErrNotExist); i++ {
 		s.synced.Store(nil)
-		if err = s.root.MkdirAll(dir, 0o755); err == nil || errors.Is(err, fs.ErrExist) {
-			err = s.root.Rename(file, name)
+		if err = s.mkdirAll(dir); err == nil || errors.Is(err, fs.ErrExist) {
+			err = s.rename(file, name)
 		}
 	}
 	if err != nil {
