@@ -104,22 +104,35 @@ func (d folder) walkWith(path string, step func(folder, string) (folder, error))
 	return at, nil
 }
 
-// makeFolder is walk, but creates the missing folders durably.
+// makeFolder is walk, but creates the missing folders, and makes all folders on the path durable.
 func (s *Store) makeFolder(d folder, path string) (folder, error) {
 	return d.walkWith(path, func(parent folder, name string) (folder, error) {
 		dir, err := parent.child(name)
-		if !errors.Is(err, unix.ENOENT) {
-			return dir, ifAbsent(err, clashWithFile(name))
-		}
-		err = call("mkdir", name, func() error { return unix.Mkdirat(parent.fd(), name, 0o755) })
-		if err == nil || errors.Is(err, unix.EEXIST) {
-			err = s.sync(parent.File)
+		if errors.Is(err, unix.ENOENT) {
+			err = call("mkdir", name, func() error { return unix.Mkdirat(parent.fd(), name, 0o755) })
+			if err != nil && !errors.Is(err, unix.EEXIST) {
+				return folder{}, err
+			}
+			dir, err = parent.child(name)
+		} else {
+			err = ifAbsent(err, clashWithFile(name))
 		}
 		if err != nil {
 			return folder{}, err
 		}
-		return parent.child(name)
+		if err := s.syncEntry(parent, name, dir); err != nil {
+			return folder{}, errors.Join(err, dir.Close())
+		}
+		return dir, nil
 	})
+}
+
+// makeFolder is Store.makeFolder in the bucket, whose own directory delivery may have just created.
+func (b *Bucket) makeFolder(path string) (folder, error) {
+	if err := b.store.syncEntry(b.store.top, b.name, b.dir); err != nil {
+		return folder{}, err
+	}
+	return b.store.makeFolder(b.dir, path)
 }
 
 func clashWithFile(name string) error {

@@ -102,7 +102,7 @@ func preciseNow() time.Time { return time.Unix(0, time.Now().UnixNano()|1) }
 // place renames t to key. The caller holds the lock.
 func (b *Bucket) place(t *temp, key string) error {
 	parent, name := split(key)
-	dir, err := b.store.makeFolder(b.dir, parent)
+	dir, err := b.makeFolder(parent)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (b *Bucket) mark(ctx context.Context, info Info, c Condition) (Info, error)
 		if err := b.precheck(info.Key, c); err != nil {
 			return err
 		}
-		dir, err := b.store.makeFolder(b.dir, info.Key)
+		dir, err := b.makeFolder(info.Key)
 		if err != nil {
 			return err
 		}

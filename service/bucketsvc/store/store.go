@@ -60,6 +60,7 @@ type Store struct {
 	root      *os.Root // for the store's own files
 	top       folder   // the same directory, for reaching buckets
 	index     *dirindex.Cache
+	durable   durableFolders
 	locks     [lockStripes]chan struct{}
 	pipelines chan struct{} // a slot for each upload that may use large buffers
 	listings  chan struct{} // a slot for each listing in progress
@@ -84,6 +85,7 @@ func Open(dir string) (*Store, error) {
 		root: root, top: folder{top}, pipelines: make(chan struct{}, 8), listings: make(chan struct{}, 16),
 		statfs: unix.Fstatfs, setxattr: unix.Fsetxattr, sync: (*os.File).Sync,
 	}
+	s.durable.open = map[folderEntry]folder{}
 	s.index = dirindex.New(s.scratch)
 	for i := range s.locks {
 		s.locks[i] = make(chan struct{}, 1)
@@ -93,13 +95,16 @@ func Open(dir string) (*Store, error) {
 
 // Close releases the directory. No call may be in progress.
 func (s *Store) Close() error {
-	s.index.Close()
+	s.ReleaseIndexes()
 	return errors.Join(s.top.Close(), s.root.Close())
 }
 
 // ReleaseIndexes is Close for a caller that cannot tell when the last call ends. The store stays usable,
 // and holds only files that the garbage collector closes.
-func (s *Store) ReleaseIndexes() { s.index.Close() }
+func (s *Store) ReleaseIndexes() {
+	s.index.Close()
+	s.durable.clear()
+}
 
 // IndexBuilds returns how many times a large folder has been scanned and sorted for a listing.
 func (s *Store) IndexBuilds() uint64 { return s.index.Builds() }
@@ -124,6 +129,7 @@ func (s *Store) Buckets() ([]Entry, error) {
 }
 
 // InUse reports whether a bucket of that name, in any letter case, has objects or multipart uploads.
+// A link of that name counts too, because delivery follows it.
 func (s *Store) InUse(name string) (used bool, err error) {
 	err = s.each(".", func(entry string) error {
 		if used || !strings.EqualFold(entry, name) {
@@ -131,6 +137,7 @@ func (s *Store) InUse(name string) (used bool, err error) {
 		}
 		dir, err := s.top.child(entry)
 		if err != nil {
+			used = !errors.Is(err, unix.ENOENT)
 			return ifAbsent(err, nil)
 		}
 		defer dir.Close()

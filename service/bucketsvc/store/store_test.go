@@ -140,6 +140,9 @@ func TestLinksAndSpecialFiles(t *testing.T) {
 	if got := slices.Concat(f.all(Query{}), f.all(Query{Prefix: "dir/"}), f.all(Query{Prefix: "../other/"})); !slices.Equal(got, []string{"real"}) {
 		t.Errorf("listed %q", got)
 	}
+	if !must(f.store.InUse("linked")) {
+		t.Error("any account can claim a link to another bucket")
+	}
 	f.expect(f.write("dir/new", "x"), ErrClash)
 	f.expect(f.write("file", "replaces the link"), nil)
 	if f.expectFiles("other", 1); string(must(os.ReadFile(other+"/secret"))) != "secret" {
