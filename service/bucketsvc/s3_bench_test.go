@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -28,9 +29,20 @@ import (
 type timings map[string][]float64
 
 func (t timings) measure(name string, work func()) {
-	begun := time.Now()
+	cpu, begun := cpuSeconds(), time.Now()
 	work()
 	t[name] = append(t[name], time.Since(begun).Seconds())
+	t[name+"-cpu"] = append(t[name+"-cpu"], cpuSeconds()-cpu)
+}
+
+// cpuSeconds returns the CPU time of the node, its client and finished child processes.
+func cpuSeconds() (total float64) {
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var usage syscall.Rusage
+		_ = syscall.Getrusage(who, &usage) // fails only for invalid arguments
+		total += time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
+	}
+	return total
 }
 
 func (t timings) median(name string) float64 {
@@ -91,6 +103,7 @@ func BenchmarkLargeObject(b *testing.B) {
 		s3.expect("DELETE /bench/k", "", 204, "")
 	}
 	b.Logf("seconds: %.2f %.2f %.2f %.2f (cp, put, get, multipart)", t["cp"], t["put"], t["get"], t["multipart"])
+	b.Logf("CPU seconds: %.2f %.2f %.2f %.2f", t["cp-cpu"], t["put-cpu"], t["get-cpu"], t["multipart-cpu"])
 	b.ReportMetric(1024/t.median("cp"), "cp-MiB/s")
 	for _, name := range []string{"put", "get", "multipart"} {
 		b.ReportMetric(t.median("cp")/t.median(name), name+"/cp-rate")
