@@ -126,7 +126,7 @@ func (s *Service) claimBucket(ctx context.Context, account, bucket string) error
 	if err := bucketclaim.CheckLimit(ctx, s.broker, account); err != nil {
 		return err
 	}
-	claim.Account = account
+	claim.TakeOver(account)
 	return bucketclaim.Set(ctx, s.broker, bucket, claim)
 }
 

@@ -31,6 +31,13 @@ type Claim struct {
 // Created reports whether the bucket exists even without a directory. Such a claim never lapses.
 func (c Claim) Created() bool { return c.CreatedMs != 0 }
 
+// TakeOver gives a free or lapsed claim to an account. Nothing that another account stored is kept.
+func (c *Claim) TakeOver(account string) {
+	if c.Account != account {
+		*c = Claim{Account: account, revision: c.revision}
+	}
+}
+
 type stored struct {
 	Version int `json:"version"`
 	Claim

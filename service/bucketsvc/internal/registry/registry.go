@@ -183,7 +183,8 @@ func (r *Registry) Create(ctx context.Context, d Definition) error {
 		if err != nil {
 			return err
 		}
-		c.Account, c.Region, c.CreatedMs = d.Account, d.Region, r.Env.Now().UnixMilli()
+		c.TakeOver(d.Account)
+		c.Region, c.CreatedMs = d.Region, r.Env.Now().UnixMilli()
 		if len(d.Tags) > 0 {
 			c.Tags = d.Tags
 		}
