@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 )
 
@@ -15,8 +16,21 @@ func OpenBuckets(dir string) (*Store, error) {
 	s, err := Open(dir)
 	if err == nil {
 		s.buckets = true
+		syncAncestors(dir)
 	}
 	return s, err
+}
+
+// syncAncestors makes the path to dir durable, since this process or one that crashed may have just
+// created it. Errors are ignored: an ancestor may be unreadable, or on a read-only file system.
+func syncAncestors(dir string) {
+	for dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		if d, err := os.Open(dir); err == nil {
+			_ = d.Sync()
+			_ = d.Close()
+		}
+	}
 }
 
 // confined calls f with the directory that name must not leave, and with name relative to it.

@@ -19,9 +19,7 @@ func exposedSetting(cfg *config.Node, dir string) string {
 	}
 	for _, p := range cfg.Paths {
 		level := objectLevel
-		if p.Setting == "delivery-secrets" { // its subdirectories are not read
-			level = bucketLevel
-		} else if p.Dir {
+		if p.Dir {
 			level = topLevel
 		}
 		if reaches(dir, p.Name, level) {

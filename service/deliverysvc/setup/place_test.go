@@ -74,7 +74,7 @@ func TestExposedSetting(t *testing.T) {
 		{"data-dir", dir + "/..", false},
 		{"data-dir", dir, true},
 		{"delivery-to", dir, false},
-		{"delivery-secrets", dir, false},
+		{"delivery-secrets", dir, true}, // a secret can be named prod/db
 		{"delivery-secrets", dir + "/etc", true},
 		{"functions", outside + "/link/not/yet", true},
 		{"keyring", dir + "/keyring", false},
