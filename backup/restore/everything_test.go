@@ -9,6 +9,9 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,8 +23,6 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -44,20 +45,31 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 	if _, err := ring.Create(keyring.DefaultAlias, now); err != nil {
 		t.Fatal(err)
 	}
-	buckets, err := directory.Open(t.TempDir())
-	check(t, err)
-	t.Cleanup(func() { check(t, buckets.Close()) })
 	configure := func(cfg *node.Config) {
-		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(buckets, bucket), nil }
 		cfg.HTTP, cfg.Keys = listen(t), ring
 		cfg.Broker.Packing = coalesce.Packing{Many: 4, Enough: 4}
 		cfg.Broker.Now = func() time.Time { return now }
 	}
 	dir, place := t.TempDir(), backup.Dir(t.TempDir())
-	original := start(t, 3, dir, configure)
+	original := start(t, 3, dir, configure, bucketsInDataDir(t, dir))
+	objects, savedObjects := filepath.Join(dir, "delivery"), filepath.Join(t.TempDir(), "objects")
+	populateTablesAndMetrics(t, original, now)
 	populate(t, original)
+	populateBuckets(t, original, objects)
+	awaitBackgroundWork(t, original)
 	want := describe(t, original)
-	m := original.backup(t, place)
+	describeServices(t, original, now, want)
+	var m *backup.Manifest
+	eventually(t, "a backup", func() bool { // it fails if a key-value group changes its leader
+		var err error
+		m, err = backup.Take(t.Context(), backup.Cluster{Calls: original.client.Backups()}, place, backup.Options{Random: rand.Reader, Now: time.Now, Program: "test"})
+		if err != nil {
+			t.Log(err)
+		}
+		return err == nil
+	})
+	copyObjects(t, objects, savedObjects)
+	check(t, os.Remove(filepath.Join(savedObjects, "empty"))) // the backup alone must bring this bucket back
 	// A backup in progress has a row too.
 	if _, err := (backup.Cluster{Calls: original.client.Backups()}).Freeze(t.Context(), backup.Token{1}, time.Minute); err != nil {
 		t.Fatal(err)
@@ -78,6 +90,7 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		t.Errorf("verify counted %+v, restore %+v", verified, res)
 	}
 	compareRows(t, rowsIn(t, dir), rowsIn(t, restoredDir))
+	copyObjects(t, savedObjects, filepath.Join(restoredDir, "delivery"))
 
 	if _, _, err := recovery.Run(recovery.Config{Dir: dir, Random: rand.Reader, Now: time.Now}); err != nil {
 		t.Fatal(err)
@@ -86,8 +99,9 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		name, dir  string
 		accessKeys int
 	}{{"restore", restoredDir, 0}, {"recover", dir, 1}} {
-		c := start(t, 1, after.dir, configure)
+		c := start(t, 1, after.dir, configure, bucketsInDataDir(t, after.dir))
 		got := describe(t, c)
+		describeServices(t, c, now, got)
 		for _, call := range slices.Sorted(maps.Keys(want)) {
 			if got[call] != want[call] {
 				t.Errorf("after %s, %s returns\n%s\nwant\n%s", after.name, call, got[call], want[call])
@@ -96,14 +110,17 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		if keys, err := c.client.Keys(t.Context()); err != nil || len(keys) != after.accessKeys {
 			t.Errorf("after %s there are %d access keys, want %d: %v", after.name, len(keys), after.accessKeys, err)
 		}
+		checkTableWorks(t, c, now)
 		c.stop(t)
 	}
 }
 
 const (
-	kinesis  = "kinesis Kinesis_20131202"
-	firehose = "firehose Firehose_20150804"
-	glue     = "glue AWSGlue"
+	kinesis    = "kinesis Kinesis_20131202"
+	firehose   = "firehose Firehose_20150804"
+	glue       = "glue AWSGlue"
+	dynamoDB   = "dynamodb DynamoDB_20120810"
+	cloudWatch = "monitoring GraniteServiceVersion20100801"
 
 	home, abroad = "us-east-1", "eu-west-1"
 	ordersARN    = `"arn:aws:kinesis:us-east-1:000000000000:stream/orders"`
@@ -115,21 +132,58 @@ type awsCall struct{ region, service, operation, body string }
 func (a awsCall) send(t *testing.T, c *cluster) string {
 	t.Helper()
 	name, prefix, _ := strings.Cut(a.service, " ")
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+c.nodes[0].Addr().HTTP, strings.NewReader(a.body))
+	header := http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {prefix + "." + a.operation}}
+	if a.service == dynamoDB || a.service == cloudWatch {
+		header.Set("Content-Type", "application/x-amz-json-1.0")
+	}
+	body, _ := httpCall{a.region, name, http.MethodPost, "/", a.body, header}.send(t, c)
+	return body
+}
+
+// httpCall is a signed request to the AWS port.
+type httpCall struct {
+	region, signingName, method, path, body string
+	header                                  http.Header
+}
+
+// send retries server errors, which a change of leader causes. An attempt that failed so may have
+// taken effect, so a later one may find that its change has already been made.
+func (h httpCall) send(t *testing.T, c *cluster) (body string, header http.Header) {
+	t.Helper()
+	what, retried := fmt.Sprintln(h.method, h.path, h.header.Get("X-Amz-Target")), false
+	eventually(t, what, func() bool {
+		var status int
+		switch status, body, header = h.attempt(t, c); {
+		case status >= http.StatusInternalServerError:
+			t.Logf("%s%d %s", what, status, body)
+			retried = true
+			return false
+		case status >= http.StatusMultipleChoices && !(retried && alreadyDone.MatchString(body)):
+			t.Fatalf("%s%d %s", what, status, body)
+		}
+		return true
+	})
+	return body, header
+}
+
+var alreadyDone = regexp.MustCompile(`(?i)already|ResourceInUse|not in a valid state`)
+
+func (h httpCall) attempt(t *testing.T, c *cluster) (status int, body string, header http.Header) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), h.method, "http://"+c.nodes[0].Addr().HTTP+h.path, strings.NewReader(h.body))
 	check(t, err)
 	req.Close = true
-	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	req.Header.Set("X-Amz-Target", prefix+"."+a.operation)
+	maps.Copy(req.Header, h.header)
+	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(h.body)))
+	req.Header.Set("X-Amz-Content-Sha256", hash)
 	dummy := aws.Credentials{AccessKeyID: "dummy", SecretAccessKey: "dummy"}
-	check(t, v4.NewSigner().SignHTTP(t.Context(), dummy, req, fmt.Sprintf("%x", sha256.Sum256([]byte(a.body))), name, a.region, time.Now()))
+	check(t, v4.NewSigner().SignHTTP(t.Context(), dummy, req, hash, h.signingName, h.region, time.Now()))
 	resp, err := http.DefaultClient.Do(req)
 	check(t, err)
 	defer func() { check(t, resp.Body.Close()) }()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %s %s, %v", a.operation, resp.Status, body, err)
-	}
-	return string(body)
+	data, err := io.ReadAll(resp.Body)
+	check(t, err)
+	return resp.StatusCode, string(data), resp.Header
 }
 
 func check(t *testing.T, err error) {
@@ -246,7 +300,7 @@ func describe(t *testing.T, c *cluster) map[string]string {
 	} {
 		all[call.operation+" in "+call.region] = call.send(t, c)
 	}
-	for _, name := range []string{"orders", "packed"} {
+	for _, name := range []string{"orders", "packed", "changes"} {
 		all["reading "+name] = fmt.Sprint(c.read(t, name))
 	}
 	group, err := c.client.DescribeGroup(t.Context(), "orders", "billing")
@@ -265,7 +319,8 @@ func describe(t *testing.T, c *cluster) map[string]string {
 	return all
 }
 
-// awaitApplied waits until the first node has applied all that the leaders have.
+// awaitApplied waits until the first node has applied all that any node has. The end of the log is no
+// measure of that, because the entries that begin a leader's term are never applied.
 func awaitApplied(t *testing.T, c *cluster) {
 	t.Helper()
 	eventually(t, "the first node to catch up", func() bool {
@@ -273,7 +328,11 @@ func awaitApplied(t *testing.T, c *cluster) {
 		n, _ := s.Node(c.nodes[0].ID())
 		return err == nil && !slices.ContainsFunc(s.Groups, func(g client.GroupStatus) bool {
 			r, _ := n.Replica(g.ID)
-			return g.Leader == "" || r.Applied < g.Last
+			return g.Leader == "" || slices.ContainsFunc(c.nodes, func(peer *node.Node) bool {
+				status, _ := s.Node(peer.ID())
+				other, _ := status.Replica(g.ID)
+				return r.Applied < other.Applied
+			})
 		})
 	})
 }

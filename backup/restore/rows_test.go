@@ -84,6 +84,9 @@ func compareRows(t *testing.T, original, restored map[string]string) {
 		if f == copied && strings.Contains(k, "delivery.lake.") {
 			f = rewritten // the delivery's consumer group keeps renewing its leases after the backup
 		}
+		if kind == "KVItem" && strings.Contains(k, "cloudwatch") {
+			f = rewritten // a save whose outcome is unknown is repeated, with a new revision
+		}
 		switch {
 		case f == 0:
 			t.Errorf("row %x is of kind %q, which fates does not list", k, kind)
@@ -163,6 +166,10 @@ func kindsInSource(t *testing.T) []string {
 						source += text
 					}
 				}
+			}
+			// A function that builds a name begins it with a constant.
+			if prefix := regexp.MustCompile(`func ` + argument + `\(.*\{ return (\w+) \+`).FindStringSubmatch(source); prefix != nil {
+				argument = prefix[1]
 			}
 			constant := regexp.MustCompile(`\b` + argument + `\s*= "(\w+)`).FindStringSubmatch(source)
 			if constant == nil {

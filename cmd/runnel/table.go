@@ -62,7 +62,7 @@ are shown as ACCOUNT/REGION/NAME. With --auth strict, an access key lists one re
 			return printJSON(r.std.out, entries)
 		}
 		if len(entries) == 0 {
-			r.say(`There are no tables. Create one with "aws dynamodb create-table".`)
+			r.say(`There are no tables. Create one with "aws dynamodb create-table", or select another region with --region.`)
 			return nil
 		}
 		t := newTable(r.std.out, "NAME")
