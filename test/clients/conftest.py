@@ -140,3 +140,13 @@ def refused(code, message=None):
     assert error["Code"] == code, error
     if message is not None:
         assert error["Message"] == message
+
+
+@contextlib.contextmanager
+def already_applied(*codes):
+    """Ignores these errors only if the SDK has retried: an earlier attempt may have taken effect without a response."""
+    try:
+        yield
+    except ClientError as e:
+        if e.response["Error"]["Code"] not in codes or not e.response["ResponseMetadata"].get("RetryAttempts"):
+            raise

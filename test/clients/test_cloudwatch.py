@@ -12,6 +12,7 @@ import boto3
 import botocore.model
 import pytest
 from botocore.config import Config
+from botocore.exceptions import ClientError
 from conftest import ACCOUNT, iterator, new_name, refused, until
 from nodes import Node, free_ports, redirect, running
 from test_cli import CLI, started
@@ -137,10 +138,37 @@ def test_errors(cloudwatch):
         cloudwatch.put_metric_data(Namespace="x" * (17 << 20), MetricData=[good])
 
 
+def repeated_after_server_errors(test):
+    """Exact counts rule out retrying a call, so after a server error the whole test starts again with new streams."""
+    @functools.wraps(test)
+    def repeated(node, **fixtures):
+        for _ in range(4 if len(node.endpoints) > 1 else 0):
+            try:
+                return test(node, **fixtures)
+            except PartlyFailed:
+                pass
+            except ClientError as e:
+                if e.response["ResponseMetadata"]["HTTPStatusCode"] < 500:
+                    raise
+        return test(node, **fixtures)
+
+    return repeated
+
+
+class PartlyFailed(Exception):
+    """Some records of a batch were not acknowledged."""
+
+
+def all_stored(results):
+    if any("ErrorCode" in result for result in results):
+        raise PartlyFailed(results)
+
+
+@repeated_after_server_errors
 def test_kinesis(node, kinesis, stream):
     name, c = stream(), client(node)
     for count in 1, 2, 3:
-        assert kinesis.put_records(StreamName=name, Records=[{"Data": b"x" * 9, "PartitionKey": "k"}] * count)["FailedRecordCount"] == 0
+        all_stored(kinesis.put_records(StreamName=name, Records=[{"Data": b"x" * 9, "PartitionKey": "k"}] * count)["Records"])
     kinesis.put_record(StreamName=name, Data=b"1234", PartitionKey="k")
     assert len(kinesis.get_records(ShardIterator=iterator(kinesis, name))["Records"]) == 7
     for metric_name, want in {
@@ -161,13 +189,14 @@ def test_kinesis(node, kinesis, stream):
     assert result["StatusCode"] == "PartialData" and "does not record" in result["Messages"][0]["Value"]
 
 
+@repeated_after_server_errors
 def test_firehose_in_another_account_and_region(node):
     name, realm = new_name(), {"region": "eu-west-1", "key": "343434343434"}
     firehose, c = client(node, "firehose", **realm), client(node, **realm)
     firehose.create_delivery_stream(DeliveryStreamName=name, ExtendedS3DestinationConfiguration={
         "BucketARN": "arn:aws:s3:::measured", "RoleARN": "arn:aws:iam::343434343434:role/any", "BufferingHints": {"IntervalInSeconds": 0, "SizeInMBs": 1}})
     until(lambda: firehose.describe_delivery_stream(DeliveryStreamName=name)["DeliveryStreamDescription"]["DeliveryStreamStatus"] == "ACTIVE")
-    assert firehose.put_record_batch(DeliveryStreamName=name, Records=[{"Data": b"abc"}] * 2)["FailedPutCount"] == 0
+    all_stored(firehose.put_record_batch(DeliveryStreamName=name, Records=[{"Data": b"abc"}] * 2)["RequestResponses"])
     firehose.put_record(DeliveryStreamName=name, Record={"Data": b"abcd"})
 
     def of(metric_name):
@@ -186,6 +215,7 @@ def test_firehose_in_another_account_and_region(node):
     firehose.delete_delivery_stream(DeliveryStreamName=name)
 
 
+@repeated_after_server_errors
 def test_firehose_from_a_stream(node, kinesis, stream):
     name, firehose, c, role = stream(), client(node, "firehose"), client(node), f"arn:aws:iam::{ACCOUNT}:role/any"
     firehose.create_delivery_stream(

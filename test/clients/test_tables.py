@@ -6,7 +6,7 @@ from decimal import Decimal
 import boto3
 import pytest
 from boto3.dynamodb.conditions import Attr, Key
-from conftest import active, new_name, read, refused, until
+from conftest import active, already_applied, new_name, read, refused, until
 
 KEY = {"sensor": "a", "time": 1}
 
@@ -19,15 +19,18 @@ def dynamodb(node):
 
 @pytest.fixture
 def table(dynamodb):
-    created = dynamodb.create_table(
-        TableName=new_name("table"), BillingMode="PAY_PER_REQUEST",
-        AttributeDefinitions=[{"AttributeName": n, "AttributeType": t} for n, t in {"sensor": "S", "time": "N", "room": "S"}.items()],
-        KeySchema=[{"AttributeName": "sensor", "KeyType": "HASH"}, {"AttributeName": "time", "KeyType": "RANGE"}],
-        GlobalSecondaryIndexes=[{
-            "IndexName": "by-room", "KeySchema": [{"AttributeName": "room", "KeyType": "HASH"}], "Projection": {"ProjectionType": "KEYS_ONLY"}}])
+    created = dynamodb.Table(new_name("table"))
+    with already_applied("ResourceInUseException"):
+        dynamodb.create_table(
+            TableName=created.name, BillingMode="PAY_PER_REQUEST",
+            AttributeDefinitions=[{"AttributeName": n, "AttributeType": t} for n, t in {"sensor": "S", "time": "N", "room": "S"}.items()],
+            KeySchema=[{"AttributeName": "sensor", "KeyType": "HASH"}, {"AttributeName": "time", "KeyType": "RANGE"}],
+            GlobalSecondaryIndexes=[{
+                "IndexName": "by-room", "KeySchema": [{"AttributeName": "room", "KeyType": "HASH"}], "Projection": {"ProjectionType": "KEYS_ONLY"}}])
     created.wait_until_exists(WaiterConfig={"Delay": 1, "MaxAttempts": 120})
     yield created
-    created.delete()
+    with already_applied("ResourceNotFoundException", "ResourceInUseException"):
+        created.delete()
 
 
 def times(table, operation, **arguments):
@@ -67,7 +70,8 @@ def test_batches_and_pages(table):
 
 def test_changes_reach_a_stream(kinesis, stream, table):
     name = stream()
-    table.meta.client.enable_kinesis_streaming_destination(TableName=table.name, StreamArn=active(kinesis, name)["StreamARN"])
+    with already_applied("ValidationException"):
+        table.meta.client.enable_kinesis_streaming_destination(TableName=table.name, StreamArn=active(kinesis, name)["StreamARN"])
     table.put_item(Item=KEY | {"rate": 72})
     table.update_item(Key=KEY, UpdateExpression="SET rate = :rate", ExpressionAttributeValues={":rate": 80})
     table.delete_item(Key=KEY)

@@ -9,7 +9,7 @@ import subprocess
 import threading
 
 from balancer import balancer
-from conftest import active, read
+from conftest import active, already_applied, read
 from nodes import cluster
 from workers import Application
 
@@ -27,11 +27,14 @@ def holders(app):
 
 def capture_leases(app):
     """Creates the lease table ahead of the library, so that a stream receives all of its changes."""
-    app.kinesis.create_stream(StreamName=HISTORY, ShardCount=1)
-    app.tables.create_table(TableName=app.name, BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "leaseKey", "KeyType": "HASH"}],
-                            AttributeDefinitions=[{"AttributeName": "leaseKey", "AttributeType": "S"}])
+    with already_applied("ResourceInUseException"):
+        app.kinesis.create_stream(StreamName=HISTORY, ShardCount=1)
+    with already_applied("ResourceInUseException"):
+        app.tables.create_table(TableName=app.name, BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "leaseKey", "KeyType": "HASH"}],
+                                AttributeDefinitions=[{"AttributeName": "leaseKey", "AttributeType": "S"}])
     app.tables.get_waiter("table_exists").wait(TableName=app.name, WaiterConfig={"Delay": 1})
-    app.tables.enable_kinesis_streaming_destination(TableName=app.name, StreamArn=active(app.kinesis, HISTORY)["StreamARN"])
+    with already_applied("ValidationException"):
+        app.tables.enable_kinesis_streaming_destination(TableName=app.name, StreamArn=active(app.kinesis, HISTORY)["StreamARN"])
     app.wait("change capture", lambda: app.tables.describe_kinesis_streaming_destination(
         TableName=app.name)["KinesisDataStreamDestinations"][0]["DestinationStatus"] == "ACTIVE")
 

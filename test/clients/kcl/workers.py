@@ -15,7 +15,7 @@ import subprocess
 import sys
 import time
 
-from conftest import active, is_open, read, shards_of
+from conftest import active, already_applied, is_open, read, shards_of
 from nodes import connect
 from walkthrough import ROOT, blocks
 
@@ -81,7 +81,8 @@ class Application(contextlib.AbstractContextManager):
         self.kinesis, self.tables, self.cloudwatch = (
             connect(endpoint, service, retries={"mode": "standard", "max_attempts": 10}) for service in ("kinesis", "dynamodb", "cloudwatch"))
         self.workers, self.numbers, self.acknowledged = [], itertools.count(), set()
-        self.kinesis.create_stream(StreamName=name, ShardCount=shards)
+        with already_applied("ResourceInUseException"):
+            self.kinesis.create_stream(StreamName=name, ShardCount=shards)
         active(self.kinesis, name)
 
     def __exit__(self, failure, *_):
@@ -116,7 +117,8 @@ class Application(contextlib.AbstractContextManager):
         self.wait("a put", attempt)
 
     def reshard(self, count):
-        self.kinesis.update_shard_count(StreamName=self.name, TargetShardCount=count, ScalingType="UNIFORM_SCALING")
+        with already_applied("ResourceInUseException"):
+            self.kinesis.update_shard_count(StreamName=self.name, TargetShardCount=count, ScalingType="UNIFORM_SCALING")
         active(self.kinesis, self.name)
 
     def events(self, kind):
