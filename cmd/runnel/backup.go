@@ -110,7 +110,7 @@ func (r *remote) backup(ctx context.Context, c *client.Client, to backup.Place, 
 		return backupFailure(err)
 	}
 	v := backupViewOf(m)
-	if v.Warning = objectsWarning(ctx, c); v.Warning != "" {
+	if v.Warning = objectsWarning(ctx, c, to); v.Warning != "" {
 		defer fmt.Fprintln(r.std.err, v.Warning) // after the result, where it is noticed
 	}
 	if r.json() {

@@ -93,6 +93,9 @@ func TestBackupAndRestoreSayThatObjectsAreLeftOut(t *testing.T) {
 	if o := call(t, "", "backup", backups, "--output", "json"); o.code != exitOK || !strings.Contains(o.err, want) || !strings.Contains(o.out, want) {
 		t.Errorf("backup with a bucket: %+v", o)
 	}
+	if o := call(t, "", "backup", filepath.Join(n.dir, "delivery", "saved")); o.code != exitOK || !strings.Contains(o.err, "S3 clients can read") {
+		t.Errorf("backup into a bucket: %+v", o)
+	}
 	dir := t.TempDir()
 	if out := must(t, "", "restore", backups, "--data-dir", dir); !strings.Contains(out, "copy their directory to "+filepath.Join(dir, "delivery")) {
 		t.Errorf("restore printed:\n%s", out)
