@@ -57,6 +57,9 @@ type Config struct {
 	// Supports is the newest format version that this node can use;
 	// metadata.ProgramVersion.
 	Supports uint32
+	// LeaderTimeout is how long a call waits for its group to have a leader. The default of 2 s covers
+	// a leadership transfer but not an election, after which callers retry.
+	LeaderTimeout time.Duration
 
 	TailCacheBytes int64 // recent blocks of all groups; 64 MiB
 	InFlightBytes  int64 // records on their way to a group's log; 64 MiB
@@ -80,16 +83,14 @@ type Config struct {
 	elapsed func() time.Duration
 	// trusted reports whether the wall clock has been checked against other clocks.
 	trusted func() bool
-	// reshardPatience is how long a put waits for a reshard to switch the shard map; 2 s.
+	// reshardTimeout is how long a put waits for a reshard to switch the shard map; 2 s.
 	reshardTimeout time.Duration
-	// tidyEvery is how often expired shards are looked for.
+	// cleanupEvery is how often expired shards are looked for.
 	cleanupEvery time.Duration
 	// scaleEvery is how often on-demand streams are fitted to their traffic; 5 s.
 	scaleEvery time.Duration
 	// trimEvery is how often a group looks for segments that have expired; 30 s.
 	trimEvery time.Duration
-	// leaderPatience is how long a call waits for a leader; 2 s.
-	leaderTimeout time.Duration
 }
 
 // Addresses are where others reach a node, host:port.
@@ -189,7 +190,7 @@ func (c Config) cluster() cluster.Config {
 			CertName: c.CertName, Supports: c.Supports, Start: c.Start,
 		},
 		Bootstrap: c.Found, ClusterID: c.Cluster, DataGroups: c.DataGroups, Replication: c.Replication, Expect: c.Expect, ReplaceAfter: c.ReplaceAfter,
-		LeaderTimeout: c.leaderTimeout, Now: c.Now, Elapsed: c.elapsed,
+		LeaderTimeout: c.LeaderTimeout, Now: c.Now, Elapsed: c.elapsed,
 	}
 }
 

@@ -51,6 +51,9 @@ func startTrio(t *testing.T, edit func(i int, cfg *Config)) *trio {
 	return c
 }
 
+// defaultLeaderTimeout is for tests of what calls return while there is no leader.
+func defaultLeaderTimeout(_ int, cfg *Config) { cfg.Broker.LeaderTimeout = 0 }
+
 const clusterPatience = 30 * time.Second
 
 func (c *trio) start(i int, l net.Listener) error {
@@ -58,7 +61,7 @@ func (c *trio) start(i int, l net.Listener) error {
 	defer cancel()
 	cfg := Config{
 		DataDir: "data", FS: c.disks[i], Peer: l, Join: slices.Clone(c.addrs[:]), Expect: 3,
-		Broker: broker.Config{Advertised: broker.Addresses{Peer: c.addrs[i]}, DataGroups: 3},
+		Broker: broker.Config{Advertised: broker.Addresses{Peer: c.addrs[i]}, DataGroups: 3, LeaderTimeout: testenv.LeaderTimeout},
 	}
 	if c.edit != nil {
 		c.edit(i, &cfg)

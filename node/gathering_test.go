@@ -62,6 +62,7 @@ func TestNodeThatJoinsWithoutAMajorityWaits(t *testing.T) {
 	t.Parallel()
 	var member, newcomer lines
 	c := startTrio(t, func(i int, cfg *Config) {
+		defaultLeaderTimeout(i, cfg)
 		if i == 0 {
 			cfg.Logger = slog.New(slog.NewTextHandler(&member, nil))
 		}

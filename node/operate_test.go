@@ -269,7 +269,7 @@ func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
 // nobody is told that he has read everything.
 func TestLoneReplicaKnowsThatThereMayBeMore(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
+	c := startTrio(t, defaultLeaderTimeout)
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
 	b := c.nodes[0].Broker()

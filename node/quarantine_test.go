@@ -168,7 +168,7 @@ func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
 // refused readers and asked nobody, however many elections there were.
 func TestQuarantinedReplicaLooksForTheLeaderAgain(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
+	c := startTrio(t, defaultLeaderTimeout)
 	ctx := testTime(t)
 	c.create(ctx, "s", 1)
 	c.putNoted(ctx, newLedger(), 1, "")

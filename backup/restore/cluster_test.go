@@ -50,6 +50,7 @@ func start(t *testing.T, n int, dir string, edit ...func(*node.Config)) *cluster
 			cfg.DataDir, cfg.FS = dir, nil
 		}
 		cfg.Broker = broker.Config{DataGroups: 2, Replication: min(n, 3), Advertised: broker.Addresses{Peer: join[i]}}
+		cfg.Broker.LeaderTimeout = testenv.LeaderTimeout
 		for _, f := range edit {
 			f(&cfg)
 		}

@@ -117,7 +117,6 @@ func TestKVOnThreeNodes(t *testing.T) {
 	}{{"restore", restoredDir, 3}, {"recovery", dir, 1}} {
 		c := start(t, after.nodes, after.dir)
 		if revision := c.increment(t); revision < issued+1000 { // the clock has advanced by far more microseconds
-
 			t.Errorf("after the %s, revision %d is too close to %d and may have been issued before", after.name, revision, issued)
 		}
 		c.checkEvents(t)

@@ -206,7 +206,7 @@ func TestPacksAreRestored(t *testing.T) {
 // then dies.
 func TestChangesAreHeldOffWhileABackupPins(t *testing.T) {
 	t.Parallel()
-	c := start(t, 3, "")
+	c := start(t, 3, "", func(cfg *node.Config) { cfg.Broker.LeaderTimeout = 0 }) // the default, which ends before the hold
 	c.create(t, "s", 1)
 	source, token := backup.Cluster{Calls: c.client.Backups()}, backup.Token{1}
 	const hold = 3 * time.Second

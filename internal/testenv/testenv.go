@@ -17,9 +17,14 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+	"time"
 )
 
 const module = "github.com/runnel-io/runnel"
+
+// LeaderTimeout is the broker's LeaderTimeout for test clusters that run in real time. A busy machine
+// can cause an election at any moment. Clients retry then, but tests call the broker directly.
+const LeaderTimeout = 15 * time.Second
 
 // Size returns full if RUNNEL_FULL is set, and small otherwise.
 func Size[T any](small, full T) T {
@@ -75,7 +80,14 @@ func Binary(dir string, tags ...string) (string, error) {
 
 // Parallelism lets at least n parallel tests run at once, unless -parallel is given. Go's default
 // is one per core, which is too few for tests that mostly wait. Call it from TestMain.
-func Parallelism(n int) { setDefault("test.parallel", max(n, runtime.GOMAXPROCS(0))) }
+//
+// It does nothing under the race detector. There a cluster in one process keeps much of a core busy,
+// and more clusters than cores starve each other until their leaders lose their leases.
+func Parallelism(n int) {
+	if !raceDetector {
+		setDefault("test.parallel", max(n, runtime.GOMAXPROCS(0)))
+	}
+}
 
 // PropertyChecks sets how many cases each rapid property tries, unless -rapid.checks is given or
 // the run is full size. Call it from TestMain.

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
@@ -48,7 +49,7 @@ func StartCluster(t testing.TB, count int, change ...func(*node.Config)) []*Node
 	nodes, join := make([]*Node, count), make([]string, count)
 	for i := range nodes {
 		n := &Node{t: t, addr: free(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Expect: count}}
-		n.cfg.Broker.DataGroups = count
+		n.cfg.Broker.DataGroups, n.cfg.Broker.LeaderTimeout = count, testenv.LeaderTimeout
 		join[i] = free(t)
 		n.cfg.Broker.Advertised.Peer = join[i]
 		nodes[i] = n
