@@ -6,8 +6,8 @@ import (
 	"math"
 )
 
-// A dense pack says once what its blocks have in common, and has one checksum: a block costs 8 bytes
-// there, not 48. Who wants one has it made anew. The layout is drawn in docs/format/block.md.
+// The blocks of a dense pack share one header and checksum, so each costs 8 bytes instead of 48.
+// Reading a block re-encodes it. The layout is drawn in docs/format/block.md.
 const (
 	denseVersion = 2
 

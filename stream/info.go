@@ -13,7 +13,7 @@ const (
 
 // Capacity modes, which determine who chooses the number of shards.
 const (
-	ModeProvisioned = "PROVISIONED" // its owner
+	ModeProvisioned = "PROVISIONED" // the stream's owner
 	ModeOnDemand    = "ON_DEMAND"   // the cluster, based on traffic
 )
 
@@ -30,7 +30,7 @@ type StreamInfo struct {
 	MaxRecordBytes int      `json:"MaxRecordBytes"` // limit on a record's data plus key
 
 	WarmMiBps    int      `json:"WarmMiBps"`    // requested warm throughput of an on-demand stream
-	CurrentMiBps int      `json:"CurrentMiBps"` // requested warm throughput of an on-demand stream
+	CurrentMiBps int      `json:"CurrentMiBps"` // current write capacity: 1 MiB/s per open shard
 	ScatterKeys  bool     `json:"ScatterKeys"`  // records go to any shard, whatever their key
 	Monitored    []string `json:"Monitored"`    // shard-level metrics
 	KeyID        string   `json:"KeyID"`        // encryption key for new records, or ""
@@ -80,7 +80,7 @@ type RetentionChange uint8
 
 // Directions of SetRetention.
 const (
-	RetentionSet RetentionChange = iota // whichever
+	RetentionSet RetentionChange = iota // either direction
 	RetentionIncrease
 	RetentionDecrease
 )
@@ -95,8 +95,8 @@ type ShardStats struct {
 	InBytes        uint64
 	OutRecords     uint64
 	OutBytes       uint64
-	WriteThrottles uint64   // records refused
-	ReadThrottles  uint64   // calls refused
+	WriteThrottles uint64   // throttled records
+	ReadThrottles  uint64   // throttled calls
 	IteratorAgeMs  int64    // gauge: lag of the last read, or 0 if there was none recently
 	Monitored      []string // enabled shard-level metrics
 }

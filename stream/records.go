@@ -79,7 +79,7 @@ type ChildShard struct {
 type Stamp struct {
 	Sequence  Sequence
 	ArrivedMs int64
-	Encrypted bool // where it is stored
+	Encrypted bool // the record is encrypted at rest
 }
 
 // ReadResult is the result of a read. Its records alias memory shared with other readers and must not

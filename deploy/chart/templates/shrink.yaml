@@ -1,11 +1,11 @@
-{{- /* Fewer nodes than there are: those that go are drained and removed before their pods end. */}}
+{{- /* When scaling down, drain and remove the surplus nodes before their pods stop. */}}
 {{- $name := include "runnel.name" . }}
 {{- $there := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $replicas := int .Values.replicas }}
 {{- $before := $replicas }}
 {{- if $there }}{{ $before = int $there.spec.replicas }}{{ end }}
 {{- if gt $before $replicas }}
-{{- /* Draining is for operators. Nodes that run without the authority of their certificates would refuse the Job. */}}
+{{- /* Draining needs operator access. Nodes that do not yet trust the operator CA would reject the Job. */}}
 {{- if not (and .Values.tls.operator (contains "RUNNEL_GRPC_TLS_CLIENT_CA" (toJson $there))) }}
 {{- $steps := list }}
 {{- range $n := untilStep (sub $before 1 | int) (sub $replicas 1 | int) -1 }}

@@ -283,7 +283,7 @@ func (x *ReadResponse) GetBlocks() []*ReadBlock {
 
 type ReadBlock struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As it is stored (docs/format/block.md).
+	// The block in its stored format (docs/format/block.md).
 	Block []byte `protobuf:"bytes,1,opt,name=block,proto3" json:"block,omitempty"`
 	// Positions of the first and the last record that the reader gets.
 	First         uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
@@ -390,7 +390,7 @@ func (x *HelloRequest) GetFrom() *Greeting {
 type HelloResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	From  *Greeting              `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	// Peer addresses of nodes that the answering node knows, by id.
+	// Peer addresses that the responding node knows, by node ID.
 	Known         map[string]string `protobuf:"bytes,2,rep,name=known,proto3" json:"known,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -443,15 +443,15 @@ func (x *HelloResponse) GetKnown() map[string]string {
 type Greeting struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// Where other nodes reach it.
+	// The node's advertised peer address.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// Hex; "" if it belongs to none yet.
+	// The cluster ID in hexadecimal; empty if the node has not joined a cluster.
 	Cluster string `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// How many nodes it waits for to found a cluster; 0 if it founds none.
+	// The number of nodes required for bootstrap; 0 if this node only joins.
 	Expect uint32 `protobuf:"varint,4,opt,name=expect,proto3" json:"expect,omitempty"`
-	// Tells this process from every other that calls itself the same node.
+	// Distinguishes this process from others that use the same node ID.
 	Start uint64 `protobuf:"fixed64,5,opt,name=start,proto3" json:"start,omitempty"`
-	// In an answer: the node that leads the metadata, if it knows one.
+	// In a response: the leader of the metadata group, if known.
 	Leader        string `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -532,7 +532,7 @@ func (x *Greeting) GetLeader() string {
 type PledgeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// Hex, of the cluster that the caller is going to found.
+	// The ID, in hexadecimal, of the cluster that the caller will bootstrap.
 	Cluster       string `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -665,7 +665,7 @@ func (x *JoinRequest) GetNode() []byte {
 
 type JoinResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// JSON of a broker.JoinAnswer.
+	// JSON of a cluster.JoinAnswer.
 	Answer        []byte `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

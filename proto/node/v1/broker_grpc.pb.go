@@ -27,12 +27,12 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// BrokerService is what a node does for another one: what it alone can do,
-// because it leads a group. Records come over runnel.v1.RecordService.PutStream.
+// BrokerService carries requests that a node forwards to another, such as the leader
+// of a group. Puts use runnel.v1.RecordService.PutStream instead.
 type BrokerServiceClient interface {
-	// Call is everything that is small.
+	// Call runs a named peer call with a small request and response.
 	Call(ctx context.Context, in *CallRequest, opts ...grpc.CallOption) (*CallResponse, error)
-	// Read reads a part of a shard. The first message has everything but blocks.
+	// Read streams part of a shard. The first message has the result without its blocks.
 	Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadResponse], error)
 }
 
@@ -77,12 +77,12 @@ type BrokerService_ReadClient = grpc.ServerStreamingClient[ReadResponse]
 // All implementations must embed UnimplementedBrokerServiceServer
 // for forward compatibility.
 //
-// BrokerService is what a node does for another one: what it alone can do,
-// because it leads a group. Records come over runnel.v1.RecordService.PutStream.
+// BrokerService carries requests that a node forwards to another, such as the leader
+// of a group. Puts use runnel.v1.RecordService.PutStream instead.
 type BrokerServiceServer interface {
-	// Call is everything that is small.
+	// Call runs a named peer call with a small request and response.
 	Call(context.Context, *CallRequest) (*CallResponse, error)
-	// Read reads a part of a shard. The first message has everything but blocks.
+	// Read streams part of a shard. The first message has the result without its blocks.
 	Read(*ReadRequest, grpc.ServerStreamingServer[ReadResponse]) error
 	mustEmbedUnimplementedBrokerServiceServer()
 }
@@ -183,15 +183,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// JoinService is for nodes that are no members yet.
+// JoinService handles discovery, bootstrap and joining for nodes that are not yet members.
 type JoinServiceClient interface {
-	// Hello tells who is there, and learns who calls.
+	// Hello exchanges the identities of the two nodes.
 	Hello(ctx context.Context, in *HelloRequest, opts ...grpc.CallOption) (*HelloResponse, error)
-	// Pledge asks a node without a cluster to leave the founding to the caller.
+	// Pledge asks a node without a cluster to let the caller bootstrap one.
 	Pledge(ctx context.Context, in *PledgeRequest, opts ...grpc.CallOption) (*PledgeResponse, error)
 	// Join makes the caller a member.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
-	// Invite tells a node that waits for a cluster where there is one.
+	// Invite gives the addresses of a cluster to a node that is waiting to join one.
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error)
 }
 
@@ -247,15 +247,15 @@ func (c *joinServiceClient) Invite(ctx context.Context, in *InviteRequest, opts 
 // All implementations must embed UnimplementedJoinServiceServer
 // for forward compatibility.
 //
-// JoinService is for nodes that are no members yet.
+// JoinService handles discovery, bootstrap and joining for nodes that are not yet members.
 type JoinServiceServer interface {
-	// Hello tells who is there, and learns who calls.
+	// Hello exchanges the identities of the two nodes.
 	Hello(context.Context, *HelloRequest) (*HelloResponse, error)
-	// Pledge asks a node without a cluster to leave the founding to the caller.
+	// Pledge asks a node without a cluster to let the caller bootstrap one.
 	Pledge(context.Context, *PledgeRequest) (*PledgeResponse, error)
 	// Join makes the caller a member.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
-	// Invite tells a node that waits for a cluster where there is one.
+	// Invite gives the addresses of a cluster to a node that is waiting to join one.
 	Invite(context.Context, *InviteRequest) (*InviteResponse, error)
 	mustEmbedUnimplementedJoinServiceServer()
 }

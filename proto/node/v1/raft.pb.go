@@ -21,17 +21,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Frame is a piece of a message, at most 256 KiB of it. Frames of one group keep
-// their order, those of other groups may come between them.
+// Frame holds up to 256 KiB of a message. The frames of one group stay in order,
+// but may be interleaved with those of other groups.
 type Frame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
-	// What an answer answers; unique within the stream, and growing within a group.
+	// Matches a response to its request; unique within the stream, increasing within a group.
 	Call uint64 `protobuf:"varint,2,opt,name=call,proto3" json:"call,omitempty"`
 	// Size of the whole message. In its first frame only.
 	Size uint32 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	// How many milliseconds the asker waits for the answer. In the first frame of a
-	// question only.
+	// The caller's timeout in milliseconds. Set only in the first frame of a
+	// request.
 	PatienceMs    uint32 `protobuf:"varint,4,opt,name=patience_ms,json=patienceMs,proto3" json:"patience_ms,omitempty"`
 	Payload       []byte `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -109,14 +109,14 @@ type SnapshotChunk struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Group   uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
 	Request []byte                 `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
-	// How many bytes came before these.
+	// The offset of data within the snapshot.
 	Offset uint64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
 	Data   []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
 	// CRC32C of data.
 	Crc uint32 `protobuf:"fixed32,5,opt,name=crc,proto3" json:"crc,omitempty"`
-	// Nothing follows. A stream that ends without it was cut.
+	// Marks the final chunk. A stream that ends without it was interrupted.
 	Last bool `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
-	// Names the transfer. In the first chunk of a stream only.
+	// Identifies the transfer. Set only in the first chunk of a stream.
 	Transfer      uint64 `protobuf:"fixed64,7,opt,name=transfer,proto3" json:"transfer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -204,10 +204,10 @@ func (x *SnapshotChunk) GetTransfer() uint64 {
 type SnapshotAnswer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Payload []byte                 `protobuf:"bytes,1,opt,name=payload,proto3" json:"payload,omitempty"`
-	// How many bytes the receiver has.
+	// The number of bytes that the receiver has stored.
 	Offset uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
-	// What the sender may leave out. In the first answer of a stream only, and only
-	// while the receiver has no bytes. A sender is free to pass it over.
+	// Data that the receiver already holds and the sender may omit. Set only in the first
+	// response of a stream, and only if offset is 0. The sender may ignore it.
 	Offer         []byte `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

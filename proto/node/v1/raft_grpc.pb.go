@@ -28,17 +28,17 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// RaftService carries the Raft messages of all groups between two nodes. Whoever
-// calls asks; the answers come back on the same stream. docs/format/peer.md
-// draws what is in a payload.
+// RaftService carries the Raft messages of all groups between two nodes. The caller
+// sends requests and receives responses on the same stream. docs/format/peer.md
+// describes the payloads.
 type RaftServiceClient interface {
-	// Control is for what must never wait: heartbeats, votes, TimeoutNow.
+	// Control carries messages that must not wait behind entries: heartbeats, votes, TimeoutNow.
 	Control(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[Frame, Frame], error)
-	// Data is for entries.
+	// Data carries log entries.
 	Data(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[Frame, Frame], error)
-	// Snapshot brings one snapshot. The first answer says from where on, others how
-	// far it is stored; the last, which alone has a payload, comes when the group has
-	// the snapshot. A transfer whose stream is lost goes on with another.
+	// Snapshot transfers one snapshot. The first response gives the offset to start from, and
+	// later ones report progress. Only the last has a payload; it is sent once the snapshot
+	// is installed. If the stream breaks, the transfer resumes on a new one.
 	Snapshot(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SnapshotChunk, SnapshotAnswer], error)
 }
 
@@ -93,17 +93,17 @@ type RaftService_SnapshotClient = grpc.BidiStreamingClient[SnapshotChunk, Snapsh
 // All implementations must embed UnimplementedRaftServiceServer
 // for forward compatibility.
 //
-// RaftService carries the Raft messages of all groups between two nodes. Whoever
-// calls asks; the answers come back on the same stream. docs/format/peer.md
-// draws what is in a payload.
+// RaftService carries the Raft messages of all groups between two nodes. The caller
+// sends requests and receives responses on the same stream. docs/format/peer.md
+// describes the payloads.
 type RaftServiceServer interface {
-	// Control is for what must never wait: heartbeats, votes, TimeoutNow.
+	// Control carries messages that must not wait behind entries: heartbeats, votes, TimeoutNow.
 	Control(grpc.BidiStreamingServer[Frame, Frame]) error
-	// Data is for entries.
+	// Data carries log entries.
 	Data(grpc.BidiStreamingServer[Frame, Frame]) error
-	// Snapshot brings one snapshot. The first answer says from where on, others how
-	// far it is stored; the last, which alone has a payload, comes when the group has
-	// the snapshot. A transfer whose stream is lost goes on with another.
+	// Snapshot transfers one snapshot. The first response gives the offset to start from, and
+	// later ones report progress. Only the last has a payload; it is sent once the snapshot
+	// is installed. If the stream breaks, the transfer resumes on a new one.
 	Snapshot(grpc.BidiStreamingServer[SnapshotChunk, SnapshotAnswer]) error
 	mustEmbedUnimplementedRaftServiceServer()
 }

@@ -27,30 +27,30 @@ func (l *secureListener) Accept() (net.Conn, error) {
 	return &secureConn{t, t}, nil
 }
 
-// secureConn hides from net/http that it is encrypted. So the protocol is told by how a
-// client begins, and not by what was agreed on: Java clients of some years agree on nothing and
-// begin HTTP/2 all the same. The handshake is made by the first Read.
+// secureConn hides the *tls.Conn from net/http, which then detects the protocol from the client's
+// first bytes instead of from ALPN. Some Java clients send HTTP/2 without negotiating it.
+// The first Read performs the TLS handshake.
 type secureConn struct {
 	net.Conn
 	tls *tls.Conn
 }
 
-// Read tells who speaks no TLS what is wrong.
+// Read responds with a plain HTTP error if the client does not use TLS.
 func (c *secureConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	var plain tls.RecordHeaderError
 	if errors.As(err, &plain) && plain.Conn != nil {
-		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nThis port requires TLS: use https.\n") // he may have gone
+		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nThis port requires TLS: use https.\n") // the client may have disconnected
 	}
 	return n, err
 }
 
-// CloseWrite lets the other side read what was sent before a connection is cut.
+// CloseWrite half-closes the connection, so that the client can read the response before it is closed.
 func (c *secureConn) CloseWrite() error { return c.tls.CloseWrite() }
 
 type secureKey struct{}
 
-// ConnContext remembers how a connection is encrypted.
+// ConnContext stores the TLS connection in the context, for Handler.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	if c, ok := c.(*secureConn); ok {
 		return context.WithValue(ctx, secureKey{}, c.tls)
