@@ -64,6 +64,7 @@ type index struct {
 
 	watch   int             // 0 if the directory is not watched
 	changes map[string]bool // whether a name exists, for those that changed since the scan began
+	movedIn string          // the name that the latest event moved into the directory, if it did
 	changed unix.Timespec   // the directory's change time before the scan; zero if too recent to trust
 }
 
@@ -205,6 +206,7 @@ type event struct {
 	watch  int    // negative if events of any directory were lost
 	name   string // "" if the watch has ended
 	exists bool
+	moved  bool // by a rename
 }
 
 func (c *Cache) apply(e event) {
@@ -216,7 +218,14 @@ func (c *Cache) apply(e event) {
 	case x == nil:
 	case e.name == "":
 		c.drop(x)
+	case e.moved && !e.exists && e.name == x.movedIn:
+		// Two renames through this name look like an atomic exchange, after which the name still exists.
+		c.drop(x)
 	default:
+		x.movedIn = ""
+		if e.moved && e.exists {
+			x.movedIn = e.name
+		}
 		c.changes -= len(x.changes)
 		x.changes[e.name] = e.exists
 		if c.changes += len(x.changes); c.changes > c.limits.changes {

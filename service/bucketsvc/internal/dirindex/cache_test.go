@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -94,10 +95,13 @@ func TestPagesFollowChanges(t *testing.T) {
 }
 
 func TestWatchedDirectory(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("directories are watched only on Linux")
+	}
 	c, path := tinyCache(t, true), t.TempDir()
 	fill(path, 0, 20)
 	if check(t, c, path, ""); len(c.watched) == 0 {
-		t.Skip("the directory cannot be watched here")
+		t.Fatal("the directory is not watched; TMPDIR must be on a local file system with inotify")
 	}
 	for _, step := range []struct {
 		name   string

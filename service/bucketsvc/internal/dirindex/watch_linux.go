@@ -60,7 +60,10 @@ func (w *watcher) drain(apply func(event)) {
 		}
 		for b, word := w.buffer[:n], binary.NativeEndian.Uint32; len(b) > 0; {
 			mask, end := word(b[4:]), unix.SizeofInotifyEvent+word(b[12:])
-			e := event{int(int32(word(b))), unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]), mask&(unix.IN_CREATE|unix.IN_MOVED_TO) != 0}
+			e := event{
+				watch: int(int32(word(b))), name: unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]),
+				exists: mask&(unix.IN_CREATE|unix.IN_MOVED_TO) != 0, moved: mask&unix.IN_MOVE != 0,
+			}
 			if mask&unix.IN_ISDIR != 0 && e.name != "" {
 				e.name += "/"
 			}
