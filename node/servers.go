@@ -77,7 +77,7 @@ func (n *Node) serveGRPC(s *servers) error {
 	}
 	s.grpc = n.services.GRPCServer(grpcapi.Access{
 		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
-		Now: n.cfg.Broker.Now,
+		Now: n.cfg.Broker.Now, ResponseBytes: n.budget.Responses,
 	}, before, after)
 	s.run(n, "gRPC", func() error { return s.grpc.Serve(grpcapi.Listen(l)) })
 	return nil

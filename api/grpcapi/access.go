@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -37,6 +38,8 @@ type Access struct {
 	// Rules are those of all methods that the server has; nil means BuiltinRules. A method without
 	// a rule rejects every call.
 	Rules Rules
+	// ResponseBytes is the memory that all responses of Bounded methods share; 0 means 16 MiB.
+	ResponseBytes int64
 }
 
 // Guarded are the options of a server whose callers are asked who they are. Without them
@@ -51,15 +54,16 @@ func Guarded(cfg Access) []grpc.ServerOption {
 
 // gate lets calls in by the rule of their method.
 type gate struct {
-	cfg      Access
-	arrivals *arrivals
+	cfg       Access
+	arrivals  *arrivals
+	responses *pushMemory
 }
 
 func newGate(cfg Access) *gate {
 	if cfg.Rules == nil {
 		cfg.Rules = BuiltinRules(cfg.Home)
 	}
-	return &gate{cfg, newArrivals()}
+	return &gate{cfg, newArrivals(), newPushMemory(cmp.Or(cfg.ResponseBytes, 16<<20))}
 }
 
 // audit writes a call to the audit log, unless its rule exempts it.
@@ -106,6 +110,9 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		return nil, wire.Status(errNoRule)
 	}
 	a.arrived()
+	if r.responseBytes > 0 {
+		handle = g.responses.bounded(handle, r.responseBytes)
+	}
 	if r.to == permitted {
 		if err := g.reachAll(req); err != nil {
 			return nil, wire.Status(err)

@@ -23,6 +23,8 @@ type Rule struct {
 	builtin   bool // the request may be a delivery stream's, which needs further rights
 	unaudited bool
 	adjust    func(c *auth.Caller, req any) // may be nil
+
+	responseBytes int // see Bounded; 0 if responses are not counted
 }
 
 // Rules maps full method names, such as /runnel.v1.SchemaService/GetSchema, to their rules.

@@ -48,6 +48,23 @@ func TestTableCommands(t *testing.T) {
 	u.expect("table scan orders/index/by-state", exitUsage, "invalid table name")
 }
 
+// The JSON of these items is 45 times their size, so each needs a page of its own.
+func TestTableScanOfItemsWithLargeJSON(t *testing.T) {
+	t.Parallel()
+	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off"), "")
+	u.createTable("numbers")
+	for id := range 2 {
+		list := strings.Repeat(`,{"N":"1E125"}`, 10_000)[1:]
+		u.dynamoDB("PutItem", fmt.Sprintf(`{"TableName":"numbers","Item":{"user":{"S":"ann"},"id":{"N":"%d"},"x":{"L":[%s]}}}`, id, list))
+	}
+	u.expectLines("table scan numbers", 2)
+	var errs strings.Builder
+	pages := 0
+	if code := runIn(t.Context(), t, []string{"table", "scan", "numbers"}, stdio{nil, onWrite(func() { pages++ }), &errs}); code != exitOK || pages != 2 {
+		t.Errorf("code %d after %d pages, want 2 pages: %s", code, pages, &errs)
+	}
+}
+
 func TestTableCommandsFollowPolicies(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, t.TempDir(), "--auth", "strict")

@@ -27,6 +27,7 @@ type Budgets struct {
 	InFlight   int64 // records on their way to a group's log
 	Bodies     int64 // of requests of the AWS protocol
 	Delivery   int64 // records on their way to destinations
+	Responses  int64 // gRPC responses with items and objects
 }
 
 // Divide makes the budgets of a node with that heap. Below Plenty all shrink, down to a third: the
@@ -42,5 +43,6 @@ func Divide(heap, delivery int64) Budgets {
 		InFlight:   of(share, 64<<20),
 		Bodies:     of(share, 64<<20),
 		Delivery:   of(share, delivery),
+		Responses:  of(share, 16<<20),
 	}
 }

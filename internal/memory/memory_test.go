@@ -55,10 +55,10 @@ func TestHeapFollowsTheContainer(t *testing.T) {
 func TestDivide(t *testing.T) {
 	const delivery = 256 * mib
 	plenty := Divide(Plenty, delivery)
-	if want := (Budgets{36 * mib, 32 * mib, 64 * mib, 64 * mib, 64 * mib, delivery}); plenty != want {
+	if want := (Budgets{36 * mib, 32 * mib, 64 * mib, 64 * mib, 64 * mib, delivery, 16 * mib}); plenty != want {
 		t.Errorf("with plenty: %+v", plenty)
 	}
-	if half := Divide(Plenty/2, delivery); half != (Budgets{18 * mib, 16 * mib, 32 * mib, 32 * mib, 32 * mib, delivery / 2}) {
+	if half := Divide(Plenty/2, delivery); half != (Budgets{18 * mib, 16 * mib, 32 * mib, 32 * mib, 32 * mib, delivery / 2, 8 * mib}) {
 		t.Errorf("with half: %+v", half)
 	}
 	more := plenty

@@ -25,6 +25,8 @@ const (
 	arnPrefix      = "arn:aws:s3:::"
 	entriesPerPage = 1000
 	bytesPerRead   = 256 << 10
+	// usualResponseBytes covers a read with its summary, and a page of keys of ordinary length.
+	usualResponseBytes = bytesPerRead + 4<<10
 )
 
 var (
@@ -49,7 +51,7 @@ type (
 
 func (s *Service) registerGRPC(r *service.Registry) {
 	allow := func(action string) grpcapi.Rule {
-		return grpcapi.Allow(resourceOf, action).WithCaller(func(c *auth.Caller, req any) {
+		return grpcapi.Allow(resourceOf, action).Bounded(usualResponseBytes).WithCaller(func(c *auth.Caller, req any) {
 			*c = c.AsOwner() // Service.Open checks the real owner
 			c.Region = cmp.Or(req.(regionRequest).GetRegion(), c.Region)
 		})

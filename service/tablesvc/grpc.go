@@ -23,6 +23,10 @@ import (
 const (
 	namesPerPage = 100
 	itemsPerPage = 10_000
+	// bytesPerPage limits the JSON of a page, unless its only item is larger.
+	bytesPerPage = 1 << 20
+	// smallResponseBytes covers a list, a description, most items, and what a page has besides its items.
+	smallResponseBytes = 128 << 10
 )
 
 var (
@@ -50,10 +54,10 @@ func (s *Service) registerGRPC(r *service.Registry) {
 		})
 	}
 	runnelv1.RegisterTableServiceServer(r.GRPC(grpcapi.Rules{
-		runnelv1.TableService_ListTables_FullMethodName:    grpcapi.Allow(wholeAccount, "dynamodb:ListTables"),
-		runnelv1.TableService_DescribeTable_FullMethodName: onTable("dynamodb:DescribeTable"),
-		runnelv1.TableService_ScanTable_FullMethodName:     onTable("dynamodb:Scan").Unaudited(),
-		runnelv1.TableService_GetItem_FullMethodName:       onTable("dynamodb:GetItem").Unaudited(),
+		runnelv1.TableService_ListTables_FullMethodName:    grpcapi.Allow(wholeAccount, "dynamodb:ListTables").Bounded(smallResponseBytes),
+		runnelv1.TableService_DescribeTable_FullMethodName: onTable("dynamodb:DescribeTable").Bounded(smallResponseBytes),
+		runnelv1.TableService_ScanTable_FullMethodName:     onTable("dynamodb:Scan").Unaudited().Bounded(bytesPerPage + smallResponseBytes),
+		runnelv1.TableService_GetItem_FullMethodName:       onTable("dynamodb:GetItem").Unaudited().Bounded(smallResponseBytes),
 	}), server)
 }
 
@@ -207,17 +211,44 @@ func (s *tableServer) ScanTable(ctx context.Context, req *runnelv1.ScanTableRequ
 		if err != nil {
 			return err
 		}
-		for _, item := range page.Items {
+		total, scratch := 0, make([]byte, 0, 4<<10)
+		for i, item := range page.Items {
 			if q.Index != nil {
 				item = t.Project(q.Index, item)
 			}
-			resp.Items = append(resp.Items, item.AppendJSON(nil))
+			size := jsonSize(item, scratch)
+			if total += size; total > bytesPerPage && i > 0 {
+				page.Last = t.KeyOf(q.Index, page.Items[i-1])
+				break
+			}
+			text, err := itemJSON(ctx, item, size)
+			if err != nil {
+				return err
+			}
+			resp.Items = append(resp.Items, text)
 		}
 		if page.Last != nil {
 			resp.Next = page.Last.AppendJSON(nil)
 		}
 		return nil
 	})
+}
+
+// jsonSize measures an item's JSON, which can be 45 times the item's size, without building it.
+func jsonSize(item attr.Item, scratch []byte) (size int) {
+	rest := item.StreamJSON(scratch, func(piece []byte) []byte {
+		size += len(piece)
+		return piece[:0]
+	})
+	return size + len(rest)
+}
+
+// itemJSON returns the JSON of an item whose jsonSize is size, if the call has the memory for it.
+func itemJSON(ctx context.Context, item attr.Item, size int) ([]byte, error) {
+	if err := grpcapi.CheckResponseSize(ctx, size); err != nil {
+		return nil, err
+	}
+	return item.AppendJSON(make([]byte, 0, size)), nil
 }
 
 func scanQuery(t *store.Table, req *runnelv1.ScanTableRequest) (q store.Query, err error) {
@@ -249,7 +280,7 @@ func (s *tableServer) GetItem(ctx context.Context, req *runnelv1.GetItemRequest)
 		}
 		items, err := session.Get(ctx, store.Ref{Table: t, Key: key})
 		if err == nil && items[0] != nil {
-			resp.Item = items[0].AppendJSON(nil)
+			resp.Item, err = itemJSON(ctx, items[0], jsonSize(items[0], nil))
 		}
 		return err
 	})
