@@ -44,9 +44,11 @@ type bucketView struct {
 func newBucketList(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List all buckets",
-		Long:    "List the buckets of all regions, or with --region those of one. With --auth strict, an access key lists its account's.",
+		Use:   "list",
+		Short: "List all buckets",
+		Long: `List the buckets in all regions. Use --region to list only one region.
+
+If the cluster runs with --auth strict, the command lists only the buckets of your access key's account.`,
 		Example: "  runnel bucket list\n  runnel bucket list --region eu-west-1 --output json",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {

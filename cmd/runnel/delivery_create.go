@@ -42,6 +42,11 @@ func newDeliveryCreate(std stdio) *cobra.Command {
 		Short: "Create a delivery stream",
 		Long: `Create a delivery stream that writes to a bucket (--to) or to any Firehose destination (--destination).
 
+By default, objects are files under delivery/BUCKET in the node's data directory; the node's --delivery-to changes
+that. They appear after --buffer-for or --buffer-size is reached. As in Firehose, records are written without
+separators. To get one line per record from a source stream, use the AppendDelimiterToRecord processor in a
+--destination file.
+
 The --destination file holds a CreateDeliveryStream request, as for "aws firehose --cli-input-json", or only its
 destination member. The request's source stream, tags and encryption apply; the source's RoleARN and
 ThroughputHintInMBs are ignored. NAME and --from override the file. Unknown members are errors.`,

@@ -31,13 +31,25 @@ accepts records once all of them are running. Start additional nodes with --join
 after a restart regardless of these flags, even at a new address. A node with an empty data directory joins an
 existing cluster if it finds one, instead of bootstrapping another.
 
+All four listeners (--http, --grpc, --admin and --peer) default to loopback. Set them to reachable addresses, or to
+distinct ports for several nodes on one machine. To survive the loss of any node, list all gRPC addresses in the
+CLI's --endpoint, and put a load balancer in front of the AWS API. Buckets need a --delivery-to that all nodes share.
+
 Set --peer-ca, --peer-cert and --peer-key unless the network between the nodes is private. The common name of a
 node's certificate becomes part of its identity.
 
 SIGTERM transfers the node's leaderships and shuts it down cleanly. The exit codes are those of "runnel dev".`,
 		Example: `  runnel server --data-dir /var/lib/runnel --peer 10.0.0.1:7072 --join 10.0.0.1:7072,10.0.0.2:7072,10.0.0.3:7072 --bootstrap-expect 3
   runnel server --config /etc/runnel/runnel.conf
-  runnel server --data-dir /var/lib/runnel --peer 10.0.0.4:7072 --join 10.0.0.1:7072   # a fourth node`,
+  runnel server --data-dir /var/lib/runnel --peer 10.0.0.4:7072 --join 10.0.0.1:7072   # a fourth node
+
+  # Three nodes on one machine:
+  for n in 1 2 3; do
+    runnel server --data-dir node$n --delivery-to buckets --bootstrap-expect 3 \
+      --http 127.0.0.1:460$n --grpc 127.0.0.1:710$n --peer 127.0.0.1:720$n --admin 127.0.0.1:730$n \
+      --join 127.0.0.1:7201,127.0.0.1:7202,127.0.0.1:7203 &
+  done
+  export RUNNEL_ENDPOINT=127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103`,
 		Args: cobra.NoArgs,
 	}
 	settings.Bind(cmd)

@@ -38,8 +38,11 @@ func newTableList(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List all tables",
-		Long: `List the tables of all regions, or with --region those of one. Tables outside the cluster's own account and region
-are shown as ACCOUNT/REGION/NAME. With --auth strict, an access key lists one region at a time, by default the cluster's.`,
+		Long: `List the tables in all regions. Use --region to list only one region. Tables outside the cluster's default account
+and region are shown as ACCOUNT/REGION/NAME.
+
+If the cluster runs with --auth strict, the command lists only the tables of your access key's account, in one region.
+Without --region, it uses the cluster's default region.`,
 		Example: "  runnel table list\n  runnel table list --region eu-west-1 --output json",
 		Args:    cobra.NoArgs,
 	}
