@@ -57,7 +57,7 @@ test: ## quick tests, which need only Go
 test-integration: ## the same, plus slow tests and those that need real servers, which .ci/install provides
 	$(GO) test -tags integration -timeout 30m ./...
 
-test-all: test-full simulation test-deploy test-real test-clients-all ## what CI runs at a smaller size, or not at all
+test-all: test-full simulation cluster test-deploy test-real test-clients-all ## what CI runs at a smaller size, or not at all
 	RUNNEL_FULL=1 $(MAKE) delivery
 	GOFLAGS="$(GOFLAGS) -tags=integration" $(MAKE) race
 
@@ -74,10 +74,10 @@ test-release: build ## compatibility with the released commit: Go API, protobuf,
 race: ## the concurrent packages under the race detector
 	CGO_ENABLED=1 $(GO) test -race -short -count=1 -timeout 30m $(RACE)
 
-test-clients: build ## SDKs, the AWS CLI, Terraform, Flink and consumer libraries against one node and three
+test-clients: build ## SDKs and the AWS CLI against one node and three; Terraform, Flink and consumer libraries against three
 	test/clients/run.sh bin/runnel
 
-test-clients-all: build ## the same, with every version of the Kinesis Client Library and its failover test
+test-clients-all: build ## all of them against one node and three, with every version of the Kinesis Client Library and its failover test
 	test/clients/run.sh bin/runnel all
 
 test-deploy: ## the image and the compose cluster in a Docker engine of its own, with nodes killed and replaced; root on Debian
@@ -101,7 +101,7 @@ boards: ## pictures of the dashboards in bin/boards, from what a Prometheus has;
 faults: build ## kill -9, power cuts, flipped bits, full disks, at CI size
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/faults/...
 
-cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks, at CI size
+cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/cluster/...
 
 delivery: build ## delivery while nodes are killed; RUNNEL_DELIVERY_KILLS=200 for more kills

@@ -16,12 +16,14 @@ nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 sbom=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || echo 0)
-export SOURCE_DATE_EPOCH GOFLAGS='-buildvcs=false -trimpath' CGO_ENABLED=0
+# .ci/run sets RUNNEL_BUILD_FLAGS and RUNNEL_TOOL_FLAGS to compile faster.
+export SOURCE_DATE_EPOCH GOFLAGS="-buildvcs=false -trimpath ${RUNNEL_BUILD_FLAGS:-}" CGO_ENABLED=0
 export GOTOOLCHAIN=go1.26.8 # another one makes another program; the module proxy has it
 rm -rf bin/dist
 mkdir -p bin/dist bin/tools
-GOBIN=$PWD/bin/tools go install "$nfpm"
-GOBIN=$PWD/bin/tools go install "$sbom"
+for tool in "$nfpm" "$sbom"; do
+	GOBIN=$PWD/bin/tools GOFLAGS="$GOFLAGS ${RUNNEL_TOOL_FLAGS:-}" go install "$tool"
+done
 
 build() { # for the platform $1/$2 to $3
 	GOOS=$1 GOARCH=$2 go build -tags grpcnotrace -ldflags "-s -w -funcalign=16 -X main.version=$version" -o "$3" ./cmd/runnel

@@ -2,7 +2,8 @@
 # Drives runnel with the clients that people use, on one node and on three.
 # Usage: test/clients/run.sh [path to runnel] [all | SUITE...]
 #
-# The suites are listed below. Without an argument it runs those of CI; `all` adds the slow ones.
+# The suites are listed below. Without an argument it runs those of CI: the SDKs on one node and on three, and
+# the libraries and tools built on them only on three. Named suites run on both, and so does `all`, which adds the slow ones.
 # Needs Go and micromamba; install.sh fetches the rest.
 # The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run.
 set -euo pipefail
@@ -11,9 +12,9 @@ here=test/clients
 
 default=(terraform kcl3 python go js java go-consumers async-kinesis iceberg groups flink)
 slow=(kcl1 kcl2 kcl-python kcl-failover)
-suites=("${@:2}") kcl_nodes=(1 3)
+suites=("${@:2}") library_nodes=(1 3)
 case "${suites[*]}" in
-"") suites=("${default[@]}") kcl_nodes=(3) ;;
+"") suites=("${default[@]}") library_nodes=(3) ;;
 all) suites=("${default[@]}" "${slow[@]}") ;;
 esac
 for suite in "${suites[@]}"; do
@@ -34,8 +35,8 @@ export AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGIO
 export AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null AWS_EC2_METADATA_DISABLED=true
 export NO_PROXY=127.0.0.1,.test no_proxy=127.0.0.1,.test
 
-# Maven ends before the JVM's optimizing compiler pays off.
-export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}"
+# Maven ends before the JVM's optimizing compiler and concurrent collector pay off.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
 "$here/install.sh" "${suites[@]}"
 export RUNNEL_AWS_PYTHON=$PWD/bin/clients/programs/bin/python # which runs the AWS CLI
 python=bin/clients/python/bin/python
@@ -62,14 +63,14 @@ on() { # runs a command beside $1 nodes; flags for these may come before it, and
 	fi
 	"$python" "$here/serve.py" --quotas off --nodes "$nodes" "${flags[@]}" -- "$@"
 }
-on_both() { # runs the step $1 beside one node, then beside three
+library() { # runs the step $1 beside a cluster of each size in library_nodes
 	local nodes
-	for nodes in 1 3; do step "$1, nodes: $nodes" on "$nodes" "${@:2}"; done
+	for nodes in "${library_nodes[@]}"; do step "$1, nodes: $nodes" on "$nodes" "${@:2}"; done
 }
 pytest() { "$python" -m pytest -q -p no:cacheprovider "$@"; }
 kcl() {
 	local nodes
-	for nodes in "${kcl_nodes[@]}"; do step "$1, nodes: $nodes" pytest "$here/kcl/test_libraries.py::test_split[$2]" --nodes "$nodes"; done
+	for nodes in "${library_nodes[@]}"; do step "$1, nodes: $nodes" pytest "$here/kcl/test_libraries.py::test_split[$2]" --nodes "$nodes"; done
 }
 
 run_suite() {
@@ -86,30 +87,31 @@ run_suite() {
 			step "aws-sdk-go-v2, nodes: $nodes" env RUNNEL_NODES="$nodes" go test -tags grpcnotrace,clients -count=1 "./$here/..."
 		done
 		;;
-	js) on_both "aws-sdk-js v3" node --test "$here/js/" ;;
+	js) for nodes in 1 3; do step "aws-sdk-js v3, nodes: $nodes" on "$nodes" node --test "$here/js/"; done ;;
 	java)
 		step "AWS SDK for Java v2, nodes: 1, strict authentication" on 1 --auth strict -- "${maven[@]}" "$here/java/pom.xml" -DexcludedGroups=any-key
 		step "AWS SDK for Java v2, nodes: 3" on 3 "${maven[@]}" "$here/java/pom.xml" -DexcludedGroups=strict
 		;;
 	go-consumers) # Both libraries bring the same generated code for aggregated records.
-		on_both "kinesis-consumer and vmware-go-kcl" env GOLANG_PROTOBUF_REGISTRATION_CONFLICT=ignore go test -C "$here/goconsumers" -count=1 .
+		library "kinesis-consumer and vmware-go-kcl" env GOLANG_PROTOBUF_REGISTRATION_CONFLICT=ignore \
+			GOFLAGS="$(go env GOFLAGS) ${RUNNEL_TOOL_FLAGS:-}" go test -C "$here/goconsumers" -count=1 .
 		;;
-	async-kinesis) on_both async-kinesis bin/clients/consumers/bin/python "$here/consumers/async_kinesis.py" ;;
+	async-kinesis) library async-kinesis bin/clients/consumers/bin/python "$here/consumers/async_kinesis.py" ;;
 	iceberg)
-		for nodes in 1 3; do
+		for nodes in "${library_nodes[@]}"; do
 			for catalog in rest sql; do
 				step "Iceberg tables with pyiceberg, catalog: $catalog, nodes: $nodes" bin/clients/iceberg/bin/python "$here/iceberg/append.py" "$nodes" "$catalog"
 			done
 			step "channels to Iceberg tables, nodes: $nodes" bin/clients/iceberg/bin/python "$here/iceberg/channel.py" "$nodes"
 		done
 		;;
-	groups) on_both "consumer group in Python" env PYTHONPATH=bin/clients/groups:examples/python bin/clients/groups/bin/python "$here/groups/members.py" ;;
+	groups) library "consumer group in Python" env PYTHONPATH=bin/clients/groups:examples/python bin/clients/groups/bin/python "$here/groups/members.py" ;;
 	flink)
-		on_both "Flink's connector and the Kinesis Producer Library" \
+		library "Flink's connector and the Kinesis Producer Library" \
 			--http-tls-cert bin/clients/flink/cert.pem --http-tls-key bin/clients/flink/key.pem -- "${maven[@]}" "$here/flink/pom.xml"
 		;;
-	terraform) # The provider sleeps for ten seconds after each change of a stream, so the two runs overlap.
-		for nodes in 1 3; do
+	terraform) # The provider sleeps for ten seconds after each change of a stream, so the runs overlap.
+		for nodes in "${library_nodes[@]}"; do
 			step "Terraform's AWS provider, nodes: $nodes" on "$nodes" "$here/terraform/run.sh" bin/clients/programs >"$logs/background-terraform-$nodes" 2>&1 &
 		done
 		wait
