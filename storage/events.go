@@ -62,10 +62,12 @@ func (e *events) listener(r *rounds) *pebble.EventListener {
 		ManifestCreated: e.store.manifestReplaced,
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			e.store.sealManifest(i.Err)
+			e.store.prefetcher.add(i.Output.Tables)
 			e.store.sweeper.tell() // a round may end after the sweep of its last flush
 		},
 		FlushEnd: func(i pebble.FlushInfo) {
 			e.store.sealManifest(i.Err)
+			e.store.prefetcher.add(i.Output)
 			r.flushed(i.InputBytes)
 			e.store.sweeper.tell()
 		},

@@ -126,6 +126,8 @@ type Store struct {
 	sweeper *sweeper
 	watched io.Closer // ends the watch over slow operations
 
+	prefetcher *prefetcher
+
 	failed  atomic.Pointer[error] // the first fatal error
 	failing sync.Once
 	gone    chan struct{} // closed with the first fatal error
@@ -145,7 +147,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s := &Store{cfg: cfg, disk: cfg.FS, gone: make(chan struct{})}
 	s.reserve.store, s.sweeper = s, newSweeper(s)
-	s.events = newEvents(s)
+	s.events, s.prefetcher = newEvents(s), newPrefetcher(s)
 	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(logFS{tightFS{markerFS{withDirectWrites(cfg.FS)}}, s}, slowAfter, nil, s.events.slow)
 	if !cfg.ReadOnly {
 		if err := MakeDir(s.disk, cfg.Dir); err != nil {
@@ -166,6 +168,7 @@ func Open(cfg Config) (*Store, error) {
 	s.opened.Store(true)
 	if !cfg.ReadOnly {
 		s.sweeper.start()
+		s.prefetcher.start()
 	}
 	return s, nil
 }
@@ -316,6 +319,7 @@ func (s *Store) Close() error {
 		return ErrClosed
 	}
 	s.sweeper.stop()
+	s.prefetcher.stop()
 	if err := s.failed.Load(); err != nil {
 		return *err
 	}

@@ -170,7 +170,7 @@ func BenchmarkAgainstDynalite(b *testing.B) {
 }
 
 // The latency runs from the moment an update is due to be sent until a subscriber has its record, at half
-// the highest rate of captured updates.
+// the highest rate of captured updates. write-p99-ms ends at the update's response, so it excludes the relay.
 func BenchmarkChangeLatency(b *testing.B) {
 	p := startRunnel(b, runnelBinary(b), "dev")
 	writers, streams := leaseHolders(b, p), p.client()
@@ -180,7 +180,7 @@ func BenchmarkChangeLatency(b *testing.B) {
 	check(b, err)
 	defer sub.Close()
 
-	var loads, medians, tails []float64
+	var loads, medians, tails, writeTails []float64
 	received := 0
 	for range benchRounds {
 		load := rate(b, writers, benchRound, (*connection).renew) / 2
@@ -192,12 +192,14 @@ func BenchmarkChangeLatency(b *testing.B) {
 
 		var g errgroup.Group
 		count, began := int(load*benchRound.Seconds()), time.Now()
+		writes := make([]float64, count)
 		for _, c := range writers {
 			g.Go(func() (err error) {
 				for i := c.id; i < count && err == nil; i += len(writers) {
 					due := began.Add(benchRound * time.Duration(i) / time.Duration(count))
 					time.Sleep(time.Until(due))
 					err = c.renewAt(due)
+					writes[i] = time.Since(due).Seconds() * 1000
 				}
 				return err
 			})
@@ -205,11 +207,13 @@ func BenchmarkChangeLatency(b *testing.B) {
 		latencies := receive(b, sub, count)
 		check(b, g.Wait())
 		received = written + count
+		writeTails = append(writeTails, quantile(writes, .99))
 		loads, medians, tails = append(loads, load), append(medians, quantile(latencies, .5)), append(tails, quantile(latencies, .99))
 	}
 	b.ReportMetric(quantile(loads, .5), "updates/s")
 	b.ReportMetric(quantile(medians, .5), "p50-ms")
 	b.ReportMetric(quantile(tails, .5), "p99-ms")
+	b.ReportMetric(quantile(writeTails, .5), "write-p99-ms")
 }
 
 // receive returns the latencies of the next count records, in milliseconds.
@@ -234,8 +238,9 @@ func receive(b *testing.B, sub *client.Subscription, count int) (latencies []flo
 const itemsPerHashKey = 500
 
 // The large table has 10 million items with RUNNEL_FULL, and 1 million without. The small one has 1,000, on
-// a node of its own. Pages have 100 items and start at random keys. The store writes past the kernel's page
-// cache, so pages are measured twice: cold, right after loading, and warm, after a scan of the whole table.
+// a node of its own. Pages have 100 items and start at random keys. They are measured twice: cold, right
+// after loading, and warm, after a scan of the whole table. disk-KiB is what the large node read from its
+// disk per page, background work included.
 func BenchmarkLargeTable(b *testing.B) {
 	const few = 1000
 	many, binary := testenv.Size(1_000_000, 10_000_000), runnelBinary(b)
@@ -245,24 +250,42 @@ func BenchmarkLargeTable(b *testing.B) {
 	load(b, large, many)
 	b.ReportMetric(float64(many)/time.Since(began).Seconds(), "loaded/s")
 	compare := func(operation, state string) {
+		pages := map[*process]float64{}
+		before, _ := large.procValue("io", "read_bytes")
 		pageUs := func(p *process, items int) func() float64 {
 			one := connect(b, p, 1)
 			return func() float64 {
-				return 1e6 / rate(b, one, time.Second, func(c *connection) error { return c.readPage(operation, items) })
+				return 1e6 / rate(b, one, time.Second, func(c *connection) error {
+					pages[p]++
+					return c.readPage(operation, items)
+				})
 			}
 		}
 		us, _, ratio := alternate(pageUs(large, many), pageUs(small, few))
 		b.ReportMetric(us, state+"-"+operation+"-µs")
 		b.ReportMetric(ratio, state+"-"+operation+"-ratio")
+		if after, ok := large.procValue("io", "read_bytes"); ok {
+			b.ReportMetric((after-before)/1024/pages[large], state+"-"+operation+"-disk-KiB")
+		}
 	}
 	compare("Query", "cold")
 	large.pages("Scan", on("readings", "Select", "COUNT"))
 	compare("Query", "warm")
 	compare("Scan", "warm")
-	if status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", large.cmd.Process.Pid)); err == nil {
-		kib, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
-		b.ReportMetric(float64(kib)/1024, "peak-RSS-MiB")
+	if kib, ok := large.procValue("status", "VmHWM"); ok {
+		b.ReportMetric(kib/1024, "peak-RSS-MiB")
 	}
+}
+
+// procValue returns a number from one of the process's files in /proc, on systems that have it.
+func (p *process) procValue(file, name string) (float64, bool) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.cmd.Process.Pid, file))
+	match := regexp.MustCompile(name + `:\s*(\d+)`).FindSubmatch(text)
+	if err != nil || match == nil {
+		return 0, false
+	}
+	value, err := strconv.ParseFloat(string(match[1]), 64)
+	return value, err == nil
 }
 
 func (c *connection) readPage(operation string, items int) error {

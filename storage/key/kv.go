@@ -12,6 +12,9 @@ const (
 // KVBounds returns the limits of a key-value group's items, outboxes and events.
 func KVBounds(group uint32) (lo, hi []byte) { return bounds(grouped(spaceKV, group, 0)) }
 
+// IsKV reports whether k belongs to a key-value group's items, outboxes or events.
+func IsKV(k []byte) bool { return len(k) > 0 && k[0] == spaceKV }
+
 // KVItem returns the key of an item. Like the other KV functions, it requires names of at most
 // 255 bytes.
 func KVItem(group uint32, partition string, item []byte) []byte {
