@@ -1,0 +1,82 @@
+// Package format converts JSON and CSV records to rows and back, and discovers their schemas.
+package format
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+)
+
+// Kind is a record format.
+type Kind string
+
+// The record formats.
+const (
+	JSON Kind = "JSON"
+	CSV  Kind = "CSV"
+)
+
+// Limits of schemas and records.
+const (
+	MaxColumns = 1000
+	MaxDepth   = 128 // nested JSON objects and arrays, and steps of a path
+
+	// One record expands to at most MaxRows rows, which occupy at most MaxExpandedBytes.
+	MaxRows          = 100_000
+	MaxExpandedBytes = 32 << 20
+
+	// MaxErrors limits the errors reported for one record, because each repeats the record in
+	// error_stream. The last one counts those that were left out.
+	MaxErrors = 100
+)
+
+// Schema maps records to rows. It keeps every text as the user gave it, so that the API can echo it.
+type Schema struct {
+	Format          Kind     `json:"format"`
+	Encoding        string   `json:"encoding,omitempty"`        // "UTF-8" or empty
+	RowPath         string   `json:"rowPath,omitempty"`         // of JSON; empty means "$"
+	RowDelimiter    string   `json:"rowDelimiter,omitempty"`    // of CSV; empty means "\n"
+	ColumnDelimiter string   `json:"columnDelimiter,omitempty"` // of CSV; empty means ","
+	Columns         []Column `json:"columns"`
+}
+
+// Column is a column of a Schema.
+type Column struct {
+	Name    string `json:"name"`
+	Mapping string `json:"mapping,omitempty"` // a JSON path; empty means the member called Name
+	Type    string `json:"type"`              // as written in SQL
+}
+
+// Resolve validates the schema and returns its typed columns. JSON paths are left to NewDecoder,
+// because AWS stores and starts applications whose paths are malformed.
+func (s Schema) Resolve() ([]value.Column, error) {
+	switch {
+	case s.Format != JSON && s.Format != CSV:
+		return nil, fmt.Errorf("record format %q is not supported; use JSON or CSV", s.Format)
+	case s.Encoding != "" && s.Encoding != "UTF-8":
+		return nil, fmt.Errorf("record encoding %q is not supported; use UTF-8", s.Encoding)
+	case len(s.Columns) == 0 || len(s.Columns) > MaxColumns:
+		return nil, fmt.Errorf("the schema has %d columns; it needs 1 to %d", len(s.Columns), MaxColumns)
+	}
+	columns := make([]value.Column, len(s.Columns))
+	seen := make(map[string]bool, len(s.Columns))
+	for i, c := range s.Columns {
+		if c.Name == "" {
+			return nil, fmt.Errorf("column %d of the schema has no name", i+1)
+		}
+		if seen[c.Name] {
+			return nil, fmt.Errorf("the schema has two columns named %q", c.Name)
+		}
+		seen[c.Name] = true
+		t, err := parseType(c.Type)
+		if err == nil && (t.Kind < value.Boolean || t.Kind > value.Timestamp) {
+			err = errors.New("a column cannot have this type")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("column %q has invalid type %q: %w", c.Name, c.Type, err)
+		}
+		columns[i] = value.Column{Name: c.Name, Type: t}
+	}
+	return columns, nil
+}
