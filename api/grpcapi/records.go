@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -16,7 +17,7 @@ type recordService[S Subscription] struct {
 	broker Records[S]
 	cfg    Config
 	pushes *pushMemory
-	pace   pace
+	pace   *flow.Pace
 
 	putting putMemory
 }

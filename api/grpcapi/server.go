@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/tracing"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -78,7 +79,7 @@ func Register[S Subscription](s grpc.ServiceRegistrar, b Broker[S], cfg Config) 
 	}
 	runnelv1.RegisterStreamServiceServer(s, &streamService{broker: b})
 	runnelv1.RegisterRecordServiceServer(s, &recordService[S]{
-		broker: b, cfg: cfg, pushes: newPushMemory(pushMemoryBytes), pace: pace{begun: time.Now()}, putting: newPutMemory(),
+		broker: b, cfg: cfg, pushes: newPushMemory(pushMemoryBytes), pace: flow.NewPace(time.Now()), putting: newPutMemory(),
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/tracing"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -33,7 +34,7 @@ type pusher[S Subscription] struct {
 	end     context.CancelCauseFunc // ends the call
 	started chan struct{}           // closed when start is there
 	start   *runnelv1.SubscribeStart
-	credit  *credit
+	credit  *flow.Credit
 	sub     S
 	shard   uint32
 	at      stream.Position // of the next record to send
@@ -51,7 +52,7 @@ type pusher[S Subscription] struct {
 func (s *recordService[S]) Subscribe(gs subscribeStream) error {
 	ctx, cancel := context.WithCancelCause(gs.Context())
 	defer cancel(nil)
-	p := &pusher[S]{service: s, grpc: gs, end: cancel, started: make(chan struct{}), credit: newCredit(0)}
+	p := &pusher[S]{service: s, grpc: gs, end: cancel, started: make(chan struct{}), credit: flow.NewCredit()}
 	go p.receive()
 	go func() {
 		select {
@@ -104,7 +105,7 @@ func (p *pusher[S]) begin(ctx context.Context) error {
 	}
 	begins := sub.Idle()
 	p.sub, p.at, p.shard = sub, begins.Next, begins.Shard.ID.Index
-	p.credit.add(p.start.GetCredit())
+	p.credit.Add(p.start.GetCredit())
 	return p.grpc.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Started{
 		Started: &runnelv1.SubscribeStarted{CreatedSec: begins.Shard.Start.CreatedSec, Shard: begins.Shard.ID.Index, Next: uint64(p.at)},
 	}})
@@ -145,7 +146,7 @@ func (p *pusher[S]) receive() {
 			p.end(stream.Errorf(stream.CodeValidation, "after start, a subscription accepts only grant messages"))
 			return
 		default:
-			p.credit.add(req.GetGrant().GetBytes())
+			p.credit.Add(req.GetGrant().GetBytes())
 		}
 	}
 }
@@ -189,7 +190,7 @@ func (p *pusher[S]) push(ctx context.Context) error {
 
 // ready waits until the client may be sent more, and returns its credit.
 func (p *pusher[S]) ready(ctx context.Context) (have uint64, err error) {
-	if have, err = p.credit.atLeast(ctx, 1); err != nil {
+	if have, err = p.credit.AtLeast(ctx, 1); err != nil {
 		return 0, err
 	}
 	for {
@@ -328,13 +329,13 @@ func (p *pusher[S]) sendAll(ctx context.Context, m *pushed) (lags bool, err erro
 	blocks := m.Blocks
 	lags = m.MillisBehind > lagsFrom
 	for len(blocks) > 0 {
-		n, bytes := fitting(blocks, p.credit.left())
+		n, bytes := fitting(blocks, p.credit.Left())
 		if n == 0 {
 			m.Ended = false
 			m.loan.back()
 			return true, p.starve(ctx, len(blocks[0].Block.Encoded()))
 		}
-		p.credit.use(bytes)
+		p.credit.Use(bytes)
 		p.at = blocks[n-1].Last + 1
 		behind, l := m.MillisBehind, m.loan
 		if n < len(blocks) || m.Ended { // more follows: nobody is to think that this was all
@@ -380,7 +381,7 @@ func (p *pusher[S]) starve(ctx context.Context, need int) error {
 	if err != nil {
 		return err
 	}
-	if _, err := p.credit.atLeast(ctx, uint64(need)); err != nil {
+	if _, err := p.credit.AtLeast(ctx, uint64(need)); err != nil {
 		return err
 	}
 	p.sub.Rewind(p.at)
@@ -408,8 +409,8 @@ func (p *pusher[S]) send(blocks []broker.ReadBlock, behind int64, of broker.Subs
 		}, begun, err)
 	}
 	clear(p.blocks)
-	if bytes > 0 && bytes <= smallPush {
-		p.due = p.service.pace.next(time.Now())
+	if bytes > 0 && bytes <= flow.SmallPush {
+		p.due = p.service.pace.Next(time.Now())
 	}
 	p.forget()
 	return err

@@ -1,4 +1,4 @@
-package grpcapi
+package flow
 
 import (
 	"testing"
@@ -9,10 +9,10 @@ import (
 // than that of all.
 func TestPace(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	p := pace{begun: now}
+	p := NewPace(now)
 	now = now.Add(time.Hour)
 	for i := range 99 {
-		if due := p.next(now); due.After(now) {
+		if due := p.Next(now); due.After(now) {
 			t.Fatalf("message %d after a pause waits for %v", i, due.Sub(now))
 		}
 	}
@@ -22,7 +22,7 @@ func TestPace(t *testing.T) {
 	for end := now.Add(time.Second); now.Before(end); now = now.Add(pushEvery / 2) {
 		for i, at := range due {
 			if !at.After(now) {
-				due[i] = p.next(now)
+				due[i] = p.Next(now)
 				sent++
 				if wait := due[i].Sub(now); wait > (subscribers+1)*pushEvery {
 					t.Fatalf("a subscriber waits for %v", wait)

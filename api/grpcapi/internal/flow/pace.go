@@ -1,4 +1,4 @@
-package grpcapi
+package flow
 
 import (
 	"sync/atomic"
@@ -12,19 +12,22 @@ const (
 	pushEvery = 50 * time.Microsecond
 	// pushAhead is how much of that time may be saved up: after a pause nobody waits.
 	pushAhead = 100 * pushEvery
-	// smallPush is up to what size a message is small. Larger ones have gathered enough.
-	smallPush = 32 << 10
+	// SmallPush is the size of the largest message that is paced.
+	SmallPush = 32 << 10
 )
 
-// pace spreads the small messages of all subscriptions over time.
-type pace struct {
+// Pace spreads the small messages of all subscriptions over time.
+type Pace struct {
 	begun time.Time
 	given atomic.Int64 // time since begun that is taken
 }
 
-// next takes the time of a message that is sent now, and returns when its subscription
+// NewPace returns a Pace that starts at now.
+func NewPace(now time.Time) *Pace { return &Pace{begun: now} }
+
+// Next reserves the time for a message that is sent now, and returns when its subscription
 // should send another.
-func (p *pace) next(now time.Time) time.Time {
+func (p *Pace) Next(now time.Time) time.Time {
 	at := int64(now.Sub(p.begun))
 	for {
 		was := p.given.Load()

@@ -1,0 +1,2 @@
+// Package flow controls how much a subscription may send, and when.
+package flow
