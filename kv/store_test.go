@@ -301,6 +301,8 @@ func TestAReadIsNotConfirmedByOldResponses(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
 		setLinks(simnet.Silent, simnet.Held)
 		time.AfterFunc(50*time.Millisecond, func() { setLinks(simnet.Silent, simnet.Open) })
+		// If the node heard of a new leader, it would forward the read over a simulated link that never times out.
+		time.AfterFunc(150*time.Millisecond, func() { setLinks(simnet.Silent, simnet.Silent) })
 		_, err := w.at(leader).Get(t.Context(), "p", []byte("k"))
 		wantError(t, err, stream.CodeUnavailable, "")
 	})

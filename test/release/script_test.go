@@ -73,7 +73,7 @@ func runScript(t *testing.T, cli, server string) document {
 	nowhere, err := freeport.Addr()
 	check(t, err)
 	lines, columns := filepath.Join(t.TempDir(), "lines.txt"), filepath.Join(t.TempDir(), "columns.txt")
-	writeFile(t, lines, "one\ntwo\n")
+	writeFile(t, lines, strings.Repeat("line\n", 100)) // enough random keys to reach both shards
 	writeFile(t, columns, "id bigint\n")
 	expand := strings.NewReplacer("LINES", lines, "COLUMNS", columns, "BACKUP", t.TempDir(), "NOWHERE", nowhere)
 	output := document{}
