@@ -1,0 +1,82 @@
+package app
+
+import (
+	"fmt"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
+)
+
+// Definition is what an application does. Roles, Logging and VPC are stored and returned, but have
+// no effect. Package manager assigns the IDs.
+type Definition struct {
+	Description string     `json:"description,omitempty"`
+	Code        string     `json:"code,omitempty"`
+	Role        string     `json:"role,omitempty"`
+	Input       *Input     `json:"input,omitempty"` // never nil in an active application
+	Outputs     []Output   `json:"outputs,omitempty"`
+	Reference   *Reference `json:"reference,omitempty"`
+	Logging     *Logging   `json:"logging,omitempty"`
+	VPC         *VPC       `json:"vpc,omitempty"`
+}
+
+// Functions returns the pre-processor and the outputs that are functions.
+func (d *Definition) Functions() (all []Resource) {
+	if d.Input != nil && d.Input.Processor != nil {
+		all = append(all, *d.Input.Processor)
+	}
+	for _, o := range d.Outputs {
+		if o.Destination.Kind == Function {
+			all = append(all, o.Destination)
+		}
+	}
+	return all
+}
+
+// Input maps the records of a stream or a delivery stream to rows.
+type Input struct {
+	ID          string        `json:"id"`
+	Prefix      string        `json:"prefix"`
+	Source      Resource      `json:"source"`
+	Processor   *Resource     `json:"processor,omitempty"`
+	Parallelism int           `json:"parallelism"`
+	Schema      format.Schema `json:"schema"`
+}
+
+// Streams returns the names of the in-application streams that the input fills.
+func (in *Input) Streams() []string {
+	names := make([]string, in.Parallelism)
+	for i := range names {
+		names[i] = fmt.Sprintf("%s_%03d", in.Prefix, i+1)
+	}
+	return names
+}
+
+// Output sends the rows of an in-application stream, which need not exist, to a destination.
+type Output struct {
+	ID          string      `json:"id"`
+	Stream      string      `json:"stream"`
+	Destination Resource    `json:"destination"`
+	Format      format.Kind `json:"format"`
+}
+
+// Reference is a table that is loaded from an object.
+type Reference struct {
+	ID     string        `json:"id"`
+	Table  string        `json:"table"`
+	Object Object        `json:"object"`
+	Schema format.Schema `json:"schema"`
+}
+
+// Logging is a CloudWatch logging option.
+type Logging struct {
+	ID           string `json:"id"`
+	LogStreamARN string `json:"logStreamArn"`
+	Role         string `json:"role,omitempty"`
+}
+
+// VPC is a VPC configuration.
+type VPC struct {
+	ID             string   `json:"id"`
+	Subnets        []string `json:"subnets"`
+	SecurityGroups []string `json:"securityGroups"`
+}
