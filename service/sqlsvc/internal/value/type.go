@@ -1,7 +1,10 @@
 // Package value defines the types, values and rows of streaming SQL, and their binary encoding.
 package value
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Kind is a SQL type without its parameters.
 type Kind uint8
@@ -38,6 +41,9 @@ func (k Kind) String() string { return kindNames[k] }
 // IsInteger reports whether k is one of the four integer kinds.
 func (k Kind) IsInteger() bool { return k >= TinyInt && k <= BigInt }
 
+// IsExact reports whether k is an integer or DECIMAL.
+func (k Kind) IsExact() bool { return k >= TinyInt && k <= Decimal }
+
 // IsFloat reports whether k is REAL or DOUBLE.
 func (k Kind) IsFloat() bool { return k == Real || k == Double }
 
@@ -70,6 +76,11 @@ func (u Unit) String() string {
 	return [...]string{"", "YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"}[u]
 }
 
+// Size returns the length of YEAR and MONTH in months, and of the other units in milliseconds.
+func (u Unit) Size() int64 { return unitSizes[u] }
+
+var unitSizes = [...]int64{Year: 12, Month: 1, Day: 86_400_000, Hour: 3_600_000, Minute: 60_000, Second: 1000}
+
 // Limits of a type's parameters.
 const (
 	MaxPrecision = 19
@@ -83,6 +94,17 @@ type Type struct {
 	Precision, Scale int      // of a DECIMAL
 	From, To         Unit     // the qualifier of an INTERVAL; equal if it has one unit
 	Fields           []Column // of a RECORD
+}
+
+// IsMonths reports whether t is a year-month interval.
+func (t Type) IsMonths() bool { return t.Kind == Interval && t.From <= Month }
+
+// Equal reports whether t and u have the same kind and parameters.
+func (t Type) Equal(u Type) bool {
+	return t.Kind == u.Kind && t.Length == u.Length && t.Precision == u.Precision && t.Scale == u.Scale &&
+		t.From == u.From && t.To == u.To && slices.EqualFunc(t.Fields, u.Fields, func(a, b Column) bool {
+		return a.Name == b.Name && a.NotNull == b.NotNull && a.Type.Equal(b.Type)
+	})
 }
 
 // String returns the type as it is written in SQL.
