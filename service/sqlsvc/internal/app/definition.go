@@ -3,6 +3,7 @@ package app
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 )
 
@@ -17,6 +18,23 @@ type Definition struct {
 	Reference   *Reference `json:"reference,omitempty"`
 	Logging     *Logging   `json:"logging,omitempty"`
 	VPC         *VPC       `json:"vpc,omitempty"`
+}
+
+// Catalog returns the streams and the table that the code can read.
+func (d *Definition) Catalog() (c engine.Catalog, err error) {
+	if in := d.Input; in != nil {
+		c.Inputs = in.Streams()
+		if c.Columns, err = in.Schema.Resolve(); err != nil {
+			return c, fmt.Errorf("input schema: %w", err)
+		}
+	}
+	if r := d.Reference; r != nil {
+		c.Table = r.Table
+		if c.TableColumns, err = r.Schema.Resolve(); err != nil {
+			return c, fmt.Errorf("reference schema: %w", err)
+		}
+	}
+	return c, nil
 }
 
 // Functions returns the pre-processor and the outputs that are functions.
@@ -40,6 +58,10 @@ type Input struct {
 	Processor   *Resource     `json:"processor,omitempty"`
 	Parallelism int           `json:"parallelism"`
 	Schema      format.Schema `json:"schema"`
+	// Upstream is the full name of the stream that Source, a delivery stream, read when a user's
+	// rights were last checked. The delivery stream can be created again with another source, which
+	// in strict mode the application must not read.
+	Upstream string `json:"upstream,omitempty"`
 }
 
 // Streams returns the names of the in-application streams that the input fills.

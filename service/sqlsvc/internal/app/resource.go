@@ -57,6 +57,15 @@ func (r Resource) Split() (of stream.Realm, name string) {
 	return stream.Realm{}, ""
 }
 
+// Check returns an error unless the ARN is one of r.Kind.
+func (r Resource) Check() error {
+	if _, name := r.Split(); name == "" {
+		example := NewResource(r.Kind, stream.Realm{Account: "ACCOUNT", Region: "REGION"}, "NAME")
+		return stream.Errorf(stream.CodeInvalidArgument, "%.300q is not the ARN of a %s, which has the form %s.", r.ARN, arnForms[r.Kind].noun, example.ARN)
+	}
+	return nil
+}
+
 // FullName returns the broker's name for a stream or delivery stream. home is the cluster's realm.
 func (r Resource) FullName(home stream.Realm) string { return home.Full(r.Split()) }
 

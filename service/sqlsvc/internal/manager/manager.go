@@ -1,0 +1,99 @@
+// Package manager implements the operations on SQL applications for the AWS and gRPC APIs: it
+// validates definitions, checks the caller's rights to the resources that they name, and requests
+// state transitions. The APIs check the right to the operation itself.
+//
+// Errors wrap a *stream.Error, or come from the caller's Authorize. A stale version has
+// stream.CodeFenced.
+package manager
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Manager is safe for concurrent use. Applications are read directly from Apps.
+type Manager struct {
+	Apps      *app.Store
+	Broker    *broker.Broker
+	Functions processing.Functions // nil if the node has none
+	// OpenObject opens an object on behalf of an account.
+	OpenObject func(ctx context.Context, account, bucket, key string) (io.ReadCloser, error)
+	// ClusterID returns the value for app.Run.Cluster.
+	ClusterID func() string
+
+	Home   stream.Realm
+	Strict bool
+	Now    func() time.Time
+}
+
+// Create stores a new application in state READY. As on AWS, the code is not checked yet.
+func (m *Manager) Create(ctx context.Context, may Authorize, k app.Key, d app.Definition, tags map[string]string) (*app.Application, error) {
+	if err := CheckName(k.Name); err != nil {
+		return nil, err
+	}
+	now := m.Now().UnixMilli()
+	a := &app.Application{Summary: app.Summary{Key: k, Status: app.Ready, Version: 1, CreatedMs: now, UpdatedMs: now}, Definition: d, Tags: tags}
+	if err := m.admit(ctx, may, a); err != nil {
+		return nil, err
+	}
+	m.awaitTransition(ctx, k)
+	if err := m.Apps.Create(ctx, a); err != nil {
+		return nil, err
+	}
+	return a, nil
+}
+
+// Update creates the next version of an application, if version is the current one or 0. edit may
+// change the Definition and the Tags, which are not nil, and may be called several times. New parts
+// get their IDs afterwards. A running application continues with the new version.
+func (m *Manager) Update(ctx context.Context, may Authorize, k app.Key, version int64, edit func(*app.Application) error) (*app.Application, error) {
+	m.awaitTransition(ctx, k)
+	return m.Apps.Update(ctx, k, func(a *app.Application) error {
+		if a.Status != app.Ready && a.Status != app.Running {
+			return wrongState(a, "updated")
+		}
+		if version != 0 && version != a.Version {
+			return stream.Errorf(stream.CodeFenced, "Application %s is at version %d, not %d. Describe it and try again.", a.Name, a.Version, version)
+		}
+		// Windows outlive an update, so the new outputs can receive rows of the old inputs.
+		if a.Run.Number > 0 {
+			if err := m.AuthorizeInputs(ctx, may, &a.Definition); err != nil {
+				return err
+			}
+		}
+		if a.Tags == nil {
+			a.Tags = map[string]string{}
+		}
+		if err := edit(a); err != nil {
+			return err
+		}
+		a.Version, a.UpdatedMs = a.Version+1, m.Now().UnixMilli()
+		if err := m.admit(ctx, may, a); err != nil || a.Status == app.Ready {
+			return err
+		}
+		request(a, app.Updating)
+		return m.checkRunnable(&a.Definition)
+	})
+}
+
+// admit validates and authorizes a new version, and assigns IDs to its new parts.
+func (m *Manager) admit(ctx context.Context, may Authorize, a *app.Application) error {
+	if err := checkTags(a.Tags); err != nil {
+		return err
+	}
+	if err := m.Validate(a.Realm, &a.Definition); err != nil {
+		return err
+	}
+	assignIDs(a)
+	return m.AuthorizeAll(ctx, may, &a.Definition)
+}
+
+func invalid(format string, args ...any) error {
+	return stream.Errorf(stream.CodeInvalidArgument, format, args...)
+}

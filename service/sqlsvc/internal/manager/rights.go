@@ -1,0 +1,96 @@
+package manager
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Authorize returns an error unless the caller may do an action with a resource, an ARN. It must
+// evaluate policies with auth.Caller.AsOwner; Manager.OpenObject checks who really owns a bucket.
+type Authorize func(action, arn string) error
+
+// on authorizes with the canonical ARN, so that naming another partition evades no Deny statement.
+func (may Authorize) on(action string, r app.Resource) error {
+	of, name := r.Split()
+	return may(action, app.NewResource(r.Kind, of, name).ARN)
+}
+
+func (may Authorize) either(action, alternative string, r app.Resource) error {
+	if err := may.on(action, r); err != nil && may.on(alternative, r) != nil {
+		return err
+	}
+	return nil
+}
+
+func (may Authorize) invoke(function app.Resource) error {
+	return may.on("lambda:InvokeFunction", function)
+}
+
+func (may Authorize) readObject(o app.Object) error {
+	return may("s3:GetObject", "arn:aws:s3:::"+o.Bucket()+"/"+o.Key)
+}
+
+func (may Authorize) write(to app.Resource) error {
+	switch to.Kind {
+	case app.Stream:
+		return may.either("kinesis:PutRecords", "kinesis:PutRecord", to)
+	case app.Delivery:
+		return may.either("firehose:PutRecordBatch", "firehose:PutRecord", to)
+	default:
+		return may.invoke(to)
+	}
+}
+
+// AuthorizeAll is AuthorizeInputs, and also requires the right to write to each output. An
+// application runs with the rights of the nodes, so its user must be allowed all that it does.
+func (m *Manager) AuthorizeAll(ctx context.Context, may Authorize, d *app.Definition) error {
+	if err := m.AuthorizeInputs(ctx, may, d); err != nil {
+		return err
+	}
+	for _, o := range d.Outputs {
+		if err := may.write(o.Destination); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AuthorizeInputs returns an error unless the caller may read the source and the reference object,
+// and invoke the pre-processor. It sets d.Input.Upstream.
+func (m *Manager) AuthorizeInputs(ctx context.Context, may Authorize, d *app.Definition) (err error) {
+	if in := d.Input; in != nil {
+		if in.Upstream, err = m.authorizeSource(ctx, may, in.Source); err != nil {
+			return err
+		}
+		if in.Processor != nil {
+			if err := may.invoke(*in.Processor); err != nil {
+				return err
+			}
+		}
+	}
+	if d.Reference != nil {
+		return may.readObject(d.Reference.Object)
+	}
+	return nil
+}
+
+// authorizeSource returns the value for app.Input.Upstream. No action reads a delivery stream, so it
+// requires the rights that redirecting its records to another destination would need.
+func (m *Manager) authorizeSource(ctx context.Context, may Authorize, source app.Resource) (upstream string, err error) {
+	if source.Kind == app.Stream {
+		return "", may.on("kinesis:GetRecords", source)
+	}
+	if err := may.on("firehose:UpdateDestination", source); err != nil {
+		return "", err
+	}
+	switch d, err := m.Broker.LatestDelivery(ctx, source.FullName(m.Home)); {
+	case err != nil && stream.CodeOf(err) != stream.CodeNotFound:
+		return "", err
+	case err != nil || d.OwnSource:
+		return "", nil
+	default:
+		return d.Source, may("kinesis:GetRecords", m.Home.ARN(d.Source))
+	}
+}
