@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/service/identitysvc"
 	"github.com/runnel-io/runnel/service/metricsvc"
+	"github.com/runnel-io/runnel/service/sqlsvc"
 	"github.com/runnel-io/runnel/service/tablesvc"
 )
 
@@ -19,12 +20,14 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 	catalog := catalogsvc.New(env)
 	n.delivery = deliverysvc.New(env, n.cfg.Delivery, catalog.Catalog)
 	n.delivery.OnPut, n.delivery.OnEvent = n.recorder.DeliveryPut, n.recorder.DeliveryEvent
+	buckets := bucketsvc.New(env, n.delivery)
 	return []service.Service{
 		core{n},
 		catalog,
 		n.delivery,
-		bucketsvc.New(env, n.delivery),
+		buckets,
 		tablesvc.New(env),
+		sqlsvc.New(env, n.delivery, buckets),
 		identitysvc.New(),
 		metricsvc.New(env, n.recorder), // last, so that it stops first and saves while the cluster has a quorum
 	}

@@ -86,8 +86,13 @@ func resourceOf(_ context.Context, req regionRequest) (string, error) {
 	return arnPrefix + o.GetBucket() + "/" + o.GetKey(), nil
 }
 
-// status returns the gRPC error for err, and logs an unexpected one, whose text the caller does not see.
+// status returns the gRPC error for err.
 func (s *bucketServer) status(ctx context.Context, err error) error {
+	return wire.Status(s.userError(ctx, err))
+}
+
+// userError gives err its code, and logs an unexpected error, whose text users must not see.
+func (s *Service) userError(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, store.ErrNoBucket), errors.Is(err, store.ErrNoKey):
 		err = stream.Errorf(stream.CodeNotFound, "%v", err)
@@ -98,9 +103,9 @@ func (s *bucketServer) status(ctx context.Context, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		err = stream.Errorf(stream.CodeAccessDenied, "the permissions of a file or folder deny access to the user that runs the node")
 	case stream.CodeOf(err) == stream.CodeInternal && ctx.Err() == nil:
-		s.env.Logger.Error("cannot read the directory of the buckets", "error", err)
+		s.env.Logger.Error("cannot read from a bucket", "error", err)
 	}
-	return wire.Status(err)
+	return err
 }
 
 // visibleAccounts returns the accounts whose buckets the caller sees in a list.

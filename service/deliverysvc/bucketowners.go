@@ -158,18 +158,27 @@ func (s *Service) bucketIsEmpty(ctx context.Context, bucket string) (bool, error
 		used, err := objects.InUse(bucket)
 		return !used && err == nil, err
 	}
-	objects, err := s.cfg.Buckets(bucket, "")
+	archive, err := s.Archive(bucket)
 	if err != nil {
 		return false, err
-	}
-	archive, ok := objects.(destination.Archive)
-	if !ok {
-		return false, errors.New("the object store cannot list objects")
 	}
 	for _, err := range archive.List(ctx, "", "") {
 		return false, err
 	}
 	return true, nil
+}
+
+// Archive opens a bucket for reading. It does not check which account owns it.
+func (s *Service) Archive(bucket string) (destination.Archive, error) {
+	objects, err := s.cfg.Buckets(bucket, "")
+	if err != nil {
+		return nil, err
+	}
+	archive, ok := objects.(destination.Archive)
+	if !ok {
+		return nil, errors.New("the object store cannot list or read objects")
+	}
+	return archive, nil
 }
 
 // foreignBucket returns a bucket that the delivery stream with that ID names although another

@@ -159,6 +159,9 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 	return s.claimBuckets(name, d)
 }
 
+// Functions returns the node's functions, or nil if it has none. They are closed when Run returns.
+func (s *Service) Functions() processing.Functions { return s.cfg.Functions }
+
 // BucketPlace returns where the buckets are.
 func (s *Service) BucketPlace() Place { return s.cfg.Place }
 

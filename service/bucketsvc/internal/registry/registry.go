@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/netip"
 	"regexp"
@@ -112,6 +113,21 @@ func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, err
 		return nil, err
 	}
 	return &Bucket{b, r.define(name, c)}, nil
+}
+
+// OpenRemote opens an object in the external object store for an account.
+func (r *Registry) OpenRemote(ctx context.Context, account, name, key string) (io.ReadCloser, error) {
+	if strings.Trim(name, ".") == "" || strings.Contains(name, "/") { // in a URL's path, it would select another bucket
+		return nil, store.ErrNoBucket
+	}
+	if _, err := r.claimFor(ctx, account, name); err != nil {
+		return nil, err
+	}
+	objects, err := r.Delivery.Archive(name)
+	if err != nil {
+		return nil, err
+	}
+	return objects.Open(ctx, key)
 }
 
 // restoreDirectory opens a bucket that was created but has no directory, as after a restore or a crash.

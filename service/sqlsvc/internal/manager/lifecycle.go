@@ -152,7 +152,7 @@ func (m *Manager) checkRunnable(d *app.Definition) error {
 
 func (m *Manager) checkFunction(r app.Resource) error {
 	if f := r.Function(); m.Functions == nil || !m.Functions.Has(f) {
-		return invalid("This server has no function %s. An operator can add it with --delivery-functions.", f.Name)
+		return invalid("This server has no function %s. An operator can add it with --functions or --lambda-endpoint.", f.Name)
 	}
 	return nil
 }

@@ -1,0 +1,41 @@
+// Package sqlsvc runs streaming SQL applications, and serves the Kinesis Data Analytics API.
+// See docs/sql/overview.md.
+package sqlsvc
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc"
+	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+)
+
+// Service is the SQL service of one node.
+type Service struct {
+	env     *service.Env
+	manager *manager.Manager
+}
+
+// New returns the SQL service. Applications call the functions of delivery, and load reference
+// tables from buckets.
+func New(env *service.Env, delivery *deliverysvc.Service, buckets *bucketsvc.Service) *Service {
+	m := &manager.Manager{
+		Apps: app.NewStore(env.KV), Broker: env.Broker, Functions: delivery.Functions(), OpenObject: buckets.OpenObject,
+		ClusterID: func() string { return fmt.Sprintf("%x", env.Broker.Cluster().Metadata().Cluster()) },
+		Home:      env.Home, Strict: env.Strict, Now: env.Now,
+	}
+	return &Service{env: env, manager: m}
+}
+
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) error {
+	return nil
+}
+
+// Run implements service.Service.
+func (s *Service) Run(ctx context.Context) error {
+	return nil
+}
