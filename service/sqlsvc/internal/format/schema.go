@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -44,7 +45,7 @@ type Schema struct {
 // Column is a column of a Schema.
 type Column struct {
 	Name    string `json:"name"`
-	Mapping string `json:"mapping,omitempty"` // a JSON path; empty means the member called Name
+	Mapping string `json:"mapping,omitempty"` // a JSON path; empty means the member Name of RowPath
 	Type    string `json:"type"`              // as written in SQL
 }
 
@@ -69,7 +70,7 @@ func (s Schema) Resolve() ([]value.Column, error) {
 			return nil, fmt.Errorf("the schema has two columns named %q", c.Name)
 		}
 		seen[c.Name] = true
-		t, err := parseType(c.Type)
+		t, err := syntax.ParseType(c.Type)
 		if err == nil && (t.Kind < value.Boolean || t.Kind > value.Timestamp) {
 			err = errors.New("a column cannot have this type")
 		}

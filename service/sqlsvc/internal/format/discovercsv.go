@@ -1,0 +1,162 @@
+package format
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+)
+
+// columnDelimiters are the candidates of discovery. A tie goes to the earlier one, because commas
+// are the likeliest to occur inside values.
+var columnDelimiters = []string{"\t", ";", "|", ","}
+
+// sampleRows yields the rows that are not blank. It reuses the slice.
+func sampleRows(samples []string, delimiter string) iter.Seq[[]string] {
+	r := newCSVReader("\n", delimiter)
+	return func(yield func([]string) bool) {
+		for _, rest := range samples {
+			for rest != "" {
+				var fields []string
+				fields, rest = r.row(rest, MaxColumns+1)
+				if filledFields(fields) > 0 && !yield(fields) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func filledFields(fields []string) (n int) {
+	for _, field := range fields {
+		if strings.TrimSpace(field) != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// chooseDelimiter returns the delimiter that splits most rows into equally many fields, and that
+// number. Text without such a delimiter has one column, and a delimiter that cuts the fewest lines.
+func chooseDelimiter(samples []string) (delimiter string, width int) {
+	bestShare, bestWhole := 0.0, -1.0
+	var unused string
+	for _, candidate := range columnDelimiters {
+		var rowsOfWidth [MaxColumns + 2]float64
+		total := 0.0
+		for fields := range sampleRows(samples, candidate) {
+			rowsOfWidth[len(fields)]++
+			total++
+		}
+		total = max(total, 1)
+		whole := rowsOfWidth[1] / total
+		if whole >= bestWhole {
+			unused, bestWhole = candidate, whole
+		}
+		for n := 2; n < len(rowsOfWidth) && whole < 0.5; n++ {
+			if share := rowsOfWidth[n] / total; share > bestShare || share > 0 && share == bestShare && n > width {
+				delimiter, width, bestShare = candidate, n, share
+			}
+		}
+	}
+	if width == 0 {
+		return unused, 1
+	}
+	return delimiter, width
+}
+
+func discoverCSV(samples []string, isFile bool) (*Discovery, error) {
+	delimiter, width := chooseDelimiter(samples)
+	rows := sampleRows(samples, delimiter)
+	header := findHeader(rows, width, isFile)
+	types := inferFields(rows, header)
+	if header != nil && !slices.ContainsFunc(types, isTyped) {
+		types = inferFields(rows, nil) // the header may be data after all, and must then fit
+	}
+	if len(types) > MaxColumns {
+		return nil, errTooManyColumns
+	}
+	s := Schema{Format: CSV, RowDelimiter: "\n", ColumnDelimiter: delimiter}
+	if slices.ContainsFunc(samples, func(sample string) bool { return strings.Contains(sample, "\r\n") }) {
+		s.RowDelimiter = "\r\n"
+	}
+	for i, f := range types {
+		name := "COL" + strconv.Itoa(i)
+		if i < len(header) {
+			name = strings.TrimSpace(header[i])
+		}
+		s.Columns = append(s.Columns, Column{Name: name, Type: f.sqlType()})
+	}
+	return newDiscovery(s, samples)
+}
+
+func isTyped(f inference) bool { return !f.isText() }
+
+// findHeader returns the first full row if it is text above a column of another type. In a file,
+// where headers are the norm, it is enough that none of its fields recurs below it.
+func findHeader(rows iter.Seq[[]string], width int, isFile bool) []string {
+	var header []string
+	hasData, recurs := false, false
+	for fields := range rows {
+		if header == nil {
+			if len(fields) >= width && 2*filledFields(fields) > width { // shorter rows are titles
+				header = slices.Clone(fields)
+			}
+		} else if !slices.Equal(fields, header) {
+			hasData = true
+			for i := range min(len(fields), len(header)) {
+				recurs = recurs || fields[i] == header[i]
+			}
+		}
+	}
+	if !hasData {
+		return nil
+	}
+	types, isHeader := inferFields(rows, header), isFile && !recurs && width > 1
+	for i, field := range header {
+		switch fieldKind(field) {
+		case value.Null:
+		case value.VarChar:
+			isHeader = isHeader || isTyped(types[i])
+		default:
+			return nil
+		}
+	}
+	if !isHeader {
+		return nil
+	}
+	return header
+}
+
+// inferFields infers a type for each position from the rows after the header, if there is one.
+// Every record may repeat the header.
+func inferFields(rows iter.Seq[[]string], header []string) []inference {
+	types, started := make([]inference, len(header)), header == nil
+	for fields := range rows {
+		if slices.Equal(fields, header) {
+			started = true
+		} else if started {
+			types = append(types, make([]inference, max(0, len(fields)-len(types)))...)
+			for i, field := range fields {
+				types[i].add(fieldKind(field), field)
+			}
+		}
+	}
+	return types
+}
+
+// fieldKind classifies a field. Numbers follow JSON's syntax, so codes such as 007 stay text.
+func fieldKind(field string) value.Kind {
+	s := scanner{text: strings.TrimSpace(field)}
+	switch {
+	case isNullField(s.text):
+		return value.Null
+	case strings.EqualFold(s.text, "true"), strings.EqualFold(s.text, "false"):
+		return value.Boolean
+	case s.number(0, &token{}) == len(s.text):
+		return numberKind(s.text)
+	}
+	return stringKind(s.text)
+}

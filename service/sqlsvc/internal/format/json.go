@@ -1,0 +1,175 @@
+package format
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+)
+
+// jsonMapping is the compiled form of a schema's paths.
+type jsonMapping struct {
+	scanner
+	root   node
+	shared []*column // the columns outside the expanded array
+
+	expanded   *node // the array that gives a row per element, or nil
+	element    node  // the root of the paths into its elements
+	perElement []*column
+	template   []value.Value // the shared values of the rows being expanded
+
+	indexesRoot bool // a path indexes the document, so an array is one document and not a list of them
+	mapsRoot    bool // a column takes the whole document, which may therefore be a scalar
+}
+
+func newJSONMapping(s Schema, columns []column) (*jsonMapping, error) {
+	m := &jsonMapping{}
+	for i, c := range s.Columns {
+		path := cmp.Or(c.Mapping, memberPath(cmp.Or(s.RowPath, "$"), c.Name))
+		if err := m.add(&columns[i], path); err != nil {
+			return nil, fmt.Errorf("column %q has invalid mapping %s: %w", c.Name, quote(path), err)
+		}
+	}
+	return m, nil
+}
+
+func (m *jsonMapping) add(c *column, path string) error {
+	steps, err := parsePath(path)
+	if err != nil {
+		return err
+	}
+	all := step{index: allElements}
+	if len(steps) == 0 {
+		m.mapsRoot = true
+	} else if steps[0].index != byKey {
+		m.indexesRoot = true
+	}
+	for len(steps) > 0 && steps[len(steps)-1] == all { // a final [0:] selects the array itself
+		steps = steps[:len(steps)-1]
+	}
+	at := slices.Index(steps, all)
+	if at < 0 {
+		c.source, m.shared = &m.root.descend(steps).token, append(m.shared, c)
+		return nil
+	}
+	array, inner := m.root.descend(steps[:at]), steps[at+1:]
+	if slices.Contains(inner, all) || m.expanded != nil && m.expanded != array {
+		return errors.New("a schema can expand only one array into rows")
+	}
+	m.expanded = array
+	c.source, m.perElement = &m.element.descend(inner).token, append(m.perElement, c)
+	return nil
+}
+
+func (d *Decoder) decodeJSON() {
+	m := d.json
+	m.text = d.text
+	for i := 0; i < len(m.text) && !d.exhausted(); {
+		if m.text[i] != '{' {
+			if i = m.nextDocument(i); i == len(m.text) {
+				break
+			}
+		}
+		start := i
+		if m.text[i] == '[' && !m.indexesRoot {
+			i = m.elements(i+1, func(i int) int { return d.document(i, 1) })
+		} else {
+			i = d.document(i, 0)
+		}
+		if i == failed && !d.exhausted() {
+			i = m.afterFault(start)
+			d.rowsLeft--
+			d.reject(&value.RowError{Name: value.ParseError, Message: m.fault()}, start, i)
+		}
+	}
+	m.text = ""
+}
+
+// document decodes the document at start. It returns failed after a syntax error or at a limit.
+func (d *Decoder) document(start, depth int) int {
+	m := d.json
+	if c := m.at(start); c != '{' && !m.mapsRoot && (c != '[' || !m.indexesRoot) {
+		return m.fail(start, "an object")
+	}
+	forget(m.shared)
+	if m.expanded != nil {
+		m.expanded.token.kind = tokenNull
+	}
+	end := m.value(start, &m.root, depth)
+	if end == failed {
+		return failed
+	}
+	row := d.addRow()
+	if err := d.fill(row, m.shared); err != nil {
+		d.rejectRow(err, start, end)
+	} else if m.expanded != nil && m.expanded.token.kind == tokenArray {
+		d.expand(row)
+	}
+	if d.exhausted() {
+		return failed
+	}
+	return end
+}
+
+// expand completes row with the first element of the expanded array, and adds a row for each
+// further element. The array is scanned a second time because shared columns may follow it.
+func (d *Decoder) expand(row []value.Value) {
+	m, sharedBytes := d.json, d.rowBytes
+	m.template = append(m.template[:0], row...)
+	m.elements(m.expanded.token.start+1, func(start int) int {
+		if row == nil {
+			row = d.addRow()
+			copy(row, m.template)
+			d.bytesLeft -= int64(sharedBytes - d.rowBytes)
+			d.rowBytes = sharedBytes
+		}
+		forget(m.perElement)
+		end := m.value(start, &m.element, 0)
+		if err := d.fill(row, m.perElement); err != nil {
+			d.rejectRow(err, start, end)
+		}
+		if row = nil; d.exhausted() {
+			return failed
+		}
+		return end
+	})
+	clear(m.template)
+}
+
+func forget(columns []*column) {
+	for _, c := range columns {
+		c.source.kind = tokenNull
+	}
+}
+
+// fill converts the scanned values of the columns.
+func (d *Decoder) fill(row []value.Value, columns []*column) *value.RowError {
+	for _, c := range columns {
+		t := c.source
+		switch size := t.end - t.start; {
+		case t.kind == tokenNull:
+			continue
+		case t.kind == tokenASCII && c.kind == value.VarChar && d.rowBytes+size <= value.MaxRowBytes:
+			if c.used {
+				size = min(size, c.typ.Length)
+				row[c.index] = value.OfText(d.text[t.start : t.start+size])
+				d.rowBytes += size
+				d.bytesLeft -= int64(size)
+			}
+			continue
+		case t.kind == tokenDecimal:
+			if v, ok := c.fromDecimal(t); ok {
+				if c.used {
+					row[c.index] = v
+				}
+				continue
+			}
+		}
+		if err := d.set(row, c, t.kind, d.json.textOf(t)); err != nil || d.exhausted() {
+			return err
+		}
+	}
+	return nil
+}
