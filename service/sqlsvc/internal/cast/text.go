@@ -128,10 +128,14 @@ func AppendText(b []byte, v value.Value, t value.Type) []byte {
 	return strconv.AppendInt(b, v.Int(), 10)
 }
 
-// AppendCast appends the result of casting v, which is not NULL, text or binary, to a text type.
+// AppendCast appends the result of casting v, which is not NULL or binary, to a text type.
 func AppendCast(b []byte, v value.Value, from, to value.Type) ([]byte, error) {
 	start := len(b)
 	end := start + to.Length
+	if from.Kind.IsText() {
+		s := Prefix(v.Text(), to.Length)
+		v, end = value.OfText(s), end+len(s)-utf8.RuneCountInString(s)
+	}
 	b = AppendText(b, v, from)
 	switch from.Kind {
 	case value.Boolean:

@@ -2,6 +2,7 @@ package value
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"unsafe"
 )
@@ -88,6 +89,12 @@ func (v Value) Fields() []Value {
 		return nil
 	}
 	return unsafe.Slice((*Value)(v.data), v.bits&^recordBit)
+}
+
+// Equal reports whether two values of one type are not distinct. NULL equals NULL.
+func (v Value) Equal(w Value) bool {
+	return v.bits == w.bits && v.IsNull() == w.IsNull() && v.Text() == w.Text() &&
+		slices.EqualFunc(v.Fields(), w.Fields(), Value.Equal)
 }
 
 // Clone returns a copy that shares no memory with v. A text may be part of a large source record,
