@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/control"
@@ -42,6 +43,8 @@ type Broker struct {
 	fetch       *fetch.Service
 	coordinator *coordinator.Service
 	export      *export.Service
+
+	services sync.Map // the serviceHandler of each ServiceCall
 }
 
 // closeTimeout is how long Open waits for what it has started when it fails.
@@ -105,6 +108,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)
 	b.export = export.New(b.cluster, b.control, deps.kinds())
+	cluster.Handle(b.cluster, callService, b.handleService)
 	return b
 }
 

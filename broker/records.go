@@ -112,3 +112,24 @@ func (b *Broker) Put(ctx context.Context, name string, records []PutRecord) ([]P
 	}
 	return results, err
 }
+
+// Place is a reader's next position in a shard.
+type Place = fetch.Place
+
+// ProgressRequest asks the leader of a group about some of its shards.
+type ProgressRequest = fetch.ProgressRequest
+
+// Progress is the response to a ProgressRequest.
+type Progress = fetch.Progress
+
+// Progress reports which shards of a group are worth reading, and a lower bound on the arrival
+// times of all future records in the others. A reader needs that bound to merge shards by time.
+func (b *Broker) Progress(ctx context.Context, req ProgressRequest) (Progress, error) {
+	return b.fetch.Progress(ctx, req)
+}
+
+// ReadShard returns whole blocks from a place without waiting, and charges no read quota. It omits
+// the blocks that arrived before sinceMs, and seeks to that time if the place's position is 0.
+func (b *Broker) ReadShard(ctx context.Context, at Place, sinceMs int64, maxBytes int) (Part, error) {
+	return b.fetch.ReadShard(ctx, at, sinceMs, maxBytes)
+}

@@ -164,6 +164,15 @@ func (s *Store) Backlog(ctx context.Context, p Partition, streamName string) (Ba
 // InUse reports whether this node knows that the store has been written to. It calls no other node.
 func (s *Store) InUse() bool { return len(s.cluster.Groups(kindID)) > 0 }
 
+// WithLeader is cluster.Cluster.WithLeader for the group of a partition.
+func (s *Store) WithLeader(ctx context.Context, p Partition, f func(ctx context.Context, node string) error) error {
+	groups := s.cluster.Groups(kindID)
+	if len(groups) == 0 {
+		return cluster.ErrNoLeader
+	}
+	return s.cluster.WithLeader(ctx, groupOf(p, groups), f)
+}
+
 // Leads reports whether this node believes that it leads a partition's group. Services use it to run
 // background work on one node. Two nodes may believe so for a moment.
 func (s *Store) Leads(p Partition) bool {

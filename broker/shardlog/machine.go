@@ -60,8 +60,9 @@ type Machine struct {
 	epoch  uint64 // of retention: see RetentionEpoch
 	rules  uint64 // see Tip
 
-	changed atomic.Pointer[chan struct{}] // nil if nobody waits
-	asked   atomic.Bool                   // for records, since the last blocks came
+	watermark atomic.Int64
+	changed   atomic.Pointer[chan struct{}] // nil if nobody waits
+	asked     atomic.Bool                   // for records, since the last blocks came
 }
 
 // pending is what the batch under way has changed and not yet published.
@@ -271,6 +272,7 @@ func (m *Machine) Published(uint64) {
 		m.mu.Unlock()
 	}
 	p.clear()
+	m.watermark.Store(m.state.timeMs)
 	m.tell()
 }
 
@@ -354,6 +356,10 @@ func (m *Machine) GroupTimeMs() int64 {
 	defer m.mu.RUnlock()
 	return m.public.timeMs
 }
+
+// WatermarkMs returns a time before which all records are visible to readers. GroupTimeMs makes no
+// such promise, because it is published before the shards. It is 0 until an entry is applied.
+func (m *Machine) WatermarkMs() int64 { return m.watermark.Load() }
 
 // Hash is a running hash over everything applied, and how many entries that
 // was. Replicas that have applied the same entries have the same hash.

@@ -5,6 +5,8 @@ package fetch
 import (
 	"context"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/runnel-io/runnel/broker/internal/encryption"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
@@ -38,12 +40,14 @@ type Service struct {
 
 	claims  claims
 	watches watches
+	ticks   singleflight.Group
 }
 
 var (
-	callLocate = cluster.Call[locateCall, stream.Position]{Name: "group.locate", Idempotent: true}
-	callClaim  = cluster.Call[claimCall, claimResult]{Name: "shard.claim", Idempotent: true}
-	callWatch  = cluster.Call[watchCall, []int]{Name: "group.watch", Idempotent: true}
+	callLocate   = cluster.Call[locateCall, stream.Position]{Name: "group.locate", Idempotent: true}
+	callClaim    = cluster.Call[claimCall, claimResult]{Name: "shard.claim", Idempotent: true}
+	callProgress = cluster.Call[ProgressRequest, Progress]{Name: "group.progress", Idempotent: true}
+	callWatch    = cluster.Call[watchCall, []int]{Name: "group.watch", Idempotent: true}
 )
 
 // New returns the read path of a node and registers its peer calls.
@@ -59,5 +63,6 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 	cluster.Handle(c, callLocate, svc.handleLocate)
 	cluster.Handle(c, callClaim, svc.handleClaim)
 	cluster.Handle(c, callWatch, svc.handleWatch)
+	cluster.Handle(c, callProgress, svc.handleProgress)
 	return svc
 }

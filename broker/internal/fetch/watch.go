@@ -22,15 +22,15 @@ const (
 	watchTimeout = 10 * time.Second
 )
 
-// place is a reader's next position in a shard.
-type place struct {
+// Place is a reader's next position in a shard.
+type Place struct {
 	Shard stream.ShardID  `json:"Shard"`
 	Next  stream.Position `json:"Next"`
 }
 
 // watch is one call of Watch.
 type watch struct {
-	place
+	Place
 	wake context.CancelFunc
 }
 
@@ -53,7 +53,7 @@ func (svc *Service) Watch(ctx context.Context, name, shard string, next stream.P
 		return
 	}
 	ctx, wake := context.WithCancel(ctx)
-	w, group := &watch{place{r.Shard.ID, next}, wake}, r.Shard.Group
+	w, group := &watch{Place{r.Shard.ID, next}, wake}, r.Shard.Group
 	svc.addWatch(group, w)
 	context.AfterFunc(ctx, func() {
 		svc.watches.remove(group, w)
@@ -138,9 +138,9 @@ func (svc *Service) askOnce(group uint32) bool {
 // waitReadable waits for the leader to name some of the watches. If it returns none, the caller must
 // ask again.
 func (svc *Service) waitReadable(ctx context.Context, group uint32, all []*watch) (some []*watch) {
-	c := watchCall{Group: group, Places: make([]place, len(all))}
+	c := watchCall{Group: group, Places: make([]Place, len(all))}
 	for i, w := range all {
-		c.Places[i] = w.place
+		c.Places[i] = w.Place
 	}
 	var named []int
 	err := svc.cluster.WithLeader(ctx, group, func(asking context.Context, node string) (err error) {
@@ -166,7 +166,7 @@ func (svc *Service) waitReadable(ctx context.Context, group uint32, all []*watch
 // watchCall asks a group's leader which positions are readable.
 type watchCall struct {
 	Group  uint32  `json:"Group"`
-	Places []place `json:"Places"`
+	Places []Place `json:"Places"`
 }
 
 // handleWatch returns the indexes of readable positions as soon as there are any, or none after
@@ -194,7 +194,7 @@ func (svc *Service) handleWatch(ctx context.Context, c watchCall) ([]int, error)
 	return nil, nil
 }
 
-func readablePlaces(g *shardgroup.Group, places []place) (named []int) {
+func readablePlaces(g *shardgroup.Group, places []Place) (named []int) {
 	damaged := !g.Coalescer.Serving() && g.Raft.Status().Quarantined != nil
 	nowMs := g.Coalescer.ExpiryMs()
 	for i, p := range places {

@@ -37,7 +37,7 @@ func watchElsewhere(t *testing.T, peers asked, test func(t *testing.T, c *cluste
 		svc := &Service{cluster: c, watches: watches{groups: map[uint32]*watchedGroup{}}}
 		test(t, c, func(next stream.Position) *atomic.Bool {
 			var woken atomic.Bool
-			svc.addWatch(1, &watch{place{Next: next}, func() { woken.Store(true) }})
+			svc.addWatch(1, &watch{Place{Next: next}, func() { woken.Store(true) }})
 			return &woken
 		})
 	})
@@ -49,7 +49,7 @@ func TestWatchIsNotForWhatHasExpired(t *testing.T) {
 	n, _ := start(t, c.config(), Config{})
 	sh := n.Active("s").OpenShards()[0]
 	n.Append(sh, "old")
-	worth := func() bool { return len(readablePlaces(n.Groups.Get(sh.Group), []place{{Shard: sh.ID}})) > 0 }
+	worth := func() bool { return len(readablePlaces(n.Groups.Get(sh.Group), []Place{{Shard: sh.ID}})) > 0 }
 	before := worth()
 	c.advance(25 * time.Hour)
 	if !before || worth() {

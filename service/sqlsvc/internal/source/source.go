@@ -1,0 +1,90 @@
+// Package source turns the records of a stream or delivery stream into timed rows. It reads all
+// shards across reshards, merges them, calls the pre-processor and decodes the records. It stores
+// nothing, so applications, previews and schema discovery share it.
+package source
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// NoTimer is the timer of a caller that waits only for records.
+const NoTimer = math.MaxInt64
+
+// Env is what a node can read. It checks no permissions.
+type Env struct {
+	Broker    *broker.Broker
+	Home      stream.Realm
+	Functions processing.Functions // nil if the node runs none
+	// OpenObject opens an object on behalf of an account.
+	OpenObject func(ctx context.Context, account, bucket, key string) (io.ReadCloser, error)
+	Now        func() time.Time
+}
+
+// Record is a source record. Its data is shared with other readers and must not be modified.
+type Record struct {
+	stream.Record
+	stream.Stamp
+	Result Result // of the pre-processor
+}
+
+// Cursor is a position in all shards of a stream.
+type Cursor struct {
+	// Stream is the stream that Next refers to. One that is created again has another ID.
+	Stream stream.StreamID `json:"stream,omitempty"`
+	// SinceMs excludes the records that arrived earlier.
+	SinceMs int64 `json:"sinceMs,omitempty"`
+	// Next is the position after the last record consumed, for each shard that had one.
+	Next map[uint32]stream.Position `json:"next,omitempty"`
+}
+
+func (c Cursor) clone() Cursor {
+	next := make(map[uint32]stream.Position, len(c.Next))
+	maps.Copy(next, c.Next)
+	c.Next = next
+	return c
+}
+
+// Sample returns the first records that arrived at or after sinceMs, at most maxRecords and about
+// 1 MiB. If there are none, it waits for some for up to wait.
+func (e Env) Sample(ctx context.Context, from app.Resource, sinceMs int64, maxRecords int, wait time.Duration) ([]Record, error) {
+	r := newReader(e, from, Cursor{SinceMs: sinceMs}, false)
+	return r.read(ctx, maxRecords, NoTimer, time.Now().Add(wait))
+}
+
+// ObjectTooLargeError is the error of ReadObject for an object that exceeds the limit.
+type ObjectTooLargeError struct{ Limit int64 }
+
+func (e *ObjectTooLargeError) Error() string {
+	return fmt.Sprintf("the object is larger than the limit of %d bytes", e.Limit)
+}
+
+// ReadObject returns the content of an object of at most maxBytes.
+func (e Env) ReadObject(ctx context.Context, account string, o app.Object, maxBytes int64) ([]byte, error) {
+	body, err := e.OpenObject(ctx, account, o.Bucket(), o.Key)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	data, err := io.ReadAll(io.LimitReader(body, maxBytes+1))
+	if int64(len(data)) > maxBytes {
+		return nil, &ObjectTooLargeError{maxBytes}
+	}
+	return data, err
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,95 @@
+package source
+
+import (
+	"context"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/broker"
+)
+
+const (
+	// idleAfter is how long after its last record a reader keeps its own call open at each leader.
+	// That has the least latency, but wakes for every write to the group. An idle reader uses the
+	// node's shared watch instead.
+	idleAfter = time.Second
+	// maxIdle bounds a wait for a timer, in case that the wall clock is changed.
+	maxIdle = time.Minute
+)
+
+// wait returns when a shard may be readable, the watermark may have reached untilMs or released a
+// buffered record, or the deadline has passed.
+func (r *reader) wait(ctx context.Context, untilMs int64, deadline time.Time) error {
+	var heldMs int64 // the newest record that waits for a watermark
+	for _, s := range r.shards {
+		if s.backlogged() {
+			heldMs = max(heldMs, s.boundMs, 1)
+		}
+	}
+	nowMs := r.env.Now().UnixMilli()
+	switch {
+	case heldMs > 0:
+		return r.poll(ctx, heldMs+1, idleAfter, false)
+	case untilMs <= nowMs:
+		return r.poll(ctx, untilMs, idleAfter, false)
+	}
+	timeout := time.Duration(min(untilMs-nowMs, maxIdle.Milliseconds())) * time.Millisecond
+	if !deadline.IsZero() {
+		timeout = min(timeout, time.Until(deadline))
+	}
+	if time.Since(r.activeAt) < idleAfter {
+		return r.poll(ctx, 0, min(timeout+time.Millisecond, idleAfter), true)
+	}
+	r.records = nil // they pin their blocks
+	ctx, wake := context.WithTimeout(ctx, timeout)
+	defer wake()
+	for _, s := range r.shards {
+		r.env.Broker.Watch(ctx, r.stream.Name, s.id.Name(), s.next, wake)
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// poll asks the leaders about the shards that have been read to their ends. Each waits up to
+// timeout for a record or for its watermark to reach untilMs. If first is set, the first response
+// ends the other calls.
+func (r *reader) poll(ctx context.Context, untilMs int64, timeout time.Duration, first bool) error {
+	groups := map[uint32][]*shard{}
+	for _, s := range r.shards {
+		if !s.backlogged() && (untilMs == 0 || s.boundMs < untilMs) {
+			groups[s.group] = append(groups[s.group], s)
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var calls errgroup.Group
+	for group, shards := range groups {
+		calls.Go(func() error {
+			if first {
+				defer cancel()
+			}
+			req := broker.ProgressRequest{Group: group, UntilMs: untilMs, WaitMs: timeout.Milliseconds()}
+			for _, s := range shards {
+				req.Places = append(req.Places, broker.Place{Shard: s.id, Next: s.next})
+			}
+			p, err := r.env.Broker.Progress(ctx, req)
+			if err != nil {
+				if first && ctx.Err() != nil {
+					return nil
+				}
+				return err
+			}
+			for _, i := range p.Readable {
+				shards[i].readable = true
+			}
+			for _, s := range shards {
+				if !s.readable {
+					s.boundMs = max(s.boundMs, p.WatermarkMs)
+				}
+			}
+			return nil
+		})
+	}
+	return calls.Wait()
+}
