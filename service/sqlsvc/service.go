@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 )
@@ -32,6 +33,8 @@ func New(env *service.Env, delivery *deliverysvc.Service, buckets *bucketsvc.Ser
 
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
+	r.AWS(analytics.V1(s.manager))
+	r.AWS(analytics.V2(s.manager))
 	return nil
 }
 

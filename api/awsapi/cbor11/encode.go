@@ -86,6 +86,9 @@ func (e *Encoder) Bool(v bool) {
 	e.Bytes = appendHead(e.Bytes, majorSimple, simple)
 }
 
+// Null writes null.
+func (e *Encoder) Null() { e.Bytes = appendHead(e.Bytes, majorSimple, simpleNull) }
+
 // Time writes milliseconds.
 func (e *Encoder) Time(ms int64) {
 	e.Bytes = append(e.Bytes, timeTag)

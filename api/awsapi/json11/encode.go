@@ -91,6 +91,12 @@ func (e *Encoder) Bool(v bool) {
 	e.Bytes = strconv.AppendBool(e.Bytes, v)
 }
 
+// Null writes null.
+func (e *Encoder) Null() {
+	e.value()
+	e.Bytes = append(e.Bytes, "null"...)
+}
+
 // Time writes seconds with as many decimals as there are, three at most.
 func (e *Encoder) Time(ms int64) {
 	e.value()

@@ -86,6 +86,9 @@ type JSONStreamer interface {
 	StreamJSON(dst []byte, spill func([]byte) []byte) []byte
 }
 
+// Null writes a null element of a list. It panics unless the protocol is JSON or CBOR.
+func (o Out) Null() { o.Encoder.(interface{ Null() }).Null() }
+
 // Document writes a value of kind Document. It panics unless the protocol is JSON.
 func (o Out) Document(value JSONStreamer) {
 	o.Encoder.(interface{ Document(JSONStreamer) }).Document(value)

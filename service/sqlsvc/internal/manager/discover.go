@@ -16,6 +16,7 @@ type Sample struct {
 	Processor *app.Resource
 	// From selects recent records unless it is app.TrimHorizon or app.AtTimestamp.
 	From From
+	Wait bool // wait a few seconds for a record if there is none
 }
 
 // Discovery is the result of sampling.
