@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
 
 // Service is the SQL service of one node.
@@ -24,9 +25,10 @@ type Service struct {
 // tables from buckets.
 func New(env *service.Env, delivery *deliverysvc.Service, buckets *bucketsvc.Service) *Service {
 	m := &manager.Manager{
-		Apps: app.NewStore(env.KV), Broker: env.Broker, Functions: delivery.Functions(), OpenObject: buckets.OpenObject,
+		Env:       source.Env{Broker: env.Broker, Home: env.Home, Functions: delivery.Functions(), OpenObject: buckets.OpenObject, Now: env.Now},
+		Apps:      app.NewStore(env.KV),
 		ClusterID: func() string { return fmt.Sprintf("%x", env.Broker.Cluster().Metadata().Cluster()) },
-		Home:      env.Home, Strict: env.Strict, Now: env.Now,
+		Strict:    env.Strict,
 	}
 	return &Service{env: env, manager: m}
 }

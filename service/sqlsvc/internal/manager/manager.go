@@ -8,28 +8,22 @@ package manager
 
 import (
 	"context"
-	"io"
-	"time"
+	"sync/atomic"
 
-	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Manager is safe for concurrent use. Applications are read directly from Apps.
 type Manager struct {
-	Apps      *app.Store
-	Broker    *broker.Broker
-	Functions processing.Functions // nil if the node has none
-	// OpenObject opens an object on behalf of an account.
-	OpenObject func(ctx context.Context, account, bucket, key string) (io.ReadCloser, error)
+	source.Env
+	Apps *app.Store
 	// ClusterID returns the value for app.Run.Cluster.
 	ClusterID func() string
+	Strict    bool
 
-	Home   stream.Realm
-	Strict bool
-	Now    func() time.Time
+	discoveries atomic.Int32 // in progress
 }
 
 // Create stores a new application in state READY. As on AWS, the code is not checked yet.
