@@ -3,6 +3,7 @@ package expr
 import (
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/regex"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -13,6 +14,7 @@ type arena struct {
 	scratch []byte
 	bytes   []byte
 	values  []value.Value
+	matcher regex.Matcher
 }
 
 const (

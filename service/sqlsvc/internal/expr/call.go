@@ -27,10 +27,11 @@ type builder func(args []*Expr) (*Expr, error)
 // errArguments makes Call describe the given and the expected arguments.
 var errArguments = errors.New("wrong arguments")
 
-// param describes the arguments that a function accepts in one place. NULL is always accepted.
+// param describes the arguments that a function accepts in one place. NULL fits every kind.
 type param struct {
-	accepts func(value.Kind) bool
-	as      value.Kind // the kind to convert the argument to, if any
+	accepts  func(value.Kind) bool
+	as       value.Kind // the kind to convert the argument to, if any
+	constant bool
 }
 
 var (
@@ -63,14 +64,17 @@ var functions = func() map[string]function {
 	all := map[string]function{}
 	for _, group := range []map[string]function{
 		arithmeticOperators, comparisonOperators, logicFunctions, numericFunctions, textFunctions,
-		datetimeFunctions,
+		datetimeFunctions, periodOperators, patternFunctions, logFunctions,
 	} {
 		maps.Copy(all, group)
 	}
 	return all
 }()
 
-var synonyms = map[string]string{"!=": "<>", "CEILING": "CEIL", "CHARACTER_LENGTH": "CHAR_LENGTH", "TRIM BOTH": "TRIM"}
+var synonyms = map[string]string{
+	"!=": "<>", "CEILING": "CEIL", "CHARACTER_LENGTH": "CHAR_LENGTH", "TRIM BOTH": "TRIM",
+	"FAST_REGEX_LOG_PARSER": "FAST_REGEX_LOG_PARSE",
+}
 
 // IsFunction reports whether Call knows the name.
 func IsFunction(name string) bool { return functions[cmp.Or(synonyms[name], name)].build != nil }
@@ -120,6 +124,9 @@ func (f function) apply(args []*Expr) (e *Expr, err error) {
 		p := f.params[min(i, len(f.params)-1)]
 		if arg.Type.Kind != value.Null && !p.accepts(arg.Type.Kind) {
 			return nil, errArguments
+		}
+		if p.constant && arg.Value.IsNull() {
+			return nil, fmt.Errorf("argument %d must be a constant other than NULL, because it sets the fields of the result", i+1)
 		}
 		if p.as != value.Null {
 			if args[i], err = convert(arg, value.Type{Kind: p.as}); err != nil {

@@ -22,6 +22,8 @@ type Expr struct {
 	Unit  value.Unit  // given to CallUnit
 
 	variant string // distinguishes nodes that agree in all other fields but compute different things
+	slow    bool   // may take so long that it is not folded
+	weight  int    // what a compiled pattern adds to size
 	size    int
 	emit    emitter
 }
@@ -62,8 +64,8 @@ const maxFoldedBytes = 8 << 10
 // finish names a new node, and replaces it with a constant if possible. A constant expression that
 // fails stays as it is, because a CASE may never reach it.
 func (e *Expr) finish(op string) *Expr {
-	e.Op, e.size = op, 1+len(e.Type.Fields)
-	constant := len(e.Args) > 0 && e.variant != matching
+	e.Op, e.size = op, 1+e.weight+len(e.Type.Fields)
+	constant := len(e.Args) > 0 && !e.slow
 	for _, arg := range e.Args {
 		e.size = min(e.size+arg.size, 1<<29)
 		constant = constant && arg.IsConst()
@@ -76,14 +78,11 @@ func (e *Expr) finish(op string) *Expr {
 	return e
 }
 
-// matching is the variant of nodes that match a pattern. They are not folded, because they can be slow.
-const matching = "matching"
-
 // IsConst reports whether e is a constant, which Value holds.
 func (e *Expr) IsConst() bool { return e.Op == OpConst }
 
 // Size returns the number of nodes in e. A shared node counts each time it is used, and long
-// constants and wide records count as several, so limiting Size limits the cost of compiling.
+// constants, patterns and records count as several, so limiting Size limits the cost of compiling.
 func (e *Expr) Size() int { return e.size }
 
 // Walk calls visit for e and, if that returns true, walks the arguments.

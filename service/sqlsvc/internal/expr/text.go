@@ -136,6 +136,9 @@ func position(args []*Expr) (*Expr, error) {
 }
 
 func substring(args []*Expr) (*Expr, error) {
+	if args[1].Type.Kind.IsText() {
+		return operator(substringMatching, textArg, textArg, textArg).withOptional(1).apply(args)
+	}
 	return operator(substringAt, stringArg, integerArg, integerArg).withOptional(1).apply(args)
 }
 
