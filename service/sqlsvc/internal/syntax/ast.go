@@ -8,8 +8,9 @@ type Node interface{ Location() Span }
 // Name is an identifier. Text is in upper case unless it was quoted, and empty if it was omitted.
 type Name struct {
 	Span
-	Text   string
-	Quoted bool
+	Text     string
+	Quoted   bool
+	Spelling string // Text in the case in which it was written
 }
 
 // Statement is a *CreateStream, *CreatePump or *CreateFunction.

@@ -24,9 +24,10 @@ const (
 
 type token struct {
 	Span
-	kind    tokenKind
-	text    string
-	closing int // for "(", the index of the matching ")", or 0
+	kind     tokenKind
+	text     string
+	spelling string // text, before a word was converted to upper case
+	closing  int    // for "(", the index of the matching ")", or 0
 }
 
 // is reports whether t is the given keyword or symbol.
@@ -66,7 +67,10 @@ func tokenize(code string) []token {
 	for l.skipSpace(); l.rest != ""; l.skipSpace() {
 		var t token
 		t.kind, t.text = l.token()
-		t.Span = l.span()
+		t.Span, t.spelling = l.span(), t.text
+		if t.kind == wordToken {
+			t.text = strings.ToUpper(t.text)
+		}
 		if t.is("(") {
 			open = append(open, len(tokens))
 		} else if t.is(")") && len(open) > 0 {
@@ -164,7 +168,7 @@ func (l *lexer) token() (tokenKind, string) {
 	case l.accept(`"`) != "":
 		return quotedToken, l.checkName(l.quoted(`"`))
 	case isWordStart(r):
-		return wordToken, l.checkName(strings.ToUpper(l.takeWhile(isWordPart)))
+		return wordToken, l.checkName(l.takeWhile(isWordPart))
 	case l.digitAfter("", "."):
 		return numberToken, l.number()
 	}

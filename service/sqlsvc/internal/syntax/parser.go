@@ -3,6 +3,7 @@ package syntax
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -28,12 +29,34 @@ func ParseScript(code string) (_ []Statement, err error) {
 func ParseQuery(code string) (_ *Query, err error) {
 	defer Recover(&err)
 	p := parser{tokens: tokenize(code)}
+	return p.wholeQuery(), nil
+}
+
+// QuerySources returns the streams and tables that a query names in FROM, in order and with
+// repetitions. An error is an *Error.
+func QuerySources(code string) (_ []Name, err error) {
+	defer Recover(&err)
+	p := parser{tokens: tokenize(code)}
+	p.wholeQuery()
+	return p.sources, nil
+}
+
+// IsQuery reports whether code starts like a query, rather than like a script.
+func IsQuery(code string) bool {
+	var ignored error // parsing the code reports it
+	defer Recover(&ignored)
+	l := lexer{rest: code}
+	l.skipSpace()
+	return l.accept("(") != "" || slices.Contains([]string{"SELECT", "VALUES", "WITH"}, strings.ToUpper(l.takeWhile(isWordPart)))
+}
+
+func (p *parser) wholeQuery() *Query {
 	query := p.query()
 	p.accept(";")
 	if !p.atEnd() {
 		panic(p.expected("the end of the query"))
 	}
-	return query, nil
+	return query
 }
 
 // ParseType parses the type of a column, such as a schema's SqlType. Its errors have no position.
@@ -57,9 +80,10 @@ func parseType(text string) (_ value.Type, err error) {
 
 // parser is a recursive-descent parser. It never backtracks.
 type parser struct {
-	tokens []token
-	index  int
-	depth  int
+	tokens  []token
+	index   int
+	depth   int
+	sources []Name
 	// roundingEnd is the index of the ")" of the innermost FLOOR or CEIL. A "TO unit" just before it
 	// belongs to that call, even if it could continue an interval qualifier.
 	roundingEnd int
@@ -152,7 +176,7 @@ func (p *parser) nameOrKeyword() Name {
 		panic(p.expected("a name"))
 	}
 	p.next()
-	return Name{Span: t.Span, Text: t.text, Quoted: t.kind == quotedToken}
+	return Name{Span: t.Span, Text: t.text, Quoted: t.kind == quotedToken, Spelling: t.spelling}
 }
 
 // text parses a string literal.

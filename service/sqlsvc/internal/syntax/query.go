@@ -205,6 +205,7 @@ func (p *parser) source() From {
 		panic(Errorf(first, "%s is not supported", first))
 	default:
 		s.Name = p.name()
+		p.sources = append(p.sources, s.Name)
 		if p.atAny("-", ".") {
 			panic(Errorf(p.peek(), "unexpected %s; a name that contains it needs double quotes", p.peek()))
 		}

@@ -1,6 +1,10 @@
 package syntax
 
-import "strings"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // Reserved reports whether AWS reserved the word, in any case. Schema discovery renames such
 // columns. The parser itself accepts most of them as names.
@@ -8,6 +12,17 @@ func Reserved(word string) bool { return reserved[strings.ToUpper(word)] }
 
 // Quote returns name as a quoted identifier.
 func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// Keywords returns the words that an editor should offer, sorted.
+func Keywords() []string {
+	words := strings.Fields(`
+		ASC BOTH CAST CURRENT CURSOR DAY DESC ESCAPE EXISTS FILTER FOR FUNCTION HOUR IGNORE INTERVAL LEADING
+		MINUTE MONTH NULLS PARTITION PLACING PRECEDING PUMP RANGE REPLACE RETURN RETURNS ROW ROWS ROWTIME
+		SECOND STAGGER STREAM TABLE TO TRAILING UNBOUNDED VALUES WINDOW WINDOWED YEAR`)
+	words = slices.AppendSeq(slices.AppendSeq(words, maps.Keys(keywords)), maps.Keys(typeKinds))
+	slices.Sort(words)
+	return words
+}
 
 func wordSet(words string) map[string]bool {
 	set := map[string]bool{}
