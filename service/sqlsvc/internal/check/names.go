@@ -1,0 +1,114 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
+)
+
+// match returns the one of the known names that name refers to.
+func (c *checker) match(name syntax.Name, known []string) (string, bool) {
+	if slices.Contains(known, name.Text) {
+		return name.Text, true
+	}
+	if !c.ignoreCase || name.Quoted {
+		return "", false
+	}
+	if slices.Contains(known, name.Spelling) {
+		return name.Spelling, true
+	}
+	found := ""
+	for _, candidate := range known {
+		if strings.EqualFold(candidate, name.Text) {
+			if found != "" && found != candidate {
+				return "", false
+			}
+			found = candidate
+		}
+	}
+	return found, found != ""
+}
+
+// find is like match, but fails if there is no match.
+func (c *checker) find(what string, name syntax.Name, known []string) string {
+	found, ok := c.match(name, known)
+	if !ok {
+		panic(notFound(what, name, known))
+	}
+	return found
+}
+
+func notFound(what string, name syntax.Name, known []string) *syntax.Error {
+	return syntax.Errorf(name, "%s %s not found%s", what, syntax.Quote(name.Text), hint(name, known))
+}
+
+// hint suggests what the author of an unknown name may have meant.
+func hint(name syntax.Name, known []string) string {
+	const mostListed = 12
+	var listed []string
+	closest, least := "", min(len(name.Text)/3, 2)+1
+	for _, candidate := range known {
+		quoted := syntax.Quote(candidate)
+		switch same := strings.EqualFold(candidate, name.Text); {
+		case same && name.Quoted:
+			return fmt.Sprintf("; did you mean %s? Quoted names are case-sensitive", quoted)
+		case same:
+			return fmt.Sprintf("; write %s in double quotes, because unquoted names are converted to upper case", quoted)
+		}
+		// Schema discovery prefixes reserved words with COL_.
+		upper, wanted := strings.ToUpper(candidate), strings.ToUpper(name.Text)
+		if distance := min(editDistance(upper, wanted), editDistance(strings.TrimPrefix(upper, "COL_"), wanted)); distance < least {
+			closest, least = quoted, distance
+		}
+		if len(listed) <= mostListed && !slices.Contains(listed, quoted) {
+			listed = append(listed, quoted)
+		}
+	}
+	switch {
+	case closest != "":
+		return "; did you mean " + closest + "?"
+	case len(listed) > 0 && len(listed) <= mostListed:
+		return "; available: " + strings.Join(listed, ", ")
+	}
+	return ""
+}
+
+// editDistance returns the Levenshtein distance in bytes.
+func editDistance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0]++
+		for j := range len(b) {
+			if a[i] != b[j] {
+				diagonal++
+			}
+			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}
+
+// nameSet finds a name that a list repeats.
+type nameSet map[string]bool
+
+func (s nameSet) add(what string, name syntax.Name) {
+	if s[name.Text] {
+		panic(syntax.Errorf(name, "%s %s appears twice", what, syntax.Quote(name.Text)))
+	}
+	s[name.Text] = true
+}
+
+// mapSlice returns the results of f for each item.
+func mapSlice[T, U any](items []T, f func(T) U) []U {
+	results := make([]U, len(items))
+	for i, item := range items {
+		results[i] = f(item)
+	}
+	return results
+}
