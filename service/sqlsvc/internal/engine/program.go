@@ -1,22 +1,23 @@
 // Package engine compiles streaming SQL and runs it as a deterministic state machine.
+//
+// The output of an Instance depends only on the sequence of its input rows. It does not depend on
+// how they are split into batches, on the bounds between them, or on snapshots and restores.
 package engine
 
 import (
-	"errors"
+	"slices"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/check"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/operator"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/plan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
 // ErrorStream is the name of the stream that receives rejected rows.
-const ErrorStream = "error_stream"
+const ErrorStream = plan.ErrorStream
 
-// Catalog describes what exists before the code runs.
-type Catalog struct {
-	Inputs       []string       // PREFIX_001, PREFIX_002, …
-	Columns      []value.Column // of each input, without value.SourceColumns
-	Table        string         // the reference table, or ""
-	TableColumns []value.Column
-}
+// Catalog describes the input streams and the reference table.
+type Catalog = check.Catalog
 
 // Stream is an in-application stream. Subscribers receive exactly these columns.
 type Stream struct {
@@ -24,57 +25,48 @@ type Stream struct {
 	Columns []value.Column
 }
 
-// Limits bound the resources of an Instance. A zero field means the default.
-type Limits struct {
-	StateBytes   int64 // windows and the reference table; default 256 MiB
-	RowsPerInput int64 // rows that one input row may produce in all pumps
+// Program is compiled code. It is immutable and safe for concurrent use.
+type Program struct {
+	script  *plan.Script
+	catalog Catalog
 }
 
-// LimitError says which limit an Instance exceeded.
-type LimitError struct{ Message string }
+// Compile compiles the code of an application. A fault in the code is a *syntax.Error.
+func Compile(code string, c Catalog) (*Program, error) { return compile(check.Script, code, c) }
 
-func (e *LimitError) Error() string { return e.Message }
+// CompileQuery compiles one SELECT statement, whose rows go to the stream that Result returns.
+func CompileQuery(query string, c Catalog) (*Program, error) { return compile(check.Query, query, c) }
 
-// ErrInterrupted is the error of an Instance after Interrupt.
-var ErrInterrupted = errors.New("the SQL application was interrupted")
-
-// Program is compiled code. It is immutable and safe for concurrent use.
-type Program struct{}
-
-// Instance is a running Program. Only Interrupt is safe for concurrent use.
-type Instance struct{}
-
-func Compile(code string, c Catalog) (*Program, error)       { return nil, errors.ErrUnsupported }
-func CompileQuery(query string, c Catalog) (*Program, error) { return nil, errors.ErrUnsupported }
+func compile(planner func(string, Catalog) (*plan.Script, error), code string, c Catalog) (p *Program, err error) {
+	defer catch(&err)
+	script, err := planner(code, c)
+	if err != nil {
+		return nil, err
+	}
+	return &Program{script: script, catalog: c}, nil
+}
 
 // Result returns the stream that receives the rows of CompileQuery's query.
-func (p *Program) Result() Stream      { return Stream{} }
-func (p *Program) Streams() []Stream   { return nil }
-func (p *Program) UsedColumns() []bool { return nil }
-
-// UsesTable reports whether a pump reads the reference table.
-func (p *Program) UsesTable() bool      { return false }
-func (p *Program) New(Limits) *Instance { return &Instance{} }
-
-func (i *Instance) Subscribe(stream string, f func(value.Row)) (cancel func(), ok bool) {
-	return nil, false
+func (p *Program) Result() Stream {
+	if len(p.script.Pumps) == 0 {
+		return Stream{}
+	}
+	return p.Streams()[p.script.Pumps[len(p.script.Pumps)-1].Target]
 }
 
-// SetTable replaces the reference table, which is not part of a snapshot. The Instance keeps rows.
-func (i *Instance) SetTable(rows [][]value.Value) error { return errors.ErrUnsupported }
+// Streams returns the inputs, the created streams and the error stream, in that order.
+func (p *Program) Streams() (streams []Stream) {
+	for _, s := range p.script.Streams {
+		streams = append(streams, Stream{Name: s.Name, Columns: s.Columns})
+	}
+	return append(streams, Stream{Name: ErrorStream, Columns: operator.ErrorStream.Columns})
+}
 
-// Push processes rows that hold Catalog.Columns followed by value.SourceColumns.
-func (i *Instance) Push(input int, rows []value.Row) error { return errors.ErrUnsupported }
+// UsedColumns says which of Catalog.Columns and value.SourceColumns the pumps read. Input rows may
+// leave the others NULL, but subscribers of an input and DATA_ROW in the error stream then see NULL.
+func (p *Program) UsedColumns() []bool { return slices.Clone(p.script.UsedColumns) }
 
-// Reject reports an input error. Like a row, it advances the time.
-func (i *Instance) Reject(time int64, cause *value.RowError, record []byte) {}
-func (i *Instance) Advance(bound int64) error                               { return errors.ErrUnsupported }
-func (i *Instance) NextTimer() (bound int64, ok bool)                       { return 0, false }
-func (i *Instance) StateBytes() int64                                       { return 0 }
-func (i *Instance) Snapshot(b []byte) []byte                                { return b }
-
-// Restore loads a snapshot into a new Instance.
-func (i *Instance) Restore(b []byte) error { return errors.ErrUnsupported }
-
-// Interrupt makes the current and all later calls fail. Use it with context.AfterFunc.
-func (i *Instance) Interrupt() {}
+// UsesTable reports whether a pump reads the reference table.
+func (p *Program) UsesTable() bool {
+	return slices.ContainsFunc(p.script.Pumps, func(pump *plan.Pump) bool { return pump.UsesTable })
+}
