@@ -33,9 +33,8 @@ func (b *selectBlock) placeholder(at syntax.Node, set *callSet, call plan.Call) 
 }
 
 func sameCall(a, b plan.Call) bool {
-	same := func(a, b *expr.Expr) bool { return a == b || a != nil && b != nil && expr.Equal(a, b) }
 	return a.Func == b.Func && a.N == b.N && a.Distinct == b.Distinct && a.IgnoreNulls == b.IgnoreNulls &&
-		a.FromLast == b.FromLast && same(a.Arg, b.Arg) && same(a.Default, b.Default)
+		a.FromLast == b.FromLast && expr.Equal(a.Arg, b.Arg) && expr.Equal(a.Default, b.Default)
 }
 
 // emit appends the results to the rows of r, and records the column of each placeholder's index.

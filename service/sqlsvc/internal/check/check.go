@@ -55,7 +55,7 @@ func Query(code string, catalog Catalog) (_ *plan.Script, err error) {
 	}
 	defer syntax.Recover(&err)
 	c := newChecker(catalog)
-	c.ignoreCase = true
+	c.ignoreCase, c.folded = true, map[syntax.Span]string{}
 	result := c.streamingQuery(query)
 	stream := plan.Stream{Name: plan.ResultStream}
 	for c.streamIndex(stream.Name) >= 0 {
@@ -92,6 +92,7 @@ type checker struct {
 	budget
 	catalog    Catalog
 	ignoreCase bool
+	folded     map[syntax.Span]string
 	streams    []plan.Stream
 	pumps      []*pump
 	functions  map[string][]*userFunction
@@ -106,7 +107,8 @@ func newChecker(catalog Catalog) *checker {
 }
 
 func (c *checker) finish(pumps []*plan.Pump) *plan.Script {
-	script := &plan.Script{Streams: c.streams, Pumps: pumps, UsedColumns: make([]bool, len(c.catalog.Columns)+len(value.SourceColumns))}
+	script := &plan.Script{Streams: c.streams, Pumps: pumps, Folded: c.folded}
+	script.UsedColumns = make([]bool, len(c.catalog.Columns)+len(value.SourceColumns))
 	script.Optimize()
 	return script
 }

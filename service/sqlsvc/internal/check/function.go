@@ -98,12 +98,11 @@ func (f *userFunction) conversionCost(args []*expr.Expr) (cost int, ok bool) {
 
 // inline returns the function's body with the arguments in place of the parameters.
 func (c *checker) inline(call *syntax.Call, f *userFunction, args []*expr.Expr) *expr.Expr {
-	terms := make([]int, len(args))
 	for i, parameter := range f.parameters {
 		args[i] = located(call.Args[i])(expr.Assign(args[i], parameter))
-		terms[i] = termsOf(args[i], nil)
 	}
-	c.spend(call, termsOf(f.body, terms))
+	// Copying the body is work even if it folds to a constant. The caller pays for the result's size.
+	c.spend(call, f.body.Size())
 	return plan.MapColumns(f.body, func(parameter *expr.Expr) *expr.Expr { return args[parameter.Index] })
 }
 

@@ -1,11 +1,6 @@
 package check
 
-import (
-	"strings"
-
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/expr"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
-)
+import "github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 
 // Short code can stand for a large plan, through "*", user functions, aliases and named windows.
 // These limits apply after expansion, and bound both the time to compile and the work per row.
@@ -13,13 +8,10 @@ const (
 	maxColumns         = 2_000   // of a stream, a select list, or a list of keys
 	maxOperators       = 2_000   // sources, windows and sub-queries in a script
 	maxExpressionDepth = 1_000   // a + b + c has depth 3
-	maxExpressionTerms = 50_000  // columns, constants, operators and calls in one expression
+	maxExpressionTerms = 50_000  // the expr.Size of one expression
 	maxScriptTerms     = 500_000 // the same in a script
 	maxWindowMs        = 36_500 * 24 * 3_600_000
 	maxWindowRows      = 1<<31 - 1
-
-	bytesPerTerm    = 16  // a long string counts as several terms
-	termsPerPattern = 100 // each copy of a regular expression is compiled separately
 )
 
 // budget counts what a script has expanded to so far.
@@ -42,29 +34,4 @@ func limitColumns(at syntax.Node, count int) {
 	if count > maxColumns {
 		panic(syntax.Errorf(at, "this list has more than %d columns", maxColumns))
 	}
-}
-
-// termsOf returns the cost of a copy of e. If columnTerms is set, it gives the cost of each column.
-func termsOf(e *expr.Expr, columnTerms []int) (terms int) {
-	e.Walk(func(e *expr.Expr) bool {
-		if e.Op == expr.OpColumn && columnTerms != nil {
-			terms += columnTerms[e.Index]
-		} else {
-			terms += ownTerms(e)
-		}
-		return true
-	})
-	return terms
-}
-
-// ownTerms returns the cost of e without its arguments.
-func ownTerms(e *expr.Expr) int {
-	switch {
-	case e.IsConst():
-		return e.Value.Size() / bytesPerTerm
-	case e.Op == "SIMILAR TO", e.Op == "REGEX_REPLACE", strings.HasSuffix(e.Op, "_LOG_PARSE"),
-		e.Op == "SUBSTRING" && e.Args[1].Type.Kind.IsText():
-		return termsPerPattern + len(e.Type.Fields)
-	}
-	return 1 + len(e.Type.Fields)
 }

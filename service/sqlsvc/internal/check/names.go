@@ -16,19 +16,27 @@ func (c *checker) match(name syntax.Name, known []string) (string, bool) {
 	if !c.ignoreCase || name.Quoted {
 		return "", false
 	}
-	if slices.Contains(known, name.Spelling) {
-		return name.Spelling, true
+	found := matchIgnoringCase(name, known)
+	if found != "" {
+		c.folded[name.Span] = found
 	}
-	found := ""
+	return found, found != ""
+}
+
+// matchIgnoringCase returns the name as it was spelled, or else its only other spelling, or "".
+func matchIgnoringCase(name syntax.Name, known []string) (found string) {
+	if slices.Contains(known, name.Spelling) {
+		return name.Spelling
+	}
 	for _, candidate := range known {
 		if strings.EqualFold(candidate, name.Text) {
 			if found != "" && found != candidate {
-				return "", false
+				return ""
 			}
 			found = candidate
 		}
 	}
-	return found, found != ""
+	return found
 }
 
 // find is like match, but fails if there is no match.

@@ -17,7 +17,7 @@ func (b *selectBlock) bindOrder(keys []syntax.OrderKey) {
 		if e == nil {
 			e = s.bind(key.Expr)
 		}
-		b.spend(key.Expr, termsOf(e, nil))
+		b.spend(key.Expr, e.Size())
 		// Without GROUP BY, the first key defines the window and must stay first.
 		if key.NullsHigh && (i > 0 || b.grouped() && b.code.Stagger == nil) {
 			b.order = append(b.order, plan.SortKey{Expr: apply(key.Expr, "IS NULL", e), Descending: key.Descending})
@@ -32,8 +32,11 @@ func (b *selectBlock) selectedItem(key syntax.Expr) (found *expr.Expr) {
 	case *syntax.Number:
 		return b.items[b.integer("a position in ORDER BY", key, 1, len(b.items))-1].value
 	case *syntax.Reference:
+		if len(key.Parts) > 1 {
+			return nil
+		}
 		name, ok := b.match(key.Parts[0], namesOf(b.items))
-		if !ok || len(key.Parts) > 1 || name == rowTime {
+		if !ok || name == rowTime {
 			return nil
 		}
 		for _, item := range b.items {
@@ -64,7 +67,7 @@ func (b *selectBlock) sortGroups(node *plan.Aggregate) {
 	for i, key := range node.Order {
 		// HAVING runs later, but must still guard a key such as SUM(a) / SUM(b).
 		if b.having != nil && len(key.Expr.Args) > 0 {
-			b.spend(b.code.Having, termsOf(b.having, nil))
+			b.spend(b.code.Having, b.having.Size())
 			node.Order[i].Expr = choose(b.code.Having, b.having, key.Expr, nil)
 		}
 	}

@@ -19,6 +19,7 @@ func (c *checker) streamingQuery(q *syntax.Query) *relation {
 
 // query returns a relation whose node emits exactly its columns.
 func (c *checker) query(q *syntax.Query) *relation {
+	c.spend(q, 1)
 	if s, ok := q.Terms[0].(*syntax.Select); ok && len(q.Terms) == 1 {
 		return c.selectTerm(s, q.OrderBy)
 	}
@@ -63,7 +64,7 @@ func (c *checker) union(terms []syntax.Term) *relation {
 		// Rows are merged by time, so a column stays monotonic only as the same function of time.
 		for i, t := range branch.trends {
 			first.trends[i].approximate = first.trends[i].approximate || t.approximate
-			if common := first.trends[i].ofTime; common == nil || t.ofTime == nil || !expr.Equal(common, t.ofTime) {
+			if common := first.trends[i].ofTime; common == nil || !expr.Equal(common, t.ofTime) {
 				first.trends[i] = trend{}
 			}
 		}
@@ -102,7 +103,7 @@ func (c *checker) values(v *syntax.Values) *relation {
 		values := make([]value.Value, len(row))
 		for i, col := range row {
 			converted := evaluate(col.at, convert(col.at, col.value, types[i]))
-			c.spend(col.at, ownTerms(converted))
+			c.spend(col.at, converted.Size())
 			values[i] = converted.Value
 		}
 		node.Rows = append(node.Rows, values)

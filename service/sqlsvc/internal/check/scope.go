@@ -115,8 +115,11 @@ func (s scope) findColumn(parts []syntax.Name) (*column, []syntax.Name) {
 		if r == nil {
 			break
 		}
-		source, qualified := s.match(parts[0], r.sources)
-		if qualified = qualified && len(parts) > 1; qualified {
+		source, qualified := "", false
+		if len(parts) > 1 {
+			source, qualified = s.match(parts[0], r.sources)
+		}
+		if qualified {
 			if col := s.lookup(r, source, parts[1]); col != nil {
 				return col, parts[2:]
 			}

@@ -69,7 +69,7 @@ func (b *selectBlock) bindItems() {
 	for _, item := range b.code.Items {
 		if star, ok := item.Expr.(*syntax.Star); ok {
 			for _, col := range s.expand(star) {
-				b.spend(star, ownTerms(col.value))
+				b.spend(star, col.value.Size())
 				b.items = append(b.items, col)
 			}
 		} else {

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/expr"
@@ -21,7 +22,7 @@ func (c *checker) source(s *syntax.Source, named namedWindows) (r *relation) {
 	switch {
 	case s.Query == nil:
 		if r = c.scan(s.Name); name == "" {
-			name = s.Name.Text
+			name = cmp.Or(c.folded[s.Name.Span], s.Name.Text)
 		}
 	case s.Name.Text == "":
 		r = c.query(s.Query)

@@ -19,7 +19,7 @@ func (s scope) subquery(e *syntax.Subquery) *expr.Expr {
 	if operand == nil {
 		return s.exists(e, nil)
 	}
-	s.spend(e, termsOf(operand, nil))
+	s.spend(e, operand.Size())
 	found := s.exists(e, func(item *expr.Expr) *expr.Expr { return apply(e, "=", operand, item) })
 	if isConjunct(s.block.code.Where, e) {
 		return found // WHERE does not tell FALSE from UNKNOWN

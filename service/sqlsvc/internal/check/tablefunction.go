@@ -11,7 +11,10 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
-const maxForestFeatures = 30
+const (
+	maxForestFeatures   = 30
+	maxHotspotsFeatures = 1000
+)
 
 // signature describes the arguments that follow a table function's cursor.
 type signature struct {
@@ -85,7 +88,7 @@ func (t tableCall) numberOr(absent, i, least, most int) int {
 // column returns the position of the cursor's column that argument i names.
 func (t tableCall) column(i int) int {
 	text := t.text(t.describe(i), t.Args[i])
-	col := t.requireColumn(t.input, syntax.Name{Span: t.Args[i].Location(), Text: text, Spelling: text, Quoted: !t.ignoreCase})
+	col := t.requireColumn(t.input, syntax.Name{Span: t.Args[i].Location(), Text: text, Quoted: true})
 	return scope{clause: t.function}.requireComparable(t.Args[i], col.value).Index
 }
 
@@ -99,7 +102,7 @@ func (t tableCall) descending(i int) bool {
 	panic(syntax.Errorf(t.Args[i], "%s must be 'asc' or 'desc'", t.describe(i)))
 }
 
-func (t tableCall) features() (features []plan.Feature) {
+func (t tableCall) features(most int) (features []plan.Feature) {
 	for i, col := range t.input.columns {
 		if kind := col.value.Type.Kind; kind.IsInteger() || kind.IsFloat() {
 			features = append(features, plan.Feature{Name: col.name, Column: i})
@@ -108,21 +111,21 @@ func (t tableCall) features() (features []plan.Feature) {
 	if features == nil {
 		panic(syntax.Errorf(t.Query, "%s needs an integer, REAL or DOUBLE column; cast a DECIMAL to DOUBLE", t.function))
 	}
+	if len(features) > most {
+		panic(syntax.Errorf(t.Query, "%s takes at most %d numeric columns, not %d", t.function, most, len(features)))
+	}
 	return features
 }
 
 func (t tableCall) forest(explain bool) *relation {
 	node := &plan.Forest{
 		Input:       t.input.node,
-		Features:    t.features(),
+		Features:    t.features(maxForestFeatures),
 		Trees:       t.numberOr(100, 0, 1, 1000),
 		SampleSize:  t.numberOr(256, 1, 10, 1000),
 		TimeDecay:   t.numberOr(100_000, 2, 1, math.MaxInt32),
 		ShingleSize: t.numberOr(1, 3, 1, 30),
 		Explain:     explain,
-	}
-	if len(node.Features) > maxForestFeatures {
-		panic(syntax.Errorf(t.Query, "%s takes at most %d numeric columns, not %d", t.function, maxForestFeatures, len(node.Features)))
 	}
 	if node.TimeDecay < node.SampleSize {
 		panic(syntax.Errorf(t.Args[2], "%s cannot be less than the sample size, %d", t.describe(2), node.SampleSize))
@@ -138,7 +141,7 @@ func (t tableCall) forest(explain bool) *relation {
 }
 
 func (t tableCall) hotspots() *relation {
-	node := &plan.Hotspots{Input: t.input.node, Features: t.features(), WindowSize: t.number(0, 100, 1000)}
+	node := &plan.Hotspots{Input: t.input.node, Features: t.features(maxHotspotsFeatures), WindowSize: t.number(0, 100, 1000)}
 	radius := t.constant(t.describe(1), t.Args[1])
 	if !radius.Type.Kind.IsNumeric() || signOf(radius) <= 0 {
 		panic(syntax.Errorf(t.Args[1], "%s must be a positive number", t.describe(1)))

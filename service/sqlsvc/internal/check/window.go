@@ -15,6 +15,7 @@ type namedWindows map[string]syntax.Window
 func (c *checker) namedWindows(clause []syntax.NamedWindow) namedWindows {
 	named, seen := namedWindows{}, nameSet{}
 	for _, entry := range clause {
+		c.spend(entry.Name, 1)
 		seen.add("window", entry.Name)
 		named[entry.Name.Text] = named.complete(*entry.Window)
 	}
@@ -47,6 +48,7 @@ func (named namedWindows) complete(w syntax.Window) syntax.Window {
 
 func (c *checker) frame(w syntax.Window) plan.Frame {
 	for _, key := range w.OrderBy {
+		c.spend(key.Expr, 1)
 		if ref, ok := key.Expr.(*syntax.Reference); !ok || key.Descending || ref.Parts[len(ref.Parts)-1].Text != rowTime {
 			panic(syntax.Errorf(key.Expr, "a window is always ordered by ROWTIME; to use a time from the data, select it AS ROWTIME in a sub-query"))
 		}

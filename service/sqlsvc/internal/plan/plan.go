@@ -6,7 +6,10 @@
 // has been optimized.
 package plan
 
-import "github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+import (
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+)
 
 // ErrorStream is the name of the stream that receives rejected rows. SQL cannot read or write it.
 const ErrorStream = "error_stream"
@@ -23,6 +26,8 @@ type Script struct {
 	Pumps []*Pump
 	// UsedColumns says which of the input's columns, followed by value.SourceColumns, a pump reads.
 	UsedColumns []bool
+	// Folded maps each name in an ad-hoc query that matched only when ignoring case to the actual name.
+	Folded map[syntax.Span]string
 }
 
 // Stream is an in-application stream.

@@ -83,7 +83,8 @@ type parser struct {
 	tokens  []token
 	index   int
 	depth   int
-	sources []Name
+	sources []Name   // the streams and tables named so far
+	named   []Source // the entries of the enclosing WITH clauses
 	// roundingEnd is the index of the ")" of the innermost FLOOR or CEIL. A "TO unit" just before it
 	// belongs to that call, even if it could continue an interval qualifier.
 	roundingEnd int

@@ -1,9 +1,16 @@
 package syntax
 
+import "slices"
+
 func (p *parser) query() *Query {
 	p.enter()
 	defer p.leave()
 	first := p.peek()
+	if p.accept("WITH") {
+		outer := len(p.named)
+		defer func() { p.named = p.named[:outer] }()
+		p.with()
+	}
 	q := &Query{Terms: []Term{p.term()}}
 	for p.accept("UNION", "ALL") {
 		q.Terms = append(q.Terms, p.term())
@@ -19,6 +26,22 @@ func (p *parser) query() *Query {
 	return q
 }
 
+// with parses the entries of WITH. Each later use of their names becomes a sub-query.
+func (p *parser) with() {
+	if p.at("RECURSIVE") {
+		panic(Errorf(p.peek(), "WITH RECURSIVE is not supported"))
+	}
+	for more := true; more; more = p.accept(",") {
+		s := Source{Alias: p.name()}
+		if p.at("(") {
+			s.Columns = parenthesizedList(p, p.name)
+		}
+		p.expect("AS")
+		s.Query = p.subquery()
+		p.named = append(p.named, s)
+	}
+}
+
 // atSubquery reports whether a parenthesized query comes next, as opposed to a parenthesized join
 // or expression that merely starts with one.
 func (p *parser) atSubquery() bool {
@@ -26,7 +49,7 @@ func (p *parser) atSubquery() bool {
 		t := p.peekAt(offset)
 		if !t.is("(") {
 			after := p.peekAt(offset + 1)
-			return t.is("SELECT") || t.is("VALUES") && !after.is(",") && !after.is(")")
+			return t.is("SELECT") || t.is("WITH") || t.is("VALUES") && !after.is(",") && !after.is(")")
 		}
 		if after := p.tokens[t.closing+1]; t.closing > 0 && !after.is(")") && !after.is("UNION") && !after.is("ORDER") {
 			break
@@ -50,8 +73,6 @@ func (p *parser) term() Term {
 	case p.accept("VALUES"):
 		rows := list(p, p.valuesRow)
 		return &Values{Span: p.since(first), Rows: rows}
-	case p.at("WITH"):
-		panic(Errorf(first, "WITH is not supported; use a sub-query in FROM, or a stream and a pump"))
 	}
 	return p.selectTerm()
 }
@@ -204,21 +225,33 @@ func (p *parser) source() From {
 	case p.at("UNNEST", "("), p.at("LATERAL", "("), p.at("LATERAL", "TABLE"):
 		panic(Errorf(first, "%s is not supported", first))
 	default:
-		s.Name = p.name()
-		p.sources = append(p.sources, s.Name)
-		if p.atAny("-", ".") {
-			panic(Errorf(p.peek(), "unexpected %s; a name that contains it needs double quotes", p.peek()))
-		}
+		*s = p.namedSource()
 	}
 	s.Over = p.over()
-	if s.Alias = p.alias(); s.Alias.Text != "" && p.at("(") {
-		s.Columns = parenthesizedList(p, p.name)
+	if alias := p.alias(); alias.Text != "" {
+		if s.Alias = alias; p.at("(") {
+			s.Columns = parenthesizedList(p, p.name)
+		}
 	}
 	if s.Over == nil {
 		s.Over = p.over()
 	}
 	s.Span = p.since(first)
 	return s
+}
+
+func (p *parser) namedSource() Source {
+	name := p.name()
+	if p.atAny("-", ".") {
+		panic(Errorf(p.peek(), "unexpected %s; a name that contains it needs double quotes", p.peek()))
+	}
+	for _, s := range slices.Backward(p.named) {
+		if s.Alias.Text == name.Text {
+			return s
+		}
+	}
+	p.sources = append(p.sources, name)
+	return Source{Name: name}
 }
 
 func (p *parser) namedWindow() NamedWindow {
