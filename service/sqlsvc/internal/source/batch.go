@@ -20,6 +20,8 @@ type Batch struct {
 	Records, Bytes int
 	// BehindMs is the age of the last record if more were waiting, and otherwise 0.
 	BehindMs int64
+	// AllColumns means that Feed.DecodeAll applied to the rows.
+	AllColumns bool
 
 	rows []value.Row
 	runs []run

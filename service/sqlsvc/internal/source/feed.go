@@ -36,15 +36,19 @@ type Config struct {
 	TimeMs         int64 // the least ROWTIME, which is the bound of the last batch when resuming
 	// OnProcessed, if set, receives the outcome of pre-processing each batch.
 	OnProcessed func(records []Record, took time.Duration, err error)
+	// OnRecovered, if set, is called when the cause of an error of Next is gone. Next may then wait
+	// for records for a long time.
+	OnRecovered func()
 }
 
 // Feed produces the input of an engine. It holds no goroutine between calls. Only DecodeAll is safe
 // for concurrent use.
 type Feed struct {
-	env    Env
-	cfg    Config
-	reader *reader
-	timeMs int64
+	env     Env
+	cfg     Config
+	reader  *reader
+	timeMs  int64
+	failing bool
 
 	wantAll  atomic.Bool
 	all      bool   // the value of wantAll for which decoders were made
@@ -80,6 +84,10 @@ var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 // NewFeed returns a Feed. It fails if the schema is invalid, but does not look for the source yet.
 func (e Env) NewFeed(cfg Config) (*Feed, error) {
 	f := &Feed{env: e, cfg: cfg, timeMs: cfg.TimeMs, reader: newReader(e, cfg.Input.Source, cfg.Cursor, cfg.ArrivalTime)}
+	f.reader.onHealthy = f.recovered
+	if e.Strict {
+		f.reader.upstream = &cfg.Input.Upstream
+	}
 	return f, f.makeDecoders(false)
 }
 
@@ -112,8 +120,10 @@ func (f *Feed) Next(ctx context.Context, timerMs int64) (*Batch, error) {
 		f.buffers = nil
 	}
 	if err := f.fill(ctx, timerMs); err != nil {
+		f.failing = true
 		return nil, err
 	}
+	f.recovered()
 	if all := f.wantAll.Load(); all != f.all {
 		if err := f.makeDecoders(all); err != nil {
 			return nil, err
@@ -127,12 +137,23 @@ func (f *Feed) Next(ctx context.Context, timerMs int64) (*Batch, error) {
 	return f.assemble(parts), nil
 }
 
+func (f *Feed) recovered() {
+	if f.failing && f.cfg.OnRecovered != nil {
+		f.cfg.OnRecovered()
+	}
+	f.failing = false
+}
+
 // Tick returns a batch without rows. It lets processing time pass while Next fails.
 func (f *Feed) Tick() *Batch {
 	if !f.cfg.ArrivalTime {
 		f.timeMs = max(f.timeMs, f.env.Now().UnixMilli())
 	}
-	return &Batch{Bound: f.timeMs}
+	b := &Batch{Bound: f.timeMs}
+	if len(f.pending) > 0 {
+		b.BehindMs = max(f.env.Now().UnixMilli()-f.pending[0].ArrivedMs, 1)
+	}
+	return b
 }
 
 // fill reads and pre-processes records, unless some are pending or the timer comes first.
@@ -265,7 +286,7 @@ func (f *Feed) sourceColumns(r *Record, used []bool) (columns [4]value.Value) {
 // assemble gives the decoded records their times and consumes them.
 func (f *Feed) assemble(parts []part) *Batch {
 	b, width, nowMs := &f.buffers.batch, len(f.used), f.env.Now().UnixMilli()
-	*b = Batch{rows: b.rows[:0], runs: b.runs[:0], Bytes: f.uncounted}
+	*b = Batch{rows: b.rows[:0], runs: b.runs[:0], Bytes: f.uncounted, AllColumns: f.all}
 	f.uncounted = 0
 	f.Tick()
 	for _, p := range parts {

@@ -66,6 +66,9 @@ type reader struct {
 	from    app.Resource
 	name    string // the full name of from
 	ordered bool
+	// upstream, if set, is the only data stream that may be read through a delivery stream.
+	upstream  *string
+	onHealthy func() // called before each wait; may be nil
 
 	// cursor is advanced by the caller, which must have consumed one read before the next.
 	cursor   Cursor
@@ -97,6 +100,9 @@ func (r *reader) read(ctx context.Context, limit int, untilMs int64, deadline ti
 		if err == nil && !r.canProceed() {
 			if r.watermarkMs() >= untilMs || !deadline.IsZero() && !time.Now().Before(deadline) {
 				return nil, nil
+			}
+			if r.onHealthy != nil {
+				r.onHealthy()
 			}
 			err = r.wait(ctx, untilMs, deadline)
 		}
@@ -141,6 +147,9 @@ func (r *reader) lookup() (*metadata.Stream, error) {
 		d, err := r.env.Broker.LookupDelivery(name)
 		if err != nil {
 			return nil, err
+		}
+		if !d.OwnSource && r.upstream != nil && d.Source != *r.upstream {
+			return nil, stream.Errorf(stream.CodeAccessDenied, "The source %s now reads another data stream than when access was checked. Update or restart the application.", r.from.ARN)
 		}
 		name = d.Source
 	}

@@ -24,6 +24,7 @@ const NoTimer = math.MaxInt64
 type Env struct {
 	Broker    *broker.Broker
 	Home      stream.Realm
+	Strict    bool                 // policies apply, so app.Input.Upstream is enforced
 	Functions processing.Functions // nil if the node runs none
 	// OpenObject opens an object on behalf of an account.
 	OpenObject func(ctx context.Context, account, bucket, key string) (io.ReadCloser, error)

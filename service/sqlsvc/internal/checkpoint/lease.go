@@ -1,0 +1,202 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// MaxRecords and MaxRecordBytes limit the output of one Change.
+	MaxRecords     = 9000
+	MaxRecordBytes = 4 << 20
+
+	// txnChunks is how many chunks one transaction writes.
+	txnChunks = 8
+	// maxPointDeletes is how many chunks are deleted one by one, which is cheaper than a range.
+	maxPointDeletes = 256
+)
+
+// ErrFenced means that another owner, or a later generation, has the application.
+var ErrFenced = errors.New("another node has taken over the application")
+
+// Lease is the right to change a checkpoint. It ends when someone else acquires one, so safety
+// depends on no clock. It is not safe for concurrent use, and must be dropped after any error.
+type Lease struct {
+	// OnRetry, if set, receives each temporary error of a commit, and nil after a success.
+	OnRetry func(error)
+
+	store     *kv.Store
+	partition kv.Partition
+	head      head
+	revision  uint64
+}
+
+// Acquire takes the lease of an application for one of its generations.
+func Acquire(ctx context.Context, store *kv.Store, id string, generation int64) (*Lease, error) {
+	l := &Lease{store: store, partition: Partition(id)}
+	item, err := store.Get(ctx, l.partition, []byte(headKey))
+	if err != nil {
+		return nil, err
+	}
+	if l.head, err = decodeHead(item); err != nil {
+		return nil, err
+	}
+	if l.head.Generation > generation {
+		return nil, ErrFenced
+	}
+	l.revision, l.head.Owner, l.head.Generation = item.Revision, rand.Text(), generation
+	var txn kv.Txn
+	for prefix, s := range map[string]span{setupPrefix: l.head.Setup, logPrefix: l.head.Log} {
+		uncommitted := span{s.Next, math.MaxUint64}.keys(prefix)
+		page, err := store.Scan(ctx, l.partition, kv.Query{Range: uncommitted, MaxItems: 1})
+		if err != nil {
+			return nil, err
+		}
+		if len(page.Items) > 0 {
+			txn.DeleteRanges = append(txn.DeleteRanges, uncommitted)
+		}
+	}
+	return l, l.commit(ctx, l.head, txn)
+}
+
+// Progress returns the committed progress.
+func (l *Lease) Progress() Progress { return l.head.Progress }
+
+// Setup returns the entries of the last Change.Setup, or none if there is no checkpoint.
+func (l *Lease) Setup(ctx context.Context) ([][]byte, error) {
+	return l.read(ctx, setupPrefix, l.head.Setup)
+}
+
+// Log returns the last snapshot, followed by the steps since then.
+func (l *Lease) Log(ctx context.Context) ([][]byte, error) { return l.read(ctx, logPrefix, l.head.Log) }
+
+func (l *Lease) read(ctx context.Context, prefix string, s span) ([][]byte, error) {
+	var chunks [][]byte
+	for q := (&kv.Query{Range: s.keys(prefix)}); q != nil && s.First < s.Next; {
+		page, err := l.store.Scan(ctx, l.partition, *q)
+		if err != nil {
+			return nil, err
+		}
+		for _, item := range page.Items {
+			chunks = append(chunks, item.Value)
+		}
+		q = page.Next
+	}
+	if uint64(len(chunks)) == s.Next-s.First {
+		return Entries(slices.Concat(chunks...)).split()
+	}
+	if err := l.commit(ctx, l.head, kv.Txn{}); err != nil { // a new owner may have replaced them
+		return nil, err
+	}
+	return nil, unreadable("chunks are missing")
+}
+
+// Change is an atomic change of a checkpoint.
+type Change struct {
+	// Setup, unless it is empty, replaces the entries that say how to interpret the log.
+	Setup Entries
+	// Log is appended to the log, or replaces it if Snapshot is set.
+	Log      Entries
+	Snapshot bool
+	Progress Progress
+	Output   []Output
+}
+
+// Merge adds the effect of a later change, whose memory c takes over.
+func (c *Change) Merge(later Change) {
+	if len(later.Setup) > 0 {
+		c.Setup = later.Setup
+	}
+	if later.Snapshot {
+		c.Log, c.Snapshot = later.Log, true
+	} else {
+		c.Log = append(c.Log, later.Log...)
+	}
+	c.Progress, c.Output = later.Progress, append(c.Output, later.Output...)
+}
+
+// Commit applies a change, retrying temporary errors until ctx ends. Chunks that do not fit into
+// the transaction are written ahead of it, where no reader looks until the head includes them.
+func (l *Lease) Commit(ctx context.Context, c Change) error {
+	next := l.head
+	next.Progress = c.Progress
+	var txn kv.Txn
+	next.Setup.write(&txn, setupPrefix, c.Setup, len(c.Setup) > 0)
+	next.Log.write(&txn, logPrefix, c.Log, c.Snapshot)
+	for ; len(txn.Put) > txnChunks; txn.Put = txn.Put[txnChunks:] {
+		if err := l.commit(ctx, l.head, kv.Txn{Put: txn.Put[:txnChunks:txnChunks]}); err != nil {
+			return err
+		}
+	}
+	next.emit(&txn, c.Output)
+	return l.commit(ctx, next, txn)
+}
+
+func (s *span) write(txn *kv.Txn, prefix string, data []byte, replace bool) {
+	if replace && s.Next-s.First > maxPointDeletes {
+		txn.DeleteRanges, s.First = append(txn.DeleteRanges, s.keys(prefix)), s.Next
+	}
+	for ; replace && s.First < s.Next; s.First++ {
+		txn.Delete = append(txn.Delete, numberedKey(prefix, s.First))
+	}
+	for chunk := range slices.Chunk(data, chunkBytes) {
+		txn.Put = append(txn.Put, kv.Put{Key: numberedKey(prefix, s.Next), Value: chunk})
+		s.Next++
+	}
+}
+
+// commit applies txn together with a new head. Repeating it is safe, because the head falsifies
+// the condition.
+func (l *Lease) commit(ctx context.Context, next head, txn kv.Txn) error {
+	next.Sequence = l.head.Sequence + 1
+	row, err := next.encode()
+	if err != nil {
+		return err
+	}
+	txn.If = []kv.Condition{{Key: []byte(headKey), Revision: l.revision}}
+	txn.Put = append(txn.Put, kv.Put{Key: []byte(headKey), Value: row})
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		revision, err := l.store.Commit(ctx, l.partition, txn)
+		if _, changed := errors.AsType[*kv.ConditionError](err); changed {
+			var item kv.Item
+			if item, err = l.store.Get(ctx, l.partition, []byte(headKey)); err == nil && !bytes.Equal(item.Value, row) {
+				return ErrFenced
+			}
+			revision = item.Revision // an earlier attempt was applied
+		}
+		if err != nil && (ctx.Err() != nil || !stream.CodeOf(err).Retryable()) {
+			return err
+		}
+		if l.OnRetry != nil {
+			l.OnRetry(err)
+		}
+		if err == nil {
+			l.head, l.revision = next, revision
+			return nil
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Delete removes the checkpoint and the undelivered output, which ends the lease.
+func (l *Lease) Delete(ctx context.Context) error {
+	for _, t := range l.Targets() {
+		if err := l.Discard(ctx, t); err != nil {
+			return err
+		}
+	}
+	_, err := l.store.Commit(ctx, l.partition, kv.Txn{DeleteRanges: []kv.Range{{}}})
+	return err
+}

@@ -1,0 +1,69 @@
+package runner
+
+import (
+	"fmt"
+	"math"
+	"runtime/debug"
+	"sync"
+)
+
+// maxStateLimit keeps a snapshot within the size of a checkpoint's entry.
+const maxStateLimit = 2 << 30
+
+func defaultMemory() int64 {
+	if heap := debug.SetMemoryLimit(-1); heap < math.MaxInt64 { // a negative argument only reads it
+		return heap / 3
+	}
+	return 1 << 30
+}
+
+// budget limits the state of all applications and previews on a node.
+type budget struct {
+	limit int64
+
+	mu       sync.Mutex
+	reserved int64 // by previews, which must never cause an application to stop
+	total    int64 // of sizes
+	sizes    map[*session]int64
+}
+
+func newBudget(limit int64) *budget { return &budget{limit: limit, sizes: map[*session]int64{}} }
+
+// set records the size of a session's state. While the node is over its limit, it stops the
+// largest application, so that one that leaks cannot stop those that happen to grow after it.
+func (b *budget) set(s *session, bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.total += bytes - b.sizes[s]
+	if b.sizes[s] = bytes; bytes == 0 {
+		delete(b.sizes, s)
+	}
+	for b.total > b.limit {
+		largest := s
+		for other, size := range b.sizes {
+			if size > b.sizes[largest] {
+				largest = other
+			}
+		}
+		largest.abort(failure{fmt.Errorf("the applications on the node exceeded its limit of %d bytes of state, and this one was the largest, "+
+			"with %d bytes; use shorter windows or fewer keys, or give the node more memory", b.limit, b.sizes[largest])})
+		b.total -= b.sizes[largest]
+		delete(b.sizes, largest)
+	}
+}
+
+// Reserve sets aside memory for a preview, if the applications and other previews leave that much.
+func (r *Runner) Reserve(bytes int64) (release func(), ok bool) {
+	b := r.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.total+b.reserved+bytes > b.limit {
+		return nil, false
+	}
+	b.reserved += bytes
+	return sync.OnceFunc(func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.reserved -= bytes
+	}), true
+}

@@ -1,0 +1,109 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// stopGrace is how long a stopping application may take to commit, and then to deliver its output.
+// Nothing is lost if that is not enough: the next start resumes from the last commit.
+const stopGrace = 2 * time.Second
+
+// failure is an error that another attempt would repeat. It stops the application.
+type failure struct{ error }
+
+func (f failure) Unwrap() error { return f.error }
+
+// serve does what one generation of an application requires, until that is done or ctx ends.
+func (r *Runner) serve(ctx context.Context, a app.Summary) {
+	log := r.cfg.Logger.With("application", r.fullName(a.Key))
+	var reason string
+	for pause := backoff(0); ; {
+		var err error
+		began := time.Now()
+		if reason != "" {
+			err = r.cfg.Apps.Stopped(ctx, a, reason)
+		} else {
+			err = r.attempt(ctx, a)
+		}
+		if f, failed := errors.AsType[failure](err); failed {
+			reason = f.Error()
+			log.Error("stopping a SQL application", "reason", reason)
+			continue
+		}
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if !errors.Is(err, checkpoint.ErrFenced) && !stream.CodeOf(err).Retryable() {
+			log.Warn("cannot run a SQL application; will retry", "error", err)
+		}
+		if time.Since(began) > time.Minute {
+			pause = 0
+		}
+		if !pause.wait(ctx) {
+			return
+		}
+	}
+}
+
+func (r *Runner) attempt(ctx context.Context, seen app.Summary) error {
+	lease, err := checkpoint.Acquire(ctx, r.cfg.KV, seen.ID, seen.Generation)
+	if err != nil {
+		return err
+	}
+	// The definition is read under the lease. Otherwise a slow node could run an application that
+	// has been stopped, or create the checkpoint of a deleted one again.
+	a, err := r.cfg.Apps.Get(ctx, seen.Key)
+	switch {
+	case stream.CodeOf(err) == stream.CodeNotFound || err == nil && a.ID != seen.ID:
+		return lease.Delete(ctx)
+	case err != nil || a.Generation != seen.Generation || a.Status == app.Ready:
+		return err
+	case a.Status == app.Stopping:
+		r.awaitDelivery(ctx, a.ID, lease.Targets(), false)
+		return r.cfg.Apps.Stopped(ctx, seen, "")
+	case a.Status == app.Deleting:
+		return r.remove(ctx, a, lease)
+	}
+	if reason := a.RestoreReason(r.cfg.ClusterID()); reason != "" {
+		return failure{errors.New(reason)}
+	}
+	return r.runSession(ctx, a, lease)
+}
+
+func (r *Runner) remove(ctx context.Context, a *app.Application, lease *checkpoint.Lease) error {
+	r.awaitDelivery(ctx, a.ID, lease.Targets(), false)
+	last, err := loadSetup(ctx, lease)
+	if last != nil {
+		err = r.cfg.Source.Release(ctx, last.Definition.Input.Source, a.ID)
+	}
+	if _, unreadable := errors.AsType[failure](err); err != nil && !unreadable {
+		return err
+	}
+	if err := lease.Delete(ctx); err != nil {
+		return err
+	}
+	return r.cfg.Apps.Remove(ctx, a.Summary)
+}
+
+// awaitDelivery waits up to stopGrace until the targets that are queues, or else those that are
+// streams, are empty or failing.
+func (r *Runner) awaitDelivery(ctx context.Context, id string, targets []checkpoint.Target, queues bool) {
+	ctx, cancel := context.WithTimeout(ctx, stopGrace)
+	defer cancel()
+	for _, t := range targets {
+		for (t.Queue != "") == queues {
+			bytes, problem, err := checkpoint.Backlog(ctx, r.cfg.KV, id, t)
+			if err != nil || bytes == 0 || problem != "" || !sleep(ctx, settlePause) {
+				break
+			}
+		}
+	}
+}
+
+func (r *Runner) fullName(k app.Key) string { return r.cfg.Source.Home.Full(k.Realm, k.Name) }

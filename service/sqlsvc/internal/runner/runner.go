@@ -1,0 +1,217 @@
+// Package runner runs SQL applications.
+//
+// An application runs on the node that leads the key-value group of its checkpoint. Raft therefore
+// detects failures and chooses the successor, an idle application sends no heartbeats, and commits
+// are not forwarded. Two nodes may believe that they lead; the checkpoint's lease fences one.
+//
+//	source.Feed -> session (engine) -> committer -> checkpoint -> outbox -> stream
+//	                                                           -> queue  -> function
+package runner
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
+)
+
+const (
+	// leadershipInterval is how often a node checks which applications are its own.
+	leadershipInterval = 250 * time.Millisecond
+	// reloadInterval is how often it looks for changes whose announcement it has missed.
+	reloadInterval = 2 * time.Second
+	// settlePause lets a burst of changes cause one reload or announcement.
+	settlePause = 10 * time.Millisecond
+
+	defaultBacklogBytes = 32 << 20
+)
+
+// Config configures a Runner.
+type Config struct {
+	Source    source.Env
+	KV        *kv.Store
+	Apps      *app.Store
+	Logger    *slog.Logger
+	ClusterID func() string // as in app.Run.Cluster
+
+	// Memory limits the state of all applications on this node. The default is a third of the
+	// heap's limit.
+	Memory int64
+	// StateLimit limits the state of one application. The default is Memory, and the maximum 2 GiB.
+	StateLimit int64
+	// BacklogBytes is how much undelivered output pauses an application; 32 MiB for each destination.
+	BacklogBytes int64
+}
+
+// Runner runs one node's share of the applications. It is safe for concurrent use.
+type Runner struct {
+	cfg    Config
+	broker *broker.Broker
+	budget *budget
+	wake   signal
+
+	mu       sync.Mutex
+	known    []app.Summary
+	sessions map[string]*session // by application ID
+}
+
+const callWake broker.ServiceCall[cluster.Empty, cluster.Empty] = "sql.wake"
+
+// New returns a Runner and registers its peer calls.
+func New(cfg Config) *Runner {
+	cfg.Memory = cmp.Or(cfg.Memory, defaultMemory())
+	cfg.StateLimit = min(cmp.Or(cfg.StateLimit, cfg.Memory), cfg.Memory, maxStateLimit)
+	cfg.BacklogBytes = cmp.Or(cfg.BacklogBytes, defaultBacklogBytes)
+	r := &Runner{cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(cfg.Memory), wake: newSignal(), sessions: map[string]*session{}}
+	callWake.Handle(r.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
+		r.wake.notify()
+		return cluster.Empty{}, nil
+	})
+	callActivity.Handle(r.broker, r.handleActivity)
+	callTail.Handle(r.broker, r.handleTail)
+	return r
+}
+
+// worker is the goroutine that serves one generation of an application.
+type worker struct {
+	generation int64
+	stop       context.CancelFunc
+	done       chan struct{}
+}
+
+// Run runs applications until ctx ends, and then lets each commit what it has processed.
+func (r *Runner) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	changed, reloaded := r.cfg.Apps.Changed(), newSignal()
+	running.Go(func() { r.announce(ctx, changed) })
+	running.Go(func() { r.follow(ctx, reloaded) })
+	workers := map[string]worker{}
+	for ctx.Err() == nil {
+		own, anyBusy := r.own()
+		for id, w := range workers {
+			if a, ok := own[id]; !ok || a.Generation != w.generation {
+				w.stop()
+			}
+			select {
+			case <-w.done:
+				w.stop()
+				delete(workers, id)
+			default:
+			}
+		}
+		for id, a := range own {
+			if _, ok := workers[id]; ok {
+				continue
+			}
+			ctx, stop := context.WithCancel(ctx)
+			w := worker{a.Generation, stop, make(chan struct{})}
+			workers[id] = w
+			running.Go(func() {
+				r.serve(ctx, *a)
+				<-ctx.Done() // until the list shows the result, so that it is not served again
+				close(w.done)
+				reloaded.notify()
+			})
+		}
+		var tick <-chan time.Time
+		if anyBusy {
+			tick = time.After(leadershipInterval)
+		}
+		select {
+		case <-reloaded:
+		case <-tick:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// own returns the applications that this node must serve, and whether any node has some.
+func (r *Runner) own() (own map[string]*app.Summary, anyBusy bool) {
+	own = map[string]*app.Summary{}
+	known := r.applications()
+	for i := range known {
+		if a := &known[i]; a.Status != app.Ready {
+			if anyBusy = true; r.cfg.KV.Leads(checkpoint.Partition(a.ID)) {
+				own[a.ID] = a
+			}
+		}
+	}
+	return own, anyBusy
+}
+
+func (r *Runner) applications() []app.Summary {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.known
+}
+
+// follow keeps the list of applications current.
+func (r *Runner) follow(ctx context.Context, reloaded signal) {
+	var seen uint64
+	for woken := false; ctx.Err() == nil; sleep(ctx, settlePause) {
+		pause := reloadInterval
+		if woken || r.cfg.KV.InUse() {
+			if revision, err := r.reload(ctx, seen); err != nil {
+				pause = leadershipInterval
+			} else if revision != seen {
+				seen = revision
+				reloaded.notify()
+			}
+		}
+		select {
+		case <-r.wake:
+			woken = true
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (r *Runner) reload(ctx context.Context, seen uint64) (revision uint64, err error) {
+	if revision, err = r.cfg.Apps.Revision(ctx); err != nil || revision == seen {
+		return revision, err
+	}
+	all, err := r.cfg.Apps.All(ctx)
+	if err == nil {
+		r.mu.Lock()
+		r.known = all
+		r.mu.Unlock()
+	}
+	return revision, err
+}
+
+// announce tells all nodes about the changes made through this one.
+func (r *Runner) announce(ctx context.Context, changed <-chan struct{}) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+		changed = r.cfg.Apps.Changed()
+		r.wake.notify()
+		for _, node := range r.broker.Topology().Nodes {
+			if c := r.broker.Cluster(); c.Standalone() || node.ID == c.NodeID() || node.State == metadata.NodeRemoved {
+				continue
+			}
+			calls.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
+				defer cancel()
+				_, _ = callWake.At(ctx, r.broker, node.ID, cluster.Empty{}) // the node also polls
+			})
+		}
+		sleep(ctx, settlePause)
+	}
+}

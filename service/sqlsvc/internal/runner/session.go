@@ -1,0 +1,194 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
+)
+
+// timerSpacingMs separates steps without records. On arrival time each may cost a log entry.
+const timerSpacingMs = 20
+
+// session runs one definition under one lease.
+type session struct {
+	runner  *Runner
+	app     *app.Application
+	program *engine.Program
+	log     *slog.Logger
+	meter   *meter
+	taps    *taps
+
+	// stopping ends when the session should read no more input, and ctx when it must give up.
+	stopping, ctx context.Context
+	abort         context.CancelCauseFunc
+	helpers       sync.WaitGroup
+	committer     *committer
+
+	// The rest belongs to the goroutine that runs the engine.
+	machine  *machine
+	progress checkpoint.Progress // after the last complete step
+}
+
+// runSession runs an application until stopping ends, which is not an error.
+func (r *Runner) runSession(stopping context.Context, a *app.Application, lease *checkpoint.Lease) (err error) {
+	s := &session{runner: r, app: a, log: r.cfg.Logger.With("application", r.fullName(a.Key))}
+	s.meter, s.taps = newMeter(s), newTaps()
+	s.committer = newCommitter(s, lease)
+	s.ctx, s.abort = context.WithCancelCause(context.WithoutCancel(stopping))
+	var stop context.CancelFunc
+	s.stopping, stop = context.WithCancel(s.ctx)
+	defer stop()
+	windDown := sync.OnceFunc(func() {
+		stop()
+		grace := time.AfterFunc(stopGrace, func() { s.abort(context.DeadlineExceeded) })
+		context.AfterFunc(s.ctx, func() { grace.Stop() })
+	})
+	defer context.AfterFunc(stopping, windDown)()
+
+	err = s.guard(func() error { return s.run(lease) })
+	if s.ctx.Err() != nil {
+		err = context.Cause(s.ctx) // err is only its consequence
+	}
+	windDown()
+	if s.committer.flush() == nil {
+		r.awaitDelivery(s.ctx, a.ID, s.queues(), true)
+	}
+	s.abort(context.Canceled)
+	s.helpers.Wait()
+	r.publish(a.ID, nil)
+	r.budget.set(s, 0)
+	if stopping.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// guard turns a panic into the failure of this application alone.
+func (s *session) guard(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			s.log.Error("a SQL application panicked", "panic", p, "stack", string(debug.Stack()))
+			err = failure{fmt.Errorf("internal error: %v", p)}
+		}
+	}()
+	return f()
+}
+
+// spawn runs f beside the engine. The session ends when f returns.
+func (s *session) spawn(f func() error) { s.helpers.Go(func() { s.abort(s.guard(f)) }) }
+
+func (s *session) run(lease *checkpoint.Lease) (err error) {
+	if s.program, err = compile(&s.app.Definition); err != nil {
+		return failure{err}
+	}
+	s.runner.publish(s.app.ID, s)
+	if err := s.open(lease); err != nil {
+		return err
+	}
+	// As on AWS, an application with a missing table or a malformed mapping reaches RUNNING.
+	waitingForTable, err := s.loadTable()
+	if err != nil {
+		return err
+	}
+	if err := s.committer.flush(); err != nil {
+		return err
+	}
+	s.retainSource()
+	feed, err := s.newFeed()
+	s.meter.report("input", err)
+	s.helpers.Go(s.reportStarted)
+	if err != nil {
+		<-s.stopping.Done()
+		return nil
+	}
+	for pause := backoff(0); waitingForTable && pause.wait(s.stopping); {
+		if waitingForTable, err = s.loadTable(); err != nil {
+			return err
+		}
+	}
+	s.taps.setFeed(feed)
+	return s.process(feed)
+}
+
+func (s *session) reportStarted() {
+	for pause := backoff(0); s.app.Status != app.Running; {
+		if s.runner.cfg.Apps.Started(s.stopping, s.app.Summary) == nil || !pause.wait(s.stopping) {
+			return
+		}
+	}
+}
+
+func (s *session) newFeed() (*source.Feed, error) {
+	used := s.program.UsedColumns()
+	if slices.ContainsFunc(s.app.Outputs, func(o app.Output) bool { return s.isInput(o.Stream) }) {
+		used = nil
+	}
+	return s.runner.cfg.Source.NewFeed(source.Config{
+		Input: s.app.Input, ApplicationARN: s.app.ARN(), Used: used, ArrivalTime: s.app.Run.ArrivalTime,
+		Cursor: s.progress.Cursor, TimeMs: s.progress.TimeMs, OnProcessed: s.meter.preprocessed,
+		OnRecovered: func() { s.meter.report("input", nil) },
+	})
+}
+
+func (s *session) isInput(stream string) bool { return slices.Contains(s.app.Input.Streams(), stream) }
+
+// process passes batches to the engine until the session stops.
+func (s *session) process(feed *source.Feed) error {
+	var pause backoff
+	var earliestMs int64
+	for s.stopping.Err() == nil {
+		timerMs, ok := s.machine.instance.NextTimer()
+		if !ok {
+			timerMs = source.NoTimer
+		}
+		batch, err := feed.Next(s.stopping, max(timerMs, earliestMs))
+		if err == nil {
+			pause = 0
+		} else {
+			if s.stopping.Err() != nil {
+				break
+			}
+			s.meter.report("input", err)
+			pause.wait(s.stopping)
+			if batch = feed.Tick(); batch.Bound < timerMs {
+				s.meter.behind(batch.BehindMs)
+				continue
+			}
+		}
+		if earliestMs = 0; batch.Records == 0 {
+			earliestMs = batch.Bound + timerSpacingMs
+		}
+		s.meter.read(batch)
+		s.taps.subscribe(s.machine.instance, batch.AllColumns)
+		if err := s.execute(step{batch: batch, cursor: feed.Cursor()}); err != nil {
+			return err
+		}
+		s.meter.finished()
+	}
+	return nil
+}
+
+// retainSource keeps a delivery stream from deleting the records that follow the last commit.
+func (s *session) retainSource() {
+	const interval = 10 * time.Second
+	if s.app.Input.Source.Kind != app.Delivery {
+		return
+	}
+	hold := s.runner.cfg.Source.NewHold(s.app.Input.Source, s.app.ID)
+	s.helpers.Go(func() {
+		for ok := true; ok; ok = sleep(s.stopping, interval) {
+			if err := hold.Move(s.stopping, s.committer.cursor()); s.stopping.Err() == nil {
+				s.meter.report("input retention", err)
+			}
+		}
+	})
+}
