@@ -21,7 +21,6 @@ type Manager struct {
 	Apps *app.Store
 	// ClusterID returns the value for app.Run.Cluster.
 	ClusterID func() string
-	Strict    bool
 
 	discoveries atomic.Int32 // in progress
 }
