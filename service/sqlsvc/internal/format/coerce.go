@@ -17,6 +17,7 @@ type column struct {
 	kind   value.Kind
 	used   bool
 	index  int
+	day    dayCache
 	typ    value.Type
 	name   string
 }
@@ -98,6 +99,9 @@ func (c *column) parse(text string) (value.Value, bool) {
 		b, err := hex.DecodeString(text[2 : len(text)-1])
 		return value.OfText(cast.Fit(string(b), c.typ)), err == nil
 	case value.Timestamp:
+		if v, ok := c.day.parse(text); ok {
+			return v, true
+		}
 		n, ok = cast.ParseTimestamp(text)
 	case value.Date:
 		n, ok = cast.ParseDate(text)

@@ -24,7 +24,7 @@ func newCSVReader(rowDelimiter, columnDelimiter string) *csvReader {
 		columnDelimiter: delimiterUnescaper.Replace(cmp.Or(columnDelimiter, ",")),
 	}
 	if r.rowDelimiter == "\r\n" {
-		r.rowDelimiter = "\n" // which matches both line ends
+		r.rowDelimiter = "\n" // which matches LF, CRLF and CR
 	}
 	for _, c := range []byte{'\r', r.rowDelimiter[0], r.columnDelimiter[0]} {
 		r.startsDelimiter[c] = true
@@ -42,13 +42,15 @@ func (r *csvReader) delimiter(text string) (size int, endsRow bool) {
 	switch {
 	case text == "":
 		return 0, true
+	case len(r.columnDelimiter) > len(r.rowDelimiter) && hasDelimiter(text, r.columnDelimiter):
+		return len(r.columnDelimiter), false // the longer delimiter wins if both match
 	case hasDelimiter(text, r.rowDelimiter):
 		return len(r.rowDelimiter), true
 	case r.rowDelimiter == "\n" && strings.HasPrefix(text, "\r\n"):
 		return len("\r\n"), true
 	case hasDelimiter(text, r.columnDelimiter):
 		return len(r.columnDelimiter), false
-	case r.rowDelimiter == "\n" && text == "\r": // a producer split a CRLF file at its line feeds
+	case r.rowDelimiter == "\n" && text[0] == '\r':
 		return 1, true
 	}
 	return -1, false
@@ -59,12 +61,13 @@ func hasDelimiter(text, delimiter string) bool {
 	return text[0] == delimiter[0] && (len(delimiter) == 1 || strings.HasPrefix(text, delimiter))
 }
 
-// row returns up to limit fields of the first row of text; an empty line has none. The slice is
+// row returns up to limit fields of the first row of text; a blank line has none. The slice is
 // valid until the next call.
 func (r *csvReader) row(text string, limit int) (fields []string, rest string) {
 	text = strings.TrimPrefix(text, byteOrderMark)
-	if size, endsRow := r.delimiter(text); endsRow {
-		return nil, text[size:]
+	rest = r.skipPadding(text)
+	if size, endsRow := r.delimiter(rest); endsRow {
+		return nil, rest[size:]
 	}
 	r.fields = r.fields[:0]
 	for last := false; !last; {
@@ -125,6 +128,17 @@ func isNullField(field string) bool {
 	return field == "" || field == "null" || field == "NULL"
 }
 
+// fromField is fromDecimal for a CSV field.
+func (c *column) fromField(field string) (value.Value, bool) {
+	if c.kind.IsNumeric() {
+		var t token
+		if s := (scanner{text: field}); s.number(0, &t) == len(field) && t.kind == tokenDecimal {
+			return c.fromDecimal(&t)
+		}
+	}
+	return value.Value{}, false
+}
+
 func (d *Decoder) decodeCSV() {
 	if hint := encodingHint(d.text); hint != "" {
 		d.reject(&value.RowError{Name: value.ParseError, Message: "invalid CSV" + hint}, 0, len(d.text))
@@ -139,6 +153,10 @@ func (d *Decoder) decodeCSV() {
 		row := d.addRow()
 		for i, field := range fields {
 			c := &d.columns[i]
+			if v, ok := c.fromField(field); ok && c.used {
+				row[i] = v
+				continue
+			}
 			if !c.kind.IsText() && isNullField(field) {
 				continue
 			}

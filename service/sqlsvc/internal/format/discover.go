@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -80,7 +81,8 @@ func discover(records [][]byte, isFile bool) (*Discovery, error) {
 	}
 	switch {
 	case len(binary) > len(documents)+len(lines):
-		return nil, errors.New("the samples are not JSON or CSV in UTF-8" + encodingHint(binary[0]))
+		return nil, errors.New("the samples are not JSON or CSV in UTF-8" +
+			cmp.Or(encodingHint(binary[0]), "; they contain control characters or use another encoding"))
 	case len(lines) > len(documents):
 		return discoverCSV(lines, isFile)
 	case len(documents) > 0:

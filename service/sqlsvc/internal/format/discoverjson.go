@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -41,7 +42,9 @@ func looksLikeJSON(text string) bool {
 	s := scanner{text: text}
 	i := s.nextDocument(0)
 	if s.at(i) != '[' {
-		return s.at(i) == '{'
+		// JSON below a comment or a title must not be split at its commas.
+		_, second, _ := strings.Cut(text, "\n")
+		return s.at(i) == '{' || strings.HasPrefix(strings.TrimPrefix(second, "["), `{"`)
 	}
 	if s.at(s.skipSpace(i+1)) == '{' {
 		return true

@@ -1,6 +1,8 @@
 package format
 
 import (
+	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -83,8 +85,8 @@ func (e *Encoder) appendCSV(b []byte, row []value.Value) []byte {
 			b = cast.AppendText(b, v, c.typ)
 		}
 	}
-	if len(b) == start { // readers skip empty lines
-		b = append(b, `""`...)
+	if len(bytes.TrimLeft(b[start:], " ")) == 0 { // readers skip blank lines
+		b = append(slices.Insert(b, start, '"'), '"')
 	}
 	return append(b, '\n')
 }
@@ -98,7 +100,7 @@ func Text(v value.Value, t value.Type) string {
 }
 
 func appendCSVField(b []byte, s string) []byte {
-	if !strings.ContainsAny(s, ",\"\r\n") {
+	if !strings.ContainsAny(s, ",\"\r\n") && !strings.HasPrefix(s, byteOrderMark) {
 		return append(b, s...)
 	}
 	return append(append(append(b, '"'), strings.ReplaceAll(s, `"`, `""`)...), '"')

@@ -74,17 +74,33 @@ func (d *Decoder) decodeJSON() {
 		}
 		start := i
 		if m.text[i] == '[' && !m.indexesRoot {
-			i = m.elements(i+1, func(i int) int { return d.document(i, 1) })
+			i = m.elements(i+1, d.listedDocument)
 		} else {
 			i = d.document(i, 0)
 		}
 		if i == failed && !d.exhausted() {
 			i = m.afterFault(start)
-			d.rowsLeft--
-			d.reject(&value.RowError{Name: value.ParseError, Message: m.fault()}, start, i)
+			d.rejectSyntax(start, i)
 		}
 	}
 	m.text = ""
+}
+
+func (d *Decoder) rejectSyntax(start, end int) {
+	d.rowsLeft--
+	d.reject(&value.RowError{Name: value.ParseError, Message: d.json.fault()}, start, end)
+}
+
+// listedDocument is document for an element of a top-level array. An element that is valid JSON
+// but not an object does not affect the others.
+func (d *Decoder) listedDocument(start int) int {
+	end := d.document(start, 1)
+	if end == failed && !d.exhausted() {
+		if end = d.json.value(start, nil, 1); end != failed {
+			d.rejectSyntax(start, end)
+		}
+	}
+	return end
 }
 
 // document decodes the document at start. It returns failed after a syntax error or at a limit.
@@ -144,28 +160,33 @@ func forget(columns []*column) {
 	}
 }
 
-// fill converts the scanned values of the columns.
+// fill converts the scanned values of the columns. The switch holds shortcuts for what set does.
 func (d *Decoder) fill(row []value.Value, columns []*column) *value.RowError {
 	for _, c := range columns {
 		t := c.source
+		var v value.Value
+		var done bool
 		switch size := t.end - t.start; {
 		case t.kind == tokenNull:
 			continue
-		case t.kind == tokenASCII && c.kind == value.VarChar && d.rowBytes+size <= value.MaxRowBytes:
+		case t.kind == tokenDecimal:
+			v, done = c.fromDecimal(t)
+		case t.kind != tokenASCII:
+		case c.kind == value.Timestamp:
+			v, done = c.day.parse(d.text[t.start:t.end])
+		case c.kind != value.VarChar:
+		case !c.used:
+			continue
+		case size <= c.typ.Length && d.rowBytes+size <= value.MaxRowBytes:
+			v, done = value.OfText(d.text[t.start:t.end]), true
+			d.rowBytes += size
+			d.bytesLeft -= int64(size)
+		}
+		if done {
 			if c.used {
-				size = min(size, c.typ.Length)
-				row[c.index] = value.OfText(d.text[t.start : t.start+size])
-				d.rowBytes += size
-				d.bytesLeft -= int64(size)
+				row[c.index] = v
 			}
 			continue
-		case t.kind == tokenDecimal:
-			if v, ok := c.fromDecimal(t); ok {
-				if c.used {
-					row[c.index] = v
-				}
-				continue
-			}
 		}
 		if err := d.set(row, c, t.kind, d.json.textOf(t)); err != nil || d.exhausted() {
 			return err

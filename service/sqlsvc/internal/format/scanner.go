@@ -234,14 +234,26 @@ func (s *scanner) nextDocument(i int) int {
 	}
 }
 
-// afterFault returns the next line that starts with a brace, so that one bad line of
-// newline-delimited JSON does not take the following ones with it.
+// afterFault returns the next line that holds a whole document, so that one bad line of
+// newline-delimited JSON does not take the following ones with it. An object that is followed by a
+// comma or a closing bracket is a fragment of the bad document and must not become a row.
 func (s *scanner) afterFault(documentStart int) int {
-	from := max(documentStart, s.faultAt-1)
-	if n := strings.Index(s.text[from:], "\n{"); n >= 0 {
-		return from + n + 1
+	i := documentStart
+	if s.at(i) == '[' { // the elements before the fault have been read
+		i = s.faultAt - 1
 	}
-	return len(s.text)
+	for {
+		n := strings.Index(s.text[i:], "\n{")
+		if n < 0 {
+			return len(s.text)
+		}
+		i += n + 1
+		var line scanner
+		line.text, _, _ = strings.Cut(s.text[i:], "\n")
+		if end := line.value(0, nil, 0); end != failed && strings.IndexByte(",]}", s.at(s.skipSpace(i+end))) < 0 {
+			return i
+		}
+	}
 }
 
 // string reads what follows an opening quote.
