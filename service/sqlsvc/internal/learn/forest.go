@@ -106,7 +106,8 @@ func (f *Forest) scoreAndLearn() (score float64) {
 			}
 		}
 		// Keeping the lowest of these ranks samples rows with weights proportional to e^age.
-		rank := math.Log(-math.Log(f.random.next())) - age
+		// Rounding to 32 bits hides the last digits of Log, which differ between processors.
+		rank := float64(float32(math.Log(-math.Log(f.random.next())))) - age
 		t.offer(f.shingle, rank, f.config.SampleSize, &f.random)
 	}
 	return score
