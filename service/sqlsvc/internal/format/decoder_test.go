@@ -208,6 +208,7 @@ func TestInvalidSchemas(t *testing.T) {
 		"two columns named": {Format: CSV, Columns: slices.Repeat([]Column{{Name: "a", Type: "INT"}}, 2)},
 		`type "BLOB"`:       schemaOf(CSV, "BLOB"),
 		`type "INTERVAL`:    {Format: CSV, Columns: []Column{{Name: "a", Type: "INTERVAL DAY"}}},
+		"steps in total":    schemaOf(JSON, slices.Repeat([]string{"INT $" + strings.Repeat(".a", 101)}, 100)...),
 		"only one array":    schemaOf(JSON, "INT $.a[0:].x", "INT $.b[0:].x"),
 	} {
 		if _, err := NewDecoder(s, nil); err == nil || !strings.Contains(err.Error(), want) {

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"errors"
 	"iter"
 	"slices"
 	"strconv"
@@ -74,6 +75,9 @@ func discoverCSV(samples []string, isFile bool) (*Discovery, error) {
 	types := inferFields(rows, header)
 	if header != nil && !slices.ContainsFunc(types, isTyped) {
 		types = inferFields(rows, nil) // the header may be data after all, and must then fit
+	}
+	if len(types) == 0 {
+		return nil, errors.New("all fields of the samples are empty")
 	}
 	if len(types) > MaxColumns {
 		return nil, errTooManyColumns

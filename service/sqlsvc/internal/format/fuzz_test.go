@@ -29,7 +29,7 @@ func FuzzJSON(f *testing.F) {
 	f.Fuzz(func(t *testing.T, previous, record string) {
 		s := scanner{text: record}
 		end := s.value(0, nil, 0)
-		if s.expected == shallowerNesting || len(record) > value.MaxLength {
+		if s.expected == shallowerNesting || len(record) > 4096 { // a longer record can reach the limits
 			return
 		}
 		if valid := end != failed && s.skipSpace(end) == len(record); valid != json.Valid([]byte(record)) {

@@ -9,10 +9,14 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
+// maxSteps limits the steps of all paths together, and so the memory of a Decoder.
+const maxSteps = 10 * MaxColumns
+
 // jsonMapping is the compiled form of a schema's paths.
 type jsonMapping struct {
 	scanner
 	root   node
+	steps  int
 	shared []*column // the columns outside the expanded array
 
 	expanded   *node // the array that gives a row per element, or nil
@@ -39,6 +43,9 @@ func (m *jsonMapping) add(c *column, path string) error {
 	steps, err := parsePath(path)
 	if err != nil {
 		return err
+	}
+	if m.steps += len(steps); m.steps > maxSteps {
+		return fmt.Errorf("the paths of a schema have at most %d steps in total", maxSteps)
 	}
 	all := step{index: allElements}
 	if len(steps) == 0 {
