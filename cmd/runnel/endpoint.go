@@ -29,7 +29,7 @@ func newRemote(std stdio, outputs ...string) *remote {
 	r := &remote{std: std}
 	r.settings = r.cfg.Settings(outputs...)
 	r.settings.Add(config.Setting{
-		Name: "region", Usage: "`NAME` of the region of streams, delivery streams, schemas and tables (default: the cluster's region)", Parse: regionName(&r.region),
+		Name: "region", Usage: "`NAME` of the region of streams, delivery streams, schemas, tables and applications (default: the cluster's region)", Parse: regionName(&r.region),
 	})
 	return r
 }

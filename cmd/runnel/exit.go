@@ -102,6 +102,9 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 		if cmd.HasParent() && cmd.Parent().Name() == "table" {
 			return exitNotFound, `Run "runnel table list" to list the tables, and select a region with --region.`
 		}
+		if cmd.HasParent() && cmd.Parent().Name() == "app" && cmd.Name() != "create" && cmd.Name() != "discover" {
+			return exitNotFound, `Run "runnel app list" to list the applications, and select a region with --region.`
+		}
 		if cmd.HasParent() && cmd.Parent().Name() == "bucket" {
 			return exitNotFound, `Run "runnel bucket list" to list the buckets, or "runnel bucket ls BUCKET" to list objects.`
 		}
@@ -117,6 +120,9 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 	case stream.CodeCorrupt:
 		return exitCorrupt, `The node's log identifies the corrupt data. Stop the node and run "runnel inspect" on its data directory.`
 	case stream.CodeLimitExceeded, stream.CodeThroughputExceeded:
+		if cmd.Name() == "sql" { // --quotas does not lift the limits of a query
+			return exitFailed, ""
+		}
 		return exitFailed, "Try again later, or run the node with --quotas off."
 	case stream.CodeKeyDisabled, stream.CodeKeyInvalidState, stream.CodeKeyAccessDenied, stream.CodeKeyNotFound:
 		return exitFailed, `The key must be in the node's key ring and enabled; see "runnel keyring --help".`

@@ -35,6 +35,7 @@ const (
 	deliverySubject subject = "delivery stream"
 	schemaSubject   subject = "database"
 	tableSubject    subject = "table"
+	appSubject      subject = "application"
 )
 
 // subjectOf goes by the top-level command, so that new subcommands follow --region too.
@@ -46,6 +47,10 @@ func subjectOf(cmd *cobra.Command) subject {
 		return deliverySubject
 	case "table":
 		return tableSubject
+	case "app":
+		if cmd.Name() != "discover" {
+			return appSubject
+		}
 	case "schema":
 		if cmd.Name() != "infer" {
 			return schemaSubject

@@ -40,7 +40,7 @@ file.`,
 	root.AddCommand(
 		newDev(std), newServer(std), newHealth(std), newDoctor(std), newCert(std), newKeyring(std), newInspect(std), newRestore(std),
 		newStream(std), newGroup(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCluster(std), newBackup(std),
-		newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
+		newSQL(std), newApp(std), newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)
 	addVersionFlag(root)

@@ -1142,7 +1142,9 @@ type DiscoverInputSchemaRequest struct {
 	From *SqlPosition `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	// Give every VARCHAR its maximum length and make every integer a BIGINT, so that later records
 	// fit. Otherwise the types only fit the sample, as on AWS.
-	WideTypes     bool `protobuf:"varint,5,opt,name=wide_types,json=wideTypes,proto3" json:"wide_types,omitempty"`
+	WideTypes bool `protobuf:"varint,5,opt,name=wide_types,json=wideTypes,proto3" json:"wide_types,omitempty"`
+	// The region in which the call is authorized; by default that of the source, or the cluster's.
+	Region        string `protobuf:"bytes,6,opt,name=region,proto3" json:"region,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1210,6 +1212,13 @@ func (x *DiscoverInputSchemaRequest) GetWideTypes() bool {
 		return x.WideTypes
 	}
 	return false
+}
+
+func (x *DiscoverInputSchemaRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
 }
 
 type DiscoverInputSchemaResponse struct {
@@ -1294,8 +1303,10 @@ func (x *DiscoverInputSchemaResponse) GetRows() []*SqlRow {
 
 type ValidateSqlRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The input and the reference table need their schemas.
-	Definition    *SqlDefinition `protobuf:"bytes,1,opt,name=definition,proto3" json:"definition,omitempty"`
+	// The input and the reference table need their schemas. An output without a name is not checked.
+	Definition *SqlDefinition `protobuf:"bytes,1,opt,name=definition,proto3" json:"definition,omitempty"`
+	// The region in which the call is authorized; by default that of the source, or the cluster's.
+	Region        string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1337,6 +1348,13 @@ func (x *ValidateSqlRequest) GetDefinition() *SqlDefinition {
 	return nil
 }
 
+func (x *ValidateSqlRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
 type ValidateSqlResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty if the code is valid.
@@ -1344,9 +1362,15 @@ type ValidateSqlResponse struct {
 	// Only the inputs if the code is invalid.
 	Streams []*SqlStream `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
 	// Mistakes that do not prevent a start, such as an output that names no stream.
-	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The stream that is shown by default: that of the first output, or DESTINATION_SQL_STREAM, or
+	// the last one created.
+	MainStream string `protobuf:"bytes,4,opt,name=main_stream,json=mainStream,proto3" json:"main_stream,omitempty"`
+	// If the code is a single query, equivalent code for an application. The other fields then
+	// describe that application.
+	ApplicationCode string `protobuf:"bytes,5,opt,name=application_code,json=applicationCode,proto3" json:"application_code,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ValidateSqlResponse) Reset() {
@@ -1398,6 +1422,20 @@ func (x *ValidateSqlResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *ValidateSqlResponse) GetMainStream() string {
+	if x != nil {
+		return x.MainStream
+	}
+	return ""
+}
+
+func (x *ValidateSqlResponse) GetApplicationCode() string {
+	if x != nil {
+		return x.ApplicationCode
+	}
+	return ""
 }
 
 type GetSqlVocabularyRequest struct {
@@ -1508,22 +1546,26 @@ func (x *GetSqlVocabularyResponse) GetHiddenColumns() []*SqlColumn {
 type PreviewSqlRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Missing schemas are discovered, with wide types. Outputs are not written. A query needs no
-	// source: its FROM clause then names a stream or delivery stream in the region of the header
-	// runnel-region.
+	// source: its FROM clause then names a stream or delivery stream in the region.
 	Definition *SqlDefinition `protobuf:"bytes,1,opt,name=definition,proto3" json:"definition,omitempty"`
 	// KIND_NOW by default.
 	From *SqlPosition `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
-	// The streams to show; by default all except the inputs.
+	// The streams to show; by default the main stream and error_stream.
 	Streams []string `protobuf:"bytes,3,rep,name=streams,proto3" json:"streams,omitempty"`
 	// End after the records stored so far, and close the windows that are open then.
 	UntilCaughtUp bool `protobuf:"varint,4,opt,name=until_caught_up,json=untilCaughtUp,proto3" json:"until_caught_up,omitempty"`
-	// End after this many rows, not counting those of error_stream; 0 for no limit.
+	// End after this many rows of the first stream; 0 for no limit.
 	MaxRows uint64 `protobuf:"varint,5,opt,name=max_rows,json=maxRows,proto3" json:"max_rows,omitempty"`
 	// Skip the rows of each stream beyond this rate. With 0, every row is sent, and a slow caller
 	// slows the preview.
 	MaxRowsPerSecond uint32 `protobuf:"varint,6,opt,name=max_rows_per_second,json=maxRowsPerSecond,proto3" json:"max_rows_per_second,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The region in which the call is authorized; by default that of the source, or the cluster's.
+	Region string `protobuf:"bytes,7,opt,name=region,proto3" json:"region,omitempty"`
+	// Columns that replace those of the same name in the input's schema, or are added to it. An
+	// empty mapping keeps the existing one.
+	Columns       []*SqlColumn `protobuf:"bytes,8,rep,name=columns,proto3" json:"columns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PreviewSqlRequest) Reset() {
@@ -1596,6 +1638,20 @@ func (x *PreviewSqlRequest) GetMaxRowsPerSecond() uint32 {
 		return x.MaxRowsPerSecond
 	}
 	return 0
+}
+
+func (x *PreviewSqlRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *PreviewSqlRequest) GetColumns() []*SqlColumn {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
 }
 
 type PreviewSqlResponse struct {
@@ -2744,7 +2800,7 @@ func (*DeleteApplicationResponse) Descriptor() ([]byte, []int) {
 type TailApplicationRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Application string                 `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
-	// The in-application stream. By default that of the first output, or else the last one created.
+	// The in-application stream; by default the main stream.
 	SqlStream string `protobuf:"bytes,2,opt,name=sql_stream,json=sqlStream,proto3" json:"sql_stream,omitempty"`
 	// Skip the rows beyond this rate; 0 for no limit.
 	MaxRowsPerSecond uint32 `protobuf:"varint,3,opt,name=max_rows_per_second,json=maxRowsPerSecond,proto3" json:"max_rows_per_second,omitempty"`
@@ -2965,35 +3021,40 @@ const file_runnel_v1_sql_proto_rawDesc = "" +
 	"\aSqlRows\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12%\n" +
 	"\x04rows\x18\x02 \x03(\v2\x11.runnel.v1.SqlRowR\x04rows\x12\x18\n" +
-	"\askipped\x18\x03 \x01(\x04R\askipped\"\xe9\x01\n" +
+	"\askipped\x18\x03 \x01(\x04R\askipped\"\x81\x02\n" +
 	"\x1aDiscoverInputSchemaRequest\x12.\n" +
 	"\x06source\x18\x01 \x01(\v2\x16.runnel.v1.SqlResourceR\x06source\x12,\n" +
 	"\x06object\x18\x02 \x01(\v2\x14.runnel.v1.SqlObjectR\x06object\x12\"\n" +
 	"\fpreprocessor\x18\x03 \x01(\tR\fpreprocessor\x12*\n" +
 	"\x04from\x18\x04 \x01(\v2\x16.runnel.v1.SqlPositionR\x04from\x12\x1d\n" +
 	"\n" +
-	"wide_types\x18\x05 \x01(\bR\twideTypes\"\xda\x01\n" +
+	"wide_types\x18\x05 \x01(\bR\twideTypes\x12\x16\n" +
+	"\x06region\x18\x06 \x01(\tR\x06region\"\xda\x01\n" +
 	"\x1bDiscoverInputSchemaResponse\x12,\n" +
 	"\x06schema\x18\x01 \x01(\v2\x14.runnel.v1.SqlSchemaR\x06schema\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x1f\n" +
 	"\vraw_records\x18\x03 \x03(\fR\n" +
 	"rawRecords\x12+\n" +
 	"\x11processed_records\x18\x04 \x03(\fR\x10processedRecords\x12%\n" +
-	"\x04rows\x18\x05 \x03(\v2\x11.runnel.v1.SqlRowR\x04rows\"N\n" +
+	"\x04rows\x18\x05 \x03(\v2\x11.runnel.v1.SqlRowR\x04rows\"f\n" +
 	"\x12ValidateSqlRequest\x128\n" +
 	"\n" +
 	"definition\x18\x01 \x01(\v2\x18.runnel.v1.SqlDefinitionR\n" +
-	"definition\"\x93\x01\n" +
+	"definition\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\"\xdf\x01\n" +
 	"\x13ValidateSqlResponse\x120\n" +
 	"\x06errors\x18\x01 \x03(\v2\x18.runnel.v1.SqlDiagnosticR\x06errors\x12.\n" +
 	"\astreams\x18\x02 \x03(\v2\x14.runnel.v1.SqlStreamR\astreams\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\x19\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x12\x1f\n" +
+	"\vmain_stream\x18\x04 \x01(\tR\n" +
+	"mainStream\x12)\n" +
+	"\x10application_code\x18\x05 \x01(\tR\x0fapplicationCode\"\x19\n" +
 	"\x17GetSqlVocabularyRequest\"\xa7\x01\n" +
 	"\x18GetSqlVocabularyResponse\x12\x1a\n" +
 	"\bkeywords\x18\x01 \x03(\tR\bkeywords\x12\x1c\n" +
 	"\tfunctions\x18\x02 \x03(\tR\tfunctions\x12\x14\n" +
 	"\x05types\x18\x03 \x03(\tR\x05types\x12;\n" +
-	"\x0ehidden_columns\x18\x04 \x03(\v2\x14.runnel.v1.SqlColumnR\rhiddenColumns\"\x85\x02\n" +
+	"\x0ehidden_columns\x18\x04 \x03(\v2\x14.runnel.v1.SqlColumnR\rhiddenColumns\"\xcd\x02\n" +
 	"\x11PreviewSqlRequest\x128\n" +
 	"\n" +
 	"definition\x18\x01 \x01(\v2\x18.runnel.v1.SqlDefinitionR\n" +
@@ -3002,7 +3063,9 @@ const file_runnel_v1_sql_proto_rawDesc = "" +
 	"\astreams\x18\x03 \x03(\tR\astreams\x12&\n" +
 	"\x0funtil_caught_up\x18\x04 \x01(\bR\runtilCaughtUp\x12\x19\n" +
 	"\bmax_rows\x18\x05 \x01(\x04R\amaxRows\x12-\n" +
-	"\x13max_rows_per_second\x18\x06 \x01(\rR\x10maxRowsPerSecond\"\xab\x02\n" +
+	"\x13max_rows_per_second\x18\x06 \x01(\rR\x10maxRowsPerSecond\x12\x16\n" +
+	"\x06region\x18\a \x01(\tR\x06region\x12.\n" +
+	"\acolumns\x18\b \x03(\v2\x14.runnel.v1.SqlColumnR\acolumns\"\xab\x02\n" +
 	"\x12PreviewSqlResponse\x12\x1a\n" +
 	"\awaiting\x18\x01 \x01(\tH\x00R\awaiting\x120\n" +
 	"\x05error\x18\x02 \x01(\v2\x18.runnel.v1.SqlDiagnosticH\x00R\x05error\x121\n" +
@@ -3209,55 +3272,56 @@ var file_runnel_v1_sql_proto_depIdxs = []int32{
 	4,  // 24: runnel.v1.GetSqlVocabularyResponse.hidden_columns:type_name -> runnel.v1.SqlColumn
 	11, // 25: runnel.v1.PreviewSqlRequest.definition:type_name -> runnel.v1.SqlDefinition
 	12, // 26: runnel.v1.PreviewSqlRequest.from:type_name -> runnel.v1.SqlPosition
-	14, // 27: runnel.v1.PreviewSqlResponse.error:type_name -> runnel.v1.SqlDiagnostic
-	25, // 28: runnel.v1.PreviewSqlResponse.started:type_name -> runnel.v1.SqlStarted
-	16, // 29: runnel.v1.PreviewSqlResponse.rows:type_name -> runnel.v1.SqlRows
-	26, // 30: runnel.v1.PreviewSqlResponse.progress:type_name -> runnel.v1.SqlProgress
-	8,  // 31: runnel.v1.PreviewSqlResponse.input:type_name -> runnel.v1.SqlInput
-	13, // 32: runnel.v1.SqlStarted.streams:type_name -> runnel.v1.SqlStream
-	29, // 33: runnel.v1.ListApplicationsResponse.applications:type_name -> runnel.v1.Application
-	11, // 34: runnel.v1.Application.definition:type_name -> runnel.v1.SqlDefinition
-	30, // 35: runnel.v1.Application.activity:type_name -> runnel.v1.ApplicationActivity
-	26, // 36: runnel.v1.ApplicationActivity.progress:type_name -> runnel.v1.SqlProgress
-	29, // 37: runnel.v1.DescribeApplicationResponse.application:type_name -> runnel.v1.Application
-	13, // 38: runnel.v1.DescribeApplicationResponse.streams:type_name -> runnel.v1.SqlStream
-	14, // 39: runnel.v1.DescribeApplicationResponse.errors:type_name -> runnel.v1.SqlDiagnostic
-	11, // 40: runnel.v1.CreateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
-	29, // 41: runnel.v1.CreateApplicationResponse.application:type_name -> runnel.v1.Application
-	11, // 42: runnel.v1.UpdateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
-	29, // 43: runnel.v1.UpdateApplicationResponse.application:type_name -> runnel.v1.Application
-	12, // 44: runnel.v1.StartApplicationRequest.from:type_name -> runnel.v1.SqlPosition
-	25, // 45: runnel.v1.TailApplicationResponse.started:type_name -> runnel.v1.SqlStarted
-	16, // 46: runnel.v1.TailApplicationResponse.rows:type_name -> runnel.v1.SqlRows
-	17, // 47: runnel.v1.SqlService.DiscoverInputSchema:input_type -> runnel.v1.DiscoverInputSchemaRequest
-	19, // 48: runnel.v1.SqlService.ValidateSql:input_type -> runnel.v1.ValidateSqlRequest
-	21, // 49: runnel.v1.SqlService.GetSqlVocabulary:input_type -> runnel.v1.GetSqlVocabularyRequest
-	23, // 50: runnel.v1.SqlService.PreviewSql:input_type -> runnel.v1.PreviewSqlRequest
-	27, // 51: runnel.v1.SqlService.ListApplications:input_type -> runnel.v1.ListApplicationsRequest
-	31, // 52: runnel.v1.SqlService.DescribeApplication:input_type -> runnel.v1.DescribeApplicationRequest
-	33, // 53: runnel.v1.SqlService.CreateApplication:input_type -> runnel.v1.CreateApplicationRequest
-	35, // 54: runnel.v1.SqlService.UpdateApplication:input_type -> runnel.v1.UpdateApplicationRequest
-	37, // 55: runnel.v1.SqlService.StartApplication:input_type -> runnel.v1.StartApplicationRequest
-	39, // 56: runnel.v1.SqlService.StopApplication:input_type -> runnel.v1.StopApplicationRequest
-	41, // 57: runnel.v1.SqlService.DeleteApplication:input_type -> runnel.v1.DeleteApplicationRequest
-	43, // 58: runnel.v1.SqlService.TailApplication:input_type -> runnel.v1.TailApplicationRequest
-	18, // 59: runnel.v1.SqlService.DiscoverInputSchema:output_type -> runnel.v1.DiscoverInputSchemaResponse
-	20, // 60: runnel.v1.SqlService.ValidateSql:output_type -> runnel.v1.ValidateSqlResponse
-	22, // 61: runnel.v1.SqlService.GetSqlVocabulary:output_type -> runnel.v1.GetSqlVocabularyResponse
-	24, // 62: runnel.v1.SqlService.PreviewSql:output_type -> runnel.v1.PreviewSqlResponse
-	28, // 63: runnel.v1.SqlService.ListApplications:output_type -> runnel.v1.ListApplicationsResponse
-	32, // 64: runnel.v1.SqlService.DescribeApplication:output_type -> runnel.v1.DescribeApplicationResponse
-	34, // 65: runnel.v1.SqlService.CreateApplication:output_type -> runnel.v1.CreateApplicationResponse
-	36, // 66: runnel.v1.SqlService.UpdateApplication:output_type -> runnel.v1.UpdateApplicationResponse
-	38, // 67: runnel.v1.SqlService.StartApplication:output_type -> runnel.v1.StartApplicationResponse
-	40, // 68: runnel.v1.SqlService.StopApplication:output_type -> runnel.v1.StopApplicationResponse
-	42, // 69: runnel.v1.SqlService.DeleteApplication:output_type -> runnel.v1.DeleteApplicationResponse
-	44, // 70: runnel.v1.SqlService.TailApplication:output_type -> runnel.v1.TailApplicationResponse
-	59, // [59:71] is the sub-list for method output_type
-	47, // [47:59] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	4,  // 27: runnel.v1.PreviewSqlRequest.columns:type_name -> runnel.v1.SqlColumn
+	14, // 28: runnel.v1.PreviewSqlResponse.error:type_name -> runnel.v1.SqlDiagnostic
+	25, // 29: runnel.v1.PreviewSqlResponse.started:type_name -> runnel.v1.SqlStarted
+	16, // 30: runnel.v1.PreviewSqlResponse.rows:type_name -> runnel.v1.SqlRows
+	26, // 31: runnel.v1.PreviewSqlResponse.progress:type_name -> runnel.v1.SqlProgress
+	8,  // 32: runnel.v1.PreviewSqlResponse.input:type_name -> runnel.v1.SqlInput
+	13, // 33: runnel.v1.SqlStarted.streams:type_name -> runnel.v1.SqlStream
+	29, // 34: runnel.v1.ListApplicationsResponse.applications:type_name -> runnel.v1.Application
+	11, // 35: runnel.v1.Application.definition:type_name -> runnel.v1.SqlDefinition
+	30, // 36: runnel.v1.Application.activity:type_name -> runnel.v1.ApplicationActivity
+	26, // 37: runnel.v1.ApplicationActivity.progress:type_name -> runnel.v1.SqlProgress
+	29, // 38: runnel.v1.DescribeApplicationResponse.application:type_name -> runnel.v1.Application
+	13, // 39: runnel.v1.DescribeApplicationResponse.streams:type_name -> runnel.v1.SqlStream
+	14, // 40: runnel.v1.DescribeApplicationResponse.errors:type_name -> runnel.v1.SqlDiagnostic
+	11, // 41: runnel.v1.CreateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
+	29, // 42: runnel.v1.CreateApplicationResponse.application:type_name -> runnel.v1.Application
+	11, // 43: runnel.v1.UpdateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
+	29, // 44: runnel.v1.UpdateApplicationResponse.application:type_name -> runnel.v1.Application
+	12, // 45: runnel.v1.StartApplicationRequest.from:type_name -> runnel.v1.SqlPosition
+	25, // 46: runnel.v1.TailApplicationResponse.started:type_name -> runnel.v1.SqlStarted
+	16, // 47: runnel.v1.TailApplicationResponse.rows:type_name -> runnel.v1.SqlRows
+	17, // 48: runnel.v1.SqlService.DiscoverInputSchema:input_type -> runnel.v1.DiscoverInputSchemaRequest
+	19, // 49: runnel.v1.SqlService.ValidateSql:input_type -> runnel.v1.ValidateSqlRequest
+	21, // 50: runnel.v1.SqlService.GetSqlVocabulary:input_type -> runnel.v1.GetSqlVocabularyRequest
+	23, // 51: runnel.v1.SqlService.PreviewSql:input_type -> runnel.v1.PreviewSqlRequest
+	27, // 52: runnel.v1.SqlService.ListApplications:input_type -> runnel.v1.ListApplicationsRequest
+	31, // 53: runnel.v1.SqlService.DescribeApplication:input_type -> runnel.v1.DescribeApplicationRequest
+	33, // 54: runnel.v1.SqlService.CreateApplication:input_type -> runnel.v1.CreateApplicationRequest
+	35, // 55: runnel.v1.SqlService.UpdateApplication:input_type -> runnel.v1.UpdateApplicationRequest
+	37, // 56: runnel.v1.SqlService.StartApplication:input_type -> runnel.v1.StartApplicationRequest
+	39, // 57: runnel.v1.SqlService.StopApplication:input_type -> runnel.v1.StopApplicationRequest
+	41, // 58: runnel.v1.SqlService.DeleteApplication:input_type -> runnel.v1.DeleteApplicationRequest
+	43, // 59: runnel.v1.SqlService.TailApplication:input_type -> runnel.v1.TailApplicationRequest
+	18, // 60: runnel.v1.SqlService.DiscoverInputSchema:output_type -> runnel.v1.DiscoverInputSchemaResponse
+	20, // 61: runnel.v1.SqlService.ValidateSql:output_type -> runnel.v1.ValidateSqlResponse
+	22, // 62: runnel.v1.SqlService.GetSqlVocabulary:output_type -> runnel.v1.GetSqlVocabularyResponse
+	24, // 63: runnel.v1.SqlService.PreviewSql:output_type -> runnel.v1.PreviewSqlResponse
+	28, // 64: runnel.v1.SqlService.ListApplications:output_type -> runnel.v1.ListApplicationsResponse
+	32, // 65: runnel.v1.SqlService.DescribeApplication:output_type -> runnel.v1.DescribeApplicationResponse
+	34, // 66: runnel.v1.SqlService.CreateApplication:output_type -> runnel.v1.CreateApplicationResponse
+	36, // 67: runnel.v1.SqlService.UpdateApplication:output_type -> runnel.v1.UpdateApplicationResponse
+	38, // 68: runnel.v1.SqlService.StartApplication:output_type -> runnel.v1.StartApplicationResponse
+	40, // 69: runnel.v1.SqlService.StopApplication:output_type -> runnel.v1.StopApplicationResponse
+	42, // 70: runnel.v1.SqlService.DeleteApplication:output_type -> runnel.v1.DeleteApplicationResponse
+	44, // 71: runnel.v1.SqlService.TailApplication:output_type -> runnel.v1.TailApplicationResponse
+	60, // [60:72] is the sub-list for method output_type
+	48, // [48:60] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_sql_proto_init() }

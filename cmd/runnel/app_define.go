@@ -1,0 +1,255 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+)
+
+// appFlags are the flags of app create and app update.
+type appFlags struct {
+	sqlFlags
+	to                  []string
+	format, description string
+	parallelism         uint32
+	wait                waitSettings
+}
+
+func newAppFlags(std stdio, cmd *cobra.Command, rowtimeDefault string) *appFlags {
+	f := &appFlags{sqlFlags: sqlFlags{remote: newRemote(std)}}
+	f.add(cmd, rowtimeDefault)
+	f.wait.add(f.settings, "a started application runs this definition")
+	flags := cmd.Flags()
+	flags.StringVar(&f.code, "sql", "", "the application's `CODE`, instead of --file")
+	flags.StringArrayVar(&f.to, "to", nil, "write an in-application stream to a destination, as `[STREAM=]NAME`; may be given three times")
+	flags.StringVar(&f.format, "to-format", "", "`FORMAT` of the records of all outputs: json or csv (default for new outputs: json)")
+	flags.StringVar(&f.description, "description", "", "`TEXT` that describes the application")
+	flags.Uint32Var(&f.parallelism, "parallelism", 0, "divide the source's shards among this `NUMBER` of input streams, each of which the code must read")
+	return f
+}
+
+func newAppCreate(std stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "create NAME", Short: "Create an application", Args: appName,
+		Long: `Check the code and create an application. Schemas that are not given are discovered. If the source has no records yet,
+declare its JSON members with --column.
+
+A source or destination is the name of a stream or delivery stream, or stream:NAME, delivery:NAME, function:NAME or an
+ARN. Without STREAM=, --to writes DESTINATION_SQL_STREAM, or else the last stream that the code creates.`,
+		Example: `  runnel app create revenue --source orders --file revenue.sql --to totals --start
+  runnel app create alerts --source orders --column 'price DECIMAL(10,2)' --file alerts.sql \
+    --to ALERTS=function:notify --to error_stream=delivery:rejected`,
+	}
+	f := newAppFlags(std, cmd, "processing")
+	start := cmd.Flags().Bool("start", false, "also start the application, reading new records")
+	return f.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		if f.code == "" && f.file == "" {
+			return usage("specify the application's code with --file or --sql")
+		}
+		d := &runnelv1.SqlDefinition{}
+		if err := f.define(ctx, c, d); err != nil {
+			return err
+		}
+		if _, err := c.SQL().CreateApplication(ctx, &runnelv1.CreateApplicationRequest{Application: args[0], Definition: d}); err != nil {
+			return err
+		}
+		f.say("application %s created; its input has the columns %s", args[0], sqltext.Columns(d.GetInput().GetSchema().GetColumns()))
+		if *start {
+			return f.startApp(ctx, c, args[0], nil, f.wait)
+		}
+		f.say(`Start it with "runnel app start %s".`, args[0])
+		return nil
+	})
+}
+
+func newAppUpdate(std stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "update NAME", Short: "Change an application's code, input or outputs", Args: appName,
+		Long: `Change what the flags specify and keep the rest. A running application continues from its position, and pumps that
+did not change keep their open windows. Invalid code changes nothing.
+
+--to replaces all outputs. An empty --to, --preprocessor or --reference removes that part. Every update reloads the
+reference table, also one without flags.`,
+		Example: "  runnel app update revenue --file revenue.sql\n  runnel app update revenue --column 'coupon VARCHAR(16)'",
+	}
+	f := newAppFlags(std, cmd, "unchanged")
+	return f.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		described, err := describeApp(ctx, c, args[0])
+		if err != nil {
+			return err
+		}
+		old := described.GetApplication()
+		d := proto.CloneOf(old.GetDefinition())
+		if err := f.define(ctx, c, d); err != nil {
+			return err
+		}
+		if proto.Equal(d, old.GetDefinition()) && d.GetReference() == nil {
+			f.say("application %s is unchanged", args[0])
+			return nil
+		}
+		updated, err := c.SQL().UpdateApplication(ctx, &runnelv1.UpdateApplicationRequest{Application: args[0], Version: old.GetVersion(), Definition: d})
+		if err != nil {
+			return err
+		}
+		f.say("application %s updated to version %d", args[0], updated.GetApplication().GetVersion())
+		if status := updated.GetApplication().GetStatus(); status == "UPDATING" {
+			return f.waitApp(ctx, c, args[0], status, f.wait)
+		}
+		return nil
+	})
+}
+
+// define applies the flags to d, discovers its missing schemas, and checks the result.
+func (f *appFlags) define(ctx context.Context, c *client.Client, d *runnelv1.SqlDefinition) error {
+	if err := checkUTF8(append([]string{f.description}, f.to...)...); err != nil {
+		return err
+	}
+	if err := f.apply(ctx, c, d); err != nil {
+		return err
+	}
+	if d.Input.Source == nil {
+		return usage("specify the stream or delivery stream to read with --source")
+	}
+	if f.given("description") {
+		d.Description = f.description
+	}
+	d.Input.Parallelism = cmp.Or(f.parallelism, d.Input.Parallelism)
+	if err := f.applyOutputs(ctx, c, d); err != nil {
+		return err
+	}
+	if err := f.completeSchemas(ctx, c, d); err != nil {
+		return err
+	}
+	checked, err := c.SQL().ValidateSql(ctx, &runnelv1.ValidateSqlRequest{Definition: d, Region: f.region})
+	if err != nil {
+		return err
+	}
+	if errs := checked.GetErrors(); len(errs) > 0 {
+		return f.codeError(d, errs[0])
+	}
+	f.warn(checked.GetWarnings())
+	d.Code = cmp.Or(checked.GetApplicationCode(), d.Code)
+	for _, o := range d.Outputs {
+		o.Name = cmp.Or(o.Name, checked.GetMainStream())
+	}
+	return nil
+}
+
+func (f *appFlags) applyOutputs(ctx context.Context, c *client.Client, d *runnelv1.SqlDefinition) error {
+	old := d.Outputs
+	if f.given("to") {
+		d.Outputs = nil
+	}
+	for _, to := range f.to {
+		if to == "" {
+			continue
+		}
+		name, target, named := strings.Cut(to, "=")
+		if !named {
+			name, target = "", to
+		}
+		destination, err := f.sqlResource(ctx, c, target)
+		if err != nil {
+			return err
+		}
+		output := &runnelv1.SqlOutput{Name: name, Destination: destination}
+		for _, o := range old {
+			if proto.Equal(o.GetDestination(), destination) {
+				output.Format = o.GetFormat() // which the destination's readers expect
+			}
+		}
+		d.Outputs = append(d.Outputs, output)
+	}
+	if !f.given("to-format") {
+		return nil
+	}
+	format, err := sqltext.ParseFormat(f.format)
+	if err != nil {
+		return usage("--to-format: %w", err)
+	}
+	for _, o := range d.Outputs {
+		o.Format = format
+	}
+	return nil
+}
+
+func (f *appFlags) completeSchemas(ctx context.Context, c *client.Client, d *runnelv1.SqlDefinition) error {
+	if in := d.Input; in.Schema == nil {
+		found, err := f.discover(ctx, c, &runnelv1.DiscoverInputSchemaRequest{Source: in.Source, Preprocessor: in.Preprocessor})
+		declared := found != nil && len(found.GetRawRecords()) == 0 && len(f.columns) > 0
+		if err != nil && !declared {
+			return err
+		}
+		in.Schema = cmp.Or(found.GetSchema(), &runnelv1.SqlSchema{})
+	}
+	sqltext.SetColumns(d.Input.Schema, f.columns)
+	if d.Reference == nil || d.Reference.Schema != nil {
+		return nil
+	}
+	found, err := f.discover(ctx, c, &runnelv1.DiscoverInputSchemaRequest{Object: d.Reference.Object})
+	d.Reference.Schema = found.GetSchema()
+	return err
+}
+
+// discover returns an error if no schema was found, and then also the response.
+func (r *remote) discover(ctx context.Context, c *client.Client, req *runnelv1.DiscoverInputSchemaRequest) (*runnelv1.DiscoverInputSchemaResponse, error) {
+	req.WideTypes, req.Region = true, r.region
+	found, err := c.SQL().DiscoverInputSchema(ctx, req)
+	if err != nil || found.GetSchema() != nil {
+		return found, err
+	}
+	hint := `Put a sample record first, or declare the columns with --column or --schema of "runnel app create".`
+	if raw := found.GetRawRecords(); len(raw) > 0 {
+		hint = fmt.Sprintf("The data begins with %.100q.\nRecords that are neither JSON nor CSV need a --preprocessor.", raw[0])
+	}
+	return found, &failure{exitFailed, fmt.Errorf("%s: %s", cmp.Or(sqltext.ResourceName(req.GetSource()), req.GetObject().GetKey()), found.GetProblem()), hint}
+}
+
+func newAppDiscover(std stdio) *cobra.Command {
+	r := newRemote(std, "table", "json")
+	cmd := &cobra.Command{
+		Use: "discover SOURCE", Short: "Infer the schema of a stream, a delivery stream or an object",
+		Long: `Infer a schema from a sample of JSON or CSV records, and show the first rows. --output json prints a file for --schema,
+in the format of the AWS API. Text and integer columns get the widest types, so that later records fit.`,
+		Example: "  runnel app discover orders\n  runnel app discover s3://shop/products.csv --output json > products.json",
+		Args:    oneArg("specify one stream, delivery stream or s3://BUCKET/KEY"),
+	}
+	req := &runnelv1.DiscoverInputSchemaRequest{}
+	cmd.Flags().StringVar(&req.Preprocessor, "preprocessor", "", "`NAME` of a function that transforms records before they are decoded")
+	from := cmd.Flags().String("from", "", "`PLACE` to sample from: horizon, latest, a time, or a duration ago (default: recent records)")
+	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) (err error) {
+		if req.From, err = sqlPosition(*from); err != nil {
+			return err
+		}
+		if strings.HasPrefix(args[0], "s3://") {
+			req.Object = sqlObject(args[0])
+		} else if req.Source, err = r.sqlResource(ctx, c, args[0]); err != nil {
+			return err
+		}
+		found, err := r.discover(ctx, c, req)
+		if err != nil {
+			return err
+		}
+		schema, rows := found.GetSchema(), found.GetRows()
+		if r.json() {
+			return printJSON(std.out, sqltext.FileOf(schema))
+		}
+		t := newTable(std.out, "COLUMN", "TYPE", "FROM "+sqltext.FormatName(schema.GetFormat()))
+		for i, column := range schema.GetColumns() {
+			t.row(column.GetName(), column.GetType(), cmp.Or(column.GetMapping(), fmt.Sprint("field ", i+1)))
+		}
+		t.row()
+		if err := t.flush(); err != nil {
+			return err
+		}
+		return sqltext.NewPrinter(std.out, "table", schema.GetColumns(), false).Print(rows[:min(5, len(rows))])
+	})
+}
