@@ -15,7 +15,7 @@ import (
 // Policies of keys that are made without one.
 const (
 	// allData allows every AWS API that nodes serve, and consumer groups.
-	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","dynamodb:*","s3:*","cloudwatch:*"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
+	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","dynamodb:*","s3:*","cloudwatch:*","kinesisanalytics:*","lambda:InvokeFunction"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
 	// everything allows also what operators do: keys, nodes and backups.
 	everything = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`
 )
@@ -47,7 +47,7 @@ func newKeyCreate(std stdio) *cobra.Command {
 variables.
 
 IAM-style policies define what the key may do. Without --policy, it has full access to the streams, delivery
-streams, schemas, tables, buckets and metrics of its account.`,
+streams, schemas, tables, buckets, SQL applications and metrics of its account, and its applications may call functions.`,
 		Example: `  runnel key create --user billing
   runnel key create --user reports --policy read-only.json
   runnel key create --user admin --operator
