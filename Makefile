@@ -42,7 +42,7 @@ build: ## the one binary, as it ships
 run: build ## a node on localhost
 	bin/runnel dev
 
-demo: build ## shop metrics and a log file through a node, told as a story
+demo: build ## shop metrics and a log file through a node, and the SQL pipeline of examples/shop-metrics
 	demo/run.sh bin/runnel
 
 image: ## the container image "runnel"; GO_IMAGE=NAME builds it with another than golang

@@ -2,7 +2,8 @@
 # The demo: a node on free ports and a temporary directory, a shop that reports
 # metrics through boto3 (or, without it, through the CLI), a log file of this
 # machine, a delivery stream to files, a kill -9 in the middle, a reshard, and what
-# came out. About 30 s.
+# came out. Then examples/shop-metrics, for which boto3 is installed into bin/ unless
+# $RUNNEL_PYTHON or python3 has it. About 30 s.
 #
 # usage: demo/run.sh [path to runnel]
 #        demo/run.sh PATH AWS GRPC DIRECTORY   use a running cluster at these addresses that
@@ -13,6 +14,7 @@ aws=${2-} grpc=${3-} delivered_to=${4-}
 here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d)
 export RUNNEL_CONFIG=/dev/null # nobody's own settings
+python=${RUNNEL_PYTHON:-python3}
 node='' followers=()
 
 finish() {
@@ -72,9 +74,20 @@ shop_by_cli() {
 	done | "$runnel" put metrics_stream --partition-key partitionkey
 }
 
+has_boto3() { "$python" -c 'import boto3' 2>/dev/null; }
+
+# install_boto3 switches to a virtual environment that has it.
+install_boto3() {
+	local base=$python venv=$here/../bin/demo-venv
+	python=$venv/bin/python
+	has_boto3 && return
+	echo "installing boto3 into bin/demo-venv" | show
+	{ "$base" -m venv "$venv" && "$python" -m pip install --quiet --disable-pip-version-check --retries 1 boto3; } 2>&1 | show
+}
+
 shop() {
-	if python3 -c 'import boto3' 2>/dev/null; then
-		python3 "$here/shop_metrics.py" "$aws" metrics_stream "$1"
+	if has_boto3; then
+		"$python" "$here/shop_metrics.py" "$aws" metrics_stream "$1"
 	else
 		shop_by_cli "$1" >"$dir/shop.out"
 	fi
@@ -101,7 +114,7 @@ tell "Create a Firehose delivery stream that writes metrics_stream to gzip files
 "$runnel" delivery create metrics-archive --from metrics_stream --to lake/metrics/ --buffer-size 1 --buffer-for 5s --compression GZIP | show
 lake=$delivered_to/lake
 
-if python3 -c 'import boto3' 2>/dev/null; then
+if has_boto3; then
 	tell "Put a shop's metrics with an unmodified boto3 script"
 else
 	tell "Put a shop's metrics with the CLI (boto3 is not installed)"
@@ -169,6 +182,18 @@ else
 fi
 
 if [ -n "$node" ]; then
+	tell "Split the metrics with a SQL application and deliver them to a bucket, with boto3 in eu-central-1"
+	if has_boto3 || install_boto3; then
+		"$python" -u "$here/../examples/shop-metrics/pipeline.py" "$aws" | show
+		"$runnel" app list | show
+	else
+		echo "SKIPPED: examples/shop-metrics needs Python 3 with boto3" | show
+	fi
+
+	query='SELECT STREAM COUNT(*) AS reports FROM metrics_stream GROUP BY FLOOR(ROWTIME TO SECOND)'
+	tell "Query the stream's history: $query"
+	"$runnel" sql --no-follow "$query" | show
+
 	tell "Stop the node and verify its data directory"
 	kill -TERM "$node"
 	wait "$node" || die "the node exited with code $?"
