@@ -74,7 +74,7 @@ shop_by_cli() {
 	done | "$runnel" put metrics_stream --partition-key partitionkey
 }
 
-has_boto3() { "$python" -c 'import boto3' 2>/dev/null; }
+has_boto3() { "$python" -c 'import boto3; from datetime import UTC' 2>/dev/null; }
 
 # install_boto3 switches to a virtual environment that has it.
 install_boto3() {
@@ -183,11 +183,11 @@ fi
 
 if [ -n "$node" ]; then
 	tell "Split the metrics with a SQL application and deliver them to a bucket, with boto3 in eu-central-1"
-	if has_boto3 || install_boto3; then
+	if has_boto3 || { install_boto3 && has_boto3; }; then
 		"$python" -u "$here/../examples/shop-metrics/pipeline.py" "$aws" | show
 		"$runnel" app list | show
 	else
-		echo "SKIPPED: examples/shop-metrics needs Python 3 with boto3" | show
+		echo "SKIPPED: examples/shop-metrics needs Python 3.11 or later with boto3" | show
 	fi
 
 	query='SELECT STREAM COUNT(*) AS reports FROM metrics_stream GROUP BY FLOOR(ROWTIME TO SECOND)'

@@ -9,7 +9,7 @@ import random
 import sys
 import time
 from collections.abc import Callable, Iterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -50,7 +50,7 @@ class Pipeline:
 
     def report(self) -> Json:
         """Put one report, and return the row that the application should make of it."""
-        now = datetime.now(timezone.utc)
+        now = datetime.now(UTC)
         counts = {
             "requests": random.randint(100, 200),
             "new_users": random.randint(0, 20),
