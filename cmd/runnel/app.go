@@ -41,14 +41,14 @@ func newAppStart(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "start NAME", Short: "Start an application", Args: appName,
 		Long: `Start an application. By default it resumes where it stopped, with its open windows, and at its first start it reads
-new records only. --from horizon and --from latest discard the open windows.`,
+new records only. Any other --from discards the open windows.`,
 		Example: "  runnel app start revenue\n  runnel app start revenue --from horizon",
 	}
-	from := cmd.Flags().String("from", "last-stopped", "`PLACE` to start from: last-stopped, horizon or latest")
+	from := cmd.Flags().String("from", "last-stopped", "`PLACE` to start from: last-stopped, horizon, latest, a date or time, or a duration ago (10m, 2d)")
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		position, err := sqlPosition(*from)
-		if err != nil || position.GetKind() == runnelv1.SqlPosition_KIND_AT_TIMESTAMP {
-			return usage("--from: an application cannot start from %q; use last-stopped, horizon or latest", *from)
+		if err != nil {
+			return err
 		}
 		return r.startApp(ctx, c, args[0], position, wait)
 	})

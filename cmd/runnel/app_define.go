@@ -40,11 +40,12 @@ func newAppCreate(std stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create an application", Args: appName,
 		Long: `Check the code and create an application. Schemas that are not given are discovered. If the source has no records yet,
-declare its JSON members with --column.
+declare its JSON members with --column. The code may also be a single query, as for "runnel sql".
 
 A source or destination is the name of a stream or delivery stream, or stream:NAME, delivery:NAME, function:NAME or an
 ARN. Without STREAM=, --to writes DESTINATION_SQL_STREAM, or else the last stream that the code creates.`,
 		Example: `  runnel app create revenue --source orders --file revenue.sql --to totals --start
+  runnel app create large --source orders --sql 'SELECT STREAM * FROM orders WHERE price > 100' --to large-orders
   runnel app create alerts --source orders --column 'price DECIMAL(10,2)' --file alerts.sql \
     --to ALERTS=function:notify --to error_stream=delivery:rejected`,
 	}
@@ -55,7 +56,7 @@ ARN. Without STREAM=, --to writes DESTINATION_SQL_STREAM, or else the last strea
 			return usage("specify the application's code with --file or --sql")
 		}
 		d := &runnelv1.SqlDefinition{}
-		if err := f.define(ctx, c, d); err != nil {
+		if err := f.define(ctx, c, args[0], d); err != nil {
 			return err
 		}
 		if _, err := c.SQL().CreateApplication(ctx, &runnelv1.CreateApplicationRequest{Application: args[0], Definition: d}); err != nil {
@@ -88,7 +89,7 @@ reference table, also one without flags.`,
 		}
 		old := described.GetApplication()
 		d := proto.CloneOf(old.GetDefinition())
-		if err := f.define(ctx, c, d); err != nil {
+		if err := f.define(ctx, c, args[0], d); err != nil {
 			return err
 		}
 		if proto.Equal(d, old.GetDefinition()) && d.GetReference() == nil {
@@ -108,7 +109,14 @@ reference table, also one without flags.`,
 }
 
 // define applies the flags to d, discovers its missing schemas, and checks the result.
-func (f *appFlags) define(ctx context.Context, c *client.Client, d *runnelv1.SqlDefinition) error {
+func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d *runnelv1.SqlDefinition) error {
+	if realm, plain := f.home.Split(name); plain != name { // plain names in flags are in the application's region
+		regions, err := c.Regions(ctx, "", false)
+		if err != nil {
+			return err
+		}
+		f.region, f.home, f.realm = realm.Region, regions.Home, realm
+	}
 	if err := checkUTF8(append([]string{f.description}, f.to...)...); err != nil {
 		return err
 	}

@@ -39,6 +39,7 @@ func New(env *service.Env, delivery *deliverysvc.Service, buckets *bucketsvc.Ser
 func (s *Service) Register(r *service.Registry) error {
 	r.AWS(analytics.V1(s.manager))
 	r.AWS(analytics.V2(s.manager))
+	s.registerGRPC(r)
 	return r.Metrics().Register(s.runner.Collector())
 }
 

@@ -133,8 +133,7 @@ const (
 	SqlPosition_KIND_TRIM_HORIZON SqlPosition_Kind = 2
 	// Only for StartApplication.
 	SqlPosition_KIND_LAST_STOPPED_POINT SqlPosition_Kind = 3
-	// Not for StartApplication.
-	SqlPosition_KIND_AT_TIMESTAMP SqlPosition_Kind = 4
+	SqlPosition_KIND_AT_TIMESTAMP       SqlPosition_Kind = 4
 )
 
 // Enum value maps for SqlPosition_Kind.
@@ -377,7 +376,8 @@ func (x *SqlSchema) GetColumnDelimiter() string {
 	return ""
 }
 
-// SqlResource is a source or a destination. Each name may also be an ARN.
+// SqlResource is a source or a destination. It is in the account and region of its application or
+// call, so a request may give its plain name, its full name or its ARN.
 type SqlResource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Kind:
@@ -931,7 +931,7 @@ func (x *SqlStream) GetColumns() []*SqlColumn {
 }
 
 // SqlDiagnostic is an error in code. Lines and columns count from 1, columns in code points, and
-// the end is inclusive.
+// the end is inclusive. They are 0 if the error has no position.
 type SqlDiagnostic struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Message       string                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
@@ -1143,7 +1143,7 @@ type DiscoverInputSchemaRequest struct {
 	// Give every VARCHAR its maximum length and make every integer a BIGINT, so that later records
 	// fit. Otherwise the types only fit the sample, as on AWS.
 	WideTypes bool `protobuf:"varint,5,opt,name=wide_types,json=wideTypes,proto3" json:"wide_types,omitempty"`
-	// The region in which the call is authorized; by default that of the source, or the cluster's.
+	// The region, unless the source's full name or ARN gives it; by default the cluster's.
 	Region        string `protobuf:"bytes,6,opt,name=region,proto3" json:"region,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1305,7 +1305,7 @@ type ValidateSqlRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The input and the reference table need their schemas. An output without a name is not checked.
 	Definition *SqlDefinition `protobuf:"bytes,1,opt,name=definition,proto3" json:"definition,omitempty"`
-	// The region in which the call is authorized; by default that of the source, or the cluster's.
+	// As in DiscoverInputSchemaRequest.
 	Region        string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1559,7 +1559,7 @@ type PreviewSqlRequest struct {
 	// Skip the rows of each stream beyond this rate. With 0, every row is sent, and a slow caller
 	// slows the preview.
 	MaxRowsPerSecond uint32 `protobuf:"varint,6,opt,name=max_rows_per_second,json=maxRowsPerSecond,proto3" json:"max_rows_per_second,omitempty"`
-	// The region in which the call is authorized; by default that of the source, or the cluster's.
+	// As in DiscoverInputSchemaRequest.
 	Region string `protobuf:"bytes,7,opt,name=region,proto3" json:"region,omitempty"`
 	// Columns that replace those of the same name in the input's schema, or are added to it. An
 	// empty mapping keeps the existing one.
@@ -2930,7 +2930,7 @@ type isTailApplicationResponse_Event interface {
 }
 
 type TailApplicationResponse_Started struct {
-	// Sent before any rows, and again if an update changes the columns.
+	// Sent before any rows, and again after the application is updated or moves.
 	Started *SqlStarted `protobuf:"bytes,1,opt,name=started,proto3,oneof"`
 }
 

@@ -67,8 +67,7 @@ type SqlServiceClient interface {
 	StopApplication(ctx context.Context, in *StopApplicationRequest, opts ...grpc.CallOption) (*StopApplicationResponse, error)
 	DeleteApplication(ctx context.Context, in *DeleteApplicationRequest, opts ...grpc.CallOption) (*DeleteApplicationResponse, error)
 	// TailApplication shows the rows of a running application from now on. It never slows the
-	// application: rows are skipped if the caller falls behind. It needs
-	// kinesisanalytics:GetApplicationState.
+	// application: rows are skipped if the caller falls behind.
 	TailApplication(ctx context.Context, in *TailApplicationRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TailApplicationResponse], error)
 }
 
@@ -252,8 +251,7 @@ type SqlServiceServer interface {
 	StopApplication(context.Context, *StopApplicationRequest) (*StopApplicationResponse, error)
 	DeleteApplication(context.Context, *DeleteApplicationRequest) (*DeleteApplicationResponse, error)
 	// TailApplication shows the rows of a running application from now on. It never slows the
-	// application: rows are skipped if the caller falls behind. It needs
-	// kinesisanalytics:GetApplicationState.
+	// application: rows are skipped if the caller falls behind.
 	TailApplication(*TailApplicationRequest, grpc.ServerStreamingServer[TailApplicationResponse]) error
 	mustEmbedUnimplementedSqlServiceServer()
 }

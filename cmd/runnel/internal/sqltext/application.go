@@ -1,6 +1,7 @@
 package sqltext
 
 import (
+	"strings"
 	"time"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -85,13 +86,15 @@ func ApplicationOf(m *runnelv1.Application) Application {
 	return a
 }
 
-// ResourceName returns a source or destination as the flags take it.
+// ResourceName returns a source or destination as the flags take it. It omits the account and
+// region, which are those of the application.
 func ResourceName(r *runnelv1.SqlResource) string {
+	plain := func(full string) string { return full[strings.LastIndexByte(full, '/')+1:] }
 	switch {
 	case r.GetDeliveryStream() != "":
-		return "delivery:" + r.GetDeliveryStream()
+		return "delivery:" + plain(r.GetDeliveryStream())
 	case r.GetFunction() != "":
 		return "function:" + r.GetFunction()
 	}
-	return r.GetStream()
+	return plain(r.GetStream())
 }

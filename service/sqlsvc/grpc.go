@@ -1,0 +1,16 @@
+package sqlsvc
+
+import (
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/rpc"
+)
+
+func (s *Service) registerGRPC(r *service.Registry) {
+	server := &rpc.Server{
+		Manager: s.manager, Runner: s.runner, Stopping: s.env.Stopping,
+		Previews: preview.NewPool(s.manager.Env, s.runner.Reserve, s.env.Logger),
+	}
+	runnelv1.RegisterSqlServiceServer(r.GRPC(server.Rules()), server)
+}

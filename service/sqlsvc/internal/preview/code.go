@@ -1,0 +1,146 @@
+package preview
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// conventionalOutput is the name that AWS's templates give to an application's result.
+const conventionalOutput = "DESTINATION_SQL_STREAM"
+
+// Code is a compiled query or application.
+type Code struct {
+	*engine.Program
+	Inputs []string
+	// Main is the stream to show by default.
+	Main string
+	// Rewritten is the code that CompileAsApplication made of a query.
+	Rewritten string
+}
+
+// Compiler compiles a valid definition. An error in its code is a *syntax.Error.
+type Compiler func(*app.Definition) (*Code, error)
+
+// Compile calls compile when few other compilations run, which bounds their CPU and memory.
+func (p *Pool) Compile(ctx context.Context, d *app.Definition, compile Compiler) (*Code, error) {
+	if err := p.compilers.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer p.compilers.Release(1)
+	return compile(d)
+}
+
+// CompileApplication is the Compiler for CREATE statements.
+func CompileApplication(d *app.Definition) (*Code, error) {
+	catalog, err := d.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	program, err := engine.Compile(d.Code, catalog)
+	if err != nil {
+		return nil, err
+	}
+	code := &Code{Program: program, Inputs: catalog.Inputs}
+	code.Main = mainStream(code.names(), d.Outputs)
+	return code, nil
+}
+
+func mainStream(names []string, outputs []app.Output) string {
+	names = slices.DeleteFunc(names, func(name string) bool { return name == engine.ErrorStream })
+	for _, o := range outputs {
+		if slices.Contains(names, o.Stream) {
+			return o.Stream
+		}
+	}
+	switch {
+	case slices.Contains(names, conventionalOutput):
+		return conventionalOutput
+	case len(names) == 0:
+		return engine.ErrorStream
+	}
+	return names[len(names)-1]
+}
+
+// CompileAny is the Compiler for either a query or CREATE statements.
+func CompileAny(d *app.Definition) (*Code, error) {
+	if !syntax.IsQuery(d.Code) {
+		return CompileApplication(d)
+	}
+	catalog, err := queryCatalog(d)
+	if err != nil {
+		return nil, err
+	}
+	program, err := engine.CompileQuery(d.Code, catalog)
+	if err != nil {
+		return nil, err
+	}
+	return &Code{Program: program, Inputs: catalog.Inputs, Main: program.Result().Name}, nil
+}
+
+// queryCatalog lets a query call its input by the name of the source, instead of PREFIX_001.
+func queryCatalog(d *app.Definition) (engine.Catalog, error) {
+	catalog, err := d.Catalog()
+	if err != nil || d.Input == nil {
+		return catalog, err
+	}
+	name, err := SourceName(d)
+	if err != nil || slices.ContainsFunc(catalog.Inputs, func(input string) bool { return matches(name, input) }) {
+		return catalog, err
+	}
+	if len(catalog.Inputs) > 1 {
+		return catalog, syntax.Errorf(name, "with a parallelism above 1, a query must read %s, %s and so on", catalog.Inputs[0], catalog.Inputs[1])
+	}
+	_, catalog.Inputs[0] = d.Input.Source.Split()
+	return catalog, nil
+}
+
+func matches(name syntax.Name, actual string) bool {
+	return name.Text == actual || !name.Quoted && strings.EqualFold(name.Text, actual)
+}
+
+// SourceName checks the syntax of the code, and returns the first name in FROM that is not the
+// reference table's. The name is empty unless the code is a query.
+func SourceName(d *app.Definition) (syntax.Name, error) {
+	if !syntax.IsQuery(d.Code) {
+		_, err := syntax.ParseScript(d.Code)
+		return syntax.Name{}, err
+	}
+	names, err := syntax.QuerySources(d.Code)
+	for _, name := range names {
+		if d.Reference == nil || !matches(name, d.Reference.Table) {
+			return name, nil
+		}
+	}
+	return syntax.Name{}, err
+}
+
+func (c *Code) names() (names []string) {
+	for _, s := range c.Streams() {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+// Find returns the named streams in order, each once. It ignores case if no name matches exactly.
+func (c *Code) Find(names ...string) (found []engine.Stream, err error) {
+	streams, known, seen := c.Streams(), c.names(), map[int]bool{}
+	for _, name := range names {
+		i := slices.Index(known, name)
+		if i < 0 {
+			i = slices.IndexFunc(known, func(other string) bool { return strings.EqualFold(name, other) })
+		}
+		if i < 0 {
+			return nil, stream.Errorf(stream.CodeInvalidArgument, "the code has no stream %.200q; its streams are %.1000s", name, strings.Join(known, ", "))
+		}
+		if !seen[i] {
+			seen[i], found = true, append(found, streams[i])
+		}
+	}
+	return found, nil
+}
