@@ -33,6 +33,7 @@ import (
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/service/metricsvc"
+	"github.com/runnel-io/runnel/service/sqlsvc"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -68,6 +69,7 @@ type Config struct {
 	Keys   keyring.KMS // wraps the data keys of encrypted streams; nil: there can be none
 
 	Delivery deliverysvc.Config
+	SQL      sqlsvc.Config
 	// Services create services that the node serves in addition to its own.
 	Services []func(*service.Env) service.Service
 

@@ -27,7 +27,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		n.delivery,
 		buckets,
 		tablesvc.New(env),
-		sqlsvc.New(env, n.delivery, buckets),
+		sqlsvc.New(env, n.cfg.SQL, n.delivery, buckets, n.recorder),
 		identitysvc.New(),
 		metricsvc.New(env, n.recorder), // last, so that it stops first and saves while the cluster has a quorum
 	}

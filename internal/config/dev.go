@@ -55,6 +55,8 @@ type Node struct {
 	LogFormat string // text or json
 
 	Paths []Path // of all the command's settings except delivery-to, and of the configuration file
+
+	SQLStateLimit int // MiB; 0 is the default
 }
 
 // add adds the settings that fill d.
@@ -119,7 +121,11 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Name: "delivery-ca", Usage: "PEM `FILE` with CA certificates to trust, besides the system's, for delivery destinations, object stores, the Iceberg catalog and --lambda-endpoint",
 		Default: "", Parse: optional(&d.DeliveryCA),
 	})
-	s.Add(Setting{Name: "functions", Usage: "`DIR` of transformation functions for delivery streams: executables, which run on this machine, and WebAssembly modules", Default: "", Parse: optional(&d.Functions)})
+	s.Add(Setting{
+		Name: "sql-state-limit", Usage: "maximum `MIB` of state for one SQL application; 0 allows the budget of all applications on the node, a third of its heap limit",
+		Default: "0", Parse: Int(&d.SQLStateLimit, 0, 2048),
+	})
+	s.Add(Setting{Name: "functions", Usage: "`DIR` of functions for delivery streams and SQL applications: executables, which run on this machine, and WebAssembly modules", Default: "", Parse: optional(&d.Functions)})
 	s.Add(Setting{
 		Name: "lambda-endpoint", Usage: "`URL` of a Lambda-compatible server for functions that are not in --functions; append ?region=NAME to sign requests",
 		Default: "", Parse: optional(&d.LambdaEndpoint),

@@ -15,9 +15,12 @@ import (
 
 const (
 	defaultMemory = 32 << 20
-	// builtInHours is how long the metrics of AWS/Kinesis and AWS/Firehose are kept if memory allows.
+	// builtInHours is how long the built-in metrics are kept if memory allows.
 	builtInHours = 24
 )
+
+// SQLFlow is the argument of Recorder.ApplicationFlow.
+type SQLFlow = usage.SQLFlow
 
 // Recorder holds the metrics in one node's memory and serves them to the other nodes. The node reports
 // its traffic to the methods of the embedded Meter. It is safe for concurrent use.

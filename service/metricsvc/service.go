@@ -1,5 +1,5 @@
-// Package metricsvc serves CloudWatch: the built-in metrics of AWS/Kinesis and AWS/Firehose, and the
-// custom metrics that users put.
+// Package metricsvc serves CloudWatch: the built-in metrics of AWS/Kinesis, AWS/Firehose and
+// AWS/KinesisAnalytics, and the custom metrics that users put.
 //
 // Each node adds the samples that it receives to chunks in its memory. It saves the chunks of custom
 // metrics to the key-value store in batches. Built-in metrics are never saved, so stream traffic causes

@@ -5,10 +5,12 @@ package sqlsvc
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
@@ -16,23 +18,35 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
 
+// Config configures the service. All nodes of a cluster should have the same.
+type Config struct {
+	// StateLimit is the bytes of state at which an application stops. By default, and at most, it
+	// is the budget for all applications on the node: a third of the heap's limit.
+	StateLimit int64
+}
+
 // Service is the SQL service of one node.
 type Service struct {
 	env     *service.Env
 	manager *manager.Manager
 	runner  *runner.Runner
+	usage   *usageReporter
 }
 
 // New returns the SQL service. Applications call the functions of delivery, and load reference
 // tables from buckets.
-func New(env *service.Env, delivery *deliverysvc.Service, buckets *bucketsvc.Service) *Service {
+func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *bucketsvc.Service, metrics *metricsvc.Recorder) *Service {
 	m := &manager.Manager{
 		Env:       source.Env{Broker: env.Broker, Home: env.Home, Strict: env.Strict, Functions: delivery.Functions(), OpenObject: buckets.OpenObject, Now: env.Now},
 		Apps:      app.NewStore(env.KV),
 		ClusterID: func() string { return fmt.Sprintf("%x", env.Broker.Cluster().Metadata().Cluster()) },
 	}
-	r := runner.New(runner.Config{Source: m.Env, KV: env.KV, Apps: m.Apps, ClusterID: m.ClusterID, Logger: env.Logger.With("part", "sql")})
-	return &Service{env: env, manager: m, runner: r}
+	usage := &usageReporter{home: env.Home, record: metrics.ApplicationFlow, reported: map[counterSet]runner.Activity{}}
+	r := runner.New(runner.Config{
+		Source: m.Env, KV: env.KV, Apps: m.Apps, ClusterID: m.ClusterID, Logger: env.Logger.With("part", "sql"),
+		StateLimit: cfg.StateLimit,
+	})
+	return &Service{env: env, manager: m, runner: r, usage: usage}
 }
 
 // Register implements service.Service.
@@ -45,6 +59,9 @@ func (s *Service) Register(r *service.Registry) error {
 
 // Run implements service.Service.
 func (s *Service) Run(ctx context.Context) error {
+	var reporting sync.WaitGroup
+	reporting.Go(func() { s.usage.run(ctx, s.runner.Local) })
 	s.runner.Run(ctx)
+	reporting.Wait()
 	return nil
 }

@@ -10,8 +10,9 @@ import (
 
 // The namespaces, and the dimensions that name their resources.
 const (
-	Kinesis  = "AWS/Kinesis"
-	Firehose = "AWS/Firehose"
+	Kinesis   = "AWS/Kinesis"
+	Firehose  = "AWS/Firehose"
+	analytics = "AWS/KinesisAnalytics"
 
 	StreamName         = "StreamName"
 	DeliveryStreamName = "DeliveryStreamName"
@@ -24,6 +25,7 @@ type family struct {
 	dimensions []string
 	prefix     string // of the metrics' names
 	metrics    []metric
+	flow       string // the value of a third dimension
 }
 
 type metric struct{ name, unit string }
@@ -33,15 +35,15 @@ func size(name string) metric   { return metric{name, "Bytes"} }
 func millis(name string) metric { return metric{name, "Milliseconds"} }
 
 func ofStream(prefix string, m ...metric) *family {
-	return &family{Kinesis, []string{StreamName}, prefix, m}
+	return &family{namespace: Kinesis, dimensions: []string{StreamName}, prefix: prefix, metrics: m}
 }
 
 func ofConsumer(prefix string, m ...metric) *family {
-	return &family{Kinesis, []string{StreamName, consumerName}, prefix, m}
+	return &family{namespace: Kinesis, dimensions: []string{StreamName, consumerName}, prefix: prefix, metrics: m}
 }
 
 func ofDelivery(prefix string, m ...metric) *family {
-	return &family{Firehose, []string{DeliveryStreamName}, prefix, m}
+	return &family{namespace: Firehose, dimensions: []string{DeliveryStreamName}, prefix: prefix, metrics: m}
 }
 
 func ofStep(name string) *family {
@@ -92,6 +94,7 @@ var (
 // Recorded reports whether a Meter records metrics with the namespace, name and dimension names of m.
 func Recorded(m series.Metric) bool {
 	all := []*family{incoming, putRecord, putRecords, getRecords, subscribe, subscribeEvent, deliveryIncoming, deliveryPut, deliveryBatch}
+	all = append(all, sqlInput, sqlOutput, sqlProcessing, sqlDelivery)
 	all = slices.AppendSeq(slices.AppendSeq(all, maps.Values(steps)), maps.Values(destinations))
 	return slices.ContainsFunc(all, func(f *family) bool {
 		named := func(one metric) bool { return f.prefix+one.name == m.Name }

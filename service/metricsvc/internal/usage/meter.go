@@ -1,5 +1,5 @@
-// Package usage turns the traffic of streams and delivery streams into the metrics of AWS/Kinesis and
-// AWS/Firehose. Each call or batch is one sample, taken on the node that received or delivered it, so
+// Package usage turns the traffic of streams, delivery streams and SQL applications into built-in
+// metrics. Each call or batch is one sample, taken on the node that received or delivered it, so
 // the nodes' statistics add up to the cluster's.
 package usage
 
@@ -29,7 +29,7 @@ type Meter struct {
 type source struct {
 	family             *family
 	minute             int64
-	resource, consumer string
+	resource, consumer string // for a SQL application, consumer is the ID of its input or output
 }
 
 // NewMeter returns a Meter that calls wake, which must not block, for the first sample after a Drain.
@@ -70,7 +70,7 @@ func (m *Meter) Drain(visit func(series.Datum)) {
 		f := key.family
 		realm, name := m.home.Split(key.resource)
 		id := series.Metric{Realm: realm, Namespace: f.namespace}
-		for i, value := range []string{name, key.consumer}[:len(f.dimensions)] {
+		for i, value := range []string{name, key.consumer, f.flow}[:len(f.dimensions)] {
 			id.Dimensions = append(id.Dimensions, series.Dimension{Name: f.dimensions[i], Value: value})
 		}
 		for i, one := range f.metrics {
