@@ -12,13 +12,14 @@ import (
 
 // TailBatch is consecutive rows of an in-application stream.
 type TailBatch struct {
-	Columns []value.Column // may change when the application is updated
+	Columns []value.Column
 	Rows    []value.Row
 	Skipped int64 // rows before these that the reader was too slow for
 }
 
 type tailRequest struct {
 	Application string `json:"application"` // its ID
+	Version     int64  `json:"version"`
 	Stream      string `json:"stream"`
 	// Tap and Next are those of the last response. With an unknown tap, the call returns at once.
 	Tap  string `json:"tap"`
@@ -26,7 +27,7 @@ type tailRequest struct {
 }
 
 type tailResponse struct {
-	Tap     string         `json:"tap"`
+	Tap     string         `json:"tap"` // empty if the node does not run that version
 	Next    int64          `json:"next"`
 	Columns []value.Column `json:"columns,omitempty"` // only if Tap is not the request's
 	Rows    []byte         `json:"rows"`              // encoded values: ROWTIME and the columns of each row
@@ -38,24 +39,26 @@ const callTail broker.ServiceCall[tailRequest, tailResponse] = "sql.tail"
 // Tail passes the rows of an in-application stream to f until ctx ends, f fails or the application
 // stops. The first batch is empty and means that later rows will be seen.
 //
+// The caller was authorized for the source of one version, so an update ends Tail with
+// CodeUnavailable.
+//
 // Tail shows rows before they are committed and never slows the application. Rows can be missed or
-// repeated when the application is updated or moves to another node.
+// repeated when the application moves to another node.
 func (r *Runner) Tail(ctx context.Context, a app.Summary, name string, f func(TailBatch) error) error {
-	req := tailRequest{Application: a.ID, Stream: name}
+	req := tailRequest{Application: a.ID, Version: a.Version, Stream: name}
 	var columns []value.Column
 	for ; ; sleep(ctx, settlePause) {
 		resp, err := atOwner(ctx, r, a, callTail, req)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if stream.CodeOf(err).Retryable() || err == nil && resp.Tap == "" {
+			if err = r.checkRunning(ctx, a); err == nil {
+				continue
+			}
+		}
 		if err != nil {
-			if stream.CodeOf(err).Retryable() {
-				err = r.checkRunning(ctx, a)
-			}
-			if err != nil {
-				return err
-			}
-			continue
+			return err
 		}
 		attached := resp.Tap != req.Tap
 		if req.Tap, req.Next = resp.Tap, resp.Next; attached {
@@ -71,7 +74,7 @@ func (r *Runner) Tail(ctx context.Context, a app.Summary, name string, f func(Ta
 	}
 }
 
-// checkRunning returns an error if the application is known to have stopped.
+// checkRunning returns an error if the application is known to have stopped or changed.
 func (r *Runner) checkRunning(ctx context.Context, a app.Summary) error {
 	now, err := r.cfg.Apps.Get(ctx, a.Key)
 	switch {
@@ -79,6 +82,8 @@ func (r *Runner) checkRunning(ctx context.Context, a app.Summary) error {
 		return stream.Errorf(stream.CodeNotFound, "Application %s was deleted.", a.Name)
 	case err == nil && !now.Status.Active():
 		return notRunning(now.Summary)
+	case err == nil && now.Version != a.Version:
+		return stream.Errorf(stream.CodeUnavailable, "Application %s has been updated.", a.Name)
 	}
 	return nil
 }
@@ -98,8 +103,8 @@ func decodeRows(data []byte, width int) (rows []value.Row, err error) {
 
 func (r *Runner) handleTail(ctx context.Context, req tailRequest) (tailResponse, error) {
 	s, err := r.session(req.Application)
-	if err != nil {
-		return tailResponse{}, err
+	if err != nil || s.app.Version != req.Version {
+		return tailResponse{}, nil // an error would be retried, which delays the end of a Tail
 	}
 	from, ok := findStream(s.program, req.Stream)
 	if !ok {

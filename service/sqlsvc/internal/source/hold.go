@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
@@ -12,10 +13,11 @@ import (
 // deleted once every consumer group has read them, so a Hold is a consumer group without members.
 // It has no effect on other sources. It is not safe for concurrent use.
 type Hold struct {
-	env   Env
-	from  app.Resource
-	group string
-	at    map[stream.ShardID]stream.Position
+	env     Env
+	from    app.Resource
+	group   string
+	created stream.StreamID // the stream on which the group is known to exist
+	at      map[stream.ShardID]stream.Position
 }
 
 // NewHold returns the Hold of the application with that ID.
@@ -36,6 +38,15 @@ func (h *Hold) Move(ctx context.Context, to Cursor) error {
 	s, ok := h.stream()
 	if !ok {
 		return nil
+	}
+	if h.created != s.ID {
+		for _, leave := range []bool{false, true} { // only a member can create a group
+			beat := broker.Heartbeat{Member: h.group, Leave: leave, Session: broker.MinGroupSession, Start: stream.From{Kind: stream.TrimHorizon}}
+			if _, err := h.env.Broker.Heartbeat(ctx, s.Name, h.group, beat); err != nil {
+				return err
+			}
+		}
+		h.created = s.ID
 	}
 	if to.Stream != s.ID {
 		to.Next = nil
