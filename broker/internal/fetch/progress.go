@@ -33,6 +33,8 @@ type Progress struct {
 	// a descendant of its shard. It is the time of an applied log entry, and the state machine
 	// rejects entries with an earlier time, so it holds under any later leader and any clock.
 	WatermarkMs int64 `json:"WatermarkMs"`
+	// NowMs is the arrival time that the leader would give a record now.
+	NowMs int64 `json:"NowMs"`
 }
 
 // Progress implements broker.Broker.Progress, which documents it.
@@ -58,14 +60,14 @@ func (svc *Service) handleProgress(ctx context.Context, req ProgressRequest) (Pr
 			return Progress{}, cluster.ErrNoLeader
 		}
 		changed := g.Machine.Changed()
-		p := Progress{WatermarkMs: g.Machine.WatermarkMs()} // before the shards are examined
+		p := Progress{WatermarkMs: g.Machine.WatermarkMs(), NowMs: g.Coalescer.NowMs()} // before the shards are examined
 		p.Readable = readablePlaces(g, req.Places)
 		if len(p.Readable) > 0 || req.UntilMs > 0 && p.WatermarkMs >= req.UntilMs || ctx.Err() != nil {
 			return p, nil
 		}
 		pause := leadershipPollInterval
 		if req.UntilMs > 0 {
-			pause = time.Duration(min(req.UntilMs-g.Coalescer.NowMs(), pause.Milliseconds()))*time.Millisecond + tickGrace
+			pause = time.Duration(min(req.UntilMs-p.NowMs, pause.Milliseconds()))*time.Millisecond + tickGrace
 		}
 		if pause <= 0 {
 			if err := svc.tick(ctx, g); err != nil {

@@ -104,22 +104,37 @@ func (s *session) open(lease *checkpoint.Lease) error {
 			return err
 		}
 		snapshot = s.machine.instance.Snapshot(nil)
-	} else if a.Run.Position != app.TrimHorizon {
-		s.progress.Cursor.SinceMs = a.Run.FromMs
 	}
-	if last != nil && last.Definition.Input.Source.ARN != a.Input.Source.ARN {
-		if err := s.runner.cfg.Source.Release(s.ctx, last.Definition.Input.Source, a.ID); err != nil {
-			return err
-		}
-		if resume {
-			s.progress.Cursor = source.Cursor{SinceMs: a.UpdatedMs}
-		}
+	if s.progress.Cursor, err = s.startingCursor(last, resume); err != nil {
+		return err
 	}
 	if err := s.newMachine(s.program, snapshot); err != nil {
 		return cannotResume(err)
 	}
 	s.connectOutputs()
 	return s.execute(step{batch: &source.Batch{Bound: s.progress.TimeMs}, cursor: s.progress.Cursor, setup: s.setup(nil)})
+}
+
+// startingCursor returns where a new generation begins to read. It releases a replaced source.
+func (s *session) startingCursor(last *setup, resume bool) (c source.Cursor, err error) {
+	a, env := s.app, s.runner.cfg.Source
+	replaced := last != nil && last.Definition.Input.Source.ARN != a.Input.Source.ARN
+	if replaced {
+		if err := env.Release(s.ctx, last.Definition.Input.Source, a.ID); err != nil {
+			return c, err
+		}
+	}
+	switch {
+	case resume && !replaced:
+		c = s.progress.Cursor
+	case resume:
+		c.SinceMs, err = env.NoLaterThanNow(s.ctx, a.Input.Source, a.UpdatedMs)
+	case a.Run.Position == app.AtTimestamp:
+		c.SinceMs = a.Run.FromMs
+	case a.Run.Position != app.TrimHorizon:
+		c.SinceMs, err = env.NoLaterThanNow(s.ctx, a.Input.Source, a.Run.FromMs)
+	}
+	return c, err
 }
 
 // recover rebuilds the engine as it was at the last commit, and completes a partial step. The rest

@@ -148,3 +148,11 @@ func TestUnreadableCheckpointStopsTheApplication(t *testing.T) {
 		w.want("out", "1,1")
 	})
 }
+
+func TestStartFromNowThroughANodeWithAFastClock(t *testing.T) {
+	simulate(t, Config{}, func(t *testing.T, w *world) {
+		w.start("a", copyRows, from(app.Now), func(a *app.Application) { a.Run.FromMs += 500 })
+		w.Put("in", "1,1")
+		w.want("out", "1,1")
+	})
+}

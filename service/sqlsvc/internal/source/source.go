@@ -62,6 +62,27 @@ func (e Env) Sample(ctx context.Context, from app.Resource, sinceMs int64, maxRe
 	return r.read(ctx, maxRecords, NoTimer, time.Now().Add(wait))
 }
 
+// NoLaterThanNow lowers a time to the slowest clock among the leaders of a source. A cursor since
+// that time includes every record that is put afterwards, although clocks differ between nodes.
+func (e Env) NoLaterThanNow(ctx context.Context, from app.Resource, ms int64) (int64, error) {
+	s, err := newReader(e, from, Cursor{}, false).lookup()
+	if err != nil {
+		return ms, nil // it has no leaders yet
+	}
+	asked := map[uint32]bool{}
+	for _, sh := range s.OpenShards() {
+		if asked[sh.Group] {
+			continue
+		}
+		p, err := e.Broker.Progress(ctx, broker.ProgressRequest{Group: sh.Group})
+		if err != nil {
+			return 0, err
+		}
+		asked[sh.Group], ms = true, min(ms, p.NowMs)
+	}
+	return ms, nil
+}
+
 // ObjectTooLargeError is the error of ReadObject for an object that exceeds the limit.
 type ObjectTooLargeError struct{ Limit int64 }
 

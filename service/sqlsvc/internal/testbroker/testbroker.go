@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
@@ -37,7 +38,8 @@ func Start(t testing.TB) *Node {
 	n.Must(err)
 	host, err := raftlog.NewHost(raftlog.Config{NodeID: id, Store: disk, FS: fs, OnFatal: fatal})
 	n.Must(err)
-	n.Broker, err = broker.Open(t.Context(), broker.Config{NodeID: id, DataGroups: 3, AwaitChanges: true, TailCacheBytes: 1 << 20},
+	cfg, began := broker.Config{NodeID: id, DataGroups: 3, AwaitChanges: true, TailCacheBytes: 1 << 20}, time.Now()
+	n.Broker, err = broker.Open(t.Context(), cfg.WithClock(time.Now, func() time.Duration { return time.Since(began) }),
 		broker.Deps{Store: disk, Host: host, Register: func(c *cluster.Cluster) { n.KV = kv.New(c, kv.Config{}) }})
 	n.Must(err)
 	t.Cleanup(func() {
