@@ -16,7 +16,7 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
-// The results of single functions are tested in SQL, in ../engine/testdata/scalar_*. The tests here
+// The results of single functions are tested in SQL, in ../engine/testdata/scalar-*. The tests here
 // cover what must hold for all of them.
 
 func must(e *Expr, err error) *Expr {

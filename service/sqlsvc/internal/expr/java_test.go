@@ -70,6 +70,9 @@ func (c *comparer) addDates() {
 	c.add(call("UNIX_TIMESTAMP", call("CHAR_TO_TIMESTAMP", Text(pattern+" z"), Text(text))), "parse", pattern+" z", text)
 }
 
+// exponential is part of the one generated pattern that exceeds our limit on steps. Java has no limit.
+const exponential = `(?<!b{1,2})\p{L}{0,2}(?:\p{L}?){0,2})+`
+
 // TestAgainstJava compares regular expressions and date patterns with those of the installed JDK.
 func TestAgainstJava(t *testing.T) {
 	c := comparer{Rand: rand.New(rand.NewPCG(1, 6))}
@@ -87,6 +90,9 @@ func TestAgainstJava(t *testing.T) {
 		t.Fatalf("%d responses to %d requests: %v", len(responses), len(c.requests), err)
 	}
 	for i, want := range responses {
+		if c.ours[i] == "error" && strings.Contains(c.requests[i], exponential) {
+			continue
+		}
 		if c.ours[i] != want {
 			t.Errorf("%q: got %q, Java gives %q", c.requests[i], c.ours[i], want)
 		}

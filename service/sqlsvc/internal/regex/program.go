@@ -132,13 +132,17 @@ func (p *parser) repeat(body fragment, least, most int, lazy bool) (f fragment) 
 		return f
 	}
 	p.temporaries++
-	f = fragment{slices.Repeat(body.code, least), int(min(int64(body.width)*int64(most), unbounded))}
-	end := len(f.code) + optional*iteration
+	f.width = int(min(int64(body.width)*int64(most), unbounded))
+	end := least*(iteration-1) + optional*iteration
 	if most == unbounded {
 		end++
 	}
-	for range optional {
-		f.code = append(f.code, instruction{op: opFork, lazy: lazy, jump: end - len(f.code)}, instruction{op: opMark, temporary: p.temporaries})
+	// As in Java, an empty iteration ends the loop even before the least count is reached.
+	for i := range least + optional {
+		if i >= least {
+			f.code = append(f.code, instruction{op: opFork, lazy: lazy, jump: end - len(f.code)})
+		}
+		f.code = append(f.code, instruction{op: opMark, temporary: p.temporaries})
 		f.code = append(f.code, body.code...)
 		f.code = append(f.code, instruction{op: opExitIfEmpty, temporary: p.temporaries, jump: end - len(f.code)})
 	}

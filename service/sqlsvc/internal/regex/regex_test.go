@@ -35,6 +35,7 @@ func TestJavaSyntax(t *testing.T) {
 		{`(?i)(?<w>a)\k<w>`, "Aa", "Aa,A"},
 		{`a*+a`, "aaa", "none"},
 		{`(?>(a))b|ac`, "ac", "ac,"},
+		{`(?:^a*?){2}b`, "ab", "none"},
 		{`(a*)*b`, "aab", "aab,"},
 		{`[a-z&&[^aeiou]]+`, "abcde", "bcd"},
 		{`[]\d-]+`, "a]1-", "]1-"},
