@@ -61,8 +61,8 @@ func (in *parser) digits(limit int) (n, count int) {
 
 func (in *parser) number(p part, limit int) bool {
 	if p.letter == 'S' {
-		// More than three digits cannot be a count of milliseconds, unless they are the padding that
-		// Append writes. In logs they are a fraction, so the surplus is dropped.
+		// More than three digits cannot be a count of milliseconds. In logs they are a fraction, so
+		// the surplus is dropped.
 		n, count := in.digits(min(limit, 3))
 		in.milli = n
 		in.digits(limit - count)

@@ -3,7 +3,6 @@ package expr
 import (
 	"unicode/utf8"
 
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/regex"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -14,7 +13,6 @@ type arena struct {
 	scratch []byte
 	bytes   []byte
 	values  []value.Value
-	matcher regex.Matcher
 }
 
 const (

@@ -65,7 +65,7 @@ func (compare order) test(a value.Value, wanted outcomes, b value.Value) value.V
 
 func isDistinct(args []*Expr) (*Expr, error) {
 	orders, err := ordersWithFirst(args)
-	return node(booleanType, args, nullable(func(_ *arena, v []value.Value) (value.Value, error) {
+	return node(booleanType, args, nullable(func(_ *environment, v []value.Value) (value.Value, error) {
 		return value.OfBool(v[0].IsNull() != v[1].IsNull() || orders[0].test(v[0], less|greater, v[1]).Bool()), nil
 	})), err
 }
@@ -73,7 +73,7 @@ func isDistinct(args []*Expr) (*Expr, error) {
 func between(symmetric bool) builder {
 	return func(args []*Expr) (*Expr, error) {
 		orders, err := ordersWithFirst(args)
-		return node(booleanType, args, nullable(func(_ *arena, v []value.Value) (value.Value, error) {
+		return node(booleanType, args, nullable(func(_ *environment, v []value.Value) (value.Value, error) {
 			result := and(orders[0].test(v[0], greater|equal, v[1]), orders[1].test(v[0], less|equal, v[2]))
 			if symmetric {
 				result = or(result, and(orders[0].test(v[0], less|equal, v[1]), orders[1].test(v[0], greater|equal, v[2])))
@@ -94,7 +94,7 @@ func in(args []*Expr) (*Expr, error) {
 	default:
 		return node(booleanType, args, inSet(args[1:], value.Value.Int)), nil
 	}
-	return node(booleanType, args, nullable(func(_ *arena, v []value.Value) (value.Value, error) {
+	return node(booleanType, args, nullable(func(_ *environment, v []value.Value) (value.Value, error) {
 		result := value.OfBool(false)
 		for i := 0; i < len(orders) && !result.Bool(); i++ {
 			result = or(result, orders[i].test(v[0], equal, v[i+1]))

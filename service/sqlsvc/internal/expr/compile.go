@@ -1,38 +1,45 @@
 package expr
 
-import "github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+import (
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/regex"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+)
 
 // Func evaluates an expression on one row. Its errors are *value.RowError. Later calls do not
 // change earlier results.
 type Func = func(*value.Row) (value.Value, error)
 
 // Compile returns the evaluator of e. It owns buffers, so it is not safe for concurrent use.
-func Compile(e *Expr) Func { return new(compiler).compile(e) }
+func Compile(e *Expr) Func { return Meter(nil).Compile(e) }
 
 // An emitter builds the evaluator of a node. It must take the arguments from e, because Rewrite may
 // have replaced those that the constructor saw.
-type emitter func(c *compiler, e *Expr) Func
+type emitter func(env *environment, e *Expr) Func
 
-// compiler holds what the nodes of one compiled expression share.
-type compiler struct{ arena }
+// environment holds what the nodes of one compiled expression share.
+type environment struct {
+	arena
+	matcher regex.Matcher
+	meter   Meter
+}
 
-func (c *compiler) compile(e *Expr) Func { return e.emit(c, e) }
+func (env *environment) compile(e *Expr) Func { return env.metered(e, e.emit(env, e)) }
 
-func (c *compiler) compileAll(list []*Expr) []Func {
+func (env *environment) compileAll(list []*Expr) []Func {
 	funcs := make([]Func, len(list))
 	for i, e := range list {
-		funcs[i] = c.compile(e)
+		funcs[i] = env.compile(e)
 	}
 	return funcs
 }
 
 // passThrough emits a node that returns its argument.
-func passThrough(c *compiler, e *Expr) Func { return c.compile(e.Args[0]) }
+func passThrough(env *environment, e *Expr) Func { return env.compile(e.Args[0]) }
 
 // unary emits a function of one argument that is NULL if the argument is.
 func unary(f func(value.Value) (value.Value, error)) emitter {
-	return func(c *compiler, e *Expr) Func {
-		arg := c.compile(e.Args[0])
+	return func(env *environment, e *Expr) Func {
+		arg := env.compile(e.Args[0])
 		return func(row *value.Row) (value.Value, error) {
 			v, err := arg(row)
 			if err != nil || v.IsNull() {
@@ -45,9 +52,9 @@ func unary(f func(value.Value) (value.Value, error)) emitter {
 
 // binary emits a function of two arguments that is NULL if either argument is.
 func binary(f func(a, b value.Value) (value.Value, error)) emitter {
-	return func(c *compiler, e *Expr) Func {
+	return func(env *environment, e *Expr) Func {
 		// A column with a constant is the most common case, and needs no calls for its operands.
-		if b := e.Args[1].Value; e.Args[0].Op == OpColumn && !b.IsNull() {
+		if b := e.Args[1].Value; e.Args[0].Op == OpColumn && e.Args[0].Type.Length <= unmetered && !b.IsNull() {
 			index := e.Args[0].Index
 			return func(row *value.Row) (value.Value, error) {
 				if a := row.Values[index]; !a.IsNull() {
@@ -56,7 +63,7 @@ func binary(f func(a, b value.Value) (value.Value, error)) emitter {
 				return null, nil
 			}
 		}
-		left, right := c.compile(e.Args[0]), c.compile(e.Args[1])
+		left, right := env.compile(e.Args[0]), env.compile(e.Args[1])
 		return func(row *value.Row) (value.Value, error) {
 			a, err := left(row)
 			if err != nil {
@@ -72,7 +79,7 @@ func binary(f func(a, b value.Value) (value.Value, error)) emitter {
 }
 
 // A body computes a function from the values of its arguments. It must not keep the slice.
-type body func(out *arena, args []value.Value) (value.Value, error)
+type body func(env *environment, args []value.Value) (value.Value, error)
 
 // strict emits a function that is NULL if any argument is.
 func strict(f body) emitter { return evaluated(f, false) }
@@ -81,8 +88,8 @@ func strict(f body) emitter { return evaluated(f, false) }
 func nullable(f body) emitter { return evaluated(f, true) }
 
 func evaluated(f body, calledOnNull bool) emitter {
-	return func(c *compiler, e *Expr) Func {
-		args, values := c.compileAll(e.Args), make([]value.Value, len(e.Args))
+	return func(env *environment, e *Expr) Func {
+		args, values := env.compileAll(e.Args), make([]value.Value, len(e.Args))
 		return func(row *value.Row) (result value.Value, err error) {
 			call := true
 			for i := 0; i < len(args) && err == nil; i++ {
@@ -90,7 +97,7 @@ func evaluated(f body, calledOnNull bool) emitter {
 				call = call && (calledOnNull || !values[i].IsNull())
 			}
 			if call && err == nil {
-				result, err = f(&c.arena, values)
+				result, err = f(env, values)
 			}
 			clear(values) // an argument may point into a large source record
 			return result, err

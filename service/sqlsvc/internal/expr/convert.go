@@ -31,8 +31,8 @@ func Assign(x *Expr, column value.Column) (*Expr, error) {
 		return x, err
 	}
 	errNull := value.NullValue.Errorf("column %q is NOT NULL", column.Name)
-	e := node(x.Type, []*Expr{x}, func(c *compiler, e *Expr) Func {
-		arg := c.compile(e.Args[0])
+	e := node(x.Type, []*Expr{x}, func(env *environment, e *Expr) Func {
+		arg := env.compile(e.Args[0])
 		return func(row *value.Row) (value.Value, error) {
 			v, err := arg(row)
 			if err == nil && v.IsNull() {
@@ -60,12 +60,12 @@ func convert(x *Expr, to value.Type) (*Expr, error) {
 	case cast.Unchanged(from, to):
 		emit = passThrough
 	case to.Kind == value.Char, to.Kind == value.VarChar && !from.Kind.IsText():
-		emit = strict(func(out *arena, args []value.Value) (value.Value, error) {
-			b, err := cast.AppendCast(out.buffer(), args[0], from, to)
+		emit = strict(func(env *environment, args []value.Value) (value.Value, error) {
+			b, err := cast.AppendCast(env.buffer(), args[0], from, to)
 			if err != nil {
 				return null, err
 			}
-			return out.text(b)
+			return env.text(b)
 		})
 	}
 	return node(to, []*Expr{x}, emit).finish(OpCast), nil

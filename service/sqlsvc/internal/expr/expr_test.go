@@ -221,6 +221,30 @@ func TestPatternFromColumn(t *testing.T) {
 	}
 }
 
+func TestMeter(t *testing.T) {
+	row := &value.Row{Values: []value.Value{value.OfText(strings.Repeat("a", 12)), value.OfText(strings.Repeat("a", 5000))}}
+	short, long := Column(0, varChar(12)), Column(1, varChar(9000))
+	for e, least := range map[*Expr]int{
+		call("UPPER", short):                                    0,
+		call("UPPER", long):                                     10_000,
+		call("=", long, Text("a")):                              5000,
+		call("SIMILAR TO", short, Text("(a+)+b")):               1 << 12,
+		call("COALESCE", slices.Repeat([]*Expr{short}, 300)...): 300,
+	} {
+		var steps [2]int
+		run := 0
+		f := Meter(func(n int) { steps[run] += n }).Compile(e)
+		for run = range steps {
+			if _, err := f(row); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if steps[0] != steps[1] || steps[0] < least || steps[0] > 20*least {
+			t.Errorf("%s reports %v steps, want about %d each time", e.Op, steps, least)
+		}
+	}
+}
+
 func FuzzLogParsers(f *testing.F) {
 	f.Add(`1,"é""b",c\,d`, `n TYPE INT NOT NULL, "w" TYPE CHAR(4), t TYPE TIME 'H'`, ",", `\`, `"`)
 	f.Add("aé123", "n TYPE DECIMAL(4,1) START 2 FOR 3, s START 1", "é", "", "[]")

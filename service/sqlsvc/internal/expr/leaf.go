@@ -12,7 +12,7 @@ import (
 
 // Const returns a constant.
 func Const(t value.Type, v value.Value) *Expr {
-	return &Expr{Op: OpConst, Type: t, Value: v, size: 1 + len(v.Text())/8, emit: func(*compiler, *Expr) Func {
+	return &Expr{Op: OpConst, Type: t, Value: v, size: 1 + len(v.Text())/8, emit: func(*environment, *Expr) Func {
 		return func(*value.Row) (value.Value, error) { return v, nil }
 	}}
 }
@@ -74,14 +74,14 @@ func plain(err error) error {
 
 // Column reads Row.Values[index].
 func Column(index int, t value.Type) *Expr {
-	return &Expr{Op: OpColumn, Type: t, Index: index, size: 1, emit: func(*compiler, *Expr) Func {
+	return &Expr{Op: OpColumn, Type: t, Index: index, size: 1, emit: func(*environment, *Expr) Func {
 		return func(row *value.Row) (value.Value, error) { return row.Values[index], nil }
 	}}
 }
 
 // RowTime reads Row.Time.
 func RowTime() *Expr {
-	return &Expr{Op: OpRowTime, Type: timestampType, size: 1, emit: func(*compiler, *Expr) Func {
+	return &Expr{Op: OpRowTime, Type: timestampType, size: 1, emit: func(*environment, *Expr) Func {
 		return func(row *value.Row) (value.Value, error) { return value.OfInt(row.Time), nil }
 	}}
 }

@@ -44,8 +44,8 @@ func or(a, b value.Value) value.Value {
 // connective emits AND or OR. It stops at the first operand that has the deciding value, so that
 // one condition can guard the next.
 func connective(deciding bool) emitter {
-	return func(c *compiler, e *Expr) Func {
-		operands := c.compileAll(e.Args)
+	return func(env *environment, e *Expr) Func {
+		operands := env.compileAll(e.Args)
 		return func(row *value.Row) (value.Value, error) {
 			result := value.OfBool(!deciding)
 			for _, operand := range operands {
@@ -64,8 +64,8 @@ func connective(deciding bool) emitter {
 }
 
 func is(test func(value.Value) bool) builder {
-	return returning(booleanType, func(c *compiler, e *Expr) Func {
-		arg := c.compile(e.Args[0])
+	return returning(booleanType, func(env *environment, e *Expr) Func {
+		arg := env.compile(e.Args[0])
 		return func(row *value.Row) (value.Value, error) {
 			v, err := arg(row)
 			if err != nil {
@@ -78,8 +78,8 @@ func is(test func(value.Value) bool) builder {
 
 func coalesce(args []*Expr) (*Expr, error) {
 	t, err := unify(args)
-	return node(t, args, func(c *compiler, e *Expr) Func {
-		choices := c.compileAll(e.Args)
+	return node(t, args, func(env *environment, e *Expr) Func {
+		choices := env.compileAll(e.Args)
 		return func(row *value.Row) (value.Value, error) {
 			for _, choice := range choices {
 				if v, err := choice(row); err != nil || !v.IsNull() {
@@ -93,7 +93,7 @@ func coalesce(args []*Expr) (*Expr, error) {
 
 func nullIf(args []*Expr) (*Expr, error) {
 	compare, err := orderWith(args[0].Type, &args[1])
-	return node(args[0].Type, args, nullable(func(_ *arena, v []value.Value) (value.Value, error) {
+	return node(args[0].Type, args, nullable(func(_ *environment, v []value.Value) (value.Value, error) {
 		if compare.test(v[0], equal, v[1]).Bool() {
 			return null, nil
 		}
@@ -122,8 +122,8 @@ func Case(operand *Expr, whens, thens []*Expr, otherwise *Expr) (*Expr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("results of CASE: %w", err)
 	}
-	return node(t, args, func(c *compiler, e *Expr) Func {
-		operand, whens, results := c.compile(e.Args[0]), c.compileAll(e.Args[1:1+n]), c.compileAll(e.Args[1+n:])
+	return node(t, args, func(env *environment, e *Expr) Func {
+		operand, whens, results := env.compile(e.Args[0]), env.compileAll(e.Args[1:1+n]), env.compileAll(e.Args[1+n:])
 		return func(row *value.Row) (value.Value, error) {
 			v, err := operand(row)
 			if err != nil {

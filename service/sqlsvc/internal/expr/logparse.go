@@ -38,14 +38,14 @@ func regexLog(compile func(string) (*regex.Regexp, error)) builder {
 			return nil, invalidPattern(args[1].Value.Text(), err)
 		}
 		columns, err := groupColumns(re.Groups(), args[2:])
-		e := node(columns.Type(), args, strict(func(out *arena, v []value.Value) (value.Value, error) {
-			found, err := out.matcher.Find(re, v[0].Text())
+		e := node(columns.Type(), args, strict(func(env *environment, v []value.Value) (value.Value, error) {
+			found, err := env.matcher.Find(re, v[0].Text())
 			if !found {
 				return null, matchError(err)
 			}
-			fields := out.fields(len(columns))
+			fields := env.fields(len(columns))
 			for i := 0; i < len(fields) && err == nil; i++ {
-				group, present := out.matcher.Group(v[0].Text(), i+1)
+				group, present := env.matcher.Group(v[0].Text(), i+1)
 				fields[i], err = columns.Convert(i, group, present)
 			}
 			return record(fields, err)
@@ -80,12 +80,12 @@ func delimitedLog(args []*Expr) (_ *Expr, err error) {
 	if err == nil && !args[2].Value.IsNull() {
 		_, err = delimiters(constants(args[2:]))
 	}
-	return node(columns.Type(), args, strict(func(out *arena, v []value.Value) (value.Value, error) {
+	return node(columns.Type(), args, strict(func(env *environment, v []value.Value) (value.Value, error) {
 		d, err := delimiters(v[2:])
 		if err != nil {
 			return null, err
 		}
-		fields := out.fields(len(columns))
+		fields := env.fields(len(columns))
 		return record(fields, columns.Split(fields, v[0].Text(), &d))
 	})), err
 }
@@ -98,8 +98,9 @@ func delimiters(args []value.Value) (logparse.Delimiters, error) {
 
 func fixedLog(args []*Expr) (*Expr, error) {
 	columns, err := logparse.ParseColumns(args[1].Value.Text(), true)
-	return node(columns.Type(), args, strict(func(out *arena, v []value.Value) (value.Value, error) {
-		fields := out.fields(len(columns))
+	return node(columns.Type(), args, strict(func(env *environment, v []value.Value) (value.Value, error) {
+		fields := env.fields(len(columns))
+		env.meter.spend(len(columns) * len(v[0].Text())) // columns may overlap
 		return record(fields, columns.SplitFixed(fields, v[0].Text()))
 	})), err
 }
@@ -114,8 +115,8 @@ func accessLog(args []*Expr) (*Expr, error) {
 
 // matchedLog builds a parser that returns NULL for a line in another format.
 func matchedLog(t value.Type, match func([]value.Value, string) bool) builder {
-	return returning(t, strict(func(out *arena, v []value.Value) (value.Value, error) {
-		if fields := out.fields(len(t.Fields)); match(fields, v[0].Text()) {
+	return returning(t, strict(func(env *environment, v []value.Value) (value.Value, error) {
+		if fields := env.fields(len(t.Fields)); match(fields, v[0].Text()) {
 			return value.OfFields(fields), nil
 		}
 		return null, nil

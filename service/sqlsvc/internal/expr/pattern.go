@@ -54,16 +54,16 @@ func invalidPattern(pattern string, cause error) error {
 
 // node builds a call that uses the pattern. A constant pattern is compiled now, so that a mistake in it
 // is an error in the code. Each evaluator gets its own copy of the cache.
-func (c patternCache[P]) node(t value.Type, args []*Expr, f func(*arena, P, []value.Value) (value.Value, error)) (*Expr, error) {
+func (c patternCache[P]) node(t value.Type, args []*Expr, f func(*environment, P, []value.Value) (value.Value, error)) (*Expr, error) {
 	constant := !slices.ContainsFunc(args[c.first:c.end], func(e *Expr) bool { return e.Value.IsNull() })
-	e := node(t, args, func(shared *compiler, e *Expr) Func {
+	e := node(t, args, func(env *environment, e *Expr) Func {
 		cache := c
-		return strict(func(out *arena, v []value.Value) (value.Value, error) {
+		return strict(func(env *environment, v []value.Value) (value.Value, error) {
 			if !constant && cache.load(v) != nil {
 				return null, cache.err
 			}
-			return f(out, cache.pattern, v)
-		})(shared, e)
+			return f(env, cache.pattern, v)
+		})(env, e)
 	})
 	if e.weight = variablePatternWeight; constant {
 		if err := c.load(constants(args)); err != nil {
@@ -92,7 +92,7 @@ func javaRegex(pattern, _ string) (*regex.Regexp, error) { return regex.Compile(
 
 // regexNode builds a call whose pattern and escape are args[1:end].
 func regexNode(t value.Type, args []*Expr, end int, compile regexCompiler,
-	f func(*arena, *regex.Regexp, []value.Value) (value.Value, error),
+	f func(*environment, *regex.Regexp, []value.Value) (value.Value, error),
 ) (*Expr, error) {
 	e, err := patternCache[*regex.Regexp]{compile: compile, first: 1, end: end}.node(t, args, f)
 	if err == nil {
@@ -111,8 +111,8 @@ func matchError(err error) error {
 
 func matches(compile regexCompiler) builder {
 	return func(args []*Expr) (*Expr, error) {
-		return regexNode(booleanType, args, len(args), compile, func(out *arena, re *regex.Regexp, v []value.Value) (value.Value, error) {
-			found, err := out.matcher.Find(re, v[0].Text())
+		return regexNode(booleanType, args, len(args), compile, func(env *environment, re *regex.Regexp, v []value.Value) (value.Value, error) {
+			found, err := env.matcher.Find(re, v[0].Text())
 			return value.OfBool(found), matchError(err)
 		})
 	}
@@ -125,11 +125,11 @@ func substringMatching(args []*Expr) (*Expr, error) {
 		compile, group = regex.SimilarSubstring, 1
 	}
 	t := varChar(args[0].Type.Length)
-	return regexNode(t, args, len(args), compile, func(out *arena, re *regex.Regexp, v []value.Value) (value.Value, error) {
-		if found, err := out.matcher.Find(re, v[0].Text()); !found {
+	return regexNode(t, args, len(args), compile, func(env *environment, re *regex.Regexp, v []value.Value) (value.Value, error) {
+		if found, err := env.matcher.Find(re, v[0].Text()); !found {
 			return null, matchError(err)
 		}
-		text, _ := out.matcher.Group(v[0].Text(), min(group, re.Groups()))
+		text, _ := env.matcher.Group(v[0].Text(), min(group, re.Groups()))
 		return value.OfText(text), nil
 	})
 }
@@ -137,7 +137,7 @@ func substringMatching(args []*Expr) (*Expr, error) {
 func regexReplace(args []*Expr) (*Expr, error) {
 	defaults := []*Expr{Const(bigIntType, value.OfInt(1)), Const(bigIntType, value.OfInt(0))}
 	args = append(args, defaults[len(args)-3:]...)
-	return regexNode(varChar(value.MaxLength), args, 2, javaRegex, func(out *arena, re *regex.Regexp, v []value.Value) (value.Value, error) {
+	return regexNode(varChar(value.MaxLength), args, 2, javaRegex, func(env *environment, re *regex.Regexp, v []value.Value) (value.Value, error) {
 		s, start, nth := v[0].Text(), v[3].Int(), v[4].Int()
 		if start < 1 || nth < 0 {
 			return null, value.InvalidArgument.Errorf("REGEX_REPLACE needs start >= 1 and occurrence >= 0, not %d and %d", start, nth)
@@ -146,11 +146,11 @@ func regexReplace(args []*Expr) (*Expr, error) {
 		if from == len(s) && start > 1 {
 			return v[0], nil
 		}
-		b, err := out.matcher.AppendReplace(append(out.buffer(), s[:from]...), re, s[from:], v[2].Text(), nth, maxTextBytes)
+		b, err := env.matcher.AppendReplace(append(env.buffer(), s[:from]...), re, s[from:], v[2].Text(), nth, maxTextBytes)
 		if err != nil {
 			return null, matchError(err)
 		}
-		return out.text(b)
+		return env.text(b)
 	})
 }
 
@@ -161,14 +161,14 @@ var datePattern = patternCache[*datefmt.Pattern]{
 
 func formatDatetime(args []*Expr) (*Expr, error) {
 	t := varChar(args[0].Type.Length * datefmt.MaxExpansion)
-	return datePattern.node(t, args, func(out *arena, p *datefmt.Pattern, v []value.Value) (value.Value, error) {
-		return out.text(p.Append(out.buffer(), v[1].Int()))
+	return datePattern.node(t, args, func(env *environment, p *datefmt.Pattern, v []value.Value) (value.Value, error) {
+		return env.text(p.Append(env.buffer(), v[1].Int()))
 	})
 }
 
 func parseDatetime(kind value.Kind) builder {
 	return func(args []*Expr) (*Expr, error) {
-		return datePattern.node(value.Type{Kind: kind}, args, func(_ *arena, p *datefmt.Pattern, v []value.Value) (value.Value, error) {
+		return datePattern.node(value.Type{Kind: kind}, args, func(_ *environment, p *datefmt.Pattern, v []value.Value) (value.Value, error) {
 			return p.ParseAs(v[1].Text(), kind)
 		})
 	}

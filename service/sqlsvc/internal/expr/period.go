@@ -47,7 +47,7 @@ func periodOperator(holds func(a, b period) bool) function {
 		if t, err := unify(args); err != nil || !t.Kind.IsDatetime() && t.Kind != value.Null {
 			return nil, errArguments
 		}
-		return node(booleanType, args, strict(func(_ *arena, v []value.Value) (value.Value, error) {
+		return node(booleanType, args, strict(func(_ *environment, v []value.Value) (value.Value, error) {
 			return value.OfBool(holds(between(v[0], v[1]), between(v[2], v[len(v)-1]))), nil
 		})), nil
 	}, anyArg, anyArg, anyArg, anyArg)

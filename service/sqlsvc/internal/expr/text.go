@@ -71,15 +71,15 @@ func (k stringKind) span(s string, start, length int64) (from, to int, err error
 	return k.offset(s, start), k.offset(s, end), nil
 }
 
-func (k stringKind) join(out *arena, parts ...string) (value.Value, error) {
-	b := out.buffer()
+func (k stringKind) join(env *environment, parts ...string) (value.Value, error) {
+	b := env.buffer()
 	for _, part := range parts {
 		b = append(b, part...)
 	}
 	if k.isBinary() && len(b) > value.MaxLength {
 		return null, errTextTooLong
 	}
-	return out.text(b)
+	return env.text(b)
 }
 
 func concat(args []*Expr) (e *Expr, err error) {
@@ -96,8 +96,8 @@ func concat(args []*Expr) (e *Expr, err error) {
 		return nil, errArguments
 	}
 	t := kind.withLength(args[0].Type.Length + args[1].Type.Length)
-	return node(t, args, strict(func(out *arena, v []value.Value) (value.Value, error) {
-		return kind.join(out, v[0].Text(), v[1].Text())
+	return node(t, args, strict(func(env *environment, v []value.Value) (value.Value, error) {
+		return kind.join(env, v[0].Text(), v[1].Text())
 	})), nil
 }
 
@@ -110,8 +110,8 @@ func octetLength(v value.Value) (value.Value, error) { return value.OfInt(int64(
 // changeCase defines a function that sets the case of the first and the other letters of each word.
 // It maps each code point to one code point, so the result keeps the argument's type.
 func changeCase(upperFirst, upperRest bool) function {
-	emit := strict(func(out *arena, v []value.Value) (value.Value, error) {
-		b, upper := out.buffer(), upperFirst
+	emit := strict(func(env *environment, v []value.Value) (value.Value, error) {
+		b, upper := env.buffer(), upperFirst
 		for _, r := range v[0].Text() {
 			if upper {
 				b = utf8.AppendRune(b, unicode.ToUpper(r))
@@ -120,7 +120,7 @@ func changeCase(upperFirst, upperRest bool) function {
 			}
 			upper = upperRest || upperFirst && r == ' '
 		}
-		return out.text(b)
+		return env.text(b)
 	})
 	return define("text", func(args []*Expr) (*Expr, error) { return node(args[0].Type, args, emit), nil }, textArg)
 }
@@ -144,7 +144,7 @@ func substring(args []*Expr) (*Expr, error) {
 
 func substringAt(args []*Expr) (*Expr, error) {
 	kind, err := stringKindOf(args[0])
-	return node(kind.withLength(args[0].Type.Length), args, strict(func(_ *arena, v []value.Value) (value.Value, error) {
+	return node(kind.withLength(args[0].Type.Length), args, strict(func(_ *environment, v []value.Value) (value.Value, error) {
 		s := v[0].Text()
 		if len(v) == 2 {
 			return value.OfText(s[kind.offset(s, v[1].Int()):]), nil
@@ -160,7 +160,7 @@ func substringAt(args []*Expr) (*Expr, error) {
 func overlay(args []*Expr) (*Expr, error) {
 	kind, err := stringKindOf(args[:2]...)
 	t := kind.withLength(args[0].Type.Length + args[1].Type.Length)
-	return node(t, args, strict(func(out *arena, v []value.Value) (value.Value, error) {
+	return node(t, args, strict(func(env *environment, v []value.Value) (value.Value, error) {
 		s, replacement := v[0].Text(), v[1].Text()
 		length := kind.count(replacement)
 		if len(v) == 4 {
@@ -170,12 +170,12 @@ func overlay(args []*Expr) (*Expr, error) {
 		if err != nil {
 			return null, err
 		}
-		return kind.join(out, s[:from], replacement, s[to:])
+		return kind.join(env, s[:from], replacement, s[to:])
 	})), err
 }
 
 func trim(cut func(s, cutset string) string) function {
-	emit := strict(func(_ *arena, v []value.Value) (value.Value, error) {
+	emit := strict(func(_ *environment, v []value.Value) (value.Value, error) {
 		char := " "
 		if len(v) == 2 {
 			char = v[1].Text()

@@ -43,7 +43,9 @@ func (d *Delimiters) cut(line string) (field, rest string, more bool) {
 	var text joiner
 	from, quoted := 0, false
 	for i := 0; i < len(line); {
-		at := func(token string) bool { return token != "" && strings.HasPrefix(line[i:], token) }
+		at := func(token string) bool {
+			return token != "" && line[i] == token[0] && strings.HasPrefix(line[i:], token)
+		}
 		var drop, keep int
 		switch {
 		case !quoted && at(d.separator):

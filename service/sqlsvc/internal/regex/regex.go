@@ -60,6 +60,7 @@ type Matcher struct {
 	slots []int32 // the start and end of each group, then temporary positions; -1 if unset
 	stack []frame
 	steps int // that remain; negative once a limit is passed
+	spent int // steps since TakeSteps
 }
 
 // Find reports whether re matches somewhere in text.
@@ -81,6 +82,12 @@ func (m *Matcher) Group(text string, n int) (group string, ok bool) {
 	return text[m.slots[2*n]:m.slots[2*n+1]], true
 }
 
+// TakeSteps returns the steps of all matches since it was last called.
+func (m *Matcher) TakeSteps() (steps int) {
+	steps, m.spent = m.spent, 0
+	return steps
+}
+
 func (m *Matcher) begin(re *Regexp, text string) {
 	m.re, m.text, m.steps = re, text, maxSteps
 	m.slots = slices.Grow(m.slots[:0], re.slots)[:re.slots]
@@ -88,6 +95,7 @@ func (m *Matcher) begin(re *Regexp, text string) {
 
 // end releases what an idle matcher should not keep.
 func (m *Matcher) end() error {
+	m.spent += maxSteps - m.steps
 	if m.text = ""; cap(m.stack) > 1024 {
 		m.stack = nil
 	}
