@@ -18,6 +18,8 @@ type Accumulator interface {
 	Add(id int, timeMs int64, v value.Value)
 	// Remove removes the group's oldest row, whose argument was v. It requires a Sliding extent.
 	Remove(id int, v value.Value)
+	// Prefetch brings groups into the processor's cache.
+	Prefetch(ids []uint32)
 	// Result returns the call's value, a *value.RowError or ErrOutsideFrame.
 	Result(id int) (value.Value, error)
 	// Save appends the state of a group. With a Sliding extent, it appends only what adding the
@@ -97,6 +99,8 @@ func (g *groups[T]) Close(id int) {
 	g.meter.Refund(state.SlotSize[T]())
 	clear(g.of[id : id+1])
 }
+
+func (g *groups[T]) Prefetch(ids []uint32) { state.Prefetch(g.of, ids) }
 
 func (c Call) overflow() (value.Value, error) {
 	return value.Value{}, value.NumericOverflow.Errorf("the result of %s is out of range", c.Func)

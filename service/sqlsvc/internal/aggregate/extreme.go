@@ -85,5 +85,6 @@ func (a *slidingExtreme) Close(id int) {
 	a.groups.Close(id)
 }
 
+func (a *slidingExtreme) Prefetch(ids []uint32)       { state.PrefetchEnds(a.of, ids) }
 func (a *slidingExtreme) Save(b []byte, _ int) []byte { return b }
 func (a *slidingExtreme) Load(*state.Reader, int)     {}

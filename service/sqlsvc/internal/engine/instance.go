@@ -103,16 +103,17 @@ func (i *Instance) Push(input int, rows []value.Row) error {
 			return fmt.Errorf("input %d does not exist", input)
 		}
 		width := len(i.catalog.Columns) + len(value.SourceColumns)
-		for n := range rows {
-			row := &rows[n]
+		earliest := max(i.graph.Now(), -operator.MaxTimeMs)
+		for _, row := range rows {
 			if len(row.Values) != width {
 				return fmt.Errorf("an input row has %d columns instead of %d", len(row.Values), width)
 			}
-			if earliest := max(i.graph.Now(), -operator.MaxTimeMs); row.Time < earliest || row.Time > operator.MaxTimeMs {
+			if row.Time < earliest || row.Time > operator.MaxTimeMs {
 				return fmt.Errorf("an input row has the time %d, which is not between %d and %d", row.Time, earliest, int64(operator.MaxTimeMs))
 			}
-			i.graph.Push(input, row)
+			earliest = row.Time
 		}
+		i.graph.Push(input, rows)
 		return nil
 	})
 }

@@ -38,6 +38,7 @@ type stream struct {
 	writers     []port
 	clock       *clock // set once all writers are connected
 	readers     []*scan
+	prefetchers []func([]value.Row)
 	subscribers []*func(value.Row)
 }
 
@@ -112,13 +113,21 @@ func (g *Graph) Subscribe(name string, f func(value.Row)) (cancel func(), ok boo
 	}, true
 }
 
-// Push processes a row of an input stream. Its time must be from Now to MaxTimeMs.
-func (g *Graph) Push(input int, row *value.Row) {
-	if row.Time > g.clock.now {
-		g.Advance(row.Time)
+// Push processes rows of an input stream. Their times must ascend from Now to at most MaxTimeMs.
+func (g *Graph) Push(input int, rows []value.Row) {
+	s := g.streams[input]
+	for i := range rows {
+		if rows[i].Time > g.clock.now {
+			g.Advance(rows[i].Time)
+		}
+		if i%prefetchRows == 0 && i+1 < len(rows) {
+			for _, prefetch := range s.prefetchers {
+				prefetch(rows[i:min(i+prefetchRows, len(rows))])
+			}
+		}
+		g.renew()
+		s.push(&rows[i])
 	}
-	g.renew()
-	g.streams[input].push(row)
 }
 
 // Advance closes the windows that no row at or after bound can enter.

@@ -28,10 +28,11 @@ type cause struct {
 
 // port is the output of an operator while the graph is being built.
 type port struct {
-	pump  *pump
-	sink  *sink // where the consumer registers
-	clock *clock
-	types []value.Type
+	pump    *pump
+	sink    *sink // where the consumer registers
+	clock   *clock
+	types   []value.Type
+	lineage lineage
 }
 
 // base is the part that all operators share.

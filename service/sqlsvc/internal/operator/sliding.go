@@ -38,6 +38,7 @@ func newSliding(in port, n *plan.Sliding) port {
 	}
 	s.groups = newGroupTable(n.Partition, n.Calls, extent, &s.meter)
 	s.leaving = make([]value.Value, len(s.groups.args.values))
+	s.groups.prefetchFrom(in)
 	in.pump.keep(s.frame)
 	return out
 }
@@ -74,6 +75,7 @@ type rangeFrame struct {
 	args     state.Values
 	sizes    []uint32 // the rows of each partition
 	sweep    *timer
+	upcoming []uint32 // scratch space for prefetchOldest
 }
 
 func (f *rangeFrame) add(row *value.Row) (id int, err error) {
@@ -108,7 +110,10 @@ func (f *rangeFrame) oldestExpired(nowMs int64) bool {
 }
 
 func (f *rangeFrame) expire(nowMs int64) {
-	for f.oldestExpired(nowMs) {
+	for n := 0; f.oldestExpired(nowMs); n++ {
+		if n%prefetchRows == 0 && f.groups.keys.Len() >= minPrefetchKeys {
+			f.prefetchOldest(nowMs)
+		}
 		id := f.rows.Pop().id
 		f.meter.Refund(state.SlotSize[groupEvent]())
 		f.args.PopRow(&f.meter, f.leaving)
@@ -120,6 +125,15 @@ func (f *rangeFrame) expire(nowMs int64) {
 	}
 	f.schedule()
 	compact(f, &f.meter)
+}
+
+func (f *rangeFrame) prefetchOldest(nowMs int64) {
+	f.upcoming = f.upcoming[:0]
+	for i := 0; i < min(prefetchRows, f.rows.Len()) && f.rows.At(i).timeMs+f.lengthMs < nowMs; i++ {
+		f.upcoming = append(f.upcoming, uint32(f.rows.At(i).id))
+	}
+	state.Prefetch(f.sizes, f.upcoming)
+	f.groups.prefetch(f.upcoming)
 }
 
 func (f *rangeFrame) schedule() {

@@ -28,6 +28,7 @@ func newStagger(in port, n *plan.Stagger) port {
 	out := s.attach(in, s.push, s.outputTypes)
 	s.groups = newGroupTable(n.Keys, n.Calls, aggregate.Growing, &s.meter)
 	s.timer = in.pump.newTimer(in.clock, s.flush)
+	s.groups.prefetchFrom(in)
 	in.pump.keep(s)
 	return out
 }

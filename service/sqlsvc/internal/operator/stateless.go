@@ -15,7 +15,7 @@ type scan struct {
 func (p *pump) newScan(n *plan.Scan) port {
 	source, s := p.graph.streams[n.Stream], &scan{pump: p}
 	source.readers = append(source.readers, s)
-	return port{pump: p, sink: &s.emit, clock: source.clock, types: n.Types()}
+	return port{pump: p, sink: &s.emit, clock: source.clock, types: n.Types(), lineage: lineageOf(source, len(n.Columns))}
 }
 
 // filter is WHERE and HAVING.
@@ -48,7 +48,9 @@ func newProject(in port, n *plan.Project) port {
 		return newRetime(in, n)
 	}
 	p := &project{exprs: compileList(n.Exprs)}
-	return p.attach(in, p.push, n.Types())
+	out := p.attach(in, p.push, n.Types())
+	out.lineage = in.lineage.project(p.exprs)
+	return out
 }
 
 func (p *project) push(row *value.Row) {
@@ -69,7 +71,7 @@ func (p *pump) newUnion(n *plan.Union) (out port) {
 	for _, out = range p.align(branches...) {
 		*out.sink = func(row *value.Row) { emit(row) }
 	}
-	out.sink = &emit
+	out.sink, out.lineage = &emit, lineage{}
 	return out
 }
 

@@ -42,6 +42,7 @@ func newTumbling(in port, n *plan.Aggregate) port {
 	if len(n.Order) > 0 {
 		t.order = newSortBuffer(&t.base, n.Order, t.outputTypes)
 	}
+	t.groups.prefetchFrom(in)
 	in.pump.keep(t)
 	return out
 }

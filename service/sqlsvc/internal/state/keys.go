@@ -30,7 +30,8 @@ type keyEntry struct {
 // The random seed defends against colliding keys. It affects only the slots, never an id.
 var keySeed = maphash.MakeSeed()
 
-func hashKey(key []byte) uint32 { return uint32(maphash.Bytes(keySeed, key)) }
+// Hash returns the hash of a key, which differs between processes.
+func Hash(key []byte) uint32 { return uint32(maphash.Bytes(keySeed, key)) }
 
 // Len returns the number of keys.
 func (k *Keys) Len() int { return len(k.entries) - len(k.free) }
@@ -49,7 +50,7 @@ func (k *Keys) Find(key []byte) (id int, ok bool) {
 	if len(k.slots) == 0 {
 		return 0, false
 	}
-	slot := k.slots[k.probe(key, hashKey(key))]
+	slot := k.slots[k.probe(key, Hash(key))]
 	return int(slot.entryNo) - 1, slot.entryNo != 0
 }
 
@@ -58,7 +59,7 @@ func (k *Keys) Insert(m *Meter, key []byte) (id int, added bool) {
 	if 2*k.Len() >= len(k.slots) {
 		k.grow()
 	}
-	hash := hashKey(key)
+	hash := Hash(key)
 	slot := &k.slots[k.probe(key, hash)]
 	if slot.entryNo != 0 {
 		return int(slot.entryNo) - 1, false
@@ -83,7 +84,7 @@ func (k *Keys) Delete(m *Meter, id int) {
 	key := k.Key(id)
 	m.Refund(keySize(key))
 	// Later slots move back into the gap unless that would put them before their home slot.
-	gap, mask := k.probe(key, hashKey(key)), uint32(len(k.slots)-1)
+	gap, mask := k.probe(key, Hash(key)), uint32(len(k.slots)-1)
 	for i := (gap + 1) & mask; k.slots[i].entryNo != 0; i = (i + 1) & mask {
 		if (i-k.slots[i].hash)&mask >= (i-gap)&mask {
 			k.slots[gap], gap = k.slots[i], i
