@@ -22,6 +22,7 @@ type callSet struct {
 
 // placeholder adds a call to the set, and returns the expression that stands for its result.
 func (b *selectBlock) placeholder(at syntax.Node, set *callSet, call plan.Call) *expr.Expr {
+	b.search(at, len(set.calls))
 	i := slices.IndexFunc(set.calls, func(other plan.Call) bool { return sameCall(call, other) })
 	if i < 0 {
 		i, set.calls = len(set.calls), append(set.calls, call)

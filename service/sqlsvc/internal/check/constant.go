@@ -9,7 +9,7 @@ import (
 // constant evaluates an expression that may not read a row.
 func (c *checker) constant(what string, e syntax.Expr) *expr.Expr {
 	if ref, ok := e.(*syntax.Reference); ok {
-		panic(syntax.Errorf(ref, "%s must be a constant, not a name; strings are written in single quotes", what))
+		panic(syntax.Errorf(ref, "%s must be a constant, not a name", what))
 	}
 	return evaluate(e, scope{checker: c, clause: what, input: &relation{finite: true}}.bind(e))
 }
@@ -44,6 +44,9 @@ func (c *checker) duration(what string, e syntax.Expr, leastMs int64) int64 {
 }
 
 func (c *checker) text(what string, e syntax.Expr) string {
+	if _, ok := e.(*syntax.Reference); ok {
+		panic(syntax.Errorf(e, "%s must be a string in single quotes", what))
+	}
 	s := c.constant(what, e)
 	if !s.Type.Kind.IsText() || s.Value.Text() == "" {
 		panic(syntax.Errorf(e, "%s must be a string that is not empty", what))

@@ -102,6 +102,7 @@ func (b *selectBlock) regroup(e *expr.Expr, results map[int]*expr.Expr) *expr.Ex
 	if e == nil {
 		return nil
 	}
+	b.search(b.code, e.Size()*len(b.keys))
 	use := origin{at: b.code}
 	return expr.Rewrite(e, func(e *expr.Expr) *expr.Expr {
 		tracked, isTracked := b.origins[e]

@@ -29,6 +29,9 @@ func (c *checker) join(j *syntax.Join, left, right *relation) *relation {
 	default:
 		r, match = joinStreams(left, right, joinKind(j.KeepsLeft, j.KeepsRight))
 	}
+	if r.joins = left.joins + right.joins + 1; r.joins >= maxJoined {
+		panic(syntax.Errorf(j.Right, "FROM has more than %d sources", maxJoined))
+	}
 	r.sources = slices.Concat(left.sources, right.sources)
 	merged, equalities := c.mergeColumns(j, left, right)
 	r.columns, match.Residual = slices.Concat(merged, left.columns, right.columns), plan.And(equalities...)

@@ -56,7 +56,7 @@ func notFound(what string, name syntax.Name, known []string) *syntax.Error {
 func hint(name syntax.Name, known []string) string {
 	const mostListed = 12
 	var listed []string
-	closest, least := "", min(len(name.Text)/3, 2)+1
+	closest, least := "", min(len(name.Text)/4, 2)+1
 	for _, candidate := range known {
 		quoted := syntax.Quote(candidate)
 		switch same := strings.EqualFold(candidate, name.Text); {

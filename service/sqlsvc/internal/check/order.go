@@ -35,6 +35,7 @@ func (b *selectBlock) selectedItem(key syntax.Expr) (found *expr.Expr) {
 		if len(key.Parts) > 1 {
 			return nil
 		}
+		b.search(key, len(b.items))
 		name, ok := b.match(key.Parts[0], namesOf(b.items))
 		if !ok || name == rowTime {
 			return nil

@@ -20,6 +20,10 @@ func (c *checker) streamingQuery(q *syntax.Query) *relation {
 // query returns a relation whose node emits exactly its columns.
 func (c *checker) query(q *syntax.Query) *relation {
 	c.spend(q, 1)
+	if c.queryDepth++; c.queryDepth > syntax.MaxNesting {
+		panic(syntax.Errorf(q, "the entries of WITH are nested more than %d levels deep", syntax.MaxNesting))
+	}
+	defer func() { c.queryDepth-- }()
 	if s, ok := q.Terms[0].(*syntax.Select); ok && len(q.Terms) == 1 {
 		return c.selectTerm(s, q.OrderBy)
 	}

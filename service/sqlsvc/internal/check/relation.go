@@ -17,6 +17,7 @@ type relation struct {
 	trends  []trend // one for each column that node emits
 	columns []column
 	sources []string   // the names that can qualify a column
+	joins   int        // in the FROM clause so far
 	finite  bool       // it reads no stream, so its rows have no time
 	frame   plan.Frame // how long a join holds its rows
 }

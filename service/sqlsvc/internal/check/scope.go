@@ -51,6 +51,7 @@ func (r *relation) names(source string) (names []string) {
 
 // lookup returns the column with the given name, or nil.
 func (c *checker) lookup(r *relation, source string, name syntax.Name) (found *column) {
+	c.search(name, len(r.columns))
 	for i := range r.columns {
 		col := &r.columns[i]
 		switch {
@@ -66,7 +67,7 @@ func (c *checker) lookup(r *relation, source string, name syntax.Name) (found *c
 		}
 	}
 	if found == nil && c.ignoreCase {
-		c.spend(name, len(r.columns)/100)
+		c.search(name, 4*len(r.columns))
 		if actual, ok := c.match(name, r.names(source)); ok {
 			name.Text = actual
 			return c.lookup(r, source, name)
@@ -100,6 +101,7 @@ func (s scope) resolve(ref *syntax.Reference) (e *expr.Expr, name string) {
 	if e := clock(first); e != nil {
 		return e, first.Text
 	}
+	s.search(ref, len(s.aliases))
 	for _, item := range s.aliases {
 		if item.Alias.Text == first.Text {
 			s.aliases = nil // a select item cannot use aliases itself
@@ -138,6 +140,7 @@ func (s scope) field(record *expr.Expr, name syntax.Name) (*expr.Expr, string) {
 	if record.Type.Kind != value.Record {
 		panic(syntax.Errorf(name, "a value of type %s has no field %s", record.Type, syntax.Quote(name.Text)))
 	}
+	s.search(name, len(record.Type.Fields))
 	field := s.find("field", name, columnNames(record.Type.Fields))
 	return located(name)(expr.Field(record, field)), field
 }
@@ -151,6 +154,7 @@ func (s scope) expand(star *syntax.Star) (columns []column) {
 		}
 	}
 	if isSource {
+		s.search(star, len(s.input.columns))
 		for _, col := range s.input.columns {
 			if !col.hidden && col.reachable(source) {
 				columns = append(columns, column{name: col.name, value: s.block.track(col.value, star, col.name), at: star})

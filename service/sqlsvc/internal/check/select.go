@@ -127,6 +127,7 @@ func (b *selectBlock) rewrite(f func(*expr.Expr) *expr.Expr) {
 func (b *selectBlock) materialize() {
 	var columns []column
 	b.rewrite(func(e *expr.Expr) *expr.Expr {
+		b.search(b.code, len(columns))
 		i := slices.IndexFunc(columns, func(col column) bool { return expr.Equal(col.value, e) })
 		if i < 0 {
 			i, columns = len(columns), append(columns, column{value: e})
@@ -155,7 +156,7 @@ func (b *selectBlock) distinct() {
 
 func (b *selectBlock) output() *relation {
 	r := b.rows
-	r.sources, r.frame = nil, plan.Frame{}
+	r.sources, r.joins, r.frame = nil, 0, plan.Frame{}
 	node := r.project(b.items)
 	if b.timeItem < 0 || r.trends[b.timeItem].isRowTime() {
 		return r

@@ -64,7 +64,9 @@ func (s scope) correlate(q *syntax.Query) (table *relation, items, conditions []
 	inner := scope{checker: s.checker, clause: "a sub-query of IN or EXISTS", input: joined, outer: s.input}
 	for _, item := range plain.Items {
 		if star, ok := item.Expr.(*syntax.Star); ok {
-			items = append(items, valuesOf(inner.expand(star))...)
+			columns := inner.expand(star)
+			s.spend(star, len(columns))
+			items = append(items, valuesOf(columns)...)
 		} else {
 			items = append(items, inner.bind(item.Expr))
 		}

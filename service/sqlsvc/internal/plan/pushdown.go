@@ -12,13 +12,13 @@ import (
 func pushDown(n Node, conditions []*expr.Expr) Node {
 	switch n := n.(type) {
 	case *Filter:
-		if slices.ContainsFunc(conditions, canFail) {
+		if !small(conditions) || slices.ContainsFunc(conditions, canFail) {
 			// AND evaluates its next operand after an UNKNOWN, but the inner filter must shield it.
 			return filter(pushDown(n, nil), conditions)
 		}
 		return pushDown(n.Input, append(conjuncts(n.Condition), conditions...))
 	case *Project:
-		if n.Time == nil && !slices.ContainsFunc(n.Exprs, func(e *expr.Expr) bool { return !trivial(e) }) {
+		if n.Time == nil && small(conditions) && !slices.ContainsFunc(n.Exprs, func(e *expr.Expr) bool { return !trivial(e) }) {
 			for i, condition := range conditions {
 				conditions[i] = n.substitute(condition)
 			}
@@ -42,6 +42,12 @@ func pushDown(n Node, conditions []*expr.Expr) Node {
 		*input = pushDown(*input, nil)
 	}
 	return filter(n, conditions)
+}
+
+// small reports whether the conditions are cheap enough to copy at each level that they pass.
+func small(conditions []*expr.Expr) bool {
+	const maxTerms = 1000
+	return len(conditions) == 0 || And(conditions...).Size() <= maxTerms
 }
 
 func filter(n Node, conditions []*expr.Expr) Node {
@@ -141,7 +147,10 @@ func (j joinSplit) reads(e *expr.Expr) (s sides) {
 func canFail(e *expr.Expr) bool {
 	switch e.Op {
 	case expr.OpConst, expr.OpColumn, expr.OpRowTime, "AND", "OR", "NOT", "=", "<>", "<", "<=", ">", ">=",
-		"IS NULL", "IS TRUE", "IS FALSE", "IS DISTINCT FROM", "BETWEEN", "IN", "UPPER", "LOWER", "COALESCE":
+		"IS NULL", "IS TRUE", "IS FALSE", "IS DISTINCT FROM", "BETWEEN", "IN", "UPPER", "LOWER", "COALESCE", expr.OpCase, expr.OpField:
+	case "TRIM", "TRIM BOTH", "TRIM LEADING", "TRIM TRAILING", "SUBSTRING", "LIKE", "FLOOR", "STEP":
+		// With constant parameters, these fail for all rows or for none.
+		return canFail(e.Args[0]) || slices.ContainsFunc(e.Args[1:], func(arg *expr.Expr) bool { return !arg.IsConst() })
 	case expr.OpCast:
 		from, to := e.Args[0].Type.Kind, e.Type.Kind
 		widens := from.IsNumeric() && to.IsNumeric() && to > from && to != value.Decimal
