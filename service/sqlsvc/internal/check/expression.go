@@ -22,7 +22,7 @@ func (s scope) bind(e syntax.Expr) *expr.Expr {
 		panic(syntax.Errorf(e, "the expression expands to more than %d terms", maxExpressionTerms))
 	}
 	// The operands are paid for, but the operator may have added conversions or copies of them.
-	s.spend(e, max(1, bound.Size()-(s.terms-before)))
+	s.spend(e, paddingTerms(bound.Type)+max(1, bound.Size()-(s.terms-before)))
 	if s.input.finite && readsRowTime(bound) {
 		panic(syntax.Errorf(e, "%s cannot depend on the time, because it does not read a stream", s.clause))
 	}

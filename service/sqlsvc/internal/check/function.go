@@ -19,6 +19,7 @@ const maxOverloads = 32
 type userFunction struct {
 	parameters []value.Column
 	body       *expr.Expr // reads the parameters as columns
+	terms      int        // the cost of a copy of the body
 }
 
 func (c *checker) createFunction(s *syntax.CreateFunction) {
@@ -29,6 +30,7 @@ func (c *checker) createFunction(s *syntax.CreateFunction) {
 	f := &userFunction{parameters: declare("parameter", s.Parameters)}
 	parameters := newRelation(nil, f.parameters)
 	parameters.qualify(name)
+	before := c.terms
 	body := scope{checker: c, clause: "a function", input: parameters}.bind(s.Body)
 	if s.NullOnNull {
 		for _, parameter := range parameters.columns {
@@ -39,6 +41,7 @@ func (c *checker) createFunction(s *syntax.CreateFunction) {
 	if f.body, err = expr.Assign(body, value.Column{Name: name, Type: s.Returns}); err != nil {
 		panic(syntax.Errorf(s.Body, "invalid result of function %s: %v", syntax.Quote(name), err))
 	}
+	f.terms = max(c.terms-before, f.body.Size())
 	for i, other := range c.functions[name] {
 		if slices.EqualFunc(f.parameters, other.parameters, func(a, b value.Column) bool { return a.Type.Kind == b.Type.Kind }) {
 			requireReplace("function", s.Create)
@@ -99,10 +102,11 @@ func (f *userFunction) conversionCost(args []*expr.Expr) (cost int, ok bool) {
 // inline returns the function's body with the arguments in place of the parameters.
 func (c *checker) inline(call *syntax.Call, f *userFunction, args []*expr.Expr) *expr.Expr {
 	for i, parameter := range f.parameters {
+		c.spend(call, paddingTerms(parameter.Type))
 		args[i] = located(call.Args[i])(expr.Assign(args[i], parameter))
 	}
 	// Copying the body is work even if it folds to a constant. The caller pays for the result's size.
-	c.spend(call, f.body.Size())
+	c.spend(call, f.terms)
 	return plan.MapColumns(f.body, func(parameter *expr.Expr) *expr.Expr { return args[parameter.Index] })
 }
 

@@ -60,6 +60,13 @@ func (b *selectBlock) group() {
 	results := map[int]*expr.Expr{}
 	b.aggregates.emit(b.rows, results)
 	regroup := func(e *expr.Expr) *expr.Expr { return b.regroup(e, results) }
+	for i, item := range b.items {
+		// On its own, an ungrouped "s.ROWTIME" is taken as bare ROWTIME. Inside FLOOR or STEP, the
+		// window's end would silently give the next period, so that stays an error.
+		if item.value.Op == expr.OpRowTime && !slices.ContainsFunc(b.keys, func(key *expr.Expr) bool { return sameTerm(key, item.value) }) {
+			b.items[i].value = expr.RowTime()
+		}
+	}
 	b.rewrite(regroup)
 	b.having = regroup(b.having)
 	for _, w := range b.windows {

@@ -26,6 +26,8 @@ func (c *checker) join(j *syntax.Join, left, right *relation) *relation {
 		r, match = joinTable(right, left, j.KeepsRight)
 	case right.finite:
 		r, match = joinTable(left, right, j.KeepsLeft)
+	case left.aheadMs > 0 && right.frame.Kind == plan.Rows, right.aheadMs > 0 && left.frame.Kind == plan.Rows:
+		panic(syntax.Errorf(j, "a window with FOLLOWING cannot be joined with a ROWS window"))
 	default:
 		r, match = joinStreams(left, right, joinKind(j.KeepsLeft, j.KeepsRight))
 	}
@@ -58,10 +60,12 @@ func joinKind(keepsLeft, keepsRight bool) plan.JoinKind {
 func joinTable(stream, table *relation, outer bool) (*relation, *plan.Match) {
 	node := &plan.Lookup{Kind: joinKind(outer, false), Input: stream.node, Table: table.node}
 	table.columns = shifted(table.columns, stream.width())
-	return &relation{node: node, frame: stream.frame, trends: append(stream.trends, make([]trend, table.width())...)}, &node.Match
+	return &relation{node: node, frame: stream.frame, aheadMs: stream.aheadMs, trends: append(stream.trends, make([]trend, table.width())...)}, &node.Match
 }
 
 func joinStreams(left, right *relation, kind plan.JoinKind) (*relation, *plan.Match) {
+	left.frame.Size += right.aheadMs
+	right.frame.Size += left.aheadMs
 	// A joined row has its own time, so each side's ROWTIME must become a column.
 	left.project(left.columns)
 	right.project(right.columns)

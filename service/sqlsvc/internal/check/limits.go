@@ -1,6 +1,9 @@
 package check
 
-import "github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
+import (
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
+)
 
 // Short code can stand for a large plan, through "*", user functions, aliases and named windows.
 // These limits apply after expansion, and bound both the time to compile and the work per row.
@@ -36,6 +39,14 @@ func (b *budget) addOperator(at syntax.Node, columns int) {
 		panic(syntax.Errorf(at, "the code has more than %d sources, windows and sub-queries", maxOperators))
 	}
 	b.spend(at, columns)
+}
+
+// paddingTerms returns the cost of padding a constant to a type, which short code can make large.
+func paddingTerms(t value.Type) int {
+	if t.Kind == value.Char || t.Kind == value.Binary {
+		return t.Length / 256
+	}
+	return 0
 }
 
 func limitColumns(at syntax.Node, count int) {

@@ -31,6 +31,7 @@ func TestExpansionLimits(t *testing.T) {
 		{"repeated alias", "SELECT k || '" + strings.Repeat("x", 60_000) + "' AS a FROM s GROUP BY ROWTIME" + chain(", a", 1000), "more than 500000 terms"},
 		{"deep WITH", "WITH w0 AS (SELECT v FROM s)" + chain(", w# AS (SELECT v FROM w^)", 300) + " SELECT v FROM w300", "nested more than 200"},
 		{"many keys", "SELECT v IN (v" + chain(",v", 30_000) + ") FROM s GROUP BY ROWTIME" + chain(", k", 1900) + ", v", "too complex"},
+		{"padding", "SELECT v IN (1" + chain(", CHAR_LENGTH(CAST(k AS CHAR(65000)))", 2500) + ") FROM s", "more than 500000 terms"},
 		{"long chain", "SELECT v" + chain("+v", 5000) + " FROM s", "more than 1000 operators deep"},
 		{"many joins", "SELECT 1 FROM s" + chain(", r r#", 5000), "more than 64 sources"},
 		{"many overloads", overloads(40), "more than 32 overloads"},

@@ -20,6 +20,7 @@ type relation struct {
 	joins   int        // in the FROM clause so far
 	finite  bool       // it reads no stream, so its rows have no time
 	frame   plan.Frame // how long a join holds its rows
+	aheadMs int64      // the FOLLOWING of its window: how much longer a join holds the other side's rows
 }
 
 // column is a name for an expression over the rows of a relation's node.

@@ -156,7 +156,7 @@ func (b *selectBlock) distinct() {
 
 func (b *selectBlock) output() *relation {
 	r := b.rows
-	r.sources, r.joins, r.frame = nil, 0, plan.Frame{}
+	*r = relation{node: r.node, trends: r.trends, finite: r.finite} // the names and windows of FROM end here
 	node := r.project(b.items)
 	if b.timeItem < 0 || r.trends[b.timeItem].isRowTime() {
 		return r

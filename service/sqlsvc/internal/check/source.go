@@ -38,7 +38,7 @@ func (c *checker) source(s *syntax.Source, named namedWindows) (r *relation) {
 	}
 	r.qualify(name)
 	if s.Over != nil {
-		r.frame = c.joinFrame(r, named.complete(*s.Over))
+		c.setJoinWindow(r, named.complete(*s.Over))
 	}
 	return r
 }
@@ -94,15 +94,18 @@ func (r *relation) qualify(source string) {
 	}
 }
 
-func (c *checker) joinFrame(r *relation, w syntax.Window) plan.Frame {
-	frame := c.frame(w)
+func (c *checker) setJoinWindow(r *relation, w syntax.Window) {
+	r.frame = c.frame(w)
 	switch {
 	case r.finite:
 		panic(syntax.Errorf(w, "a table cannot have a window; all its rows are always available"))
 	case w.Partition != nil:
 		panic(syntax.Errorf(w, "the window of a join cannot have PARTITION BY; compare the keys in ON"))
-	case frame.Kind == plan.Unbounded:
+	case r.frame.Kind == plan.Unbounded:
 		panic(syntax.Errorf(w, "the window of a join must be bounded, as in RANGE INTERVAL '1' MINUTE PRECEDING"))
+	case w.Frame.Following != nil && w.Frame.Rows:
+		panic(syntax.Errorf(w, "FOLLOWING needs a RANGE window"))
+	case w.Frame.Following != nil:
+		r.aheadMs = c.duration("the size of a RANGE window", w.Frame.Following, 0)
 	}
-	return frame
 }

@@ -76,6 +76,9 @@ type slidingWindow struct {
 
 func (s scope) slidingWindow(over *syntax.Window) *slidingWindow {
 	spec := s.block.named.complete(*over)
+	if spec.Frame != nil && spec.Frame.Following != nil {
+		panic(syntax.Errorf(spec.Frame.Following, "a sliding window cannot have FOLLOWING; it ends at the current row"))
+	}
 	limitColumns(over, len(spec.Partition))
 	s.clause = "PARTITION BY"
 	w := &slidingWindow{partition: mapSlice(spec.Partition, s.key), frame: s.frame(spec)}

@@ -136,11 +136,12 @@ type Window struct {
 	Frame     *Frame
 }
 
-// Frame is ROWS or RANGE. It always ends at the current row.
+// Frame is ROWS or RANGE. It always includes the current row.
 type Frame struct {
 	Rows      bool
 	Unbounded bool
 	Preceding Expr // nil for UNBOUNDED PRECEDING and CURRENT ROW
+	Following Expr // nil if the frame ends at the current row
 }
 
 // Expr is one of the types below. An optional Expr is nil if it was omitted.

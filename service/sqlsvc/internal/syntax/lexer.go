@@ -127,6 +127,9 @@ func (l *lexer) skipSpace() {
 		case "":
 			return
 		case "/*":
+			if strings.TrimLeftFunc(l.rest, unicode.IsSpace) == "" {
+				continue // an unclosed comment that is empty hides no code
+			}
 			end := strings.Index(l.rest, "*/")
 			if end < 0 {
 				panic(Errorf(l.span(), "this comment has no closing */"))

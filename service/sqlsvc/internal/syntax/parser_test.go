@@ -73,6 +73,7 @@ func TestEquivalentForms(t *testing.T) {
 		{"a OVER w AS b", "a b OVER w"},
 		{"((SELECT x FROM a) t JOIN b ON x)", "(SELECT x FROM a) t JOIN b ON x"},
 		{"(WITH w (y) AS (SELECT x FROM a) SELECT y FROM w), w", "(SELECT y FROM (SELECT x FROM a) AS w (y)), w"},
+		{"a; /* \n", "a"},
 		{"last", "(last)"},
 	} {
 		if shape(t, "SELECT f(x) FROM "+pair[0]) != shape(t, "SELECT f(x) FROM "+pair[1]) {

@@ -291,32 +291,40 @@ func (p *parser) window() *Window {
 func (p *parser) frame() *Frame {
 	f := &Frame{Rows: p.next().is("ROWS")}
 	between := p.accept("BETWEEN")
-	f.Preceding, f.Unbounded = p.frameBound()
+	switch {
+	case p.accept("CURRENT", "ROW"):
+	case p.accept("UNBOUNDED"):
+		p.expect("PRECEDING")
+		f.Unbounded = true
+	default:
+		if size := p.nested(p.sum); !between && p.accept("FOLLOWING") {
+			f.Following = size
+		} else {
+			p.expect("PRECEDING")
+			f.Preceding = size
+		}
+	}
 	if between {
 		p.expect("AND")
-		first := p.peek()
-		if end, unbounded := p.frameBound(); unbounded || end != nil && !isZero(end) {
-			panic(Errorf(p.since(first), "a window must end at CURRENT ROW"))
-		}
+		f.Following = p.frameEnd()
 	}
 	return f
 }
 
-func (p *parser) frameBound() (preceding Expr, unbounded bool) {
+// frameEnd returns how far a frame extends beyond the current row, or nil.
+func (p *parser) frameEnd() Expr {
+	first := p.peek()
 	if p.accept("CURRENT", "ROW") {
-		return nil, false
+		return nil
 	}
-	if unbounded = p.accept("UNBOUNDED"); !unbounded {
-		preceding = p.nested(p.sum)
+	size, direction := p.nested(p.sum), p.acceptAny("PRECEDING", "FOLLOWING")
+	switch {
+	case direction != "" && isZero(size):
+		return nil
+	case direction != "FOLLOWING" || first.is("UNBOUNDED"):
+		panic(Errorf(p.since(first), "a window must end at CURRENT ROW"))
 	}
-	if isZero(preceding) && p.accept("FOLLOWING") {
-		return nil, false
-	}
-	if p.at("FOLLOWING") {
-		panic(Errorf(p.peek(), "FOLLOWING is not supported, because a window ends at the current row; in a join, give the other side a PRECEDING window"))
-	}
-	p.expect("PRECEDING")
-	return preceding, unbounded
+	return size
 }
 
 func isZero(e Expr) bool {
