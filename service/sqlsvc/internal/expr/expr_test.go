@@ -213,7 +213,7 @@ func TestResultsOutliveLaterCalls(t *testing.T) {
 
 func TestPatternFromColumn(t *testing.T) {
 	f := Compile(call("SIMILAR TO", Text("ab"), Column(0, varChar(9))))
-	for _, pattern := range []string{"", "a%", "a%", "(", "(", "b%", "a%"} {
+	for _, pattern := range []string{"", "a%", "a%", "(", "(", "b%", "(ab){900}", "(ab){900}", "a%"} {
 		v, err := f(&value.Row{Values: []value.Value{value.OfText(pattern)}})
 		if v.Bool() != (pattern == "a%") || (err != nil) != (pattern == "(") {
 			t.Errorf("%q gives %t, %v", pattern, v.Bool(), err)

@@ -59,10 +59,18 @@ func (c patternCache[P]) node(t value.Type, args []*Expr, f func(*environment, P
 	e := node(t, args, func(env *environment, e *Expr) Func {
 		cache := c
 		return strict(func(env *environment, v []value.Value) (value.Value, error) {
-			if !constant && cache.load(v) != nil {
+			if constant {
+				return f(env, c.pattern, v)
+			}
+			if cache.load(v) != nil {
 				return null, cache.err
 			}
-			return f(env, cache.pattern, v)
+			pattern := cache.pattern
+			if pattern.Size() > variablePatternWeight {
+				env.meter.spend(stepsPerCompiledElement * pattern.Size())
+				cache = c
+			}
+			return f(env, pattern, v)
 		})(env, e)
 	})
 	if e.weight = variablePatternWeight; constant {
@@ -74,8 +82,12 @@ func (c patternCache[P]) node(t value.Type, args []*Expr, f func(*environment, P
 	return e, nil
 }
 
-// variablePatternWeight stands for the size of a pattern that comes from the data.
-const variablePatternWeight = 1000
+const (
+	// variablePatternWeight is what a pattern that comes from the data adds to Size. A larger pattern
+	// is compiled for each row instead of being kept, so that Size still bounds memory.
+	variablePatternWeight   = 1000
+	stepsPerCompiledElement = 100
+)
 
 // constants returns the values of args, with NULL for each that is not a constant.
 func constants(args []*Expr) []value.Value {

@@ -147,7 +147,7 @@ func (m *Matcher) consumeRun(in *instruction, pc, pos int) (end int, ok bool) {
 
 func (m *Matcher) consumeGroup(in *instruction, pos int) (end int, ok bool) {
 	group, ok := m.Group(m.text, in.group)
-	if end = pos + len(group); !ok || end > len(m.text) {
+	if end = pos + len(group); !ok || end > len(m.text) || end < len(m.text) && !utf8.RuneStart(m.text[end]) {
 		return 0, false
 	}
 	m.steps -= len(group)

@@ -33,6 +33,7 @@ func TestJavaSyntax(t *testing.T) {
 		{`(?<!a|bc)x(?!1).`, "ax0bcx2x1x3", "x3"},
 		{`(\w+) \1`, "ab b", "b b,b"},
 		{`(?i)(?<w>a)\k<w>`, "Aa", "Aa,A"},
+		{`(?iu)(k.)\1`, "k\ufffd\u212aé", "none"}, // the same number of bytes would end inside é
 		{`a*+a`, "aaa", "none"},
 		{`(?>(a))b|ac`, "ac", "ac,"},
 		{`(?:^a*?){2}b`, "ab", "none"},
