@@ -31,9 +31,9 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
-faults cluster delivery delivery-java test-release torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+faults cluster delivery sql-kills delivery-java test-release torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
-.PHONY: build run demo test test-integration test-all test-full test-real test-release race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery delivery-java torture ci tools clean planted \
+.PHONY: build run demo test test-integration test-all test-full test-real test-release race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery sql-kills delivery-java torture ci tools clean planted \
 	image dist test-package test-deploy test-chart test-alerts boards
 
 build: ## the one binary, as it ships
@@ -106,6 +106,9 @@ cluster: build ## processes in network namespaces: kill -9, partitions, hung and
 
 delivery: build ## delivery while nodes are killed; RUNNEL_DELIVERY_KILLS=200 for more kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery
+
+sql-kills: build ## a SQL application while nodes are killed; RUNNEL_FULL=1 for 100 kills
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/sql
 
 delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
 	test/delivery/java/install.sh

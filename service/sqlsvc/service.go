@@ -43,7 +43,7 @@ func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *b
 	}
 	usage := &usageReporter{home: env.Home, record: metrics.ApplicationFlow, reported: map[counterSet]runner.Activity{}}
 	r := runner.New(runner.Config{
-		Source: m.Env, KV: env.KV, Apps: m.Apps, ClusterID: m.ClusterID, Logger: env.Logger.With("part", "sql"),
+		Source: m.Env, KV: env.KV, Apps: m.Apps, ClusterID: m.ClusterID, OnEnd: usage.end, Logger: env.Logger.With("part", "sql"),
 		StateLimit: cfg.StateLimit,
 	})
 	return &Service{env: env, manager: m, runner: r, usage: usage}

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/internal/processes"
 )
 
 // aside is the configuration of a bucket below which records are set aside.
@@ -82,12 +82,9 @@ func TestKillOnS3(t *testing.T) {
 // write objects, send requests, store checkpoints, and while they start. Some buckets have no
 // buffer, so that there is always an object on its way; those of "large" are sent in parts.
 func kill(t *testing.T, total int, buckets string, in place) {
-	c := found(t, build(t), buckets)
-	var addresses []string
-	for n := range nodes {
-		addresses = append(addresses, c.ports[n][0])
-	}
-	to, err := client.New(strings.Join(addresses, ","), client.WithTimeout(20*time.Second))
+	credentials := []string{"AWS_ACCESS_KEY_ID=" + deliverytest.BucketKey, "AWS_SECRET_ACCESS_KEY=" + deliverytest.BucketSecret}
+	c := processes.Start(t, 3, credentials, "--delivery-to", buckets, "--delivery-local=on")
+	to, err := client.New(c.Addresses(), client.WithTimeout(20*time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,18 +108,18 @@ func kill(t *testing.T, total int, buckets string, in place) {
 
 	for i := range total {
 		time.Sleep(rand.N(2 * time.Second)) // the clock, because nothing that a node does may choose the moment
-		n := rand.IntN(nodes)
-		c.running[n].kill()
+		n := c[rand.IntN(len(c))]
+		n.Kill()
 		if i%4 == 3 { // others take its shards, if it stays away
 			time.Sleep(rand.N(time.Second))
 		}
-		c.start(n)
+		n.Start()
 		if i%5 == 4 {
 			time.Sleep(rand.N(300 * time.Millisecond))
-			c.running[n].kill()
-			c.start(n)
+			n.Kill()
+			n.Start()
 		}
-		c.ready(n)
+		n.WaitReady()
 	}
 	stop()
 	all.Wait()
@@ -136,9 +133,6 @@ func kill(t *testing.T, total int, buckets string, in place) {
 		}
 		if time.Since(begun) > 2*time.Minute {
 			t.Errorf("not delivered: %s", missing)
-			for n := range nodes {
-				t.Logf("node %d\n%s", n, c.running[n].log.tail())
-			}
 			break
 		}
 	}

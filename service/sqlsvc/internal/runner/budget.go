@@ -46,7 +46,7 @@ func (b *budget) set(s *session, bytes int64) {
 			}
 		}
 		largest.abort(failure{fmt.Errorf("the applications on the node exceeded its limit of %d bytes of state, and this one was the largest, "+
-			"with %d bytes; use shorter windows or fewer keys, or give the node more memory", b.limit, b.sizes[largest])})
+			"with %d bytes; use shorter windows or fewer keys, or raise GOMEMLIMIT", b.limit, b.sizes[largest])})
 		b.total -= b.sizes[largest]
 		delete(b.sizes, largest)
 	}

@@ -72,7 +72,10 @@ func (s *session) connectOutputs() {
 }
 
 func (s *session) emit(o *output, row value.Row) {
-	start := len(o.data)
+	m, start := s.machine, len(o.data)
+	if m.step.batch == nil && (m.buffered.records >= format.MaxErrors || m.buffered.bytes > partialBytes/2) {
+		return // errors in the reference table come outside a step, so they must fit into one commit
+	}
 	o.data = o.encoder.Append(o.data, row.Values)
 	if len(o.data)-start > checkpoint.MaxDataBytes {
 		o.data = o.data[:start]
@@ -88,7 +91,6 @@ func (s *session) emit(o *output, row value.Row) {
 	if len(o.data) > 60<<10 { // growing it further would keep each earlier copy alive
 		o.data = make([]byte, 0, 64<<10)
 	}
-	m := s.machine
 	m.buffered.records++
 	m.buffered.bytes += record.Size() + recordOverhead
 	if m.buffered.records >= partialRecords || m.buffered.bytes >= partialBytes {

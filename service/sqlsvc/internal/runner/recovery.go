@@ -104,6 +104,9 @@ func (s *session) open(lease *checkpoint.Lease) error {
 			return err
 		}
 		snapshot = s.machine.instance.Snapshot(nil)
+		if err := s.machine.instance.Err(); err != nil {
+			return cannotResume(err)
+		}
 	}
 	if s.progress.Cursor, err = s.startingCursor(last, resume); err != nil {
 		return err
@@ -189,7 +192,6 @@ func (s *session) replay(program *engine.Program, last *setup, log [][]byte) err
 		return cannotResume(err)
 	}
 	s.connectOutputs()
-	s.measure()
 	return nil
 }
 

@@ -50,6 +50,8 @@ type Config struct {
 	StateLimit int64
 	// BacklogBytes is how much undelivered output pauses an application; 32 MiB for each destination.
 	BacklogBytes int64
+	// OnEnd, if set, receives the final counters of an application once Local no longer lists them.
+	OnEnd func(Activity)
 }
 
 // Runner runs one node's share of the applications. It is safe for concurrent use.

@@ -56,21 +56,26 @@ func TestBackPressurePausesTheInput(t *testing.T) {
 
 func TestIdleApplicationWritesNothing(t *testing.T) {
 	simulate(t, Config{}, func(t *testing.T, w *world) {
-		if time.Sleep(5 * time.Second); w.KV.InUse() {
-			t.Error("a runner without applications has used the store")
-		}
-		w.start("a", windowSum, func(a *app.Application) { a.Run.ArrivalTime = true })
-		w.Put("in", "1,1")
-		w.want("out", "1,1")
 		entries := func() (n uint64) {
 			for _, r := range w.Broker.Cluster().Replicas() {
 				n += r.Raft.Applied()
 			}
 			return n
 		}
-		before := entries()
-		if time.Sleep(30 * time.Second); entries() != before {
-			t.Errorf("%d log entries while idle", entries()-before)
+		perMinute := func() uint64 {
+			before := entries()
+			time.Sleep(time.Minute)
+			return entries() - before
+		}
+		own := perMinute() // of the broker, which advances its groups' times
+		if w.KV.InUse() {
+			t.Error("a runner without applications has used the store")
+		}
+		w.start("a", windowSum, func(a *app.Application) { a.Run.ArrivalTime = true })
+		w.Put("in", "1,1")
+		w.want("out", "1,1")
+		if got := perMinute(); got > own {
+			t.Errorf("%d log entries while idle, and %d without the application", got, own)
 		}
 	})
 }

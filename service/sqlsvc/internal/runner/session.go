@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -66,6 +67,12 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 	s.helpers.Wait()
 	r.publish(a.ID, nil)
 	r.budget.set(s, 0)
+	if r.cfg.OnEnd != nil {
+		r.cfg.OnEnd(s.meter.snapshot())
+	}
+	if p, ok := errors.AsType[*engine.PanicError](err); ok {
+		s.log.Error("a SQL application panicked", "panic", p, "stack", string(p.Stack))
+	}
 	if stopping.Err() != nil {
 		return nil
 	}
@@ -94,6 +101,7 @@ func (s *session) run(lease *checkpoint.Lease) (err error) {
 	if err := s.open(lease); err != nil {
 		return err
 	}
+	s.measure()
 	// As on AWS, an application with a missing table or a malformed mapping reaches RUNNING.
 	waitingForTable, err := s.loadTable()
 	if err != nil {
@@ -129,7 +137,7 @@ func (s *session) reportStarted() {
 
 func (s *session) newFeed() (*source.Feed, error) {
 	used := s.program.UsedColumns()
-	if slices.ContainsFunc(s.app.Outputs, func(o app.Output) bool { return s.isInput(o.Stream) }) {
+	if slices.ContainsFunc(s.app.Outputs, func(o app.Output) bool { return s.showsAllColumns(o.Stream) }) {
 		used = nil
 	}
 	return s.runner.cfg.Source.NewFeed(source.Config{
@@ -139,7 +147,10 @@ func (s *session) newFeed() (*source.Feed, error) {
 	})
 }
 
-func (s *session) isInput(stream string) bool { return slices.Contains(s.app.Input.Streams(), stream) }
+// showsAllColumns reports whether a stream's rows include input columns that the code does not read.
+func (s *session) showsAllColumns(stream string) bool {
+	return stream == engine.ErrorStream || slices.Contains(s.app.Input.Streams(), stream)
+}
 
 // process passes batches to the engine until the session stops.
 func (s *session) process(feed *source.Feed) error {

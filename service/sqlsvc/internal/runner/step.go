@@ -76,8 +76,7 @@ func (s *session) execute(st step) error {
 	if err != nil {
 		return failure{err}
 	}
-	s.progress = checkpoint.Progress{Cursor: st.cursor, TimeMs: st.batch.Bound}
-	change := checkpoint.Change{Progress: s.progress, Snapshot: st.setup != nil || m.snapshotDue()}
+	change := checkpoint.Change{Progress: checkpoint.Progress{Cursor: st.cursor, TimeMs: st.batch.Bound}, Snapshot: st.setup != nil || m.snapshotDue()}
 	if st.setup != nil {
 		if change.Setup, err = st.setup.encode(); err != nil {
 			return err
@@ -88,6 +87,10 @@ func (s *session) execute(st step) error {
 	} else {
 		change.Log = m.logStep()
 	}
+	if err := m.instance.Err(); err != nil { // the snapshot is then empty
+		return failure{err}
+	}
+	s.progress = change.Progress
 	return s.submit(change)
 }
 

@@ -32,7 +32,7 @@ type taps struct {
 // tap is shared by all readers of one stream.
 type tap struct {
 	id          string
-	input       bool // of an input stream, whose unused columns must be decoded for it
+	input       bool // it shows input rows, so their unused columns must be decoded
 	expiry      *time.Timer
 	unsubscribe func()
 
