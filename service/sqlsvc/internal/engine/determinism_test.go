@@ -218,3 +218,33 @@ func TestJoinAgainstNestedLoops(t *testing.T) {
 		t.Errorf("the join gave %d rows, which differ from the expected %d", len(got), len(want))
 	}
 }
+
+// TestManyKeys covers what only large tables do: prefetching, and compaction as keys expire.
+func TestManyKeys(t *testing.T) {
+	const keys = 6000
+	var rows []value.Row
+	var sliding, stagger strings.Builder
+	for n := range int64(keys) {
+		for range 2 {
+			rows = append(rows, inputRow(origin+n, value.OfInt(n))...)
+		}
+		fmt.Fprintf(&sliding, "%s: %d, 1\n%[1]s: %d, 2\n", formatTime(origin+n), n)
+	}
+	for n := range int64(keys) { // every tenth key returns in the last millisecond of its window
+		count := 2
+		if n%10 == 0 {
+			rows, count = append(rows, inputRow(origin+n+9999, value.OfInt(n))...), 3
+			fmt.Fprintf(&sliding, "%s: %d, 3\n", formatTime(origin+n+9999), n)
+		}
+		fmt.Fprintf(&stagger, "%s: %d, %d\n", formatTime(origin+n+10_000), n, count)
+	}
+	for query, want := range map[string]string{
+		"MAX(k) OVER w, COUNT(*) OVER w FROM s WINDOW w AS (PARTITION BY k RANGE INTERVAL '9.999' SECOND PRECEDING)": sliding.String(),
+		"k, COUNT(*) FROM s WINDOWED BY STAGGER (PARTITION BY k RANGE INTERVAL '10' SECOND)":                         stagger.String(),
+	} {
+		s := started(t, "S (K INTEGER)", "SELECT STREAM "+query, Limits{})
+		if s.must(s.instance.Push(0, rows)); s.push("end") != want {
+			t.Errorf("%s gave other rows than expected", query)
+		}
+	}
+}

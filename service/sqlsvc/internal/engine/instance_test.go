@@ -46,10 +46,14 @@ func TestErrorStream(t *testing.T) {
 }
 
 func TestRowTooLarge(t *testing.T) {
-	s := started(t, "S (T VARCHAR(65000))", "SELECT STREAM t, t, t, t, t, t, t, t, t FROM s", Limits{})
-	got := s.push("1: " + strings.Repeat("x", 65000) + "\n2: y")
-	if want := "error QUERY: Row too large: the row has 585144 bytes, and the limit is 524288\n2: y, y, y, y, y, y, y, y, y\n"; got != want {
-		t.Errorf("got %.200s", got)
+	for _, query := range []string{
+		"t, t, t, t, t, t, t, t, t FROM s",
+		"* FROM (SELECT STREAM t, t, t, t, t FROM s) a, (SELECT STREAM t, t, t, t FROM s) b",
+	} {
+		got := started(t, "S (T VARCHAR(65000))", "SELECT STREAM "+query, Limits{}).push("1: " + strings.Repeat("x", 65000) + "\n2: y")
+		if want := "error QUERY: Row too large: the row exceeds the limit of 524288 bytes\n2: y, y, y, y, y, y, y, y, y\n"; got != want {
+			t.Errorf("%s gave %.200s", query, got)
+		}
 	}
 }
 
@@ -168,5 +172,20 @@ func TestStateBytesFollowsTheHeap(t *testing.T) {
 		if left := heapBytes() - empty; i.StateBytes() != 0 || left > full/4 {
 			t.Errorf("after the window, %d bytes of heap and %d of state remain", left, i.StateBytes())
 		}
+	}
+}
+
+// Padding makes large values from small ones. They must not outlive their row, because no limit
+// counts the buffers of operators.
+func TestComputedValuesAreNotRetained(t *testing.T) {
+	code := "CREATE STREAM o (a CHAR(60000), b CHAR(60000));"
+	for n := range 100 {
+		code += fmt.Sprintf("CREATE PUMP p%d AS INSERT INTO o SELECT STREAM t, t FROM s;", n)
+	}
+	s := started(t, "S (T VARCHAR(4))", code, Limits{})
+	i, before := s.program.New(Limits{}), heapBytes()
+	s.must(i.Push(0, inputRow(origin, value.OfText("x"))))
+	if grown := heapBytes() - before; grown > i.StateBytes()+1<<20 {
+		t.Errorf("one row left %d bytes on the heap", grown)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
+var errRowTooLarge = value.RowTooLarge.Errorf("the row exceeds the limit of %d bytes", value.MaxRowBytes)
+
 // exprList evaluates several expressions on a row.
 type exprList []compiled
 
@@ -28,12 +30,19 @@ func compileList(exprs []*expr.Expr) exprList {
 	return list
 }
 
+// eval stops at the size limit of a row, so that the limit also bounds keys and intermediate rows.
 func (l exprList) eval(row *value.Row, results []value.Value) (err error) {
+	size := 0
 	for i, c := range l {
 		if c.eval == nil {
 			results[i] = row.Values[c.column]
 		} else if results[i], err = c.eval(row); err != nil {
+			clear(results[:i])
 			return err
+		}
+		if size += len(results[i].Text()); size > value.MaxRowBytes {
+			clear(results[:i+1])
+			return errRowTooLarge
 		}
 	}
 	return nil

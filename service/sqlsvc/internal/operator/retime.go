@@ -34,6 +34,7 @@ func (t *retime) push(row *value.Row) {
 	}
 	t.driven.advance(t.out.Time)
 	t.emit(&t.out)
+	clear(t.out.Values)
 }
 
 func (t *retime) eval(row *value.Row) error {

@@ -60,6 +60,7 @@ func (p *project) push(row *value.Row) {
 	}
 	p.out.Time = row.Time
 	p.emit(&p.out)
+	clear(p.out.Values) // no limit counts what the buffer would keep alive
 }
 
 func (p *pump) newUnion(n *plan.Union) (out port) {
@@ -86,7 +87,7 @@ func newInsert(in port) port {
 func (i *insert) push(row *value.Row) {
 	size := value.SizeOf(row.Values)
 	if size > value.MaxRowBytes {
-		i.reject(row, value.RowTooLarge.Errorf("the row has %d bytes, and the limit is %d", size, value.MaxRowBytes))
+		i.reject(row, errRowTooLarge)
 		return
 	}
 	i.pump.produce(size)

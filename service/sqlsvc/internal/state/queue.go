@@ -62,8 +62,11 @@ func (q *Values) At(i int) value.Value { return *q.queue.At(i) }
 // Push adds values at the back.
 func (q *Values) Push(m *Meter, values ...value.Value) {
 	for _, v := range values {
-		m.Charge(queuedSize(v))
-		q.queue.Push(v.Clone())
+		size := queuedSize(v)
+		if m.Charge(size); size > valueSlotSize {
+			v = v.Clone()
+		}
+		q.queue.Push(v)
 	}
 }
 
@@ -107,4 +110,11 @@ func (q *Values) Clear(m *Meter) {
 	*q = Values{}
 }
 
-func queuedSize(v value.Value) int { return SlotSize[value.Value]() + Payload(v) }
+const valueSlotSize = 24 // SlotSize of a value.Value
+
+func queuedSize(v value.Value) int {
+	if v.Text() == "" && v.Fields() == nil {
+		return valueSlotSize
+	}
+	return valueSlotSize + Payload(v)
+}
