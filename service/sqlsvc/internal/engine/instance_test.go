@@ -84,6 +84,13 @@ func TestJoinComparisonsAreLimited(t *testing.T) {
 	}
 }
 
+func TestExpressionStepsAreLimited(t *testing.T) {
+	s := started(t, "S (K VARCHAR(16))", "SELECT STREAM k SIMILAR TO '(a+)+b' FROM s", Limits{RowsPerInput: 1})
+	if got := s.push("1: ab\n2: aaaaaaaaaaaaaaaa"); !strings.HasPrefix(got, "1: true\n") || !strings.Contains(got, "limit of 10000 expression steps") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestInterruptStopsWithinARow(t *testing.T) {
 	s := started(t, "A, B (V INTEGER)", "SELECT STREAM a.v FROM a, b", Limits{})
 	s.push("A 1: 1\nA 1: 2")

@@ -25,10 +25,10 @@ type bucket struct {
 type timeTerm func(timeMs int64) (instant, error)
 
 func newBucket(in port, n plan.Bucket, flush func(timeMs int64)) *bucket {
-	b := &bucket{pump: in.pump, byValue: newTuple(n.ByValue), flush: flush}
+	b := &bucket{pump: in.pump, byValue: in.pump.newTuple(n.ByValue), flush: flush}
 	b.timer = in.pump.newTimer(in.clock, func(at instant) { flush(at.time()) })
 	for _, term := range n.ByTime {
-		b.byTime = append(b.byTime, searchEnd(term))
+		b.byTime = append(b.byTime, in.pump.searchEnd(term))
 	}
 	return b
 }
@@ -43,8 +43,8 @@ func newFixedBucket(in port, lengthMs int64, flush func(timeMs int64)) *bucket {
 // searchEnd finds the time at which a monotonic expression changes by exponential search. That
 // serves every way of writing a window, and costs a few dozen evaluations for each window instead
 // of one for each row.
-func searchEnd(term plan.TimeTerm) timeTerm {
-	eval := expr.Compile(term.Expr)
+func (p *pump) searchEnd(term plan.TimeTerm) timeTerm {
+	eval := p.compile(term.Expr)
 	compare := expr.Comparator(term.Expr.Type)
 	var probe value.Row
 	return func(timeMs int64) (instant, error) {

@@ -36,7 +36,7 @@ func (w *keyedWindow) enter(row *value.Row) bool {
 }
 
 func (w *keyedWindow) groupByColumn(column int, calls ...plan.Call) {
-	w.groups = newGroupTable([]*expr.Expr{expr.Column(column, w.inputTypes[column])}, calls, aggregate.Growing, &w.meter)
+	w.groups = w.pump.newGroupTable([]*expr.Expr{expr.Column(column, w.inputTypes[column])}, calls, aggregate.Growing, &w.meter)
 }
 
 func (w *keyedWindow) reset() {
@@ -59,7 +59,7 @@ func newDistinct(in port, n *plan.Distinct) port {
 	out := d.attach(in, d.push, in.types)
 	d.window = newBucket(in, n.Bucket, func(int64) { d.reset() })
 	key := slices.DeleteFunc(slices.Clone(n.Keys), func(e *expr.Expr) bool { return definesWindow(n.Bucket, e) })
-	d.groups = newGroupTable(key, nil, aggregate.Growing, &d.meter)
+	d.groups = in.pump.newGroupTable(key, nil, aggregate.Growing, &d.meter)
 	in.pump.keep(d)
 	return out
 }

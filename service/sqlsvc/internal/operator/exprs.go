@@ -18,13 +18,13 @@ type compiled struct {
 	column int
 }
 
-func compileList(exprs []*expr.Expr) exprList {
+func (p *pump) compileList(exprs []*expr.Expr) exprList {
 	list := make(exprList, len(exprs))
 	for i, e := range exprs {
 		if e.Op == expr.OpColumn {
 			list[i].column = e.Index
 		} else {
-			list[i].eval = expr.Compile(e)
+			list[i].eval = p.compile(e)
 		}
 	}
 	return list
@@ -48,11 +48,12 @@ func (l exprList) eval(row *value.Row, results []value.Value) (err error) {
 	return nil
 }
 
-func compileOptional(e *expr.Expr) expr.Func {
+// compile returns nil for a nil expression.
+func (p *pump) compile(e *expr.Expr) expr.Func {
 	if e == nil {
 		return nil
 	}
-	return expr.Compile(e)
+	return expr.Meter(p.spend).Compile(e)
 }
 
 // tuple is a list of expressions with their latest values.
@@ -63,8 +64,8 @@ type tuple struct {
 	encoded []byte
 }
 
-func newTuple(exprs []*expr.Expr) tuple {
-	t := tuple{exprs: compileList(exprs), values: make([]value.Value, len(exprs))}
+func (p *pump) newTuple(exprs []*expr.Expr) tuple {
+	t := tuple{exprs: p.compileList(exprs), values: make([]value.Value, len(exprs))}
 	for _, e := range exprs {
 		t.types = append(t.types, e.Type)
 	}

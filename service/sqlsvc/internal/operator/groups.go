@@ -32,11 +32,11 @@ func (c *groupCall) argument(args []value.Value) value.Value {
 	return args[c.arg]
 }
 
-func newGroupTable(key []*expr.Expr, calls []plan.Call, extent aggregate.Extent, m *state.Meter) groupTable {
-	t := groupTable{key: newTuple(key), extent: extent, meter: m}
+func (p *pump) newGroupTable(key []*expr.Expr, calls []plan.Call, extent aggregate.Extent, m *state.Meter) groupTable {
+	t := groupTable{key: p.newTuple(key), extent: extent, meter: m}
 	var args []*expr.Expr
 	for i, call := range calls {
-		c := groupCall{arg: -1, otherwise: compileOptional(call.Default), definition: &calls[i].Call}
+		c := groupCall{arg: -1, otherwise: p.compile(call.Default), definition: &calls[i].Call}
 		if call.Arg != nil {
 			if c.arg = indexOfExpr(args, call.Arg); c.arg < 0 {
 				c.arg, args = len(args), append(args, call.Arg)
@@ -44,7 +44,7 @@ func newGroupTable(key []*expr.Expr, calls []plan.Call, extent aggregate.Extent,
 		}
 		t.calls = append(t.calls, c)
 	}
-	t.args = newTuple(args)
+	t.args = p.newTuple(args)
 	return t
 }
 

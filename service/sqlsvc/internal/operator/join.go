@@ -64,21 +64,21 @@ type heldRow struct {
 
 const nullKey = -1
 
-func newJoin(inputs []port, n *plan.Join) port {
-	j := &join{pairing: pairing{residual: compileOptional(n.Residual), pairTypes: n.Types()}}
+func (p *pump) newJoin(inputs []port, n *plan.Join) port {
+	j := &join{pairing: pairing{residual: p.compile(n.Residual), pairTypes: n.Types()}}
 	left, right := &j.sides[0], &j.sides[1]
 	out := j.attach(inputs[0], left.push, j.pairTypes)
 	*inputs[1].sink = right.push
 	width := len(inputs[0].types)
-	*left = joinSide{key: newTuple(n.LeftKeys), columns: j.out.Values[:width], frame: n.LeftFrame, outer: n.Kind == plan.Left}
-	*right = joinSide{key: newTuple(n.RightKeys), columns: j.out.Values[width:], frame: n.RightFrame, outer: n.Kind == plan.Right}
+	*left = joinSide{key: p.newTuple(n.LeftKeys), columns: j.out.Values[:width], frame: n.LeftFrame, outer: n.Kind == plan.Left}
+	*right = joinSide{key: p.newTuple(n.RightKeys), columns: j.out.Values[width:], frame: n.RightFrame, outer: n.Kind == plan.Right}
 	for i := range j.sides {
 		s := &j.sides[i]
 		s.join, s.index, s.types = j, i, inputs[i].types
 		s.outer, s.frame.Size = s.outer || n.Kind == plan.Full, min(s.frame.Size, MaxTimeMs)
-		s.timer = j.pump.newTimer(j.clock, func(at instant) { s.expire(at.bound()) })
+		s.timer = p.newTimer(j.clock, func(at instant) { s.expire(at.bound()) })
 	}
-	j.pump.keep(j)
+	p.keep(j)
 	return out
 }
 

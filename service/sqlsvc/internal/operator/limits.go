@@ -12,7 +12,8 @@ type Limits struct {
 	// StateBytes limits windows, models and the indexes of the reference table. Default: 256 MiB.
 	StateBytes int64
 	// RowsPerInput limits the rows that joins and pumps produce from one input row, errors
-	// included. Joins may compare 100 times as many pairs. Default: 100,000.
+	// included. Joins may compare 100 times as many pairs, and expressions may take 10,000 times
+	// as many steps. Default: 100,000.
 	RowsPerInput int64
 	// BytesPerInput limits the size of the rows that pumps produce from one input row.
 	// Default: 64 MiB.
@@ -21,7 +22,8 @@ type Limits struct {
 
 const (
 	comparisonsPerRow = 100
-	unlimited         = 1 << 50 // keeps allowances from overflowing
+	stepsPerRow       = 10_000
+	unlimited         = 1 << 48 // keeps allowances from overflowing
 )
 
 func (l Limits) withDefaults() Limits {
@@ -50,8 +52,8 @@ func exceeded(message string, args ...any) {
 
 // allowance is the work that may still follow from one input row, or one timer of the main clock.
 type allowance struct {
-	rows, bytes, comparisons int64
-	released                 int // the most rows that one operator has released so far
+	rows, bytes, comparisons, steps int64
+	released                        int // the most rows that one operator has released so far
 }
 
 // renew starts the allowance of an input row or a timer.
@@ -75,6 +77,7 @@ func (g *Graph) grant() {
 	g.left.rows = min(g.left.rows+g.limits.RowsPerInput, unlimited)
 	g.left.bytes = min(g.left.bytes+g.limits.BytesPerInput, unlimited)
 	g.left.comparisons = min(g.left.comparisons+g.limits.RowsPerInput*comparisonsPerRow, unlimited)
+	g.left.steps = min(g.left.steps+g.limits.RowsPerInput*stepsPerRow, unlimited)
 }
 
 func (g *Graph) checkInterrupt() {
@@ -104,6 +107,16 @@ func (p *pump) compare() {
 	if g.left.comparisons--; g.left.comparisons < 0 {
 		exceeded("pump %q exceeded the limit of %d join comparisons for one input row; add an equality to the join condition",
 			p.name, g.limits.RowsPerInput*comparisonsPerRow)
+	}
+}
+
+// spend accounts for the steps of an expensive expression, such as a regular expression.
+func (p *pump) spend(steps int) {
+	g := p.graph
+	g.checkInterrupt()
+	if g.left.steps -= int64(steps); g.left.steps < 0 {
+		exceeded("pump %q exceeded the limit of %d expression steps for one input row; use fewer or simpler patterns",
+			p.name, g.limits.RowsPerInput*stepsPerRow)
 	}
 }
 

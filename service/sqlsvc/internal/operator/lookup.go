@@ -36,11 +36,11 @@ type lookup struct {
 
 func newLookup(in port, n *plan.Lookup) port {
 	g := in.pump.graph
-	l := &lookup{kind: n.Kind, key: newTuple(n.LeftKeys), tableKey: newTuple(n.RightKeys), loader: &pump{graph: g, name: in.pump.name}}
+	l := &lookup{kind: n.Kind, key: in.pump.newTuple(n.LeftKeys), tableKey: in.pump.newTuple(n.RightKeys), loader: &pump{graph: g, name: in.pump.name}}
 	out := l.attach(in, l.push, n.Types())
 	table := l.loader.build(n.Table)
 	*table.sink = l.hold
-	l.residual, l.pairTypes = compileOptional(n.Residual), slices.Concat(in.types, table.types)
+	l.residual, l.pairTypes = in.pump.compile(n.Residual), slices.Concat(in.types, table.types)
 	l.pair.Values = make([]value.Value, len(l.pairTypes))
 	g.lookups = append(g.lookups, l)
 	l.index(nil)

@@ -89,7 +89,7 @@ func (p *pump) build(node plan.Node) port {
 	case *plan.Distinct:
 		return newDistinct(p.build(n.Input), n)
 	case *plan.Join:
-		return newJoin(p.align(p.build(n.Left), p.build(n.Right)), n)
+		return p.newJoin(p.align(p.build(n.Left), p.build(n.Right)), n)
 	case *plan.Lookup:
 		return newLookup(p.build(n.Input), n)
 	case *plan.TopK:

@@ -20,7 +20,7 @@ type retime struct {
 }
 
 func newRetime(in port, n *plan.Project) port {
-	t := &retime{exprs: compileList(n.Exprs), rowTime: expr.Compile(n.Time), driven: clock{origin: in.pump}}
+	t := &retime{exprs: in.pump.compileList(n.Exprs), rowTime: in.pump.compile(n.Time), driven: clock{origin: in.pump}}
 	out := t.attach(in, t.push, n.Types())
 	out.clock = &t.driven
 	in.pump.keep(t)

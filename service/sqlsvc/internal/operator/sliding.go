@@ -36,7 +36,7 @@ func newSliding(in port, n *plan.Sliding) port {
 	case plan.Unbounded:
 		s.frame, extent = unboundedFrame{&s.groups}, aggregate.Growing
 	}
-	s.groups = newGroupTable(n.Partition, n.Calls, extent, &s.meter)
+	s.groups = in.pump.newGroupTable(n.Partition, n.Calls, extent, &s.meter)
 	s.leaving = make([]value.Value, len(s.groups.args.values))
 	s.groups.prefetchFrom(in)
 	in.pump.keep(s.frame)

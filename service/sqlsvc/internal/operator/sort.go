@@ -31,7 +31,7 @@ func newSortBuffer(owner *base, order []plan.SortKey, types []value.Type) *sortB
 		}
 		exprs, s.compares = append(exprs, key.Expr), append(s.compares, compare)
 	}
-	s.key = newTuple(exprs)
+	s.key = owner.pump.newTuple(exprs)
 	return s
 }
 
@@ -73,13 +73,13 @@ func (g *Graph) sorted(count int, compare func(a, b int) int) []int {
 	return order
 }
 
-// emitSorted emits all rows. The owner has already released the given number of other rows.
-func (s *sortBuffer) emitSorted(timeMs int64, released int) {
+// emitSorted emits all rows.
+func (s *sortBuffer) emitSorted(timeMs int64) {
 	o := s.owner
 	o.out.Time = timeMs
 	for n, index := range o.pump.graph.sorted(s.count, s.compare) {
 		s.rows.ReadRow(index, o.out.Values)
-		o.pump.graph.release(released + n)
+		o.pump.graph.release(n)
 		o.emit(&o.out)
 	}
 }
@@ -132,7 +132,7 @@ func (s *sorter) push(row *value.Row) {
 }
 
 func (s *sorter) flush(timeMs int64) {
-	s.buffer.emitSorted(timeMs, 0)
+	s.buffer.emitSorted(timeMs)
 	s.reset()
 }
 

@@ -26,7 +26,7 @@ type groupEvent struct {
 func newStagger(in port, n *plan.Stagger) port {
 	s := &stagger{lengthMs: min(n.RangeMs, MaxTimeMs), outputTypes: n.Types()}
 	out := s.attach(in, s.push, s.outputTypes)
-	s.groups = newGroupTable(n.Keys, n.Calls, aggregate.Growing, &s.meter)
+	s.groups = in.pump.newGroupTable(n.Keys, n.Calls, aggregate.Growing, &s.meter)
 	s.timer = in.pump.newTimer(in.clock, s.flush)
 	s.groups.prefetchFrom(in)
 	in.pump.keep(s)

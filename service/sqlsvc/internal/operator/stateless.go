@@ -25,7 +25,7 @@ type filter struct {
 }
 
 func newFilter(in port, n *plan.Filter) port {
-	f := &filter{condition: expr.Compile(n.Condition)}
+	f := &filter{condition: in.pump.compile(n.Condition)}
 	return f.attach(in, f.push, in.types)
 }
 
@@ -47,7 +47,7 @@ func newProject(in port, n *plan.Project) port {
 	if n.Time != nil {
 		return newRetime(in, n)
 	}
-	p := &project{exprs: compileList(n.Exprs)}
+	p := &project{exprs: in.pump.compileList(n.Exprs)}
 	out := p.attach(in, p.push, n.Types())
 	out.lineage = in.lineage.project(p.exprs)
 	return out

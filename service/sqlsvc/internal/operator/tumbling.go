@@ -38,7 +38,7 @@ func newTumbling(in port, n *plan.Aggregate) port {
 			hashed = append(hashed, key)
 		}
 	}
-	t.shared, t.groups = newTuple(shared), newGroupTable(hashed, n.Calls, aggregate.Growing, &t.meter)
+	t.shared, t.groups = in.pump.newTuple(shared), in.pump.newGroupTable(hashed, n.Calls, aggregate.Growing, &t.meter)
 	if len(n.Order) > 0 {
 		t.order = newSortBuffer(&t.base, n.Order, t.outputTypes)
 	}
@@ -81,26 +81,29 @@ func (t *tumbling) flush(timeMs int64) {
 	if t.groups.keys.Len() > 0 {
 		t.setTerms(t.sharedKey, true)
 	}
-	released := 0
 	for id := range t.groups.keys.Len() {
-		t.setTerms(t.groups.keys.Key(id), false)
-		err := t.groups.results(id, nil, t.out.Values[len(t.isShared):])
-		if err == nil && t.order != nil {
-			if err = t.order.add(&t.out); err == nil {
-				continue
-			}
-		}
-		t.pump.graph.release(released)
-		if released++; err != nil {
+		t.pump.graph.release(id)
+		if err := t.finish(id); err != nil {
 			t.pump.reject(&t.out, t.outputTypes, err)
-		} else {
-			t.emit(&t.out)
 		}
 	}
 	if t.order != nil {
-		t.order.emitSorted(timeMs, released)
+		t.order.emitSorted(timeMs)
 	}
 	t.reset()
+}
+
+// finish emits the result of a group, or holds it for sorting.
+func (t *tumbling) finish(id int) error {
+	t.setTerms(t.groups.keys.Key(id), false)
+	if err := t.groups.results(id, nil, t.out.Values[len(t.isShared):]); err != nil {
+		return err
+	}
+	if t.order != nil {
+		return t.order.add(&t.out)
+	}
+	t.emit(&t.out)
+	return nil
 }
 
 // setTerms decodes either the shared grouping terms or the others into the output row.
