@@ -68,6 +68,9 @@ func TestKills(t *testing.T) {
 			time.Sleep(rand.N(500 * time.Millisecond))
 		}
 		switch i % 10 {
+		case 1, 4, 9:
+			w.burst()
+			time.Sleep(rand.N(100 * time.Millisecond))
 		case 2, 8:
 			victim = w.nodes[rand.IntN(len(w.nodes))]
 		case 5: // the owner wakes up after it has been replaced, and must be fenced
@@ -88,13 +91,13 @@ func TestKills(t *testing.T) {
 
 	kinds := map[string]int{}
 	w.retry("compare the outputs", func() error {
-		input, want := w.lines("in"), w.lines("replay")
+		input, want := strings.Count(strings.Join(w.lines("in"), ""), "{"), w.lines("replay")
 		clear(kinds)
 		for _, line := range want {
 			kinds[line[:strings.IndexByte(line, ',')]]++
 		}
-		if kinds["copy"] != len(input) || len(kinds) != 6 {
-			return fmt.Errorf("the replay of %d records has %v", len(input), kinds)
+		if kinds["copy"] != input || len(kinds) != 6 {
+			return fmt.Errorf("the replay of %d rows has %v", input, kinds)
 		}
 		return errors.Join(
 			equal("live", w.lines("live"), want),
@@ -121,6 +124,15 @@ func (w *world) produce() (stop func()) {
 		})
 	}
 	return func() { cancel(); producers.Wait() }
+}
+
+// burst puts one record whose rows have more output than a transaction holds.
+func (w *world) burst() {
+	r := client.Record{PartitionKey: "burst"}
+	for k := range int64(4000) {
+		r.Data = append(r.Data, record(rand.Int64(), k, rand.Int64N(100)).Data...)
+	}
+	_, _ = w.Put(w.ctx, "in", r)
 }
 
 // owner waits until a node has produced output for the application.
