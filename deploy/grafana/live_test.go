@@ -48,6 +48,7 @@ func TestEveryGraphHasData(t *testing.T) {
 		{"delivery", "create", "archive", "--from", "orders", "--to", "lake/orders/", "--buffer-for", "1s"},
 		{"delivery", "create", "clicks", "--to", "lake/clicks/", "--buffer-for", "1s"},
 		{"delivery", "create", "refused", "--from", "orders", "--destination", failing},
+		{"app", "create", "filter", "--source", "orders", "--column", "n INTEGER", "--sql", "SELECT STREAM n FROM orders", "--start"},
 	} {
 		args = append(args, "--endpoint", nodes[0].grpc, "--config", os.DevNull)
 		if out, err := exec.CommandContext(t.Context(), runnel, args...).CombinedOutput(); err != nil {

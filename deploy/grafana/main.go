@@ -35,7 +35,7 @@ type graph struct {
 
 type line struct{ expr, legend string }
 
-var boards = []board{cluster, streams, deliveries, consumers}
+var boards = []board{cluster, streams, deliveries, consumers, applications}
 
 func main() {
 	for _, b := range boards {

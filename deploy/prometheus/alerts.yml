@@ -105,3 +105,31 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Delivery stream {{ $labels.delivery_stream_name }} is paused. Run 'runnel delivery status' for the reason."
+
+      - alert: RunnelApplicationFailed
+        expr: max by (application) (runnel_sql_failed) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "SQL application {{ $labels.application }} has stopped by itself. Run 'runnel app describe' for the reason."
+
+      - alert: RunnelApplicationBlocked
+        expr: max by (application) (runnel_sql_problems) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "SQL application {{ $labels.application }} cannot read or write. Run 'runnel app describe' for the reason."
+
+      - alert: RunnelApplicationBehind
+        expr: max by (application) (runnel_sql_lag_seconds) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "SQL application {{ $labels.application }} is {{ $value | humanizeDuration }} behind. It will miss records that expire before it reads them."
+
+      - alert: RunnelApplicationStateLarge
+        expr: max by (application) (runnel_sql_state_bytes / runnel_sql_state_limit_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "SQL application {{ $labels.application }} uses {{ $value | humanizePercentage }} of its state limit, at which it stops."

@@ -178,3 +178,41 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, delivery_stream_name: lake}
             exp_annotations: {summary: "Delivery stream lake is paused. Run 'runnel delivery status' for the reason."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'runnel_sql_failed{instance="a", application="sick"}', values: "1x60"}
+      - {series: 'runnel_sql_failed{instance="a", application="well"}', values: "0x60"}
+      - {series: 'runnel_sql_problems{instance="a", application="sick"}', values: "2x60"}
+      - {series: 'runnel_sql_problems{instance="a", application="well"}', values: "1x5 0x55"}
+      - {series: 'runnel_sql_lag_seconds{instance="a", application="sick"}', values: "1200x60"}
+      - {series: 'runnel_sql_lag_seconds{instance="a", application="well"}', values: "30x60"}
+      - {series: 'runnel_sql_state_bytes{instance="a", application="sick"}', values: "90x60"}
+      - {series: 'runnel_sql_state_bytes{instance="a", application="well"}', values: "50x60"}
+      - {series: 'runnel_sql_state_limit_bytes{instance="a", application="sick"}', values: "100x60"}
+      - {series: 'runnel_sql_state_limit_bytes{instance="a", application="well"}', values: "100x60"}
+    alert_rule_test:
+      - {alertname: RunnelApplicationFailed, eval_time: 3m}
+      - alertname: RunnelApplicationFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, application: sick}
+            exp_annotations: {summary: "SQL application sick has stopped by itself. Run 'runnel app describe' for the reason."}
+      - {alertname: RunnelApplicationBlocked, eval_time: 3m}
+      - alertname: RunnelApplicationBlocked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, application: sick}
+            exp_annotations: {summary: "SQL application sick cannot read or write. Run 'runnel app describe' for the reason."}
+      - {alertname: RunnelApplicationBehind, eval_time: 3m}
+      - alertname: RunnelApplicationBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, application: sick}
+            exp_annotations: {summary: "SQL application sick is 20m 0s behind. It will miss records that expire before it reads them."}
+      - {alertname: RunnelApplicationStateLarge, eval_time: 3m}
+      - alertname: RunnelApplicationStateLarge
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, application: sick}
+            exp_annotations: {summary: "SQL application sick uses 90% of its state limit, at which it stops."}
