@@ -34,6 +34,24 @@ func describeApp(ctx context.Context, c *client.Client, name string) (*runnelv1.
 	return c.SQL().DescribeApplication(ctx, &runnelv1.DescribeApplicationRequest{Application: name})
 }
 
+// explainMissingApp adds the region in which an application exists to the error that it does not.
+func explainMissingApp(ctx context.Context, c *client.Client, full string, err error) error {
+	if _, told := errors.AsType[*failure](err); err == nil || told || stream.CodeOf(err) != stream.CodeNotFound {
+		return err
+	}
+	apps, _ := listApps(ctx, c) // the hint is optional
+	explained := err
+	for _, a := range apps {
+		if a.Name == full {
+			return &failure{code: exitNotFound, err: err} // something else is missing
+		}
+		if plainName(a.Name) == plainName(full) {
+			explained = &failure{exitNotFound, err, fmt.Sprintf("Did you mean %s? Select its region with --region.", a.ARN)}
+		}
+	}
+	return explained
+}
+
 func newAppStart(std stdio) *cobra.Command {
 	r := newRemote(std)
 	var wait waitSettings
@@ -117,18 +135,17 @@ func (r *remote) waitApp(ctx context.Context, c *client.Client, name, transition
 			return fmt.Errorf("application %s was %s, but its status cannot be read: %w", name, transition, err)
 		case err != nil || a.GetStatus() == transition:
 			time.Sleep(pause)
-		case a.GetStopReason() != "" && transition != "STOPPING":
+		case transition == "STOPPING":
+			r.say("application %s stopped", name)
+			return nil
+		case a.GetStopReason() != "":
 			return fmt.Errorf("application %s stopped: %s", name, a.GetStopReason())
 		default:
 			r.say("application %s is %s", name, a.GetStatus())
-			r.warn(a.GetActivity().GetProblems())
+			for _, problem := range a.GetActivity().GetProblems() {
+				fmt.Fprintf(r.std.err, "warning: %s\n", problem)
+			}
 			return nil
 		}
-	}
-}
-
-func (r *remote) warn(warnings []string) {
-	for _, w := range warnings {
-		fmt.Fprintf(r.std.err, "warning: %s\n", w)
 	}
 }

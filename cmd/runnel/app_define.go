@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // appFlags are the flags of app create and app update.
@@ -143,7 +144,9 @@ func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d 
 	if errs := checked.GetErrors(); len(errs) > 0 {
 		return f.codeError(d, errs[0])
 	}
-	f.warn(checked.GetWarnings())
+	if warnings := checked.GetWarnings(); len(warnings) > 0 { // AWS accepts these, but nobody intends them
+		return usage("%s", strings.Join(warnings, "; "))
+	}
 	d.Code = cmp.Or(checked.GetApplicationCode(), d.Code)
 	for _, o := range d.Outputs {
 		o.Name = cmp.Or(o.Name, checked.GetMainStream())
@@ -192,8 +195,8 @@ func (f *appFlags) applyOutputs(ctx context.Context, c *client.Client, d *runnel
 func (f *appFlags) completeSchemas(ctx context.Context, c *client.Client, d *runnelv1.SqlDefinition) error {
 	if in := d.Input; in.Schema == nil {
 		found, err := f.discover(ctx, c, &runnelv1.DiscoverInputSchemaRequest{Source: in.Source, Preprocessor: in.Preprocessor})
-		declared := found != nil && len(found.GetRawRecords()) == 0 && len(f.columns) > 0
-		if err != nil && !declared {
+		noSample := found != nil && len(found.GetRawRecords()) == 0 || stream.CodeOf(err) == stream.CodeNotFound
+		if err != nil && (!noSample || len(f.columns) == 0) {
 			return err
 		}
 		in.Schema = cmp.Or(found.GetSchema(), &runnelv1.SqlSchema{})

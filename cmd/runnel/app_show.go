@@ -18,6 +18,21 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
+func listApps(ctx context.Context, c *client.Client) ([]sqltext.Application, error) {
+	apps := []sqltext.Application{}
+	for after, more := "", true; more; more = after != "" {
+		page, err := c.SQL().ListApplications(ctx, &runnelv1.ListApplicationsRequest{After: after})
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range page.GetApplications() {
+			apps = append(apps, sqltext.ApplicationOf(a))
+		}
+		after = page.GetNext()
+	}
+	return apps, nil
+}
+
 func newAppList(std stdio) *cobra.Command {
 	r := newRemote(std, "table", "json")
 	cmd := &cobra.Command{
@@ -27,16 +42,9 @@ only those of your access key's account, in one region.`,
 		Example: "  runnel app list\n  runnel app list --region eu-central-1 --output json",
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		apps := []sqltext.Application{}
-		for after, more := "", true; more; more = after != "" {
-			page, err := c.SQL().ListApplications(ctx, &runnelv1.ListApplicationsRequest{After: after})
-			if err != nil {
-				return err
-			}
-			for _, a := range page.GetApplications() {
-				apps = append(apps, sqltext.ApplicationOf(a))
-			}
-			after = page.GetNext()
+		apps, err := listApps(ctx, c)
+		if err != nil {
+			return err
 		}
 		if r.json() {
 			return printJSON(std.out, apps)
@@ -110,7 +118,9 @@ func printApp(w io.Writer, a *sqltext.Application, streams []*runnelv1.SqlStream
 		t.row("output", o.Stream+" to "+o.Destination+" as "+o.Format)
 	}
 	if now := a.Activity; now != nil {
-		t.row("node", now.Node)
+		if now.Node != "" { // a single node has no name
+			t.row("node", now.Node)
+		}
 		t.row("lag", took(time.Duration(now.LagMs)*time.Millisecond))
 		t.row("read", fmt.Sprintf("%s, %.1f/s", plural(now.InputRecords, "record"), now.InputRate))
 		t.row("written", fmt.Sprintf("%s, %.1f/s", plural(now.OutputRows, "row"), now.OutputRate))

@@ -76,6 +76,9 @@ func (r *remote) inRegion(cmd *cobra.Command, c *client.Client, args []string, d
 		}
 	}
 	err = do(ctx, c, args)
+	if len(args) > 0 && about == appSubject && cmd.Name() != "create" {
+		return explainMissingApp(cmd.Context(), c, args[0], err) // without the region of ctx
+	}
 	if len(args) > 0 && (about == streamSubject || about == deliverySubject) && cmd.Name() != "create" {
 		return explainNotFound(ctx, c, about, args[0], err)
 	}

@@ -143,8 +143,9 @@ func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv
 			for _, row := range rows.GetRows() {
 				if rejected++; rejected <= rejectionsShown {
 					fmt.Fprintf(q.std.err, "-- rejected: %s\n", sqltext.Rejection(streams[len(streams)-1].GetColumns(), row))
-				} else if rejected == rejectionsShown+1 {
-					fmt.Fprintln(q.std.err, "-- more rows are rejected; see them with --show error_stream, or change a type with --column")
+				}
+				if rejected == 1 {
+					fmt.Fprintf(q.std.err, "-- at most %d rejected rows are shown; --show error_stream prints all, and --column changes a type\n", rejectionsShown)
 				}
 			}
 		}

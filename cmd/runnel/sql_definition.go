@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -166,8 +165,6 @@ func (r *remote) findSQLResource(ctx context.Context, c *client.Client, name str
 	return "", "", &failure{exitNotFound, fmt.Errorf("no stream or delivery stream named %q was found", full), hint}
 }
 
-var unquotedSource = regexp.MustCompile(`(?i)\bFROM\s+(\w+[-.][\w.-]*\w)`)
-
 // codeError shows an error in its line of code, and the columns that the code can use.
 func (f *sqlFlags) codeError(d *runnelv1.SqlDefinition, diagnostic *runnelv1.SqlDiagnostic) error {
 	message, hint := sqltext.Message(diagnostic), sqltext.Excerpt(d.GetCode(), diagnostic)
@@ -176,8 +173,8 @@ func (f *sqlFlags) codeError(d *runnelv1.SqlDefinition, diagnostic *runnelv1.Sql
 	}
 	if in := d.GetInput(); in.GetSchema() != nil && in.GetSource() != nil {
 		hint += fmt.Sprintf("\nThe columns of %s are %s.", sqltext.ResourceName(in.GetSource()), sqltext.Columns(in.GetSchema().GetColumns()))
-	} else if m := unquotedSource.FindStringSubmatch(d.GetCode()); m != nil {
-		hint += "\nA name with '-' or '.' needs double quotes: " + sqltext.Quote(m[1])
+	} else if strings.HasPrefix(diagnostic.GetMessage(), "LIMIT ") {
+		hint += "\nTo print only the first rows, use --limit."
 	}
 	return &failure{exitUsage, errors.New(message), strings.TrimPrefix(hint, "\n")}
 }

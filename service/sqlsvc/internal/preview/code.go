@@ -2,6 +2,7 @@ package preview
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -109,6 +110,9 @@ func matches(name syntax.Name, actual string) bool {
 func SourceName(d *app.Definition) (syntax.Name, error) {
 	if !syntax.IsQuery(d.Code) {
 		_, err := syntax.ParseScript(d.Code)
+		if e, ok := errors.AsType[*syntax.Error](err); ok && e.From == (syntax.Pos{Line: 1, Column: 1}) {
+			e.Message = strings.Replace(e.Message, "expected CREATE", "expected SELECT or CREATE", 1)
+		}
 		return syntax.Name{}, err
 	}
 	names, err := syntax.QuerySources(d.Code)
