@@ -95,7 +95,7 @@ func (u awsUser) send(service, method, path, body string, headers ...string) {
 // standard output. Runs of white space compare as one space.
 func (u awsUser) expect(command string, code int, texts ...string) string {
 	u.t.Helper()
-	o := call(u.t, "", append(strings.Fields(command), "--key", u.keyFile)...)
+	o := call(u.t, "", append(words(command), "--key", u.keyFile)...)
 	ok, printed := o.code == code, strings.Join(strings.Fields(o.out+o.err), " ")
 	for _, text := range texts {
 		ok = ok && strings.Contains(printed, text)
