@@ -68,7 +68,7 @@ func ListRealm(ctx context.Context) stream.Realm { return realmOf(ctx) }
 // authorized, so that policy conditions see the requested region.
 func (g *gate) listRegion(ctx context.Context, c *call, req any) (context.Context, error) {
 	switch req.(type) {
-	case *runnelv1.ListStreamsRequest, *runnelv1.ListDeliveriesRequest, *runnelv1.ListSchemasRequest, *runnelv1.ListTablesRequest:
+	case *runnelv1.ListStreamsRequest, *runnelv1.ListDeliveriesRequest, *runnelv1.ListSchemasRequest, *runnelv1.ListTablesRequest, *runnelv1.ListApplicationsRequest:
 	default:
 		return ctx, nil
 	}

@@ -29,8 +29,8 @@ const (
 // RegionService helps clients to name resources in other regions. A resource in the cluster's own
 // account and region has a plain name; every other one is named account/region/name.
 //
-// ListStreams, ListDeliveries, ListSchemas and ListTables list one region of the caller's account if the call
-// has the header runnel-region.
+// ListStreams, ListDeliveries, ListSchemas, ListTables and ListApplications list one region of the
+// caller's account if the call has the header runnel-region.
 type RegionServiceClient interface {
 	// GetRegions responds from the node's own copy of the metadata, which may lag for a moment.
 	// Any valid access key may call it.
@@ -62,8 +62,8 @@ func (c *regionServiceClient) GetRegions(ctx context.Context, in *GetRegionsRequ
 // RegionService helps clients to name resources in other regions. A resource in the cluster's own
 // account and region has a plain name; every other one is named account/region/name.
 //
-// ListStreams, ListDeliveries, ListSchemas and ListTables list one region of the caller's account if the call
-// has the header runnel-region.
+// ListStreams, ListDeliveries, ListSchemas, ListTables and ListApplications list one region of the
+// caller's account if the call has the header runnel-region.
 type RegionServiceServer interface {
 	// GetRegions responds from the node's own copy of the metadata, which may lag for a moment.
 	// Any valid access key may call it.

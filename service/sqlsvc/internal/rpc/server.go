@@ -42,9 +42,12 @@ type (
 // Rules returns the access rules of the methods.
 func (s *Server) Rules() grpcapi.Rules {
 	const prefix = "kinesisanalytics:"
-	unary := func(action string) grpcapi.Rule { return grpcapi.Allow(s.resource, prefix+action).WithCaller(s.adjust) }
+	setRegion := func(c *auth.Caller, req any) { c.Region = cmp.Or(s.region(req), c.Region) }
+	unary := func(action string) grpcapi.Rule {
+		return grpcapi.Allow(s.resource, prefix+action).WithCaller(setRegion)
+	}
 	streaming := func(action string) grpcapi.Rule {
-		return grpcapi.AllowStream(s.resource, prefix+action).WithCaller(s.adjust)
+		return grpcapi.AllowStream(s.resource, prefix+action).InRegion(s.region)
 	}
 	return grpcapi.Rules{
 		runnelv1.SqlService_DiscoverInputSchema_FullMethodName: unary("DiscoverInputSchema").Bounded(usualResponseBytes),
@@ -70,16 +73,17 @@ func (s *Server) resource(_ context.Context, req any) (string, error) {
 	return "*", nil
 }
 
-// adjust shows policies the region to which an AWS client would have sent the request.
-func (s *Server) adjust(c *auth.Caller, req any) {
-	*c = c.AsOwner() // as manager.Authorize requires
+// region returns the region to which an AWS client would have sent the request, which policies must
+// see. It is empty for a list, whose region comes from a header.
+func (s *Server) region(req any) string {
 	switch req := req.(type) {
 	case applicationRequest:
 		realm, _ := s.Manager.Home.Split(req.GetApplication())
-		c.Region = realm.Region
+		return realm.Region
 	case adHocRequest:
-		c.Region = s.requestedRealm(req, c.Account).Region
+		return s.requestedRealm(req, s.Manager.Home.Account).Region
 	}
+	return ""
 }
 
 func (s *Server) key(full string) (app.Key, error) {
@@ -122,7 +126,7 @@ func (s *Server) realm(ctx context.Context, req adHocRequest) (stream.Realm, err
 }
 
 func rights(ctx context.Context) manager.Authorize {
-	return func(action, arn string) error { return grpcapi.Authorize(ctx, action, arn) }
+	return func(action, arn string) error { return grpcapi.AuthorizeAsOwner(ctx, action, arn) }
 }
 
 // supervise runs the handler of a long call. The handler's context ends when the node shuts down,
@@ -144,7 +148,7 @@ func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context,
 				end(stream.Errorf(stream.CodeUnavailable, "the node is shutting down"))
 			case <-review:
 				for r := range granted.Range {
-					if err := grpcapi.Authorize(ctx, r.(right).action, r.(right).arn); err != nil {
+					if err := grpcapi.AuthorizeAsOwner(ctx, r.(right).action, r.(right).arn); err != nil {
 						end(err)
 					}
 				}
@@ -152,7 +156,7 @@ func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context,
 		}
 	}()
 	err := handle(ctx, func(action, arn string) error {
-		err := grpcapi.Authorize(ctx, action, arn)
+		err := grpcapi.AuthorizeAsOwner(ctx, action, arn)
 		if err == nil {
 			granted.Store(right{action, arn}, nil)
 		}

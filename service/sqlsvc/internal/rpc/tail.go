@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -60,7 +61,7 @@ func (s *Server) tailVersion(ctx context.Context, may manager.Authorize, key app
 	buffer := newRowBuffer(streams, req.GetMaxRowsPerSecond(), func(rows *runnelv1.SqlRows) error {
 		return out.Send(&runnelv1.TailApplicationResponse{Event: &runnelv1.TailApplicationResponse_Rows{Rows: rows}})
 	})
-	return s.Runner.Tail(ctx, a.Summary, streams[0].Name, func(batch runner.TailBatch) error {
+	err = s.Runner.Tail(ctx, a.Summary, streams[0].Name, func(batch runner.TailBatch) error {
 		if started != nil {
 			if err := out.Send(&runnelv1.TailApplicationResponse{Event: &runnelv1.TailApplicationResponse_Started{Started: started}}); err != nil {
 				return err
@@ -77,4 +78,8 @@ func (s *Server) tailVersion(ctx context.Context, may manager.Authorize, key app
 		}
 		return buffer.flush(true)
 	})
+	if stopped, ok := errors.AsType[*stream.Error](err); ok && stopped.Code == stream.CodeInvalidArgument {
+		return stream.Errorf(stream.CodeInUse, "%s", stopped.Message) // the same code as before attaching
+	}
+	return err
 }

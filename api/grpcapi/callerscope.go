@@ -1,0 +1,25 @@
+package grpcapi
+
+import "context"
+
+// InRegion returns r with a function that gives the region that policies see for a call. r must come
+// from AllowStream, for a method that receives only one message. Unary methods use WithCaller.
+func (r Rule) InRegion(region func(req any) string) Rule {
+	resource := r.each
+	r.each = func(ctx context.Context, msg any) (string, error) {
+		if c, ok := ctx.Value(callKey{}).(*call); ok {
+			c.caller.Region = region(msg) // nothing reads it before the first message is admitted
+		}
+		return resource(ctx, msg)
+	}
+	return r
+}
+
+// AuthorizeAsOwner is Authorize with auth.Caller.AsOwner, so the handler must check who owns a
+// resource whose ARN names no account.
+func AuthorizeAsOwner(ctx context.Context, action, resource string) error {
+	if c, ok := ctx.Value(callKey{}).(*call); ok && c.decided {
+		return refusal(c.guard.Authorize(new(c.caller.AsOwner()), action, resource))
+	}
+	return nil
+}
