@@ -34,7 +34,7 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 faults cluster delivery sql-kills delivery-java test-release torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-full test-real test-release race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery sql-kills delivery-java torture ci tools clean planted \
-	image dist test-package test-deploy test-chart test-alerts boards
+	bench-sql image dist test-package test-deploy test-chart test-alerts boards
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -64,9 +64,9 @@ test-all: test-full simulation cluster test-deploy test-real test-clients-all ##
 test-full: ## the quick and integration tests at full size
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
 
-test-real: build ## tests against Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Dynoxide, Terraform and Helm; installs them into bin/
+test-real: build ## tests against Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Dynoxide, Flink, Random Cut Forest, Terraform and Helm; installs them into bin/
 	for install in test/real/*/install.sh; do $$install || exit 1; done
-	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/...
+	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
 
 test-release: build ## compatibility with the released commit: Go API, protobuf, flags, data, mixed clusters
 	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
@@ -142,6 +142,10 @@ bench-peers: build ## Runnel beside JetStream, Kafka and emulators of Kinesis; f
 	$(GO) -C bench/peers test ./...
 	$(GO) -C bench/peers build -trimpath -o $(CURDIR)/bin/peers/peers .
 	bin/peers/peers -results bin/peers/results.json -markdown bin/peers/table.md
+
+bench-sql: build ## streaming SQL beside embedded Flink
+	test/real/flink/install.sh
+	$(GO) test -tags grpcnotrace,real -run '^$$' -bench Flink ./service/sqlsvc/internal/compare
 
 fuzz: ## every fuzz target for FUZZTIME
 	GO="$(GO)" FUZZTIME=$(FUZZTIME) .ci/fuzz
