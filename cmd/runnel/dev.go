@@ -167,6 +167,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 		}
 	}
 	nc.Auth = auth.Mode(cfg.Auth)
+	nc.SQL.StateLimit = int64(cfg.SQLStateLimit) << 20
 	if err := openAudit(&nc, cfg.AuditLog); err != nil {
 		return nil, err
 	}
