@@ -24,7 +24,6 @@ var (
 	declaration = regexp.MustCompile(`(?s)^([^(]+)\((.*)\)$`)
 	columnText  = regexp.MustCompile(`([^\s,]+)\s+([^,(]+(?:\([^)]*\))?)`)
 	rowLine     = regexp.MustCompile(`^(?:([^\s:]+) )?(-?[\d.]+):\s*(.*)$`)
-	queryStart  = regexp.MustCompile(`(?i)^(\s|--.*|\()*SELECT\b`)
 )
 
 // session runs SQL on rows that are written as text. See testdata/README.md.
@@ -132,7 +131,7 @@ func formatValues(values []value.Value, columns []value.Column) string {
 
 // compile starts a script or a query.
 func (s *session) compile(code string) (err error) {
-	if s.isQuery = queryStart.MatchString(code); s.isQuery {
+	if s.isQuery = syntax.IsQuery(code); s.isQuery {
 		s.program, err = CompileQuery(code, s.catalog)
 	} else {
 		s.program, err = Compile(code, s.catalog)
