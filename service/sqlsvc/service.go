@@ -13,7 +13,7 @@ import (
 	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
@@ -28,7 +28,7 @@ type Config struct {
 // Service is the SQL service of one node.
 type Service struct {
 	env     *service.Env
-	manager *manager.Manager
+	manager *control.Manager
 	runner  *runner.Runner
 	usage   *usageReporter
 }
@@ -36,7 +36,7 @@ type Service struct {
 // New returns the SQL service. Applications call the functions of delivery, and load reference
 // tables from buckets.
 func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *bucketsvc.Service, metrics *metricsvc.Recorder) *Service {
-	m := &manager.Manager{
+	m := &control.Manager{
 		Env:       source.Env{Broker: env.Broker, Home: env.Home, Strict: env.Strict, Functions: delivery.Functions(), OpenObject: buckets.OpenObject, Now: env.Now},
 		Apps:      app.NewStore(env.KV),
 		ClusterID: func() string { return fmt.Sprintf("%x", env.Broker.Cluster().Metadata().Cluster()) },

@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 )
 
 func (s api) create() awsapi.Operation {
@@ -18,7 +18,7 @@ func (s api) create() awsapi.Operation {
 		Name: "CreateApplication", Doc: "Creates an application in state READY. Its code is checked when it starts.",
 		Resource: namedApplication,
 		Input: structure(slices.Concat(
-			[]shape.Member{applicationName, optional("ApplicationDescription", text(0, manager.MaxDescriptionLength), "any text")},
+			[]shape.Member{applicationName, optional("ApplicationDescription", text(0, control.MaxDescriptionLength), "any text")},
 			f.definitionMembers(),
 			[]shape.Member{optional("Tags", boundedList(tagShape, 0, 200), "see TagResource")})...),
 		Errors: []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, codeTooManyTags},

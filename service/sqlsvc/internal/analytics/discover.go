@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -48,8 +48,8 @@ func (s api) discover() awsapi.Operation {
 	}
 }
 
-func (f form) readSample(v shape.Struct) manager.Sample {
-	sample := manager.Sample{Processor: f.readProcessor(v, nil), From: readPosition(v), Wait: true}
+func (f form) readSample(v shape.Struct) control.Sample {
+	sample := control.Sample{Processor: f.readProcessor(v, nil), From: readPosition(v), Wait: true}
 	if arn := v.Text("ResourceARN"); arn != "" {
 		sample.Source = &app.Resource{Kind: app.Stream, ARN: arn}
 		if strings.Contains(arn, ":deliverystream/") {

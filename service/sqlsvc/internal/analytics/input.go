@@ -4,7 +4,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 )
 
 func (f form) inputShape() *shape.Shape {
@@ -14,7 +14,7 @@ func (f form) inputShape() *shape.Shape {
 		f.optional("KinesisStreamsInput", f.resourceShape(), "a stream as the source"),
 		f.optional("KinesisFirehoseInput", f.resourceShape(), "a delivery stream as the source"),
 		f.optional("InputProcessingConfiguration", f.processorShape(), "the pre-processor"),
-		f.optional("InputParallelism", structure(f.optional("Count", integer(1, manager.MaxParallelism), "1 by default")), "the number of input streams"),
+		f.optional("InputParallelism", structure(f.optional("Count", integer(1, control.MaxParallelism), "1 by default")), "the number of input streams"),
 		f.needed("InputSchema", f.schemaShape(), "maps records to rows"))
 }
 

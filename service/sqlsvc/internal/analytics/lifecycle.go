@@ -8,13 +8,13 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 )
 
 const positionMember = "InputStartingPositionConfiguration"
 
-func readPosition(v shape.Struct) manager.From {
-	return manager.From{Position: app.Position(v.Inner(positionMember).Text("InputStartingPosition"))}
+func readPosition(v shape.Struct) control.From {
+	return control.From{Position: app.Position(v.Inner(positionMember).Text("InputStartingPosition"))}
 }
 
 func flinkRunMembers() []shape.Member {
@@ -40,7 +40,7 @@ func (s api) start() awsapi.Operation {
 		Input:  structure(applicationName, inputs),
 		Errors: []string{codeInvalidConfiguration, awsapi.CodeInvalidArgument, awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			run, id, from := r.Struct, "", manager.From{}
+			run, id, from := r.Struct, "", control.From{}
 			if s.v2 {
 				run = r.Inner("RunConfiguration")
 			}
@@ -51,7 +51,7 @@ func (s api) start() awsapi.Operation {
 				id, from = input.Text(idName), readPosition(input)
 			}
 			err := s.manager.Start(ctx, r.Authorize, keyOf(r), id, from)
-			if _, ok := errors.AsType[*manager.NotRunnableError](err); ok {
+			if _, ok := errors.AsType[*control.NotRunnableError](err); ok {
 				err = &awsapi.Error{Code: codeInvalidConfiguration, Message: awsapi.ErrorOf(err).Message}
 			}
 			return nil, err

@@ -4,20 +4,20 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 )
 
 func (f form) referenceShape() *shape.Shape {
 	return structure(
 		f.id("ReferenceId"),
-		f.needed("TableName", text(1, manager.MaxSQLNameLength), "case-sensitive, as if quoted"),
+		f.needed("TableName", text(1, control.MaxSQLNameLength), "case-sensitive, as if quoted"),
 		f.needed("S3ReferenceDataSource", f.objectShape("ReferenceRoleARN"), "the object"),
 		f.needed("ReferenceSchema", f.creation().schemaShape(), "maps the object to rows"))
 }
 
 func (f form) objectShape(role string) *shape.Shape {
-	return structure(f.needed("BucketARN", arnShape, "the bucket"), f.needed("FileKey", text(1, manager.MaxKeyLength), "the object's key"), f.role(role))
+	return structure(f.needed("BucketARN", arnShape, "the bucket"), f.needed("FileKey", text(1, control.MaxKeyLength), "the object's key"), f.role(role))
 }
 
 func (f form) readObject(v shape.Struct, role string, to *app.Object) {

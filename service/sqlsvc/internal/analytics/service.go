@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -32,18 +32,18 @@ type handler = func(context.Context, *awsapi.Request) (shape.Reply, error)
 
 // api is one version of the API.
 type api struct {
-	manager *manager.Manager
+	manager *control.Manager
 	v2      bool
 }
 
 // V1 returns version 1 of the API.
-func V1(m *manager.Manager) awsapi.Service {
+func V1(m *control.Manager) awsapi.Service {
 	s := api{manager: m}
 	return s.service("20150814", s.operations())
 }
 
 // V2 returns version 2 of the API.
-func V2(m *manager.Manager) awsapi.Service {
+func V2(m *control.Manager) awsapi.Service {
 	s := api{manager: m, v2: true}
 	return s.service("20180523", slices.Concat(s.operations(), []awsapi.Operation{s.addVPC(), s.deleteVPC()}, unsupportedOperations()))
 }
@@ -76,7 +76,7 @@ func (s api) wrap(handle handler) handler {
 		if member := unsupportedMember(r.Struct); member != "" {
 			return nil, s.translate(unsupported(member))
 		}
-		r.Caller = r.Caller.AsOwner() // see manager.Authorize
+		r.Caller = r.Caller.AsOwner() // see control.Authorize
 		reply, err := handle(ctx, r)
 		if err != nil {
 			return nil, s.translate(err)
@@ -91,8 +91,8 @@ func (s api) wrap(handle handler) handler {
 // translate returns err as this version of the API reports it.
 func (s api) translate(err error) error {
 	e := *awsapi.ErrorOf(err)
-	notRunnable, _ := errors.AsType[*manager.NotRunnableError](err)
-	_, tooManyTags := errors.AsType[*manager.TooManyTagsError](err)
+	notRunnable, _ := errors.AsType[*control.NotRunnableError](err)
+	_, tooManyTags := errors.AsType[*control.TooManyTagsError](err)
 	switch {
 	case e.Code == awsapi.CodeInternalFailure, e.Code == codeNoSchema: // keep the cause and the details
 		return err

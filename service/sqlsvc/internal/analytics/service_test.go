@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
 )
@@ -31,7 +31,7 @@ type server struct {
 func simulate(t *testing.T, f func(*server)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := testbroker.Start(t)
-		m := &manager.Manager{
+		m := &control.Manager{
 			Env: source.Env{Broker: n.Broker, Home: testbroker.Home, Now: time.Now}, Apps: app.NewStore(n.KV), ClusterID: func() string { return "c" },
 		}
 		s := &server{Node: n, t: t, apps: m.Apps, v1: V1(m), v2: V2(m)}

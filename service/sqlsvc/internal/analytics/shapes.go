@@ -5,8 +5,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 )
 
 const notUsed = "stored and returned, but not used"
@@ -19,7 +19,7 @@ var (
 	nameShape    = matching(1, 128, namePattern)
 	idShape      = matching(1, 50, namePattern)
 	arnShape     = matching(1, 2048, shape.Regexp(`arn:.*`, "arn:", "a"))
-	codeShape    = text(0, manager.MaxCodeLength)
+	codeShape    = text(0, control.MaxCodeLength)
 	formatShape  = enum(string(format.JSON), string(format.CSV))
 	booleanShape = &shape.Shape{Kind: shape.Boolean}
 
@@ -113,7 +113,7 @@ func (f form) id(name string) shape.Member {
 func (f form) role(name string) shape.Member { return onlyIf(!f.v2, f.needed(name, arnShape, notUsed)) }
 
 func (f form) sqlName(name, doc string) shape.Member {
-	return f.needed(name, f.v2Text(1, manager.MaxSQLNameLength, sqlPattern), doc)
+	return f.needed(name, f.v2Text(1, control.MaxSQLNameLength, sqlPattern), doc)
 }
 
 // inner returns a structure member, and whether the request has it.

@@ -1,6 +1,6 @@
 // Package app defines SQL applications and stores them in the key-value store.
 //
-// Users request a transition through package manager, and the node that runs the application
+// Users request a transition through package control, and the node that runs the application
 // completes it:
 //
 //	READY   -> STARTING -> RUNNING   Store.Started

@@ -8,7 +8,7 @@ import (
 )
 
 // Definition is what an application does. Roles, Logging and VPC are stored and returned, but have
-// no effect. Package manager assigns the IDs.
+// no effect. Package control assigns the IDs.
 type Definition struct {
 	Description string     `json:"description,omitempty"`
 	Code        string     `json:"code,omitempty"`

@@ -8,9 +8,9 @@ import (
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
@@ -83,23 +83,23 @@ func schemaOf(m *runnelv1.SqlSchema) format.Schema {
 	return s
 }
 
-func fromOf(m *runnelv1.SqlPosition, byDefault app.Position) (manager.From, error) {
+func fromOf(m *runnelv1.SqlPosition, byDefault app.Position) (control.From, error) {
 	switch m.GetKind() {
 	case runnelv1.SqlPosition_KIND_UNSPECIFIED:
-		return manager.From{Position: byDefault}, nil
+		return control.From{Position: byDefault}, nil
 	case runnelv1.SqlPosition_KIND_NOW:
-		return manager.From{Position: app.Now}, nil
+		return control.From{Position: app.Now}, nil
 	case runnelv1.SqlPosition_KIND_TRIM_HORIZON:
-		return manager.From{Position: app.TrimHorizon}, nil
+		return control.From{Position: app.TrimHorizon}, nil
 	case runnelv1.SqlPosition_KIND_AT_TIMESTAMP:
-		return manager.From{Position: app.AtTimestamp, TimestampMs: max(m.GetTimestampMs(), 0)}, nil
+		return control.From{Position: app.AtTimestamp, TimestampMs: max(m.GetTimestampMs(), 0)}, nil
 	case runnelv1.SqlPosition_KIND_LAST_STOPPED_POINT:
 		if byDefault == app.LastStoppedPoint {
-			return manager.From{Position: byDefault}, nil
+			return control.From{Position: byDefault}, nil
 		}
-		return manager.From{}, invalid("only an application can start where it last stopped")
+		return control.From{}, invalid("only an application can start where it last stopped")
 	}
-	return manager.From{}, invalid("unknown starting position %v", m.GetKind())
+	return control.From{}, invalid("unknown starting position %v", m.GetKind())
 }
 
 func checkRowtime(m *runnelv1.SqlDefinition) error {

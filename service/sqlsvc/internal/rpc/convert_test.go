@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -33,7 +33,7 @@ func TestUpdateKeepsAWSSettings(t *testing.T) {
 			{ID: "3.1", Stream: "T", Destination: resource(app.Function, realm, "g"), Format: format.JSON},
 		},
 	}}
-	s := &Server{Manager: &manager.Manager{Env: source.Env{Home: home}}}
+	s := &Server{Manager: &control.Manager{Env: source.Env{Home: home}}}
 	got := definitionOf(realm, s.applicationMessage(a).GetDefinition())
 	keepAWSSettings(&got, a.Definition)
 	if !reflect.DeepEqual(got, a.Definition) {

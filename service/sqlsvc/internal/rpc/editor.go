@@ -10,9 +10,9 @@ import (
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/check"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -26,7 +26,7 @@ func (s *Server) DiscoverInputSchema(ctx context.Context, req *runnelv1.Discover
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	sample := manager.Sample{Processor: processorOf(realm, req.GetPreprocessor())}
+	sample := control.Sample{Processor: processorOf(realm, req.GetPreprocessor())}
 	if sample.From, err = fromOf(req.GetFrom(), app.Now); err != nil {
 		return nil, wire.Status(err)
 	}

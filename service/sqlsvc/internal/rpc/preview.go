@@ -10,9 +10,9 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -27,9 +27,9 @@ type previewCall struct {
 	*rowBuffer
 	req  *runnelv1.PreviewSqlRequest
 	out  runnelv1.SqlService_PreviewSqlServer
-	may  manager.Authorize
+	may  control.Authorize
 	of   stream.Realm
-	from manager.From
+	from control.From
 }
 
 func (s *Server) PreviewSql(req *runnelv1.PreviewSqlRequest, out runnelv1.SqlService_PreviewSqlServer) error {
@@ -41,7 +41,7 @@ func (s *Server) PreviewSql(req *runnelv1.PreviewSqlRequest, out runnelv1.SqlSer
 	if from.Position == app.Now { // before discovery, so that a record that it waits for is shown
 		from.TimestampMs = s.Manager.Now().UnixMilli()
 	}
-	err := s.supervise(out.Context(), func(ctx context.Context, may manager.Authorize) error {
+	err := s.supervise(out.Context(), func(ctx context.Context, may control.Authorize) error {
 		return (&previewCall{Server: s, req: req, out: out, may: may, of: realm, from: from}).run(ctx)
 	})
 	if diagnostic := diagnosticOf(err); diagnostic != nil {
@@ -113,13 +113,13 @@ func (c *previewCall) define(ctx context.Context) (*app.Definition, error) {
 		}
 	}
 	if d.Reference != nil && m.GetReference().GetSchema() == nil {
-		if d.Reference.Schema, err = c.discover(ctx, d.Reference.Table, manager.Sample{Object: &d.Reference.Object}); err != nil {
+		if d.Reference.Schema, err = c.discover(ctx, d.Reference.Table, control.Sample{Object: &d.Reference.Object}); err != nil {
 			return nil, err
 		}
 	}
 	if m.GetInput().GetSchema() == nil {
 		_, name := d.Input.Source.Split()
-		if d.Input.Schema, err = c.discover(ctx, name, manager.Sample{Source: &d.Input.Source, Processor: d.Input.Processor, From: c.from}); err != nil {
+		if d.Input.Schema, err = c.discover(ctx, name, control.Sample{Source: &d.Input.Source, Processor: d.Input.Processor, From: c.from}); err != nil {
 			return nil, err
 		}
 	}
@@ -133,7 +133,7 @@ func (c *previewCall) define(ctx context.Context) (*app.Definition, error) {
 }
 
 // discover returns a schema with wide types. A live preview waits for a source's first record.
-func (c *previewCall) discover(ctx context.Context, name string, sample manager.Sample) (format.Schema, error) {
+func (c *previewCall) discover(ctx context.Context, name string, sample control.Sample) (format.Schema, error) {
 	for waiting := false; ; {
 		found, err := c.Manager.Discover(ctx, c.may, c.of, sample)
 		switch {
@@ -142,7 +142,7 @@ func (c *previewCall) discover(ctx context.Context, name string, sample manager.
 			widen(found.Schema.Columns)
 			return found.Schema, nil
 		case len(found.Raw) == 0 && sample.From.Position == app.AtTimestamp:
-			sample.From = manager.From{} // older records show the schema too
+			sample.From = control.From{} // older records show the schema too
 		case len(found.Raw) > 0 || sample.Object != nil || c.req.GetUntilCaughtUp():
 			err = invalid("%s: %s", name, validText(found.Problem))
 		case !waiting:

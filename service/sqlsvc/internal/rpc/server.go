@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/runner"
 	"github.com/runnel-io/runnel/stream"
@@ -27,7 +27,7 @@ const (
 // Server is runnel.v1.SqlService.
 type Server struct {
 	runnelv1.UnimplementedSqlServiceServer
-	Manager  *manager.Manager
+	Manager  *control.Manager
 	Runner   *runner.Runner
 	Previews *preview.Pool
 	Stopping <-chan struct{} // closed when the node begins to shut down
@@ -88,7 +88,7 @@ func (s *Server) region(req any) string {
 
 func (s *Server) key(full string) (app.Key, error) {
 	realm, name := s.Manager.Home.Split(full)
-	return app.Key{Realm: realm, Name: name}, cmp.Or(manager.CheckName(name), checkRealm(realm))
+	return app.Key{Realm: realm, Name: name}, cmp.Or(control.CheckName(name), checkRealm(realm))
 }
 
 func checkRealm(of stream.Realm) error {
@@ -125,13 +125,13 @@ func (s *Server) realm(ctx context.Context, req adHocRequest) (stream.Realm, err
 	return of, checkRealm(of)
 }
 
-func rights(ctx context.Context) manager.Authorize {
+func rights(ctx context.Context) control.Authorize {
 	return func(action, arn string) error { return grpcapi.AuthorizeAsOwner(ctx, action, arn) }
 }
 
 // supervise runs the handler of a long call. The handler's context ends when the node shuts down,
 // or when the caller loses a right that may has granted.
-func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context, may manager.Authorize) error) error {
+func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context, may control.Authorize) error) error {
 	type right struct{ action, arn string }
 	var granted sync.Map
 	ctx, end := context.WithCancelCause(ctx)

@@ -8,7 +8,7 @@ import (
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/manager"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/runner"
 	"github.com/runnel-io/runnel/stream"
@@ -23,7 +23,7 @@ func (s *Server) TailApplication(req *runnelv1.TailApplicationRequest, out runne
 			return err
 		}
 		defer place.Close()
-		return s.supervise(out.Context(), func(ctx context.Context, may manager.Authorize) error {
+		return s.supervise(out.Context(), func(ctx context.Context, may control.Authorize) error {
 			for {
 				if err := s.tailVersion(ctx, may, key, req, out); err != nil && stream.CodeOf(err) != stream.CodeUnavailable {
 					return err
@@ -38,7 +38,7 @@ func (s *Server) TailApplication(req *runnelv1.TailApplicationRequest, out runne
 
 // tailVersion sends rows until the application is updated, stops or moves. An update can change the
 // source, so each version is authorized.
-func (s *Server) tailVersion(ctx context.Context, may manager.Authorize, key app.Key, req *runnelv1.TailApplicationRequest, out runnelv1.SqlService_TailApplicationServer) error {
+func (s *Server) tailVersion(ctx context.Context, may control.Authorize, key app.Key, req *runnelv1.TailApplicationRequest, out runnelv1.SqlService_TailApplicationServer) error {
 	a, err := s.Manager.Apps.Get(ctx, key)
 	if err != nil {
 		return err

@@ -1,10 +1,10 @@
-// Package manager implements the operations on SQL applications for the AWS and gRPC APIs: it
+// Package control implements the operations on SQL applications for the AWS and gRPC APIs: it
 // validates definitions, checks the caller's rights to the resources that they name, and requests
 // state transitions. The APIs check the right to the operation itself.
 //
 // Errors wrap a *stream.Error, or come from the caller's Authorize. A stale version has
 // stream.CodeFenced.
-package manager
+package control
 
 import (
 	"context"
