@@ -140,6 +140,8 @@ func (m *Manager) checkRunnable(d *app.Definition) error {
 			return &NotRunnableError{cause: invalid("Output %s cannot write to %s, which reads a stream and accepts no puts. Write to that stream instead.", o.Stream, o.Destination.ARN)}
 		}
 	}
+	m.compiling.Lock()
+	defer m.compiling.Unlock()
 	catalog, err := d.Catalog()
 	if err == nil {
 		_, err = engine.Compile(d.Code, catalog)

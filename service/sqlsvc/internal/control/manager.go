@@ -8,6 +8,7 @@ package control
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -23,6 +24,7 @@ type Manager struct {
 	ClusterID func() string
 
 	discoveries atomic.Int32 // in progress
+	compiling   sync.Mutex   // code can expand to a large plan, so one is built at a time
 }
 
 // Create stores a new application in state READY. As on AWS, the code is not checked yet.

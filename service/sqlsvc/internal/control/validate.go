@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/stream"
@@ -69,7 +70,18 @@ func (m *Manager) checkSource(of stream.Realm, source app.Resource) error {
 	if source.Kind != app.Stream && source.Kind != app.Delivery {
 		return invalid("The source must be a stream or a delivery stream.")
 	}
-	return m.checkResource(of, source)
+	return cmp.Or(m.checkResource(of, source), m.checkUpgraded())
+}
+
+// checkUpgraded rejects sources in a mixed cluster. Even a preview reads through peer calls that
+// older nodes lack, so it would work or fail depending on which nodes lead the shards.
+func (m *Manager) checkUpgraded() error {
+	for _, n := range m.Broker.Topology().Nodes {
+		if n.State != metadata.NodeRemoved && n.Supports < metadata.VersionKinds {
+			return invalid(`Node %s runs a release without SQL. Upgrade every node, then run "runnel cluster finalize".`, n.ID)
+		}
+	}
+	return nil
 }
 
 func (m *Manager) checkProcessor(of stream.Realm, processor *app.Resource) error {
