@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -145,7 +146,7 @@ func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d 
 		return f.codeError(d, errs[0])
 	}
 	if warnings := checked.GetWarnings(); len(warnings) > 0 { // AWS accepts these, but nobody intends them
-		return usage("%s", strings.Join(warnings, "; "))
+		return &failure{exitUsage, errors.New(strings.Join(warnings, "; ")), "Correct the code, or set outputs with --to and columns with --column."}
 	}
 	d.Code = cmp.Or(checked.GetApplicationCode(), d.Code)
 	for _, o := range d.Outputs {

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
 	"github.com/runnel-io/runnel/internal/config"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/stream"
 )
 
 const (
@@ -123,6 +124,8 @@ func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv
 		switch rows := event.GetRows(); {
 		case errors.Is(err, io.EOF) && printer != nil:
 			return printer.Print(nil) // the header of an empty result
+		case err != nil && printer != nil && stream.CodeOf(err) == stream.CodeUnavailable:
+			return &failure{exitUnavailable, err, "The query was cut off. Run it again, with --from to include the records since."}
 		case err != nil:
 			return err
 		case event.GetWaiting() != "":

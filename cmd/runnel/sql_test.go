@@ -148,5 +148,5 @@ func TestSQLLive(t *testing.T) {
 	if o := n.stop(); o.code != exitOK {
 		t.Errorf("the node exited with code %d: %s", o.code, o.err)
 	}
-	rows.ends(exitUnavailable, "")
+	rows.ends(exitUnavailable, "Run it again")
 }

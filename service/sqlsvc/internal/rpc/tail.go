@@ -62,11 +62,8 @@ func (s *Server) tailVersion(ctx context.Context, may control.Authorize, key app
 		return out.Send(&runnelv1.TailApplicationResponse{Event: &runnelv1.TailApplicationResponse_Rows{Rows: rows}})
 	})
 	err = s.Runner.Tail(ctx, a.Summary, streams[0].Name, func(batch runner.TailBatch) error {
-		if started != nil {
-			if err := out.Send(&runnelv1.TailApplicationResponse{Event: &runnelv1.TailApplicationResponse_Started{Started: started}}); err != nil {
-				return err
-			}
-			started = nil
+		if len(batch.Rows) == 0 && batch.Skipped == 0 { // attached, perhaps again after a gap
+			return out.Send(&runnelv1.TailApplicationResponse{Event: &runnelv1.TailApplicationResponse_Started{Started: started}})
 		}
 		buffer.streams[0].skipped += uint64(batch.Skipped)
 		for _, row := range batch.Rows {
