@@ -20,6 +20,9 @@ import (
 const slidingSum = `CREATE STREAM o (id BIGINT, total BIGINT); CREATE PUMP p AS INSERT INTO o
   SELECT STREAM id, SUM(v) OVER (PARTITION BY k RANGE INTERVAL '1' SECOND PRECEDING) FROM s_001`
 
+const tumblingSum = `CREATE STREAM o (k BIGINT, total BIGINT); CREATE PUMP p AS INSERT INTO o
+  SELECT STREAM k, SUM(v) FROM s_001 s GROUP BY k, STEP(s.ROWTIME BY INTERVAL '1' SECOND)`
+
 // BenchmarkLatency measures the time from a put until a subscriber has its result, at half of the
 // rate that the same path sustains. It reports the median of three rounds.
 func BenchmarkLatency(b *testing.B) {
@@ -126,7 +129,7 @@ func BenchmarkIdle(b *testing.B) {
 	}
 	baseMiB, baseCPU, _ := measure()
 	for i := range applications {
-		w.run(fmt.Sprint("a-", i), define(fmt.Sprint("in-", i), slidingSum, runnelv1.SqlRowtime_SQL_ROWTIME_PROCESSING, streamNamed("out")))
+		w.run(fmt.Sprint("a-", i), define(fmt.Sprint("in-", i), tumblingSum, runnelv1.SqlRowtime_SQL_ROWTIME_PROCESSING, streamNamed("out")))
 	}
 	w.retry("wait for the results", func() error { return equal("out", w.lines("out"), slices.Repeat([]string{"1,1\n"}, applications)) })
 	mib, cpu, commits := measure()

@@ -45,7 +45,7 @@ func (w *world) retry(what string, f func() error) {
 		if err == nil {
 			return
 		}
-		if code := stream.CodeOf(err); time.Since(began) > 3*time.Minute || code == stream.CodeInvalidArgument || code == stream.CodeValidation {
+		if time.Since(began) > 3*time.Minute {
 			w.t.Fatalf("%s: %v", what, err)
 		}
 	}

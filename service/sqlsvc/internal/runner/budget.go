@@ -5,10 +5,15 @@ import (
 	"math"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
 
 // maxStateLimit keeps a snapshot within the size of a checkpoint's entry.
 const maxStateLimit = 2 << 30
+
+const minBufferBytes = 64 << 10
 
 func defaultMemory() int64 {
 	if heap := debug.SetMemoryLimit(-1); heap < math.MaxInt64 { // a negative argument only reads it
@@ -20,6 +25,8 @@ func defaultMemory() int64 {
 // budget limits the state of all applications and previews on a node.
 type budget struct {
 	limit int64
+	// running counts the sessions, and busy those that are in a step or behind their source.
+	running, busy atomic.Int64
 
 	mu       sync.Mutex
 	reserved int64 // by previews, which must never cause an application to stop
@@ -50,6 +57,28 @@ func (b *budget) set(s *session, bytes int64) {
 		b.total -= b.sizes[largest]
 		delete(b.sizes, largest)
 	}
+}
+
+// bufferBytes returns the size of each of an application's buffers, if that many applications fill
+// theirs. About eight lie between the source and a commit.
+func (b *budget) bufferBytes(applications int64) int {
+	return int(min(max(b.limit/16/max(applications, 1), minBufferBytes), source.DefaultBufferBytes))
+}
+
+// resizeBuffers gives the session its share of the node's buffers. One that has caught up may get
+// records at the same moment as all others, so it gets a larger share only once it counts as busy.
+func (s *session) resizeBuffers(busy bool) {
+	b := s.runner.budget
+	if busy && !s.busy {
+		b.busy.Add(1)
+	} else if s.busy && !busy {
+		b.busy.Add(-1)
+	}
+	sharing := &b.running
+	if s.busy = busy; busy {
+		sharing = &b.busy
+	}
+	s.bufferBytes = b.bufferBytes(sharing.Load())
 }
 
 // Reserve sets aside memory for a preview, if the applications and other previews leave that much.

@@ -11,13 +11,9 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-const (
-	// commitDelay is how long a change without output waits for others. Nobody has seen its
-	// effects, so after a crash its records are simply processed again.
-	commitDelay = time.Second
-	// maxJournalBytes limits the steps that wait for a commit.
-	maxJournalBytes = 4 << 20
-)
+// commitDelay is how long a change without output waits for others. Nobody has seen its effects,
+// so after a crash its records are simply processed again.
+const commitDelay = time.Second
 
 // committer commits changes while the engine continues. Those that arrive during a commit are
 // merged into the next one. When that is full, the engine waits, which is the back-pressure.
@@ -52,20 +48,22 @@ func newCommitter(s *session, lease *checkpoint.Lease) *committer {
 
 // add waits until the next commit has room for a change with that much output.
 func (c *committer) add(change checkpoint.Change, output load) error {
+	limit := 2 * c.session.bufferBytes
 	return c.await(func() bool {
 		if c.next == nil {
 			c.next = &pendingChange{due: time.Now().Add(commitDelay)}
 		}
 		p := c.next
 		sum := load{p.output.records + output.records, p.output.bytes + output.bytes}
-		if sum.records > checkpoint.MaxRecords || sum.bytes > checkpoint.MaxRecordBytes || p.journalBytes > maxJournalBytes {
+		if sum.records > checkpoint.MaxRecords || sum.bytes > checkpoint.MaxRecordBytes || p.output.bytes+p.journalBytes > limit {
+			p.due = time.Time{}
 			return false
 		}
 		p.Merge(change)
 		if p.output, p.journalBytes = sum, p.journalBytes+len(change.Log); change.Snapshot {
 			p.journalBytes = 0
 		}
-		if sum.records > 0 || p.journalBytes > maxJournalBytes/2 {
+		if sum.records > 0 || p.journalBytes > limit/2 {
 			p.due = time.Time{}
 		}
 		return true

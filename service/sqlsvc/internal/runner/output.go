@@ -93,7 +93,7 @@ func (s *session) emit(o *output, row value.Row) {
 	}
 	m.buffered.records++
 	m.buffered.bytes += record.Size() + recordOverhead
-	if m.buffered.records >= partialRecords || m.buffered.bytes >= partialBytes {
+	if m.step.batch != nil && (m.buffered.records >= partialRecords || m.buffered.bytes >= min(partialBytes, 2*s.bufferBytes)) {
 		if err := s.submitPartial(); err != nil {
 			s.abort(err)
 			m.instance.Interrupt()

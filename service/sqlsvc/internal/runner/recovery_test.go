@@ -36,13 +36,13 @@ func TestExactlyOnceWithCrashesAndARival(t *testing.T) {
 }
 
 func TestWindowLargerThanATransaction(t *testing.T) {
-	rows := distinctKeys(3 * checkpoint.MaxRecords)
+	rows := distinctKeys(kv.MaxTxnOperations + 1)
 	for name, interrupt := range map[string]func(*world){
 		"crash":  func(w *world) { w.crash("a") },
 		"update": func(w *world) { w.request("a", app.Stopping, func(a *app.Application) { a.Code = pump(copyRows) }) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, Config{BacklogBytes: 1000}, func(t *testing.T, w *world) {
+			simulate(t, Config{Memory: 4 << 20, BacklogBytes: 1000}, func(t *testing.T, w *world) {
 				w.start("a", windowSum, writeTo(app.Stream, "late"))
 				w.Put("in", strings.Join(rows, "\n"))
 				w.wantProblem("a", "back-pressure")
@@ -154,5 +154,29 @@ func TestStartFromNowThroughANodeWithAFastClock(t *testing.T) {
 		w.start("a", copyRows, from(app.Now), func(a *app.Application) { a.Run.FromMs += 500 })
 		w.Put("in", "1,1")
 		w.want("out", "1,1")
+	})
+}
+
+func TestLargeStepsFitIntoTransactions(t *testing.T) {
+	simulate(t, Config{}, func(t *testing.T, w *world) {
+		rows := distinctKeys(2 * kv.MaxTxnOperations)
+		w.start("a", copyRows)
+		w.Put("in", strings.Join(rows, "\n"))
+		w.want("out", rows...)
+	})
+}
+
+func TestCorrectedCodeGetsPastAStepThatFailedHalfway(t *testing.T) {
+	simulate(t, Config{Memory: 200_000}, func(t *testing.T, w *world) {
+		w.start("a", runningSum)
+		w.Put("in", strings.Join(distinctKeys(20_000), "\n"))
+		w.wantStopped("a", "limit")
+		time.Sleep(time.Second)
+		before := w.lines("out")
+		if len(before) == 0 {
+			t.Fatal("the step committed nothing before it failed")
+		}
+		w.request("a", app.Starting, from(app.LastStoppedPoint), func(a *app.Application) { a.Code = pump(copyRows + " WHERE k = 19999") })
+		w.want("out", append(before, "19999,1")...)
 	})
 }

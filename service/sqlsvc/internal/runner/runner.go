@@ -29,6 +29,8 @@ const (
 	leadershipInterval = 250 * time.Millisecond
 	// reloadInterval is how often it looks for changes whose announcement it has missed.
 	reloadInterval = 2 * time.Second
+	// unusedInterval replaces it while other services use the store, but no application was ever created.
+	unusedInterval = 15 * time.Second
 	// settlePause lets a burst of changes cause one reload or announcement.
 	settlePause = 10 * time.Millisecond
 
@@ -168,6 +170,8 @@ func (r *Runner) follow(ctx context.Context, reloaded signal) {
 			} else if revision != seen {
 				seen = revision
 				reloaded.notify()
+			} else if revision == 0 {
+				pause = unusedInterval
 			}
 		}
 		select {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
@@ -33,20 +34,20 @@ func (w *world) metric(name, application string) float64 {
 }
 
 func TestBackPressurePausesTheInput(t *testing.T) {
-	simulate(t, Config{BacklogBytes: 1000}, func(t *testing.T, w *world) {
-		rows := distinctKeys(30_000)
+	simulate(t, Config{Memory: 1 << 20, BacklogBytes: 1000}, func(t *testing.T, w *world) {
+		rows := distinctKeys(5000)
 		for part := range slices.Chunk(rows, 500) {
 			w.Put("in", part...)
 		}
 		w.start("a", copyRows, writeTo(app.Stream, "late"))
 		w.wantProblem("a", "stream/late does not exist")
 		time.Sleep(10 * time.Second)
-		if read, lag := w.metric("input_records_total", "a"), w.metric("lag_seconds", "a"); read >= 30_000 || lag < 9 {
+		if read, lag := w.metric("input_records_total", "a"), w.metric("lag_seconds", "a"); read >= 5000 || lag < 9 {
 			t.Errorf("a blocked application has read %v records and lags by %v s", read, lag)
 		}
 		w.Create("late", 1)
 		w.want("late", rows...)
-		for name, want := range map[string]float64{"output_rows_total": 30_000, "lag_seconds": 0, "problems": 0, "failed": 0} {
+		for name, want := range map[string]float64{"output_rows_total": 5000, "lag_seconds": 0, "problems": 0, "failed": 0} {
 			if got := w.metric(name, "a"); got != want {
 				t.Errorf("%s is %v, want %v", name, got, want)
 			}
@@ -244,6 +245,21 @@ func TestTail(t *testing.T) {
 		})
 		if calls != 2 || stream.CodeOf(err) != stream.CodeUnavailable {
 			t.Errorf("after an update: %d batches, %v", calls, err)
+		}
+	})
+}
+
+func TestBlockedApplicationsShareTheBuffers(t *testing.T) {
+	simulate(t, Config{Memory: 16 << 20, BacklogBytes: 1}, func(t *testing.T, w *world) {
+		for part := range slices.Chunk(distinctKeys(20_000), 500) {
+			w.Put("in", part...)
+		}
+		for i := range 12 {
+			w.start(fmt.Sprint(i), copyRows, writeTo(app.Stream, "missing"))
+		}
+		w.wantProblem("11", "back-pressure")
+		if rows := w.activity("11").OutputRows; rows > checkpoint.MaxRecords*2/3 {
+			t.Errorf("the twelfth blocked application holds %d rows", rows)
 		}
 	})
 }

@@ -35,8 +35,10 @@ type session struct {
 	committer     *committer
 
 	// The rest belongs to the goroutine that runs the engine.
-	machine  *machine
-	progress checkpoint.Progress // after the last complete step
+	machine     *machine
+	progress    checkpoint.Progress // after the last complete step
+	busy        bool
+	bufferBytes int // see resizeBuffers
 }
 
 // runSession runs an application until stopping ends, which is not an error.
@@ -55,7 +57,11 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 	})
 	defer context.AfterFunc(stopping, windDown)()
 
+	r.budget.running.Add(1)
+	s.resizeBuffers(true)
 	err = s.guard(func() error { return s.run(lease) })
+	s.resizeBuffers(false)
+	r.budget.running.Add(-1)
 	if s.ctx.Err() != nil {
 		err = context.Cause(s.ctx) // err is only its consequence
 	}
@@ -110,6 +116,7 @@ func (s *session) run(lease *checkpoint.Lease) (err error) {
 	if err := s.committer.flush(); err != nil {
 		return err
 	}
+	s.resizeBuffers(false)
 	s.retainSource()
 	feed, err := s.newFeed()
 	s.meter.report("input", err)
@@ -161,6 +168,7 @@ func (s *session) process(feed *source.Feed) error {
 		if !ok {
 			timerMs = source.NoTimer
 		}
+		feed.SetBufferBytes(s.bufferBytes)
 		batch, err := feed.Next(s.stopping, max(timerMs, earliestMs))
 		if err == nil {
 			pause = 0
@@ -179,11 +187,13 @@ func (s *session) process(feed *source.Feed) error {
 			earliestMs = batch.Bound + timerSpacingMs
 		}
 		s.meter.read(batch)
+		s.resizeBuffers(true)
 		s.taps.subscribe(s.machine.instance, batch.AllColumns)
 		if err := s.execute(step{batch: batch, cursor: feed.Cursor()}); err != nil {
 			return err
 		}
 		s.meter.finished()
+		s.resizeBuffers(batch.BehindMs > 0)
 	}
 	return nil
 }

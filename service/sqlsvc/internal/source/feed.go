@@ -22,8 +22,6 @@ const (
 	workerRecords = 1024
 	// minWorkerRecords is how many records are worth another goroutine or function call.
 	minWorkerRecords = 64
-	// workerBytes ends a batch early if a worker's records expand to that much.
-	workerBytes = 2 << 20
 )
 
 // Config describes a Feed.
@@ -108,6 +106,10 @@ func (f *Feed) parallelism() int { return max(f.cfg.Input.Parallelism, 1) }
 
 // DecodeAll sets whether later batches also have the columns that Config.Used omits.
 func (f *Feed) DecodeAll(all bool) { f.wantAll.Store(all) }
+
+// SetBufferBytes sets how much the feed reads ahead. A batch also ends early if the records of one
+// worker expand to that much.
+func (f *Feed) SetBufferBytes(n int) { f.reader.bufferBytes = n }
 
 // Cursor returns the position after the last batch.
 func (f *Feed) Cursor() Cursor { return f.reader.cursor.clone() }
@@ -242,7 +244,7 @@ func (f *Feed) decodePart(decoder *format.Decoder, records []Record, reuse part)
 	width := len(f.used)
 	hidden := width - len(value.SourceColumns)
 	needsHidden := slices.Contains(f.used[hidden:], true)
-	for i, bytes := 0, 0; i < len(records) && bytes < workerBytes; i++ {
+	for i, bytes := 0, 0; i < len(records) && bytes < f.reader.bufferBytes; i++ {
 		r, first := &records[i], len(p.values)
 		var d decoded
 		switch r.Result {

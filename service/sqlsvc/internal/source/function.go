@@ -116,7 +116,7 @@ func matchResponses(body []byte, records []EventRecord, results []string) ([]Res
 // Preprocess passes records of the source from through the function f. It returns a copy of each
 // record with its result and new data. A record that is too large for an event counts as Failed.
 func (e Env) Preprocess(ctx context.Context, applicationARN string, from, f app.Resource, records []Record) ([]Record, error) {
-	const metadataBytes = 256
+	const metadataBytes, eventBytes = 256, 1 << 20
 	records = slices.Clone(records)
 	for next := 0; next < len(records); {
 		event := Event{ApplicationARN: applicationARN, StreamARN: from.ARN}
@@ -128,7 +128,7 @@ func (e Env) Preprocess(ctx context.Context, applicationARN string, from, f app.
 				continue
 			}
 			// Small events leave room for a response that is larger.
-			if bytes += r.Size() + metadataBytes; bytes > batchBytes && len(sent) > 0 {
+			if bytes += r.Size() + metadataBytes; bytes > eventBytes && len(sent) > 0 {
 				break
 			}
 			sent, event.Records = append(sent, r), append(event.Records, eventRecord(from.Kind, r, next))

@@ -16,12 +16,11 @@ import (
 )
 
 const (
-	// batchBytes ends the records of one read.
-	batchBytes = 1 << 20
-	// bufferBytes is divided among the shards. A shard gets at least one block, so with many
-	// shards the buffers can be larger; above maxBufferBytes the newest are dropped.
-	bufferBytes     = 2 << 20
-	maxBufferBytes  = 16 << 20
+	// DefaultBufferBytes is how much a reader reads ahead in all shards together.
+	DefaultBufferBytes = 2 << 20
+	// A shard's buffer holds at least one block, so many shards can exceed the reader's size. Beyond
+	// this factor, the newest buffers are dropped and read again later.
+	maxBufferFactor = 8
 	concurrentReads = 16
 
 	// An election is not worth reporting, so temporary errors are retried for outageTimeout.
@@ -62,10 +61,11 @@ func compareShards(a, b *shard) int {
 // it runs. It holds a record back until every other shard has a later record or a later watermark.
 // A child sorts after its parents, because it has a greater index and no earlier arrival times.
 type reader struct {
-	env     Env
-	from    app.Resource
-	name    string // the full name of from
-	ordered bool
+	env         Env
+	from        app.Resource
+	name        string // the full name of from
+	ordered     bool
+	bufferBytes int
 	// upstream, if set, is the only data stream that may be read through a delivery stream.
 	upstream  *string
 	onHealthy func() // called before each wait; may be nil
@@ -80,7 +80,7 @@ type reader struct {
 }
 
 func newReader(env Env, from app.Resource, at Cursor, ordered bool) *reader {
-	return &reader{env: env, from: from, name: from.FullName(env.Home), ordered: ordered, cursor: at.clone(), finished: map[uint32]bool{}}
+	return &reader{env: env, from: from, name: from.FullName(env.Home), ordered: ordered, bufferBytes: DefaultBufferBytes, cursor: at.clone(), finished: map[uint32]bool{}}
 }
 
 // read returns up to limit records, which are valid until the next call. It returns none once the
@@ -203,14 +203,14 @@ func (r *reader) fetch(ctx context.Context) error {
 	var buffered, started int
 	for _, s := range r.shards {
 		switch {
-		case len(s.buffer) > 0 && buffered > maxBufferBytes:
+		case len(s.buffer) > 0 && buffered > maxBufferFactor*r.bufferBytes:
 			s.next, s.boundMs = s.buffer[0].First, s.headMs()
 			s.buffer, s.readable, s.ended = nil, true, false
 		case len(s.buffer) > 0:
 			for _, b := range s.buffer {
 				buffered += int(b.Block.Header().Bytes)
 			}
-		case s.readable && started < concurrentReads && buffered <= maxBufferBytes/2:
+		case s.readable && started < concurrentReads && buffered <= maxBufferFactor/2*r.bufferBytes:
 			started++
 			reads.Go(func() error { return r.fetchShard(ctx, s) })
 		}
@@ -219,7 +219,7 @@ func (r *reader) fetch(ctx context.Context) error {
 }
 
 func (r *reader) fetchShard(ctx context.Context, s *shard) error {
-	p, err := r.env.Broker.ReadShard(ctx, broker.Place{Shard: s.id, Next: s.next}, r.cursor.SinceMs, bufferBytes/len(r.shards))
+	p, err := r.env.Broker.ReadShard(ctx, broker.Place{Shard: s.id, Next: s.next}, r.cursor.SinceMs, max(r.bufferBytes/len(r.shards), 1))
 	if stream.CodeOf(err) == stream.CodeNotFound {
 		if sh, _ := r.stream.Shard(s.id.Index); sh.Phase == metadata.Closed {
 			s.readable, s.ended = false, true // it has expired
@@ -240,7 +240,7 @@ func (r *reader) fetchShard(ctx context.Context, s *shard) error {
 // merge moves buffered records to dst, the oldest first.
 func (r *reader) merge(dst []Record, limit int) []Record {
 	slices.SortFunc(r.shards, compareShards)
-	for queue, bytes := r.shards, 0; len(queue) > 0 && len(dst) < limit && bytes < batchBytes; {
+	for queue, bytes := r.shards, 0; len(queue) > 0 && len(dst) < limit && bytes < r.bufferBytes/2; {
 		s := queue[0]
 		if len(s.buffer) == 0 {
 			if r.ordered {
