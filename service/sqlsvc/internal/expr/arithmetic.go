@@ -108,26 +108,39 @@ func floatArithmetic(op byte, kind value.Kind) emitter {
 	})
 }
 
-// derivedDigits caps the precision of a product or quotient, as on AWS.
-const derivedDigits = 18
+const (
+	// derivedDigits caps the precision of a product or quotient, as on AWS, unless an operand has more.
+	derivedDigits = 18
+	// quotientScale is the least scale of a quotient that the cap does not reduce.
+	quotientScale = 6
+)
+
+func precisionOf(t value.Type) int { return wholeDigits(t) + t.Scale }
 
 // decimalResult returns the type of an operation on two exact numbers.
 func decimalResult(op byte, a, b value.Type) value.Type {
 	var whole, scale int
+	limit := max(derivedDigits, precisionOf(a))
 	switch op {
 	case '*':
 		whole = wholeDigits(a) + wholeDigits(b)
 		scale = max(min(a.Scale+b.Scale, derivedDigits), a.Scale, b.Scale)
+		limit = max(limit, precisionOf(b))
 	case '/':
 		// Under the cap, the dividend's scale comes first, then whole digits, then more scale.
 		whole = wholeDigits(a) + b.Scale
-		wanted := max(6, a.Scale+wholeDigits(b)+b.Scale+1)
+		wanted := max(quotientScale, a.Scale+precisionOf(b)+1)
 		scale = max(a.Scale, min(wanted, derivedDigits-whole))
+		if precisionOf(a) > derivedDigits {
+			// Counts and sums rarely need their whole digits, and COUNT(*) / 7.0 must not be
+			// rounded to an integer silently. A quotient that does need them is a row error.
+			scale = max(scale, quotientScale)
+		}
 	default:
 		scale = max(a.Scale, b.Scale)
 		return decimalType(max(wholeDigits(a), wholeDigits(b))+scale+1, scale)
 	}
-	return decimalType(max(min(whole+scale, derivedDigits), scale), scale)
+	return decimalType(max(min(whole+scale, limit), scale), scale)
 }
 
 func decimalArithmetic(op byte, scaleA, scaleB int, t *value.Type) emitter {
