@@ -151,6 +151,9 @@ func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d 
 	d.Code = cmp.Or(checked.GetApplicationCode(), d.Code)
 	for _, o := range d.Outputs {
 		o.Name = cmp.Or(o.Name, checked.GetMainStream())
+		if source := sqltext.ResourceName(d.Input.Source); sqltext.ResourceName(o.Destination) == source {
+			fmt.Fprintf(f.std.err, "warning: the application writes to its own source, %s; unless the code filters those records out, it loops until the disk is full\n", source)
+		}
 	}
 	return nil
 }

@@ -104,7 +104,8 @@ func TestSQLFollowsPolicies(t *testing.T) {
 
 	regional := newAWSUser(t, n, `{"Effect":"Allow","Action":"*","Resource":"*","Condition":{"StringEquals":{"aws:RequestedRegion":"eu-west-1"}}}`)
 	regional.expect(query+"--region eu-west-1", exitOK, "tea")
-	regional.expect("app list --region eu-west-1", exitOK)
+	regional.expect("app create loop --region eu-west-1 --source orders --to orders"+code, exitOK, "its own source")
+	regional.expect("app list --region eu-west-1", exitOK, "eu-west-1/loop READY orders")
 	regional.expect(query, exitFailed, "not authorized")
 	regional.expect(query+"--region eu-west-1 --source arn:aws:kinesis:us-east-1:000000000000:stream/orders", exitFailed, "not authorized")
 

@@ -148,7 +148,7 @@ func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv
 					fmt.Fprintf(q.std.err, "-- rejected: %s\n", sqltext.Rejection(streams[len(streams)-1].GetColumns(), row))
 				}
 				if rejected == 1 {
-					fmt.Fprintf(q.std.err, "-- at most %d rejected rows are shown; --show error_stream prints all, and --column changes a type\n", rejectionsShown)
+					fmt.Fprintf(q.std.err, "-- at most %d rejected rows are shown; --show error_stream prints all, and --column 'NAME DOUBLE' changes a type\n", rejectionsShown)
 				}
 			}
 		}

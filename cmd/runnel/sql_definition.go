@@ -151,7 +151,8 @@ func (r *remote) findSQLResource(ctx context.Context, c *client.Client, name str
 	if full, err = r.fullName(ctx, c, name); err != nil {
 		return "", "", err
 	}
-	hint := fmt.Sprintf(`Create it with "runnel stream create", or write stream:%s, delivery:%[1]s or function:%[1]s to skip this check.`, name)
+	hint := fmt.Sprintf(`Create it with "runnel stream create", or write stream:%s, delivery:%[1]s or function:%[1]s to skip this check.`+
+		"\nThe check does not find one that the access key may neither list nor describe.", name)
 	for _, kind := range []string{"stream", "delivery"} {
 		found, err := c.Regions(ctx, plainName(full), kind == "delivery")
 		if err != nil || slices.Contains(found.Matches, full) {

@@ -100,7 +100,7 @@ func TestSQLOnHistory(t *testing.T) {
 	}
 	u.expectExactly(csv+"--from 1h --limit 1 --column ^price DECIMAL(6,2)^ --column ^x CHAR(1) $.item^ ^SELECT price, x FROM orders^", "price,x\n3.50,t\n")
 	u.expectExactly(csv+"--from 2999-01-01 ^SELECT n FROM orders^", "n\n")
-	u.expectExactly(csv+"^SELECT 4 / n AS q FROM orders^", "Q\n4\n2\n", "rejected: Division by zero")
+	u.expectExactly(csv+"^SELECT 4 / n AS q FROM orders^", "Q\n4\n2\n", "rejected: Division by zero", `"item":"tea"`)
 	u.expectExactly(csv+"--region eu-west-1 ^SELECT n FROM far^", "n\n1\n2\n0\n")
 	u.expectExactly(csv+"--reference items=shop/items.csv ^SELECT stock FROM items i JOIN orders o ON o.item = i.item^", "stock\n7\n9\n7\n")
 
@@ -114,6 +114,7 @@ func TestSQLOnHistory(t *testing.T) {
 	u.expect(csv+"^SELECT n FROM lake^", exitOK, "n 1 2 0")
 
 	u.expect("sql ^SELECT prize FROM orders^", exitUsage, "line 1, column 8", "| ^^^^^ ", `"price" DOUBLE`)
+	u.expect("sql ^SELECT * FROM orders, lake^", exitUsage, "only one stream")
 	u.expect("sql ^SELEC 1^", exitUsage, "expected SELECT or CREATE")
 	u.expect("sql ^SELECT * FROM orders LIMIT 1^", exitUsage, "--limit")
 	u.expect("sql ^SELECT * FROM far^", exitNotFound, "eu-west-1")

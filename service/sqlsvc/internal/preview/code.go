@@ -106,7 +106,7 @@ func matches(name syntax.Name, actual string) bool {
 }
 
 // SourceName checks the syntax of the code, and returns the first name in FROM that is not the
-// reference table's. The name is empty unless the code is a query.
+// reference table's. The name is empty unless the code is a query. d must have an input.
 func SourceName(d *app.Definition) (syntax.Name, error) {
 	if !syntax.IsQuery(d.Code) {
 		_, err := syntax.ParseScript(d.Code)
@@ -116,12 +116,16 @@ func SourceName(d *app.Definition) (syntax.Name, error) {
 		return syntax.Name{}, err
 	}
 	names, err := syntax.QuerySources(d.Code)
+	names = slices.DeleteFunc(names, func(name syntax.Name) bool { return d.Reference != nil && matches(name, d.Reference.Table) })
+	if len(names) == 0 {
+		return syntax.Name{}, err
+	}
 	for _, name := range names {
-		if d.Reference == nil || !matches(name, d.Reference.Table) {
-			return name, nil
+		if d.Input.Parallelism == 1 && !strings.EqualFold(name.Text, names[0].Text) {
+			return name, syntax.Errorf(name, "a query reads only one stream, which it can join with itself or with a reference table; %s is neither", syntax.Quote(name.Text))
 		}
 	}
-	return syntax.Name{}, err
+	return names[0], nil
 }
 
 func (c *Code) names() (names []string) {

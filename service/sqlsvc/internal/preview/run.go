@@ -166,9 +166,9 @@ func (r *run) loadTable(ctx context.Context) error {
 }
 
 func (r *run) newFeed() (*source.Feed, error) {
-	in, used := r.spec.Definition.Input, r.spec.Code.UsedColumns()
-	if slices.ContainsFunc(r.spec.Streams, func(s engine.Stream) bool { return slices.Contains(r.spec.Code.Inputs, s.Name) }) {
-		used = nil
+	in, used := r.spec.Definition.Input, slices.Clone(r.spec.Code.UsedColumns())
+	for i := range in.Schema.Columns {
+		used[i] = true // the input can be shown, and a rejected row must be recognizable
 	}
 	realm, _ := in.Source.Split()
 	feed, err := r.pool.source.NewFeed(source.Config{
