@@ -120,7 +120,7 @@ func TestMonotonicTerms(t *testing.T) {
 	}
 }
 
-// Checkpoints store fingerprints. If the pinned one changes, an upgrade discards open windows.
+// Checkpoints store fingerprints. If the pinned one changes, applications cannot resume after an upgrade.
 func TestFingerprint(t *testing.T) {
 	const code = `CREATE STREAM o (n BIGINT); CREATE FUNCTION f(x INT) RETURNS INT RETURN x + 1;
 		CREATE PUMP p AS INSERT INTO o SELECT STREAM SUM(f(v)) OVER (PARTITION BY k ROWS 5 PRECEDING) FROM s`

@@ -154,7 +154,12 @@ func (i *Instance) Snapshot(b []byte) []byte {
 // Restore replaces the state with a snapshot, which may come from other code: pumps whose name and
 // definition are unchanged keep their state, and the others start empty.
 func (i *Instance) Restore(b []byte) error {
-	return i.run(func() error { return i.graph.Restore(b) })
+	return i.run(func() error { return i.graph.Restore(b, false) })
+}
+
+// Resume is Restore for a snapshot of the same code. It fails instead of discarding a pump's state.
+func (i *Instance) Resume(b []byte) error {
+	return i.run(func() error { return i.graph.Restore(b, true) })
 }
 
 // Interrupt makes the current and all later processing fail with ErrInterrupted.

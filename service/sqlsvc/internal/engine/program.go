@@ -70,3 +70,16 @@ func (p *Program) UsedColumns() []bool { return slices.Clone(p.script.UsedColumn
 func (p *Program) UsesTable() bool {
 	return slices.ContainsFunc(p.script.Pumps, func(pump *plan.Pump) bool { return pump.UsesTable })
 }
+
+// UnreadInputs returns the names of the input streams that no pump reads.
+func (p *Program) UnreadInputs() []string {
+	unread := slices.Clone(p.catalog.Inputs)
+	for _, pump := range p.script.Pumps {
+		plan.Walk(pump.Query, func(n plan.Node) {
+			if scan, ok := n.(*plan.Scan); ok && scan.Stream < len(unread) {
+				unread[scan.Stream] = ""
+			}
+		})
+	}
+	return slices.DeleteFunc(unread, func(name string) bool { return name == "" })
+}

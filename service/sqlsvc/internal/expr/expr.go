@@ -122,7 +122,7 @@ func Equal(a, b *Expr) bool {
 }
 
 // String returns a canonical form of e. Checkpoints hold fingerprints of it, so a change to the form
-// makes running applications lose their windows.
+// keeps them from resuming.
 func (e *Expr) String() string { return string(e.appendTo(nil)) }
 
 func (e *Expr) appendTo(b []byte) []byte {

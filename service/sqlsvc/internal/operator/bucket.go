@@ -30,6 +30,9 @@ func newBucket(in port, n plan.Bucket, flush func(timeMs int64)) *bucket {
 	for _, term := range n.ByTime {
 		b.byTime = append(b.byTime, in.pump.searchEnd(term))
 	}
+	if g := in.pump.graph; len(n.ByValue) > 0 && len(n.ByTime) == 0 {
+		g.valueBuckets = append(g.valueBuckets, b)
+	}
 	return b
 }
 

@@ -27,6 +27,10 @@ type Graph struct {
 	budget      state.Budget
 	left        allowance
 	interrupted atomic.Bool
+
+	// What only rows move, upstream first. See finish.
+	drivenClocks []*clock
+	valueBuckets []*bucket
 }
 
 // sink receives a row, which it must not change or keep.
@@ -132,7 +136,9 @@ func (g *Graph) Push(input int, rows []value.Row) {
 
 // Advance closes the windows that no row at or after bound can enter.
 func (g *Graph) Advance(bound int64) {
-	bound = min(max(bound, dawn), dusk)
+	if bound = min(max(bound, dawn), dusk); bound == dusk {
+		g.finish()
+	}
 	for g.renew(); g.clock.fireNext(bound); {
 		g.renew()
 	}

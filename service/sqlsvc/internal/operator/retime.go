@@ -24,6 +24,7 @@ func newRetime(in port, n *plan.Project) port {
 	out := t.attach(in, t.push, n.Types())
 	out.clock = &t.driven
 	in.pump.keep(t)
+	in.pump.graph.drivenClocks = append(in.pump.graph.drivenClocks, &t.driven)
 	return out
 }
 
@@ -92,6 +93,7 @@ func (p *pump) align(inputs ...port) (outputs []port) {
 		a.lanes, outputs = append(a.lanes, l), append(outputs, out)
 	}
 	p.keep(a)
+	p.graph.drivenClocks = append(p.graph.drivenClocks, &a.driven)
 	return outputs
 }
 

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -31,8 +32,8 @@ func (g *Graph) Snapshot(b []byte) []byte {
 }
 
 // Restore replaces the state. Pumps that the snapshot lacks, or that have changed, start empty.
-// The Graph cannot be used after an error.
-func (g *Graph) Restore(b []byte) error {
+// If whole is set, state that no pump takes is an error. The Graph cannot be used after an error.
+func (g *Graph) Restore(b []byte, whole bool) error {
 	if len(b) == 0 {
 		return state.ErrCorrupt
 	}
@@ -64,7 +65,11 @@ func (g *Graph) Restore(b []byte) error {
 			if err := state.Read(section, p.load); err != nil {
 				return fmt.Errorf("pump %q: %w", p.name, err)
 			}
+			delete(sections, identity{p.name, p.fingerprint})
 		}
+	}
+	if whole && len(sections) > 0 {
+		return errors.New("the state was saved by a release that plans this code differently")
 	}
 	return nil
 }

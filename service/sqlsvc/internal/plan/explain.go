@@ -9,7 +9,7 @@ import (
 )
 
 // Explain describes a tree completely, with one line for each node and its inputs indented below.
-// Fingerprints are hashes of this text, so changing it makes running applications lose their windows.
+// Fingerprints are hashes of this text, so changing it keeps stored checkpoints from resuming.
 func Explain(n Node) string {
 	var b strings.Builder
 	var write func(Node, int)
