@@ -98,6 +98,7 @@ func TestSQLOnHistory(t *testing.T) {
 	for _, mode := range []string{"arrival", "processing"} {
 		u.expectExactly(csv+"--rowtime "+mode+" ^SELECT item, SUM(price) s FROM ORDERS WINDOWED BY STAGGER (PARTITION BY item RANGE INTERVAL '1' HOUR)^", "item,S\ntea,7.5\npot,120.0\n")
 	}
+	u.expectExactly(csv+"^SELECT COUNT(*) c FROM orders GROUP BY MONOTONIC(n / 10)^", "C\n3\n")
 	u.expectExactly(csv+"--from 1h --limit 1 --column ^price DECIMAL(6,2)^ --column ^x CHAR(1) $.item^ ^SELECT price, x FROM orders^", "price,x\n3.50,t\n")
 	u.expectExactly(csv+"--from 2999-01-01 ^SELECT n FROM orders^", "n\n")
 	u.expectExactly(csv+"^SELECT 4 / n AS q FROM orders^", "Q\n4\n2\n", "rejected: Division by zero", `"item":"tea"`)

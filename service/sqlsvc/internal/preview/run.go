@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -21,9 +22,6 @@ const (
 	// A source may be unavailable for a few elections before a preview gives up.
 	readAttempts, readPause = 120, 250 * time.Millisecond
 )
-
-// endOfTimeMs closes every window, and leaves room for their ends within the range of TIMESTAMP.
-var endOfTimeMs = time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 
 var (
 	errEnoughRows = errors.New("the preview has produced the requested rows")
@@ -207,7 +205,7 @@ func (r *run) follow(ctx context.Context) error {
 			return err
 		}
 		if caughtUp {
-			return r.compute(ctx, func(instance *engine.Instance) error { return instance.Advance(endOfTimeMs) })
+			return r.compute(ctx, func(instance *engine.Instance) error { return instance.Advance(math.MaxInt64) })
 		}
 		// A report follows each batch within a second, and an idle preview sets no timer.
 		if nowMs := r.nowMs(); max(nowMs, batch.Bound) < reportMs {
