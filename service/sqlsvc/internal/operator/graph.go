@@ -25,6 +25,7 @@ type Graph struct {
 
 	limits      Limits
 	budget      state.Budget
+	grownFrom   int64 // the least size of the state since the last Limits.OnGrowth
 	left        allowance
 	interrupted atomic.Bool
 

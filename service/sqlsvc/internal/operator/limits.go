@@ -18,9 +18,13 @@ type Limits struct {
 	// BytesPerInput limits the size of the rows that pumps produce from one input row.
 	// Default: 64 MiB.
 	BytesPerInput int64
+	// OnGrowth, if set, receives the size of the state between rows, each time that it has grown by
+	// 256 KiB. It may call Interrupt to enforce a limit that several graphs share.
+	OnGrowth func(stateBytes int64)
 }
 
 const (
+	growthBytes       = 256 << 10
 	comparisonsPerRow = 100
 	stepsPerRow       = 10_000
 	unlimited         = 1 << 48 // keeps allowances from overflowing
@@ -31,6 +35,7 @@ func (l Limits) withDefaults() Limits {
 		StateBytes:    cmp.Or(l.StateBytes, 256<<20),
 		RowsPerInput:  min(cmp.Or(l.RowsPerInput, 100_000), unlimited),
 		BytesPerInput: min(cmp.Or(l.BytesPerInput, 64<<20), unlimited),
+		OnGrowth:      l.OnGrowth,
 	}
 }
 
@@ -73,6 +78,11 @@ func (g *Graph) release(n int) {
 }
 
 func (g *Graph) grant() {
+	g.grownFrom = min(g.grownFrom, g.budget.Used)
+	if g.budget.Used-g.grownFrom >= growthBytes && g.limits.OnGrowth != nil {
+		g.grownFrom = g.budget.Used
+		g.limits.OnGrowth(g.budget.Used)
+	}
 	g.checkInterrupt()
 	g.left.rows = min(g.left.rows+g.limits.RowsPerInput, unlimited)
 	g.left.bytes = min(g.left.bytes+g.limits.BytesPerInput, unlimited)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
@@ -125,6 +126,13 @@ func (r *Runner) Local() []Activity {
 
 func (s *session) activity() Activity {
 	a := s.meter.snapshot()
+	unread := slices.DeleteFunc(s.program.UnreadInputs(), func(name string) bool {
+		return slices.ContainsFunc(s.app.Outputs, func(o app.Output) bool { return o.Stream == name })
+	})
+	if len(unread) > 0 && s.app.Input.Parallelism > 1 {
+		a.Problems = append(a.Problems, fmt.Sprintf("input: nothing reads %s, so the records of some shards may be ignored; "+
+			"read every input stream, or lower the parallelism", strings.Join(unread, ", ")))
+	}
 	for _, o := range s.app.Outputs {
 		if err := s.outputProblem(o); err != nil {
 			a.Problems = append(a.Problems, fmt.Sprintf("output %s: %v", o.ID, err))

@@ -111,8 +111,10 @@ func (s *session) open(lease *checkpoint.Lease) error {
 	if s.progress.Cursor, err = s.startingCursor(last, resume); err != nil {
 		return err
 	}
-	if err := s.newMachine(s.program, snapshot); err != nil {
-		return cannotResume(err)
+	if instance := s.newMachine(s.program); resume {
+		if err := instance.Restore(snapshot); err != nil {
+			return cannotResume(err)
+		}
 	}
 	s.connectOutputs()
 	return s.execute(step{batch: &source.Batch{Bound: s.progress.TimeMs}, cursor: s.progress.Cursor, setup: s.setup(nil)})
@@ -174,7 +176,7 @@ func (s *session) replay(program *engine.Program, last *setup, log [][]byte) err
 	if len(log) == 0 {
 		return cannotResume(errors.New("it has no snapshot"))
 	}
-	err := s.newMachine(program, log[0])
+	err := s.newMachine(program).Resume(log[0])
 	if err == nil && last.object != nil {
 		err = s.setTable(last.Definition.Reference, last.object, func(*value.RowError, []byte) {})
 	}

@@ -37,17 +37,14 @@ type step struct {
 	emitted map[string]int64 // records that an earlier session committed, by output ID
 }
 
-// newMachine replaces the session's machine. snapshot may be nil.
-func (s *session) newMachine(program *engine.Program, snapshot []byte) error {
+// newMachine replaces the session's machine with an empty one.
+func (s *session) newMachine(program *engine.Program) *engine.Instance {
 	if s.machine != nil {
 		s.machine.detach()
 	}
-	instance := program.New(engine.Limits{StateBytes: s.runner.cfg.StateLimit})
+	instance := program.New(engine.Limits{StateBytes: s.runner.cfg.StateLimit, OnGrowth: s.charge})
 	s.machine = &machine{program: program, instance: instance, detach: context.AfterFunc(s.ctx, instance.Interrupt)}
-	if snapshot == nil {
-		return nil
-	}
-	return instance.Restore(snapshot)
+	return instance
 }
 
 func (m *machine) apply(batch *source.Batch) error {
@@ -134,7 +131,12 @@ func (s *session) measure() {
 	m := s.machine
 	s.meter.stepped(m.instance.StateBytes(), m.errorRows)
 	m.errorRows = 0
+	s.charge(m.instance.StateBytes())
+}
+
+// charge counts the state against the node's budget, which may abort this or another session.
+func (s *session) charge(stateBytes int64) {
 	if s.ctx.Err() == nil {
-		s.runner.budget.set(s, m.instance.StateBytes())
+		s.runner.budget.set(s, stateBytes)
 	}
 }
