@@ -96,12 +96,12 @@ func TestStoredRows(t *testing.T) {
 		missing := Target{Stream: "missing"}
 		n.Must(l.Commit(t.Context(), Change{
 			Setup: Entries{}.Add([]byte("S")), Log: Entries{}.Add([]byte("L")), Output: append(to(Target{Queue: "1.1"}, "Q"), to(missing, "E")...),
-			Progress: Progress{source.Cursor{Stream: 3, SinceMs: 4, Next: map[uint32]stream.Position{5: 6}}, 7, &Partial{Emitted: map[string]int64{"1.1": 8}}},
+			Progress: Progress{source.Cursor{Stream: 3, SinceMs: 4, ReadMs: 9, Next: map[uint32]stream.Position{5: 6}}, 7, &Partial{Emitted: map[string]int64{"1.1": 8}}},
 		}))
 		zero := strings.Repeat("\x00", 8)
 		want := []string{
 			"head=\x01" + `{"owner":"O","sequence":2,"generation":2,"setup":{"first":0,"next":1},"log":{"first":0,"next":1},` +
-				`"progress":{"cursor":{"stream":3,"sinceMs":4,"next":{"5":6}},"timeMs":7,"partial":{"cursor":{},"emitted":{"1.1":8}}},` +
+				`"progress":{"cursor":{"stream":3,"sinceMs":4,"readMs":9,"next":{"5":6}},"timeMs":7,"partial":{"cursor":{},"emitted":{"1.1":8}}},` +
 				`"targets":[{"queue":"1.1"},{"stream":"missing"}],"nextQueued":1}`,
 			"l/" + zero + "=\x00\x00\x00\x01L", "n/1.1=" + zero[1:] + "\x05", "q/1.1/" + zero + "=\x00\x00\x00\x01Q", "s/" + zero + "=\x00\x00\x00\x01S",
 		}

@@ -134,10 +134,12 @@ func (s *session) startingCursor(last *setup, resume bool) (c source.Cursor, err
 		c = s.progress.Cursor
 	case resume:
 		c.SinceMs, err = env.NoLaterThanNow(s.ctx, a.Input.Source, a.UpdatedMs)
+		c.ReadMs = c.SinceMs
 	case a.Run.Position == app.AtTimestamp:
 		c.SinceMs = a.Run.FromMs
 	case a.Run.Position != app.TrimHorizon:
 		c.SinceMs, err = env.NoLaterThanNow(s.ctx, a.Input.Source, a.Run.FromMs)
+		c.ReadMs = c.SinceMs
 	}
 	return c, err
 }

@@ -19,6 +19,9 @@ import (
 // timerSpacingMs separates steps without records. On arrival time each may cost a log entry.
 const timerSpacingMs = 20
 
+// idleStepInterval keeps Cursor.ReadMs current, so that a quiet source is not taken for an expired one.
+const idleStepInterval = time.Hour
+
 // session runs one definition under one lease.
 type session struct {
 	runner  *Runner
@@ -164,9 +167,9 @@ func (s *session) process(feed *source.Feed) error {
 	var pause backoff
 	var earliestMs int64
 	for s.stopping.Err() == nil {
-		timerMs, ok := s.machine.instance.NextTimer()
-		if !ok {
-			timerMs = source.NoTimer
+		timerMs := s.runner.cfg.Source.Now().Add(idleStepInterval).UnixMilli()
+		if dueMs, ok := s.machine.instance.NextTimer(); ok {
+			timerMs = min(timerMs, dueMs)
 		}
 		feed.SetBufferBytes(s.bufferBytes)
 		batch, err := feed.Next(s.stopping, max(timerMs, earliestMs))
@@ -185,6 +188,9 @@ func (s *session) process(feed *source.Feed) error {
 		}
 		if earliestMs = 0; batch.Records == 0 {
 			earliestMs = batch.Bound + timerSpacingMs
+		}
+		if batch.Expired != nil {
+			s.log.Warn("a SQL application may have missed records", "reason", batch.Expired.Message)
 		}
 		s.meter.read(batch)
 		s.resizeBuffers(true)

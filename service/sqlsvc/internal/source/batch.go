@@ -20,6 +20,8 @@ type Batch struct {
 	Records, Bytes int
 	// BehindMs is the age of the last record if more were waiting, and otherwise 0.
 	BehindMs int64
+	// Expired is set if retention has overtaken the reader. The batch also reports it to error_stream.
+	Expired *value.RowError
 	// AllColumns means that Feed.DecodeAll applied to the rows.
 	AllColumns bool
 

@@ -325,5 +325,25 @@ func (f *Feed) assemble(parts []part) *Batch {
 		f.timeMs = max(f.timeMs, f.reader.watermarkMs())
 	}
 	b.Bound = f.timeMs
+	f.checkRetention(b, nowMs)
 	return b
+}
+
+const recordsExpired value.ErrorName = "Records expired"
+
+// checkRetention reports a period that expired before it was read. Positions have gaps, so nothing
+// shows whether the period had records.
+func (f *Feed) checkRetention(b *Batch, nowMs int64) {
+	const slackMs = 60_000 // records that were read in time can expire in the buffers
+	cursor, s := &f.reader.cursor, f.reader.stream
+	fromMs, horizonMs := max(cursor.ReadMs, s.CreatedMs), s.HorizonMs(nowMs)
+	if cursor.ReadMs > 0 && fromMs+slackMs < horizonMs {
+		text := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+		b.Expired = &value.RowError{Name: recordsExpired, Message: fmt.Sprintf(
+			"The application fell behind the retention period of %s. Records that arrived between %s and %s may have expired unread.",
+			f.cfg.Input.Source.ARN, text(fromMs), text(horizonMs))}
+		b.Reject(b.Bound, b.Expired, nil)
+		cursor.ReadMs = horizonMs
+	}
+	cursor.ReadMs = max(cursor.ReadMs, nowMs-b.BehindMs)
 }

@@ -177,6 +177,26 @@ func TestSourceIsCreatedAgain(t *testing.T) {
 	})
 }
 
+func TestRetentionOvertakesTheCursor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := testbroker.Start(t)
+		n.Create("in", 1)
+		var at Cursor
+		for _, c := range []struct {
+			hour    time.Duration
+			expired bool
+		}{{30, false}, {53, false}, {78, true}, {79, false}} {
+			f := newFeed(n, Config{Cursor: at})
+			f.env.Now = func() time.Time { return time.Now().Add(c.hour * time.Hour) }
+			b, err := f.Next(t.Context(), 0)
+			if n.Must(err); (b.Expired != nil) != c.expired || (len(b.runs) == 1) != c.expired {
+				t.Errorf("in hour %d: %v, and %d error rows", c.hour, b.Expired, len(b.runs))
+			}
+			at = f.Cursor()
+		}
+	})
+}
+
 func TestInvalidResponses(t *testing.T) {
 	for body, want := range map[string]string{
 		`null`:         "it has 0 records",

@@ -44,6 +44,8 @@ type Cursor struct {
 	Stream stream.StreamID `json:"stream,omitempty"`
 	// SinceMs excludes the records that arrived earlier.
 	SinceMs int64 `json:"sinceMs,omitempty"`
+	// ReadMs is about the arrival time up to which records are consumed, or 0 if that is unknown.
+	ReadMs int64 `json:"readMs,omitempty"`
 	// Next is the position after the last record consumed, for each shard that had one.
 	Next map[uint32]stream.Position `json:"next,omitempty"`
 }
