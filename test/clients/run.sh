@@ -80,7 +80,7 @@ run_suite() {
 		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here/kcl"
 		# The ignored files start their own nodes, so a second run would only repeat the first.
 		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here/kcl" --nodes 3 \
-			--ignore="$here"/test_{buckets,docs,functions,quotas,restart,rolling,strict,wire}.py
+			--ignore="$here"/test_{analytics,analytics_cluster,analytics_strict,buckets,docs,functions,quotas,restart,rolling,strict,wire}.py
 		;;
 	go)
 		for nodes in 1 3; do

@@ -65,7 +65,9 @@ func (s session) in(region string) *session {
 	return &s
 }
 
-var awsTargets = map[string]string{"kinesis": "Kinesis_20131202", "firehose": "Firehose_20150804", "glue": "AWSGlue"}
+var awsTargets = map[string]string{
+	"kinesis": "Kinesis_20131202", "firehose": "Firehose_20150804", "glue": "AWSGlue", "kinesisanalytics": "KinesisAnalytics_20150814",
+}
 
 // tryAWS calls an action such as "kinesis:ListShards", with the JSON request
 // that format and args produce. It uses no SDK, so that the test sees every

@@ -30,6 +30,7 @@ func TestRollingUpgrade(t *testing.T) {
 	u.replace(1, current)
 	if releasedFormat < metadata.ProgramVersion {
 		u.checkFinalizeIsRejected(0, 2)
+		u.checkSQLAwaitsFinalize(0, 2)
 	}
 	u.replace(2, current)
 	u.store("current", 2, 0)
@@ -63,6 +64,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	u.store("finalized", 1, 2)
 	if releasedFormat < metadata.ProgramVersion {
+		u.checkSQLRuns(1)
 		u.nodes[2].stop()
 		u.checkReleaseIsRejected(2, "upgrade the node") // The other nodes reject it.
 		u.nodes[2].start(current)
