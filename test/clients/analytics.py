@@ -10,7 +10,6 @@ import sys
 
 import boto3
 from botocore.config import Config
-
 from conftest import ACCOUNT, active, already_applied, new_name, read, until
 from nodes import redirect
 

@@ -6,8 +6,22 @@ import pathlib
 import re
 
 import pytest
-
-from analytics import COPY, JOIN, ORDERS, PRICES, ROLE, TOTALS, Functions, User, output, processor, pump, reference, resource, source
+from analytics import (
+    COPY,
+    JOIN,
+    ORDERS,
+    PRICES,
+    ROLE,
+    TOTALS,
+    Functions,
+    User,
+    output,
+    processor,
+    pump,
+    reference,
+    resource,
+    source,
+)
 from conftest import new_name, refused, until
 from nodes import running
 from test_cloudwatch import RANGE, WHOLE, metric
@@ -326,7 +340,7 @@ def test_the_example_in_the_manual(server):
     user.put(orders, {"item": "jam", "n": 1}, {"item": "tea", "n": 12})
     [script] = re.findall(r"```python\n(.*?)```", (DOCS / "sql/aws-api.md").read_text(), re.DOTALL)
     before, after = script.split("http://127.0.0.1:4567")
-    exec(before + server.endpoint + after, {})
+    exec(before + server.endpoint + after, {})  # noqa: S102 (it is our own manual)
     assert user.rows(results, 1) == [("tea", 12)]
 
 
@@ -360,7 +374,7 @@ def test_an_application_over_the_state_limit_stops_alone(server):
     orders, results = user.stream(), user.stream()
     code = pump('SELECT STREAM "item", COUNT(*) OVER (PARTITION BY "item" ROWS 10 PRECEDING) FROM IN_001')
     large = user.start(user.create(code, [source(orders, PRICES)]))
-    small = user.start(user.create(pump('SELECT STREAM * FROM IN_001 WHERE "n" = 2'), [source(orders, PRICES)], [output(results)]))
+    user.start(user.create(pump('SELECT STREAM * FROM IN_001 WHERE "n" = 2'), [source(orders, PRICES)], [output(results)]))
     user.put(orders, "".join(f"{i},1\n" for i in range(50_000)))
     user.wait(large, "READY")
     with rejected("ResourceInUseException", "limit"):

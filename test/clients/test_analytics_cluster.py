@@ -4,7 +4,17 @@ import itertools
 import shutil
 import subprocess
 
-from analytics import JOIN, TOTALS, Functions, User, output, processor, reference, runnel, source
+from analytics import (
+    JOIN,
+    TOTALS,
+    Functions,
+    User,
+    output,
+    processor,
+    reference,
+    runnel,
+    source,
+)
 from conftest import refused, until
 from nodes import Node, running
 

@@ -5,8 +5,17 @@ import json
 import pathlib
 
 import pytest
-
-from analytics import COPY, JOIN, Functions, User, output, processor, reference, runnel, source
+from analytics import (
+    COPY,
+    JOIN,
+    Functions,
+    User,
+    output,
+    processor,
+    reference,
+    runnel,
+    source,
+)
 from conftest import ACCOUNT, new_name, refused, until
 from nodes import running
 
