@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -116,6 +117,9 @@ func TestSQLFollowsPolicies(t *testing.T) {
 	other.expect(join+"theirs/t.json", exitOK, "zwei")
 	other.expect(join+"shop/t.json", exitFailed, "shop")
 	other.expect(query+"--source stream:000000000000/us-east-1/orders", exitFailed, "own account")
+	if o := call(t, schema, words(query+"--schema - --preprocessor f --key "+other.keyFile)...); o.code != exitUsage || !strings.Contains(o.err, "own account") {
+		t.Errorf("another account may call the operator's functions: %+v", o)
+	}
 	other.expect("app describe a", exitFailed, "not authorized")
 	other.expect("app list", exitOK, "There are no applications")
 
