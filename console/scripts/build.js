@@ -1,0 +1,59 @@
+// Bundles the console into index.html and static/<name>-<hash>.<extension>.
+// With --gzip every file is compressed and ends in .gz. Without it, esbuild's meta.json is added.
+import { build } from "esbuild";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
+import { parseArgs } from "node:util";
+import { gzipSync } from "node:zlib";
+
+const { out, gzip } = parseArgs({
+  options: { out: { type: "string", default: "build" }, gzip: { type: "boolean" } },
+}).values;
+const publicPath = "/_console/static";
+
+const { outputFiles, metafile } = await build({
+  entryPoints: ["src/main.tsx", "src/icon.svg"],
+  outdir: "build/static",
+  publicPath,
+  entryNames: "[name]-[hash]",
+  bundle: true,
+  splitting: true,
+  minify: true,
+  format: "esm",
+  target: ["chrome123", "firefox120", "safari17.5"],
+  loader: { ".woff2": "file", ".svg": "copy" },
+  // Hashes depend on source paths, which must not depend on where node_modules really is.
+  preserveSymlinks: true,
+  metafile: true,
+  write: false,
+});
+
+const outputs = Object.entries(metafile.outputs);
+const [script, main] = outputs.find(([, output]) => output.entryPoint === "src/main.tsx");
+const [icon] = outputs.find(([, output]) => "src/icon.svg" in output.inputs);
+const url = (file) => `${publicPath}/${basename(file)}`;
+const head = [
+  `<link rel="icon" href="${url(icon)}" />`,
+  `<link rel="stylesheet" href="${url(main.cssBundle)}" />`,
+  `<script type="module" src="${url(script)}"></script>`,
+  ...main.imports
+    .filter(({ kind }) => kind === "import-statement")
+    .map(({ path }) => `<link rel="modulepreload" href="${url(path)}" />`),
+];
+
+function write(name, contents) {
+  if (!gzip) return writeFileSync(`${out}/${name}`, contents);
+  const compressed = gzipSync(contents, { level: 9 });
+  compressed[9] = 255; // The header's operating system: "unknown", wherever the build runs.
+  writeFileSync(`${out}/${name}.gz`, compressed);
+}
+
+rmSync(`${out}/static`, { recursive: true, force: true });
+mkdirSync(`${out}/static`, { recursive: true });
+write("index.html", readFileSync("src/index.html", "utf8").replace("<!-- assets -->", head.join("\n    ")));
+for (const file of outputFiles) {
+  // The main style sheet already contains those of the lazy chunks.
+  if (file.path.endsWith(".css") && basename(file.path) !== basename(main.cssBundle)) continue;
+  write(`static/${basename(file.path)}`, file.contents);
+}
+if (!gzip) write("meta.json", JSON.stringify(metafile));
