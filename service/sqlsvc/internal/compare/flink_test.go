@@ -79,7 +79,7 @@ func embeddedCommand(t testing.TB, w workload) *exec.Cmd {
 }
 
 // flinkCommand runs a script with checkpoints every second. The small heap and the serial collector
-// cost less memory and CPU time than the JVM's defaults.
+// keep the JVM's memory use from depending on the size of the machine.
 func flinkCommand(t testing.TB, script string) *exec.Cmd {
 	jars, err := filepath.Abs(root + "/bin/real/flink")
 	must(t, err)
