@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/internal/coordinator"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // GroupCheckpoint is the progress of a lease's holder.
@@ -86,6 +87,12 @@ func (b *Broker) ConsumerGroups(ctx context.Context, name, after string, limit i
 // GroupLags returns the lags of consumer groups in the shards that this node leads, up to about 2,000.
 func (b *Broker) GroupLags() []GroupLag {
 	return b.coordinator.GroupLags()
+}
+
+// ShardLag returns an upper bound on the records of a shard from a position on, and the age of the
+// first. It fails with CodeUnavailable unless this node leads the shard's group.
+func (b *Broker) ShardLag(group uint32, id stream.ShardID, next stream.Position) (records uint64, ageMs int64, err error) {
+	return b.coordinator.ShardLag(group, id, next)
 }
 
 // GroupActivities returns the counters of the consumer groups that this node coordinates.

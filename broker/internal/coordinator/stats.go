@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -42,6 +43,15 @@ func (svc *Service) GroupLags() []GroupLag {
 		}
 	}
 	return out
+}
+
+// ShardLag implements broker.Broker.ShardLag, which documents it.
+func (svc *Service) ShardLag(group uint32, id stream.ShardID, next stream.Position) (records uint64, ageMs int64, err error) {
+	g := svc.groups.Get(group)
+	if g == nil || !g.Coalescer.Serving() {
+		return 0, 0, cluster.ErrNoLeader
+	}
+	return lagOf(g, id.Stream, shardlog.Checkpoint{Shard: id.Index, Next: next})
 }
 
 // GroupActivity holds the counters of a consumer group that this node coordinates.

@@ -1,0 +1,105 @@
+package trafficsvc
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	callLag        broker.ServiceCall[lagRequest, []lag] = "traffic.lag"
+	maxCheckpoints                                       = 1000
+)
+
+// lagRequest asks a data group's leader for the lag at some places in its shards.
+type lagRequest struct {
+	Group  uint32  `json:"group"`
+	Places []place `json:"places"`
+}
+
+type place struct {
+	ID   stream.ShardID  `json:"id"`
+	Next stream.Position `json:"next"`
+}
+
+type lag struct {
+	Records uint64 `json:"records"`
+	AgeMs   int64  `json:"ageMs"`
+}
+
+func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runnelv1.GetLagResponse, error) {
+	if n := len(req.GetCheckpoints()); n > maxCheckpoints {
+		return nil, wire.Status(stream.Errorf(stream.CodeValidation, "the request has %d checkpoints; send at most %d at a time", n, maxCheckpoints))
+	}
+	found, err := s.find(ctx, req.GetStream())
+	if err != nil {
+		return nil, wire.Status(err)
+	}
+	resp := &runnelv1.GetLagResponse{}
+	places, results := map[uint32][]place{}, map[uint32][]*runnelv1.CheckpointLag{}
+	for _, checkpoint := range req.GetCheckpoints() {
+		result := &runnelv1.CheckpointLag{}
+		resp.Lags = append(resp.Lags, result)
+		if group, at, err := locate(found, checkpoint); err != nil {
+			result.Foreign, result.Problem = true, err.Error()
+		} else {
+			places[group], results[group] = append(places[group], at), append(results[group], result)
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for group := range places {
+		calls.Go(func() {
+			// Without a known leader the call goes to this node, which rejects it unless it leads.
+			leader := s.env.Broker.Cluster().Leader(ctx, group)
+			lags, err := callLag.At(ctx, s.env.Broker, leader, lagRequest{group, places[group]})
+			if err != nil {
+				s.env.Logger.Debug("cannot measure lag", "group", group, "error", err)
+			}
+			for i, result := range results[group] {
+				if err != nil || i >= len(lags) {
+					result.Problem = "the shard is unavailable"
+				} else {
+					result.Records, result.AgeMs = lags[i].Records, lags[i].AgeMs
+				}
+			}
+		})
+	}
+	calls.Wait()
+	return resp, nil
+}
+
+// locate returns the place after a checkpoint, and the data group of its shard.
+func locate(in *metadata.Stream, checkpoint *runnelv1.LagCheckpoint) (group uint32, _ place, _ error) {
+	index, err := stream.ParseShardName(checkpoint.GetShard())
+	shard, ok := in.Shard(index)
+	if err != nil || !ok || shard.Phase == metadata.Planned {
+		return 0, place{}, errors.New("the stream has no such shard")
+	}
+	if checkpoint.GetSequenceNumber() == "" {
+		return shard.Group, place{ID: shard.ID}, nil
+	}
+	seq, err := stream.ParseSequence(checkpoint.GetSequenceNumber())
+	if err != nil || seq.Shard != index || seq.CreatedSec != shard.CreatedSec {
+		return 0, place{}, errors.New("the sequence number is not from this shard")
+	}
+	return shard.Group, place{shard.ID, seq.Position + 1}, nil
+}
+
+func (s *server) serveLag(_ context.Context, req lagRequest) (_ []lag, err error) {
+	lags := make([]lag, len(req.Places))
+	for i, at := range req.Places {
+		if lags[i].Records, lags[i].AgeMs, err = s.env.Broker.ShardLag(req.Group, at.ID, at.Next); err != nil {
+			return nil, err
+		}
+	}
+	return lags, nil
+}
