@@ -114,10 +114,11 @@ func TestMergeOfManyLargeShardsDropsBuffersAndLosesNothing(t *testing.T) {
 		n := testbroker.Start(t)
 		n.Create("in", 100)
 		for i := range count {
-			n.Put("in", fmt.Sprint(i, ",", strings.Repeat("x", 600<<10)))
+			n.Put("in", fmt.Sprint(i, ",", strings.Repeat("x", 6<<10)))
 			time.Sleep(time.Millisecond)
 		}
 		r := newFeed(n, Config{ArrivalTime: true}).reader
+		r.bufferBytes = 8 << 10
 		for i := range count {
 			records, err := r.read(t.Context(), 1, NoTimer, time.Time{})
 			if n.Must(err); !strings.HasPrefix(records[0].PartitionKey, fmt.Sprint(i, ",")) {
