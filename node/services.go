@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc"
 	"github.com/runnel-io/runnel/service/tablesvc"
+	"github.com/runnel-io/runnel/service/trafficsvc"
 )
 
 // listServices returns everything that the node serves. A service comes after those that it uses.
@@ -29,6 +30,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		tablesvc.New(env),
 		sqlsvc.New(env, n.cfg.SQL, n.delivery, buckets, n.recorder),
 		identitysvc.New(),
+		trafficsvc.New(env, n.cfg.Broker.Quotas),
 		metricsvc.New(env, n.recorder), // last, so that it stops first and saves while the cluster has a quorum
 	}
 }
