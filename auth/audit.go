@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -73,10 +74,32 @@ var records = []string{
 // Wants tells whether calls of an action are written down.
 func (a *Audit) Wants(action string) bool { return a != nil && !slices.Contains(records, action) }
 
+// dataActions read or change users' data. A person in the console makes few such calls, so all are logged.
+var dataActions = []string{
+	"dynamodb:BatchGetItem", "dynamodb:BatchWriteItem", "dynamodb:DeleteItem", "dynamodb:GetItem", "dynamodb:PutItem", "dynamodb:Query",
+	"dynamodb:Scan", "dynamodb:TransactGetItems", "dynamodb:TransactWriteItems", "dynamodb:UpdateItem",
+	"firehose:PutRecord", "firehose:PutRecordBatch",
+	"kinesis:GetRecords", "kinesis:PutRecord", "kinesis:PutRecords", "kinesis:SubscribeToShard",
+	"s3:DeleteObject", "s3:GetObject", "s3:PutObject",
+}
+
+// Covers reports whether a call is logged. actions are separated by commas. exempt means that the
+// operation has asked not to be logged, which does not apply to data access from the web console.
+func (a *Audit) Covers(by *Caller, actions string, exempt bool) bool {
+	if a != nil && by.console {
+		for action := range strings.SplitSeq(actions, ",") {
+			if slices.Contains(dataActions, action) {
+				return true
+			}
+		}
+	}
+	return !exempt && a.Wants(actions)
+}
+
 // Write writes a call down, if it is wanted. What is not verified of the caller is what he
 // said.
 func (a *Audit) Write(at time.Time, by *Caller, c Call) {
-	if !a.Wants(c.Action) {
+	if !a.Covers(by, c.Action, false) {
 		return
 	}
 	unwritten, ok := a.strangers.admit(at, c.Stranger)
@@ -95,6 +118,9 @@ func (a *Audit) Write(at time.Time, by *Caller, c Call) {
 		slog.String("account", by.Account), slog.String("user", by.User[:min(len(by.User), longest)]), slog.String("region", by.Region),
 		slog.String("from", by.Source.String()), slog.String("request", c.Request),
 	)
+	if by.console {
+		line.AddAttrs(slog.String("via", "console"))
+	}
 	if unwritten > 0 {
 		line.AddAttrs(slog.Int("unwritten", unwritten))
 	}

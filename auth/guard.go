@@ -98,6 +98,7 @@ type Caller struct {
 	Secure      bool // came through TLS
 
 	defaultOwner string // of resources whose ARN names no account; "" is the cluster's account
+	console      bool   // the call came through the web console
 }
 
 // AsOwner returns c such that Authorize takes a resource whose ARN names no account, such as a bucket,
@@ -149,6 +150,9 @@ func (g *Guard) AuthenticateStream(r *http.Request, body *sigv4.Body, service st
 }
 
 func (g *Guard) authenticate(r *http.Request, service string, verify func(sigv4.Signature, sigv4.Terms) error) (Caller, error) {
+	if s := SessionOf(r.Context()); s != nil {
+		return s.Caller, g.Good(&s.Caller)
+	}
 	c, signature, key, err := g.identify(r)
 	if err != nil || g.cfg.Mode != Strict {
 		return c, err
@@ -164,19 +168,25 @@ func (g *Guard) authenticate(r *http.Request, service string, verify func(sigv4.
 // is not signed, or its key or session token is not valid. A server calls it before it spends
 // memory on the body. Passing it proves nothing about the caller.
 func (g *Guard) Screen(r *http.Request) (Caller, error) {
-	if g.cfg.Mode != Strict {
+	if g.cfg.Mode != Strict || SessionOf(r.Context()) != nil {
 		return Caller{}, nil
 	}
 	c, _, _, err := g.identify(r)
 	return c, err
 }
 
-// identify returns the caller that r claims to be, and in strict mode the key to verify that with.
-func (g *Guard) identify(r *http.Request) (c Caller, signature sigv4.Signature, key Key, err error) {
-	c = Caller{Realm: g.cfg.Home, Secure: r.TLS != nil}
+// anonymous returns what the connection shows of the sender of r.
+func (g *Guard) anonymous(r *http.Request) Caller {
+	c := Caller{Realm: g.cfg.Home, Secure: r.TLS != nil}
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		c.Source = from.Addr()
 	}
+	return c
+}
+
+// identify returns the caller that r claims to be, and in strict mode the key to verify that with.
+func (g *Guard) identify(r *http.Request) (c Caller, signature sigv4.Signature, key Key, err error) {
+	c = g.anonymous(r)
 	signature, err = sigv4.Read(r)
 	c.AccessKeyID, c.User = signature.AccessKeyID, signature.AccessKeyID
 	if err != nil {

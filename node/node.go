@@ -49,6 +49,8 @@ type Config struct {
 	// CORSOrigins are the origins of web pages that may call HTTP and Admin from a browser, such as
 	// https://app.example.com, or "*" for all. Loopback origins are always allowed.
 	CORSOrigins []string
+	// NoConsole turns off the web console, which HTTP otherwise serves under /_console/.
+	NoConsole bool
 	// Peer is where other nodes reach this one. nil: it is alone for ever.
 	Peer net.Listener
 	// Join are addresses of other nodes, or this one, to look for a cluster at.

@@ -13,6 +13,8 @@ import (
 	"github.com/runnel-io/runnel/api/adminapi"
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/firehose"
+	"github.com/runnel-io/runnel/api/console"
+	"github.com/runnel-io/runnel/api/console/assets"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/node/observe"
 )
@@ -21,6 +23,7 @@ import (
 type servers struct {
 	aws, admin *http.Server
 	grpc, peer *grpc.Server
+	console    *grpc.Server  // has no listener; it is called through aws
 	stopping   chan struct{} // closed first: who waits for records goes home
 	running    sync.WaitGroup
 	calls      sync.RWMutex // read by calls of the AWS protocol while they are under way
@@ -75,12 +78,29 @@ func (n *Node) serveGRPC(s *servers) error {
 		}
 		after = append(after, secure)
 	}
-	s.grpc = n.services.GRPCServer(grpcapi.Access{
-		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
-		Now: n.cfg.Broker.Now, ResponseBytes: n.budget.Responses,
-	}, before, after)
+	s.grpc = n.services.GRPCServer(n.grpcAccess(n.budget.Responses), before, after)
 	s.run(n, "gRPC", func() error { return s.grpc.Serve(grpcapi.Listen(l)) })
 	return nil
+}
+
+func (n *Node) grpcAccess(responseBytes int64) grpcapi.Access {
+	return grpcapi.Access{
+		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
+		Now: n.cfg.Broker.Now, ResponseBytes: responseBytes,
+	}
+}
+
+// withConsole returns a handler for the web console and the AWS API. The console has a gRPC server of
+// its own, with the same services and rules, because one that serves through net/http cannot stop gracefully.
+func (n *Node) withConsole(s *servers, aws http.Handler) http.Handler {
+	if n.cfg.NoConsole {
+		return aws
+	}
+	s.console = n.services.GRPCServer(n.grpcAccess(n.budget.Responses/2), []grpc.ServerOption{grpc.WaitForHandlers(true)}, grpcapi.Traced(n.cfg.Trace))
+	return console.New(console.Config{
+		AWS: aws, GRPC: s.console, Assets: assets.FS(), Guard: n.guard(), Mode: n.cfg.Auth, Audit: n.cfg.Audit,
+		Home: n.home(), NodeID: n.id, Origins: n.cfg.CORSOrigins, Stopping: s.stopping, Now: n.cfg.Broker.Now,
+	})
 }
 
 func (n *Node) serveHTTP(s *servers) error {
@@ -98,7 +118,7 @@ func (n *Node) serveHTTP(s *servers) error {
 		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies, CORSOrigins: n.cfg.CORSOrigins,
 		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
 	})
-	s.aws = awsapi.NewServer(s.counted(h), log)
+	s.aws = awsapi.NewServer(s.counted(n.withConsole(s, h)), log)
 	s.run(n, "HTTP", func() error { return s.aws.Serve(l) })
 	return nil
 }
@@ -135,6 +155,9 @@ func (s *servers) stop(ctx context.Context) error {
 		wg.Go(func() { s.graceful(ctx, s.grpc) })
 	}
 	wg.Wait()
+	if s.console != nil {
+		s.console.Stop() // waits for handlers, which can outlive their HTTP requests
+	}
 	if s.peer == nil {
 		s.running.Wait()
 	}

@@ -28,7 +28,7 @@ func (h *Handler) authenticate(req *Request, r *http.Request, body auth.Payload,
 // authorize tells whether the caller may do what he asks for.
 func (h *Handler) authorize(req *Request, op *operation) error {
 	req.guard = h.guard
-	if op.Public || !h.guard.Decides() && (op.Unaudited || !h.audit.Wants(op.action)) {
+	if op.Public || !h.guard.Decides() && !h.audit.Covers(&req.Caller, op.action, op.Unaudited) {
 		return nil // nobody asks what it is about
 	}
 	req.resource = "*"
@@ -120,7 +120,7 @@ func (r *Request) AuditItem(w http.ResponseWriter, resource string, err error) {
 
 // audited writes down how a request was answered.
 func (h *Handler) audited(a *answer, req *Request, op *operation) {
-	if op.Unaudited || op.Public {
+	if op.Public || !h.audit.Covers(&req.Caller, op.action, op.Unaudited) {
 		return
 	}
 	code := a.code

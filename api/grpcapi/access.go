@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
 
 	"github.com/runnel-io/runnel/auth"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -68,7 +69,7 @@ func newGate(cfg Access) *gate {
 
 // audit writes a call to the audit log, unless its rule exempts it.
 func (g *gate) audit(r *Rule, by *auth.Caller, c auth.Call) {
-	if !r.unaudited {
+	if g.cfg.Audit.Covers(by, c.Action, r.unaudited) {
 		g.cfg.Audit.Write(g.cfg.Now(), by, c)
 	}
 }
@@ -106,6 +107,14 @@ func realmOf(ctx context.Context) stream.Realm {
 func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
 	r := g.cfg.Rules[info.FullMethod]
 	a, came := ctx.Value(arrivalKey{}).(*arrival)
+	if !came && auth.SessionOf(ctx) != nil { // grpc.Server.ServeHTTP does not call the tap
+		if ctx, err = g.arrive(ctx, &tap.Info{FullMethodName: info.FullMethod}); err != nil {
+			return nil, err
+		}
+		if a, came = ctx.Value(arrivalKey{}).(*arrival); came && !a.call.known {
+			a.call.caller, a.call.known = g.caller(ctx), true
+		}
+	}
 	if !came { // by no rule, or past the door
 		return nil, wire.Status(errNoRule)
 	}
@@ -141,7 +150,11 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 
 // identify finds out who makes a call that not everybody may make.
 func (g *gate) identify(ctx context.Context, c *call, r *Rule, method string) error {
-	c.operates = r.to != permitted && operates(ctx, &c.caller)
+	if s := auth.SessionOf(ctx); s != nil {
+		c.operates = s.Operator && !g.cfg.Guard.Decides()
+	} else {
+		c.operates = r.to != permitted && operates(ctx, &c.caller)
+	}
 	if !c.operates {
 		if !g.cfg.Guard.Decides() {
 			return errOperators
@@ -227,6 +240,9 @@ var errOperators = stream.Errorf(stream.CodeAccessDenied, "managing keys, nodes 
 
 // caller is what the connection tells of who calls.
 func (g *gate) caller(ctx context.Context) auth.Caller {
+	if s := auth.SessionOf(ctx); s != nil {
+		return s.Caller
+	}
 	c := auth.Caller{Realm: g.cfg.Home}
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -266,6 +282,10 @@ const service = "runnel"
 // authenticate tells who signed a call: as Signature Version 4 signs a POST of the method's
 // path without a body.
 func (g *gate) authenticate(ctx context.Context, c *auth.Caller, method string) error {
+	if s := auth.SessionOf(ctx); s != nil {
+		*c = s.Caller
+		return refusal(g.cfg.Guard.Good(c))
+	}
 	r := &http.Request{Method: http.MethodPost, URL: &url.URL{Path: method}, Header: http.Header{}}
 	md, _ := metadata.FromIncomingContext(ctx)
 	for name, values := range md {

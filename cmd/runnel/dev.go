@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/console"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker/coalesce"
@@ -149,6 +150,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 		return nil, err
 	}
 	nc.DataDir, nc.Pprof, nc.CORSOrigins = cfg.DataDir, cfg.Pprof, cfg.CORSOrigins
+	nc.NoConsole = !cfg.Console
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited
@@ -269,6 +271,9 @@ func announce(std stdio, cfg *config.Node, n *node.Node, d time.Duration) {
 	t.row("  AWS", awsURL(cfg, addr.HTTP), "boto3, the AWS CLI and SDKs; "+credentials(cfg.Auth))
 	t.row("  gRPC", addr.GRPC, "runnel stream, put and tail")
 	t.row("  admin", "http://"+addr.Admin, "health and metrics")
+	if cfg.Console {
+		t.row("  console", consoleURL(cfg, addr.HTTP), "open in a browser")
+	}
 	if addr.Peer != "" {
 		t.row("  peer", addr.Peer, "other nodes")
 	}
@@ -284,6 +289,14 @@ func awsURL(cfg *config.Node, addr string) string {
 		return "https://" + addr
 	}
 	return "http://" + addr
+}
+
+// consoleURL returns the address of the web console. Browsers refuse to open 0.0.0.0 and [::].
+func consoleURL(cfg *config.Node, addr string) string {
+	if host, port, err := net.SplitHostPort(addr); err == nil && net.ParseIP(host).IsUnspecified() {
+		addr = net.JoinHostPort("localhost", port)
+	}
+	return awsURL(cfg, addr) + console.Path
 }
 
 // credentials says what callers of the AWS protocol need.

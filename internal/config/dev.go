@@ -31,6 +31,7 @@ type Node struct {
 	AuditLog string // file of control-plane calls, "" = none
 
 	CORSOrigins []string // allowed in browsers, besides loopback origins
+	Console     bool     // serve the web console
 
 	Keyring string // file of the keys that streams are encrypted with
 
@@ -107,6 +108,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Name: "cors-origin", Usage: "comma-separated `ORIGINS` of web pages that may call from a browser, e.g. https://app.example.com, or * for all; loopback origins are always allowed",
 		Default: "", Parse: origins(&d.CORSOrigins),
 	})
+	s.Add(Setting{Name: "console", Usage: "`on|off`: serve the web console at /_console/ on the --http address", Default: "on", Parse: Switch(&d.Console)})
 	s.Add(Setting{Name: "audit-log", Usage: "append control-plane requests to `FILE`, one JSON object per line", Default: "", Parse: optional(&d.AuditLog)})
 	s.Add(Setting{
 		Name: "delivery-to", Usage: "`PLACE` where delivery streams store buckets: a directory, s3://?region=NAME&endpoint=URL, gs:// or azblob://?account=NAME (default: \"delivery\" in the data directory)",

@@ -83,9 +83,14 @@ func (p Policy) CheckRead(r *http.Request) error {
 	if r.Header.Get("Sec-Fetch-Site") == "cross-site" && r.Header.Get("Sec-Fetch-Dest") != "document" {
 		return fmt.Errorf("a page of another site may not embed %.200q: open the address directly", r.URL.Path)
 	}
-	// A page that rebinds its DNS name to this node sends that name as Host. An IP address cannot be rebound.
+	return p.CheckHost(r)
+}
+
+// CheckHost returns an error if r may come from a page that has rebound its DNS name to this node.
+// Such a page sends that name as Host. An IP address cannot be rebound.
+func (p Policy) CheckHost(r *http.Request) error {
 	host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
-	if _, err := netip.ParseAddr(host); err == nil || loopback(host) || slices.ContainsFunc(p.listed, func(s site) bool { return s.host == host }) {
+	if _, err := netip.ParseAddr(host); err == nil || p.all || loopback(host) || slices.ContainsFunc(p.listed, func(s site) bool { return s.host == host }) {
 		return nil
 	}
 	return fmt.Errorf("browser requests for host %.200q are not allowed: use the node's IP address, or add the host's origin to --cors-origin", r.Host)
