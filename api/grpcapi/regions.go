@@ -68,7 +68,8 @@ func ListRealm(ctx context.Context) stream.Realm { return realmOf(ctx) }
 // authorized, so that policy conditions see the requested region.
 func (g *gate) listRegion(ctx context.Context, c *call, req any) (context.Context, error) {
 	switch req.(type) {
-	case *runnelv1.ListStreamsRequest, *runnelv1.ListDeliveriesRequest, *runnelv1.ListSchemasRequest, *runnelv1.ListTablesRequest, *runnelv1.ListApplicationsRequest:
+	case *runnelv1.ListStreamsRequest, *runnelv1.ListDeliveriesRequest, *runnelv1.ListSchemasRequest, *runnelv1.ListTablesRequest, *runnelv1.ListApplicationsRequest,
+		*runnelv1.ListTrafficRequest:
 	default:
 		return ctx, nil
 	}
