@@ -155,7 +155,8 @@ func (m *model) drawTxn(t *rapid.T, p Partition) Txn {
 func (m *model) drawAdvance(t *rapid.T, id outboxID) advanceCommand {
 	o := m.outboxes[id]
 	c := advanceCommand{outbox: id, revision: o.revision + rapid.SampledFrom([]uint64{0, 0, 0, 1}).Draw(t, "stale")}
-	var gone, events, costs []uint64
+	var gone []uint64
+	var events []pendingEvent
 	var shards []uint32
 	for _, p := range o.batch.parts {
 		if c.delivered = append(c.delivered, rapid.Bool().Draw(t, "delivered")); c.delivered[len(c.delivered)-1] {
@@ -165,11 +166,11 @@ func (m *model) drawAdvance(t *rapid.T, id outboxID) advanceCommand {
 	size := rapid.IntRange(0, 4).Draw(t, "next")
 	for _, e := range o.events {
 		if len(events) < size && !slices.Contains(gone, e.number) {
-			events, costs = append(events, e.number), append(costs, eventCost(e.record))
+			events = append(events, pendingEvent{e.number, eventCost(e.record), putSize{1, e.record.Size()}})
 			shards = append(shards, rapid.Uint32Range(0, 2).Draw(t, "shard"))
 		}
 	}
-	c.next.parts = assign(events, costs, shards)
+	c.next.parts = assign(events, shards)
 	return c
 }
 

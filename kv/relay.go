@@ -9,23 +9,13 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/kv/internal/shardput"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Streams is what the relay needs of the cluster's streams. Names are full names, and errors have
-// the codes of the broker's calls.
-type Streams interface {
-	// Route returns the stream's ID and the open shard for each partition key. It may be stale.
-	Route(name string, partitionKeys []string) (id stream.StreamID, shards []uint32, err error)
-	// PutOnce stores an idempotent batch and returns the position after its last record.
-	PutOnce(ctx context.Context, name string, once stream.Once, records []stream.Record) (end stream.Position, err error)
-	// End returns the stream's ID and the position after all of a shard's acknowledged records.
-	End(ctx context.Context, name string, shard uint32) (id stream.StreamID, end stream.Position, err error)
-	// Read returns some records at or after a position without waiting, and the position after them.
-	// It never returns only a part of what one PutOnce stored.
-	Read(ctx context.Context, name string, shard uint32, from stream.Position) (records []stream.Record, next stream.Position, err error)
-}
+// Streams is what the relay needs of the cluster's streams.
+type Streams = shardput.Streams
 
 // concurrentAttempts is how many outboxes of a group are worked on at once. Each holds a batch in
 // memory.

@@ -18,6 +18,7 @@ type events struct {
 	t    *testing.T
 	w    *world
 	size int
+	run  int                 // consecutive records with the same key
 	sent map[string][]string // by partition key
 	last int
 }
@@ -28,13 +29,13 @@ func newEvents(t *testing.T, w *world) *events {
 
 func (e *events) emit(n int) {
 	e.t.Helper()
-	var txn Txn
+	var records []stream.Record
 	for range n {
 		e.last++
-		k, data := fmt.Sprint(e.last%7), fmt.Sprintf("%0*d", e.size, e.last)
-		txn.Emit, e.sent[k] = append(txn.Emit, Event{"s", k, []byte(data)}), append(e.sent[k], data)
+		k, data := fmt.Sprint(e.last/max(e.run, 1)%7), fmt.Sprintf("%0*d", e.size, e.last)
+		records, e.sent[k] = append(records, stream.Record{PartitionKey: k, Data: []byte(data)}), append(e.sent[k], data)
 	}
-	commit(e.t, e.w.at(0), txn)
+	commit(e.t, e.w.at(0), Txn{Emit: Pack("s", records)})
 }
 
 func (e *events) checkArrived() {
@@ -99,9 +100,15 @@ func TestEventsWaitForAMissingStreamUpToTheLimit(t *testing.T) {
 }
 
 func TestEventsKeepTheirOrderThroughThrottlingAndResharding(t *testing.T) {
+	t.Run("single", func(t *testing.T) { throttleAndReshard(t, 1) })
+	t.Run("packed", func(t *testing.T) { throttleAndReshard(t, 30) })
+}
+
+func throttleAndReshard(t *testing.T, run int) {
 	inWorld(t, &world{size: 1, quotas: true}, func(t *testing.T, w *world) {
 		check(t, w.createStream("s", 1))
 		e := newEvents(t, w)
+		e.run = run
 		codes := make(chan stream.Code, 10_000)
 		w.interceptPuts(func(put func() error) error {
 			err := put()
@@ -237,28 +244,4 @@ func TestFailingOutboxesDoNotStarveAHealthyOne(t *testing.T) {
 			t.Errorf("the healthy outbox has the backlog %+v", b)
 		}
 	})
-}
-
-// ageRecorder is a stream that accepts any put.
-type ageRecorder struct {
-	Streams
-
-	age time.Duration
-}
-
-func (r *ageRecorder) PutOnce(_ context.Context, _ string, once stream.Once, _ []stream.Record) (stream.Position, error) {
-	r.age = once.Age
-	return 1, nil
-}
-
-// A leader that was suspended after recording a batch must not send it as new: its successor may
-// have delivered it so long ago that the shard has forgotten.
-func TestADelayedFirstPutIsNotNew(t *testing.T) {
-	for delay, want := range map[time.Duration]time.Duration{time.Second: 0, 2 * time.Hour: 2 * time.Hour} {
-		var to ageRecorder
-		_, err := (&delivery{}).send(t.Context(), idempotentPut{streams: &to, elapsed: func() time.Duration { return delay }})
-		if err != nil || to.age != want {
-			t.Errorf("after %v the put had the age %v, want %v: %v", delay, to.age, want, err)
-		}
-	}
 }

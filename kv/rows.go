@@ -69,8 +69,11 @@ type part struct {
 	events []uint64        // ascending
 }
 
+// recordOverhead covers the framing of a row, or of a record in a put.
+const recordOverhead = 64
+
 // eventCost is what an event counts against its outbox's limit. It includes the row's overhead.
-func eventCost(r stream.Record) uint64 { return uint64(r.Size()) + 64 }
+func eventCost(r stream.Record) uint64 { return uint64(r.Size()) + recordOverhead }
 
 func (r *groupRow) encode(e *encoder) {
 	e.uint(r.revision)
@@ -92,7 +95,12 @@ func (r *eventRow) encode(e *encoder) {
 	e.b = append(e.b, r.Data...)
 }
 
-func (r *eventRow) decode(d *decoder) { *r = eventRow{d.Text(), d.Rest()} }
+func (r *eventRow) decode(d *decoder) {
+	if *r = (eventRow{d.Text(), d.Rest()}); r.PartitionKey == "" {
+		_, ok := unpack(make([]stream.Record, 0, MaxPackedRecords), stream.Record(*r))
+		d.Require(ok)
+	}
+}
 
 func (r *outboxRow) encode(e *encoder) {
 	e.uint(r.revision)

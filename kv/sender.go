@@ -10,14 +10,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/kv/internal/shardput"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
 const (
 	// A batch ends at either limit, or where a shard's part would exceed one idempotent put.
-	batchEvents = 2000
-	batchBytes  = 1 << 20
+	batchRecords = 4000
+	batchBytes   = 1 << 20
 	// concurrentShards is how many shards a sender calls at once.
 	concurrentShards = 32
 
@@ -51,8 +52,8 @@ type sender struct {
 	woken   chan struct{}
 	problem string // guarded by relay.mu
 
-	revision   uint64     // of the outbox, for which deliveries is valid
-	deliveries []delivery // one for each part of its batch
+	revision   uint64              // of the outbox, for which deliveries is valid
+	deliveries []shardput.Delivery // one for each part of its batch
 
 	ends      map[stream.ShardID]stream.Position
 	endsSince time.Time
@@ -136,7 +137,7 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 		return !found && err == nil, s.relay.readError(err)
 	}
 	if o.revision != s.revision {
-		s.track(o.revision, o.batch, delivery{inherited: true})
+		s.track(o.revision, o.batch, shardput.Delivery{Inherited: true})
 	}
 	if err := s.deliver(ctx, &o); err != nil {
 		return false, err
@@ -147,7 +148,7 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 	c := advanceCommand{outbox: s.id, revision: o.revision}
 	var after uint64 // the last event of the batch
 	for i, d := range s.deliveries {
-		c.delivered = append(c.delivered, d.state == delivered)
+		c.delivered = append(c.delivered, d.State == shardput.Delivered)
 		after = max(after, slices.Max(o.batch.parts[i].events))
 	}
 	var planErr error
@@ -169,13 +170,13 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 }
 
 // track starts tracking a batch, with initial as the state of each part.
-func (s *sender) track(revision uint64, b batch, initial delivery) {
-	if initial.inherited && planted.On(planted.KVBatchDropped) {
-		initial.state = refused
+func (s *sender) track(revision uint64, b batch, initial shardput.Delivery) {
+	if initial.Inherited && planted.On(planted.KVBatchDropped) {
+		initial.State = shardput.Refused
 	}
-	s.revision, s.deliveries = revision, make([]delivery, len(b.parts))
+	s.revision, s.deliveries = revision, make([]shardput.Delivery, len(b.parts))
 	for i, p := range b.parts {
-		initial.searchStream, initial.searchFrom = b.stream, p.from
+		initial.SearchStream, initial.SearchFrom = b.stream, p.from
 		s.deliveries[i] = initial
 	}
 }
@@ -190,7 +191,7 @@ func (s *sender) advance(ctx context.Context, c advanceCommand) error {
 	if revision == 0 {
 		return errOutboxChanged
 	}
-	s.track(revision, c.next, delivery{absentAt: proposed})
+	s.track(revision, c.next, shardput.Delivery{AbsentAt: proposed})
 	return nil
 }
 
@@ -198,7 +199,7 @@ func (s *sender) advance(ctx context.Context, c advanceCommand) error {
 func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 	var last uint64
 	for i, d := range s.deliveries {
-		if d.state == unsettled {
+		if d.State == shardput.Unsettled {
 			last = max(last, slices.Max(o.batch.parts[i].events))
 		}
 	}
@@ -219,22 +220,22 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 	shards.SetLimit(concurrentShards)
 	for i, p := range o.batch.parts {
 		d := &s.deliveries[i]
-		if d.state != unsettled {
+		if d.State != shardput.Unsettled {
 			continue
 		}
 		shards.Go(func() error {
-			put := idempotentPut{
-				streams: s.relay.store.streams, name: s.id.stream, elapsed: s.relay.store.cluster.Elapsed,
-				once: stream.Once{Shard: p.shard, Producer: o.batch.producer, Sequence: o.revision},
+			put := shardput.Put{
+				Streams: s.relay.store.streams, Name: s.id.stream, Elapsed: s.relay.store.cluster.Elapsed,
+				Once: stream.Once{Shard: p.shard, Producer: o.batch.producer, Sequence: o.revision},
 			}
 			for _, event := range p.events {
 				r, ok := records[event]
 				if !ok { // discarded since the outbox was read
 					return errOutboxChanged
 				}
-				put.records = append(put.records, r)
+				put.Records, _ = unpack(put.Records, r) // decodeRow has checked it
 			}
-			return d.settle(ctx, put)
+			return d.Settle(ctx, put)
 		})
 	}
 	if err := shards.Wait(); err != nil {
@@ -247,8 +248,8 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 // rememberEnds saves the next batch the round trips that would ask its shards for their ends.
 func (s *sender) rememberEnds(b batch) {
 	for i, p := range b.parts {
-		if id := (stream.ShardID{Stream: b.stream, Index: p.shard}); s.deliveries[i].end > 0 {
-			s.ends[id] = s.deliveries[i].end
+		if id := (stream.ShardID{Stream: b.stream, Index: p.shard}); s.deliveries[i].End > 0 {
+			s.ends[id] = s.deliveries[i].End
 		} else {
 			delete(s.ends, id) // a search from there could find this batch instead of the next
 		}
@@ -276,13 +277,15 @@ func (s *sender) plan(ctx context.Context, from uint64) (batch, error) {
 	if _, _, err := streams.Route(s.id.stream, nil); err != nil { // before reading events for a missing stream
 		return batch{}, err
 	}
-	var events, costs []uint64
+	var events []pendingEvent
 	var keys []string
-	var total uint64
+	var records []stream.Record
+	var total putSize
 	err := s.scanEvents(from, func(event uint64, r stream.Record) bool {
-		events, costs, keys = append(events, event), append(costs, eventCost(r)), append(keys, r.PartitionKey)
-		total += eventCost(r)
-		return len(events) < batchEvents && total < batchBytes
+		records, _ = unpack(records[:0], r) // decodeRow has checked it
+		e := pendingEvent{event, eventCost(r), putSize{len(records), recordBytes(records) + recordOverhead*len(records)}}
+		events, keys, total = append(events, e), append(keys, records[0].PartitionKey), total.plus(e.size)
+		return total.records < batchRecords && total.bytes < batchBytes
 	})
 	if err != nil || len(events) == 0 {
 		return batch{}, err
@@ -291,27 +294,41 @@ func (s *sender) plan(ctx context.Context, from uint64) (batch, error) {
 	if err != nil {
 		return batch{}, err
 	}
-	b := batch{parts: assign(events, costs, shards), producer: s.relay.producer(s.id), stream: id}
+	b := batch{parts: assign(events, shards), producer: s.relay.producer(s.id), stream: id}
 	if err := s.locate(ctx, b); err != nil {
 		return batch{}, err
 	}
 	return b, nil
 }
 
+// pendingEvent is an event that is not in a batch yet.
+type pendingEvent struct {
+	number, cost uint64
+	size         putSize
+}
+
+// putSize is what records count against the limits of a put.
+type putSize struct{ records, bytes int }
+
+func (a putSize) plus(b putSize) putSize { return putSize{a.records + b.records, a.bytes + b.bytes} }
+
 // assign divides the longest possible prefix of events into one idempotent put per shard.
-func assign(events, costs []uint64, shards []uint32) []part {
+func assign(events []pendingEvent, shards []uint32) []part {
 	var parts []part
+	var sizes []putSize
 	index := map[uint32]int{}
 	for i, shard := range shards {
 		at, known := index[shard]
 		if !known {
 			at, index[shard], parts = len(parts), len(parts), append(parts, part{shard: shard})
+			sizes = append(sizes, putSize{})
 		}
 		p := &parts[at]
-		if known && (len(p.events) == stream.MaxPutRecords || p.bytes+costs[i] > stream.MaxOnceBytes) {
+		sizes[at] = sizes[at].plus(events[i].size)
+		if known && (sizes[at].records > stream.MaxPutRecords || sizes[at].bytes > stream.MaxOnceBytes) {
 			break
 		}
-		p.events, p.bytes = append(p.events, events[i]), p.bytes+costs[i]
+		p.events, p.bytes = append(p.events, events[i].number), p.bytes+events[i].cost
 	}
 	return parts
 }

@@ -59,7 +59,7 @@ type Add struct {
 	Delta int64
 }
 
-// Event is a record for a stream.
+// Event is a record for a stream, or several records if Pack returned it.
 type Event struct {
 	Stream       string // full name; see stream.Realm
 	PartitionKey string
@@ -140,6 +140,11 @@ func (p Put) check() error {
 }
 
 func (e Event) check() error {
+	if e.PartitionKey == "" {
+		if records, ok := unpack(make([]stream.Record, 0, MaxPackedRecords), e.record()); ok && recordBytes(records) <= maxPackedBytes {
+			e.PartitionKey = records[0].PartitionKey
+		}
+	}
 	if n := utf8.RuneCountInString(e.PartitionKey); n == 0 || n > stream.MaxPartitionKeyRunes || !utf8.ValidString(e.PartitionKey) {
 		return invalid("the partition key of an event must be 1 to %d characters of UTF-8", stream.MaxPartitionKeyRunes)
 	}

@@ -37,10 +37,7 @@ func (h *head) emit(txn *kv.Txn, outputs []Output) {
 			h.Targets = append(slices.Clip(h.Targets), o.Target)
 		}
 		if o.Target.Queue == "" {
-			txn.Emit = slices.Grow(txn.Emit, len(o.Records))
-			for _, r := range o.Records {
-				txn.Emit = append(txn.Emit, kv.Event{Stream: o.Target.Stream, PartitionKey: r.PartitionKey, Data: r.Data})
-			}
+			txn.Emit = append(txn.Emit, kv.Pack(o.Target.Stream, o.Records)...)
 			continue
 		}
 		for _, r := range o.Records {

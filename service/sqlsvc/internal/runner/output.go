@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
@@ -24,6 +25,8 @@ const (
 	recordOverhead = 192
 
 	maxKeyLength = 256
+	// sharedKeyBytes keeps the records that share a random key far below the quota of a shard.
+	sharedKeyBytes = 8 << 10
 )
 
 // load is an amount of output.
@@ -39,6 +42,9 @@ type output struct {
 
 	records []stream.Record
 	data    []byte // holds the latest records
+
+	randomKey         string
+	keyUses, keyBytes int // records and bytes since randomKey changed
 
 	// Of the current step:
 	produced, skip int64
@@ -88,6 +94,7 @@ func (s *session) emit(o *output, row value.Row) {
 	}
 	record := stream.Record{PartitionKey: o.partitionKey(row), Data: o.data[start:]}
 	o.records = append(o.records, record)
+	o.keyBytes += len(record.Data)
 	if len(o.data) > 60<<10 { // growing it further would keep each earlier copy alive
 		o.data = make([]byte, 0, 64<<10)
 	}
@@ -102,14 +109,19 @@ func (s *session) emit(o *output, row value.Row) {
 }
 
 // partitionKey returns the row's PARTITION_KEY, or else a random key. That spreads the records and
-// makes them differ from those of other writers, as kv.Event requires.
+// makes them differ from those of other writers, as kv.Event requires. In a large commit, neighboring
+// records share a key, so that kv.Pack can store them together.
 func (o *output) partitionKey(row value.Row) string {
 	if o.Destination.Kind == app.Stream && o.keyColumn >= 0 && !row.Values[o.keyColumn].IsNull() {
 		if key := []rune(format.Text(row.Values[o.keyColumn], o.keyType)); len(key) > 0 {
 			return string(key[:min(len(key), maxKeyLength)])
 		}
 	}
-	return strconv.FormatUint(rand.Uint64(), 32)
+	if o.randomKey == "" || o.keyUses >= min(len(o.records)/2, kv.MaxPackedRecords) || o.keyBytes > sharedKeyBytes {
+		o.randomKey, o.keyUses, o.keyBytes = strconv.FormatUint(rand.Uint64(), 32), 0, 0
+	}
+	o.keyUses++
+	return o.randomKey
 }
 
 // rejectOversized reports the rows that were too large for a record. The engine cannot be called
