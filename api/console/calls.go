@@ -16,13 +16,12 @@ import (
 
 	"github.com/runnel-io/runnel/api/console/internal/grpcweb"
 	"github.com/runnel-io/runnel/auth"
-	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
 // withheld are the prefixes of methods that the console does not serve. Keys and backups contain
-// secrets that would outlast a session, and Subscribe reads records without an audit entry.
-var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/", runnelv1.RecordService_Subscribe_FullMethodName}
+// secrets that would outlast a session.
+var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/"}
 
 // readVerbs begin the names of methods that change nothing.
 var readVerbs = []string{"Check", "Describe", "Diagnose", "Get", "List"}

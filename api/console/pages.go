@@ -40,14 +40,14 @@ var contentTypes = map[string]string{
 // hashedName matches the names in which the bundler has put a hash of the content.
 var hashedName = regexp.MustCompile(`-[A-Z0-9]{8}\.\w+$`)
 
-// servePage serves the asset of that name. Any other name outside assets/ is a route of the page.
+// servePage serves the asset of that name. Any other name outside static/ is a route of the page.
 func (h *handler) servePage(w http.ResponseWriter, r *http.Request, name string) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		rejectMethod(w, "GET, HEAD")
 		return
 	}
 	file, err := h.Assets.Open(name + ".gz")
-	if err != nil && !strings.HasPrefix(name, "assets/") {
+	if err != nil && !strings.HasPrefix(name, "static/") {
 		name = indexFile
 		file, err = h.Assets.Open(name + ".gz")
 	}
