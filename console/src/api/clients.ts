@@ -1,0 +1,54 @@
+import type { DescService } from "@bufbuild/protobuf";
+import { Code, ConnectError, createClient, type Client, type Interceptor } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { base } from "../app/router";
+import { responseError } from "./errors";
+import { request } from "./http";
+import { region } from "./names";
+import { recheckSession } from "./session";
+
+const inSession: Interceptor = (next) => async (call) => {
+  if (!call.header.has("runnel-region")) call.header.set("runnel-region", region());
+  try {
+    return await next(call);
+  } catch (error) {
+    if (ConnectError.from(error).code === Code.Unauthenticated) recheckSession();
+    throw error;
+  }
+};
+
+const transport = createGrpcWebTransport({ baseUrl: `${base}/api`, fetch: request, interceptors: [inSession] });
+
+export const client = <S extends DescService>(service: S): Client<S> => createClient(service, transport);
+
+// The target prefix and the JSON protocol version, by signing name.
+const services = {
+  kinesis: ["Kinesis_20131202", "1.1"],
+  firehose: ["Firehose_20150804", "1.1"],
+  kinesisanalytics: ["KinesisAnalytics_20150814", "1.1"],
+  dynamodb: ["DynamoDB_20120810", "1.0"],
+  monitoring: ["GraniteServiceVersion20100801", "1.0"],
+} as const;
+
+/** Calls an AWS JSON operation in the current region. */
+export async function aws<T = unknown>(
+  service: keyof typeof services,
+  operation: string,
+  body: object = {},
+  signal?: AbortSignal,
+): Promise<T> {
+  const [target, version] = services[service];
+  const response = await request(`${base}/aws/${service}`, {
+    method: "POST",
+    headers: {
+      "Content-Type": `application/x-amz-json-${version}`,
+      "X-Amz-Target": `${target}.${operation}`,
+      "X-Runnel-Region": region(),
+    },
+    body: JSON.stringify(body),
+    signal,
+  });
+  if (response.status === 401) recheckSession();
+  if (!response.ok) throw await responseError(response);
+  return JSON.parse((await response.text()) || "{}") as T;
+}

@@ -1,0 +1,4 @@
+export * from "./clients";
+export * from "./errors";
+export * from "./hooks";
+export * from "./names";

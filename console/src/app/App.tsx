@@ -1,0 +1,83 @@
+import { useErrorBoundary, useLayoutEffect } from "preact/hooks";
+import { errorMessage, region, useQuery } from "../api";
+import { loadSession, session } from "../api/session";
+import { Button, Card, Empty, ErrorNotice, Loading, Page } from "../ui";
+import { Confirmations } from "../ui/dialog";
+import { Toasts } from "../ui/toast";
+import { Frame } from "./Frame";
+import { match, useLocation } from "./router";
+import { loadRoutes, sectionOf, type Section } from "./sections";
+import { useStore } from "./store";
+
+export function App() {
+  const { path } = useLocation();
+  const user = useStore(session);
+  const start = useQuery(loadSession, []);
+  if (!user) {
+    return (
+      <main class="app-start">
+        {start.error ? <ErrorNotice error={start.error} retry={start.refresh} /> : <Loading />}
+      </main>
+    );
+  }
+  const section = sectionOf(path);
+  return (
+    <>
+      <Frame section={section} user={user}>
+        {section ? <Outlet key={`${section.id} ${region()}`} section={section} path={path} /> : <NotFound />}
+      </Frame>
+      <Confirmations />
+      <Toasts />
+    </>
+  );
+}
+
+let firstPage = true;
+
+function Outlet({ section, path }: { section: Section; path: string }) {
+  const routes = useQuery(() => loadRoutes(section), [section]);
+  const [crash, recover] = useErrorBoundary((error) => reportError(error));
+  const found = routes.data && match(routes.data, path);
+
+  useLayoutEffect(() => {
+    if (!found) return;
+    if (crash) recover();
+    // As after a page load, keyboards and screen readers continue at the top of the new page.
+    const main = document.querySelector("main");
+    if (!firstPage && !main?.contains(document.activeElement)) main?.focus({ preventScroll: true });
+    firstPage = false;
+    scrollTo(0, 0);
+  }, [found?.key]);
+
+  if (crash || routes.error) {
+    return (
+      <Page title={section.label}>
+        <Card>
+          <Empty
+            icon="warning"
+            title="This page cannot be shown"
+            action={<Button onClick={() => location.reload()}>Reload</Button>}
+          >
+            {crash ? errorMessage(crash) : "The node is unreachable, or was upgraded after this tab was opened."}
+          </Empty>
+        </Card>
+      </Page>
+    );
+  }
+  if (!routes.data) return <Loading />;
+  return found ? <found.route.component key={found.key} params={found.params} /> : <NotFound />;
+}
+
+function NotFound() {
+  return (
+    <Page title="Page not found">
+      <Card>
+        <Empty
+          icon="search"
+          title="There is no page at this address"
+          action={<Button to="/">Go to the overview</Button>}
+        />
+      </Card>
+    </Page>
+  );
+}

@@ -1,0 +1,11 @@
+import "./styles/tokens.css";
+import "./styles/base.css";
+import "./styles/controls.css";
+import "./styles/content.css";
+import "./styles/overlays.css";
+import "./styles/frame.css";
+
+import { render } from "preact";
+import { App } from "./app/App";
+
+render(<App />, document.getElementById("app")!);

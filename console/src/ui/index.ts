@@ -1,0 +1,12 @@
+export * from "./button";
+export * from "./code";
+export { confirm, Dialog, FormDialog } from "./dialog";
+export * from "./export";
+export * from "./form";
+export * as fmt from "./format";
+export * from "./icon";
+export * from "./indicators";
+export * from "./layout";
+export * from "./states";
+export * from "./table";
+export { toast, toastError } from "./toast";
