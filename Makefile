@@ -31,10 +31,10 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
-faults cluster delivery sql-kills delivery-java test-release torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+faults cluster delivery sql-kills delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-full test-real test-release race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery sql-kills delivery-java torture ci tools clean planted \
-	bench-sql image dist test-package test-deploy test-chart test-alerts boards
+	bench-sql image dist test-package test-deploy test-chart test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -44,6 +44,25 @@ run: build ## a node on localhost
 
 demo: build ## shop metrics and a log file through a node, and the SQL pipeline of examples/shop-metrics
 	demo/run.sh bin/runnel
+
+console-tools: console/node_modules/.package-lock.json
+	cd console && npm run -s generate
+
+console/node_modules/.package-lock.json: console/package-lock.json
+	rm -rf console/node_modules
+	cd console && npm ci --ignore-scripts --include=dev --loglevel=error
+
+console: console-tools ## the web console's committed assets, after a change in console/ or proto/runnel; needs Node.js 20
+	cd console && npm run -s dist
+
+lint-console: console-tools ## that those assets are current and within their budget; tsc, eslint, prettier
+	cd console && npm run -s dist -- --check && npm run -s check && npm run -s lint && npx prettier --check .
+
+test-console: build console-tools ## the embedded console in Chromium
+	cd console && npm test
+
+bench-console: build console-tools ## the console's first load, and what ten open consoles cost a node
+	cd console && RUNNEL_CONSOLE_BENCH=1 npm test
 
 image: ## the container image "runnel"; GO_IMAGE=NAME builds it with another than golang
 	docker build --build-arg VERSION=$(VERSION) $(if $(GO_IMAGE),--build-arg GO_IMAGE=$(GO_IMAGE)) -t runnel .

@@ -1,14 +1,9 @@
-// Bundles the console into index.html and static/<name>-<hash>.<extension>.
-// With --gzip every file is compressed and ends in .gz. Without it, esbuild's meta.json is added.
+// Bundles the console into build/: index.html, static/<name>-<hash>.<extension>, licenses.txt and esbuild's meta.json.
 import { build } from "esbuild";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { parseArgs } from "node:util";
-import { gzipSync } from "node:zlib";
+import { notices } from "./notices.js";
 
-const { out, gzip } = parseArgs({
-  options: { out: { type: "string", default: "build" }, gzip: { type: "boolean" } },
-}).values;
 const publicPath = "/_console/static";
 
 const { outputFiles, metafile } = await build({
@@ -41,19 +36,15 @@ const head = [
     .map(({ path }) => `<link rel="modulepreload" href="${url(path)}" />`),
 ];
 
-function write(name, contents) {
-  if (!gzip) return writeFileSync(`${out}/${name}`, contents);
-  const compressed = gzipSync(contents, { level: 9 });
-  compressed[9] = 255; // The header's operating system: "unknown", wherever the build runs.
-  writeFileSync(`${out}/${name}.gz`, compressed);
-}
+const write = (name, contents) => writeFileSync(`build/${name}`, contents);
 
-rmSync(`${out}/static`, { recursive: true, force: true });
-mkdirSync(`${out}/static`, { recursive: true });
+rmSync("build", { recursive: true, force: true });
+mkdirSync("build/static", { recursive: true });
 write("index.html", readFileSync("src/index.html", "utf8").replace("<!-- assets -->", head.join("\n    ")));
 for (const file of outputFiles) {
   // The main style sheet already contains those of the lazy chunks.
   if (file.path.endsWith(".css") && basename(file.path) !== basename(main.cssBundle)) continue;
   write(`static/${basename(file.path)}`, file.contents);
 }
-if (!gzip) write("meta.json", JSON.stringify(metafile));
+write("licenses.txt", notices(metafile));
+write("meta.json", JSON.stringify(metafile));

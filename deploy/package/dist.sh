@@ -39,6 +39,7 @@ mkdir "$stage/completion"
 "$stage/runnel" completion fish >"$stage/completion/runnel.fish"
 
 cp -r docs "$stage/docs"
+gzip -dc api/console/assets/dist/licenses.txt.gz | tee "$stage/console-licenses.txt" >"$stage/docs/console-licenses.txt"
 for platform in "${platforms[@]}"; do
 	os=${platform%/*} arch=${platform#*/} name=runnel-$version-${platform/\//-}
 	echo "$name"
@@ -48,7 +49,7 @@ for platform in "${platforms[@]}"; do
 	sed -i -e "s/\"timestamp\": \"[^\"]*\"/\"timestamp\": \"$(date -u -d "@$SOURCE_DATE_EPOCH" +%FT%TZ)\"/" \
 		-e '/"tools": \[/,/"externalReferences"/{/"hashes"/,/\],/d}' "bin/dist/$name.sbom.json"
 	tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=go=u,go-w \
-		-cf - -C "$stage" runnel man completion -C "$PWD" README.md LICENSE CHANGELOG.md | gzip -n9 >"bin/dist/$name.tar.gz"
+		-cf - -C "$stage" runnel man completion console-licenses.txt -C "$PWD" README.md LICENSE CHANGELOG.md | gzip -n9 >"bin/dist/$name.tar.gz"
 	if [ "$os" = linux ]; then
 		chmod -R go=u,go-w "$stage"
 		find "$stage" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +

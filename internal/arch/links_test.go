@@ -23,7 +23,7 @@ var (
 	pageMention = regexp.MustCompile(`(?:^|[^\w/]|\.\./)(docs/[\w/.-]+\.md(?:#[\w-]+)?)`)
 
 	sourceTypes = []string{".go", ".proto", ".py", ".sh", ".java", ".js", ".mjs", ".tf", ".yaml", ".yml", ".json", ".tpl", ".txt", ".conf", ".service", ""}
-	skippedDirs = []string{".git", "bin", "node_modules", "target", "testdata", "venv", ".venv"}
+	skippedDirs = []string{".git", "bin", "node_modules", "target", "testdata", "venv", ".venv", "build", "test-results"}
 )
 
 // TestLinks checks the relative links and anchors in all Markdown files, and the
