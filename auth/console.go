@@ -46,7 +46,7 @@ func SessionOf(ctx context.Context) *Session {
 
 // SessionToken returns a token for an authenticated caller; the guard must be in strict mode. The
 // token is signed with the caller's own secret, so every node can verify it and none stores it.
-// docs/format/console-session.md describes it.
+// docs/format/tokens.md describes it.
 func (g *Guard) SessionToken(c *Caller) (string, error) {
 	now := g.cfg.Now()
 	key, err := g.key(c.AccessKeyID, now)
