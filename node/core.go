@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/node/internal/doctorapi"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/service"
 )
@@ -36,7 +37,16 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
 	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
+	doctorapi.Register(r, n.env(), c.vitals)
 	return nil
+}
+
+func (c core) vitals() (doctorapi.Vitals, error) {
+	free, total, spare, err := c.n.store.Space()
+	return doctorapi.Vitals{
+		Version: c.n.cfg.Version, FreeBytes: free, TotalBytes: total, SpareBytes: spare,
+		MeanSync: c.n.metrics.MeanSync(), Certificates: c.n.certificates(),
+	}, err
 }
 
 // Run has nothing to do: the broker runs its own background work.

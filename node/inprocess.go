@@ -14,8 +14,8 @@ import (
 	"github.com/runnel-io/runnel/client"
 )
 
-// inProcess serves streams, records and consumer groups to the node's own services, over a
-// connection in memory and without authentication. It starts when a service first asks for it.
+// inProcess serves streams, records, consumer groups and the cluster to the node's own services,
+// over a connection in memory and without authentication. It starts when a service first asks for it.
 type inProcess struct {
 	once   sync.Once
 	client *client.Client
@@ -34,6 +34,7 @@ func (n *Node) internalClient() (*client.Client, error) {
 		stopping, ended := make(chan struct{}), make(chan struct{})
 		grpcapi.Register(server, n.broker, grpcapi.Config{Stopping: stopping})
 		grpcapi.RegisterGroups(server, n.broker)
+		grpcapi.RegisterCluster(server, n.forOperators())
 		go func() {
 			defer close(ended)
 			if err := server.Serve(grpcapi.Listen(listener)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {

@@ -41,6 +41,7 @@ import (
 type Config struct {
 	DataDir string
 	FS      storage.FS // nil: the machine's
+	Version string     // of the binary, as shown to operators
 
 	// Where to serve. The node closes them. nil: not served.
 	HTTP, GRPC, Admin net.Listener

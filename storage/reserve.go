@@ -56,6 +56,13 @@ func (s *Store) Crowded() bool {
 	return err == nil && free < total/5
 }
 
+// Space returns the free and total bytes of the store's file system, and how many of the free
+// bytes are above the reserve.
+func (s *Store) Space() (free, total uint64, spare int64, err error) {
+	free, total, err = s.cfg.FreeBytes(s.cfg.Dir)
+	return free, total, int64(free) - s.reserve.bytes(total), err
+}
+
 func (r *reserve) look() error {
 	free, total, err := r.store.cfg.FreeBytes(r.store.cfg.Dir)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -66,4 +67,14 @@ func groupName(id raftlog.GroupID) string {
 		return "metadata"
 	}
 	return strconv.FormatUint(uint64(id), 10)
+}
+
+// MeanSync returns the mean latency of synced writes, or 0 before the first.
+func (l *Log) MeanSync() time.Duration {
+	var m dto.Metric
+	if err := l.sync.Write(&m); err != nil || m.GetHistogram().GetSampleCount() == 0 {
+		return 0
+	}
+	h := m.GetHistogram()
+	return time.Duration(h.GetSampleSum() / float64(h.GetSampleCount()) * float64(time.Second))
 }

@@ -13,11 +13,8 @@ import (
 	"github.com/runnel-io/runnel/internal/textfile"
 )
 
-// soon is when a certificate should be renewed; nodes warn from then on, too.
-const soon = 30 * 24 * time.Hour
-
 func (f *findings) certificates(cfg *config.Server, now time.Time) {
-	since := len(*f)
+	since := len(f.Findings)
 	given := false
 	for _, c := range []struct{ name, cert, key, at string }{
 		{"peer-cert", cfg.PeerCert, cfg.PeerKey, ""}, // nodes know each other by the authority alone
@@ -30,15 +27,15 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 		given = true
 		pair, err := textfile.LoadKeyPair(c.cert, c.key)
 		if err != nil {
-			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", c.name, err), `specify a matching certificate and key; "runnel cert" creates them`)
+			f.Add("certificates", Fail, fmt.Sprintf("--%s: %v", c.name, err), `specify a matching certificate and key; "runnel cert" creates them`)
 			continue
 		}
-		f.expires("--"+c.name, pair.Leaf.NotAfter, now)
+		f.CheckExpiry("--"+c.name, pair.Leaf.NotAfter, now)
 		host, _, _ := net.SplitHostPort(c.at)
 		if host == "" || pair.Leaf.VerifyHostname(host) == nil {
 			continue
 		}
-		f.add("certificates", Warn, fmt.Sprintf("--%s is not valid for %s, the host that clients connect to", c.name, host), "create a certificate for that host: runnel cert server --hosts")
+		f.Add("certificates", Warn, fmt.Sprintf("--%s is not valid for %s, the host that clients connect to", c.name, host), "create a certificate for that host: runnel cert server --hosts")
 	}
 	for _, ca := range []struct{ name, file string }{{"peer-ca", cfg.PeerCA}, {"grpc-tls-client-ca", cfg.GRPCClientCA}} {
 		if ca.file == "" {
@@ -46,14 +43,14 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 		}
 		c, err := cert.Read(ca.file)
 		if err != nil {
-			f.add("certificates", Fail, fmt.Sprintf("--%s: %v", ca.name, err), "specify a PEM file with the CA certificate")
+			f.Add("certificates", Fail, fmt.Sprintf("--%s: %v", ca.name, err), "specify a PEM file with the CA certificate")
 			continue
 		}
-		f.expires("--"+ca.name, c.NotAfter, now)
+		f.CheckExpiry("--"+ca.name, c.NotAfter, now)
 	}
 	f.signed(cfg, now)
 	if given {
-		f.sound(since, "certificates", "valid for more than 30 days")
+		f.PassIfNone(since, "certificates", "valid for more than 30 days")
 	}
 }
 
@@ -74,25 +71,15 @@ func (f *findings) signed(cfg *config.Server, now time.Time) {
 	roots.AppendCertsFromPEM(pem)
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if _, err := node.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-			f.add("certificates", Fail, "other nodes will reject --peer-cert: "+err.Error(), `use a certificate from "runnel cert node" that is signed by --peer-ca`)
+			f.Add("certificates", Fail, "other nodes will reject --peer-cert: "+err.Error(), `use a certificate from "runnel cert node" that is signed by --peer-ca`)
 			return
 		}
 	}
 }
 
-func (f *findings) expires(what string, at, now time.Time) {
-	const renew = `renew it with "runnel cert cluster"; the node reloads the files automatically`
-	switch left := at.Sub(now); {
-	case left <= 0:
-		f.add("certificates", Fail, fmt.Sprintf("%s expired on %s", what, at.UTC().Format(time.DateOnly)), renew)
-	case left < soon:
-		f.add("certificates", Warn, fmt.Sprintf("%s expires in %d days", what, int(left.Hours()/24)), renew)
-	}
-}
-
 // secrets looks at who may read the files that hold keys.
 func (f *findings) secrets(cfg *config.Server) {
-	since, given := len(*f), false
+	since, given := len(f.Findings), false
 	for _, s := range []struct{ name, file string }{
 		{"peer-key", cfg.PeerKey}, {"grpc-tls-key", cfg.GRPCKey}, {"http-tls-key", cfg.HTTPKey}, {"keyring", cfg.Keyring},
 	} {
@@ -103,13 +90,13 @@ func (f *findings) secrets(cfg *config.Server) {
 		info, err := os.Stat(s.file)
 		switch {
 		case err != nil:
-			f.add("secrets", Fail, fmt.Sprintf("--%s: %v", s.name, err), "specify an existing file")
+			f.Add("secrets", Fail, fmt.Sprintf("--%s: %v", s.name, err), "specify an existing file")
 		case info.Mode().Perm()&0o007 != 0:
-			f.add("secrets", Warn, fmt.Sprintf("every user on this machine has access to --%s (%s)", s.name, mode(info)), "chmod 600 "+s.file)
+			f.Add("secrets", Warn, fmt.Sprintf("every user on this machine has access to --%s (%s)", s.name, mode(info)), "chmod 600 "+s.file)
 		}
 	}
 	if given {
-		f.sound(since, "secrets", "key files are not world-accessible")
+		f.PassIfNone(since, "secrets", "key files are not world-accessible")
 	}
 }
 

@@ -7,44 +7,26 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/runnel-io/runnel/node/diagnosis"
 )
 
-// Result is how bad a finding is.
-type Result string
+type (
+	// Finding is what one check saw.
+	Finding = diagnosis.Finding
+	// Result is the severity of a finding.
+	Result = diagnosis.Result
+)
 
-// Results. Fail is for what keeps records from being taken or kept, or soon will; Warn for
-// what should be changed.
+// Results.
 const (
-	OK   Result = "ok"
-	Warn Result = "warn"
-	Fail Result = "fail"
+	OK   = diagnosis.OK
+	Warn = diagnosis.Warn
+	Fail = diagnosis.Fail
 )
 
-// Finding is what one check saw.
-type Finding struct {
-	Check  string `json:"check"`
-	Result Result `json:"result"`
-	Seen   string `json:"seen"`
-	Do     string `json:"do"` // what to change; "" if all is well
-}
-
-// findings gathers those of several checks.
-type findings []Finding
-
-func (f *findings) ok(check, seen string, args ...any) {
-	*f = append(*f, Finding{check, OK, fmt.Sprintf(seen, args...), ""})
-}
-
-func (f *findings) add(check string, r Result, seen, do string) {
-	*f = append(*f, Finding{check, r, seen, do})
-}
-
-// sound adds that all is well unless the check has found something since.
-func (f *findings) sound(since int, check, seen string, args ...any) {
-	if len(*f) == since {
-		f.ok(check, seen, args...)
-	}
-}
+// findings adds the configuration checks to those that are shared with the node.
+type findings struct{ diagnosis.Findings }
 
 // Count tells how many findings have a result.
 func Count(all []Finding, r Result) (n int) {

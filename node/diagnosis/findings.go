@@ -1,0 +1,44 @@
+// Package diagnosis judges the state of a running cluster. "runnel doctor" and DoctorService
+// gather that state in different ways and share these checks.
+package diagnosis
+
+import "fmt"
+
+// Result is how bad a finding is.
+type Result string
+
+// Results. Fail is for what keeps records from being taken or kept, or soon will; Warn for
+// what should be changed.
+const (
+	OK   Result = "ok"
+	Warn Result = "warn"
+	Fail Result = "fail"
+)
+
+// Finding is what one check saw.
+type Finding struct {
+	Check  string `json:"check"`
+	Result Result `json:"result"`
+	Seen   string `json:"seen"`
+	Do     string `json:"do"` // what to change; "" if all is well
+}
+
+// Findings collects the results of several checks.
+type Findings []Finding
+
+// Pass records that a check found no problem.
+func (f *Findings) Pass(check, seen string, args ...any) {
+	*f = append(*f, Finding{check, OK, fmt.Sprintf(seen, args...), ""})
+}
+
+// Add records a finding and its remedy.
+func (f *Findings) Add(check string, r Result, seen, do string) {
+	*f = append(*f, Finding{check, r, seen, do})
+}
+
+// PassIfNone calls Pass if the list still has the length since.
+func (f *Findings) PassIfNone(since int, check, seen string, args ...any) {
+	if len(*f) == since {
+		f.Pass(check, seen, args...)
+	}
+}

@@ -1,0 +1,59 @@
+package diagnosis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/cert"
+)
+
+// SlowSync is the sync latency above which a disk is reported as slow.
+const SlowSync = 20 * time.Millisecond
+
+const lowSpareBytes = 1 << 30
+
+// Report is what only a node itself knows.
+type Report struct {
+	SpareBytes   *int64 // free disk space above the reserve; nil if unknown
+	MeanSync     time.Duration
+	Certificates map[string]time.Time // expiry times, by the setting that names the file
+
+	// Err is why the report could not be fetched, and Remedy is what to do about that.
+	Err    error
+	Remedy string
+}
+
+func (f *Findings) report(name string, r Report, now time.Time) {
+	if r.Err != nil {
+		f.Add("disks", Warn, fmt.Sprintf("cannot read the metrics of %s: %v", name, r.Err), r.Remedy)
+		return
+	}
+	since := len(*f)
+	switch spare := r.SpareBytes; {
+	case spare == nil:
+	case *spare <= 0:
+		f.Add("disks", Fail, "the disk of "+name+" is full: puts are rejected", "free space or enlarge the disk; puts then resume automatically")
+	case *spare < lowSpareBytes:
+		f.Add("disks", Warn, fmt.Sprintf("%s will reject puts after another %.0f MiB", name, float64(*spare)/(1<<20)), "free space or enlarge the disk")
+	}
+	if r.MeanSync > SlowSync {
+		f.Add("disks", Warn, fmt.Sprintf("a disk sync on %s takes %.0f ms on average", name, 1000*r.MeanSync.Seconds()), "every put waits for a sync: use a dedicated local SSD")
+	}
+	f.PassIfNone(since, "disks", "%s has enough space and fast syncs", name)
+	for _, setting := range slices.Sorted(maps.Keys(r.Certificates)) {
+		f.CheckExpiry("--"+setting+" of "+name, r.Certificates[setting], now)
+	}
+}
+
+// CheckExpiry adds a finding if a certificate has expired or is due for renewal.
+func (f *Findings) CheckExpiry(what string, at, now time.Time) {
+	const renew = `renew it with "runnel cert cluster"; the node reloads the files automatically`
+	switch left := at.Sub(now); {
+	case left <= 0:
+		f.Add("certificates", Fail, fmt.Sprintf("%s expired on %s", what, at.UTC().Format(time.DateOnly)), renew)
+	case left < cert.Soon:
+		f.Add("certificates", Warn, fmt.Sprintf("%s expires in %d days", what, int(left.Hours()/24)), renew)
+	}
+}
