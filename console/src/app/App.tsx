@@ -1,6 +1,7 @@
 import { useErrorBoundary, useLayoutEffect } from "preact/hooks";
 import { errorMessage, region, useQuery } from "../api";
 import { loadSession, session } from "../api/session";
+import { SignIn } from "../pages/signin";
 import { Button, Card, Empty, ErrorNotice, Loading, Page } from "../ui";
 import { Confirmations } from "../ui/dialog";
 import { Toasts } from "../ui/toast";
@@ -20,6 +21,7 @@ export function App() {
       </main>
     );
   }
+  if (!user.signedIn) return <SignIn onSignedIn={start.refresh} />;
   const section = sectionOf(path);
   return (
     <>
