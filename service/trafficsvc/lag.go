@@ -15,6 +15,7 @@ import (
 const (
 	callLag        broker.ServiceCall[lagRequest, []lag] = "traffic.lag"
 	maxCheckpoints                                       = 1000
+	maxVerified                                          = 10 // each costs the read of a block
 )
 
 // lagRequest asks a data group's leader for the lag at some places in its shards.
@@ -34,8 +35,12 @@ type lag struct {
 }
 
 func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runnelv1.GetLagResponse, error) {
-	if n := len(req.GetCheckpoints()); n > maxCheckpoints {
-		return nil, wire.Status(stream.Errorf(stream.CodeValidation, "the request has %d checkpoints; send at most %d at a time", n, maxCheckpoints))
+	limit := maxCheckpoints
+	if req.GetVerify() {
+		limit = maxVerified
+	}
+	if n := len(req.GetCheckpoints()); n > limit {
+		return nil, wire.Status(stream.Errorf(stream.CodeValidation, "the request has %d checkpoints; send at most %d at a time", n, limit))
 	}
 	found, err := s.find(ctx, req.GetStream())
 	if err != nil {
@@ -46,11 +51,18 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 	for _, checkpoint := range req.GetCheckpoints() {
 		result := &runnelv1.CheckpointLag{}
 		resp.Lags = append(resp.Lags, result)
-		if group, at, err := locate(found, checkpoint); err != nil {
+		shard, seq, err := locate(found, checkpoint)
+		if err != nil {
 			result.Foreign, result.Problem = true, err.Error()
-		} else {
-			places[group], results[group] = append(places[group], at), append(results[group], result)
+			continue
 		}
+		if req.GetVerify() {
+			if result.RecordExists, err = s.hasRecord(ctx, shard.ID, seq); err != nil {
+				return nil, wire.Status(err)
+			}
+		}
+		places[shard.Group] = append(places[shard.Group], place{shard.ID, seq.Position + 1})
+		results[shard.Group] = append(results[shard.Group], result)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
@@ -77,21 +89,28 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 	return resp, nil
 }
 
-// locate returns the place after a checkpoint, and the data group of its shard.
-func locate(in *metadata.Stream, checkpoint *runnelv1.LagCheckpoint) (group uint32, _ place, _ error) {
+// locate returns a checkpoint's shard and sequence number. The trim horizon has position 0.
+func locate(in *metadata.Stream, checkpoint *runnelv1.LagCheckpoint) (_ *metadata.Shard, seq stream.Sequence, _ error) {
 	index, err := stream.ParseShardName(checkpoint.GetShard())
 	shard, ok := in.Shard(index)
 	if err != nil || !ok || shard.Phase == metadata.Planned {
-		return 0, place{}, errors.New("the stream has no such shard")
+		return nil, seq, errors.New("the stream has no such shard")
 	}
-	if checkpoint.GetSequenceNumber() == "" {
-		return shard.Group, place{ID: shard.ID}, nil
+	if text := checkpoint.GetSequenceNumber(); text != "" {
+		if seq, err = stream.ParseSequence(text); err != nil || seq.Shard != index || seq.CreatedSec != shard.CreatedSec {
+			return nil, seq, errors.New("the sequence number is not from this shard")
+		}
 	}
-	seq, err := stream.ParseSequence(checkpoint.GetSequenceNumber())
-	if err != nil || seq.Shard != index || seq.CreatedSec != shard.CreatedSec {
-		return 0, place{}, errors.New("the sequence number is not from this shard")
+	return shard, seq, nil
+}
+
+func (s *server) hasRecord(ctx context.Context, id stream.ShardID, seq stream.Sequence) (bool, error) {
+	part, err := s.env.Broker.ReadShard(ctx, broker.Place{Shard: id, Next: seq.Position}, 0, 1)
+	if err != nil || len(part.Blocks) == 0 {
+		return false, err
 	}
-	return shard.Group, place{shard.ID, seq.Position + 1}, nil
+	header := part.Blocks[0].Block.Header()
+	return header.First <= seq.Position && header.ArrivedMs/1000 == seq.ArrivedSec, nil
 }
 
 func (s *server) serveLag(_ context.Context, req lagRequest) (_ []lag, err error) {

@@ -494,7 +494,10 @@ type GetLagRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	// At most 1,000.
-	Checkpoints   []*LagCheckpoint `protobuf:"bytes,2,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
+	Checkpoints []*LagCheckpoint `protobuf:"bytes,2,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
+	// Also set CheckpointLag.record_exists, for at most 10 checkpoints. This tells apart streams that
+	// were created in the same second, whose sequence numbers are valid in one another.
+	Verify        bool `protobuf:"varint,3,opt,name=verify,proto3" json:"verify,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -541,6 +544,13 @@ func (x *GetLagRequest) GetCheckpoints() []*LagCheckpoint {
 		return x.Checkpoints
 	}
 	return nil
+}
+
+func (x *GetLagRequest) GetVerify() bool {
+	if x != nil {
+		return x.Verify
+	}
+	return false
 }
 
 type LagCheckpoint struct {
@@ -650,7 +660,9 @@ type CheckpointLag struct {
 	// Why the lag is unknown; empty if it is known.
 	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
 	// True if the stream has no such shard, or the sequence number cannot be one of that shard's.
-	Foreign       bool `protobuf:"varint,4,opt,name=foreign,proto3" json:"foreign,omitempty"`
+	Foreign bool `protobuf:"varint,4,opt,name=foreign,proto3" json:"foreign,omitempty"`
+	// True if verify was set and the shard still has a record with this sequence number.
+	RecordExists  bool `protobuf:"varint,5,opt,name=record_exists,json=recordExists,proto3" json:"record_exists,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -713,6 +725,13 @@ func (x *CheckpointLag) GetForeign() bool {
 	return false
 }
 
+func (x *CheckpointLag) GetRecordExists() bool {
+	if x != nil {
+		return x.RecordExists
+	}
+	return false
+}
+
 var File_runnel_v1_traffic_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_traffic_proto_rawDesc = "" +
@@ -754,20 +773,22 @@ const file_runnel_v1_traffic_proto_rawDesc = "" +
 	"\x06shards\x18\x02 \x03(\v2\x17.runnel.v1.ShardTrafficR\x06shards\x12\x17\n" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12#\n" +
 	"\rmissing_nodes\x18\x04 \x03(\tR\fmissingNodes\x12\x16\n" +
-	"\x06quotas\x18\x05 \x01(\bR\x06quotas\"c\n" +
+	"\x06quotas\x18\x05 \x01(\bR\x06quotas\"{\n" +
 	"\rGetLagRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12:\n" +
-	"\vcheckpoints\x18\x02 \x03(\v2\x18.runnel.v1.LagCheckpointR\vcheckpoints\"N\n" +
+	"\vcheckpoints\x18\x02 \x03(\v2\x18.runnel.v1.LagCheckpointR\vcheckpoints\x12\x16\n" +
+	"\x06verify\x18\x03 \x01(\bR\x06verify\"N\n" +
 	"\rLagCheckpoint\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12'\n" +
 	"\x0fsequence_number\x18\x02 \x01(\tR\x0esequenceNumber\">\n" +
 	"\x0eGetLagResponse\x12,\n" +
-	"\x04lags\x18\x01 \x03(\v2\x18.runnel.v1.CheckpointLagR\x04lags\"t\n" +
+	"\x04lags\x18\x01 \x03(\v2\x18.runnel.v1.CheckpointLagR\x04lags\"\x99\x01\n" +
 	"\rCheckpointLag\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x18\n" +
 	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x18\n" +
-	"\aforeign\x18\x04 \x01(\bR\aforeign2\xe8\x01\n" +
+	"\aforeign\x18\x04 \x01(\bR\aforeign\x12#\n" +
+	"\rrecord_exists\x18\x05 \x01(\bR\frecordExists2\xe8\x01\n" +
 	"\x0eTrafficService\x12L\n" +
 	"\vListTraffic\x12\x1d.runnel.v1.ListTrafficRequest\x1a\x1e.runnel.v1.ListTrafficResponse\x12I\n" +
 	"\n" +
