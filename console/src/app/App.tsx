@@ -6,7 +6,7 @@ import { Button, Card, Empty, ErrorNotice, Loading, Page } from "../ui";
 import { Confirmations } from "../ui/dialog";
 import { Toasts } from "../ui/toast";
 import { Frame } from "./Frame";
-import { match, useLocation } from "./router";
+import { match, navigated, useLocation } from "./router";
 import { loadRoutes, sectionOf, type Section } from "./sections";
 import { useStore } from "./store";
 
@@ -34,8 +34,6 @@ export function App() {
   );
 }
 
-let firstPage = true;
-
 function Outlet({ section, path }: { section: Section; path: string }) {
   const routes = useQuery(() => loadRoutes(section), [section]);
   const [crash, recover] = useErrorBoundary((error) => reportError(error));
@@ -46,8 +44,7 @@ function Outlet({ section, path }: { section: Section; path: string }) {
     if (crash) recover();
     // As after a page load, keyboards and screen readers continue at the top of the new page.
     const main = document.querySelector("main");
-    if (!firstPage && !main?.contains(document.activeElement)) main?.focus({ preventScroll: true });
-    firstPage = false;
+    if (navigated && !main?.contains(document.activeElement)) main?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [found?.key]);
 

@@ -3,8 +3,9 @@ import { useState } from "preact/hooks";
 import { reachable } from "../api/http";
 import { signOut, type Session } from "../api/session";
 import { Button, Icon, Logo } from "../ui";
+import { Jump } from "./Jump";
 import { RegionSwitch } from "./RegionSwitch";
-import { Link } from "./router";
+import { base, Link } from "./router";
 import { sectionPath, sections, type Section } from "./sections";
 import { useStore } from "./store";
 import { theme, toggleTheme } from "./theme";
@@ -32,6 +33,7 @@ export function Frame({ section, user, children }: { section?: Section; user: Se
           onClick={() => setOpen(!open)}
         />
         <nav class="app-nav" aria-label="Main">
+          <Jump onJump={close} />
           {sections.map((item) => (
             <Fragment key={item.id}>
               {item.heading && <p>{item.heading}</p>}
@@ -42,6 +44,9 @@ export function Frame({ section, user, children }: { section?: Section; user: Se
             </Fragment>
           ))}
         </nav>
+        <a class="app-licenses" href={`${base}/licenses.txt`}>
+          Third-party licences
+        </a>
         <Footer user={user} />
       </header>
       <main id="main" class="app-main" tabIndex={-1}>

@@ -19,6 +19,10 @@ const read = () => ({ path: location.pathname.slice(base.length) || "/", query: 
 const current = new Store(read());
 addEventListener("popstate", () => current.set(read()));
 
+/** False until the first navigation within the console. */
+export let navigated = false;
+current.subscribe(() => (navigated = true));
+
 export const useLocation = () => useStore(current);
 
 // Browsers resolve the segments "." and "..", even when escaped, but both are valid resource names.

@@ -1,0 +1,60 @@
+import { client, isDenied, plainName, region } from "../api";
+import { BucketService } from "../gen/runnel/v1/bucket_pb";
+import { DeliveryService } from "../gen/runnel/v1/delivery_pb";
+import { SqlService } from "../gen/runnel/v1/sql_pb";
+import { StreamService } from "../gen/runnel/v1/stream_pb";
+import { TableService } from "../gen/runnel/v1/table_pb";
+import type { IconName } from "../ui";
+import { links } from "./router";
+
+export interface Destination {
+  name: string;
+  kind: string;
+  icon: IconName;
+  to: string;
+}
+
+const maxPerKind = 10_000;
+
+type Lister = (after: string) => Promise<{ items: (string | { name: string })[]; next?: string }>;
+
+async function list(kind: string, icon: IconName, link: (name: string) => string, page: Lister) {
+  const found: Destination[] = [];
+  let after = "";
+  do {
+    const { items, next = "" } = await page(after);
+    for (const item of items) {
+      const name = plainName(typeof item === "string" ? item : item.name);
+      found.push({ name, kind, icon, to: link(name) });
+    }
+    after = next;
+  } while (after && found.length < maxPerKind);
+  return found;
+}
+
+/** Lists the resources in the current region, except the kinds that the user may not list. */
+export async function listDestinations(signal: AbortSignal) {
+  const results = await Promise.allSettled([
+    list("Stream", "streams", links.stream, async () => ({
+      items: (await client(StreamService).listStreams({ limit: maxPerKind }, { signal })).streams,
+    })),
+    list("SQL application", "sql", links.application, async (after) => {
+      const { applications, next } = await client(SqlService).listApplications({ after }, { signal });
+      return { items: applications, next };
+    }),
+    list("Delivery stream", "delivery", links.delivery, async () => ({
+      items: (await client(DeliveryService).listDeliveries({}, { signal })).deliveries,
+    })),
+    list("Bucket", "buckets", links.bucket, async () => ({
+      items: (await client(BucketService).listBuckets({ region: region() }, { signal })).buckets,
+    })),
+    list("Table", "tables", links.table, async (after) => {
+      const { tables, next } = await client(TableService).listTables({ after }, { signal });
+      return { items: tables, next };
+    }),
+  ]);
+  return {
+    found: results.flatMap((result) => (result.status === "fulfilled" ? result.value : [])),
+    incomplete: results.some((result) => result.status === "rejected" && !isDenied(result.reason)),
+  };
+}
