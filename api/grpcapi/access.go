@@ -82,6 +82,7 @@ type call struct {
 	about    string      // an ARN; handlers may say it better
 	decided  bool        // policies did
 	guard    *auth.Guard // whose policies, if decided
+	gate     *gate
 }
 
 type callKey struct{}

@@ -151,7 +151,7 @@ func (g *gate) arrive(ctx context.Context, info *tap.Info) (context.Context, err
 	if !ruled || r.about == nil {
 		return ctx, nil
 	}
-	c := call{about: "*"}
+	c := call{about: "*", gate: g}
 	if r.to == operators || g.cfg.Guard.Decides() {
 		c.caller = g.caller(ctx)
 		if err := g.identify(ctx, &c, &r, info.FullMethodName); err != nil {

@@ -31,7 +31,7 @@ var errSendFirst = stream.Errorf(stream.CodeAccessDenied, "access denied: the se
 // checked runs the handler of a streaming method whose rule comes from AllowStream.
 func (g *gate) checked(srv any, ss grpc.ServerStream, method string, r *Rule, handle grpc.StreamHandler) error {
 	s := &checkedStream{ServerStream: ss, gate: g, rule: r, resources: map[string]bool{}}
-	s.call = call{caller: g.caller(ss.Context()), known: true, decided: g.cfg.Guard.Decides(), guard: g.cfg.Guard}
+	s.call = call{caller: g.caller(ss.Context()), known: true, decided: g.cfg.Guard.Decides(), guard: g.cfg.Guard, gate: g}
 	if s.call.decided {
 		if err := g.authenticate(ss.Context(), &s.call.caller, method); err != nil {
 			g.audit(r, &s.call.caller, auth.Call{Action: r.name(nil), Code: stream.CodeOf(err).String(), Stranger: true})

@@ -36,7 +36,7 @@ func (s *Server) DiscoverInputSchema(ctx context.Context, req *runnelv1.Discover
 	if req.GetObject() != nil {
 		sample.Object = new(objectOf(req.GetObject()))
 	}
-	found, err := s.Manager.Discover(ctx, rights(ctx), realm, sample)
+	found, err := s.Manager.Discover(ctx, readRights(ctx), realm, sample)
 	if err != nil {
 		return nil, wire.Status(err)
 	}

@@ -129,6 +129,18 @@ func rights(ctx context.Context) control.Authorize {
 	return func(action, arn string) error { return grpcapi.AuthorizeAsOwner(ctx, action, arn) }
 }
 
+// readRights is rights for a call that returns the data of its sources. It audits each source once.
+func readRights(ctx context.Context) control.Authorize {
+	var audited sync.Map
+	return func(action, arn string) error {
+		err := grpcapi.AuthorizeAsOwner(ctx, action, arn)
+		if _, again := audited.LoadOrStore([2]string{action, arn}, nil); again {
+			return err
+		}
+		return grpcapi.AuditRead(ctx, action, arn, err)
+	}
+}
+
 // supervise runs the handler of a long call. The handler's context ends when the node shuts down,
 // or when the caller loses a right that may has granted.
 func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context, may control.Authorize) error) error {
@@ -155,8 +167,9 @@ func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context,
 			}
 		}
 	}()
+	may := readRights(ctx)
 	err := handle(ctx, func(action, arn string) error {
-		err := grpcapi.AuthorizeAsOwner(ctx, action, arn)
+		err := may(action, arn)
 		if err == nil {
 			granted.Store(right{action, arn}, nil)
 		}
