@@ -1,0 +1,42 @@
+import { fromJsonString, toJsonString } from "@bufbuild/protobuf";
+import { useEffect, useState } from "preact/hooks";
+import { account, region } from "../../api";
+import { session } from "../../api/session";
+import { ApplicationSchema, type Application, type SqlDefinition } from "../../gen/runnel/v1/sql_pb";
+
+export type Change = (changes: Partial<SqlDefinition>) => void;
+
+/**
+ * Holds unsaved changes, with the version from which they began. They last as long as the browser
+ * tab, so the user can leave to create a destination and come back.
+ */
+export function useDraft(id: string) {
+  const key = `runnel.sql/${account()}/${session.value?.user ?? ""}/${region()}/${id}`;
+  const [draft, setDraft] = useState<Application | undefined>(() => {
+    try {
+      return fromJsonString(ApplicationSchema, sessionStorage.getItem(key) ?? "");
+    } catch {
+      return undefined;
+    }
+  });
+  const store = (next: Application | undefined) => {
+    setDraft(next);
+    try {
+      sessionStorage.removeItem(key);
+      if (next) sessionStorage.setItem(key, toJsonString(ApplicationSchema, next));
+    } catch {
+      // If storage is full or forbidden, the draft lasts as long as the page.
+    }
+  };
+  return [draft, store] as const;
+}
+
+/** Returns the value once the user has stopped changing it. */
+export function useDebounced<T>(value: T) {
+  const [settled, setSettled] = useState(value);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), 400);
+    return () => clearTimeout(timer);
+  }, [value]);
+  return settled;
+}
