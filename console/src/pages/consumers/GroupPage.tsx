@@ -1,0 +1,116 @@
+import { useState } from "preact/hooks";
+import { fullName, isNotFound, useQuery } from "../../api";
+import { Link, links, navigate, type RouteProps } from "../../app/router";
+import { Button, Card, confirm, Empty, fmt, Loaded, Notice, Page, Table, toast } from "../../ui";
+import { deliveryOf, groups, leasesOf } from "./groups";
+import { LeaseView } from "./LeaseView";
+import { ResetDialog } from "./ResetDialog";
+
+export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
+  const target = { stream: fullName(stream), group };
+  const [resetting, setResetting] = useState<{ shard?: string }>();
+  const [every, setEvery] = useState(3000);
+  const query = useQuery(
+    async (signal) => {
+      const state = await groups.describeGroup(target, { signal });
+      if (state.shards.length > 1000) setEvery(15_000); // measuring lag reads from every shard
+      return { members: state.members, leases: leasesOf(state) };
+    },
+    [stream, group],
+    { every },
+  );
+  const delivery = deliveryOf(group);
+  const gone = isNotFound(query.error);
+
+  async function remove() {
+    const body = "This deletes the group's checkpoints; the stream's records stay. Stop the group's members first.";
+    if (!(await confirm({ title: `Delete ${group}?`, body, action: "Delete group", typed: group }))) return;
+    await groups.deleteGroup(target);
+    toast(`Deleted group ${group}`);
+    navigate(links.consumers(stream));
+  }
+
+  return (
+    <Page
+      title={group}
+      crumbs={[{ label: "Consumers", to: "/consumers" }]}
+      description={
+        <>
+          Consumer group of <Link to={links.stream(stream)}>{stream}</Link>
+        </>
+      }
+      actions={
+        query.data &&
+        !gone && (
+          <>
+            {!delivery && <Button onClick={remove}>Delete group</Button>}
+            <Button variant="primary" onClick={() => setResetting({})}>
+              Reset group
+            </Button>
+          </>
+        )
+      }
+    >
+      {delivery && !gone && (
+        <Notice tone="info" title="A delivery stream reads through this group">
+          Its lag includes the records that <Link to={links.delivery(delivery)}>{delivery}</Link> is buffering. A reset
+          makes it deliver records twice or skip them.
+        </Notice>
+      )}
+      {gone ? (
+        <Card>
+          <Empty icon="consumers" title="Group not found" action={<Button to="/consumers">View all consumers</Button>}>
+            The group or its stream may have been deleted, or be in another region.
+          </Empty>
+        </Card>
+      ) : (
+        <Loaded query={query}>
+          {({ members, leases }) => (
+            <>
+              <LeaseView
+                name={group}
+                leases={leases}
+                members={{ label: "Members", count: members.length }}
+                onReset={(shard) => setResetting({ shard })}
+              />
+              <Card flush title="Members">
+                <Table
+                  label="Members"
+                  rows={members}
+                  rowKey={(m) => m.id}
+                  empty="Nobody is reading. The next member to join continues from the checkpoints."
+                  columns={[
+                    { header: "Member", cell: (m) => m.label || m.id, sort: (m) => m.label },
+                    { header: "ID", mono: true, cell: (m) => m.id },
+                    {
+                      header: "Shards",
+                      width: 100,
+                      align: "right",
+                      cell: (m) => fmt.number(m.shards),
+                      sort: (m) => m.shards,
+                    },
+                    { header: "Joined", width: 140, align: "right", cell: (m) => fmt.ago(Number(m.joinedMs)) },
+                    {
+                      header: "Last heartbeat",
+                      width: 140,
+                      align: "right",
+                      cell: (m) => fmt.ago(Number(m.lastHeartbeatMs)),
+                    },
+                  ]}
+                />
+              </Card>
+            </>
+          )}
+        </Loaded>
+      )}
+      {resetting && (
+        <ResetDialog
+          {...target}
+          shard={resetting.shard}
+          onDone={query.refresh}
+          onClose={() => setResetting(undefined)}
+        />
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,83 @@
+import { useState } from "preact/hooks";
+import type { TabProps } from ".";
+import { plainName } from "../../api";
+import { navigate } from "../../app/router";
+import { RecordDistribution } from "../../gen/runnel/v1/stream_pb";
+import { Button, Card, confirm, CopyButton, Facts, fmt, toast } from "../../ui";
+import { isActive, isOnDemand, modeName, retention, streams } from "./data";
+import { ModeDialog, RecordSizeDialog, ReshardDialog, RetentionDialog } from "./streamDialogs";
+import { Tags } from "./Tags";
+
+export function SettingsTab({ stream, onChange }: TabProps) {
+  const [editing, setEditing] = useState("");
+  const name = plainName(stream.name);
+  const settings = [
+    { label: "Capacity mode", value: modeName(stream), Dialog: ModeDialog },
+    {
+      label: "Open shards",
+      value: fmt.number(stream.openShards),
+      Dialog: isOnDemand(stream) ? undefined : ReshardDialog,
+    },
+    { label: "Retention", value: retention(stream), Dialog: RetentionDialog },
+    { label: "Maximum record size", value: fmt.bytes(stream.maxRecordBytes), Dialog: RecordSizeDialog },
+  ];
+  const Editor = settings.find((setting) => setting.label === editing)?.Dialog;
+
+  async function remove() {
+    const body =
+      "This permanently deletes the stream's records, consumer groups and registered consumers. Delivery streams and SQL applications that read it lose their source.";
+    if (!(await confirm({ title: `Delete ${name}?`, body, action: "Delete stream", typed: name }))) return;
+    await streams.deleteStream({ name: stream.name, enforceConsumerDeletion: true });
+    toast(`Deleted stream ${name}`);
+    navigate("/streams");
+  }
+
+  return (
+    <>
+      <div class="columns">
+        <Card title="Capacity and retention">
+          <dl class="streams-settings">
+            {settings.map(({ label, value, Dialog }) => (
+              <div key={label}>
+                <dt class="muted">{label}</dt>
+                <dd>
+                  {value}
+                  {Dialog ? (
+                    <Button small disabled={!isActive(stream)} onClick={() => setEditing(label)}>
+                      Change <span class="sr-only">{label.toLowerCase()}</span>
+                    </Button>
+                  ) : (
+                    <span class="muted">Automatic</span>
+                  )}
+                </dd>
+              </div>
+            ))}
+          </dl>
+        </Card>
+        <Card title="Details" actions={<CopyButton text={stream.arn} label="Copy ARN" />}>
+          <Facts
+            items={[
+              ["ARN", <span class="mono">{stream.arn}</span>],
+              ["Created", fmt.dateTime(Number(stream.createdMs))],
+              [
+                "Distribution",
+                stream.distribution === RecordDistribution.AUTO ? "Even, without ordering" : "By partition key",
+              ],
+              ["Warm throughput", stream.warmMibps ? `${fmt.number(stream.warmMibps)} MiB/s` : "None"],
+            ]}
+          />
+        </Card>
+      </div>
+      <Tags arn={stream.arn} />
+      <Card title="Delete this stream">
+        <div class="row">
+          <span class="grow muted">Its records and consumer groups are deleted with it.</span>
+          <Button variant="danger" onClick={remove}>
+            Delete stream
+          </Button>
+        </div>
+      </Card>
+      {Editor && <Editor stream={stream} onChange={onChange} onClose={() => setEditing("")} />}
+    </>
+  );
+}
