@@ -133,3 +133,25 @@ func (b *Broker) Progress(ctx context.Context, req ProgressRequest) (Progress, e
 func (b *Broker) ReadShard(ctx context.Context, at Place, sinceMs int64, maxBytes int) (Part, error) {
 	return b.fetch.ReadShard(ctx, at, sinceMs, maxBytes)
 }
+
+type (
+	// ExtentsRequest asks where the records of a stream are in one group.
+	ExtentsRequest = fetch.ExtentsRequest
+	// Extents is the response to an ExtentsRequest.
+	Extents = fetch.Extents
+	// PeekRequest asks for the first or last blocks in a range of a shard's positions.
+	PeekRequest = fetch.PeekRequest
+	// Peeked is the response to a PeekRequest.
+	Peeked = fetch.Peeked
+)
+
+// Extents returns the first and last positions of a stream's shards, from the memory of a group's leader.
+func (b *Broker) Extents(ctx context.Context, req ExtentsRequest) (Extents, error) {
+	return b.fetch.Extents(ctx, req)
+}
+
+// Peek reads blocks for a person who inspects a stream. It charges no quota and leaves the read
+// metrics alone, so that looking at old records cannot raise an alarm on iterator age.
+func (b *Broker) Peek(ctx context.Context, req PeekRequest) (Peeked, error) {
+	return b.fetch.Peek(ctx, req)
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/browsesvc"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
@@ -30,6 +31,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		tablesvc.New(env),
 		sqlsvc.New(env, n.cfg.SQL, n.delivery, buckets, n.recorder),
 		identitysvc.New(),
+		browsesvc.New(env),
 		trafficsvc.New(env, n.cfg.Broker.Quotas),
 		metricsvc.New(env, n.recorder), // last, so that it stops first and saves while the cluster has a quorum
 	}

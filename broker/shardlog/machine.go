@@ -61,6 +61,7 @@ type Machine struct {
 	rules  uint64 // see Tip
 
 	watermark atomic.Int64
+	visible   atomic.Uint64                 // see VisiblePosition
 	changed   atomic.Pointer[chan struct{}] // nil if nobody waits
 	asked     atomic.Bool                   // for records, since the last blocks came
 }
@@ -220,6 +221,7 @@ func (m *Machine) publishAll() {
 		m.dir[id] = s.SegmentInfo
 	}
 	m.public = m.state
+	m.visible.Store(uint64(m.state.next))
 	m.epoch++
 	m.rules++
 }
@@ -273,6 +275,7 @@ func (m *Machine) Published(uint64) {
 	}
 	p.clear()
 	m.watermark.Store(m.state.timeMs)
+	m.visible.Store(uint64(m.state.next))
 	m.tell()
 }
 
@@ -334,6 +337,24 @@ func (m *Machine) Shards() []ShardState {
 	return out
 }
 
+// EachShardOf calls f for each of a stream's shards in the group, in no particular order.
+func (m *Machine) EachShardOf(id stream.StreamID, f func(ShardState)) {
+	m.noted.post()
+	var all []*shard
+	m.mu.RLock()
+	for key, s := range m.seen {
+		if key.Stream == id {
+			all = append(all, s)
+		}
+	}
+	m.mu.RUnlock()
+	for _, s := range all {
+		if st := s.view(); st.Phase != 0 {
+			f(st)
+		}
+	}
+}
+
 // Segments lists the segment directory by class and number.
 func (m *Machine) Segments() []SegmentInfo {
 	m.mu.RLock()
@@ -360,6 +381,10 @@ func (m *Machine) GroupTimeMs() int64 {
 // WatermarkMs returns a time before which all records are visible to readers. GroupTimeMs makes no
 // such promise, because it is published before the shards. It is 0 until an entry is applied.
 func (m *Machine) WatermarkMs() int64 { return m.watermark.Load() }
+
+// VisiblePosition returns a position before which all records are visible to readers. NextPosition
+// makes no such promise.
+func (m *Machine) VisiblePosition() stream.Position { return stream.Position(m.visible.Load()) }
 
 // Hash is a running hash over everything applied, and how many entries that
 // was. Replicas that have applied the same entries have the same hash.

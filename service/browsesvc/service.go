@@ -1,0 +1,88 @@
+// Package browsesvc serves runnel.v1.BrowseService, with which the console searches and tails streams.
+package browsesvc
+
+import (
+	"context"
+	"runtime/debug"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/broker/metadata"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/browsesvc/internal/scan"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	maxCalls = 64
+	// A node runs one scan at a time for each heapPerScan of its memory limit, up to maxScans.
+	heapPerScan = 256 << 20
+	maxScans    = 4
+	// usualRecordBytes is the memory that GetRecord reserves before it knows the record's size.
+	usualRecordBytes = 256 << 10
+)
+
+type server struct {
+	runnelv1.UnimplementedBrowseServiceServer
+	env   *service.Env
+	calls *semaphore.Weighted
+	// scans is held while records are read and unpacked, but never while sending to a client.
+	scans *semaphore.Weighted
+}
+
+// New returns the browse service.
+func New(env *service.Env) service.Service {
+	heap := debug.SetMemoryLimit(-1) // a negative argument only reads the limit
+	return &server{env: env, calls: semaphore.NewWeighted(maxCalls), scans: semaphore.NewWeighted(max(1, min(heap/heapPerScan, maxScans)))}
+}
+
+// Register implements service.Service.
+func (s *server) Register(r *service.Registry) error {
+	const read, seek = "kinesis:GetRecords", "kinesis:GetShardIterator"
+	runnelv1.RegisterBrowseServiceServer(r.GRPC(grpcapi.Rules{
+		runnelv1.BrowseService_BrowseRecords_FullMethodName: grpcapi.AllowStream(s.resource, read, seek),
+		runnelv1.BrowseService_GetRecord_FullMethodName:     grpcapi.Allow(s.resource, read, seek).Bounded(usualRecordBytes),
+	}), s)
+	return nil
+}
+
+// Run implements service.Service.
+func (*server) Run(context.Context) error { return nil }
+
+func (s *server) resource(_ context.Context, req interface{ GetStream() string }) (string, error) {
+	if err := stream.CheckFullName(req.GetStream()); err != nil {
+		return "", err
+	}
+	return s.env.Home.ARN(req.GetStream()), nil
+}
+
+// lookup finds a stream, even if it was just created or resharded through another node.
+func (s *server) lookup(ctx context.Context, name string) (*metadata.Stream, error) {
+	c := s.env.Broker.Cluster()
+	if err := c.ReadBarrier(ctx); err != nil {
+		return nil, err
+	}
+	meta, ok := c.Metadata().Stream(name)
+	if !ok {
+		return nil, stream.Errorf(stream.CodeNotFound, "stream %s not found", name)
+	}
+	return meta, nil
+}
+
+// cursorAt returns a forward cursor at a sequence number, for that number's shard.
+func cursorAt(meta *metadata.Stream, sequence string) (scan.Cursor, error) {
+	seq, err := stream.ParseSequence(sequence)
+	if err != nil {
+		return scan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "%.80q is not a sequence number; copy all 56 digits of one", sequence)
+	}
+	sh, ok := meta.Shard(seq.Shard)
+	if !ok || sh.CreatedSec != seq.CreatedSec {
+		return scan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "sequence number %s is not from stream %s, or its shard has expired", seq, meta.Name)
+	}
+	if seq == seq.Gap() { // a continuation number stands after the record at its position
+		seq.Position++
+	}
+	return scan.Cursor{Stream: meta.ID, Shard: int64(seq.Shard), Groups: map[uint32]scan.Cut{sh.Group: {At: seq.Position}}}, nil
+}
