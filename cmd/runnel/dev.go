@@ -150,7 +150,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 		return nil, err
 	}
 	nc.DataDir, nc.Pprof, nc.CORSOrigins = cfg.DataDir, cfg.Pprof, cfg.CORSOrigins
-	nc.NoConsole = !cfg.Console
+	nc.NoConsole, nc.Version = !cfg.Console, buildVersion()
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited

@@ -17,7 +17,7 @@ export function SignIn({ onSignedIn }: Props) {
     <main class="signin stack">
       <header>
         <Logo />
-        <h1>Sign in to Runnel</h1>
+        <h1>Sign in</h1>
         <p class="muted">You get the permissions of your access key.</p>
       </header>
       {isSecureContext ? (
