@@ -40,11 +40,24 @@ func (c ServiceCall[Req, Resp]) Handle(b *Broker, f func(context.Context, Req) (
 
 // At runs the call once on a node, or on this node if node is "".
 func (c ServiceCall[Req, Resp]) At(ctx context.Context, b *Broker, node string, req Req) (resp Resp, err error) {
+	return c.run(req, func(call serviceCall) (cluster.Raw, error) {
+		return cluster.AtNode(ctx, b.cluster, node, callService, call)
+	})
+}
+
+// AtLeader runs the call on a group's leader, with the retries of cluster.AtLeader.
+func (c ServiceCall[Req, Resp]) AtLeader(ctx context.Context, b *Broker, group uint32, req Req) (resp Resp, err error) {
+	return c.run(req, func(call serviceCall) (cluster.Raw, error) {
+		return cluster.AtLeader(ctx, b.cluster, group, callService, call)
+	})
+}
+
+func (c ServiceCall[Req, Resp]) run(req Req, send func(serviceCall) (cluster.Raw, error)) (resp Resp, err error) {
 	request, err := json.Marshal(req)
 	if err != nil {
 		return resp, err
 	}
-	response, err := cluster.AtNode(ctx, b.cluster, node, callService, serviceCall{string(c), request})
+	response, err := send(serviceCall{string(c), request})
 	if err == nil {
 		err = json.Unmarshal(response, &resp)
 	}

@@ -70,9 +70,7 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 	var calls sync.WaitGroup
 	for group := range places {
 		calls.Go(func() {
-			// Without a known leader the call goes to this node, which rejects it unless it leads.
-			leader := s.env.Broker.Cluster().Leader(ctx, group)
-			lags, err := callLag.At(ctx, s.env.Broker, leader, lagRequest{group, places[group]})
+			lags, err := callLag.AtLeader(ctx, s.env.Broker, group, lagRequest{group, places[group]})
 			if err != nil {
 				s.env.Logger.Debug("cannot measure lag", "group", group, "error", err)
 			}
