@@ -1,0 +1,115 @@
+import { errorMessage } from "../../api";
+import { Card, Empty, fmt, Loading, Stat, Stats } from "../../ui";
+import { Findings, issueOf, type Issue } from "../cluster/Findings";
+import { DETAIL_LIMIT, type OverviewData } from "./data";
+import type { Graph } from "./graph";
+import { totals } from "./Throughput";
+
+interface Props {
+  data: OverviewData;
+  issues: Issue[];
+}
+
+/** Collects doctor's findings, the resources' problems, and the parts that could not be checked. */
+export function collectIssues(data: OverviewData, graph: Graph): Issue[] {
+  const findings = data.diagnosis.data?.findings.filter(({ result }) => result !== "ok") ?? [];
+  const issues: Issue[] = findings.map((finding) => ({ ...issueOf(finding), to: "/cluster" }));
+  for (const { caption, name, to, problems } of graph.nodes) {
+    for (const { tone, text, remedy } of problems)
+      issues.push({ tone, title: `${caption} ${name} ${text}`, remedy, to });
+  }
+  const missing = data.traffic.data?.missingNodes.length;
+  if (missing) {
+    issues.push({
+      tone: "warn",
+      title: "Rates are incomplete",
+      remedy: `${fmt.plural(missing, "node")} did not respond.`,
+      to: "/cluster",
+    });
+  }
+  const failed = Object.entries(data).filter(([, part]) => part.error);
+  if (failed[0]) {
+    const title = `Cannot refresh ${failed.map(([name]) => name).join(", ")}`;
+    issues.push({ tone: "warn", title, remedy: errorMessage(failed[0][1].error) });
+  }
+  return issues;
+}
+
+const checking = ({ diagnosis, streams, deliveries, applications }: OverviewData) =>
+  [diagnosis, streams, deliveries, applications].some((part) => part.loading);
+
+function HealthStat({ data, issues }: Props) {
+  const { data: cluster, denied, error } = data.diagnosis;
+  if (error) return <Stat label="Health" value="Unknown" tone="warn" hint="The node did not respond" />;
+  let hint = denied ? "Node checks need operator access" : "Checking…";
+  if (cluster) {
+    const ready = cluster.nodes.filter((node) => node.reached && !node.notReady).length;
+    hint = cluster.standalone
+      ? "Standalone node"
+      : `${fmt.number(ready)} of ${fmt.plural(cluster.nodes.length, "node")} ready`;
+  }
+  const failures = issues.filter(({ tone }) => tone === "bad").length;
+  if (failures) return <Stat label="Health" value={fmt.plural(failures, "failure")} tone="bad" hint={hint} />;
+  if (issues.length)
+    return <Stat label="Health" value={fmt.plural(issues.length, "warning")} tone="warn" hint={hint} />;
+  if (checking(data)) return <Stat label="Health" value="–" hint={hint} />;
+  return <Stat label="Health" value={denied ? "Online" : "Healthy"} tone="ok" hint={hint} />;
+}
+
+export function Summary({ data, issues }: Props) {
+  const rates = data.traffic.data && !data.traffic.error ? totals(data.traffic.data) : undefined;
+  const list = data.streams.data;
+  const absent = data.streams.denied ? "Needs kinesis:ListStreams" : "Waiting for the node…";
+  const rate = (label: string, value?: { records: number; bytes: number }) =>
+    value ? (
+      <Stat label={label} value={fmt.compact(value.records)} unit="records/s" hint={fmt.byteRate(value.bytes)} />
+    ) : (
+      <Stat label={label} value="–" hint={absent} />
+    );
+  return (
+    <Stats>
+      <HealthStat data={data} issues={issues} />
+      {rate("Written", rates?.written)}
+      {rate("Read", rates?.read)}
+      <Stat
+        label="Streams"
+        value={list ? fmt.number(list.streams.length) + (list.more ? "+" : "") : "–"}
+        hint={
+          list
+            ? fmt.plural(
+                list.streams.reduce((sum, { openShards }) => sum + openShards, 0),
+                "open shard",
+              )
+            : absent
+        }
+      />
+    </Stats>
+  );
+}
+
+export function Attention({ data, issues }: Props) {
+  const lists = [data.streams.data?.streams, data.deliveries.data, data.groups.data, data.tables.data];
+  const capped = lists.some((list) => list && list.length > DETAIL_LIMIT);
+  const limited = Object.values(data).some((part) => part.denied);
+  return (
+    <Card
+      flush
+      title="Needs attention"
+      description={
+        capped ? `Lag and failures are checked for the first ${String(DETAIL_LIMIT)} of each kind` : undefined
+      }
+    >
+      <div class="overview-attention">
+        {issues.length > 0 ? (
+          <Findings label="Needs attention" issues={issues} />
+        ) : checking(data) ? (
+          <Loading />
+        ) : (
+          <Empty icon="check" title={limited ? "No problems in what you can see" : "All clear"}>
+            Throttling, lag, failed deliveries and unhealthy nodes appear here.
+          </Empty>
+        )}
+      </div>
+    </Card>
+  );
+}

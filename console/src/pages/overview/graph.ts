@@ -1,0 +1,67 @@
+export type Kind = "producers" | "stream" | "application" | "delivery" | "bucket" | "table" | "group" | "external";
+
+export interface Problem {
+  tone: "warn" | "bad";
+  /** Completes a sentence that begins with the resource's name. */
+  text: string;
+  remedy: string;
+}
+
+export interface FlowNode {
+  id: string;
+  kind: Kind;
+  caption: string;
+  name: string;
+  detail: string;
+  to: string | undefined;
+  problems: Problem[];
+}
+
+export interface FlowEdge {
+  from: string;
+  to: string;
+  /** Records per second, if they are measured on this connection. */
+  rate?: number | undefined;
+  active: boolean;
+}
+
+export interface Graph {
+  nodes: FlowNode[];
+  edges: FlowEdge[];
+}
+
+/** Returns a function that lists a node and everything upstream and downstream of it. */
+export function lineages(edges: FlowEdge[]): (id: string) => Set<string> {
+  const walker = (start: "from" | "to", end: "from" | "to") => {
+    const next = new Map<string, Set<string>>();
+    for (const edge of edges) next.set(edge[start], (next.get(edge[start]) ?? new Set<string>()).add(edge[end]));
+    return (id: string) => {
+      const seen = new Set([id]);
+      for (const current of seen) next.get(current)?.forEach((other) => seen.add(other));
+      return seen;
+    };
+  };
+  const upstream = walker("to", "from");
+  const downstream = walker("from", "to");
+  return (id) => new Set([...upstream(id), ...downstream(id)]);
+}
+
+/** Selects the pipelines of the matching nodes: first those with problems, then the busy ones. */
+export function select(graph: Graph, search: string, limit: number): Graph {
+  const lineage = lineages(graph.edges);
+  const busy = new Set(graph.edges.filter((edge) => edge.active).map((edge) => edge.to));
+  const read = new Set(graph.edges.map((edge) => edge.from));
+  const priority = ({ id, problems }: FlowNode) => (problems.length ? 0 : busy.has(id) ? 1 : read.has(id) ? 2 : 3);
+  const matches = graph.nodes
+    .filter((node) => node.kind !== "producers" && node.name.toLowerCase().includes(search.toLowerCase()))
+    .sort((a, b) => priority(a) - priority(b));
+  const shown = new Set<string>();
+  for (const match of matches) {
+    if (shown.size === limit) break;
+    for (const id of lineage(match.id)) if (shown.size < limit) shown.add(id);
+  }
+  return {
+    nodes: graph.nodes.filter((node) => shown.has(node.id)),
+    edges: graph.edges.filter((edge) => shown.has(edge.from) && shown.has(edge.to)),
+  };
+}

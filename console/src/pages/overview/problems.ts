@@ -1,0 +1,62 @@
+// The rules for what needs attention.
+import type { Application } from "../../gen/runnel/v1/sql_pb";
+import type { StreamTraffic } from "../../gen/runnel/v1/traffic_pb";
+import { fmt } from "../../ui";
+import { sentence } from "../cluster/diagnosis";
+import type { DeliveryState, Lag } from "./data";
+import type { Problem } from "./graph";
+
+const HOT_LOAD = 0.8;
+const BEHIND_MS = 60_000;
+const RECENT_MS = 15 * 60_000;
+const LONGEST_BUFFER_SECONDS = 900;
+
+const warn = (text: string, remedy: string): Problem => ({ tone: "warn", text, remedy: sentence(remedy) });
+const bad = (text: string, remedy: string): Problem => ({ ...warn(text, remedy), tone: "bad" });
+const behind = (ms: number) => `is ${fmt.duration(ms)} behind`;
+
+export function trafficProblems(traffic: StreamTraffic | undefined, quotas: boolean): Problem[] {
+  if (!traffic?.rates) return [];
+  const problems: Problem[] = [];
+  const reshard = "Add shards, or spread the records over more partition keys.";
+  if (traffic.rates.writeThrottled > 0) {
+    problems.push(warn("is throttling writes", reshard));
+  } else if (quotas && traffic.peakWriteLoad >= HOT_LOAD) {
+    problems.push(warn(`has a shard at ${fmt.percent(traffic.peakWriteLoad)} of its quota`, reshard));
+  }
+  if (traffic.rates.readThrottled > 0) {
+    problems.push(warn("is throttling reads", "Poll less often, or use enhanced fan-out."));
+  }
+  return problems;
+}
+
+export function applicationProblems({ stopReason, activity }: Application): Problem[] {
+  if (!activity) return stopReason ? [bad("has stopped", stopReason)] : [];
+  const problems = activity.problems.map((problem) => warn("is delayed", problem));
+  const lag = Number(activity.progress?.lagMs ?? 0);
+  if (!problems.length && lag > BEHIND_MS) problems.push(warn(behind(lag), "If the lag grows, simplify the query."));
+  if (activity.errorRowsPerSecond > 0) problems.push(warn("is rejecting rows", "Its error_stream says why."));
+  return problems;
+}
+
+export function deliveryProblems({ delivery, lag, failure, deadLetterMs }: DeliveryState): Problem[] {
+  if (delivery.paused) return [warn("is paused", "Records wait until you resume it or they expire.")];
+  if (failure) return [bad("cannot deliver", failure)];
+  if (lag && lag.ms > 1000 * (delivery.bucket?.bufferSeconds ?? LONGEST_BUFFER_SECONDS) + BEHIND_MS) {
+    return [warn(behind(lag.ms), "Check that its destination accepts records.")];
+  }
+  if (deadLetterMs && Date.now() - deadLetterMs < RECENT_MS) {
+    return [warn("has dead-lettered records", "Read why they failed, then retry them.")];
+  }
+  return [];
+}
+
+export function groupProblems(members: number, lag: Lag | undefined): Problem[] {
+  if (!lag || lag.ms <= BEHIND_MS) return [];
+  const remedy = members ? "Add members, or look for one that is stuck." : "It has no members. Start a consumer.";
+  return [warn(behind(lag.ms), remedy)];
+}
+
+export function captureProblems(problems: string): Problem[] {
+  return problems ? [warn("cannot send its changes", problems)] : [];
+}
