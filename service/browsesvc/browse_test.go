@@ -229,7 +229,7 @@ func TestReadsAreAuditedButNotCountedAsConsumption(t *testing.T) {
 		t.Errorf("the audit log is %s", log)
 	}
 	for _, s := range n.Broker().ShardStats() {
-		if s.RecordsOut != 0 {
+		if s.OutRecords != 0 {
 			t.Errorf("browsing changed a shard's statistics: %+v", s)
 		}
 	}
