@@ -11,7 +11,7 @@ export interface Session {
   /** The account and region of resources that have plain names. */
   homeAccount: string;
   region: string;
-  nodeId: number;
+  nodeId: string;
   user?: string;
   accessKeyId?: string;
 }
