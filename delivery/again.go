@@ -85,6 +85,23 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	return out, route.Failures.Remove(ctx, object)
 }
 
+// ErrorOutput returns the error output that DeliverAgain reads, and the name of its bucket.
+func (e *Engine) ErrorOutput(ctx context.Context, name string, version int) (_ *setaside.Output, bucket string, _ error) {
+	p, err := e.await(ctx, name, version)
+	if err != nil {
+		return nil, "", err
+	}
+	s := p.stream.Load()
+	route, err := p.route(s.Version)
+	if err != nil {
+		return nil, "", err
+	}
+	if route.Failures == nil {
+		return nil, "", stream.Errorf(stream.CodeInvalidArgument, "only delivery streams in the cluster's own account can read their error output; open its objects in the bucket instead")
+	}
+	return route.Failures.SharedWith(e.namesake(s)), s.Definition.Aside().Bucket, nil
+}
+
 // namesake returns the full name of a delivery stream in another region or account that has the
 // name and the error bucket of s, or "" if there is none.
 func (e *Engine) namesake(s *Stream) string {

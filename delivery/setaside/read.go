@@ -1,12 +1,14 @@
 package setaside
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -72,19 +74,36 @@ func (o *Output) archive() (destination.Archive, error) {
 
 // Records are those of an object. They are read anew each time, one after the other.
 func (o *Output) Records(ctx context.Context, name string) destination.Records {
+	return recordsOf(o.Letters(ctx, name))
+}
+
+// Letter is a dead-lettered record with the reason for its failure.
+type Letter struct {
+	destination.Record
+	Code, Message string
+}
+
+func recordsOf(letters iter.Seq2[Letter, error]) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
+		letters(func(l Letter, err error) bool { return yield(l.Record, err) })
+	}
+}
+
+// Letters is Records with the reasons.
+func (o *Output) Letters(ctx context.Context, name string) iter.Seq2[Letter, error] {
+	return func(yield func(Letter, error) bool) {
 		a, err := o.archive()
 		if err != nil {
-			yield(destination.Record{}, err)
+			yield(Letter{}, err)
 			return
 		}
 		in, err := a.Open(ctx, name)
 		if err != nil {
-			yield(destination.Record{}, err)
+			yield(Letter{}, err)
 			return
 		}
 		defer in.Close()
-		for r, err := range read(in, o) {
+		for r, err := range readLetters(in, o) {
 			if err != nil {
 				err = fmt.Errorf("%s: %w", name, err)
 			}
@@ -119,8 +138,20 @@ var (
 func Read(in io.Reader) destination.Records { return read(in, nil) }
 
 // read is Read, but a line of another owner is an error unless owner is nil.
-func read(in io.Reader, owner *Output) destination.Records {
-	return func(yield func(destination.Record, error) bool) {
+func read(in io.Reader, owner *Output) destination.Records { return recordsOf(readLetters(in, owner)) }
+
+// reason is a string that accepts any JSON value, because a retry must not fail on a member that it does not use.
+type reason string
+
+func (r *reason) UnmarshalJSON(value []byte) error {
+	if json.Unmarshal(value, (*string)(r)) != nil {
+		*r = reason(value)
+	}
+	return nil
+}
+
+func readLetters(in io.Reader, owner *Output) iter.Seq2[Letter, error] {
+	return func(yield func(Letter, error) bool) {
 		limited := &io.LimitedReader{R: in}
 		documents := json.NewDecoder(limited)
 		for n, read := 1, int64(0); ; n++ {
@@ -134,6 +165,11 @@ func read(in io.Reader, owner *Output) destination.Records {
 				ArrivedMs int64  `json:"arrivalTimestamp"`
 				Unopened  bool   `json:"producerEncoded"`
 				Owner
+
+				Code        reason `json:"errorCode"`
+				Message     reason `json:"errorMessage"`
+				LastCode    reason `json:"lastErrorCode"`
+				LastMessage reason `json:"lastErrorMessage"`
 			}
 			err := documents.Decode(&d)
 			read += allowed - limited.N
@@ -154,7 +190,8 @@ func read(in io.Reader, owner *Output) destination.Records {
 			if err != nil {
 				err = fmt.Errorf("cannot read line %d as a dead-lettered record: %w", n, err)
 			}
-			if !yield(r, err) || err != nil {
+			letter := Letter{r, string(cmp.Or(d.Code, d.LastCode)), string(cmp.Or(d.Message, d.LastMessage))}
+			if !yield(letter, err) || err != nil {
 				return
 			}
 		}

@@ -102,6 +102,7 @@ func (s *Service) Register(r *service.Registry) error {
 			count(firehose.UsageOf("PutDelivery", name, records, results))
 		},
 	})
+	s.registerStatus(r)
 	if s.cfg.Buckets == nil {
 		return nil
 	}
