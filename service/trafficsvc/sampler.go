@@ -107,14 +107,15 @@ func (s *sampler) read() []stream.ShardStats {
 			if s.age(st.ID) > now.Sub(s.readAt) {
 				continue // the replica has moved here, and its counters include the shard's past
 			}
-			before.leads = true
+			before.leads = st.Leads
 		}
 		var grown amounts
 		for i, n := range counters {
 			grown[i] = n - min(n, before.counters[i]) // a rebuilt replica counts from 0 again
 		}
-		// Every replica counts writes, and a follower that catches up counts them late.
-		if !st.Leads || !before.leads {
+		// Every replica counts writes. Only the one that led at the interval's start reports them: it had
+		// no backlog to catch up on, and it keeps counting after a handover.
+		if !before.leads {
 			grown[inRecords], grown[inBytes] = 0, 0
 		}
 		if grown != (amounts{}) {

@@ -28,6 +28,8 @@ func TestSampler(t *testing.T) {
 			before: stats{{}}, after: stats{{InRecords: 2, InBytes: 2, OutRecords: 2, IteratorAgeMs: 7}},
 			want: []shardRates{{PerSecond: perSecond{outRecords: 1}}},
 		},
+		"handed over":           {before: stats{{Leads: true}}, after: stats{{InRecords: 8}}, want: []shardRates{{PerSecond: perSecond{4}}}},
+		"follower of new shard": {after: stats{{InRecords: 8}}, age: time.Second},
 		"new shard":             {after: stats{{Leads: true, InRecords: 8}}, age: time.Second, want: []shardRates{{PerSecond: perSecond{4}}}},
 		"idle":                  {before: stats{{Leads: true, InRecords: 5}}, after: stats{{Leads: true, InRecords: 5}}},
 		"caught up and elected": {before: stats{{}}, after: stats{{Leads: true, InRecords: 1e9}}},
