@@ -43,7 +43,11 @@ export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
         query.data &&
         !gone && (
           <>
-            {!delivery && <Button onClick={remove}>Delete group</Button>}
+            {!delivery && (
+              <Button variant="danger" onClick={remove}>
+                Delete group
+              </Button>
+            )}
             <Button variant="primary" onClick={() => setResetting({})}>
               Reset group
             </Button>

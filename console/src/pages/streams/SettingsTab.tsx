@@ -3,7 +3,7 @@ import type { TabProps } from ".";
 import { plainName } from "../../api";
 import { navigate } from "../../app/router";
 import { RecordDistribution } from "../../gen/runnel/v1/stream_pb";
-import { Button, Card, confirm, CopyButton, Facts, fmt, toast } from "../../ui";
+import { Button, Card, CodeBlock, confirm, Facts, fmt, toast } from "../../ui";
 import { isActive, isOnDemand, modeName, retention, streams } from "./data";
 import { ModeDialog, RecordSizeDialog, ReshardDialog, RetentionDialog } from "./streamDialogs";
 import { Tags } from "./Tags";
@@ -54,18 +54,20 @@ export function SettingsTab({ stream, onChange }: TabProps) {
             ))}
           </dl>
         </Card>
-        <Card title="Details" actions={<CopyButton text={stream.arn} label="Copy ARN" />}>
-          <Facts
-            items={[
-              ["ARN", <span class="mono">{stream.arn}</span>],
-              ["Created", fmt.dateTime(Number(stream.createdMs))],
-              [
-                "Distribution",
-                stream.distribution === RecordDistribution.AUTO ? "Even, without ordering" : "By partition key",
-              ],
-              ["Warm throughput", stream.warmMibps ? `${fmt.number(stream.warmMibps)} MiB/s` : "None"],
-            ]}
-          />
+        <Card title="Details">
+          <div class="stack">
+            <CodeBlock text={stream.arn} />
+            <Facts
+              items={[
+                ["Created", fmt.dateTime(Number(stream.createdMs))],
+                [
+                  "Distribution",
+                  stream.distribution === RecordDistribution.AUTO ? "Even, without ordering" : "By partition key",
+                ],
+                ["Warm throughput", stream.warmMibps ? `${fmt.number(stream.warmMibps)} MiB/s` : "None"],
+              ]}
+            />
+          </div>
         </Card>
       </div>
       <Tags arn={stream.arn} />

@@ -33,7 +33,7 @@ export function ShardDialog({
   const name = plainName(stream.name);
   const children = shards.filter((s) => parentsOf(s).includes(shard.id)).map((s) => s.id);
   const list = (ids: string[]) => (ids.length ? <span class="mono">{ids.join(", ")}</span> : "None");
-  const flow = (records = 0, bytes = 0) => `${fmt.rate(records)} · ${fmt.byteRate(bytes)}`;
+  const flow = (records = 0, bytes = 0) => `${fmt.compact(records)} records/s, ${fmt.byteRate(bytes)}`;
   return (
     <Dialog
       wide
@@ -116,7 +116,7 @@ function MergeDialog({ stream, shard, adjacent, onChange, onClose }: ChangeProps
 
   async function merge() {
     await streams.mergeShards({ stream: stream.name, shard: shard.id, adjacentShard: other });
-    toast(`Merged ${shard.id} and ${other}`);
+    toast("Merged the shards");
     onChange();
   }
 

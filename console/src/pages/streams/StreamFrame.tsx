@@ -39,7 +39,14 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
     <Page
       title={name}
       crumbs={crumbs}
-      actions={actions}
+      actions={
+        <>
+          <Button icon="sql" to={path(["sql", "~query"], { source: `stream/${name}` })}>
+            Query with SQL
+          </Button>
+          {actions}
+        </>
+      }
       badge={stream && <StatusBadge status={StreamStatus[stream.status]} />}
       description={
         stream

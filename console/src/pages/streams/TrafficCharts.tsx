@@ -51,6 +51,7 @@ export function TrafficCharts({ stream, latest }: { stream: Stream; latest?: Get
 function Charts({ points }: { points: Point[] }) {
   const times = points.map((point) => point.time);
   const line = (label: string, metric: Metric) => ({ label, values: points.map((point) => point[metric] ?? 0) });
+  const throttled = { ...line("Throttled", "writeThrottled"), tone: "bad" as const };
   return (
     <div class="columns">
       <Chart
@@ -61,7 +62,7 @@ function Charts({ points }: { points: Point[] }) {
         series={[
           line("Records in", "inRecords"),
           line("Records out", "outRecords"),
-          { ...line("Throttled", "writeThrottled"), tone: "bad" },
+          ...(points.some((point) => point.writeThrottled) ? [throttled] : []),
         ]}
       />
       <Chart
