@@ -1,5 +1,5 @@
 import type { DescService } from "@bufbuild/protobuf";
-import { Code, ConnectError, createClient, type Client, type Interceptor } from "@connectrpc/connect";
+import { createClient, type Client, type Interceptor } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { base } from "../app/router";
 import { responseError } from "./errors";
@@ -12,7 +12,7 @@ const inSession: Interceptor = (next) => async (call) => {
   try {
     return await next(call);
   } catch (error) {
-    if (ConnectError.from(error).code === Code.Unauthenticated) recheckSession();
+    recheckSession(error);
     throw error;
   }
 };
@@ -48,7 +48,10 @@ export async function aws<T = unknown>(
     body: JSON.stringify(body),
     signal,
   });
-  if (response.status === 401) recheckSession();
-  if (!response.ok) throw await responseError(response);
+  if (!response.ok) {
+    const error = await responseError(response);
+    recheckSession(error);
+    throw error;
+  }
   return JSON.parse((await response.text()) || "{}") as T;
 }

@@ -1,4 +1,3 @@
-import { Code, ConnectError } from "@connectrpc/connect";
 import { useCallback, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Store, useStore } from "../app/store";
 import { isDenied, isTransient } from "./errors";
@@ -132,7 +131,7 @@ export function useStream<T>(
         if (!abort.signal.aborted) state.set({ status: "ended" });
       } catch (error) {
         if (abort.signal.aborted) return;
-        if (ConnectError.from(error).code === Code.Unauthenticated) recheckSession();
+        recheckSession(error);
         if (performance.now() - started > 5000) failures = 0;
         const retry = latest.current.reconnect && isTransient(error);
         state.set({ status: retry ? "reconnecting" : "failed", error: toError(error) });

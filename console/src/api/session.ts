@@ -1,6 +1,7 @@
+import { Code, ConnectError } from "@connectrpc/connect";
 import { base } from "../app/router";
 import { Store } from "../app/store";
-import { responseError } from "./errors";
+import { AwsError, isDenied, responseError } from "./errors";
 import { request } from "./http";
 
 export interface Session {
@@ -26,7 +27,18 @@ async function call(method: string) {
 }
 
 export const loadSession = () => call("GET");
-export const signOut = () => call("DELETE");
 
-/** Shows the sign-in page if the session has ended. If the check fails, the next rejected call repeats it. */
-export const recheckSession = () => void loadSession().catch(() => {});
+export async function signOut() {
+  await call("DELETE");
+  sessionStorage.clear(); // Pages keep the user's drafts there.
+}
+
+/** Shows the sign-in page if a call failed because the session has ended. */
+export function recheckSession(error: unknown) {
+  const unauthenticated =
+    error instanceof AwsError ? error.status === 401 : ConnectError.from(error).code === Code.Unauthenticated;
+  // A call is denied when its key is disabled while it runs.
+  if (unauthenticated || (isDenied(error) && session.value?.auth === "strict")) {
+    loadSession().catch(() => {}); // The next rejected call repeats the check.
+  }
+}

@@ -8,7 +8,7 @@ import type { Tone } from "./indicators";
 
 export interface Series {
   label: string;
-  /** One value for each time; null leaves a gap. */
+  /** One value for each time; null leaves a gap, and the line continues across undefined. */
   values: readonly (number | null | undefined)[];
   tone?: Tone;
 }

@@ -77,6 +77,7 @@ export function FormDialog({ submit, danger, disabled, onSubmit, children, ...mo
     <Modal {...modal}>
       <form
         ref={form}
+        onInput={() => action.error && action.reset()}
         onSubmit={(event) => {
           event.preventDefault();
           event.stopPropagation();

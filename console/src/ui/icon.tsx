@@ -53,14 +53,13 @@ export function Icon({ name, size = 16 }: { name: IconName; size?: number }) {
   );
 }
 
-/** The mark, three channels that bend into an r, and the name. */
+/** The mark, the two banks of a small stream, and the name. */
 export function Logo() {
   return (
     <span class="logo">
-      <svg class="icon" width="22" height="22" viewBox="4 4 21 21" aria-hidden="true">
-        <path d="M7 22v-4A11 11 0 0 1 18 7h4" />
-        <path d="M12 22v-4a6 6 0 0 1 6-6h4" opacity="0.7" />
-        <path d="M17 22v-3a2 2 0 0 1 2-2" opacity="0.4" />
+      <svg width="24" height="24" viewBox="0 0 28 28" aria-hidden="true">
+        <rect width="28" height="28" rx="7" fill="var(--accent)" />
+        <path class="icon" d="M5.5 15c9 0 6-7.5 17-7.5M5.5 20.5c11 0 8-7.5 17-7.5" />
       </svg>
       Runnel
     </span>

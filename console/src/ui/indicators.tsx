@@ -53,12 +53,15 @@ export function Stat({
   hint?: ComponentChildren;
   tone?: Tone;
 }) {
+  // The unit of a formatted figure, such as "4 KiB/s", is set like one that is given separately.
+  const parts = typeof value === "string" && !unit ? /^([\d.,]+[KMB]?)([ /%]\D*)$/.exec(value) : null;
+  const suffix = parts?.[2] ?? (unit && ` ${unit}`);
   return (
     <div class="stat">
       <dt>{label}</dt>
       <dd class="stat-value" data-tone={tone}>
-        {value}
-        {unit && <small> {unit}</small>}
+        {parts?.[1] ?? value}
+        {suffix && <small>{suffix}</small>}
       </dd>
       {hint && <dd class="stat-hint">{hint}</dd>}
     </div>
