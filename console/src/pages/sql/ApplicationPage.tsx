@@ -87,7 +87,7 @@ function useEdits(polled: Application) {
       const { application = polled } = await sql.updateApplication({
         application: polled.name,
         version,
-        definition: await asApplication(definition),
+        definition: await asApplication(definition, polled.status !== "READY"),
       });
       setWritten(application);
       // Keep what was typed while the call ran.
@@ -259,7 +259,7 @@ function Activity({ activity: a }: { activity?: ApplicationActivity }) {
       <Stat
         label="State"
         value={show(a?.progress?.stateBytes, fmt.bytes)}
-        hint={a ? `on node ${a.node}` : "waiting for a node"}
+        hint={a?.node ? `on ${a.node}` : "in windows and joins"}
       />
     </Stats>
   );

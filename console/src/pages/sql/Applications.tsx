@@ -2,7 +2,8 @@ import { plainName, useQuery } from "../../api";
 import { Link, links, useParam } from "../../app/router";
 import type { Application, ApplicationActivity } from "../../gen/runnel/v1/sql_pb";
 import { Badge, Button, Card, Empty, fmt, Loaded, Page, SearchInput, StatusBadge, Table } from "../../ui";
-import { ResourceLink } from "./resources";
+import { draftIds } from "./draft";
+import { idOf, nameOf, queryLink, ResourceLink, resourceOf } from "./resources";
 import { queryPath, sql } from "./service";
 
 async function listApplications(signal: AbortSignal) {
@@ -40,6 +41,21 @@ function Outputs({ application }: { application: Application }) {
   );
 }
 
+function UnsavedQueries() {
+  const sources = draftIds().flatMap((id) => resourceOf(id) ?? []);
+  if (sources.length === 0) return null;
+  return (
+    <div class="toolbar">
+      <span class="muted">Continue an unsaved query</span>
+      {sources.map((source) => (
+        <Button key={idOf(source)} small icon="edit" to={queryLink(source)}>
+          {nameOf(source)}
+        </Button>
+      ))}
+    </div>
+  );
+}
+
 export function Applications() {
   const query = useQuery(listApplications, [], { every: 3000 });
   const [search, setSearch] = useParam("q", "");
@@ -53,6 +69,7 @@ export function Applications() {
         </Button>
       }
     >
+      <UnsavedQueries />
       <Loaded query={query}>
         {(all) =>
           all.length === 0 ? (

@@ -1,4 +1,10 @@
-import { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap } from "@codemirror/autocomplete";
+import {
+  acceptCompletion,
+  autocompletion,
+  closeBrackets,
+  closeBracketsKeymap,
+  insertBracket,
+} from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, isolateHistory } from "@codemirror/commands";
 import { SQLDialect } from "@codemirror/lang-sql";
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
@@ -43,7 +49,7 @@ const theme = EditorView.theme({
   "&.cm-focused": { outline: "1px solid var(--accent)", outlineOffset: "-1px" },
   ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.6" },
   ".cm-content": { padding: "12px 0", caretColor: "var(--text)" },
-  ".cm-gutters": { background: "none", border: "none", color: "var(--muted)" },
+  ".cm-gutters": { background: "var(--canvas)", border: "none", color: "var(--muted)" },
   ".cm-lineNumbers .cm-gutterElement": { minWidth: "40px", paddingRight: "10px" },
   ".cm-placeholder": { color: "var(--muted)" },
   "&.cm-focused .cm-matchingBracket": { background: "var(--accent-soft)" },
@@ -61,6 +67,20 @@ const theme = EditorView.theme({
   ".cm-completionMatchedText": { color: "var(--accent)", textDecoration: "none" },
   ".cm-lintRange-error": { background: "var(--bad-soft)", textDecoration: "underline wavy var(--bad)" },
   ".cm-diagnostic-error": { borderLeftColor: "var(--bad)", maxWidth: "60ch" },
+});
+
+// When Chromium replaces highlighted text, it keeps the colour in a style attribute, which the content
+// security policy forbids. So the editor replaces selections itself.
+const typeOverSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    const { state } = view;
+    if (inputType !== "insertText" || !data || state.selection.main.empty) return false;
+    view.dispatch(
+      insertBracket(state, data) ??
+        state.update(state.replaceSelection(data), { userEvent: "input.type", scrollIntoView: true }),
+    );
+    return true;
+  },
 });
 
 /** Converts the server's inclusive positions, in code points, to the editor's UTF-16 offsets. */
@@ -91,7 +111,7 @@ export function Editor(props: Props) {
       extensions: [
         EditorView.cspNonce.of(document.querySelector<HTMLMetaElement>('meta[name="csp-nonce"]')?.content ?? ""),
         EditorView.contentAttributes.of({ "aria-label": "SQL", tabindex: "0" }),
-        EditorView.lineWrapping,
+        typeOverSelection,
         theme,
         language.of([]),
         syntaxHighlighting(highlighting),

@@ -10,7 +10,7 @@ import {
 } from "../../gen/runnel/v1/sql_pb";
 import { Button, Field, FormDialog, Input } from "../../ui";
 import type { Change } from "./draft";
-import { ResourceField, ResourceLink, useResources } from "./resources";
+import { nameOf, ResourceField, ResourceLink, useResources } from "./resources";
 import { Sample } from "./Sample";
 import { SchemaEditor } from "./SchemaEditor";
 import { inputStream, validate } from "./service";
@@ -18,14 +18,16 @@ import { quote } from "./templates";
 
 interface Props {
   definition: SqlDefinition;
+  /** A query is identified by its source, so only an application can change it. */
+  fixedSource: boolean;
   onChange: Change;
 }
 
 /** The source and the reference table, with their columns. */
-export function Inputs({ definition, onChange, onInsert }: Props & { onInsert: (text: string) => void }) {
+export function Inputs({ definition, fixedSource, onChange, onInsert }: Props & { onInsert: (text: string) => void }) {
   const { input, reference } = definition;
   const [editing, setEditing] = useParam("edit", "");
-  const dialog = { definition, onChange, onClose: () => setEditing("") };
+  const dialog = { definition, fixedSource, onChange, onClose: () => setEditing("") };
   return (
     <>
       <section>
@@ -86,9 +88,11 @@ function Columns({ name, schema, onInsert }: { name: string; schema?: SqlSchema;
   );
 }
 
-function SourceDialog({ definition, onChange, onClose }: Props & { onClose: () => void }) {
+function SourceDialog({ definition, fixedSource, onChange, onClose }: Props & { onClose: () => void }) {
   const resources = useResources();
   const [input, setInput] = useState(create(SqlInputSchema, definition.input));
+  // The sample calls the function, so a name counts only once it is complete.
+  const [preprocessor, setPreprocessor] = useState(input.preprocessor);
   const complete = !!input.source && !!input.schema?.columns.length;
   const apply = async () => {
     const checked = await validate({ ...definition, input, code: "", outputs: [] });
@@ -98,17 +102,24 @@ function SourceDialog({ definition, onChange, onClose }: Props & { onClose: () =
   return (
     <FormDialog wide title="Source and schema" submit="Apply" disabled={!complete} onSubmit={apply} onClose={onClose}>
       <div class="sql-fields">
-        <ResourceField
-          label="Source"
-          resources={resources}
-          value={input.source}
-          onChange={(source) => setInput({ ...input, source })}
-        />
+        {fixedSource ? (
+          <Field label="Source">
+            <Input disabled value={nameOf(input.source)} />
+          </Field>
+        ) : (
+          <ResourceField
+            label="Source"
+            resources={resources}
+            value={input.source}
+            onChange={(source) => setInput({ ...input, source })}
+          />
+        )}
         <Field label="Preprocessor function">
           <Input
             placeholder="Optional"
-            value={input.preprocessor}
-            onValue={(preprocessor) => setInput({ ...input, preprocessor })}
+            value={preprocessor}
+            onValue={setPreprocessor}
+            onChange={() => setInput({ ...input, preprocessor })}
           />
         </Field>
       </div>

@@ -19,6 +19,7 @@ interface Props {
   definition: SqlDefinition;
   streams: SqlStream[];
   main?: string;
+  saved?: boolean;
   onChange: Change;
 }
 
@@ -58,6 +59,9 @@ export function Outputs(props: Props) {
             />
           </div>
         ))}
+        {outputs.length > 0 && !props.saved && (
+          <p class="muted">Nothing is written until you save this as an application and start it.</p>
+        )}
       </section>
       {connecting && <OutputDialog {...props} onClose={() => setConnecting(false)} />}
     </>
@@ -112,7 +116,7 @@ function OutputDialog({
           />
         </Field>
       </div>
-      <p class="muted sql-prose">
+      <p class="muted ">
         You can first create a <Link to="/streams">stream</Link>, or a <Link to="/delivery">delivery stream</Link> that
         writes to a bucket. This browser tab keeps your changes until you come back.
       </p>

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { useEffect, useState } from "preact/hooks";
 import { fullName, useQuery } from "../../api";
-import { links, navigate, path, useParam } from "../../app/router";
+import { links, navigate, useParam } from "../../app/router";
 import {
   ApplicationSchema,
   SqlRowtime,
@@ -9,10 +9,10 @@ import {
   type SqlResource,
   type SqlSchema,
 } from "../../gen/runnel/v1/sql_pb";
-import { Button, Card, Empty, ErrorNotice, Field, FormDialog, Input, Loading, Page } from "../../ui";
+import { Button, Card, confirm, Empty, ErrorNotice, Field, FormDialog, Input, Loading, Page } from "../../ui";
 import { useDraft } from "./draft";
 import { SettingsFields } from "./lifecycle";
-import { idOf, nameOf, ResourceField, resourceOf, useResources } from "./resources";
+import { idOf, nameOf, queryLink, ResourceField, resourceOf, useResources } from "./resources";
 import { asApplication, discover, inputStream, queryPath, sql } from "./service";
 import { selectAll } from "./templates";
 import { Workbench } from "./Workbench";
@@ -28,7 +28,7 @@ export function QueryPage() {
 function ChooseSource() {
   const resources = useResources();
   const [typed, setTyped] = useState<SqlResource>();
-  const open = (source?: SqlResource) => source && navigate(path(["sql", "~query"], { source: idOf(source) }));
+  const open = (source?: SqlResource) => source && navigate(queryLink(source));
   return (
     <Page title="New query" crumbs={crumbs}>
       <Card>
@@ -73,6 +73,18 @@ function Query({ source }: { source: SqlResource }) {
   const [, setEditing] = useParam("edit", "");
   const [saving, setSaving] = useState(false);
   const definition = draft?.definition;
+  const discard = async () => {
+    if (
+      !(await confirm({
+        title: "Discard this query?",
+        body: "Its code, schema and outputs are not saved.",
+        action: "Discard",
+      }))
+    )
+      return;
+    navigate("/sql");
+    setDraft(undefined);
+  };
   const begin = (schema?: SqlSchema) => {
     setDraft(
       create(ApplicationSchema, {
@@ -83,13 +95,12 @@ function Query({ source }: { source: SqlResource }) {
   };
   return (
     <Page
-      title={`Query ${nameOf(definition?.input?.source ?? source)}`}
+      title={`Query ${nameOf(source)}`}
       crumbs={crumbs}
       actions={
         <>
-          <Button variant="ghost" to={queryPath}>
-            New query
-          </Button>
+          {definition && <Button variant="ghost" icon="trash" label="Discard query" onClick={discard} />}
+          <Button to={queryPath}>Query another source</Button>
           <Button disabled={!definition?.input?.schema} onClick={() => setSaving(true)}>
             Save as application
           </Button>

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../../api";
 import {
   SqlColumnSchema,
@@ -15,6 +16,27 @@ const types = ["VARCHAR(1024)", "INTEGER", "BIGINT", "DECIMAL(18,2)", "DOUBLE", 
 // A text box cannot hold line breaks or be given a tab.
 const escape = (text: string) => text.replaceAll("\n", "\\n").replaceAll("\r", "\\r").replaceAll("\t", "\\t");
 const unescape = (text: string) => text.replaceAll("\\n", "\n").replaceAll("\\r", "\r").replaceAll("\\t", "\t");
+
+const otherType = "Other…";
+
+function TypeSelect(props: { label: string; value: string; onValue: (type: string) => void }) {
+  const [typing, setTyping] = useState(false);
+  const cell = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => cell.current?.querySelector("input")?.select(), [typing]);
+  return (
+    <div ref={cell}>
+      {typing ? (
+        <Input mono required {...props} />
+      ) : (
+        <Select
+          {...props}
+          options={[...new Set([...types, props.value]), otherType]}
+          onValue={(type) => (type === otherType ? setTyping(true) : props.onValue(type))}
+        />
+      )}
+    </div>
+  );
+}
 
 interface Props {
   schema?: SqlSchema;
@@ -97,10 +119,7 @@ export function SchemaEditor({
                   />
                 </td>
                 <td>
-                  <Input
-                    mono
-                    required
-                    list="sql-types"
+                  <TypeSelect
                     label={`Type of column ${i + 1}`}
                     value={c.type}
                     onValue={(type) => setColumn(i, { type })}
@@ -130,13 +149,13 @@ export function SchemaEditor({
           </tbody>
         </table>
       )}
-      <datalist id="sql-types">
-        {types.map((type) => (
-          <option key={type} value={type} />
-        ))}
-      </datalist>
+
       <div class="row">
-        <Button small icon="plus" onClick={() => set({ columns: [...columns, create(SqlColumnSchema)] })}>
+        <Button
+          small
+          icon="plus"
+          onClick={() => set({ columns: [...columns, create(SqlColumnSchema, { type: types[0] })] })}
+        >
           Add column
         </Button>
         <Button small icon="refresh" disabled={!origin} busy={discovery.busy} onClick={() => void discovery.run()}>

@@ -68,8 +68,19 @@ export function Workbench({ definition, onChange, saved, live }: Props) {
         <Card flush>
           <div class="sql-panes">
             <div class="sql-side">
-              <Inputs definition={definition} onChange={onChange} onInsert={(text) => editor.current?.insert(text)} />
-              <Outputs definition={definition} streams={check.streams} main={check.main} onChange={onChange} />
+              <Inputs
+                fixedSource={!saved}
+                definition={definition}
+                onChange={onChange}
+                onInsert={(text) => editor.current?.insert(text)}
+              />
+              <Outputs
+                saved={saved}
+                definition={definition}
+                streams={check.streams}
+                main={check.main}
+                onChange={onChange}
+              />
             </div>
             <div class="sql-editor">
               <div class="sql-bar">

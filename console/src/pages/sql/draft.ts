@@ -6,12 +6,26 @@ import { ApplicationSchema, type Application, type SqlDefinition } from "../../g
 
 export type Change = (changes: Partial<SqlDefinition>) => void;
 
+const prefix = () => `runnel.sql/${account()}/${session.value?.user ?? ""}/${region()}/`;
+
+/** Returns the IDs of the user's drafts in this region. */
+export function draftIds() {
+  try {
+    return Object.keys(sessionStorage)
+      .filter((key) => key.startsWith(prefix()))
+      .map((key) => key.slice(prefix().length))
+      .sort();
+  } catch {
+    return [];
+  }
+}
+
 /**
  * Holds unsaved changes, with the version from which they began. They last as long as the browser
  * tab, so the user can leave to create a destination and come back.
  */
 export function useDraft(id: string) {
-  const key = `runnel.sql/${account()}/${session.value?.user ?? ""}/${region()}/${id}`;
+  const key = prefix() + id;
   const [draft, setDraft] = useState<Application | undefined>(() => {
     try {
       return fromJsonString(ApplicationSchema, sessionStorage.getItem(key) ?? "");

@@ -6,6 +6,7 @@ import { DeliveryService } from "../../gen/runnel/v1/delivery_pb";
 import { SqlResourceSchema, type SqlResource } from "../../gen/runnel/v1/sql_pb";
 import { StreamService } from "../../gen/runnel/v1/stream_pb";
 import { Field, Input, Select } from "../../ui";
+import { queryPath } from "./service";
 
 const kinds = { stream: "Stream", deliveryStream: "Delivery stream", function: "Function" };
 type Kind = keyof typeof kinds;
@@ -24,6 +25,8 @@ export function resourceOf(id: string) {
   const [, kind, value] = /^(stream|deliveryStream|function)\/(.+)$/.exec(id) ?? [];
   return value ? create(SqlResourceSchema, { kind: { case: kind as Kind, value } }) : undefined;
 }
+
+export const queryLink = (source: SqlResource) => `${queryPath}?${new URLSearchParams({ source: idOf(source) })}`;
 
 export function ResourceLink({ resource }: { resource?: SqlResource }) {
   const name = nameOf(resource);

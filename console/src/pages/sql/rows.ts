@@ -76,7 +76,7 @@ export function pivot(columns: SqlColumn[], rows: Row[], axes: Axes) {
   const drawn = [...lines]
     .sort(([, a], [, b]) => b.size - a.size)
     .slice(0, maxSeries)
-    .sort(([a], [b]) => a.localeCompare(b));
+    .sort(([a], [b]) => (axes.split < 0 ? 0 : a.localeCompare(b)));
   const times = [...new Set(drawn.flatMap(([, points]) => [...points.keys()]))].sort((a, b) => a - b);
   // A line continues across undefined, whereas null would break it.
   const series = drawn.map(([label, points]) => ({

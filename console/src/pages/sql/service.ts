@@ -41,9 +41,13 @@ export async function validate(definition: SqlDefinition, signal?: AbortSignal) 
   }
 }
 
-/** Turns a single query into the stream and pump that an application needs. */
-export async function asApplication(definition: SqlDefinition): Promise<SqlDefinition> {
-  return { ...definition, code: (await validate(definition))?.applicationCode || definition.code };
+/** Turns a single query into the stream and pump that an application needs. Only a stopped application may have errors. */
+export async function asApplication(definition: SqlDefinition, running = false): Promise<SqlDefinition> {
+  const checked = await validate(definition);
+  const error = checked?.errors[0];
+  if (error && running)
+    throw new Error(`Not saved, because the application is running and the code has an error. ${describeError(error)}`);
+  return { ...definition, code: checked?.applicationCode || definition.code };
 }
 
 export const describeError = (e: SqlDiagnostic) =>

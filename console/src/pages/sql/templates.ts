@@ -157,7 +157,7 @@ export const templates: Template[] = [
   },
   {
     title: "Split a text field",
-    description: "Turns delimited text into typed columns, and formats the record's timestamp if it has one.",
+    description: "Turns delimited text into typed columns, and formats the timestamp.",
     roles: ["text"],
     write: splitField,
   },
