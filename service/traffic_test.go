@@ -135,6 +135,9 @@ func TestLagOfCheckpoints(t *testing.T) {
 			t.Errorf("verify %v: got %v, %v; want %v", seq, resp, err, want)
 		}
 	}
+	if stats := n.Broker().ShardStats()[0]; stats.OutRecords != 0 || stats.IteratorAgeMs != 0 {
+		t.Errorf("measuring lag counted as a read: %+v", stats)
+	}
 	if _, err := c.GetLag(t.Context(), lagAfter("s", make([]string, 1001)...)); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("1,001 checkpoints: %v", err)
 	}

@@ -103,12 +103,12 @@ func locate(in *metadata.Stream, checkpoint *runnelv1.LagCheckpoint) (_ *metadat
 }
 
 func (s *server) hasRecord(ctx context.Context, id stream.ShardID, seq stream.Sequence) (bool, error) {
-	part, err := s.env.Broker.ReadShard(ctx, broker.Place{Shard: id, Next: seq.Position}, 0, 1)
+	part, err := s.env.Broker.Peek(ctx, broker.PeekRequest{Shard: id, From: seq.Position, Before: seq.Position + 1})
 	if err != nil || len(part.Blocks) == 0 {
 		return false, err
 	}
-	header := part.Blocks[0].Block.Header()
-	return header.First <= seq.Position && header.ArrivedMs/1000 == seq.ArrivedSec, nil
+	block, err := stream.ParseBlock(part.Blocks[0])
+	return err == nil && block.Header().ArrivedMs/1000 == seq.ArrivedSec, err
 }
 
 func (s *server) serveLag(_ context.Context, req lagRequest) (_ []lag, err error) {
