@@ -72,6 +72,7 @@ test("every section fits a narrow screen", async ({ page }) => {
     await section(page, name).click();
     await expect(title(page)).toContainText(name);
     await expect(page.locator(".loading")).toHaveCount(0);
+    await expect(page.getByText("This page cannot be shown")).toBeHidden();
     await expect.poll(() => page.evaluate(() => document.documentElement.scrollWidth), name).toBeLessThanOrEqual(360);
   }
 });
@@ -90,4 +91,19 @@ test("a page keeps its data while the node is down, and recovers", async ({ page
   await screenshots(page, "offline");
   await node.start();
   await expect(warning).toBeHidden();
+});
+
+test("a poll that hangs marks the view as out of date", async ({ page, node }) => {
+  const region = unique("slow");
+  await node.createStream("orders", 1, region);
+  await page.clock.install();
+  await page.goto(`streams?region=${region}`);
+  await expect(page.getByRole("link", { name: "orders", exact: true })).toBeVisible();
+  await page.route("**/ListStreams", () => {});
+  await expect
+    .poll(async () => {
+      await page.clock.fastForward(30_000);
+      return page.getByText("The node is slow to respond.").count();
+    })
+    .toBeGreaterThan(0);
 });

@@ -6,6 +6,8 @@ import { recheckSession } from "./session";
 const visible = new Store(!document.hidden);
 document.addEventListener("visibilitychange", () => visible.set(!document.hidden));
 
+const overdueMs = 20_000;
+
 const toError = (thrown: unknown) => (thrown instanceof Error ? thrown : new Error(String(thrown)));
 const backoff = (failures: number) => Math.min(250 * 2 ** failures, 5000) * (0.75 + Math.random() / 4);
 
@@ -57,6 +59,13 @@ export function useQuery<T>(
     async function run() {
       due = false;
       let delay = every;
+      // A node that hangs must not leave old figures looking live.
+      if (every && state.value.data !== undefined) {
+        timer = window.setTimeout(
+          () => state.set({ ...state.value, error: new Error("The node is slow to respond.") }),
+          overdueMs,
+        );
+      }
       try {
         const data = await latest.current(abort.signal);
         if (abort.signal.aborted) return;
@@ -69,6 +78,7 @@ export function useQuery<T>(
         else if (every && isDenied(error)) delay = Math.max(every, 60_000);
         state.set({ data: state.value.data, error: toError(error), settled: true });
       }
+      clearTimeout(timer);
       if (!delay) return;
       timer = window.setTimeout(() => {
         due = true;

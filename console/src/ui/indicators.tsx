@@ -54,7 +54,7 @@ export function Stat({
   tone?: Tone;
 }) {
   // The unit of a formatted figure, such as "4 KiB/s", is set like one that is given separately.
-  const parts = typeof value === "string" && !unit ? /^([\d.,]+[KMB]?)([ /%]\D*)$/.exec(value) : null;
+  const parts = typeof value === "string" && !unit ? /^([\d.,]+[KMB]?)([ /%]\D*| of [\d,]+)$/.exec(value) : null;
   const suffix = parts?.[2] ?? (unit && ` ${unit}`);
   return (
     <div class="stat">

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect } from "preact/hooks";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Link } from "../app/router";
 import { number } from "./format";
 
@@ -103,8 +103,15 @@ function choices<T extends string>({ value, items, onChange }: ChoiceProps<T>) {
 
 /** Switches between the views of a page. */
 export function Tabs<T extends string>(props: ChoiceProps<T>) {
+  const ref = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    // On a narrow screen the current tab may be out of view.
+    const bar = ref.current!;
+    const tab = bar.querySelector<HTMLElement>("[aria-current], [aria-pressed=true]");
+    if (tab) bar.scrollLeft = tab.offsetLeft - bar.offsetLeft - (bar.clientWidth - tab.clientWidth) / 2;
+  }, [props.value]);
   return (
-    <nav class="tabs" aria-label={props.label}>
+    <nav ref={ref} class="tabs" aria-label={props.label}>
       {choices(props)}
     </nav>
   );
@@ -119,14 +126,14 @@ export function Segmented<T extends string>(props: ChoiceProps<T>) {
   );
 }
 
-/** Lists labelled values. Falsy items are skipped. */
+/** Lists labelled values. Falsy items are skipped, and an ARN gets a whole row. */
 export function Facts({ items }: { items: readonly (readonly ComponentChildren[] | false | "" | null | undefined)[] }) {
   return (
     <dl class="facts">
       {items.map(
         (item, i) =>
           item && (
-            <div key={i}>
+            <div key={i} data-wide={item[0] === "ARN"}>
               <dt>{item[0]}</dt>
               <dd>{item[1] === "" ? "–" : (item[1] ?? "–")}</dd>
             </div>
