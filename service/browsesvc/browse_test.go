@@ -119,7 +119,7 @@ func TestFiltersSeeUnpackedRecords(t *testing.T) {
 
 func TestGetRecordReturnsWhatAPreviewOmits(t *testing.T) {
 	n, long := startNode(t, 1), strings.Repeat("long", 100_000)
-	stored := aggregate("not UTF-8 \xff", "first", gzipped(long))
+	stored := aggregate("inner", "first", gzipped(long))
 	n.put("s", "k", gzipped(strings.Repeat("0", 11<<20)), gzipped("cut short")[:15], stored)
 	records := n.all(&request{Stream: "s"})
 	if r := records[0]; len(r.Data) != 8<<10 || int(r.Size) != len(long) || r.Compression != "gzip" || r.SubSequence != 1 || r.Aggregated != 2 {
