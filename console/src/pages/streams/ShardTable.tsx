@@ -17,7 +17,7 @@ const columns = [
   { header: "State", width: 110, cell: (r: ShardRow) => <StateBadge state={r.state} /> },
   {
     header: "Write load",
-    cell: (r: ShardRow) => !r.shard.closed && <WriteLoad load={r.load} />,
+    cell: (r: ShardRow) => !r.shard.closed && <WriteLoad load={r.load} state={r.state} />,
     sort: (r: ShardRow) => r.load,
   },
   numeric("Records in", (r) => r.rates?.inRecords, fmt.rate),

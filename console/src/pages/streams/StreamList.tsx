@@ -4,6 +4,7 @@ import { type Stream, StreamStatus } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, Empty, fmt, Loaded, Page, SearchInput, StatusBadge, Table } from "../../ui";
 import { listStreams, modeName, retention, traffic } from "./data";
 import { amount, StateBadge, TrafficGaps, WriteLoad } from "./parts";
+import { nearQuota } from "./shards";
 import { CreateDialog } from "./streamDialogs";
 
 export function StreamList() {
@@ -84,7 +85,14 @@ export function StreamList() {
                   rateColumn("Records in", "inRecords", fmt.rate),
                   rateColumn("Data in", "inBytes", fmt.byteRate),
                   rateColumn("Data out", "outBytes", fmt.byteRate),
-                  { header: "Busiest shard", width: 150, cell: (s) => <WriteLoad load={load(s)} />, sort: load },
+                  {
+                    header: "Busiest shard",
+                    width: 150,
+                    cell: (s) => (
+                      <WriteLoad load={load(s)} state={live.data?.quotas && load(s) >= nearQuota ? "Hot" : "Open"} />
+                    ),
+                    sort: load,
+                  },
                 ]}
               />
             </Card>

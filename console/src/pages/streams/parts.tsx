@@ -1,6 +1,6 @@
 import type { Query } from "../../api";
 import { Badge, ErrorNotice, fmt, Meter, Notice } from "../../ui";
-import { nearQuota, type ShardState } from "./shards";
+import type { ShardState } from "./shards";
 
 const tones = { Closed: "neutral", Open: "ok", Hot: "warn", Throttled: "bad" } as const;
 
@@ -8,10 +8,10 @@ export function StateBadge({ state }: { state: ShardState }) {
   return <Badge tone={tones[state]}>{state}</Badge>;
 }
 
-export function WriteLoad({ load }: { load: number }) {
+export function WriteLoad({ load, state = "Open" }: { load: number; state?: ShardState }) {
   return (
     <span class="streams-load">
-      <Meter label="Write load" value={Math.min(load, 1)} tone={load >= nearQuota ? "warn" : undefined} />
+      <Meter label="Write load" value={Math.min(load, 1)} tone={state === "Open" ? undefined : tones[state]} />
       <span>{fmt.percent(load)}</span>
     </span>
   );
