@@ -1,6 +1,6 @@
 import { create, equals } from "@bufbuild/protobuf";
-import { useMemo, useRef, useState } from "preact/hooks";
-import { fullName, isNotFound, plainName, useQuery } from "../../api";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { fullName, isNotFound, plainName, useAction, useQuery } from "../../api";
 import { navigate } from "../../app/router";
 import {
   ApplicationSchema,
@@ -132,6 +132,8 @@ function Described({
   const name = plainName(a.name);
   const { definition, unsaved, outdated, change, save, discard } = useEdits(a);
   const [dialog, setDialog] = useState<"start" | "settings">();
+  const saving = useAction((version?: bigint) => save(version).finally(refresh));
+  useLayoutEffect(saving.reset, [definition]);
   const close = () => setDialog(undefined);
   const running = ["STARTING", "RUNNING", "UPDATING"].includes(a.status);
 
@@ -162,11 +164,13 @@ function Described({
       }
       actions={
         <>
-          <Button variant="ghost" icon="trash" label="Delete application" onClick={remove} />
+          <Button variant="danger" onClick={remove}>
+            Delete
+          </Button>
           <Button onClick={() => setDialog("settings")}>Settings</Button>
           {unsaved && <Button onClick={discard}>Discard</Button>}
           {unsaved && (
-            <Button variant="primary" disabled={outdated} onClick={() => save().finally(refresh)}>
+            <Button variant="primary" disabled={outdated} onClick={() => saving.run()}>
               Save
             </Button>
           )}
@@ -188,12 +192,13 @@ function Described({
       }
     >
       {!!error && <ErrorNotice error={error} retry={refresh} />}
+      <ErrorNotice error={saving.error} />
       {outdated && (
         <Notice
           tone="warn"
           title="The application changed while you were editing"
           action={
-            <Button small onClick={() => save(a.version).finally(refresh)}>
+            <Button small onClick={() => saving.run(a.version)}>
               Overwrite
             </Button>
           }
@@ -255,11 +260,11 @@ function Activity({ activity: a }: { activity?: ApplicationActivity }) {
         hint={total(a?.progress?.errorRows)}
         tone={a?.errorRowsPerSecond ? "bad" : undefined}
       />
-      <Stat label="Lag" value={show(a?.progress?.lagMs, fmt.duration)} hint="behind the source" />
+      <Stat label="Lag" value={show(a?.progress?.lagMs, fmt.duration)} hint="Behind the source" />
       <Stat
         label="State"
         value={show(a?.progress?.stateBytes, fmt.bytes)}
-        hint={a?.node ? `on ${a.node}` : "in windows and joins"}
+        hint={a?.node ? `On node ${a.node}` : "In windows and joins"}
       />
     </Stats>
   );

@@ -26,6 +26,7 @@ export function ApplicationStatus({ application: a }: { application: Application
 const figure = (header: string, value: (a: ApplicationActivity) => number, format: (n: number) => string) => ({
   header,
   align: "right" as const,
+  width: 100,
   cell: (a: Application) => (a.activity ? format(value(a.activity)) : "–"),
   sort: (a: Application) => (a.activity ? value(a.activity) : -1),
 });
@@ -96,10 +97,16 @@ export function Applications() {
                 columns={[
                   {
                     header: "Name",
+                    width: "1.5fr",
                     cell: (a) => <Link to={links.application(plainName(a.name))}>{plainName(a.name)}</Link>,
                     sort: (a) => a.name,
                   },
-                  { header: "Status", cell: (a) => <ApplicationStatus application={a} />, sort: (a) => a.status },
+                  {
+                    header: "Status",
+                    width: 120,
+                    cell: (a) => <ApplicationStatus application={a} />,
+                    sort: (a) => a.status,
+                  },
                   {
                     header: "Source",
                     cell: (a) => a.definition && <ResourceLink resource={a.definition.input?.source} />,

@@ -45,8 +45,8 @@ const highlighting = HighlightStyle.define([
 ]);
 
 const theme = EditorView.theme({
-  "&": { height: "100%", fontSize: "13px" },
-  "&.cm-focused": { outline: "1px solid var(--accent)", outlineOffset: "-1px" },
+  "&": { height: "100%", border: "1px solid transparent", fontSize: "13px" },
+  "&.cm-focused": { outline: "none", borderColor: "var(--accent)" },
   ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.6" },
   ".cm-content": { padding: "12px 0", caretColor: "var(--text)" },
   ".cm-gutters": { background: "var(--canvas)", border: "none", color: "var(--muted)" },

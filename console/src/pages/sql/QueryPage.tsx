@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { fullName, useQuery } from "../../api";
 import { links, navigate, useParam } from "../../app/router";
 import {
@@ -28,6 +28,8 @@ export function QueryPage() {
 function ChooseSource() {
   const resources = useResources();
   const [typed, setTyped] = useState<SqlResource>();
+  // Arrow keys change a closed list at every step, so a choice by keyboard waits for Continue.
+  const byKeyboard = useRef(false);
   const open = (source?: SqlResource) => source && navigate(queryLink(source));
   return (
     <Page title="New query" crumbs={crumbs}>
@@ -43,6 +45,7 @@ function ChooseSource() {
         ) : (
           <form
             class="sql-choose stack"
+            onKeyDown={() => (byKeyboard.current = true)}
             onSubmit={(event) => {
               event.preventDefault();
               open(typed);
@@ -54,7 +57,8 @@ function ChooseSource() {
             <ResourceField
               label="Source"
               resources={resources}
-              onChange={(source, typing) => (typing ? setTyped : open)(source)}
+              value={typed}
+              onChange={(source, typing) => (typing || byKeyboard.current ? setTyped : open)(source)}
             />
             {typed && (
               <Button type="submit" variant="primary">
@@ -99,7 +103,7 @@ function Query({ source }: { source: SqlResource }) {
       crumbs={crumbs}
       actions={
         <>
-          {definition && <Button variant="ghost" icon="trash" label="Discard query" onClick={discard} />}
+          {definition && <Button onClick={discard}>Discard</Button>}
           <Button to={queryPath}>Query another source</Button>
           <Button disabled={!definition?.input?.schema} onClick={() => setSaving(true)}>
             Save as application
@@ -129,10 +133,14 @@ function Query({ source }: { source: SqlResource }) {
   );
 }
 
-/** Samples the source until it has records that give a schema, or the user offers to write one. */
+/** Samples the source until it has records, or the user chooses to write the schema. */
 function Discovery({ source, onDone }: { source: SqlResource; onDone: (schema?: SqlSchema) => void }) {
-  const { data, error, refresh } = useQuery((signal) => discover({ source }, signal), [], { every: 3000 });
-  useEffect(() => data?.schema && onDone(data.schema), [data]);
+  const [unreadable, setUnreadable] = useState(false);
+  const { data, error, refresh } = useQuery((signal) => discover({ source }, signal), [], {
+    every: 3000,
+    enabled: !unreadable,
+  });
+  useEffect(() => (data?.schema ? onDone(data.schema) : setUnreadable(!!data?.rawRecords.length)), [data]);
   const byHand = <Button onClick={() => onDone()}>Write the schema</Button>;
   if (error)
     return (

@@ -13,6 +13,7 @@ import {
   Notice,
   Segmented,
   Select,
+  StatusBadge,
 } from "../../ui";
 import { RowChart } from "./RowChart";
 import { formatTimestamp, type Row, type RowLog } from "./rows";
@@ -136,7 +137,7 @@ function State({ call, paused }: { call: Call; paused: boolean }) {
   if (isOver(call)) return <Badge tone="neutral">{call.stopped ? "Ended" : "Finished"}</Badge>;
   if (call.status === "reconnecting") return <Badge tone="warn">Reconnecting</Badge>;
   if (call.logs.size === 0) return <Badge tone="neutral">Connecting</Badge>;
-  return paused ? <Badge tone="neutral">Paused</Badge> : <Badge tone="ok">Live</Badge>;
+  return paused ? <Badge tone="neutral">Paused</Badge> : <StatusBadge status="LIVE" />;
 }
 
 function NoRows({

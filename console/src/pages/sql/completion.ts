@@ -45,8 +45,8 @@ export function complete(
 
   const wantsRelation = /\b(FROM|JOIN|INTO)\s+"?$/i.test(before);
   for (const { name, columns } of relations) {
-    if (!member) addName(name, "", wantsRelation ? 9 : 1);
-    for (const column of columns) addName(column.name, column.type, 5);
+    if (!member) addName(name, "", wantsRelation ? 90 : 0);
+    for (const column of columns) addName(column.name, column.type, 40);
   }
   if (vocabulary) {
     for (const column of vocabulary.hiddenColumns) add({ label: column.name, detail: column.type });
