@@ -61,12 +61,8 @@ test("tails a stream in another region, puts a record and pauses", async ({ page
   await press(dialog, "Copy as AWS CLI");
   const copied = () => page.evaluate(() => navigator.clipboard.readText());
   await expect.poll(copied).toContain("put-record");
-  const lastArgument = execFileSync("bash", ["-c", `aws() { printf %s "\${!#}"; }; ${await copied()}`]);
-  expect(JSON.parse(String(lastArgument))).toEqual({
-    StreamName: name,
-    PartitionKey: hostile.shell,
-    Data: btoa(hostile.html),
-  });
+  const received = execFileSync("bash", ["-c", `aws() { cat; printf %s "\${!#}"; }; ${await copied()}`]);
+  expect(String(received)).toBe(hostile.html + JSON.stringify({ StreamName: name, PartitionKey: hostile.shell }));
   await screenshots(page, "records-put");
   await press(dialog, "Put record");
   await expect(rows(page)).toContainText([hostile.html]);
@@ -181,6 +177,20 @@ test("a tail survives a killed node without a gap or a repeat", async ({ page, s
   expect(new Set((await exportAs(page, "CSV")).match(/order"":\d+/g)).size).toBe(300);
 });
 
+test("a tail continues when another node of the cluster is killed", async ({ page, startCluster }) => {
+  const [first, second, third] = await startCluster();
+  await first.createStream("events", 12);
+  await second.put("events", orders(30));
+  await page.goto(`${third.url}/_console/streams/events/records?from=oldest&jq=.order == 1029`);
+  await expect(rows(page).first()).toContainText('"order":1029');
+  await page.goto(`${third.url}/_console/streams/events/records?text=after`);
+  await expect(state(page)).toHaveText("Live");
+  await first.kill();
+  const records = Array.from({ length: 12 }, (_, i) => ({ data: `after ${i}.` }));
+  await second.put("events", records);
+  for (const { data } of records) await expect(table(page)).toContainText(data);
+});
+
 test("a fast tail says that it is sampled, and the list is bounded", async ({ page, node }) => {
   const name = unique("flood");
   await node.createStream(name, 4);
@@ -192,9 +202,7 @@ test("a fast tail says that it is sampled, and the list is bounded", async ({ pa
     await expect(state(page)).toHaveText("Paused");
     await node.put(name, orders(2000));
     await press(page, "Resume");
-    await expect(page.getByText(/This list is a sample/)).toContainText(
-      `${(1500 * burst).toLocaleString("en")} records`,
-    );
+    await expect(page.getByText(/Sampled to keep up/)).toContainText(`${(1500 * burst).toLocaleString("en")} records`);
   }
   await expectListed(page, 2000);
   expect(await rows(page).count()).toBeLessThan(100);

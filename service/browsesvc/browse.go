@@ -156,6 +156,7 @@ func (b *browse) search(ctx context.Context, snapshot *scan.Snapshot, from scan.
 func (b *browse) tail(ctx context.Context, from scan.Cursor) error {
 	var sent time.Time
 	for credit := tailBurst; ; {
+		began := time.Now()
 		snapshot, err := scan.Take(ctx, b.env.Broker, from)
 		if err != nil {
 			return err
@@ -165,6 +166,7 @@ func (b *browse) tail(ctx context.Context, from scan.Cursor) error {
 		if err != nil {
 			return err
 		}
+		rest := min(max(tailEvery, tailRestFactor*time.Since(began)), tailTime)
 		if !p.End {
 			p.Skipped = max(snapshot.Records(), p.stored+1) - p.stored
 		}
@@ -175,7 +177,6 @@ func (b *browse) tail(ctx context.Context, from scan.Cursor) error {
 			}
 			sent = time.Now()
 		}
-		rest := min(max(tailEvery, tailRestFactor*p.took), tailTime)
 		credit = min(credit-len(p.Records)+int(tailRate*rest.Seconds()), tailBurst)
 		select {
 		case <-time.After(rest):

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/node"
@@ -186,6 +187,44 @@ func TestTailResumesAcrossReshardAndRestart(t *testing.T) {
 	}
 	skipped := n.page(&request{Stream: "s", Start: &atToken{Token: last.PageToken}, Limit: 1500})
 	equal(t, "the skipped records", sorted(dataOf(skipped.Records)), sorted(flood[:1500]))
+}
+
+func TestSnapshotsDuringPutsNeitherOverlapNorLeaveGaps(t *testing.T) {
+	n, want := startNode(t, 300), numbered("", 6000)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for batch := range slices.Chunk(want, 100) {
+			var records []broker.PutRecord
+			for _, d := range batch {
+				records = append(records, broker.PutRecord{PartitionKey: d, Data: []byte(d)})
+			}
+			if _, err := n.Broker().Put(t.Context(), "s", records); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
+	defer func() { <-done }()
+	meta, _ := n.Broker().Cluster().Metadata().Stream("s")
+	var got []string
+	for at, last := (scan.Cursor{Stream: meta.ID, Shard: scan.AllShards}), false; !last; {
+		select {
+		case <-done:
+			last = true
+		default:
+		}
+		snapshot, err := scan.Take(t.Context(), n.Broker(), at)
+		n.must(err)
+		at = snapshot.End()
+		for scanner := snapshot.Scan(at.Reversed()); ; {
+			r, err := scanner.Next(t.Context())
+			if n.must(err); r == nil {
+				break
+			}
+			got = append(got, string(r.Data))
+		}
+	}
+	equal(t, "all snapshots", sorted(got), sorted(want))
 }
 
 func TestBadRequests(t *testing.T) {

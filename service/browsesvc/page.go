@@ -31,7 +31,6 @@ type page struct {
 	*runnelv1.BrowseRecordsResponse
 	next   scan.Cursor
 	stored uint64 // records examined completely; an aggregate counts once
-	took   time.Duration
 
 	filter   *match.Filter
 	budget   budget
@@ -48,12 +47,11 @@ func (s *server) readPage(ctx context.Context, snapshot *scan.Snapshot, from sca
 	defer s.scans.Release(1)
 	began := time.Now()
 	p := &page{BrowseRecordsResponse: &runnelv1.BrowseRecordsResponse{}, filter: filter, budget: b}
-	defer func() { p.took = time.Since(began) }()
 	scanner := snapshot.Scan(from)
 	r, err := scanner.Next(ctx)
 	// Finding the first record can take a read of every shard. A page must last long enough to repay that.
 	p.deadline = time.Now().Add(max(b.time, 2*time.Since(began)))
-	for ; r != nil; r, err = scanner.Next(ctx) {
+	for ; r != nil; r, err = p.advance(ctx, scanner) {
 		if done, all := p.examineParts(ctx, r, from.Backward); !all {
 			p.next = scanner.CursorWithin(r, done)
 			return p, ctx.Err()
@@ -65,6 +63,16 @@ func (s *server) readPage(ctx context.Context, snapshot *scan.Snapshot, from sca
 	}
 	p.next, p.End = scanner.Cursor(), true
 	return p, ctx.Err()
+}
+
+// advance returns the next record. A long wait, as for an election, does not count against the
+// page's time, or a tail would skip records of a quiet stream.
+func (p *page) advance(ctx context.Context, scanner *scan.Scanner) (*scan.Record, error) {
+	const longWait = 100 * time.Millisecond
+	began := time.Now()
+	r, err := scanner.Next(ctx)
+	p.deadline = p.deadline.Add(max(time.Since(began)-longWait, 0))
+	return r, err
 }
 
 func (p *page) full() bool {

@@ -120,8 +120,9 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 	}
 	var blocks []stream.Block
 	if req.Last {
+		const maxWidth = 1 << 16 // a restore leaves a gap that inflates the estimate
 		positionsPerByte := float64(st.LastPosition-st.FirstPosition) / float64(st.Bytes+1)
-		blocks, err = span.readLast(req.MaxBytes, stream.Position(positionsPerByte*float64(req.MaxBytes)/2)+1)
+		blocks, err = span.readLast(req.MaxBytes, stream.Position(min(positionsPerByte*float64(req.MaxBytes)/2, maxWidth))+1)
 	} else {
 		blocks, err = span.read(span.from, req.MaxBytes)
 	}

@@ -103,9 +103,12 @@ function Details({ stream, record, onEdit }: Pick<Props, "stream" | "onEdit"> & 
           aggregated > 0 && ["KPL aggregate", `Record ${record.subSequence + 1} of ${aggregated}`],
           [
             "Sequence number",
-            <>
-              <span class="mono">{sequence}</span> <CopyButton text={sequence} label="Copy the sequence number" />
-            </>,
+            <span class="records-number">
+              <span class="mono truncate" title={sequence}>
+                {sequence}
+              </span>
+              <CopyButton text={sequence} label="Copy the sequence number" />
+            </span>,
           ],
         ]}
       />

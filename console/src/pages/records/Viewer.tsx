@@ -29,6 +29,9 @@ export function Viewer({ stream }: { stream: Stream }) {
   // Rows must not move while the user reads them.
   const holdWhileReading = (id: string) => control.hold(!!id || (scroller()?.scrollTop ?? 0) > 0);
 
+  // In a fast tail, a row would be gone before the button is released.
+  const holdForClick = (event: PointerEvent) => (event.target as Element).closest("tbody") && control.hold(true);
+
   function select(id: string) {
     if (!id) list.current?.querySelector<HTMLElement>("tr[aria-current]")?.focus();
     setSelected(id);
@@ -59,7 +62,7 @@ export function Viewer({ stream }: { stream: Stream }) {
             </span>
             <span class="grow muted">
               {isFiltered(search)
-                ? `${fmt.number(feed.records.length)} of ${fmt.number(feed.scanned)} searched`
+                ? `${fmt.plural(feed.matched, "match", "matches")} in ${fmt.plural(feed.scanned, "record")}`
                 : fmt.plural(feed.records.length, "record")}
               {!selected && (isBackward(search) ? ", newest first" : ", oldest first")}
             </span>
@@ -79,7 +82,12 @@ export function Viewer({ stream }: { stream: Stream }) {
           </div>
           {!jqError && <ErrorNotice error={failure} retry={control.reload} />}
           <Notices control={control} />
-          <div ref={list} onScrollCapture={() => holdWhileReading(selected)}>
+          <div
+            ref={list}
+            class="records-list"
+            onPointerDown={holdForClick}
+            onScrollCapture={() => holdWhileReading(selected)}
+          >
             <RecordTable
               key={control.id}
               records={feed.records}

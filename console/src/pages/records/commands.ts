@@ -2,6 +2,7 @@ import { base64Encode } from "@bufbuild/protobuf/wire";
 import { plainName, region } from "../../api";
 import type { BrowsedRecord } from "../../gen/runnel/v1/browse_pb";
 import { shellQuote } from "../../ui";
+import { asText } from "./data";
 import type { Search } from "./search";
 
 /** A value that starts with a dash would be taken for another option. */
@@ -11,9 +12,15 @@ const aws = (operation: string) =>
 const lines = (...parts: string[]) => parts.join(" \\\n  ");
 
 export function putCommand(stream: string, key: string, data: Uint8Array): string {
-  // As JSON, because the AWS CLI would replace an option such as file://x with that file's content.
-  const input = { StreamName: plainName(stream), PartitionKey: key, Data: base64Encode(data) };
-  return lines(aws("put-record"), option("cli-input-json", JSON.stringify(input)));
+  // The key is JSON, because the AWS CLI would replace an option such as file://x with that file's content.
+  // The data is piped, because versions 1 and 2 disagree on whether an option is base64.
+  const input = { StreamName: plainName(stream), PartitionKey: key };
+  const text = asText(data);
+  return lines(
+    text === undefined ? `echo ${base64Encode(data)} | base64 -d` : `printf %s ${shellQuote(text)}`,
+    `| ${aws("put-record")} --data fileb:///dev/stdin`,
+    option("cli-input-json", JSON.stringify(input)),
+  );
 }
 
 export function getCommand(stream: string, { shard, sequence }: BrowsedRecord): string {
@@ -27,7 +34,7 @@ export function getCommand(stream: string, { shard, sequence }: BrowsedRecord): 
 
 /** Returns a pipeline that reads the records of a search, and filters them with jq. */
 export function tailCommand(stream: string, { from, at, shard, key, text, jq }: Search): string {
-  const words = ["runnel tail", option("region", region())];
+  const words = ["runnel tail"];
   if (from !== "live") words.push(option("from", at || "horizon"), "--no-follow");
   if (shard) words.push(option("shard", shard));
   const filters = [

@@ -20,6 +20,7 @@ export class Feed {
   /** Rows were dropped from the top, so the list no longer joins up with followToken. */
   detached = false;
   trimmed = false;
+  matched = 0;
   scanned = 0;
   scannedToMs = 0n;
   skipped = 0;
@@ -34,6 +35,7 @@ export class Feed {
 
   add(response: BrowseRecordsResponse) {
     this.started = true;
+    this.matched += response.records.length;
     this.scanned += Number(response.scanned);
     this.skipped += Number(response.skipped);
     this.filterErrors += Number(response.filterErrors);

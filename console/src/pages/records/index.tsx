@@ -1,18 +1,12 @@
-import { path, type Route, type RouteProps } from "../../app/router";
-import { Button } from "../../ui";
+import type { Route, RouteProps } from "../../app/router";
 import { StreamFrame } from "../streams/StreamFrame";
 import "./records.css";
 import { StreamChooser } from "./StreamChooser";
 import { Viewer } from "./Viewer";
 
 function RecordsPage({ params: { name = "" } }: RouteProps) {
-  const sql = (
-    <Button icon="sql" to={path(["sql", "~query"], { source: `stream/${name}` })}>
-      Query with SQL
-    </Button>
-  );
   return (
-    <StreamFrame name={name} tab="records" actions={sql}>
+    <StreamFrame name={name} tab="records">
       {(stream) => <Viewer stream={stream} />}
     </StreamFrame>
   );

@@ -40,8 +40,7 @@ export function Notices({ control: { feed, status, error } }: Pick<Props, "contr
             </Button>
           }
         >
-          This list is a sample: it skipped <span aria-live="off">about {fmt.plural(feed.skipped, "record")}</span> to
-          keep up with the stream.
+          Sampled to keep up: <span aria-live="off">{fmt.plural(feed.skipped, "record")}</span> skipped.
         </Notice>
       )}
       {feed.filterErrors > 0 && (
