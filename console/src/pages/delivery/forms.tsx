@@ -3,7 +3,7 @@ import { account, client, fullName, plainName, useQuery } from "../../api";
 import { links, navigate, useParam } from "../../app/router";
 import type { Delivery } from "../../gen/runnel/v1/delivery_pb";
 import { StreamService } from "../../gen/runnel/v1/stream_pb";
-import { Checkbox, Field, FormDialog, Input, Select, TextArea, toast } from "../../ui";
+import { Checkbox, Field, FormDialog, Input, Notice, Select, TextArea, toast } from "../../ui";
 import { deliveries } from "./api";
 import "./delivery.css";
 import {
@@ -210,13 +210,18 @@ export function EditDialog({ delivery: latest, onClose }: { delivery: Delivery; 
   const [values, setValues] = useState<Values>({});
   const [json, setJson] = useState<string>();
   const { kind, config } = destinationOf(delivery);
+  // A new address can discard the stored secret, as it does for an HTTP endpoint.
+  const address = kind.settings[0]!.path;
+  const moved = address in values && values[address] !== readSetting(config, address);
   const settings = kind.settings
     .filter((s) => !s.path.startsWith("S3Configuration"))
     .map((s): Setting =>
       s.type === "password"
-        ? { ...s, optional: true, example: "Unchanged" }
+        ? { ...s, optional: true, example: moved ? "" : "Unchanged" }
         : { ...s, initial: readSetting(config, s.path), optional: s.optional || !readSetting(config, s.path) },
     );
+
+  const secret = settings.find((s) => s.type === "password");
 
   function build() {
     const update: Config = {};
@@ -242,6 +247,9 @@ export function EditDialog({ delivery: latest, onClose }: { delivery: Delivery; 
   return (
     <FormDialog wide title="Edit destination" submit="Save" onSubmit={save} onClose={onClose}>
       {json === undefined && <SettingFields settings={settings} values={values} onChange={setValues} />}
+      {moved && secret && (
+        <Notice tone="warn">If the new address needs the {secret.label.toLowerCase()}, enter it again.</Notice>
+      )}
       <JsonEditor json={json} build={build} onChange={setJson} />
     </FormDialog>
   );
