@@ -3,25 +3,26 @@ import { expect, test as base } from "@playwright/test";
 import { RunnelNode } from "./support/node";
 import { recordCalls, replayCalls } from "./support/replay";
 
+// eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern.
+async function seededNode({}, use: (node: RunnelNode) => Promise<void>) {
+  const node = await RunnelNode.create("dev", "--quotas", "off");
+  try {
+    await node.start();
+    for (const name of ["orders", "clicks", "logs"]) await node.createStream(name, 4);
+    await node.cli(["delivery", "create", "archive", "--from", "clicks", "--to", "lake/clicks/"]);
+    await use(node);
+  } finally {
+    await RunnelNode.dispose(node);
+  }
+}
+
 // The fixtures of the tests add scripts to every page, so the benchmarks do without them.
-const test = base.extend<{ node: RunnelNode }>({
-  // eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern.
-  node: async ({}, use) => {
-    const node = await RunnelNode.create("dev", "--quotas", "off");
-    try {
-      await node.start();
-      for (const name of ["orders", "clicks", "logs"]) await node.createStream(name, 4);
-      await node.cli(["delivery", "create", "archive", "--from", "clicks", "--to", "lake/clicks/"]);
-      await use(node);
-    } finally {
-      await RunnelNode.dispose(node);
-    }
-  },
-});
+const test = base.extend<{ node: RunnelNode; twin: RunnelNode }>({ node: seededNode, twin: seededNode });
 
 function report(name: string, values: number[], digits = 0) {
-  const median = values.toSorted((a, b) => a - b)[values.length >> 1];
-  console.log(`${name}: ${median?.toFixed(digits)} (${values.map((value) => value.toFixed(digits)).join(", ")})`);
+  const sorted = values.toSorted((a, b) => a - b);
+  const median = (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2;
+  console.log(`${name}: ${median.toFixed(digits)} (${values.map((value) => value.toFixed(digits)).join(", ")})`);
 }
 
 test("first load", async ({ browser, node }) => {
@@ -54,7 +55,7 @@ test("first load", async ({ browser, node }) => {
 });
 
 const periodMs = 10_000;
-const rounds = Number(process.env.RUNNEL_ROUNDS ?? 3);
+const rounds = Number(process.env.RUNNEL_ROUNDS ?? 6);
 const tail = "streams/orders/records";
 const views = ["", "", "streams", "streams/orders", "streams/orders", tail, tail, "consumers", "delivery", "cluster"];
 
@@ -73,7 +74,7 @@ async function produce(node: RunnelNode, ms: number) {
 
 // Ten browsers on the node's machine would take its cores for rendering. To measure the cost to the node,
 // the calls of ten real pages are recorded, and replayed without a browser.
-test("ten open consoles", async ({ browser, node }) => {
+test("ten open consoles", async ({ browser, node, twin }) => {
   test.setTimeout(0);
   const recorded = await Promise.all(
     views.map(async (view) => {
@@ -85,26 +86,24 @@ test("ten open consoles", async ({ browser, node }) => {
     }),
   );
   const calls = recorded.flat();
-  const methods = calls.map(({ url }) => url.split("/").pop());
+  const methods = calls.map(({ path }) => path.split("/").pop());
   const counts = [...new Set(methods)].map((name) => `${methods.filter((m) => m === name).length} ${name}`);
   console.log(`calls in ${periodMs} ms: ${counts.join(", ")}`);
 
-  const watched = async () => {
-    const done = new AbortController();
-    const load = produce(node, periodMs).finally(() => done.abort());
-    const [result, bytes] = await Promise.all([load, replayCalls(calls, done.signal)]);
-    return { ...result, bytes };
-  };
-  await produce(node, 3000);
+  // Two nodes run at once, so that other load on the machine slows both alike. They take turns to serve the consoles.
+  await Promise.all([produce(node, 3000), produce(twin, 3000)]);
   const figures: Record<string, number[]> = {};
   const note = (name: string, value: number) => (figures[name] ??= []).push(value);
   for (let round = 0; round < rounds; round++) {
-    // The order alternates, so that a node that slows as it fills favours neither side.
-    const first = round % 2 === 1 ? await watched() : undefined;
-    const alone = await produce(node, periodMs);
-    const open = first ?? (await watched());
+    const [watched, baseline] = round % 2 === 0 ? [node, twin] : [twin, node];
+    const done = new AbortController();
+    const [open, alone, bytes] = await Promise.all([
+      produce(watched, periodMs).finally(() => done.abort()),
+      produce(baseline, periodMs),
+      replayCalls(watched.url, calls, done.signal),
+    ]);
     note("thousand records/s without consoles", alone.rate / 1000);
-    note("MB sent to the consoles", open.bytes / 1e6);
+    note("MB sent to the consoles", bytes / 1e6);
     note("put rate, with / without", open.rate / alone.rate);
     note("records per CPU second of the node, with / without", open.perCpu / alone.perCpu);
   }

@@ -1,11 +1,13 @@
 import type { Page, Request } from "@playwright/test";
+import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** An API call that a page made. */
 export interface Call {
   atMs: number;
-  url: string;
-  init: RequestInit;
+  path: string;
+  headers: Record<string, string>;
+  body: BodyInit;
 }
 
 /** Opens a view, and returns the streams that it holds and the calls that it makes in one period after loading. */
@@ -24,17 +26,19 @@ export async function recordCalls(page: Page, url: string, periodMs: number): Pr
     .filter(([request, at]) => at >= start || !ended.has(request))
     .map(([request, at]) => ({
       atMs: Math.max(0, at - start),
-      url: request.url(),
-      init: { method: "POST", headers: request.headers(), body: new Uint8Array(request.postDataBuffer() ?? []) },
+      path: new URL(request.url()).pathname,
+      headers: request.headers(),
+      body: new Uint8Array(request.postDataBuffer() ?? []),
     }));
 }
 
 /** Repeats calls at their recorded times until the signal aborts, and returns the size of their responses. */
-export async function replayCalls(calls: Call[], signal: AbortSignal): Promise<number> {
+export async function replayCalls(origin: string, calls: Call[], signal: AbortSignal): Promise<number> {
+  setMaxListeners(2 * calls.length, signal);
   let bytes = 0;
-  const replay = async ({ atMs, url, init }: Call) => {
+  const replay = async ({ atMs, path, headers, body }: Call) => {
     await sleep(atMs, undefined, { signal });
-    const response = await fetch(url, { ...init, signal });
+    const response = await fetch(origin + path, { method: "POST", headers: { ...headers, origin }, body, signal });
     let end = Buffer.alloc(0);
     for await (const chunk of response.body ?? []) {
       bytes += chunk.length;
@@ -42,7 +46,7 @@ export async function replayCalls(calls: Call[], signal: AbortSignal): Promise<n
     }
     // A rejected call is cheap for the node, and would flatter the result.
     if (!response.ok || Number(response.headers.get("grpc-status")) || /grpc-status: ?[1-9]/i.test(String(end))) {
-      throw new Error(`${url} failed with ${response.status}: ${end}`);
+      throw new Error(`${path} failed with ${response.status}: ${end}`);
     }
   };
   await Promise.all(calls.map((call) => replay(call).catch((error) => signal.aborted || Promise.reject(error))));
