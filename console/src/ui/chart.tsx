@@ -37,6 +37,15 @@ function timeTick(ms: number, step: number) {
   return step >= 60_000 ? time(ms).slice(0, 5) : time(ms);
 }
 
+/** Returns the indexes of the values that no line reaches, which are drawn as dots. */
+function isolatedPoints({ data }: uPlot, series: number) {
+  const points = Array.from(data[series]!, (value, index) => ({ value, index })).filter(
+    ({ value }) => value !== undefined,
+  );
+  const has = (i: number) => points[i]?.value != null;
+  return points.filter((_, i) => has(i) && !has(i - 1) && !has(i + 1)).map(({ index }) => index);
+}
+
 const binarySteps = Array.from({ length: 51 }, (_, i) => 2 ** i);
 
 /** A line chart over time. The legend shows the values under the pointer, or else the latest. */
@@ -91,7 +100,7 @@ export function Chart({ label, times, series, format = compact, height = 180 }: 
         ...series.map((one, i) => {
           const stroke = resolve(element, seriesColour(one, i));
           const fill = i === 0 && series.length <= 3 ? stroke.replace(")", ", 0.09)") : undefined;
-          return { stroke, fill, width: 1.75, points: { size: 4, space: 24, fill: stroke } };
+          return { stroke, fill, width: 1.75, points: { size: 5, show: false, filter: isolatedPoints, fill: stroke } };
         }),
       ],
     };
