@@ -1,6 +1,6 @@
 // The selection and layout of the Overview's graph. These tests need no browser.
 import { expect, test } from "@playwright/test";
-import { type Graph, select } from "../src/pages/overview/graph";
+import { type Graph, select, separate } from "../src/pages/overview/graph";
 import { layout } from "../src/pages/overview/layout";
 
 function graphOf(pairs: [string, string][]): Graph {
@@ -32,4 +32,12 @@ test("boxes stay apart and inside the picture, even with cycles", () => {
     ).toBeGreaterThanOrEqual(0);
   }
   for (const edge of graph.edges) expect(line(edge).path).toMatch(/^M[-\d. CH]+$/);
+});
+
+test("many streams without readers are listed apart from the pipelines", () => {
+  const graph = graphOf([..."abcde"].map((id): [string, string] => ["p", id]).concat([["a", "z"]]));
+  graph.nodes[0]!.kind = "producers";
+  const { pipelines, others } = separate(graph);
+  expect(pipelines.nodes.map(({ id }) => id)).toEqual(["p", "a", "z"]);
+  expect(others.map(({ id }) => id)).toEqual(["b", "c", "d", "e"]);
 });

@@ -1,4 +1,7 @@
 import type { Page } from "@playwright/test";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { expect, expectAccessible, hostile, screenshots, signIn, test, unique } from "./fixtures";
 
 const flow = (page: Page) => page.getByRole("list", { name: "Data flow" });
@@ -79,4 +82,44 @@ test("a key that cannot list sees what it lacks and opens its stream by name", a
   await page.getByLabel("Resource name").fill(name);
   await page.keyboard.press("Enter");
   await expect(page).toHaveURL(new RegExp(`/streams/${name}`));
+});
+
+test("a destination's error needs attention, and stays text", async ({ page, startNode }) => {
+  const node = await startNode();
+  const endpoint = createServer((_, response) => response.writeHead(500).end(hostile.html)).listen(0, "127.0.0.1");
+  try {
+    await once(endpoint, "listening");
+    const DeliveryStreamName = "webhook-with-a-very-long-name-for-checkout";
+    await node.aws("firehose", "CreateDeliveryStream", {
+      DeliveryStreamName,
+      HttpEndpointDestinationConfiguration: {
+        EndpointConfiguration: { Url: `http://127.0.0.1:${(endpoint.address() as AddressInfo).port}/` },
+        BufferingHints: { SizeInMBs: 1, IntervalInSeconds: 0 },
+        S3Configuration: { RoleARN: "arn:aws:iam::000000000000:role/any", BucketARN: "arn:aws:s3:::failed" },
+      },
+    });
+    const attempted = once(endpoint, "request");
+    await expect(() => node.aws("firehose", "PutRecord", { DeliveryStreamName, Record: { Data: "e30=" } })).toPass();
+    await attempted;
+    await page.goto(`${node.url}/_console/`);
+    await expect(page.getByRole("list", { name: "Needs attention" })).toContainText("<img data-injected");
+    await expect(flow(page)).toContainText("Failing Sends to HTTP endpoint");
+    await screenshots(page, "overview-failure");
+  } finally {
+    endpoint.close();
+  }
+});
+
+test("a sample that the key could only create in part can be deleted", async ({ page, strictNode }) => {
+  const Statement = [
+    { Effect: "Allow", Action: ["kinesis:*", "firehose:List*", "kinesisanalytics:List*"], Resource: "*" },
+  ];
+  await page.goto(`${strictNode.url}/_console/?region=${unique("sample")}`);
+  await signIn(page, await strictNode.createKey({ policy: { Statement } }));
+  const start = page.getByRole("button", { name: "Start a sample pipeline" });
+  await start.click();
+  await expect(page.getByText("firehose:CreateDeliveryStream")).toBeVisible();
+  await page.getByRole("button", { name: "Delete sample" }).click();
+  await page.getByRole("button", { name: "Delete", exact: true }).click();
+  await expect(start).toBeVisible();
 });

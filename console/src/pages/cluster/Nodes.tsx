@@ -21,7 +21,7 @@ function Disk({ disk }: { disk: DiskHealth }) {
       <Meter
         label="Disk space in use"
         value={used}
-        tone={disk.spareBytes <= 0 ? "bad" : used > 0.85 ? "warn" : undefined}
+        tone={disk.spareBytes <= 0 ? "bad" : used > 0.9 ? "warn" : undefined}
       />
     </div>
   );
@@ -33,7 +33,7 @@ function facts(node: NodeHealth, { groups, standalone }: DiagnoseResponse) {
   const member = node.reached && !standalone;
   return Object.entries({
     Zone: !standalone && (node.zone || "None"),
-    "gRPC address": node.grpcAddress,
+    "gRPC address": node.grpcAddress && <span class="mono">{node.grpcAddress}</span>,
     Leads: member && `${fmt.plural(led.length, "group")}, ${fmt.plural(shards, "shard")}`,
     Version: node.version,
     "Newest format": node.supports,

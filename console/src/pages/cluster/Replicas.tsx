@@ -28,7 +28,7 @@ export function Replicas({ nodes, groups }: { nodes: NodeHealth[]; groups: Group
     <Card
       flush
       title="Replicas"
-      description="The leader of each Raft group, and how many log entries its followers lack"
+      description="The leader of each Raft group, and how many log entries its followers lack."
     >
       <Table
         label="Replicas"

@@ -46,6 +46,8 @@ function Details({ cluster }: { cluster: DiagnoseResponse }) {
   const nodes = [...cluster.nodes].sort(
     (a, b) => a.zone.localeCompare(b.zone) || a.grpcAddress.localeCompare(b.grpcAddress),
   );
+  const healthy = cluster.findings.every(({ result }) => result === "ok");
+  const replicas = !cluster.standalone && <Replicas nodes={nodes} groups={cluster.groups} />;
   return (
     <>
       <Summary cluster={cluster} />
@@ -58,14 +60,19 @@ function Details({ cluster }: { cluster: DiagnoseResponse }) {
       )}
       <div class={cluster.standalone ? "columns" : "stack"}>
         <Nodes nodes={nodes} cluster={cluster} />
-        {!cluster.standalone && <Replicas nodes={nodes} groups={cluster.groups} />}
+        {healthy && replicas}
         <Card
           flush
           title="Doctor's findings"
-          description="To check a node's configuration too, run runnel doctor on its machine"
+          description={
+            <>
+              To check a node's configuration too, use <code>runnel doctor</code> on its machine.
+            </>
+          }
         >
           <Findings label="Doctor's findings" issues={cluster.findings.map(issueOf)} />
         </Card>
+        {!healthy && replicas}
       </div>
     </>
   );
@@ -104,7 +111,7 @@ function Members() {
 function Cluster() {
   const query = useDiagnosis(3000);
   return (
-    <Page title="Cluster" description="The nodes that serve every region">
+    <Page title="Cluster" description="The nodes that serve every region.">
       {query.denied ? <Members /> : <Loaded query={query}>{(cluster) => <Details cluster={cluster} />}</Loaded>}
     </Page>
   );

@@ -1,7 +1,8 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { session } from "../../api/session";
 import { Link, useParam } from "../../app/router";
 import { Card, Empty, fmt, Icon, SearchInput } from "../../ui";
-import { lineages, select, type FlowNode, type Graph } from "./graph";
+import { lineages, select, separate, type FlowNode, type Graph } from "./graph";
 import { layout } from "./layout";
 
 const NODE_LIMIT = 40;
@@ -24,6 +25,7 @@ const pixels = (lengths: Record<string, number>) =>
 export function Flow({ graph }: { graph: Graph }) {
   const [search, setSearch] = useParam("q", "");
   const shown = select(graph, search.trim(), NODE_LIMIT);
+  const { pipelines, others } = separate(shown);
   const hidden = graph.nodes.length - shown.nodes.length;
   return (
     <Card
@@ -31,16 +33,33 @@ export function Flow({ graph }: { graph: Graph }) {
       title="Data flow"
       description={
         hidden && shown.nodes.length === NODE_LIMIT
-          ? `Filter by name to see the other ${fmt.plural(hidden, "resource")}`
-          : "Live, in records per second"
+          ? `Filter by name to see the other ${fmt.plural(hidden, "resource")}.`
+          : `Live, in records per second${session.value?.auth === "strict" ? ", for what this key may describe" : ""}.`
       }
       actions={
         <SearchInput label="Filter the data flow" placeholder="Filter by name" value={search} onValue={setSearch} />
       }
     >
-      {shown.nodes.length ? (
-        <Diagram graph={shown} />
-      ) : (
+      {pipelines.nodes.length > 0 && <Diagram graph={pipelines} />}
+      {others.length > 0 && (
+        <ul class="overview-others" aria-label="Resources outside pipelines">
+          {others.map((node) => {
+            const rate = shown.edges.find(({ to }) => to === node.id)?.rate;
+            return (
+              <li
+                key={node.id}
+                class="overview-node"
+                title={node.name}
+                data-kind={node.kind}
+                data-tone={node.problems[0]?.tone}
+              >
+                <NodeText node={rate ? { ...node, caption: `${node.caption} · ${fmt.rate(rate)}` } : node} />
+              </li>
+            );
+          })}
+        </ul>
+      )}
+      {shown.nodes.length === 0 && (
         <Empty icon="search" title="Nothing has that name">
           Change the filter, or try another region.
         </Empty>
@@ -130,6 +149,25 @@ function Diagram({ graph }: { graph: Graph }) {
   );
 }
 
+/** Shortens a long name in the middle, because related names often differ only at the end. */
+function Name({ name }: { name: string }) {
+  if (name.length <= 16)
+    return (
+      <strong>
+        <span class="truncate">{name}</span>
+      </strong>
+    );
+  return (
+    <>
+      <span class="sr-only">{name}</span>
+      <strong aria-hidden="true">
+        <span class="truncate">{name.slice(0, -7)}</span>
+        {name.slice(-7)}
+      </strong>
+    </>
+  );
+}
+
 function NodeText({ node }: { node: FlowNode }) {
   return (
     <>
@@ -137,7 +175,13 @@ function NodeText({ node }: { node: FlowNode }) {
         <Icon name={node.problems.length ? "warning" : ICONS[node.kind]} />
         {node.caption}
       </span>
-      <strong class="truncate">{node.to ? <Link to={node.to}>{node.name}</Link> : node.name}</strong>
+      {node.to ? (
+        <Link to={node.to}>
+          <Name name={node.name} />
+        </Link>
+      ) : (
+        <Name name={node.name} />
+      )}
       {node.detail && <span class="overview-detail truncate">{node.detail}</span>}
     </>
   );

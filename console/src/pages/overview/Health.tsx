@@ -13,7 +13,15 @@ interface Props {
 /** Collects doctor's findings, the resources' problems, and the parts that could not be checked. */
 export function collectIssues(data: OverviewData, graph: Graph): Issue[] {
   const findings = data.diagnosis.data?.findings.filter(({ result }) => result !== "ok") ?? [];
-  const issues: Issue[] = findings.map((finding) => ({ ...issueOf(finding), to: "/cluster" }));
+  const issues: Issue[] = [];
+  for (const finding of findings) {
+    // One lost node causes the same finding for every Raft group.
+    const [first, ...similar] = findings.filter(
+      ({ result, remedy }) => result === finding.result && remedy === finding.remedy,
+    );
+    const seen = finding.seen + (similar.length ? ` (and ${similar.length} similar)` : "");
+    if (finding === first) issues.push({ ...issueOf({ ...finding, seen }), to: "/cluster" });
+  }
   for (const { caption, name, to, problems } of graph.nodes) {
     for (const { tone, text, remedy } of problems)
       issues.push({ tone, title: `${caption} ${name} ${text}`, remedy, to });
@@ -59,18 +67,22 @@ function HealthStat({ data, issues }: Props) {
 export function Summary({ data, issues }: Props) {
   const rates = data.traffic.data && !data.traffic.error ? totals(data.traffic.data) : undefined;
   const list = data.streams.data;
-  const absent = data.streams.denied ? "Needs kinesis:ListStreams" : "Waiting for the node…";
+  const absent = data.streams.denied
+    ? "Needs kinesis:ListStreams"
+    : data.traffic.error || data.streams.error
+      ? "Not available"
+      : "Measuring…";
   const rate = (label: string, value?: { records: number; bytes: number }) =>
     value ? (
-      <Stat label={label} value={fmt.compact(value.records)} unit="records/s" hint={fmt.byteRate(value.bytes)} />
+      <Stat label={label} value={fmt.rate(value.records)} hint={fmt.byteRate(value.bytes)} />
     ) : (
       <Stat label={label} value="–" hint={absent} />
     );
   return (
     <Stats>
       <HealthStat data={data} issues={issues} />
-      {rate("Written", rates?.written)}
-      {rate("Read", rates?.read)}
+      {rate("Records in", rates?.written)}
+      {rate("Records out", rates?.read)}
       <Stat
         label="Streams"
         value={list ? fmt.number(list.streams.length) + (list.more ? "+" : "") : "–"}
@@ -96,7 +108,7 @@ export function Attention({ data, issues }: Props) {
       flush
       title="Needs attention"
       description={
-        capped ? `Lag and failures are checked for the first ${String(DETAIL_LIMIT)} of each kind` : undefined
+        capped ? `Lag and failures are checked for the first ${String(DETAIL_LIMIT)} of each kind.` : undefined
       }
     >
       <div class="overview-attention">

@@ -41,8 +41,8 @@ export function Throughput({ traffic }: { traffic: ListTrafficResponse | undefin
         height={170}
         times={history.map(({ time }) => time)}
         series={[
-          { label: "Written", values: history.map(({ written }) => written[unit]) },
-          { label: "Read", values: history.map(({ read }) => read[unit]) },
+          { label: "In", values: history.map(({ written }) => written[unit]) },
+          { label: "Out", values: history.map(({ read }) => read[unit]) },
         ]}
         format={unit === "bytes" ? fmt.byteRate : fmt.rate}
       />

@@ -41,7 +41,7 @@ export function Welcome({ busy, onCreate }: { busy: boolean; onCreate: () => voi
           </div>
         </div>
       </Card>
-      <Card title="Connect a client" description="AWS SDKs and tools need only this node's address">
+      <Card title="Connect a client" description="AWS SDKs and tools need only this node's address.">
         <CodeBlock text={`${aws} \\\n  kinesis create-stream --stream-name orders --shard-count 2`} />
       </Card>
     </>

@@ -144,5 +144,10 @@ export function buildGraph({ streams, applications, deliveries, groups, tables, 
     builder.connect(source, group, undefined, members > 0 && Boolean(builder.incoming.get(source.id)));
   }
   builder.producers();
-  return { nodes: [...builder.nodes.values()], edges: [...builder.edges.values()] };
+  const edges = [...builder.edges.values()];
+  // Rates that can no longer be refreshed must not look live.
+  return {
+    nodes: [...builder.nodes.values()],
+    edges: traffic.error ? edges.map(({ from, to }) => ({ from, to, active: false })) : edges,
+  };
 }

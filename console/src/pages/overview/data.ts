@@ -1,5 +1,6 @@
 import { client, isDenied, isInUse, isNotFound } from "../../api";
 import { DeliveryService, type Delivery } from "../../gen/runnel/v1/delivery_pb";
+import { DeliveryStatusService } from "../../gen/runnel/v1/delivery_status_pb";
 import { GroupService } from "../../gen/runnel/v1/group_pb";
 import { SqlService, type Application } from "../../gen/runnel/v1/sql_pb";
 import { StreamService, StreamStatus } from "../../gen/runnel/v1/stream_pb";
@@ -68,11 +69,12 @@ async function loadDeliveries(signal: AbortSignal): Promise<DeliveryState[]> {
   const list = await api.listDeliveries({}, { signal });
   const deliveries = list.deliveries.filter(({ status }) => status !== "DELETING");
   const details = await describeEach(deliveries, async ({ name }) => {
-    const { shards, node } = await api.describeDelivery({ name }, { signal });
+    const { shards } = await api.describeDelivery({ name }, { signal });
+    const { errors, lastDeadLetterMs } = await client(DeliveryStatusService).getDeliveryStatus({ name }, { signal });
     return {
       lag: totalLag(shards),
-      failure: node && node.lastFailureMs > node.lastSuccessMs ? node.lastError : "",
-      deadLetterMs: Number(node?.failures.at(-1)?.atMs ?? 0),
+      failure: errors.find(({ recovered }) => !recovered)?.message,
+      deadLetterMs: Number(lastDeadLetterMs),
     };
   });
   return deliveries.map((delivery) => ({ delivery, ...details.get(delivery) }));

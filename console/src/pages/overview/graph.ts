@@ -65,3 +65,18 @@ export function select(graph: Graph, search: string, limit: number): Graph {
     edges: graph.edges.filter((edge) => shown.has(edge.from) && shown.has(edge.to)),
   };
 }
+
+/** More streams than this that connect to nothing would bury the pipelines in a tall fan of lines. */
+const FAN_LIMIT = 3;
+
+/** Takes the streams that only producers connect to out of the graph, if there are many. */
+export function separate(graph: Graph): { pipelines: Graph; others: FlowNode[] } {
+  const producers = graph.nodes.find(({ kind }) => kind === "producers")?.id;
+  const endsOf = (edges: FlowEdge[]) => new Set(edges.flatMap(({ from, to }) => [from, to]));
+  const connected = endsOf(graph.edges.filter(({ from }) => from !== producers));
+  const others = graph.nodes.filter(({ id }) => id !== producers && !connected.has(id));
+  if (others.length <= FAN_LIMIT) return { pipelines: graph, others: [] };
+  const edges = graph.edges.filter(({ to }) => connected.has(to));
+  const drawn = endsOf(edges);
+  return { pipelines: { nodes: graph.nodes.filter(({ id }) => drawn.has(id)), edges }, others };
+}

@@ -1,6 +1,6 @@
 import { region, useAction } from "../../api";
 import type { Route } from "../../app/router";
-import { ErrorNotice, Loading, Page } from "../../ui";
+import { Button, Card, Empty, ErrorNotice, Loading, Page } from "../../ui";
 import { buildGraph } from "./build";
 import { useOverview } from "./data";
 import { Flow } from "./Flow";
@@ -14,6 +14,7 @@ function Overview() {
   const data = useOverview();
   const graph = buildGraph(data);
   const issues = collectIssues(data, graph);
+  const urgent = issues.some(({ tone }) => tone === "bad");
   const lists = [
     { ...data.streams, action: "kinesis:ListStreams" },
     { ...data.deliveries, action: "firehose:ListDeliveryStreams" },
@@ -21,8 +22,7 @@ function Overview() {
   ];
   const refresh = () => lists.forEach((list) => list.refresh());
   const sample = useAction(async () => {
-    await createSample();
-    refresh();
+    await createSample().finally(refresh);
     announceSending();
   });
 
@@ -30,26 +30,49 @@ function Overview() {
   const populated = graph.nodes.length > 0 && !sample.busy;
   // Only complete lists prove that the sample's names are free.
   const empty = !populated && lists.every((list) => list.data);
+  // A failed start can leave a part of the sample behind.
+  const hasSample = populated && (sample.error !== undefined || data.applications.data?.some(isSample));
   return (
     <Page
       title="Overview"
-      description={`What is flowing in ${region()} right now`}
-      actions={data.applications.data?.some(isSample) && <SampleActions onDeleted={refresh} />}
+      description={`What is flowing in ${region()} right now.`}
+      actions={
+        hasSample && (
+          <SampleActions
+            onDeleted={() => {
+              sample.reset();
+              refresh();
+            }}
+          />
+        )
+      }
     >
       <Summary data={data} issues={issues} />
       {sample.error ? <ErrorNotice error={sample.error} retry={() => void sample.run()} /> : null}
       {populated ? (
         <>
+          {urgent && <Attention data={data} issues={issues} />}
           <Flow graph={graph} />
           <div class="overview-panels">
             {!data.traffic.denied && <Throughput traffic={data.traffic.data} />}
-            <Attention data={data} issues={issues} />
+            {!urgent && <Attention data={data} issues={issues} />}
           </div>
         </>
       ) : (
         <>
           {lists.some((list) => list.loading) && <Loading />}
           {empty && <Welcome busy={sample.busy} onCreate={() => void sample.run()} />}
+          {data.streams.data && missingRights.length > 0 && (
+            <Card flush>
+              <Empty
+                icon="streams"
+                title={`No streams in ${region()}`}
+                action={<Button to="/streams?create=1">Create a stream</Button>}
+              >
+                Create one, or switch to another region.
+              </Empty>
+            </Card>
+          )}
           {issues.length > 0 && <Attention data={data} issues={issues} />}
         </>
       )}

@@ -9,7 +9,7 @@ interface Point {
 const NODE_HEIGHT = 72;
 /** Dagre places columns this far apart; they are then stretched to the available width. */
 const UNIT = 100;
-const MIN_COLUMN = 200;
+const MIN_COLUMN = 180;
 const MAX_COLUMN = 340;
 const NODE_SHARE = 0.7;
 

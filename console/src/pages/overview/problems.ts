@@ -27,6 +27,10 @@ export function trafficProblems(traffic: StreamTraffic | undefined, quotas: bool
   if (traffic.rates.readThrottled > 0) {
     problems.push(warn("is throttling reads", "Poll less often, or use enhanced fan-out."));
   }
+  const age = Number(traffic.iteratorAgeMs);
+  if (traffic.rates.outRecords > 0 && age > BEHIND_MS) {
+    problems.push(warn(`has a reader that ${behind(age)}`, "If the lag grows, the consumer is too slow."));
+  }
   return problems;
 }
 

@@ -1,5 +1,6 @@
 // The sample pipeline, and the generator that feeds it from the browser.
 import { account, client, fullName, isInUse, isNotFound, isTransient } from "../../api";
+import { session } from "../../api/session";
 import { Store, useStore } from "../../app/store";
 import { DeliveryService } from "../../gen/runnel/v1/delivery_pb";
 import { RecordService } from "../../gen/runnel/v1/record_pb";
@@ -68,7 +69,7 @@ export async function createSample() {
   const { stream, application, archive, report } = fullNames();
   const [streams, deliveries, sql] = [client(StreamService), client(DeliveryService), client(SqlService)];
   // Bucket names are global, and in strict mode a bucket belongs to one account.
-  const lake = stream === SAMPLE.stream ? "sample-lake" : `sample-lake-${account()}`;
+  const lake = account() === session.value?.homeAccount ? "sample-lake" : `sample-lake-${account()}`;
 
   await step(streams.createStream({ name: stream, shards: 2 }), isInUse);
   await untilActive(
@@ -101,8 +102,14 @@ export async function createSample() {
 export async function deleteSample() {
   const { stream, application, archive, report } = fullNames();
   stopSending();
-  await step(client(SqlService).deleteApplication({ application }), isNotFound);
-  for (const name of [archive, report]) await step(client(DeliveryService).deleteDelivery({ name }), isNotFound);
+  // A key that could create only a part of the sample may not delete the rest, even though it is absent.
+  const { applications } = await client(SqlService).listApplications({});
+  const { deliveries } = await client(DeliveryService).listDeliveries({});
+  if (applications.some(({ name }) => name === application))
+    await step(client(SqlService).deleteApplication({ application }), isNotFound);
+  for (const { name } of deliveries) {
+    if (name === archive || name === report) await step(client(DeliveryService).deleteDelivery({ name }), isNotFound);
+  }
   await step(client(StreamService).deleteStream({ name: stream }), isNotFound);
 }
 
