@@ -5,7 +5,7 @@ import { Button, Card, CodeBlock, confirm, Icon, Input, Notice, Select, shellQuo
 import { deleteSample, useSending, SAMPLE, SEND_MINUTES, startSending, stopSending } from "./sample";
 
 const STAGES = [
-  ["stream", "streams", "Stream", "Takes generated orders"],
+  ["stream", "streams", "Stream", "Receives orders"],
   ["application", "sql", "SQL application", "Sums revenue by city"],
   ["delivery", "delivery", "Delivery streams", "Batch and compress"],
   ["bucket", "buckets", "Bucket", "Keeps the results"],
