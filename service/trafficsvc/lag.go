@@ -12,10 +12,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
+const callLag broker.ServiceCall[lagRequest, []lag] = "traffic.lag"
+
 const (
-	callLag        broker.ServiceCall[lagRequest, []lag] = "traffic.lag"
-	maxCheckpoints                                       = 1000
-	maxVerified                                          = 10 // each costs the read of a block
+	maxCheckpoints = 1000
+	maxVerified    = 10 // each costs the read of a block
 )
 
 // lagRequest asks a data group's leader for the lag at some places in its shards.
