@@ -227,6 +227,23 @@ func TestSnapshotsDuringPutsNeitherOverlapNorLeaveGaps(t *testing.T) {
 	equal(t, "all snapshots", sorted(got), sorted(want))
 }
 
+func TestTailCountsFailedDecompressionAsWork(t *testing.T) {
+	n := startNode(t, 1)
+	first := func(req *request) *response {
+		call, err := n.BrowseRecords(t.Context(), req)
+		n.must(err)
+		r, err := call.Recv()
+		n.must(err)
+		return r
+	}
+	token := first(&request{Stream: "s", Follow: true, Filter: &filter{PartitionKey: "none"}}).FollowToken
+	tooLarge := gzipped(strings.Repeat(" ", 11<<20))
+	n.put("s", "k", tooLarge, tooLarge, tooLarge)
+	if r := first(&request{Stream: "s", Follow: true, Start: &atToken{Token: token}}); r.Scanned != 1 || r.Skipped != 2 {
+		t.Errorf("the tail examined %d records and skipped %d, want 1 and 2", r.Scanned, r.Skipped)
+	}
+}
+
 func TestBadRequests(t *testing.T) {
 	n := startNode(t, 2)
 	n.create("other", 1)

@@ -111,7 +111,7 @@ func (p *page) examine(ctx context.Context, at stream.Stamp, r stream.Record) *r
 		return nil
 	}
 	content := match.Decompress(r.Data)
-	p.work += max(len(content.Data)-len(r.Data), 0)
+	p.work += max(content.Expanded-len(r.Data), 0)
 	output, ok, err := p.filter.MatchData(ctx, r.PartitionKey, content.Data)
 	if err != nil {
 		if p.FilterErrors++; p.FilterErrors == 1 {

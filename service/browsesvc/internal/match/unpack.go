@@ -32,6 +32,7 @@ type Content struct {
 	Data        []byte
 	Compression string // empty if Data is as stored
 	Err         error  // why compressed data was left as stored
+	Expanded    int    // bytes that decompression produced, even if gzip then failed
 }
 
 var (
@@ -49,13 +50,14 @@ func Decompress(stored []byte) Content {
 	data, err := decompress(stored)
 	switch {
 	case err != nil:
-		return Content{Data: stored, Err: fmt.Errorf("cannot decompress %s: %w", name, err)}
+		return Content{Data: stored, Expanded: len(data), Err: fmt.Errorf("cannot decompress %s: %w", name, err)}
 	case bytes.Equal(data, stored):
 		return Content{Data: stored}
 	}
-	return Content{Data: data, Compression: name}
+	return Content{Data: data, Compression: name, Expanded: len(data)}
 }
 
+// gunzip returns what it has decompressed, also with an error.
 func gunzip(stored []byte) ([]byte, error) {
 	r := gzipReaders.Get().(*gzip.Reader)
 	defer gzipReaders.Put(r)
@@ -64,7 +66,7 @@ func gunzip(stored []byte) ([]byte, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(r, MaxDataBytes+1))
 	if len(data) > MaxDataBytes {
-		return nil, errTooLarge
+		return data, errTooLarge
 	}
 	return data, err
 }
