@@ -236,3 +236,15 @@ test("reading needs the right to, and is audited", async ({ page, strictNode: no
   expect(reads.find((line) => line.includes(open))).toContain(key.id);
   expect(reads.find((line) => line.includes(closed))).toContain("AccessDenied");
 });
+
+test("a key that cannot list streams opens one by name", async ({ page, strictNode: node }) => {
+  const name = unique("unlisted");
+  await node.cli(["stream", "create", name], { key: await node.createKey() });
+  const Action = ["kinesis:DescribeStream", "kinesis:GetRecords", "kinesis:GetShardIterator"];
+  const Statement = [{ Effect: "Allow", Action, Resource: `arn:aws:kinesis:*:*:stream/${name}` }];
+  await page.goto(`${node.url}/_console/records`);
+  await signIn(page, await node.createKey({ policy: { Version: "2012-10-17", Statement } }));
+  await page.getByLabel("Stream name").fill(name);
+  await press(page, "Open");
+  await expect(state(page)).toContainText("Live");
+});

@@ -1,11 +1,38 @@
-import { plainName, region, useQuery } from "../../api";
+import { useState } from "preact/hooks";
+import { isDenied, plainName, region, useQuery } from "../../api";
 import { Link, links, navigate, useParam } from "../../app/router";
-import { Button, Card, Empty, fmt, Loaded, Page, SearchInput, Table } from "../../ui";
+import { Button, Card, Empty, fmt, Input, Loaded, Page, SearchInput, Table } from "../../ui";
 import { listStreams, retention } from "../streams/data";
+
+const description = "Watch records as they arrive, or search those that a stream has kept.";
+
+/** A key may be allowed to read a stream that it cannot list. */
+function OpenByName() {
+  const [name, setName] = useState("");
+  function open(event: Event) {
+    event.preventDefault();
+    navigate(links.records(name.trim()));
+  }
+  return (
+    <Page title="Records" description={description}>
+      <Card title="Open a stream by name" description="To choose from a list, this key needs kinesis:ListStreams.">
+        <form class="stack" onSubmit={open}>
+          <Input label="Stream name" placeholder="Stream name" value={name} onValue={setName} />
+          <div class="row">
+            <Button type="submit" variant="primary" disabled={!name.trim()}>
+              Open
+            </Button>
+          </div>
+        </form>
+      </Card>
+    </Page>
+  );
+}
 
 export function StreamChooser() {
   const query = useQuery(listStreams, [], { every: 10_000 });
   const [filter, setFilter] = useParam("q");
+  if (isDenied(query.error)) return <OpenByName />;
   const none = (
     <Empty
       icon="records"
@@ -20,7 +47,7 @@ export function StreamChooser() {
     </Empty>
   );
   return (
-    <Page title="Records" description="Watch records as they arrive, or search those that a stream has kept.">
+    <Page title="Records" description={description}>
       <Card
         flush
         title="Choose a stream"
