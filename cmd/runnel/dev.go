@@ -271,15 +271,13 @@ func announce(std stdio, cfg *config.Node, n *node.Node, d time.Duration) {
 	t.row("  AWS", awsURL(cfg, addr.HTTP), "boto3, the AWS CLI and SDKs; "+credentials(cfg.Auth))
 	t.row("  gRPC", addr.GRPC, "runnel stream, put and tail")
 	t.row("  admin", "http://"+addr.Admin, "health and metrics")
-	if cfg.Console {
-		t.row("  console", consoleURL(cfg, addr.HTTP), "open in a browser")
-	}
 	if addr.Peer != "" {
 		t.row("  peer", addr.Peer, "other nodes")
 	}
 	t.row("  data", home(cfg.DataDir), "kept between runs")
 	t.row("  quotas", quotas)
 	_ = t.flush() // whoever closed our output does not want to know
+	announceConsole(std, cfg, addr.HTTP)
 	fmt.Fprintf(std.out, "ready after %s\n", took(d))
 }
 
@@ -291,12 +289,17 @@ func awsURL(cfg *config.Node, addr string) string {
 	return "http://" + addr
 }
 
-// consoleURL returns the address of the web console. Browsers refuse to open 0.0.0.0 and [::].
-func consoleURL(cfg *config.Node, addr string) string {
+// announceConsole prints the address of the web console. It uses standard error, because scripts
+// take the URLs on standard output for endpoints.
+func announceConsole(std stdio, cfg *config.Node, addr string) {
+	if !cfg.Console {
+		return
+	}
+	// Browsers refuse to open 0.0.0.0 and [::].
 	if host, port, err := net.SplitHostPort(addr); err == nil && net.ParseIP(host).IsUnspecified() {
 		addr = net.JoinHostPort("localhost", port)
 	}
-	return awsURL(cfg, addr) + console.Path
+	fmt.Fprintln(std.err, "web console:", awsURL(cfg, addr)+console.Path)
 }
 
 // credentials says what callers of the AWS protocol need.

@@ -168,8 +168,6 @@ func announceCluster(std stdio, cfg *config.Dev, nodes []*node.Node, d time.Dura
 		t.row(n.ID(), awsURL(&cfg.Node, addr.HTTP), addr.GRPC, "http://"+addr.Admin)
 	}
 	_ = t.flush() // whoever closed our output does not want to know
-	if cfg.Console {
-		fmt.Fprintln(std.out, "console", consoleURL(&cfg.Node, nodes[0].Addr().HTTP))
-	}
+	announceConsole(std, &cfg.Node, nodes[0].Addr().HTTP)
 	fmt.Fprintf(std.out, "ready after %s\n", took(d))
 }
