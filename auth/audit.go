@@ -68,6 +68,8 @@ func (s *strangers) admit(at time.Time, stranger bool) (unwritten int, ok bool) 
 var records = []string{
 	"firehose:PutRecord", "firehose:PutRecordBatch",
 	"kinesis:GetRecords", "kinesis:GetShardIterator", "kinesis:PutRecord", "kinesis:PutRecords", "kinesis:SubscribeToShard",
+	"kinesis:AcknowledgeQueueRecords", "kinesis:ReceiveQueueRecords", "kinesis:UpdateQueueRecordsVisibility",
+	"kinesis:ReceiveDeadLetterQueueRecords", "kinesis:UpdateDeadLetterQueueRecordsVisibility",
 	"runnel:Checkpoint", "runnel:GetTopology", "runnel:Heartbeat", "runnel:ListSegments", "runnel:ReadRows",
 }
 
@@ -80,6 +82,7 @@ var dataActions = []string{
 	"dynamodb:Scan", "dynamodb:TransactGetItems", "dynamodb:TransactWriteItems", "dynamodb:UpdateItem",
 	"firehose:PutRecord", "firehose:PutRecordBatch",
 	"kinesis:GetRecords", "kinesis:PutRecord", "kinesis:PutRecords", "kinesis:SubscribeToShard",
+	"kinesis:AcknowledgeQueueRecords", "kinesis:ReceiveDeadLetterQueueRecords", "kinesis:ReceiveQueueRecords",
 	"s3:DeleteObject", "s3:GetObject", "s3:PutObject",
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -26,8 +27,8 @@ func (c Cluster) Thaw(ctx context.Context, t Token) error {
 
 // Pin implements Source.
 func (c Cluster) Pin(ctx context.Context, t Token, group uint32) (Pin, error) {
-	resp, err := c.Calls.PinGroup(ctx, &runnelv1.PinGroupRequest{Token: t[:], Group: group})
-	return Pin{Group: group, Node: resp.GetNode(), Index: resp.GetIndex(), Kind: resp.GetKind()}, err
+	resp, err := c.Calls.PinGroup(ctx, &runnelv1.PinGroupRequest{Token: t[:], Group: group, AcceptObjects: true})
+	return Pin{Group: group, Node: resp.GetNode(), Index: resp.GetIndex(), Kind: resp.GetKind(), hasObjects: resp.GetHasObjects()}, err
 }
 
 func (p Pin) message(t Token) *runnelv1.PinnedGroup {
@@ -42,6 +43,7 @@ func (c Cluster) Segments(ctx context.Context, t Token, p Pin, after Segment) (s
 	for _, s := range resp.GetSegments() {
 		segments = append(segments, Segment{
 			Class: uint8(s.GetClass()), Segment: s.GetSegment(), Last: s.GetLast(), Blocks: s.GetBlocks(), Size: s.GetSize(), Closed: s.GetClosed(),
+			incremental: s.GetIncremental(),
 		})
 	}
 	return segments, resp.GetMore(), err
@@ -49,7 +51,9 @@ func (c Cluster) Segments(ctx context.Context, t Token, p Pin, after Segment) (s
 
 // Rows implements Source.
 func (c Cluster) Rows(ctx context.Context, t Token, p Pin, of Segment, from []byte) (rows, next []byte, err error) {
-	resp, err := c.Calls.ReadRows(ctx, &runnelv1.ReadRowsRequest{Group: p.message(t), Class: uint32(of.Class), Segment: of.Segment, From: from})
+	resp, err := c.Calls.ReadRows(ctx, &runnelv1.ReadRowsRequest{
+		Group: p.message(t), Class: uint32(of.Class), Segment: of.Segment, From: from, AfterPosition: of.after,
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -63,4 +67,26 @@ func (c Cluster) Rows(ctx context.Context, t Token, p Pin, of Segment, from []by
 func (c Cluster) Release(ctx context.Context, t Token, p Pin) error {
 	_, err := c.Calls.ReleaseGroup(ctx, &runnelv1.ReleaseGroupRequest{Group: p.message(t)})
 	return err
+}
+
+func (c Cluster) objects(ctx context.Context, t Token, p Pin) (all []Object, err error) {
+	req := &runnelv1.ReadRowsRequest{Group: p.message(t), ListObjects: true}
+	for {
+		resp, err := c.Calls.ReadRows(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		err = EachRow(resp.GetRows(), func(k, v []byte) error {
+			all = append(all, Object{key: string(k)})
+			return json.Unmarshal(v, &all[len(all)-1])
+		})
+		if req.From = resp.GetNext(); err != nil || len(req.From) == 0 {
+			return all, err
+		}
+	}
+}
+
+func (c Cluster) objectPage(ctx context.Context, t Token, p Pin, o Object, offset int64) ([]byte, error) {
+	resp, err := c.Calls.ReadRows(ctx, &runnelv1.ReadRowsRequest{Group: p.message(t), Object: []byte(o.key), ObjectOffset: offset})
+	return resp.GetRows(), err
 }

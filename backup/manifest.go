@@ -14,7 +14,7 @@ import (
 
 const (
 	manifestFormat  = "runnel backup"
-	manifestVersion = 1
+	manifestVersion = 2 // the newest
 	manifestPrefix  = "backups/"
 	partialPrefix   = "partial/"
 	manifestSuffix  = ".json"
@@ -43,6 +43,7 @@ type Group struct {
 	Index    uint64    `json:"index"` // up to which its log was applied
 	State    []Piece   `json:"state"` // all rows outside segments, in key order
 	Segments []Segment `json:"segments,omitempty"`
+	Objects  []Object  `json:"objects,omitempty"`
 }
 
 // Segment is the blocks of a segment. One that is closed never gets others.
@@ -53,7 +54,10 @@ type Segment struct {
 	Blocks  uint64  `json:"blocks"` // ever stored in it
 	Size    uint64  `json:"size"`   // of these blocks
 	Closed  bool    `json:"closed"`
-	Pieces  []Piece `json:"pieces,omitempty"` // in order of keys
+	Pieces  []Piece `json:"pieces,omitempty"` // in order of keys within each increment
+
+	incremental bool   // the source can return only the rows after a position
+	after       uint64 // asks the source to do so
 }
 
 // Bytes is how much the backup holds, shared pieces included.
@@ -66,6 +70,11 @@ func (m *Manifest) each(f func(Piece)) {
 	for _, g := range m.Groups {
 		for _, p := range g.State {
 			f(p)
+		}
+		for _, o := range g.Objects {
+			for _, p := range o.Pieces {
+				f(p)
+			}
 		}
 		for _, s := range g.Segments {
 			for _, p := range s.Pieces {
@@ -93,8 +102,8 @@ func decodeManifest(b []byte) (*Manifest, error) {
 	if err := json.Unmarshal(body, m); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if m.Format != manifestFormat || m.Version != manifestVersion {
-		return nil, fmt.Errorf("unsupported format %q version %d; this binary supports version %d", m.Format, m.Version, manifestVersion)
+	if m.Format != manifestFormat || m.Version < 1 || m.Version > manifestVersion {
+		return nil, fmt.Errorf("unsupported format %q version %d; this binary supports up to version %d", m.Format, m.Version, manifestVersion)
 	}
 	var bad error
 	m.each(func(p Piece) {

@@ -14,6 +14,8 @@ type Piece struct {
 	SHA256 string `json:"sha256"` // of the file, in hex
 	Bytes  int64  `json:"bytes"`  // of the file
 	Rows   int64  `json:"rows"`
+	// After is set if the piece extends an earlier copy of its segment, to that copy's last position.
+	After uint64 `json:"after,omitempty"`
 }
 
 // name is where the file is.

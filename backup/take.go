@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/tier"
 )
 
 // Token names a backup to the cluster while it is taken.
@@ -26,6 +28,8 @@ type Pin struct {
 	Node  string
 	Index uint64
 	Kind  string // as in Group
+
+	hasObjects bool
 }
 
 // Source is the cluster that is backed up.
@@ -72,6 +76,8 @@ const (
 	// keepEvery is after how many written bytes is noted what there is, so that an
 	// interrupted backup goes on there.
 	keepEvery = 64 << 20
+	// renewEvery is well below the 15 minutes after which a node drops an unused pin.
+	renewEvery = 3 * time.Minute
 )
 
 type taking struct {
@@ -82,23 +88,13 @@ type taking struct {
 	token Token
 	m     *Manifest
 
-	have  map[string]bool        // files of pieces, by hash
-	known map[segmentKey][]Piece // of closed segments
-	pins  []Pin
-	done  Progress
-	since int64 // bytes written since keep
-}
-
-// segmentKey tells segments of one cluster apart, and what they held.
-type segmentKey struct {
-	group              uint32
-	class              uint8
-	segment            uint64
-	last, blocks, size uint64
-}
-
-func keyOf(group uint32, s Segment) segmentKey {
-	return segmentKey{group, s.Class, s.Segment, s.Last, s.Blocks, s.Size}
+	have    map[string]bool        // files of pieces, by hash
+	known   map[segmentKey]Segment // the latest complete copy of each segment
+	copied  map[tier.Ref][]Piece   // objects that earlier backups have
+	pins    []Pin
+	done    Progress
+	renewed time.Time // when the pins were last renewed
+	since   int64     // bytes written since keep
 }
 
 // Take makes a backup and returns its manifest. The error of an interrupted one
@@ -107,7 +103,7 @@ func Take(ctx context.Context, from Source, to Place, o Options) (*Manifest, err
 	if o.Patience == 0 {
 		o.Patience = 10 * time.Minute
 	}
-	t := &taking{Options: o, from: from, to: to, have: map[string]bool{}, known: map[segmentKey][]Piece{}}
+	t := &taking{Options: o, from: from, to: to, have: map[string]bool{}, known: map[segmentKey]Segment{}, copied: map[tier.Ref][]Piece{}}
 	if _, err := io.ReadFull(o.Random, t.token[:]); err != nil {
 		return nil, err
 	}
@@ -117,7 +113,7 @@ func Take(ctx context.Context, from Source, to Place, o Options) (*Manifest, err
 	}
 	now := o.Now()
 	t.m = &Manifest{
-		Format: manifestFormat, Version: manifestVersion, ID: newID(now, salt), Program: o.Program, BegunMs: now.UnixMilli(),
+		Format: manifestFormat, Version: 1, ID: newID(now, salt), Program: o.Program, BegunMs: now.UnixMilli(),
 	}
 	leave, err := enter(ctx, to, t.m.ID, takingNote, pruningNote)
 	if err != nil {
@@ -154,17 +150,20 @@ func (t *taking) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	lists := make([][]Segment, len(t.pins))
+	lists, objects := make([][]Segment, len(t.pins)), make([][]Object, len(t.pins))
 	for i, p := range t.pins {
 		if p.Group == 0 {
 			continue
+		}
+		if objects[i], err = t.listObjects(ctx, p); err != nil {
+			return fmt.Errorf("list the objects of group %d: %w", p.Group, err)
 		}
 		if lists[i], err = t.list(ctx, p); err != nil {
 			return err
 		}
 	}
 	for i, p := range t.pins {
-		if err := t.group(ctx, p, lists[i]); err != nil {
+		if err := t.group(ctx, p, lists[i], objects[i]); err != nil {
 			return fmt.Errorf("back up group %d: %w", p.Group, err)
 		}
 	}
@@ -201,7 +200,7 @@ func (t *taking) look(ctx context.Context) error {
 	return nil
 }
 
-// learn reads what pieces the cluster's closed segments have become, out of the
+// learn reads what pieces the cluster's segments have become, out of the
 // newest backup, which has all segments that are still there, and of what
 // interrupted ones have noted. A manifest that can not be read is no hindrance.
 func (t *taking) learn(ctx context.Context) (partial []string, err error) {
@@ -232,13 +231,21 @@ func (t *taking) learn(ctx context.Context) (partial []string, err error) {
 
 func (t *taking) take(m *Manifest) {
 	for _, g := range m.Groups {
+		for _, o := range g.Objects {
+			if t.hasAll(o.Pieces) {
+				t.copied[o.ref()] = o.Pieces
+			}
+		}
 		for _, s := range g.Segments {
-			whole := s.Closed && !slices.ContainsFunc(s.Pieces, func(p Piece) bool { return !t.have[p.SHA256] })
-			if whole {
-				t.known[keyOf(g.Group, s)] = s.Pieces
+			if k := keyOf(g.Group, s); t.hasAll(s.Pieces) && s.Last >= t.known[k].Last {
+				t.known[k] = s
 			}
 		}
 	}
+}
+
+func (t *taking) hasAll(pieces []Piece) bool {
+	return !slices.ContainsFunc(pieces, func(p Piece) bool { return !t.have[p.SHA256] })
 }
 
 // pin freezes the streams, waits until none is being changed, has every group
@@ -257,7 +264,7 @@ func (t *taking) pin(ctx context.Context) (err error) {
 		defer cancel()
 		_ = t.from.Thaw(bounded, t.token) // else it ends by itself
 	}()
-	t.m.Cluster = frozen.Cluster
+	t.m.Cluster, t.renewed = frozen.Cluster, t.Now()
 	for i := range frozen.Groups + 1 {
 		group := (i + 1) % (frozen.Groups + 1)
 		t.tell(fmt.Sprintf("pinning group %d of %d", group, frozen.Groups))
@@ -285,6 +292,19 @@ func (t *taking) freeze(ctx context.Context) (Frozen, error) {
 		case <-ctx.Done():
 			return f, fmt.Errorf("%d streams are still updating: %w", f.Pending, ctx.Err())
 		}
+	}
+}
+
+// renew keeps the pins of waiting groups from expiring while a large group is copied.
+func (t *taking) renew(ctx context.Context) {
+	if t.Now().Sub(t.renewed) < renewEvery {
+		return
+	}
+	t.renewed = t.Now()
+	ctx, cancel := context.WithTimeout(ctx, hold)
+	defer cancel()
+	for _, p := range t.pins[len(t.m.Groups):] {
+		_, _, _ = t.from.Segments(ctx, t.token, p, Segment{}) // a lost pin is reported when its group is read
 	}
 }
 
@@ -318,7 +338,7 @@ func (t *taking) list(ctx context.Context, p Pin) ([]Segment, error) {
 	return all, nil
 }
 
-func (t *taking) group(ctx context.Context, p Pin, segments []Segment) error {
+func (t *taking) group(ctx context.Context, p Pin, segments []Segment, objects []Object) error {
 	t.m.Groups = append(t.m.Groups, Group{Group: p.Group, Kind: p.Kind, Index: p.Index})
 	g := &t.m.Groups[len(t.m.Groups)-1]
 	t.tell(fmt.Sprintf("group %d: state", p.Group))
@@ -328,23 +348,41 @@ func (t *taking) group(ctx context.Context, p Pin, segments []Segment) error {
 	}
 	for _, s := range segments {
 		t.tell(fmt.Sprintf("group %d: segment %d", p.Group, s.Segment))
-		pieces, known := t.known[keyOf(p.Group, s)]
-		if !known || !s.Closed {
-			if pieces, err = t.rows(ctx, p, s); err != nil {
-				return fmt.Errorf("segment %d of class %d: %w", s.Segment, s.Class, err)
-			}
+		if s.Pieces, err = t.segment(ctx, p, s); err != nil {
+			return fmt.Errorf("segment %d of class %d: %w", s.Segment, s.Class, err)
 		}
-		s.Pieces = pieces
+		if len(s.Increments()) > 1 {
+			t.m.Version = manifestVersion // other backups stay readable by the first release
+		}
 		g.Segments = append(g.Segments, s)
-		t.done.Done += int64(s.Size)
-		if t.since < keepEvery {
-			continue
-		}
-		if err := t.m.put(ctx, t.to, partialPrefix); err != nil {
+		if err := t.advance(ctx, int64(s.Size)); err != nil {
 			return err
 		}
-		t.since = 0
 	}
+	for _, o := range objects {
+		t.tell(fmt.Sprintf("group %d: tiered storage", p.Group))
+		if o.Pieces, err = t.object(ctx, p, o); err != nil {
+			return err
+		}
+		t.m.Version, g.Objects = manifestVersion, append(g.Objects, o)
+		if err := t.advance(ctx, o.Bytes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// advance counts progress, and saves the partial manifest now and then. That manifest grows with
+// the backup, so the interval grows too.
+func (t *taking) advance(ctx context.Context, bytes int64) error {
+	t.done.Done += bytes
+	if t.since < max(keepEvery, t.done.Done/1024) {
+		return nil
+	}
+	if err := t.m.put(ctx, t.to, partialPrefix); err != nil {
+		return err
+	}
+	t.since = 0
 	return nil
 }
 
@@ -352,6 +390,7 @@ func (t *taking) group(ctx context.Context, p Pin, segments []Segment) error {
 func (t *taking) rows(ctx context.Context, p Pin, of Segment) (pieces []Piece, err error) {
 	var buf []byte
 	for from := []byte{}; from != nil; {
+		t.renew(ctx)
 		var page []byte
 		page, from, err = t.from.Rows(ctx, t.token, p, of, from)
 		if err != nil {
@@ -370,6 +409,7 @@ func (t *taking) rows(ctx context.Context, p Pin, of Segment) (pieces []Piece, e
 		if err != nil {
 			return nil, err
 		}
+		piece.After = of.after
 		pieces, buf = append(pieces, piece), buf[:0]
 	}
 	return pieces, nil

@@ -248,3 +248,35 @@ func FuzzEachRow(f *testing.F) {
 		}
 	})
 }
+
+// slowCluster takes a minute for each page, and drops unused pins as a node does.
+type slowCluster struct {
+	*cluster
+
+	now  time.Duration
+	used map[uint32]time.Duration
+}
+
+func (c *slowCluster) Segments(ctx context.Context, t Token, p Pin, after Segment) ([]Segment, bool, error) {
+	if c.now-c.used[p.Group] < 15*time.Minute {
+		c.used[p.Group] = c.now
+	}
+	return c.cluster.Segments(ctx, t, p, after)
+}
+
+func (c *slowCluster) Rows(ctx context.Context, t Token, p Pin, of Segment, from []byte) (rows, next []byte, err error) {
+	if c.now += time.Minute; c.now-c.used[p.Group] >= 15*time.Minute {
+		return nil, nil, errors.New("the pin has expired")
+	}
+	c.used[p.Group] = c.now
+	return c.cluster.Rows(ctx, t, p, of, from)
+}
+
+func TestLongBackupKeepsItsPins(t *testing.T) {
+	c, o := &slowCluster{cluster: newCluster(), used: map[uint32]time.Duration{}}, options()
+	c.grow(1, 10)
+	o.Now = func() time.Time { return time.Unix(0, 0).Add(c.now) }
+	if _, err := Take(t.Context(), c, Dir(t.TempDir()), o); err != nil || c.now < 30*time.Minute {
+		t.Fatalf("after %v: %v", c.now, err)
+	}
+}

@@ -91,6 +91,8 @@ func assemble(cfg Config, deps Deps) *Broker {
 	b.groups = shardgroup.New(b.cluster, shardgroup.Config{
 		Account: b.account, TailCacheBytes: cfg.TailCacheBytes, InFlightBytes: cfg.InFlightBytes, Packing: cfg.Packing,
 		TrimEvery: cfg.trimEvery, TrimAfterClockJump: cfg.TrimAfterClockJump, ClockTrusted: cfg.trusted, OnCorrupt: deps.OnCorrupt,
+		Tier: deps.Tier, TierLocalBytes: cfg.TierLocalBytes, TierLocalAge: cfg.TierLocalAge,
+		Pinned: func(ctx context.Context, group uint32) bool { return b.export.Pinned(ctx, group) },
 	})
 	b.throttle = throttle.New(b.groups, cfg.Quotas)
 	b.keys = encryption.New(b.groups, deps.Keys)
@@ -107,7 +109,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 		Peer:               func(node string) fetch.Peer { return deps.Peers.Peer(node) },
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)
-	b.export = export.New(b.cluster, b.control, deps.kinds())
+	b.export = export.New(b.cluster, b.control, deps.kinds(), deps.Tier)
 	cluster.Handle(b.cluster, callService, b.handleService)
 	return b
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // The golden messages were encoded by the types of the release with format version 3, except those
-// of cluster.add-groups, group.extents, group.progress, shard.peek and service.call, which came later.
+// of backup.pinned, cluster.add-groups, group.evict, group.extents, group.progress, shard.peek and
+// service.call, which came later.
 // Nodes of that release run in one cluster with ours, so the files must never be regenerated.
 func TestPeerCallsKeepTheirWireFormat(t *testing.T) {
 	b := assemble(Config{}.withDefaults(), Deps{})

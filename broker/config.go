@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
@@ -68,6 +69,11 @@ type Config struct {
 	// Packing is when blocks of several shards share rows of the store; coalesce.DefaultPacking.
 	Packing coalesce.Packing
 
+	// TierLocalBytes and TierLocalAge limit the records that the node keeps on its disk if Deps.Tier
+	// is set; 0 means no limit. Records are also evicted when less than a fifth of the disk is free.
+	TierLocalBytes int64
+	TierLocalAge   time.Duration
+
 	// TrimAfterClockJump lets the node delete expired records although its
 	// clock is more than an hour ahead of what was to be expected.
 	TrimAfterClockJump bool
@@ -103,6 +109,7 @@ type Deps struct {
 	Peers  Peers        // nil: the node is alone
 	Logger *slog.Logger // nil: none
 	Keys   keyring.KMS  // wraps the data keys of encrypted streams; nil disables encryption
+	Tier   *tier.Client // the object store of tiered storage; nil disables it
 
 	// Ended reports whether another node's process is known to have exited. It may be nil.
 	Ended func(ctx context.Context, node string) bool
@@ -216,6 +223,7 @@ func (c Config) validate() error {
 	bad(c.LifecycleDelay < 0, "lifecycle delay %v is negative", c.LifecycleDelay)
 	bad(c.ShardLimit < 0, "shard limit %d is negative", c.ShardLimit)
 	bad(c.DataGroups < 1, "the number of data groups must be at least 1, got %d", c.DataGroups)
-	bad(c.InFlightBytes < 0 || c.ParkedBytes < 0 || c.TailCacheBytes < 0, "a byte budget is negative")
+	bad(c.InFlightBytes < 0 || c.ParkedBytes < 0 || c.TailCacheBytes < 0 || c.TierLocalBytes < 0, "a byte budget is negative")
+	bad(c.TierLocalAge < 0, "the local age %v of tiered storage is negative", c.TierLocalAge)
 	return errors.Join(errs...)
 }

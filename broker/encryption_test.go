@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -117,6 +118,17 @@ func (n *node) blocks(each func(k, v []byte)) {
 	}
 }
 
+// storedBlocks calls each with every block in the node's store.
+func (n *node) storedBlocks(each func(stream.Block)) {
+	n.t.Helper()
+	n.blocks(func(k, v []byte) {
+		at, _ := key.ParseBlock(k)
+		if err := shardlog.EachBlock(at, v, func(_ key.BlockKey, b stream.Block) { each(b) }); err != nil {
+			n.t.Error(err)
+		}
+	})
+}
+
 func TestOnlyRecordsPutWhileEncryptedAreSealed(t *testing.T) {
 	files := storage.NewCrashableMem()
 	n := startNode(t, files, Config{})
@@ -166,12 +178,11 @@ func TestEncryptionSurvivesPowerCuts(t *testing.T) {
 		want += fmt.Sprintf(" a%d* b%d*", i, i)
 		cut := crashed(files)
 		n.put("s", "k", "lost")
-		n.blocks(func(_, v []byte) {
-			b, err := stream.ParseStoredBlock(v)
-			if err != nil || !b.Sealed() {
-				t.Fatalf("sealed %v, %v", b.Sealed(), err)
+		n.storedBlocks(func(b stream.Block) {
+			if !b.Sealed() {
+				t.Fatalf("the block at %d is not sealed", b.Header().First)
 			}
-			nonce := string(v[40:64])
+			nonce := string(b.Encoded()[40:64])
 			if at, ok := nonces[nonce]; ok && at != b.Header().First {
 				t.Errorf("the blocks at %d and %d have the same nonce", at, b.Header().First)
 			}
@@ -254,8 +265,11 @@ func TestDamageInSealedBlocks(t *testing.T) {
 				if b, err := key.ParseBlock(k); err != nil || b.First != damaged.Position {
 					return
 				}
-				change(v)
-				batch.Set(k, v)
+				block := v[:len(v)-stream.PackOverhead-stream.PackBlockOverhead]
+				change(block)
+				var packer stream.Packer
+				packer.Add(0, block)
+				batch.Set(k, packer.Finish(block))
 			})
 			if err := batch.Commit(true); err != nil {
 				t.Fatal(err)
@@ -320,9 +334,9 @@ func TestPutsThatHaveNotHeardOfTheEncryption(t *testing.T) {
 	during, _ := n.meta.Stream("s")
 	n.encrypt("s", "alias/other")
 	late("with-another", during)
-	n.blocks(func(_, v []byte) {
-		if b, err := stream.ParseStoredBlock(v); err != nil || b.KeyNumber() != uint32(b.Header().First) {
-			t.Errorf("a block is sealed with key %d: %v", b.KeyNumber(), err)
+	n.storedBlocks(func(b stream.Block) {
+		if b.KeyNumber() != uint32(b.Header().First) {
+			t.Errorf("a block is sealed with key %d", b.KeyNumber())
 		}
 	})
 	if err := n.SplitShard(testContext(t), "s", "0", stream.HashKey{Hi: 1 << 63}); err != nil {

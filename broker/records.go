@@ -61,6 +61,12 @@ func (b *Broker) LeastRead(token string) int {
 	return b.fetch.LeastRead(token)
 }
 
+// NearTail reports whether an iterator is at most a few seconds or blocks behind the end of its shard,
+// so that its read should not queue behind replays. It is false if this node has no replica of the shard.
+func (b *Broker) NearTail(ctx context.Context, token string) bool {
+	return b.fetch.NearTail(ctx, token)
+}
+
 // Subscribe starts reading a shard at a position. It charges no read quota.
 func (b *Broker) Subscribe(ctx context.Context, name, shard string, from From) (*Subscription, error) {
 	return b.fetch.Subscribe(ctx, name, shard, from)

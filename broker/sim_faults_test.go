@@ -23,6 +23,9 @@ func (w *simWorld) faults() error {
 				return err
 			}
 		}
+		if err := w.upgradeAt(i); err != nil {
+			return err
+		}
 		if w.rng.IntN(3) == 0 {
 			w.setClocks() // two that agree are enough
 			n := w.one(w.rng)

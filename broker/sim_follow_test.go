@@ -8,8 +8,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// follow subscribes to shards until the world is calm, half of the time by replicas.
-func (w *simWorld) follow() {
+// follow subscribes to shards until the world is calm, at their leaders or at any replica.
+func (w *simWorld) follow(anyReplica bool) {
 	rng := w.rand()
 	for w.calm.Err() == nil {
 		w.pause(time.Duration(rng.Int64N(int64(2 * time.Second))))
@@ -21,7 +21,11 @@ func (w *simWorld) follow() {
 		name := simStreams[rng.IntN(len(simStreams))]
 		shards, _, err := b.ListShards(ctx, name, ShardFilter{}, -1, 20_000)
 		if err == nil && !v.dead.Load() {
-			w.subscribe(ctx, rng, v, b, simShard{name, shards[rng.IntN(len(shards))].ID.Index})
+			var terms Terms
+			if anyReplica {
+				terms.MaxStale = time.Duration(1+rng.IntN(5)) * time.Second
+			}
+			w.subscribe(ctx, rng, v, b, simShard{name, shards[rng.IntN(len(shards))].ID.Index}, terms)
 		}
 		cancel()
 	}
@@ -35,8 +39,7 @@ type simTide struct {
 
 // subscribe reads a shard for as long as ctx lasts. What it is told has to have no gap, and
 // to be as new as is said.
-func (w *simWorld) subscribe(ctx context.Context, rng *rand.Rand, v *simLife, b *Broker, shard simShard) {
-	terms := Terms{MaxStale: time.Duration(rng.IntN(2)*(1+rng.IntN(5))) * time.Second}
+func (w *simWorld) subscribe(ctx context.Context, rng *rand.Rand, v *simLife, b *Broker, shard simShard, terms Terms) {
 	sub, err := b.SubscribeOn(ctx, shard.stream, stream.ShardName(shard.index), From{Kind: TrimHorizon}, terms)
 	if err != nil {
 		return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
@@ -38,6 +39,7 @@ type simLife struct {
 	net    *simnet.Node
 	store  *storage.Store
 	host   *raftlog.Host
+	tier   *tier.Client           // may be nil
 	broker atomic.Pointer[Broker] // nil until it is open
 	ops    atomic.Int64           // of the disk, until something happens amid one
 	amid   atomic.Pointer[func()]
@@ -77,12 +79,14 @@ func (n *simNode) start(ctx context.Context) error {
 		return err
 	}
 	v.net.Spool, v.net.Offer = v.spool, v.host.Offer
+	var localBytes int64
+	v.tier, localBytes = n.w.tier.connect(n)
 	b, err := Open(ctx, Config{
-		NodeID: n.id, Cluster: simCluster, Found: n.founds, Expect: simVoters, DataGroups: 2,
+		NodeID: n.id, Cluster: simCluster, Found: n.founds, Expect: simVoters, DataGroups: 2, Supports: n.w.upgrade.supports,
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
-		trimEvery: time.Second, cleanupEvery: 5 * time.Second,
+		trimEvery: time.Second, cleanupEvery: 5 * time.Second, TierLocalBytes: localBytes,
 		TailCacheBytes: 1 << 20, Packing: simPacking[int(n.id[15])%len(simPacking)],
-	}, Deps{Store: v.store, Host: v.host, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
+	}, Deps{Store: v.store, Host: v.host, Tier: v.tier, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
 	if err != nil {
 		return err
 	}
@@ -101,6 +105,7 @@ func (v *simLife) spool(ctx context.Context, group uint32, data io.Reader) (io.R
 
 // passes counts the snapshots that were installed around closed segments.
 func (v *simLife) passes(at fault.Point, group uint32) {
+	v.node.w.tier.passes(v, at)
 	if at != fault.InstallRestored {
 		return
 	}
@@ -134,6 +139,9 @@ func (v *simLife) end() {
 	var errs []error
 	if b := v.broker.Load(); b != nil {
 		errs = append(errs, b.Close(ctx))
+	}
+	if v.tier != nil {
+		v.tier.Close()
 	}
 	if v.host != nil {
 		errs = append(errs, v.host.Close(context.Background()))

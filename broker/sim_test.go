@@ -176,7 +176,9 @@ type simWorld struct {
 	due        map[simSegment]bool
 	loseAt     int           // after how many partitions a disk is lost; -1: never
 	moving     chan struct{} // holds who moves replicas about
+	upgrade    simUpgrade    // of the goroutine that makes the faults
 	dozes      []simDoze     // whose effect was not seen yet
+	tier       *simTier      // nil without tiered storage
 	slept      atomic.Int64
 	partial    atomic.Int64
 	history    *simHistory
@@ -224,7 +226,11 @@ func newSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) *s
 }
 
 func runSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) (simTally, *simHistory, error) {
-	w := newSimWorld(t, seed, disk)
+	return newSimWorld(t, seed, disk).run(seed)
+}
+
+func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
+	w.upgrade = planSimUpgrade(seed)
 	defer w.close()
 	err := w.form()
 	if err == nil {
@@ -235,7 +241,9 @@ func runSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) (s
 		w.load.Go(w.produce)
 		w.load.Go(w.read)
 		w.load.Go(w.read)
-		w.load.Go(w.follow)
+		for _, anyReplica := range []bool{false, true, true} {
+			w.load.Go(func() { w.follow(anyReplica) })
+		}
 		w.load.Go(w.change)
 		w.load.Go(w.consume)
 		w.load.Go(w.consume)
@@ -245,6 +253,9 @@ func runSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) (s
 		w.load.Go(w.come)
 		if len(w.living()) > simVoters {
 			w.load.Go(w.move)
+		}
+		if w.tier != nil {
+			w.load.Go(w.disturbTier)
 		}
 		err = w.faults()
 	}
@@ -259,7 +270,7 @@ func runSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) (s
 	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes
 	if err = errors.Join(w.register.errors(), err); err != nil {
-		t.Logf("%s", &w.log)
+		w.t.Logf("%s", &w.log)
 	}
 	return w.tally, w.history, err
 }
@@ -412,6 +423,9 @@ func (w *simWorld) active() error {
 func (w *simWorld) settle() error {
 	w.net.Heal()
 	w.setClocks()
+	if err := w.upgraded(); err != nil {
+		return err
+	}
 	time.Sleep(20 * time.Second)
 	w.register.mu.Lock()
 	before := w.register.acks
@@ -428,7 +442,7 @@ func (w *simWorld) settle() error {
 	if err := w.active(); err != nil {
 		return err
 	}
-	if err := w.consumeAll(); err != nil {
+	if err := errors.Join(w.checkObjects(), w.consumeAll()); err != nil {
 		return err
 	}
 	for _, expire := range []func() error{w.trims, w.vanish} {

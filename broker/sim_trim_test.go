@@ -94,6 +94,11 @@ func (w *simWorld) expire(d time.Duration) error {
 
 // expired are the segments that have expired and were not due before.
 func (w *simWorld) expired() (out []simSegment, err error) {
+	if w.tier != nil { // a segment may come and go between two comparisons, and must be seen to count as trimmed
+		if err := w.compareNow(); err != nil {
+			return nil, err
+		}
+	}
 	latest := w.now().Add(-simSlack).UnixMilli()
 	for group, g := range w.furthest() {
 		for _, info := range g.Machine.Segments() {
@@ -168,6 +173,9 @@ func (w *simWorld) vanish() error {
 		if left := g.Machine.Segments(); len(left) > 0 {
 			return fmt.Errorf("group %d keeps %v for ever", group, left)
 		}
+	}
+	if w.tier != nil {
+		return w.tierVanishes()
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"github.com/runnel-io/runnel/broker/internal/control"
+	"github.com/runnel-io/runnel/broker/internal/offload"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/tailcache"
 )
@@ -36,3 +37,18 @@ type TailCacheStats = tailcache.Stats
 
 // TailCacheStats returns how often readers found recent blocks in memory.
 func (b *Broker) TailCacheStats() TailCacheStats { return b.groups.Cache.Stats() }
+
+// TierStats describes tiered storage for one data group, as this node sees it.
+type TierStats = offload.Stats
+
+// TierStats returns the statistics of this node's groups, ordered by group. A node without tiered
+// storage lists only the groups that have evicted records.
+func (b *Broker) TierStats() []TierStats {
+	var all []TierStats
+	for _, g := range b.groups.All() {
+		if s := g.Offloader.Stats(); b.groups.Tiered() || s.EvictedBytes > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
+}

@@ -64,6 +64,9 @@ type content struct {
 	Registry   *Registry   `json:",omitempty"`
 	Schema     *Schema     `json:",omitempty"`
 	Definition *Definition `json:",omitempty"`
+
+	// Statistics accompany Table or Partitions, by statisticsKey.
+	Statistics map[string]Statistics `json:",omitempty"`
 }
 
 func (c *content) empty() bool {

@@ -252,15 +252,23 @@ func TestFilter(t *testing.T) {
 	keys := []Column{{Name: "year", Type: "int"}, {Name: "Day", Type: "string"}}
 	values := []string{"2026", "09"}
 	for expression, want := range map[string]bool{
-		"":                               true,
-		"year = 2026":                    true,
-		"year='02026'":                   true,
-		"year > 999 and year < 10000":    true,
-		"day = 9":                        false,
-		"day = '09' AND year != 2026":    false,
-		"(`day`>='08') AND (day<='10')":  true,
-		"((day <> '09') AND year = 200)": false,
-		`day = "09"`:                     true,
+		"":                                      true,
+		"((year in (1,2026)))":                  true,
+		"day NOT IN ('it''s', '09')":            false,
+		"year = 2026 OR year = 1 AND day = '1'": true,
+		"NOT year = 1 AND day = '1'":            false,
+		"year BETWEEN 3 AND 2026 AND day LIKE '_9%'": true,
+		"day LIKE '.9'":                        false,
+		`"day" IS NOT NULL`:                    true,
+		"year <> '__HIVE_DEFAULT_PARTITION__'": true,
+		"year = 2026":                          true,
+		"year='02026'":                         true,
+		"year > 999 and year < 10000":          true,
+		"day = 9":                              false,
+		"day = '09' AND year != 2026":          false,
+		"(`day`>='08') AND (day<='10')":        true,
+		"((day <> '09') AND year = 200)":       false,
+		`day = "09"`:                           true,
 	} {
 		f, err := ParseFilter(expression, keys)
 		if err != nil || f(values) != want {
@@ -268,18 +276,18 @@ func TestFilter(t *testing.T) {
 		}
 	}
 	for expression, words := range map[string]string{
-		"year IN (2026)":          `"IN"`,
-		"year = 1 OR year = 2":    `"OR"`,
+		"year IN ()":              `")"`,
+		"year BETWEEN 1 OR 2":     `"OR"`,
 		"year = 2026 AND":         "end of expression",
 		"month = 1":               "not a partition key",
 		"year = 'x'":              "not a number",
 		"year = '1":               "not closed",
 		"(year = 1":               "end of expression",
 		"year = 1)":               `")"`,
-		"day LIKE '0%'":           `"LIKE"`,
+		"day IS 1":                `"1"`,
 		"year = day":              `"day"`,
 		"year ! 1":                `"!"`,
-		"NOT year = 1":            `"year"`,
+		"year NOT = 1":            `"="`,
 		"day = '1' AND ) year =1": `")"`,
 		strings.Repeat("(", 2000): `"("`,
 	} {
@@ -287,6 +295,18 @@ func TestFilter(t *testing.T) {
 			t.Errorf("%.50s: %v, want %s", expression, err, words)
 		}
 	}
+}
+
+func FuzzParseFilter(f *testing.F) {
+	f.Add("NOT (a IN (1, 2) OR `b` LIKE 'x''%') AND a BETWEEN 1 AND 2 OR b IS NULL", "1")
+	f.Fuzz(func(t *testing.T, expression, value string) {
+		keys, values := []Column{{Name: "a", Type: "int"}, {Name: "b"}}, []string{value, value}
+		filter, err := ParseFilter(expression, keys)
+		negation, failed := ParseFilter("NOT ("+expression+" )", keys)
+		if err == nil && failed == nil && filter(values) && negation(values) {
+			t.Errorf("%q and its negation both hold for %q", expression, value)
+		}
+	})
 }
 
 func TestParseColumns(t *testing.T) {

@@ -3,210 +3,236 @@ package catalog
 import (
 	"cmp"
 	"math/big"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Filter tells of a partition's values whether they are wanted.
+// Filter reports whether a partition with these values is wanted.
 type Filter func(values []string) bool
 
-// ParseFilter reads an expression over partition keys: comparisons of a key with a value,
-// joined by AND, in parentheses or not. Keys of numbers are compared as numbers.
+const (
+	maxFilterDepth = 50
+	nullPartition  = "__HIVE_DEFAULT_PARTITION__" // the value that Hive stores for NULL
+)
+
+// ParseFilter parses an expression over partition keys. It supports comparisons of a key with a value, IN,
+// BETWEEN, LIKE and IS NULL, combined with AND, OR, NOT and parentheses. Numeric keys are compared as numbers.
 //
-//	year = '2026' AND month >= 11
+//	year = '2026' AND month IN (11, 12)
 func ParseFilter(expression string, keys []Column) (Filter, error) {
 	words, err := split(expression)
 	if err != nil {
 		return nil, err
 	}
-	p := filterParser{words: words, keys: keys}
 	if len(words) == 0 {
 		return func([]string) bool { return true }, nil
 	}
-	if err := p.all(0); err != nil {
-		return nil, err
-	}
+	p := filterParser{words: words, keys: keys}
+	test := p.or(0)
 	if len(p.words) > 0 {
-		return nil, p.refused()
+		p.unexpected()
 	}
-	return func(values []string) bool {
-		return !slices.ContainsFunc(p.tests, func(t comparison) bool { return !t.holds(values) })
-	}, nil
+	if p.err != nil {
+		return nil, p.err
+	}
+	return func(values []string) bool { return len(values) >= p.needed && test(values) == yes }, nil
 }
 
-// word is a part of an expression.
+// truth is a value of SQL's three-valued logic. AND is the minimum, OR the maximum, and NOT the negation.
+type truth int
+
+const no, unknown, yes truth = -1, 0, 1
+
+func truthOf(b bool) truth {
+	if b {
+		return yes
+	}
+	return no
+}
+
+type condition func(values []string) truth
+
+func both(a, b condition) condition   { return func(v []string) truth { return min(a(v), b(v)) } }
+func either(a, b condition) condition { return func(v []string) truth { return max(a(v), b(v)) } }
+func not(a condition) condition       { return func(v []string) truth { return -a(v) } }
+
+// word is a token of an expression.
 type word struct {
-	kind byte // 'n' a name or number, 'q' a quoted value, 'o' an operator or parenthesis
-	text string
+	quote byte // that enclosed it, or 0
+	text  string
 }
 
-const operators = "=<>!()"
+var wordPattern = regexp.MustCompile(`^(?:'(?:[^']|'')*'|"(?:[^"]|"")*"|\x60[^\x60]*\x60|[<>!]=|<>|[=<>!(),]|[^=<>!(),\s'"\x60]+)`)
 
 func split(s string) (words []word, err error) {
 	for s = strings.TrimSpace(s); s != ""; s = strings.TrimSpace(s) {
-		var w word
-		switch c := s[0]; {
-		case c == '\'' || c == '"' || c == '`':
-			end := strings.IndexByte(s[1:], c)
-			if end < 0 {
-				return nil, stream.Errorf(stream.CodeValidation, "Expression: the quote at %.100q is not closed.", s)
-			}
-			w, s = word{'q', s[1 : end+1]}, s[end+2:]
-			if c == '`' {
-				w.kind = 'n'
-			}
-		case strings.IndexByte(operators, c) >= 0:
-			n := 1
-			if len(s) > 1 && slices.Contains([]string{"<=", ">=", "<>", "!="}, s[:2]) {
-				n = 2
-			}
-			w, s = word{'o', s[:n]}, s[n:]
-		default:
-			n := strings.IndexAny(s, operators+" \t\r\n'\"`")
-			if n < 0 {
-				n = len(s)
-			}
-			w, s = word{'n', s[:n]}, s[n:]
+		w, quote := word{text: wordPattern.FindString(s)}, s[:1]
+		if w.text == "" {
+			return nil, stream.Errorf(stream.CodeValidation, "Expression: the quote at %.100q is not closed.", s)
+		}
+		if s = s[len(w.text):]; strings.Contains("'\"`", quote) {
+			w = word{quote[0], strings.ReplaceAll(w.text[1:len(w.text)-1], quote+quote, quote)}
 		}
 		words = append(words, w)
 	}
 	return words, nil
 }
 
-type comparison struct {
-	key     int
-	number  *big.Rat // nil: compare text
-	text    string
-	operand string
-}
-
+// filterParser keeps its first error, and has no more words after that.
 type filterParser struct {
-	words []word
-	keys  []Column
-	tests []comparison
+	words  []word
+	keys   []Column
+	needed int // how many values the conditions read
+	err    error
 }
 
-func (p *filterParser) next(kind byte) (string, bool) {
-	if len(p.words) == 0 || p.words[0].kind != kind {
-		return "", false
+func (p *filterParser) fail(format string, args ...any) {
+	if p.err == nil {
+		p.words, p.err = nil, stream.Errorf(stream.CodeValidation, "Expression: "+format, args...)
 	}
-	text := p.words[0].text
-	p.words = p.words[1:]
-	return text, true
 }
 
-func (p *filterParser) refused() error {
+func (p *filterParser) unexpected() {
 	at := "end of expression"
 	if len(p.words) > 0 {
 		at = p.words[0].text
 	}
-	return stream.Errorf(stream.CodeValidation, "Expression: unexpected %.100q. Only comparisons (= <> < <= > >=) of a partition key with a value, joined by AND, are supported.", at)
+	p.fail("unexpected %.100q. Compare a partition key with values by = <> < <= > >=, IN, BETWEEN, LIKE or IS NULL, and combine with AND, OR and NOT.", at)
 }
 
-// maxParentheses bounds how deep they may be.
-const maxParentheses = 50
-
-// all reads comparisons that are joined by AND.
-func (p *filterParser) all(depth int) error {
-	for {
-		if err := p.one(depth); err != nil {
-			return err
-		}
-		if len(p.words) == 0 || p.words[0].kind != 'n' || !strings.EqualFold(p.words[0].text, "AND") {
-			return nil
-		}
+func (p *filterParser) accept(keyword string) bool {
+	found := len(p.words) > 0 && p.words[0].quote == 0 && strings.EqualFold(p.words[0].text, keyword)
+	if found {
 		p.words = p.words[1:]
+	}
+	return found
+}
+
+func (p *filterParser) expect(keyword string) {
+	if !p.accept(keyword) {
+		p.unexpected()
 	}
 }
 
-func (p *filterParser) one(depth int) error {
-	if len(p.words) > 0 && p.words[0] == (word{'o', "("}) && depth < maxParentheses {
-		p.words = p.words[1:]
-		if err := p.all(depth + 1); err != nil {
-			return err
-		}
-		if len(p.words) == 0 || p.words[0] != (word{'o', ")"}) {
-			return p.refused()
-		}
-		p.words = p.words[1:]
+func (p *filterParser) take(fits func(word) bool) (text string) {
+	if len(p.words) == 0 || !fits(p.words[0]) {
+		p.unexpected()
+		return ""
+	}
+	text, p.words = p.words[0].text, p.words[1:]
+	return text
+}
+
+func isKeyName(w word) bool {
+	return w.quote == '`' || w.quote == '"' || w.quote == 0 && !strings.ContainsAny(w.text, "=<>!(),")
+}
+
+func isLiteral(w word) bool { return w.quote == '\'' || w.quote == '"' || number(w.text) != nil }
+
+func (p *filterParser) or(depth int) condition {
+	c := p.and(depth)
+	for p.accept("OR") {
+		c = either(c, p.and(depth))
+	}
+	return c
+}
+
+func (p *filterParser) and(depth int) condition {
+	c := p.term(depth)
+	for p.accept("AND") {
+		c = both(c, p.term(depth))
+	}
+	return c
+}
+
+func (p *filterParser) term(depth int) condition {
+	switch {
+	case depth > maxFilterDepth:
+		p.unexpected()
+	case p.accept("NOT"):
+		return not(p.term(depth + 1))
+	case p.accept("("):
+		defer p.expect(")")
+		return p.or(depth + 1)
+	}
+	name := p.take(isKeyName)
+	key := slices.IndexFunc(p.keys, func(k Column) bool { return strings.EqualFold(k.Name, name) })
+	if key < 0 {
+		p.fail("%.100q is not a partition key of the table.", name)
 		return nil
 	}
-	name, isName := p.next('n')
-	if !isName {
-		return p.refused()
+	p.needed = max(p.needed, key+1)
+	if p.accept("NOT") {
+		return not(p.predicate(key))
 	}
-	if len(p.words) == 0 || p.words[0].kind != 'o' || strings.Contains("()!", p.words[0].text) {
-		return p.refused()
-	}
-	operator, _ := p.next('o')
-	value, quoted := p.next('q')
-	if !quoted {
-		if len(p.words) == 0 || !isNumber(p.words[0].text) {
-			return p.refused()
+	for _, operator := range []string{"=", "<>", "!=", "<", "<=", ">", ">="} {
+		if p.accept(operator) {
+			return p.comparison(key, strings.Replace(operator, "!=", "<>", 1))
 		}
-		value, _ = p.next('n')
 	}
-	c, err := compare(p.keys, name, operator, value)
-	p.tests = append(p.tests, c)
-	return err
+	if p.accept("IS") {
+		negated := p.accept("NOT")
+		p.expect("NULL")
+		return func(v []string) truth { return truthOf((v[key] == nullPartition) != negated) }
+	}
+	return p.predicate(key)
 }
 
-func isNumber(s string) bool {
-	_, ok := number(s)
-	return ok
+// predicate parses what may follow "key NOT".
+func (p *filterParser) predicate(key int) condition {
+	switch {
+	case p.accept("BETWEEN"):
+		low := p.comparison(key, ">=")
+		p.expect("AND")
+		return both(low, p.comparison(key, "<="))
+	case p.accept("LIKE"):
+		text := p.take(isLiteral)
+		pattern, err := regexp.Compile("(?s)^" + strings.NewReplacer("%", ".*", "_", ".").Replace(regexp.QuoteMeta(text)) + "$")
+		if err != nil {
+			p.fail("%.100q is not a valid pattern.", text)
+		}
+		return func(v []string) truth { return truthOf(pattern.MatchString(v[key])) }
+	}
+	p.expect("IN")
+	p.expect("(")
+	c := p.comparison(key, "=")
+	for p.accept(",") {
+		c = either(c, p.comparison(key, "="))
+	}
+	p.expect(")")
+	return c
 }
 
-// number reads a number as partitions have them: no exponent makes it huge.
-func number(s string) (*big.Rat, bool) {
+// number parses a decimal number, or returns nil. It accepts no exponent, which could make the number huge.
+func number(s string) *big.Rat {
 	if s == "" || len(s) > 100 || strings.Trim(s, "0123456789.+-") != "" {
-		return nil, false
+		return nil
 	}
-	return new(big.Rat).SetString(s)
+	n, _ := new(big.Rat).SetString(s)
+	return n
 }
 
 var numeric = []string{"tinyint", "smallint", "int", "integer", "bigint", "long", "float", "double", "decimal"}
 
-func compare(keys []Column, name, operator, value string) (comparison, error) {
-	at := slices.IndexFunc(keys, func(k Column) bool { return strings.EqualFold(k.Name, name) })
-	if at < 0 {
-		return comparison{}, stream.Errorf(stream.CodeValidation, "Expression: %.100q is not a partition key of the table.", name)
+// comparison parses the value that a key is compared with. The operator lists the orders that satisfy it.
+func (p *filterParser) comparison(key int, operator string) condition {
+	text := p.take(isLiteral)
+	holds := func(order int) truth { return truthOf(strings.IndexByte(operator, "<=>"[order+1]) >= 0) }
+	kind, _, _ := strings.Cut(strings.ToLower(p.keys[key].Type), "(")
+	if !slices.Contains(numeric, kind) || text == nullPartition {
+		return func(v []string) truth { return holds(cmp.Compare(v[key], text)) }
 	}
-	c := comparison{key: at, text: value, operand: operator}
-	kind, _, _ := strings.Cut(strings.ToLower(keys[at].Type), "(")
-	if slices.Contains(numeric, kind) {
-		var ok bool
-		if c.number, ok = number(value); !ok {
-			return comparison{}, stream.Errorf(stream.CodeValidation, "Expression: %.100q is not a number, but partition key %s is numeric.", value, name)
+	operand := number(text)
+	if operand == nil {
+		p.fail("%.100q is not a number, but partition key %s is numeric.", text, p.keys[key].Name)
+	}
+	return func(v []string) truth {
+		if n := number(v[key]); n != nil {
+			return holds(n.Cmp(operand))
 		}
+		return unknown
 	}
-	return c, nil
-}
-
-func (c *comparison) holds(values []string) bool {
-	if c.key >= len(values) {
-		return false
-	}
-	order := cmp.Compare(values[c.key], c.text)
-	if c.number != nil {
-		n, ok := number(values[c.key])
-		if !ok {
-			return false
-		}
-		order = n.Cmp(c.number)
-	}
-	switch c.operand {
-	case "=":
-		return order == 0
-	case "<>", "!=":
-		return order != 0
-	case "<":
-		return order < 0
-	case "<=":
-		return order <= 0
-	case ">":
-		return order > 0
-	}
-	return order >= 0
 }

@@ -71,9 +71,10 @@ func (c *Catalog) DeletePartition(ctx context.Context, of stream.Realm, database
 	return c.change(ctx, place(partitions, of, database, table, h.ID, page(values)), func(now *content) error {
 		at, found := find(now.Partitions, values)
 		if !found {
-			return stream.Errorf(stream.CodeNotFound, "Partition not found.")
+			return noPartition()
 		}
 		now.Partitions = slices.Delete(now.Partitions, at, at+1)
+		delete(now.Statistics, statisticsKey(values))
 		return nil
 	})
 }
@@ -149,4 +150,50 @@ func (p *Partition) inherit(from *StorageDescriptor) {
 		whole.Location = own.Location
 	}
 	p.StorageDescriptor = &whole
+}
+
+func noPartition() error { return stream.Errorf(stream.CodeNotFound, "Partition not found.") }
+
+// FindPartitions returns the requested partitions that exist, in request order, and their table.
+func (c *Catalog) FindPartitions(ctx context.Context, of stream.Realm, database, table string, wanted [][]string) ([]Partition, Table, error) {
+	h, err := c.history(ctx, of, database, table)
+	if err != nil {
+		return nil, Table{}, err
+	}
+	t, read := h.table(database, h.latest()), map[string]*content{}
+	var all []Partition
+	for _, values := range wanted {
+		if err := checkValues(&t.TableInput, values); err != nil {
+			return nil, t, err
+		}
+		at := page(values)
+		if read[at] == nil {
+			if read[at], err = c.read(ctx, place(partitions, of, database, table, h.ID, at)); err != nil {
+				return nil, t, err
+			}
+		}
+		if i, found := find(read[at].Partitions, values); found {
+			p := read[at].Partitions[i]
+			p.inherit(t.StorageDescriptor)
+			all = append(all, p)
+		}
+	}
+	return all, t, nil
+}
+
+// UpdatePartition replaces the definition of the partition that has p's values.
+func (c *Catalog) UpdatePartition(ctx context.Context, of stream.Realm, database, table string, p Partition) error {
+	h, err := c.history(ctx, of, database, table)
+	if err != nil {
+		return err
+	}
+	return c.change(ctx, place(partitions, of, database, table, h.ID, page(p.Values)), func(now *content) error {
+		at, found := find(now.Partitions, p.Values)
+		if !found {
+			return noPartition()
+		}
+		p.CreationTime = now.Partitions[at].CreationTime
+		now.Partitions[at] = p
+		return nil
+	})
 }

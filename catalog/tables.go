@@ -133,6 +133,7 @@ func (c *Catalog) UpdateTable(ctx context.Context, of stream.Realm, database str
 		if err := checkIndexes(t.Indexes, in.PartitionKeys); err != nil {
 			return err
 		}
+		now.Statistics[statisticsKey(nil)].dropChanged(&last.TableInput, &in)
 		next := edition{Number: last.Number + 1, UpdateTime: c.cfg.Now().UnixMilli(), TableInput: in}
 		if how.Forget {
 			*last = next

@@ -34,6 +34,7 @@ type Client struct {
 	budget  *budget
 	routing *routing
 	places  iterators
+	replays replayQueue
 
 	// Everything that runs in the background ends when ctx does.
 	ctx    context.Context
@@ -105,7 +106,7 @@ func newClient(opts []Option) (*Client, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("client options: %w", err)
 	}
-	c := &Client{cfg: cfg, budget: newBudget(cfg.retry.Budget)}
+	c := &Client{cfg: cfg, budget: newBudget(cfg.retry.Budget), replays: replayQueue{slots: make(chan struct{}, maxReplayReads)}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c, nil
 }

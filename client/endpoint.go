@@ -20,6 +20,8 @@ type endpoint struct {
 	own   []*grpc.ClientConn
 	turn  atomic.Uint32
 
+	putBytes atomic.Uint64 // of all single Puts; selects their lane
+
 	cluster string      // that the node was said to belong to; "" for an address of the user's
 	strange atomic.Bool // it does not
 
@@ -70,18 +72,38 @@ func (e *endpoint) connected() *lane {
 	if e.strange.Load() {
 		return nil
 	}
-	l := e.next()
-	conn, ok := l.conn.(*grpc.ClientConn)
-	if !ok {
+	if l := e.next(); l.ready() {
 		return l
-	}
-	switch conn.GetState() {
-	case connectivity.Ready:
-		return l
-	case connectivity.Idle:
-		conn.Connect()
 	}
 	return nil
+}
+
+// sharedLane chooses the lane for a Put of size bytes, or fallback if that lane is not connected.
+// Lanes take turns by the bytes of a full message. Turns by record would split concurrent Puts into
+// a small message on each connection, and each message can cost the cluster a log entry.
+func (e *endpoint) sharedLane(size int, fallback *lane) *lane {
+	if len(e.lanes) == 1 {
+		return fallback
+	}
+	step := uint64(min(size, sharedBytes)) // a large record must not skip lanes
+	turn := (e.putBytes.Add(step) - step) / sharedBytes
+	if l := e.lanes[turn%uint64(len(e.lanes))]; l == fallback || l.ready() {
+		return l
+	}
+	return fallback
+}
+
+// ready reports whether the lane has a connection. An idle lane starts to connect.
+func (l *lane) ready() bool {
+	conn, ok := l.conn.(*grpc.ClientConn)
+	if !ok {
+		return true
+	}
+	state := conn.GetState()
+	if state == connectivity.Idle {
+		conn.Connect()
+	}
+	return state == connectivity.Ready
 }
 
 // retire closes the endpoint if no put is under way over it, and tells whether it did. Who

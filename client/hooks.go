@@ -86,6 +86,7 @@ func (hs hooks) unary(ctx context.Context, method string, req, reply any, cc *gr
 // putOne makes one attempt of a Put.
 func (c *Client) putOne(ctx context.Context, name string, e *wire.PutEntry) (stream.Sequence, error) {
 	l := c.laneOf(name, e)
+	l = l.node.sharedLane(wire.EntrySize(e), l)
 	if len(c.cfg.hooks) == 0 {
 		return l.putOne(ctx, name, e)
 	}

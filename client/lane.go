@@ -19,7 +19,7 @@ const (
 	sharedInFlight = 4
 	// sharedWorth is how large a message must be to be sent while another one is under
 	// way: many small ones cost more than they save time.
-	sharedWorth = 32 << 10
+	sharedWorth = 128 << 10
 	// sharedBytes is the most that records of several callers make together.
 	sharedBytes = 512 << 10
 )

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/client/producer"
+	"github.com/runnel-io/runnel/client/queue"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -72,6 +73,16 @@ var _ = func(ctx context.Context, c *client.Client, records []client.Record) err
 		}
 	}
 	return p.Close(ctx) // waits for every callback
+}
+
+var _ = func(ctx context.Context, c *client.Client, bill func(context.Context, string, []byte) error) error {
+	q, err := queue.Create(ctx, c, "billing", queue.Spec{Stream: "orders"}) // queue.New refers to an existing one
+	if err != nil {
+		return err
+	}
+	return q.Work(ctx, func(ctx context.Context, r queue.Record) error {
+		return bill(ctx, r.PartitionKey, r.Data)
+	}, queue.WithConcurrency(32))
 }
 
 var _ = func(ctx context.Context, c *client.Client, bill func(context.Context, string, []byte) error) error {

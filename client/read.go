@@ -101,7 +101,7 @@ func parseBlocks(ms []*runnelv1.Block) ([]block, error) {
 // Iterator returns a shard iterator for use with Read. It expires after five minutes.
 func (c *Client) Iterator(ctx context.Context, name, shard string, from From) (string, error) {
 	var token string
-	at := placeOf(name, shard)
+	at := cursor{placeOf(name, shard), from != Latest()}
 	err := c.lookAt(ctx, at, func(ctx context.Context, at runnelv1.RecordServiceClient) error {
 		resp, err := at.GetIterator(ctx, &runnelv1.GetIteratorRequest{Stream: name, Shard: shard, From: from.message()})
 		token = resp.GetIterator()
@@ -114,6 +114,9 @@ func (c *Client) Iterator(ctx context.Context, name, shard string, from From) (s
 // Read reads up to limit records; 0 means as many as fit in one response. It returns the next
 // iterator, or "" at the end of a closed shard. Like GetRecords in Kinesis, it counts against the
 // shard's read quota. To read a shard continuously, use Subscribe.
+//
+// A client sends at most 64 reads at a time for iterators that have not caught up. The others wait
+// their turn, and do not time out by default as long as the reads before them get responses.
 func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *Batch, next string, err error) {
 	var resp *runnelv1.ReadRecordsResponse
 	at := c.places.of(iterator)
@@ -125,13 +128,14 @@ func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *B
 		return nil, "", err
 	}
 	if resp.GetForwarded() {
-		c.routing.forwarded(at)
+		c.routing.forwarded(at.place)
 	}
 	blocks, err := parseBlocks(resp.GetBlocks())
 	if err != nil {
 		return nil, "", err
 	}
-	c.places.remember(resp.GetNextIterator(), at)
+	c.places.forget(iterator)
+	c.places.remember(resp.GetNextIterator(), cursor{at.place, resp.GetMillisBehind() > 0})
 	return &Batch{
 		Shard: stream.ShardName(resp.GetShard()), MillisBehind: resp.GetMillisBehind(), Stale: resp.GetStale(),
 		Ended: resp.GetNextIterator() == "", Children: children(resp.GetChildren()),

@@ -28,6 +28,9 @@ func placeOf(name, shard string) place {
 
 // leads is who leads a shard, nil if that is not known.
 func (m *shardMap) leads(shard uint32) *endpoint {
+	if i := int64(shard); i < int64(min(len(m.shards), len(m.leaders))) && m.shards[i] == shard { // never resharded
+		return m.leaders[i]
+	}
 	if i := slices.Index(m.shards, shard); i >= 0 && i < len(m.leaders) {
 		return m.leaders[i]
 	}
@@ -99,7 +102,13 @@ func (r *routing) silent(at place, e *endpoint) (deposed bool) {
 }
 
 // lookAt is look for a call about a shard, which its leader answers itself.
-func (c *Client) lookAt(ctx context.Context, at place, attempt func(context.Context, runnelv1.RecordServiceClient) error) error {
+func (c *Client) lookAt(ctx context.Context, of cursor, attempt func(context.Context, runnelv1.RecordServiceClient) error) error {
+	at, queued := of.place, of.behind
+	if queued {
+		if err := c.enterReplayQueue(ctx); err != nil {
+			return err
+		}
+	}
 	return c.do(ctx, 0, func(asked context.Context) error {
 		l, ctx := c.routing.reader(at), asked
 		if at.stream != "" && c.routing.learns {
@@ -118,6 +127,10 @@ func (c *Client) lookAt(ctx context.Context, at place, attempt func(context.Cont
 		err := c.open(ctx, func(ctx context.Context) error {
 			return attempt(ctx, runnelv1.NewRecordServiceClient(l.conn))
 		}, wire.FromStatus)
+		if queued { // a throttled shard must not hold its slot while it backs off
+			queued = false
+			c.replays.leave(err)
+		}
 		if unserved(err) && !errors.Is(asked.Err(), context.Canceled) { // who hangs up has nobody to blame
 			c.routing.unread(at, l.node)
 		}
@@ -125,30 +138,45 @@ func (c *Client) lookAt(ctx context.Context, at place, attempt func(context.Cont
 	})
 }
 
+// cursor is what the client knows about an iterator.
+type cursor struct {
+	place
+	behind bool // its reader is not known to have caught up
+}
+
 // iterators remembers which shards the latest iterators read: they say it to servers only.
 // One that is forgotten is read through any node.
 type iterators struct {
 	mu       sync.Mutex
-	new, old map[string]place
+	new, old map[string]cursor
 }
 
-// fewIterators is how many are remembered at least, and half of the most.
-const fewIterators = 2048
+// fewIterators is how many are remembered at least, and half of the most. It covers a reader of each
+// shard of the largest streams.
+const fewIterators = 16 << 10
 
-func (s *iterators) remember(iterator string, at place) {
+func (s *iterators) remember(iterator string, at cursor) {
 	if iterator == "" || at.stream == "" {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.new == nil || len(s.new) >= fewIterators {
-		s.old, s.new = s.new, make(map[string]place)
+		s.old, s.new = s.new, make(map[string]cursor)
 	}
 	s.new[iterator] = at
 }
 
+// forget drops an iterator that has a successor, so that a client remembers about one per reader.
+func (s *iterators) forget(iterator string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.new, iterator)
+	delete(s.old, iterator)
+}
+
 // of is the place of an iterator, and none if it is not known.
-func (s *iterators) of(iterator string) place {
+func (s *iterators) of(iterator string) cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at, known := s.new[iterator]; known {

@@ -41,6 +41,8 @@ type routing struct {
 	maps  atomic.Pointer[map[string]*shardMap]
 	turn  atomic.Uint32 // of any
 
+	queues queueRoutes
+
 	mu      sync.Mutex
 	members map[string]*endpoint // by address, the seeds too
 	wanted  map[string]bool      // streams to ask for
@@ -183,6 +185,7 @@ func (r *routing) learn() {
 
 // lookUp asks for the leaders of streams and tells whether that brought anything new.
 func (r *routing) lookUp(names []string) (news bool) {
+	names = slices.DeleteFunc(names, func(name string) bool { return name == nodesOnly })
 	ctx, cancel := context.WithTimeout(r.client.ctx, lookPatience)
 	defer cancel()
 	guide := r.guide.Load()
@@ -191,6 +194,7 @@ func (r *routing) lookUp(names []string) (news bool) {
 		return r.notTold(names, err)
 	}
 	nodes := r.meet(resp)
+	r.queues.setNodes(resp.GetNodes(), nodes)
 	known := maps.Clone(*r.maps.Load())
 	if len(known)+len(names) > maxMaps {
 		clear(known)

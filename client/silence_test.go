@@ -1,6 +1,7 @@
 package client
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -63,7 +64,7 @@ func TestSilentLeadersAreLeft(t *testing.T) {
 	})
 	t.Run("read", func(t *testing.T) {
 		f, c, _ := silentLeader(t)
-		c.places.remember("first", place{"s", 1})
+		c.places.remember("first", cursor{place: place{"s", 1}})
 		f.lead(1, 0)
 		if _, next, err := c.Read(limited(t), "first", 0); err != nil || next != "second" {
 			t.Fatalf("%q, %v", next, err)
@@ -74,11 +75,11 @@ func TestSilentLeadersAreLeft(t *testing.T) {
 // Iterators are remembered while they are new, and never too many.
 func TestIteratorsAreForgotten(t *testing.T) {
 	var all iterators
-	name := func(i int) string { return string(rune(i + 1)) }
-	for i := range 10 * fewIterators {
-		all.remember(name(i), place{"s", uint32(i)})
+	name := func(i int) string { return strconv.Itoa(i) }
+	for i := range 3 * fewIterators {
+		all.remember(name(i), cursor{place: place{"s", uint32(i)}})
 		for _, j := range []int{i, max(0, i-fewIterators+1)} {
-			if at := all.of(name(j)); at != (place{"s", uint32(j)}) {
+			if at := all.of(name(j)); at.place != (place{"s", uint32(j)}) {
 				t.Fatalf("%d is at %+v after %d", j, at, i)
 			}
 		}

@@ -22,6 +22,9 @@ func (c *Cluster) Finalize(ctx context.Context, version uint32) error {
 	}
 	_, err := c.ProposeMetadata(ctx, &metadata.Finalize{Version: cmp.Or(version, slices.Max(c.supported()))})
 	c.faultPoint(fault.Finalized)
+	if err == nil && c.Standalone() { // it has no hostingLoop to raise the store's format
+		return c.hostAll(ctx)
+	}
 	return err
 }
 

@@ -136,10 +136,11 @@ func (a *attempt) processed(ctx context.Context) destination.Records {
 		}
 		for r, err := range limitExpansion(ctx, records, fail) {
 			a.produced += int64(len(r.Data))
-			if err == nil && a.progress.arrived[r.ID] {
+			arrived := err == nil && a.progress.arrived[r.ID]
+			if arrived && !a.route.WholeBatches {
 				continue
 			}
-			if err == nil && a.route.Retry >= 0 {
+			if err == nil && !arrived && a.route.Retry >= 0 {
 				a.sent = append(a.sent, r.ID)
 			}
 			if !yield(r, err) || err != nil {

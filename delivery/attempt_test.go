@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/objects"
 	"github.com/runnel-io/runnel/delivery/setaside"
@@ -425,4 +426,25 @@ func (s *shelf) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.objects)
+}
+
+// A destination that stores a batch as one object must not replace it with the failed records alone.
+func TestRetryOfWholeBatch(t *testing.T) {
+	p := &picky{takes: func(data string) *destination.Failure {
+		if data == "bad" {
+			return &destination.Failure{Code: "Bad"}
+		}
+		return nil
+	}}
+	a := &attempt{route: &Route{To: p, WholeBatches: true}, batch: *deliverytest.Batch([]string{"good", "bad"}), progress: &progress{}}
+	if _, err := a.run(t.Context()); err == nil {
+		t.Fatal("the attempt succeeded without an error output")
+	}
+	a.route.Aside = already{}
+	if failed, err := a.run(t.Context()); err != nil || len(failed) != 1 || !slices.Equal(p.got, []string{"good", "good"}) {
+		t.Errorf("sent %q, failed %v: %v", p.got, failed, err)
+	}
+	if rest := a.rest(errors.New("given up")); len(rest) != 1 {
+		t.Errorf("a record that has arrived would be dead-lettered: %v", rest)
+	}
 }

@@ -35,6 +35,9 @@ type Route struct {
 	// Close lets go of connections; it may be nil. Batches may still be on their way by a route
 	// whose version is long over: they fail, and come again.
 	Close func()
+	// WholeBatches makes a retry send all records of a batch, including those that have arrived.
+	// It is for destinations that deduplicate by batch.
+	WholeBatches bool
 }
 
 func (r *Route) close() {

@@ -23,6 +23,7 @@ var Kind = &kind.Kind{
 	Raise:               func(_, floor uint64) []byte { return raiseCommand{floor}.encode() },
 	NewChecker:          newChecker,
 	CheckRow:            checkRow,
+	Redact:              redactRow,
 	Bulk:                func(group uint32) storage.Span { return spanOf(key.KVBounds(group)) },
 	WritesToOtherGroups: true,
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/simcluster"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -61,10 +62,10 @@ func backlog(t *testing.T, w *world) Backlog {
 
 func powerCycle(t *testing.T, w *world) {
 	t.Helper()
-	w.cutPower(rand.New(rand.NewPCG(1, 1)), w.nodes[0])
-	w.end(w.nodes[0])
-	check(t, w.start(w.nodes[0]))
-	check(t, w.at(0).broker.Ready(t.Context()))
+	simcluster.CutPower(rand.New(rand.NewPCG(1, 1)), w.Nodes[0])
+	w.End(w.Nodes[0])
+	check(t, w.Start(w.Nodes[0]))
+	check(t, w.at(0).Broker.Ready(t.Context()))
 }
 
 func TestEventsWaitForAMissingStreamUpToTheLimit(t *testing.T) {
@@ -80,7 +81,7 @@ func TestEventsWaitForAMissingStreamUpToTheLimit(t *testing.T) {
 		if b := backlog(t, w); b.Events != 10 || !strings.Contains(b.Problem, "does not exist") {
 			t.Errorf("the backlog is %+v", b)
 		}
-		if !strings.Contains(w.log.String(), "cannot deliver events") {
+		if !strings.Contains(w.Log(), "cannot deliver events") {
 			t.Error("no warning was logged")
 		}
 
@@ -118,7 +119,7 @@ func throttleAndReshard(t *testing.T, run int) {
 		for _, shards := range []int{2, 3, 2} {
 			e.emit(5000)
 			time.Sleep(100 * time.Millisecond)
-			_, err := w.at(0).broker.UpdateShardCount(t.Context(), "s", shards)
+			_, err := w.at(0).Broker.UpdateShardCount(t.Context(), "s", shards)
 			check(t, errors.Join(err, w.awaitActive("s")))
 		}
 		e.size = 300 << 10 // two of these exceed one idempotent put
@@ -175,7 +176,7 @@ func TestABatchForADeletedStreamGoesToItsSuccessor(t *testing.T) {
 				w.interceptPuts(loseRequest)
 				e.emit(20)
 				time.Sleep(time.Second)
-				check(t, w.at(0).broker.DeleteStream(t.Context(), "s", false))
+				check(t, w.at(0).Broker.DeleteStream(t.Context(), "s", false))
 				time.Sleep(10 * time.Second)
 				w.interceptPuts(nil)
 				time.Sleep(10 * time.Second)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/runnel-io/runnel/internal/simcluster"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -68,7 +69,7 @@ func (c *simClient) run() {
 	for c.s.running.Err() == nil {
 		// Waking on a common tick makes competing transactions share log entries.
 		const tick = 100 * time.Millisecond
-		time.Sleep(tick*time.Duration(1+c.rng.IntN(2)) - time.Since(c.s.begun)%tick)
+		time.Sleep(tick*time.Duration(1+c.rng.IntN(2)) - time.Since(c.s.Begun)%tick)
 		p := c.s.anyProcess(c.rng)
 		if p == nil {
 			continue
@@ -78,9 +79,9 @@ func (c *simClient) run() {
 		if c.seen[op.partition] == nil {
 			c.seen[op.partition] = new([simKeys]uint64)
 		}
-		timeout := upTo(c.rng, 3*time.Second)
+		timeout := simcluster.UpTo(c.rng, 3*time.Second)
 		if c.rng.IntN(10) == 0 {
-			timeout = upTo(c.rng, 10*time.Millisecond)
+			timeout = simcluster.UpTo(c.rng, 10*time.Millisecond)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		if c.rng.IntN(5) < 2 {
@@ -89,7 +90,7 @@ func (c *simClient) run() {
 			c.commit(ctx, p, op)
 		}
 		cancel()
-		if p.dead.Load() {
+		if p.Dead.Load() {
 			op.revision, op.err = 0, stream.Errorf(stream.CodeUnknownOutcome, "the node lost its power")
 		}
 		op.done = h.clock.Add(1)

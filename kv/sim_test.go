@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/seeded"
+	"github.com/runnel-io/runnel/internal/simcluster"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/stream"
@@ -31,7 +30,7 @@ const simPartitions = 10
 // RUNNEL_SIM_PARTITIONS and RUNNEL_SIM_POWER_CUTS set the minimum numbers of faults. Package seeded
 // explains RUNNEL_SIM_SEED.
 func TestSimulation(t *testing.T) {
-	partitions := max(envNumber(t, "RUNNEL_SIM_PARTITIONS", simPartitions), 2*envNumber(t, "RUNNEL_SIM_POWER_CUTS", 0))
+	partitions := max(simcluster.EnvNumber(t, "RUNNEL_SIM_PARTITIONS", simPartitions), 2*simcluster.EnvNumber(t, "RUNNEL_SIM_POWER_CUTS", 0))
 	tallies := seeded.Run(t, (partitions+simPartitions-1)/simPartitions, func(world *testing.T, seed uint64) func() (tally, error) {
 		if t.Failed() { // one failing seed is enough
 			return func() (tally, error) { return nil, nil }
@@ -58,17 +57,6 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-func envNumber(t *testing.T, name string, otherwise int) int {
-	t.Helper()
-	text := os.Getenv(name)
-	if text == "" {
-		return otherwise
-	}
-	n, err := strconv.Atoi(text)
-	check(t, err)
-	return n
-}
-
 // tally counts what happened in a world.
 type tally map[string]int
 
@@ -92,14 +80,14 @@ func simulate(t *testing.T, seed uint64) (judge func() (tally, error)) {
 	case 1:
 		s.kv.logBytes, s.truncation.Grace = 4<<10, 2*time.Second
 	}
-	err := errors.Join(s.run(seed), s.failure())
-	s.close()
+	err := errors.Join(s.run(seed), s.Failure())
+	s.Close()
 	if err != nil {
-		t.Log(s.log.String())
+		t.Log(s.Log())
 	}
 	return func() (tally, error) {
 		counts := tally{
-			"harmful partitions": s.harmful, "searches": int(s.searches.Load()), "snapshots": int(s.snapshots.Load()),
+			"harmful partitions": s.harmful, "searches": int(s.searches.Load()), "snapshots": int(s.Snapshots.Load()),
 			"reshards": int(s.reshards.Load()), "rebuilds": int(s.rebuilds.Load()),
 		}
 		if err != nil {
@@ -117,15 +105,15 @@ func (s *simulation) run(seed uint64) error {
 	if err := s.createStream(simStreams[0], 2); err != nil {
 		return err
 	}
-	s.net.SetWeather(simnet.Weather{MinDelay: 500 * time.Microsecond, MaxDelay: 3 * time.Millisecond, Loss: 0.0005})
+	s.Net.SetWeather(simnet.Weather{MinDelay: 500 * time.Microsecond, MaxDelay: 3 * time.Millisecond, Loss: 0.0005})
 	var stop context.CancelFunc
 	s.running, stop = context.WithCancel(context.Background())
 	s.interceptPuts(s.unreliablePuts())
 	for range 6 {
-		c := &simClient{s: s, rng: s.fork(), seen: map[Partition]*[simKeys]uint64{}}
+		c := &simClient{s: s, rng: simcluster.Fork(s.rng), seen: map[Partition]*[simKeys]uint64{}}
 		s.load.Go(c.run)
 	}
-	operator := s.fork()
+	operator := simcluster.Fork(s.rng)
 	s.load.Go(func() { s.operate(operator) })
 	err := s.causeFaults()
 	stop()
@@ -138,16 +126,10 @@ func (s *simulation) run(seed uint64) error {
 	return errors.Join(s.history.collect(s.world), retry("compare the replicas", s.compareReplicas))
 }
 
-func (s *simulation) fork() *rand.Rand { return rand.New(rand.NewPCG(s.rng.Uint64(), 0)) }
-
-func upTo(rng *rand.Rand, most time.Duration) time.Duration {
-	return time.Duration(1 + rng.Int64N(int64(most)))
-}
-
 // unreliablePuts throttles some of the relay's puts and loses the responses to others.
 func (s *simulation) unreliablePuts() func(put func() error) error {
 	var mu sync.Mutex
-	rng := s.fork()
+	rng := simcluster.Fork(s.rng)
 	return func(put func() error) error {
 		mu.Lock()
 		roll := rng.IntN(10)
@@ -164,26 +146,26 @@ func (s *simulation) unreliablePuts() func(put func() error) error {
 
 // anyProcess returns a running process, or nil if the chosen node is down.
 func (s *simulation) anyProcess(rng *rand.Rand) *process {
-	if p := s.at(rng.IntN(s.size)); p.open.Load() && !p.dead.Load() {
-		return p
+	if p := s.Any(rng); p != nil {
+		return p.App.(*process)
 	}
 	return nil
 }
 
 // operate reshards streams and rebuilds key-value replicas. Amid the faults, many attempts fail.
 func (s *simulation) operate(rng *rand.Rand) {
-	for ; s.running.Err() == nil; time.Sleep(upTo(rng, 4*time.Second)) {
+	for ; s.running.Err() == nil; time.Sleep(simcluster.UpTo(rng, 4*time.Second)) {
 		p := s.anyProcess(rng)
 		if p == nil {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(s.running, 5*time.Second)
 		if rng.IntN(4) == 0 {
-			change := broker.Change{Op: broker.ChangeRebuild, Node: s.nodes[rng.IntN(s.size)].id, Group: 2 + rng.Uint32N(2)}
-			if p.broker.Change(ctx, change) == nil {
+			change := broker.Change{Op: broker.ChangeRebuild, Node: s.Nodes[rng.IntN(s.size)].ID, Group: 2 + rng.Uint32N(2)}
+			if p.Broker.Change(ctx, change) == nil {
 				s.rebuilds.Add(1)
 			}
-		} else if _, err := p.broker.UpdateShardCount(ctx, simStreams[rng.IntN(len(simStreams))], 1+rng.IntN(4)); err == nil {
+		} else if _, err := p.Broker.UpdateShardCount(ctx, simStreams[rng.IntN(len(simStreams))], 1+rng.IntN(4)); err == nil {
 			s.reshards.Add(1)
 		}
 		cancel()
@@ -193,81 +175,29 @@ func (s *simulation) operate(rng *rand.Rand) {
 func (s *simulation) causeFaults() error {
 	outageAt := 3 + s.rng.IntN(simPartitions-3)
 	for i := range simPartitions {
-		time.Sleep(upTo(s.rng, 3*time.Second))
-		harmed := s.net.Harmed()
-		s.cutLinks()
-		time.Sleep(upTo(s.rng, 4*time.Second))
+		time.Sleep(simcluster.UpTo(s.rng, 3*time.Second))
+		harmed := s.Net.Harmed()
+		s.CutLinks(s.rng)
+		time.Sleep(simcluster.UpTo(s.rng, 4*time.Second))
 		var err error
 		if i%2 == 1 {
-			err = s.restart(i == 5)
+			err = s.Restart(s.rng, simcluster.CutPower, i == 5)
 		}
-		if s.net.Harmed() > harmed {
+		if s.Net.Harmed() > harmed {
 			s.harmful++
 		}
-		s.net.Heal()
+		s.Net.Heal()
 		if err == nil && i == 2 {
 			err = s.createStream(simStreams[1], 1)
 		}
 		if err == nil && i == outageAt {
 			err = s.relayOutage()
 		}
-		if err := errors.Join(err, s.failure()); err != nil {
+		if err := errors.Join(err, s.Failure()); err != nil {
 			return err
 		}
 	}
 	time.Sleep(5 * time.Second)
-	return nil
-}
-
-func (s *simulation) cutLinks() {
-	state := []simnet.State{simnet.Refused, simnet.Silent, simnet.Held}[s.rng.IntN(3)]
-	order := s.rng.Perm(s.size)
-	a, b, c := s.nodes[order[0]].id, s.nodes[order[1]].id, s.nodes[order[2]].id
-	switch s.rng.IntN(5) {
-	case 0:
-		s.net.Isolate(a, state)
-	case 1:
-		s.net.Link(a, b, state)
-		s.net.Link(a, c, state)
-	case 2:
-		s.net.Link(b, a, state)
-		s.net.Link(c, a, state)
-	case 3:
-		s.net.Partition(state, []string{a}, []string{b})
-	case 4:
-		s.net.Partition(state, []string{a}, []string{b}, []string{c})
-	}
-}
-
-// restart cuts the power of one node or all, if possible in the middle of a disk operation, and
-// starts them again.
-func (s *simulation) restart(all bool) error {
-	first := s.rng.IntN(s.size)
-	victims := s.nodes[first : first+1]
-	if all {
-		victims = s.nodes
-	}
-	rng, done := s.fork(), make(chan struct{})
-	cut := sync.OnceFunc(func() {
-		s.cutPower(rng, victims...)
-		close(done)
-	})
-	s.at(first).cut.Store(&cut)
-	s.at(first).cutAfter.Store(1 + s.rng.Int64N(50))
-	select {
-	case <-done:
-	case <-time.After(2 * time.Second):
-		cut()
-	}
-	for _, n := range victims {
-		s.end(n)
-	}
-	time.Sleep(upTo(s.rng, 3*time.Second))
-	for _, n := range victims {
-		if err := s.start(n); err != nil {
-			return fmt.Errorf("restart %s: %w", n.id, err)
-		}
-	}
 	return nil
 }
 
@@ -284,9 +214,9 @@ func (s *simulation) relayOutage() error {
 func (w *world) compareReplicas(context.Context) error {
 	for _, group := range w.at(0).cluster.Groups(kindID) {
 		var first []string
-		for i := range w.nodes {
+		for i := range w.Nodes {
 			var rows []string
-			err := newMachine(group, nil).Export(w.at(i).disk, func(k, v []byte) error {
+			err := newMachine(group, nil).Export(w.at(i).Disk, func(k, v []byte) error {
 				rows = append(rows, string(k), string(v))
 				return nil
 			})

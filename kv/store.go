@@ -173,6 +173,16 @@ func (s *Store) WithLeader(ctx context.Context, p Partition, f func(ctx context.
 	return s.cluster.WithLeader(ctx, groupOf(p, groups), f)
 }
 
+// KnownLeader returns the node that leads a partition's group, or "" if this node does not know it.
+// It calls no other node.
+func (s *Store) KnownLeader(p Partition) string {
+	groups := s.cluster.Groups(kindID)
+	if len(groups) == 0 {
+		return ""
+	}
+	return s.cluster.KnownLeader(groupOf(p, groups))
+}
+
 // Leads reports whether this node believes that it leads a partition's group. Services use it to run
 // background work on one node. Two nodes may believe so for a moment.
 func (s *Store) Leads(p Partition) bool {

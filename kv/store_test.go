@@ -29,11 +29,11 @@ func inWorld(t *testing.T, w *world, test func(t *testing.T, w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w.kv.groups = 1
 		defer func() {
-			if err := w.failure(); err != nil {
+			if err := w.Failure(); err != nil {
 				t.Error(err)
 			}
-			if w.close(); t.Failed() {
-				t.Log(w.log.String())
+			if w.Close(); t.Failed() {
+				t.Log(w.Log())
 			}
 		}()
 		check(t, w.form(1))
@@ -72,7 +72,7 @@ func wantError(t *testing.T, err error, code stream.Code, text string) {
 func (w *world) leader(t *testing.T) (leader int) {
 	t.Helper()
 	check(t, retry("find the leader", func(context.Context) error {
-		for i := range w.nodes {
+		for i := range w.Nodes {
 			if r := w.at(i).cluster.Replica(testGroup); r != nil {
 				if leads, _ := r.Raft.Leadership(); leads && voters(r.Raft) == w.size {
 					leader = i
@@ -152,7 +152,7 @@ func TestAFullDiskAcceptsOnlyDeletions(t *testing.T) {
 	inWorld(t, &world{size: 1}, func(t *testing.T, w *world) {
 		p := w.at(0)
 		commit(t, p, put("k", "old"))
-		w.diskFull.Store(true)
+		w.DiskFull.Store(true)
 		time.Sleep(time.Second)
 		_, err := p.Commit(t.Context(), "p", put("k", "new"))
 		wantError(t, err, stream.CodeDiskFull, "nothing was applied")
@@ -160,7 +160,7 @@ func TestAFullDiskAcceptsOnlyDeletions(t *testing.T) {
 			t.Errorf("got %q", item.Value)
 		}
 		commit(t, p, Txn{DeleteRanges: []Range{{}}})
-		w.diskFull.Store(false)
+		w.DiskFull.Store(false)
 		time.Sleep(time.Second)
 		commit(t, p, Txn{If: []Condition{{Key: []byte("k")}}, Put: put("k", "new").Put})
 	})
@@ -181,7 +181,7 @@ func TestErrorsTellWhetherATransactionMayBeApplied(t *testing.T) {
 		wantError(t, err, stream.CodeOverloaded, "4096 bytes")
 		release()
 
-		w.net.Isolate(w.nodes[leader].id, simnet.Silent)
+		w.Net.Isolate(w.Nodes[leader].ID, simnet.Silent)
 		if _, err := w.at(leader).Commit(t.Context(), "p", put("k", "lost")); !OutcomeUnknown(err) {
 			t.Errorf("a leader that lost its quorum returned %v", err)
 		}
@@ -189,7 +189,7 @@ func TestErrorsTellWhetherATransactionMayBeApplied(t *testing.T) {
 		wantError(t, err, stream.CodeUnavailable, "")
 		_, err = w.at(leader).Get(t.Context(), "p", []byte("k"))
 		wantError(t, err, stream.CodeUnavailable, "")
-		w.net.Heal()
+		w.Net.Heal()
 		for _, k := range []string{"overloaded", "unavailable"} {
 			if item := get(t, w.at(leader), k); item.Revision != 0 {
 				t.Errorf("the rejected write of %q was applied", k)
@@ -225,7 +225,7 @@ func TestTheLogIsBoundedInBytesAndAFollowerCatchesUp(t *testing.T) {
 		commit(t, w.at(0), put("stale", "v"))
 		leader := w.leader(t)
 		check(t, retry("replicate", w.compareReplicas))
-		w.net.Isolate(w.nodes[(leader+1)%3].id, simnet.Refused)
+		w.Net.Isolate(w.Nodes[(leader+1)%3].ID, simnet.Refused)
 		commit(t, w.at(leader), Txn{Delete: [][]byte{[]byte("stale")}})
 		for i := range 100 {
 			commit(t, w.at(leader), put(fmt.Sprint(i%10), strings.Repeat("v", 8<<10)))
@@ -234,9 +234,9 @@ func TestTheLogIsBoundedInBytesAndAFollowerCatchesUp(t *testing.T) {
 		if log := w.at(leader).cluster.Raft(testGroup).Status(); log.Last-log.First+1 < 8 || log.Last-log.First > 16 {
 			t.Errorf("the log has the entries %d to %d, want 64 to 128 KiB", log.First, log.Last)
 		}
-		w.net.Heal()
+		w.Net.Heal()
 		check(t, retry("catch up", w.compareReplicas))
-		if w.snapshots.Load() == 0 {
+		if w.Snapshots.Load() == 0 {
 			t.Error("the follower needed no snapshot")
 		}
 	})
@@ -249,12 +249,12 @@ func TestACorruptReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 		commit(t, w.at(0), put("k", "intact"))
 		leader := w.leader(t)
 		p, k := w.at(leader), key.KVItem(testGroup, "p", []byte("k"))
-		b := p.disk.NewBatch()
+		b := p.Disk.NewBatch()
 		b.Set(k, bytes.Replace(encodeRow(&encoder{}, k, &itemRow{1, []byte("intact")}), []byte("intact"), []byte("broken"), 1))
 		check(t, b.Commit(true))
 		b.Close()
 
-		p.dead.Store(true) // the harness would report the quarantine as a failure
+		p.Dead.Store(true) // the harness would report the quarantine as a failure
 		_, err := p.Get(t.Context(), "p", []byte("k"))
 		wantError(t, err, stream.CodeCorrupt, "checksum")
 		if p.cluster.Raft(testGroup).Status().Quarantined == nil || reported.Load() != testGroup {
@@ -264,7 +264,7 @@ func TestACorruptReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 			t.Errorf("the next leader returned %q", item.Value)
 		}
 		check(t, retry("rebuild", func(ctx context.Context) error {
-			return p.broker.Change(ctx, broker.Change{Op: broker.ChangeRebuild, Node: w.nodes[leader].id, Group: testGroup})
+			return p.Broker.Change(ctx, broker.Change{Op: broker.ChangeRebuild, Node: w.Nodes[leader].ID, Group: testGroup})
 		}))
 		check(t, retry("compare", w.compareReplicas))
 	})
@@ -276,7 +276,7 @@ func TestANewStoreDoesNotRepeatTheRevisionsOfAnEarlierOne(t *testing.T) {
 		first := commit(t, w.at(0), put("k", "v"))
 		time.Sleep(time.Second)
 		later := &world{size: 1, kv: w.kv}
-		defer later.close()
+		defer later.Close()
 		check(t, later.form(2))
 		if second := commit(t, later.at(0), put("k", "v")); second <= first {
 			t.Errorf("the later store began at revision %d, the earlier one at %d", second, first)
@@ -293,8 +293,8 @@ func TestAReadIsNotConfirmedByOldResponses(t *testing.T) {
 		get(t, w.at(leader), "k")
 		setLinks := func(outgoing, incoming simnet.State) {
 			for _, other := range []int{(leader + 1) % 3, (leader + 2) % 3} {
-				w.net.Link(w.nodes[leader].id, w.nodes[other].id, outgoing)
-				w.net.Link(w.nodes[other].id, w.nodes[leader].id, incoming)
+				w.Net.Link(w.Nodes[leader].ID, w.Nodes[other].ID, outgoing)
+				w.Net.Link(w.Nodes[other].ID, w.Nodes[leader].ID, incoming)
 			}
 		}
 		setLinks(simnet.Open, simnet.Held)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/service/queuesvc"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -18,14 +19,15 @@ func (n *Node) home() stream.Realm {
 }
 
 func (n *Node) guard() *auth.Guard {
-	return auth.New(auth.Config{Mode: n.cfg.Auth, Home: n.home(), Keys: access{n.broker, n.home()}, Now: n.cfg.Broker.Now})
+	return auth.New(auth.Config{Mode: n.cfg.Auth, Home: n.home(), Keys: access{n.broker, n.home(), n.queues}, Now: n.cfg.Broker.Now})
 }
 
 // access is what this node knows of access keys and policies.
 type access struct {
 	*broker.Broker
 
-	home stream.Realm
+	home   stream.Realm
+	queues *queuesvc.Service
 }
 
 // Key finds an access key.
@@ -38,7 +40,7 @@ func (a access) Key(id string) (auth.Key, bool) {
 	return key, ok
 }
 
-// ResourcePolicy finds the policy of a stream or consumer by its ARN.
+// ResourcePolicy finds the policy of a stream, consumer or queue by its ARN.
 func (a access) ResourcePolicy(arn string) string {
 	parts := strings.SplitN(arn, ":", 6) // arn:partition:kinesis:region:account:stream/name
 	if len(parts) != 6 || parts[2] != "kinesis" {
@@ -46,7 +48,7 @@ func (a access) ResourcePolicy(arn string) string {
 	}
 	name, ok := strings.CutPrefix(parts[5], "stream/")
 	if !ok {
-		return ""
+		return a.queues.Policy(arn)
 	}
 	name, consumer, _ := strings.Cut(name, "/consumer/")
 	consumer, second, _ := strings.Cut(consumer, ":")

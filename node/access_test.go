@@ -128,7 +128,7 @@ func TestResourcePolicies(t *testing.T) {
 	defer cancel()
 	c.create(ctx, "orders", 1)
 	b := c.nodes[0].Broker()
-	known := access{b, c.nodes[0].home()}
+	known := access{b, c.nodes[0].home(), c.nodes[0].queues}
 	arn := b.StreamARN("orders")
 	consumer, err := b.RegisterConsumer(ctx, "orders", "billing", nil)
 	if err != nil {

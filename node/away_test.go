@@ -2,11 +2,13 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"testing"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -30,6 +32,24 @@ func (c *trio) report(i int) raftlog.GroupStatus {
 	return raftlog.GroupStatus{}
 }
 
+// shrinkSegments tries to make the segments of group 1 full at 4 MiB, and reports whether it did.
+func (c *trio) shrinkSegments(ctx context.Context) bool {
+	for _, n := range c.nodes {
+		r := n.Broker().Cluster().Replica(1)
+		if r == nil {
+			continue
+		}
+		if leader, term := r.Raft.Leadership(); leader {
+			at := shardlog.Stamp{Term: term, Ms: r.Machine.(*shardlog.Machine).GroupTimeMs()}
+			command := shardlog.Encode(nil, at, shardlog.Configure{SegmentBytes: 64 << 10})
+			result, _ := r.Raft.ProposeEncoded(raftlog.NewEntryBuilder(0).Finish(term, command)).Wait(ctx)
+			_, done := result.(shardlog.Answer)
+			return done
+		}
+	}
+	return false
+}
+
 // A node that was away for longer than logs reach keeps its closed segments.
 func TestAwayNodeIsSentWhatItLacks(t *testing.T) {
 	t.Parallel()
@@ -38,6 +58,7 @@ func TestAwayNodeIsSentWhatItLacks(t *testing.T) {
 		cfg.Broker.DataGroups = 1
 	})
 	ctx := testTime(t)
+	until(ctx, t, "segments are small", func() bool { return c.shrinkSegments(ctx) })
 	c.create(ctx, "s", 1)
 	put := func(size int) bool {
 		r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, size)}})

@@ -23,12 +23,17 @@ func health(ctx context.Context, n *Node) error {
 // one must not be stopped. Load that comes later does not change that.
 func TestReadyOnceItHasCaughtUp(t *testing.T) {
 	t.Parallel()
-	var writes atomic.Int64 // of the last node's disk until it stands still
+	var stalled atomic.Bool
 	stands, goes := make(chan struct{}), make(chan struct{})
 	c := startTrio(t, func(i int, cfg *Config) {
 		if i == 2 {
-			cfg.FS = faultfs.Hook(cfg.FS, func(path string) error {
-				if strings.HasSuffix(path, ".log") && writes.Add(-1) == 0 {
+			disk := cfg.FS
+			cfg.FS = faultfs.Hook(disk, func(path string) error {
+				if !strings.HasSuffix(path, ".log") {
+					return nil
+				}
+				// Only the records that the node missed are this large, so it has begun to catch up.
+				if size, _ := faultfs.Size(disk, path); size >= 1<<20 && !stalled.Swap(true) {
 					close(stands)
 					<-goes
 				}
@@ -46,7 +51,6 @@ func TestReadyOnceItHasCaughtUp(t *testing.T) {
 			return err == nil && r[0].Err == nil
 		})
 	}
-	writes.Store(60) // of 32 KiB: it has begun to catch up
 	back := make(chan error, 1)
 	go func() { back <- c.start(2, c.listen(2)) }()
 	select {

@@ -28,11 +28,16 @@ func (c core) Register(r *service.Registry) error {
 		},
 		// Channels are delivery streams that are managed through the Kinesis API.
 		Fits: n.delivery.Admit, MakeTable: n.delivery.CreateChannelTable, DropTable: n.delivery.DropChannelTable,
+		QueueLabels: n.queues.Labels,
 	}))
 	s := r.GRPC(grpcapi.BuiltinRules(home))
 	served, _ := n.forClients()
 	grpcapi.Register(s, served, grpcapi.Config{Stopping: n.servers.stopping, Trace: n.cfg.Trace})
-	grpcapi.RegisterCluster(s, n.forOperators())
+	if c := n.broker.Cluster(); c.Standalone() {
+		grpcapi.RegisterStandalone(s, c.Finalize)
+	} else {
+		grpcapi.RegisterCluster(s, n.forOperators())
+	}
 	grpcapi.RegisterBackups(s, n.broker)
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
@@ -45,7 +50,7 @@ func (c core) vitals() (doctorapi.Vitals, error) {
 	free, total, spare, err := c.n.store.Space()
 	return doctorapi.Vitals{
 		Version: c.n.cfg.Version, FreeBytes: free, TotalBytes: total, SpareBytes: spare,
-		MeanSync: c.n.metrics.MeanSync(), Certificates: c.n.certificates(),
+		MeanSync: c.n.metrics.MeanSync(), Certificates: c.n.certificates(), Tier: c.n.tierReport(),
 	}, err
 }
 

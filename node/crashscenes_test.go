@@ -27,14 +27,19 @@ func crashInLog(t *testing.T) {
 	c.same()
 }
 
-// crashInTruncation cuts logs off at the front, and has one of them run into
-// another segment.
+// crashInTruncation cuts logs off at the front, and has the journal start new files.
 func crashInTruncation(t *testing.T) {
 	c := newCrashCluster(t, shortLogs)
 	for _, at := range []fault.Point{fault.SnapshotBegun, fault.SnapshotTaken, fault.PrefixBegun, fault.PrefixCut} {
 		c.inRoles(at, 1, func(*crashNode) {})
 	}
-	c.inRoles(fault.AppendSplit, 1, func(*crashNode) { c.putMuch() })
+	for _, at := range []fault.Point{fault.JournalWritten, fault.JournalSealed, fault.JournalCreated} {
+		leader, _ := c.leader(1)
+		c.crashAt(leader, at, 0, func(*crashNode) { c.putMuch() })
+		_, followers := c.leader(1)
+		c.crashAt(followers[0], at, 0, func(*crashNode) { c.putMuch() })
+		inBothRoles.note(at)
+	}
 	c.same()
 }
 
@@ -43,10 +48,10 @@ func shortLogs(cfg *Config) {
 	cfg.Truncation = raftlog.Truncation{Trailing: 8, Threshold: 16, Interval: 50 * time.Millisecond, Grace: time.Millisecond}
 }
 
-// putMuch puts large records until every group has begun another segment.
+// putMuch puts large records that fill several journal files of a disk in memory.
 func (c *crashCluster) putMuch() {
 	rng := rand.New(rand.NewPCG(c.rng.Uint64(), 3))
-	for range 72 {
+	for range 8 {
 		v := c.anyLife(rng)
 		if v == nil {
 			continue

@@ -1,13 +1,15 @@
 package node
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"math/rand/v2"
-	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -43,26 +45,50 @@ func TestDamageIsNotReady(t *testing.T) {
 	}
 }
 
-// flipData flips a bit of a record: in the middle of the largest table.
+// flipData flips a bit of a record in the journal: in the middle of a pack, before its table of blocks.
 func flipData(t *testing.T, fs storage.FS) {
 	t.Helper()
-	dir := StoreDir("data")
+	pack, dir := middlePack(t, fs), fs.PathJoin(StoreDir("data"), "journal")
 	names, err := fs.List(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var largest string
-	var most int64
+	flipped := false
 	for _, name := range names {
-		size, err := faultfs.Size(fs, fs.PathJoin(dir, name))
+		path := fs.PathJoin(dir, name)
+		f, err := fs.Open(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.HasSuffix(name, ".sst") && size > most {
-			largest, most = fs.PathJoin(dir, name), size
+		content, err := io.ReadAll(f)
+		if at := bytes.LastIndex(content, pack); err == nil && at >= 0 {
+			flipped, err = true, faultfs.Flip(fs, path, int64(at+len(pack)/2), 1)
+		}
+		if err := errors.Join(err, f.Close()); err != nil {
+			t.Fatal(err)
 		}
 	}
-	if err := faultfs.Flip(fs, largest, most/2, 1); err != nil {
+	if !flipped {
+		t.Fatal("no journal file has the pack")
+	}
+}
+
+func middlePack(t *testing.T, fs storage.FS) []byte {
+	t.Helper()
+	store, err := storage.Open(storage.Config{Dir: StoreDir("data"), FS: fs, ReadOnly: true})
+	if err != nil {
 		t.Fatal(err)
 	}
+	it, err := store.NewIter(key.BlocksOfAllBounds())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var packs [][]byte
+	for ok := it.First(); ok; ok = it.Next() {
+		packs = append(packs, bytes.Clone(it.Value()))
+	}
+	if err := errors.Join(it.Close(), store.Close()); err != nil || len(packs) == 0 {
+		t.Fatalf("found %d packs: %v", len(packs), err)
+	}
+	return packs[len(packs)/2]
 }

@@ -63,8 +63,25 @@ func declared(t *testing.T) (all []fault.Point) {
 
 // elsewhere are points that other tests crash at.
 var elsewhere = map[fault.Point]string{
+	fault.JournalCheckpointed: "TestJournalModel in storage",
+	fault.JournalReplayed:     "TestJournalModel in storage",
+	fault.JournalPrepared:     "TestJournalModel in storage",
+	fault.JournalSwitched:     "TestJournalModel in storage",
+
 	fault.ExpireShards:   "TestCrashWhileShardsAreForgotten in broker: a shard expires after a day",
 	fault.ExpireRecorded: "TestCrashWhileShardsAreForgotten in broker",
+
+	fault.TierClosed:    "TestCrashAtEveryTierStep in broker",
+	fault.TierAnnounced: "TestCrashAtEveryTierStep in broker",
+	fault.TierWriting:   "TestCrashAtEveryTierStep in broker",
+	fault.TierUploaded:  "TestCrashAtEveryTierStep in broker",
+	fault.TierCommitted: "TestCrashAtEveryTierStep in broker",
+	fault.TierChecked:   "TestCrashAtEveryTierStep in broker",
+	fault.TierEvicted:   "TestCrashAtEveryTierStep in broker",
+	fault.TierDiscarded: "TestCrashAtEveryTierStep in broker",
+	fault.TierExpired:   "TestCrashAtEveryTierStep in broker",
+	fault.TierDeleted:   "TestCrashAtEveryTierStep in broker",
+	fault.TierForgotten: "TestCrashAtEveryTierStep in broker",
 }
 
 // These points are tested in one role: a cluster has no roles while it is bootstrapped, and only a
@@ -95,6 +112,7 @@ func TestFaultPoints(t *testing.T) {
 		"elections":     crashInElections,
 		"suffixes":      crashInSuffixes,
 		"identities":    func(t *testing.T) { crashInFoundings(t, identityPoints...) },
+		"reclaiming":    crashInReclaiming,
 		"foundings":     func(t *testing.T) { crashInFoundings(t, foundingPoints...) },
 	}
 	for name, scene := range map[string]func(*testing.T, bool){

@@ -32,7 +32,10 @@ import (
 	"github.com/runnel-io/runnel/raftlog/transport"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/functionsvc"
 	"github.com/runnel-io/runnel/service/metricsvc"
+	"github.com/runnel-io/runnel/service/querysvc"
+	"github.com/runnel-io/runnel/service/queuesvc"
 	"github.com/runnel-io/runnel/service/sqlsvc"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -52,6 +55,8 @@ type Config struct {
 	CORSOrigins []string
 	// NoConsole turns off the web console, which HTTP otherwise serves under /_console/.
 	NoConsole bool
+	// NoLocalOperators makes callers on the node's machine need a certificate or key for operator calls.
+	NoLocalOperators bool
 	// Peer is where other nodes reach this one. nil: it is alone for ever.
 	Peer net.Listener
 	// Join are addresses of other nodes, or this one, to look for a cluster at.
@@ -71,8 +76,14 @@ type Config struct {
 	Audit  *auth.Audit // of calls of the control plane; may be nil
 	Keys   keyring.KMS // wraps the data keys of encrypted streams; nil: there can be none
 
+	// TierTo is the directory or bucket URL of tiered storage; "" keeps all records on local disk.
+	TierTo string
+
 	Delivery deliverysvc.Config
 	SQL      sqlsvc.Config
+	Query    querysvc.Config
+	// Functions configures uploaded functions, which are off by default.
+	Functions functionsvc.Config
 	// Services create services that the node serves in addition to its own.
 	Services []func(*service.Env) service.Service
 
@@ -103,6 +114,7 @@ type Node struct {
 	host   *raftlog.Host
 	broker *broker.Broker
 	kv     *kv.Store
+	tier   tiering
 	open   atomic.Pointer[broker.Broker] // broker, once it is
 
 	memberMu   sync.Mutex
@@ -119,8 +131,12 @@ type Node struct {
 	servers    *servers
 	services   *service.Set
 	delivery   *deliverysvc.Service
+	queues     *queuesvc.Service
 	recorder   *metricsvc.Recorder
+	queryPeers querysvc.Peers
 	inProcess  inProcess
+
+	functionPeers functionsvc.Peers
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when the node cannot go on
@@ -152,7 +168,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.cfg.Delivery.Memory = n.budget.Delivery
 	n.metrics = observe.NewLog(n.registry)
 	for _, open := range []func(context.Context) error{
-		n.openStore, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.serve, n.startServices,
+		n.openStore, n.openTier, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.serve, n.startServices,
 	} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -201,9 +217,12 @@ func (n *Node) openBroker(ctx context.Context) error {
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
 		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
-		Kinds: Kinds(),
+		Kinds: Kinds(), Tier: n.tier.client,
 		Register: func(c *kernel.Cluster) {
 			n.hostKinds(c, cfg)
+			n.tier.shared.Register(c)
+			n.queryPeers = querysvc.NewPeers(c)
+			n.functionPeers = functionsvc.NewPeers(c)
 			n.recorder = metricsvc.NewRecorder(c, n.home(), n.budget.Bodies/2)
 		},
 		OnPut: func(name string, records []broker.PutRecord, results []broker.PutResult, err error) {
@@ -234,6 +253,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 func (n *Node) observe() {
 	observe.RegisterShards(n.registry, n.broker.ShardStats)
 	observe.RegisterTailCache(n.registry, n.broker.TailCacheStats)
+	observe.RegisterTier(n.registry, n.tier.client, n.broker.TierStats, n.tierReport)
 	observe.RegisterStore(n.registry, n.store.Metrics)
 	observe.RegisterGroups(n.registry, n.host.Status)
 	observe.RegisterCertificates(n.registry, n.certificates)
@@ -355,7 +375,7 @@ func (n *Node) close(ctx context.Context) error {
 	if n.host != nil {
 		errs = append(errs, wrap("close the groups", n.host.Close(ctx)))
 	}
-	errs = append(errs, n.closePeers(ctx))
+	errs = append(errs, n.closePeers(ctx), n.tier.close())
 	if err := n.cfg.Trace.Close(ctx); err != nil { // nothing else depends on the collector
 		n.log.Warn("cannot flush the remaining traces", "error", err)
 	}

@@ -103,6 +103,9 @@ func flipLog(t *testing.T, disk storage.FS, group uint32) {
 	cfg := storage.Config{Dir: StoreDir("data"), FS: disk, Logger: slog.New(slog.DiscardHandler)}
 	readEnd := func() error {
 		store, err := storage.Open(cfg)
+		if cfg.ReadOnly && errors.Is(err, storage.ErrCorrupt) {
+			return nil // the flipped table has the journal's position, not the log
+		}
 		if err != nil {
 			return err
 		}

@@ -86,7 +86,7 @@ func (n *Node) serveGRPC(s *servers) error {
 func (n *Node) grpcAccess(responseBytes int64) grpcapi.Access {
 	return grpcapi.Access{
 		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
-		Now: n.cfg.Broker.Now, ResponseBytes: responseBytes,
+		Now: n.cfg.Broker.Now, ResponseBytes: responseBytes, NoLocalOperators: n.cfg.NoLocalOperators,
 	}
 }
 

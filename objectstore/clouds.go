@@ -29,7 +29,7 @@ import (
 )
 
 // openBucket opens a cloud's bucket whose objects are encrypted with kmsKey, unless that is "".
-type openBucket func(bucket, kmsKey string) (Store, error)
+type openBucket func(bucket, kmsKey string) (rangedStore, error)
 
 // openCloud parses a cloud's URL and loads the credentials for it.
 func openCloud(ctx context.Context, cfg Config) (*url.URL, openBucket, error) {
@@ -87,12 +87,13 @@ func S3Client(ctx context.Context, what string, q url.Values, options ...func(*a
 func openS3(ctx context.Context, what string, q url.Values, roots *x509.CertPool) (openBucket, error) {
 	// The SDK's own client type is required for AWS_CA_BUNDLE to keep working.
 	transport := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+		t.MaxIdleConnsPerHost = idleConnections
 		if roots != nil {
 			t.TLSClientConfig.RootCAs = roots.Clone() // the SDK adds that bundle to the pool
 		}
 	})
 	client, err := S3Client(ctx, what, q, awsconfig.WithHTTPClient(transport))
-	return func(bucket, kmsKey string) (Store, error) { return s3.New(client, bucket, kmsKey), nil }, err
+	return func(bucket, kmsKey string) (rangedStore, error) { return s3.New(client, bucket, kmsKey), nil }, err
 }
 
 var errNoKey = errors.New("a KMS key cannot be used with this object store; objects are encrypted with their bucket's key")
@@ -107,7 +108,7 @@ func openGoogle(ctx context.Context, what string, q url.Values, client *http.Cli
 			return nil, err
 		}
 	}
-	return func(bucket, kmsKey string) (Store, error) {
+	return func(bucket, kmsKey string) (rangedStore, error) {
 		if kmsKey != "" {
 			return nil, errNoKey
 		}
@@ -144,7 +145,7 @@ func openAzure(what string, q url.Values, transport *http.Client) (openBucket, e
 	if err != nil {
 		return nil, fmt.Errorf("load Azure credentials: %w", err)
 	}
-	return func(name, kmsKey string) (Store, error) {
+	return func(name, kmsKey string) (rangedStore, error) {
 		if kmsKey != "" {
 			return nil, errNoKey
 		}

@@ -7,12 +7,15 @@ import (
 	"github.com/runnel-io/runnel/delivery/reach"
 )
 
+// idleConnections is enough for all concurrent reads of tiered storage to reuse their connections.
+const idleConnections = 40
+
 // HTTPClient returns an HTTP client for servers that the operator has configured: object
 // stores, the Iceberg catalog and the Lambda endpoint. Unlike destinations that users name, these
 // may be local or behind a proxy.
 func HTTPClient(roots *x509.CertPool) *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.TLSClientConfig, t.MaxIdleConnsPerHost = reach.Policy{Roots: roots}.TLS(), 16
+	t.TLSClientConfig, t.MaxIdleConnsPerHost = reach.Policy{Roots: roots}.TLS(), idleConnections
 	return &http.Client{Transport: t, CheckRedirect: keepMethod}
 }
 

@@ -70,7 +70,11 @@ func copySpan(to *storage.Tables, from *storage.Store, span storage.Span) (err e
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
-		if err := to.Set(it.Key(), it.Value()); err != nil {
+		v, err := it.ValueAndErr()
+		if err != nil {
+			return err
+		}
+		if err := to.Set(it.Key(), v); err != nil {
 			return err
 		}
 	}

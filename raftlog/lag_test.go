@@ -23,11 +23,15 @@ type threesome struct {
 }
 
 func startThree(t *testing.T, id raftlog.GroupID, c raftlog.Truncation) *threesome {
+	return startThreeAt(t, journalVersion, id, c)
+}
+
+func startThreeAt(t *testing.T, version uint32, id raftlog.GroupID, c raftlog.Truncation) *threesome {
 	three := &threesome{net: simnet.New(rand.New(rand.NewPCG(1, 1)))}
 	three.net.SetWeather(simnet.Weather{MinDelay: time.Millisecond, MaxDelay: 2 * time.Millisecond})
 	for _, name := range simNodes {
 		wire := three.net.Node(name)
-		n := startNode(t, nodeConfig{dir: "data", fs: storage.NewCrashableMem(), edit: func(cfg *raftlog.Config) {
+		n := startNode(t, nodeConfig{dir: "data", fs: storage.NewCrashableMem(), version: version, edit: func(cfg *raftlog.Config) {
 			cfg.NodeID, cfg.Transport, cfg.Truncation = name, wire, c
 		}})
 		wire.Spool = n.host.Spool
@@ -202,7 +206,7 @@ func TestWhoCatchesUpHasEachEntryReadOnce(t *testing.T) {
 	testenv.IntegrationOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		const entries = 100
-		three := startThree(t, 7, raftlog.Truncation{})
+		three := startThreeAt(t, journalVersion-1, 7, raftlog.Truncation{}) // the block cache does not count reads of the journal
 		defer three.close()
 		three.net.Isolate("c", simnet.Refused)
 		put(t, three.groups[0], 0, entries, 1, 300<<10)

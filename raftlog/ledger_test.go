@@ -148,10 +148,11 @@ type node struct {
 }
 
 type nodeConfig struct {
-	dir  string
-	fs   storage.FS // nil: the machine's
-	meta string     // directory of the metadata log
-	edit func(*raftlog.Config)
+	version uint32
+	dir     string
+	fs      storage.FS // nil: the machine's
+	meta    string     // directory of the metadata log
+	edit    func(*raftlog.Config)
 
 	memtableBytes int64 // 0: 1 MiB
 	fault         fault.Hook
@@ -162,6 +163,9 @@ func startNode(t testing.TB, c nodeConfig) *node {
 	n := &node{t: t, quarantined: map[raftlog.GroupID]error{}}
 	var err error
 	n.store, err = storage.Open(storage.Config{Dir: c.dir, FS: c.fs, MemtableBytes: cmp.Or(c.memtableBytes, 1<<20), BlockCacheBytes: 1 << 20, OnFatal: n.onFatal, Fault: c.fault})
+	if err == nil {
+		err = n.store.RaiseFormat(cmp.Or(c.version, journalVersion))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,3 +295,6 @@ func hashOf(numbers uint64) uint64 {
 	}
 	return h
 }
+
+// journalVersion is the format version from which a store uses its journal.
+const journalVersion = 5

@@ -171,6 +171,9 @@ func plugIn(t *testing.T, p *plug, fs storage.FS, where int) (*cutNode, error) {
 		}
 	}
 	store, err := storage.Open(sc)
+	if err == nil {
+		err = store.RaiseFormat(journalVersion)
+	}
 	if err != nil {
 		return nil, err
 	}

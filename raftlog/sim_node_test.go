@@ -92,7 +92,10 @@ func (n *simNode) start() error {
 		}
 		v.load.Go(func() { v.propose(id, g) })
 	}
-	return nil
+	if n.w.fresh && n.id != simNodes[0] {
+		return nil // this life uses Pebble's log, and the next switches with its groups running
+	}
+	return v.store.RaiseFormat(journalVersion)
 }
 
 func (v *simLife) open(id raftlog.GroupID, g *simGroup) error {

@@ -493,12 +493,14 @@ func TestDamagedTransfer(t *testing.T) {
 		t.Errorf("spooled for a group that is not there: %v", err)
 	}
 	if after := dump(t, p.follower.store); after != before {
-		t.Error("the store has changed")
+		t.Errorf("the store has changed from\n%s\nto\n%s", before, after)
 	}
 	p.follower.close()
 	p.leader.close()
 }
 
+// dump returns every row but the journal's position, which advances when the store cleans up after
+// a rejected snapshot.
 func dump(t *testing.T, s *storage.Store) string {
 	t.Helper()
 	it, err := s.NewIter(nil, nil)
@@ -507,7 +509,9 @@ func dump(t *testing.T, s *storage.Store) string {
 	}
 	var b bytes.Buffer
 	for ok := it.First(); ok; ok = it.Next() {
-		fmt.Fprintf(&b, "%x %x\n", it.Key(), it.Value())
+		if !bytes.Equal(it.Key(), key.Node("journal")) {
+			fmt.Fprintf(&b, "%x %x\n", it.Key(), it.Value())
+		}
 	}
 	if err := errors.Join(it.Error(), it.Close()); err != nil {
 		t.Fatal(err)

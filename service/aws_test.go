@@ -203,7 +203,7 @@ func TestTargetPrecedesScope(t *testing.T) {
 				n.expect(r, 200, `"StreamNames":[]`)
 			}
 		}
-		n.expect(n.signed(n.request("GET", n.url+"/queues", ""), key, "mq", ""), 400, "serves dynamodb, firehose, glue, kinesis, kinesisanalytics, lambda, s3, sns, sts;")
+		n.expect(n.signed(n.request("GET", n.url+"/queues", ""), key, "mq", ""), 400, "serves athena, dynamodb, firehose, glue, kinesis, kinesisanalytics, lambda, s3, sns, sts;")
 	})
 }
 

@@ -22,7 +22,7 @@ type miniature struct {
 }
 
 func (m *miniature) Register(r *service.Registry) error {
-	r.RemoveAWS("dynamodb", "monitoring", "s3", "sts")
+	r.RemoveAWS("dynamodb", "lambda", "monitoring", "s3", "sts")
 	r.AWS(miniSTS())
 	r.AWS(miniSNS())
 	r.AWS(miniTables())

@@ -22,7 +22,7 @@ const damageRows = 200
 
 // written makes a store with several tables, a compaction and rows in the log.
 // Closed cleanly or left as kill -9 leaves it.
-func written(t *testing.T, clean bool) *MemFS {
+func written(t *testing.T, open opener, clean bool) *MemFS {
 	t.Helper()
 	fs := NewCrashableMem()
 	s := open(t, Config{Dir: "data", FS: fs, MemtableBytes: 1 << 20})
@@ -53,16 +53,15 @@ func rowValue(i int) string { return strings.Repeat(fmt.Sprintf("value%04d", i),
 // TestFlippedBits flips bits of every file. What is read afterwards is either
 // what was written or an error; only the end of the log of a killed process may
 // be missing, which raftlog's marks notice.
-func TestFlippedBits(t *testing.T) {
+func TestFlippedBits(t *testing.T) { onBothLogs(t, testFlippedBits) }
+
+func testFlippedBits(t *testing.T, open opener) {
 	each := testenv.Size[int64](3, 8) // flips per file
 	for _, clean := range []bool{true, false} {
 		t.Run(fmt.Sprintf("clean=%v", clean), func(t *testing.T) {
 			t.Parallel()
-			fs := written(t, clean)
-			names, err := fs.List("data")
-			if err != nil {
-				t.Fatal(err)
-			}
+			fs := written(t, open, clean)
+			names := storeFiles(t, fs)
 			flips, found := 0, 0
 			rng := rand.New(rand.NewPCG(3, 4))
 			for _, name := range names {
@@ -85,6 +84,25 @@ func TestFlippedBits(t *testing.T) {
 			}
 		})
 	}
+}
+
+// storeFiles lists the files of the store in "data", with those of its journal.
+func storeFiles(t *testing.T, fs FS) []string {
+	t.Helper()
+	names, err := fs.List("data")
+	if i := slices.Index(names, journalDir); i >= 0 {
+		var inner []string
+		inner, err = fs.List("data/" + journalDir)
+		names = slices.Delete(names, i, i+1)
+		for _, name := range inner {
+			names = append(names, journalDir+"/"+name)
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(names)
+	return names
 }
 
 func fileSize(t *testing.T, fs FS, path string) int64 {
@@ -135,13 +153,13 @@ func noticed(t *testing.T, fs FS, clean bool, where string) bool {
 // TestMissingFiles takes files away or cuts their ends off, one by one. The
 // store says so, or holds all that was written; only the newest log of a killed
 // process takes its rows along, which raftlog's marks notice.
-func TestMissingFiles(t *testing.T) {
+func TestMissingFiles(t *testing.T) { onBothLogs(t, testMissingFiles) }
+
+func testMissingFiles(t *testing.T, open opener) {
 	for _, clean := range []bool{true, false} {
-		fs := written(t, clean)
-		names, err := fs.List("data")
-		if err != nil {
-			t.Fatal(err)
-		}
+		fs := written(t, open, clean)
+		names := storeFiles(t, fs)
+		live := liveTables(t, fs)
 		found, newest := 0, slices.Max(slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !strings.HasPrefix(n, "MANIFEST") }))
 		for _, name := range names {
 			path := "data/" + name
@@ -154,7 +172,7 @@ func TestMissingFiles(t *testing.T) {
 			for how, damaged := range map[string]FS{"without": removed, "half of": cut} {
 				if noticed(t, damaged, clean && !mayMiss, how+" "+name) {
 					found++
-				} else if strings.HasSuffix(name, ".sst") || name == newest {
+				} else if live[name] || name == newest {
 					t.Errorf("%s %s: not noticed", how, name)
 				}
 			}
@@ -163,12 +181,28 @@ func TestMissingFiles(t *testing.T) {
 	}
 }
 
+// liveTables names the tables in use. A copy of a disk may also have those that a compaction replaced.
+func liveTables(t *testing.T, fs FS) map[string]bool {
+	t.Helper()
+	s := open(t, Config{Dir: "data", FS: fs, ReadOnly: true})
+	defer mustClose(t, s)
+	levels, err := s.db.SSTables()
+	live := map[string]bool{}
+	for _, table := range slices.Concat(levels...) {
+		live[table.BackingSSTNum.String()+".sst"] = true
+	}
+	if len(live) == 0 {
+		t.Fatalf("no tables: %v", err)
+	}
+	return live
+}
+
 // Pebble refuses a store whose options file names another order of keys, but does
 // not call it damage. No store is ever opened with another.
 func TestDamagedOptions(t *testing.T) {
 	for _, line := range []string{"comparer=", "merger=", "wal_dir="} {
 		t.Run(line, func(t *testing.T) {
-			fs := written(t, true)
+			fs := written(t, open, true)
 			path := optionsFile(t, fs)
 			b, err := readAll(fs, path)
 			if err != nil {
@@ -198,10 +232,7 @@ func TestDamagedOptions(t *testing.T) {
 // optionsFile is the newest.
 func optionsFile(t *testing.T, fs FS) string {
 	t.Helper()
-	names, err := fs.List("data")
-	if err != nil {
-		t.Fatal(err)
-	}
+	names := storeFiles(t, fs)
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, "OPTIONS-") })
 	if len(names) == 0 {
 		t.Fatal("no options file")
@@ -211,7 +242,9 @@ func optionsFile(t *testing.T, fs FS) string {
 
 // TestFailedSync lets one fsync fail: the commit must not succeed, nor any
 // later one, and the node is told once.
-func TestFailedSync(t *testing.T) {
+func TestFailedSync(t *testing.T) { onBothLogs(t, testFailedSync) }
+
+func testFailedSync(t *testing.T, open opener) {
 	var failing atomic.Bool
 	injected := errors.New("the disk is gone")
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -262,7 +295,9 @@ func TestFailedSync(t *testing.T) {
 }
 
 // TestNoSpace wants a full disk to be told as one, at the start and in the log.
-func TestNoSpace(t *testing.T) {
+func TestNoSpace(t *testing.T) { onBothLogs(t, testNoSpace) }
+
+func testNoSpace(t *testing.T, open opener) {
 	var full atomic.Bool
 	full.Store(true)
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -312,7 +347,7 @@ func (withoutPreallocation) Preallocate(int64, int64) error { return syscall.EOP
 // which it would panic.
 func TestNoSpaceForANewLog(t *testing.T) {
 	for name, use := range map[string]func(*Store){
-		"room":  func(s *Store) { _ = s.MakeRoom(1 << 40) },
+		"flush": func(s *Store) { _ = s.Flush() },
 		"close": func(s *Store) { _ = s.Close() },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -35,8 +34,6 @@ type events struct {
 	store *Store
 	log   *slog.Logger
 
-	filled atomic.Int64 // bytes committed to the present memtable, about
-
 	mu     sync.Mutex
 	errors []time.Time // of the background errors of the last ten seconds
 }
@@ -51,27 +48,26 @@ const (
 	backgroundErrorPause  = 20 * time.Millisecond // times the failures so far
 )
 
-func (e *events) listener(r *rounds) *pebble.EventListener {
+func (e *events) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: e.backgroundError,
 		DataCorruption:  e.corruption,
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
 			e.log.Warn("write stall: writes are waiting for the disk", "reason", i.Reason)
 		},
-		WALCreated:      func(pebble.WALCreateInfo) { e.filled.Store(0) }, // with each memtable
 		ManifestCreated: e.store.manifestReplaced,
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			e.store.sealManifest(i.Err)
-			e.store.prefetcher.add(i.Output.Tables)
-			e.store.sweeper.tell() // a round may end after the sweep of its last flush
+			e.store.prefetcher.Add(i.Output.Tables)
+			e.store.sweeper.Wake()
 		},
 		FlushEnd: func(i pebble.FlushInfo) {
 			e.store.sealManifest(i.Err)
-			e.store.prefetcher.add(i.Output)
-			r.flushed(i.InputBytes)
-			e.store.sweeper.tell()
+			e.store.prefetcher.Add(i.Output)
+			e.store.scheduler.Flushed(int64(i.InputBytes) >= e.store.cfg.MemtableBytes/4)
+			e.store.sweeper.Wake()
 		},
-		TableStatsLoaded: func(pebble.TableStatsInfo) { e.store.sweeper.tell() }, // after the opening
+		TableStatsLoaded: func(pebble.TableStatsInfo) { e.store.sweeper.Wake() }, // after the opening
 	}
 }
 

@@ -13,13 +13,24 @@ import (
 // not check as well.
 const firstFormat = pebble.FormatTableFormatV6
 
+// journalVersion is the cluster's format version from which stores use the journal.
+const journalVersion = 5
+
+// journalFormat marks a store that uses the journal. It changes none of Pebble's files,
+// since it only permits blob files, which are not enabled. Older binaries read the
+// marker first, and reject the store before they could open it without its journal.
+const journalFormat = firstFormat + 1
+
 // formatOf is the format that a store may have when the cluster uses a version of
 // formats. Whoever needs a newer one raises newestFormat together with
 // metadata.ProgramVersion, and has the versions before keep what they had: older
 // programs can not open what it makes.
 func formatOf(version uint32) pebble.FormatMajorVersion {
-	if version > 4 {
+	switch {
+	case version > journalVersion:
 		return newestFormat
+	case version == journalVersion:
+		return journalFormat
 	}
 	return firstFormat
 }
@@ -47,11 +58,17 @@ func namedAtLook(err error) error {
 // programs can not open it afterwards. It may be repeated.
 func (s *Store) RaiseFormat(version uint32) error {
 	to := formatOf(version)
-	if s.db.FormatMajorVersion() >= to {
+	if to == firstFormat || s.journaled() && s.db.FormatMajorVersion() >= to {
 		return nil
 	}
 	if err := s.Err(); err != nil {
 		return err
+	}
+	if s.cfg.ReadOnly {
+		return ErrReadOnly
+	}
+	if err := s.unlessFailed(s.switchToJournal); err != nil {
+		return fmt.Errorf("switch the store to the journal: %w", asDiskFull(err))
 	}
 	if err := s.db.RatchetFormatMajorVersion(to); err != nil {
 		return fmt.Errorf("upgrade the store to format %d: %w", to, err)

@@ -13,7 +13,7 @@ import (
 func TestOtherFormats(t *testing.T) {
 	for format, want := range map[pebble.FormatMajorVersion]error{newestFormat: nil, newestFormat + 1: ErrNewer, 99: ErrNewer} {
 		fs := NewCrashableMem()
-		mustClose(t, open(t, Config{Dir: "store", FS: fs}))
+		mustClose(t, openJournaled(t, Config{Dir: "store", FS: fs}))
 		f, err := fs.Create(fmt.Sprintf("store/marker.format-version.999999.%03d", format), "")
 		if err != nil {
 			t.Fatal(err)

@@ -4,8 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/runnel-io/runnel/storage/internal/collector"
+	"github.com/runnel-io/runnel/storage/key"
 )
 
 // Reader reads rows: a Store reads the newest, a Snapshot those of its moment.
@@ -16,43 +21,198 @@ type Reader interface {
 	NewIter(lower, upper []byte) (*Iter, error)
 }
 
-func get(r pebble.Reader, key []byte) ([]byte, io.Closer, error) {
-	v, c, err := r.Get(key)
+func (s *Store) get(r pebble.Reader, k []byte) ([]byte, io.Closer, error) {
+	if !s.readers.Enter() {
+		return nil, nil, ErrClosed
+	}
+	defer s.readers.Leave()
+	v, c, err := r.Get(k)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil, ErrNotFound
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("get %x: %w", key, named(err))
+		return nil, nil, fmt.Errorf("get %x: %w", k, named(err))
 	}
-	return v, c, nil
+	e, ok := s.extentOf(k, v)
+	if !ok {
+		return v, c, nil
+	}
+	if err := c.Close(); err != nil {
+		return nil, nil, fmt.Errorf("get %x: %w", k, named(err))
+	}
+	b, err := e.load(k, nil)
+	if err != nil {
+		return nil, nil, errors.Join(err, b.Close())
+	}
+	return b.data, b, nil
 }
 
-func newIter(r pebble.Reader, lower, upper []byte) (*Iter, error) {
+// newIter takes over pin.
+func (s *Store) newIter(r pebble.Reader, pin *collector.Pin, lower, upper []byte) (*Iter, error) {
+	if !s.readers.Enter() {
+		pin.Release()
+		return nil, ErrClosed
+	}
 	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
+		s.readers.Leave()
+		pin.Release()
 		return nil, fmt.Errorf("iterate: %w", named(err))
 	}
-	return &Iter{it}, nil
+	return &Iter{s: s, it: it, pin: pin}, nil
 }
 
 // Get implements Reader.
-func (s *Store) Get(key []byte) ([]byte, io.Closer, error) { return get(s.db, key) }
+func (s *Store) Get(k []byte) ([]byte, io.Closer, error) {
+	if key.IsBlock(k) {
+		defer s.collector.Pin().Release()
+	}
+	return s.get(s.db, k)
+}
 
 // NewIter implements Reader.
-func (s *Store) NewIter(lower, upper []byte) (*Iter, error) { return newIter(s.db, lower, upper) }
+func (s *Store) NewIter(lower, upper []byte) (*Iter, error) {
+	var pin *collector.Pin
+	if key.OverlapsBlocks(lower, upper) {
+		pin = s.collector.Pin()
+	}
+	defer pin.Viewed()
+	return s.newIter(s.db, pin, lower, upper)
+}
 
 // Iter walks rows in key order. A move that returns false has reached the end
 // or an error: ask Error. Key and Value hold until the next move.
-type Iter struct{ it *pebble.Iterator }
+type Iter struct {
+	s   *Store
+	it  *pebble.Iterator
+	pin *collector.Pin
+	err error // of a failed Value
 
-func (i *Iter) First() bool          { return i.it.First() }
-func (i *Iter) Last() bool           { return i.it.Last() }
-func (i *Iter) Next() bool           { return i.it.Next() }
-func (i *Iter) Prev() bool           { return i.it.Prev() }
-func (i *Iter) SeekGE(k []byte) bool { return i.it.SeekGE(k) }
-func (i *Iter) SeekLT(k []byte) bool { return i.it.SeekLT(k) }
-func (i *Iter) Valid() bool          { return i.it.Valid() }
+	buffer *valueBuffer
+	loaded Extent // the value in buffer
+	streak int    // consecutive values that were near each other
+	ahead  int64  // offset up to which their file was prefetched
+}
+
+func (i *Iter) First() bool          { return i.err == nil && i.it.First() }
+func (i *Iter) Last() bool           { return i.err == nil && i.it.Last() }
+func (i *Iter) Next() bool           { return i.err == nil && i.it.Next() }
+func (i *Iter) Prev() bool           { return i.err == nil && i.it.Prev() }
+func (i *Iter) SeekGE(k []byte) bool { return i.err == nil && i.it.SeekGE(k) }
+func (i *Iter) SeekLT(k []byte) bool { return i.err == nil && i.it.SeekLT(k) }
+func (i *Iter) Valid() bool          { return i.err == nil && i.it.Valid() }
 func (i *Iter) Key() []byte          { return i.it.Key() }
-func (i *Iter) Value() []byte        { return i.it.Value() }
-func (i *Iter) Error() error         { return named(i.it.Error()) }
-func (i *Iter) Close() error         { return named(i.it.Close()) }
+
+// Value returns the row's value. If that cannot be read, Value returns nil, all
+// further moves fail, and Error and Close return the reason. Use ValueAndErr for
+// blocks, whose values are read from files of their own.
+func (i *Iter) Value() []byte {
+	v, err := i.ValueAndErr()
+	if err != nil {
+		i.err = err
+	}
+	return v
+}
+
+// ValueAndErr returns the row's verified value. The iterator can move on to
+// other rows after an error in a value that is stored outside Pebble.
+func (i *Iter) ValueAndErr() ([]byte, error) {
+	v, err := i.it.ValueAndErr()
+	if err != nil {
+		return nil, named(err)
+	}
+	e, ok := i.s.extentOf(i.it.Key(), v)
+	if !ok {
+		return v, nil
+	}
+	if e != i.loaded {
+		i.readAhead(e)
+		if i.buffer, err = e.load(i.it.Key(), i.buffer); err != nil {
+			i.loaded = Extent{}
+			return nil, err
+		}
+		i.loaded = e
+	}
+	return i.buffer.data, nil
+}
+
+// readAhead keeps a scan of small values from costing a disk read each. The
+// kernel's own read-ahead is turned off for the sake of single reads.
+func (i *Iter) readAhead(next Extent) {
+	const minStreak, window = 4, 512 << 10
+	if _, near := i.loaded.Join(next); !near {
+		i.streak, i.ahead = 0, 0
+		return
+	}
+	i.streak++
+	if at := int64(next.ref.Offset); i.streak >= minStreak && at+int64(next.Len()) > i.ahead {
+		next.Prefetch(0, window)
+		i.ahead = at + window
+	}
+}
+
+// Extent returns the location of the row's value, or false if the value is inline.
+func (i *Iter) Extent() (Extent, bool) { return i.s.extentOf(i.it.Key(), i.it.Value()) }
+
+// ValueLen returns the length of the row's value without reading it.
+func (i *Iter) ValueLen() int {
+	if e, ok := i.Extent(); ok {
+		return e.Len()
+	}
+	return len(i.it.Value())
+}
+
+// ReadValueAt fills p with the bytes of the row's value from off on. Like
+// Extent.ReadAt, it does not verify them.
+func (i *Iter) ReadValueAt(p []byte, off int) error {
+	if e, ok := i.Extent(); ok {
+		return e.ReadAt(p, off)
+	}
+	v, err := i.ValueAndErr()
+	if err == nil {
+		err = checkPart(off, len(p), len(v))
+	}
+	if err == nil {
+		copy(p, v[off:])
+	}
+	return err
+}
+
+// Error returns the error that stopped the iterator, if any.
+func (i *Iter) Error() error {
+	if i.err != nil {
+		return i.err
+	}
+	return named(i.it.Error())
+}
+
+// Close releases the iterator and returns the error that stopped it, if any.
+func (i *Iter) Close() error {
+	err := errors.Join(i.err, named(i.it.Close()), i.buffer.Close())
+	i.pin.Release()
+	i.s.readers.Leave()
+	i.pin, i.buffer, i.loaded = nil, nil, Extent{}
+	return err
+}
+
+// valueBuffer holds a value that was read from a file. A nil buffer is empty.
+type valueBuffer struct{ data []byte }
+
+const maxPooledValue = 2 << 20
+
+var valueBuffers = sync.Pool{New: func() any { return new(valueBuffer) }}
+
+func (b *valueBuffer) resize(n int) *valueBuffer {
+	if b == nil {
+		b = valueBuffers.Get().(*valueBuffer)
+	}
+	b.data = slices.Grow(b.data[:0], n)[:n]
+	return b
+}
+
+func (b *valueBuffer) Close() error {
+	if b != nil && cap(b.data) <= maxPooledValue {
+		valueBuffers.Put(b)
+	}
+	return nil
+}

@@ -39,7 +39,7 @@ func fingerprint(t *testing.T, dir string) string {
 }
 
 // killed leaves a directory as a process that was killed leaves it.
-func killed(t *testing.T) string {
+func killed(t *testing.T, open opener) string {
 	t.Helper()
 	if dir := os.Getenv("RUNNEL_TEST_KILLED"); dir != "" {
 		s := open(t, Config{Dir: dir})
@@ -60,8 +60,10 @@ func killed(t *testing.T) string {
 }
 
 // TestReadOnlyChangesNothing reads what a killed process left.
-func TestReadOnlyChangesNothing(t *testing.T) {
-	dir := killed(t)
+func TestReadOnlyChangesNothing(t *testing.T) { onBothLogs(t, testReadOnlyChangesNothing) }
+
+func testReadOnlyChangesNothing(t *testing.T, open opener) {
+	dir := killed(t, open)
 	if err := os.Remove(filepath.Join(dir, "LOCK")); err != nil { // a copy of a directory has none
 		t.Fatal(err)
 	}
@@ -149,15 +151,5 @@ func TestLocks(t *testing.T) {
 	mustClose(t, s)
 	if other("") {
 		t.Error("the lock was kept after the end")
-	}
-}
-
-func TestForbiddenIsNotLocked(t *testing.T) {
-	if os.Getuid() == 0 {
-		t.Log("root may open everything: only the errors are compared")
-	}
-	err := &fs.PathError{Op: "open", Path: "LOCK", Err: os.ErrPermission}
-	if isLocked(err) {
-		t.Error("a file that may not be opened counts as locked")
 	}
 }

@@ -1,5 +1,11 @@
 package storage
 
+import (
+	"errors"
+
+	"github.com/runnel-io/runnel/storage/key"
+)
+
 // Metrics is what the store has done since it was opened, and its size.
 type Metrics struct {
 	WALBytes        uint64 // written to the log
@@ -14,14 +20,21 @@ type Metrics struct {
 	L0Tables        int64
 	ReadAmp         int
 	FreeBytesSpared int64 // above the reserve at the last look
+
+	// The following describe the closed journal files and the value files.
+	ValueFiles     uint64
+	ValueBytes     uint64
+	DeadBytes      uint64 // estimated part of ValueBytes that no row refers to
+	RewrittenBytes uint64 // copied to reclaim space
+	ReclaimedBytes uint64 // returned to the file system
 }
 
 // Metrics is cheap enough for a scrape, not for a request.
 func (s *Store) Metrics() Metrics {
 	m := s.db.Metrics()
-	total := m.Total()
+	total, files := m.Total(), s.collector.Stats()
 	out := Metrics{
-		WALBytes:        m.WAL.BytesWritten,
+		WALBytes:        m.WAL.BytesWritten + s.journalBytes(),
 		CompactionDebt:  m.Compact.EstimatedDebt,
 		MemtableBytes:   m.MemTable.Size,
 		CacheHits:       m.BlockCache.Hits,
@@ -31,6 +44,11 @@ func (s *Store) Metrics() Metrics {
 		ReadAmp:         m.ReadAmp(),
 		TableBytes:      uint64(total.TablesSize), //nolint:gosec // a size
 		FreeBytesSpared: s.reserve.free.Load(),
+		ValueFiles:      files.Files,
+		ValueBytes:      files.Bytes,
+		DeadBytes:       files.DeadBytes,
+		RewrittenBytes:  files.RewrittenBytes,
+		ReclaimedBytes:  files.ReclaimedBytes,
 	}
 	for i := range m.Levels {
 		out.FlushedBytes += m.Levels[i].TableBytesFlushed
@@ -42,7 +60,21 @@ func (s *Store) Metrics() Metrics {
 // Flush writes what is in memory to tables and returns when that is on disk.
 func (s *Store) Flush() error { return s.db.Flush() }
 
-// DiskBytes estimates what the rows of [lower, upper) take on disk.
+// DiskBytes estimates what the rows of [lower, upper) take on disk. It visits each
+// row if the range includes blocks, but reads no value file.
 func (s *Store) DiskBytes(lower, upper []byte) (uint64, error) {
-	return s.db.EstimateDiskUsage(lower, upper)
+	total, err := s.db.EstimateDiskUsage(lower, upper)
+	if err != nil || !s.journaled() || !key.OverlapsBlocks(lower, upper) {
+		return total, err
+	}
+	it, err := s.NewIter(lower, upper)
+	if err != nil {
+		return 0, err
+	}
+	for ok := it.First(); ok; ok = it.Next() {
+		if e, ok := it.Extent(); ok {
+			total += uint64(e.ref.Length)
+		}
+	}
+	return total, errors.Join(it.Error(), it.Close())
 }

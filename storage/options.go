@@ -20,23 +20,18 @@ func (s *Store) options() *pebble.Options {
 		MemTableSize:                uint64(s.cfg.MemtableBytes),
 		MemTableStopWritesThreshold: s.cfg.MemtableCount,
 		// Pebble takes what memtables occupy off the cache.
-		CacheSize:                   s.cfg.BlockCacheBytes + int64(s.cfg.MemtableCount)*s.cfg.MemtableBytes,
-		FlushDelayDeleteRange:       reclaimAfter,
-		L0CompactionThreshold:       4,
-		L0CompactionFileThreshold:   32,
-		L0StopWritesThreshold:       32,
-		LBaseMaxBytes:               s.cfg.MemtableBytes / 4,
-		BytesPerSync:                1 << 20,
-		MaxManifestFileSize:         16 << 20,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
-		Logger:                      s.events,
-		DisableAutomaticCompactions: false,
+		CacheSize:                  s.cfg.BlockCacheBytes + int64(s.cfg.MemtableCount)*s.cfg.MemtableBytes,
+		FlushDelayDeleteRange:      reclaimAfter,
+		L0CompactionThreshold:      4,
+		L0StopWritesThreshold:      32,
+		LBaseMaxBytes:              s.cfg.MemtableBytes / 4,
+		BytesPerSync:               1 << 20,
+		MaxManifestFileSize:        16 << 20,
+		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
+		Logger:                     s.events,
 	}
-	// Blocks come in key order and are hardly ever overwritten, so a table that
-	// overlaps no other moves to the last level without being rewritten, if
-	// nothing makes Pebble take it together with its neighbours: tables end with
-	// their segment (key.TableLimit), a flush writes one per segment, and
-	// compactions do not grow (tightFS; docs/decisions/0003-write-amplification.md).
+	// Tables end with their group or segment (key.TableLimit), so that new rows overlap few old
+	// ones (docs/decisions/0003-write-amplification.md).
 	o.TargetFileSizes[0] = 64 << 20
 	for i := 1; i < len(o.TargetFileSizes); i++ {
 		o.TargetFileSizes[i] = 4 << 20

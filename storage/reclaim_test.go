@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/internal/sweeper"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -101,13 +102,13 @@ func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
 					}
 				}
 				crowded.Store(c.crowded)
-				time.Sleep(2 * sweepAgain)
+				time.Sleep(2 * sweeper.RetryDelay)
 				deleted := c.segments * uint64(c.shards) << 16
 				if after := s.Metrics().TableBytes; (after > before-deleted+1<<16) != c.stays {
 					t.Errorf("%d bytes before, %d after %d were deleted", before, after, deleted)
 				}
 				compactions := s.Metrics().Compactions
-				if time.Sleep(10 * sweepAgain); s.Metrics().Compactions != compactions {
+				if time.Sleep(10 * sweeper.RetryDelay); s.Metrics().Compactions != compactions {
 					t.Error("sweeps do not end")
 				}
 			})
@@ -140,7 +141,7 @@ func TestCloseAmidASweep(t *testing.T) {
 			if err := s.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(sweepAfter)
+			time.Sleep(sweeper.Delay)
 			mustClose(t, s)
 		})
 	}
@@ -174,29 +175,16 @@ func TestNoSweepWithoutRoom(t *testing.T) {
 		defer mustClose(t, s)
 		before := s.Metrics().TableBytes
 		deleteShards(t, s, 12, 1)
-		time.Sleep(2*reclaimAfter + 2*sweepAgain)
+		time.Sleep(2*reclaimAfter + 2*sweeper.RetryDelay)
 		if after := s.Metrics().TableBytes; after < before-6<<16 { // Pebble merges a few by itself
 			t.Errorf("%d bytes before, %d after: tables were merged on a full disk", before, after)
 		}
 		free.Store(1 << 30)
-		time.Sleep(2 * sweepAgain)
+		time.Sleep(2 * sweeper.RetryDelay)
 		if after := s.Metrics().TableBytes; after > before-11<<16 {
 			t.Errorf("%d bytes before, %d after there was room again", before, after)
 		}
 	})
-}
-
-func TestIngestedTablesHideNothing(t *testing.T) {
-	var table pebble.SSTableInfo
-	table.TableStats.NumEntries, table.TableStats.NumDeletions = 10, 1
-	table.Smallest.UserKey, table.Largest.UserKey = []byte{1}, []byte{2}
-	table.SmallestSeqNum, table.LargestSeqNum = 70, 70
-	if mixed(&table) {
-		t.Error("a table whose rows are all of one moment would be written again")
-	}
-	if table.LargestSeqNum++; !mixed(&table) {
-		t.Error("a delete that is younger than the blocks beside it is passed over")
-	}
 }
 
 // The clock is the real one: the store pauses after a failure while it holds a mutex.
@@ -222,15 +210,16 @@ func TestSweepGoesPastADamagedTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	w, failures := newSweeper(s), 0
-	w.rounds = s.sweeper.rounds
+	w.Start(s.db) // nothing wakes it
+	defer w.Stop()
 	for patience := time.Now().Add(time.Minute); s.Metrics().TableBytes > before-10<<16 || damages.Load() == 0; time.Sleep(20 * time.Millisecond) {
-		if _, err := w.sweep(); pebble.IsCorruptionError(err) {
+		if _, err := w.Sweep(); pebble.IsCorruptionError(err) {
 			failures++
 		} else if err != nil || time.Now().After(patience) {
 			t.Fatalf("%d bytes before, %d now, %d damages: %v", before, s.Metrics().TableBytes, damages.Load(), err)
 		}
 	}
-	if _, err := w.sweep(); err != nil || failures != 1 || s.Err() != nil {
+	if _, err := w.Sweep(); err != nil || failures != 1 || s.Err() != nil {
 		t.Errorf("%d sweeps have failed; the next: %v; the store: %v", failures, err, s.Err())
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // The reserve keeps free what the store needs to finish what it has begun:
-// flushes of all memtables and the largest compaction. Bytes that were promised
+// flushes of all memtables, and the largest compaction or rewrite of a file. Bytes that were promised
 // since the last look at the disk count as used.
 const (
 	reserveMemtables  = 4
@@ -34,8 +34,10 @@ func (s *Store) CheckWritable(bytes int64) error {
 		return err
 	}
 	r := &s.reserve
-	// What is put is written to the log and to a table.
-	promised := r.promised.Add(2 * bytes)
+	if !s.journaled() {
+		bytes *= 2 // Pebble's log and a table
+	}
+	promised := r.promised.Add(bytes)
 	now := time.Now().UnixNano()
 	next := r.next.Load()
 	if (now >= next || promised > lookAfterBytes) && r.next.CompareAndSwap(next, now+int64(lookEvery)) || !r.looked.Load() {
@@ -43,7 +45,8 @@ func (s *Store) CheckWritable(bytes int64) error {
 			return err
 		}
 	}
-	if free := r.free.Load() - max(r.promised.Load(), 2*bytes); free < 0 { // a look has forgotten these bytes, too
+	if free := r.free.Load() - max(r.promised.Load(), bytes); free < 0 { // a look has forgotten these bytes, too
+		s.collector.Wake()
 		return fmt.Errorf("%w: %d more bytes must be free in %s", ErrDiskFull, -free, s.cfg.Dir)
 	}
 	return nil
@@ -61,6 +64,23 @@ func (s *Store) Crowded() bool {
 func (s *Store) Space() (free, total uint64, spare int64, err error) {
 	free, total, err = s.cfg.FreeBytes(s.cfg.Dir)
 	return free, total, int64(free) - s.reserve.bytes(total), err
+}
+
+// shortOfSpace reports whether at most 5% of the disk is left above the reserve. Only then
+// is it worth copying much data to free a little.
+func (s *Store) shortOfSpace() bool {
+	_, total, spare, err := s.Space()
+	return err == nil && spare <= int64(total/20)
+}
+
+// roomToReclaim returns ErrDiskFull unless bytes can be written and still leave space for the
+// log and a flush, without which the store would fail. Reclaiming space may use the reserve.
+func (s *Store) roomToReclaim(bytes int64) error {
+	free, _, err := s.cfg.FreeBytes(s.cfg.Dir)
+	if need := uint64(bytes + 2*s.cfg.MemtableBytes); err == nil && free < need { //nolint:gosec // a size
+		return fmt.Errorf("%w: compaction needs %d more free bytes", ErrDiskFull, need-free)
+	}
+	return err
 }
 
 func (r *reserve) look() error {

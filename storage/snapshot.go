@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/runnel-io/runnel/storage/internal/collector"
 )
 
 // ErrReplaced: Ingest has emptied keys that a snapshot was to read. Taking a new
@@ -15,7 +17,9 @@ var ErrReplaced = errors.New("the rows were replaced after the snapshot was take
 
 // Snapshot reads the rows of its moment. Close it soon: it keeps files alive.
 type Snapshot struct {
+	store *Store
 	s     *pebble.Snapshot
+	pin   *collector.Pin
 	all   *snapshots
 	voids []Span // under all.mu
 }
@@ -33,7 +37,9 @@ func (s *Store) NewSnapshot() *Snapshot {
 	a := &s.snaps
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n := &Snapshot{s: s.db.NewSnapshot(), all: a, voids: slices.Clone(a.now)}
+	pin := s.collector.Pin()
+	defer pin.Viewed()
+	n := &Snapshot{store: s, pin: pin, s: s.db.NewSnapshot(), all: a, voids: slices.Clone(a.now)}
 	if a.open == nil {
 		a.open = map[*Snapshot]bool{}
 	}
@@ -77,7 +83,7 @@ func (s *Snapshot) check(lower, upper []byte) error {
 
 // Get implements Reader.
 func (s *Snapshot) Get(key []byte) ([]byte, io.Closer, error) {
-	v, c, err := get(s.s, key)
+	v, c, err := s.store.get(s.s, key)
 	if gone := s.check(key, append(slices.Clone(key), 0)); gone != nil { // after the fact: what was found before is right
 		if c != nil {
 			_ = c.Close()
@@ -89,7 +95,7 @@ func (s *Snapshot) Get(key []byte) ([]byte, io.Closer, error) {
 
 // NewIter implements Reader. An iterator goes on whatever is ingested.
 func (s *Snapshot) NewIter(lower, upper []byte) (*Iter, error) {
-	it, err := newIter(s.s, lower, upper)
+	it, err := s.store.newIter(s.s, s.pin.Share(), lower, upper)
 	if err != nil {
 		return nil, err
 	}
@@ -104,5 +110,6 @@ func (s *Snapshot) Close() error {
 	s.all.mu.Lock()
 	delete(s.all.open, s)
 	s.all.mu.Unlock()
+	s.pin.Release()
 	return s.s.Close()
 }

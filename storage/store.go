@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"strings"
 	"sync"
@@ -28,6 +29,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/storage/internal/direct"
+	"github.com/runnel-io/runnel/storage/internal/fswrap"
+	"github.com/runnel-io/runnel/storage/internal/readers"
+	"github.com/runnel-io/runnel/storage/internal/scheduler"
 )
 
 // FS is the file system below a store.
@@ -49,11 +54,11 @@ func NewCrashableMem() *MemFS { return vfs.NewCrashableMem() }
 // Errors of a store. All can be matched with errors.Is.
 var (
 	ErrNotFound = errors.New("no such key")                                       // not retryable
-	ErrLocked   = errors.New("directory is in use by another process")            // retryable once that process ended
+	ErrLocked   = fswrap.ErrLocked                                                // retryable once that process ended
 	ErrDiskFull = errors.New("the disk is full: only the reserved space is left") // retryable, nothing was written
 	ErrCorrupt  = errors.New("data corruption on disk")                           // not retryable
 	ErrClosed   = errors.New("store is closed")                                   // not retryable
-	ErrReadOnly = errors.New("store is read-only")                                // not retryable
+	ErrReadOnly = fswrap.ErrReadOnly                                              // not retryable
 )
 
 // Config says how to open a store. Zero values mean the defaults.
@@ -123,16 +128,19 @@ type Store struct {
 	reserve reserve
 	events  *events
 	snaps   snapshots
-	sweeper *sweeper
+	journal journalState
 	watched io.Closer // ends the watch over slow operations
 
-	prefetcher *prefetcher
+	valueState
+	prefetcher *direct.Prefetcher
+	scheduler  *scheduler.Scheduler
 
 	failed  atomic.Pointer[error] // the first fatal error
 	failing sync.Once
 	gone    chan struct{} // closed with the first fatal error
 	opened  atomic.Bool
 	closed  atomic.Bool
+	readers readers.Gate
 }
 
 // Open opens the store in cfg.Dir, making it if there is none. The error is
@@ -140,21 +148,22 @@ type Store struct {
 func Open(cfg Config) (*Store, error) {
 	cfg = cfg.withDefaults()
 	if cfg.ReadOnly {
-		cfg.FS = readOnlyFS{cfg.FS}
+		cfg.FS = fswrap.ReadOnly(cfg.FS)
 		if _, err := cfg.FS.Stat(cfg.Dir); isNotExist(err) {
 			return nil, fmt.Errorf("%w: directory %s does not exist", ErrNotFound, cfg.Dir)
 		}
 	}
 	s := &Store{cfg: cfg, disk: cfg.FS, gone: make(chan struct{})}
-	s.reserve.store, s.sweeper = s, newSweeper(s)
-	s.events, s.prefetcher = newEvents(s), newPrefetcher(s)
-	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(logFS{tightFS{markerFS{withDirectWrites(cfg.FS)}}, s}, slowAfter, nil, s.events.slow)
+	s.reserve.store = s
+	s.openValues()
+	s.events, s.prefetcher = newEvents(s), direct.NewPrefetcher(s.disk, cfg.Dir, cfg.Logger)
+	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(logFS{fswrap.DurableMarkers(direct.Wrap(cfg.FS), syncDir), s}, slowAfter, nil, s.events.slow)
 	if !cfg.ReadOnly {
 		if err := MakeDir(s.disk, cfg.Dir); err != nil {
 			return nil, errors.Join(asDiskFull(err), s.watched.Close())
 		}
 	}
-	lock, err := lockDir(s.disk, cfg.Dir)
+	lock, err := fswrap.LockDir(s.disk, cfg.Dir)
 	if err != nil {
 		return nil, errors.Join(asDiskFull(err), s.watched.Close())
 	}
@@ -166,9 +175,11 @@ func Open(cfg Config) (*Store, error) {
 		return nil, errors.Join(asDiskFull(err), lock.Close(), s.watched.Close())
 	}
 	s.opened.Store(true)
+	if err := s.startValues(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	if !cfg.ReadOnly {
-		s.sweeper.start()
-		s.prefetcher.start()
+		s.prefetcher.Start()
 	}
 	return s, nil
 }
@@ -193,6 +204,7 @@ func (s *Store) open() error {
 		return err
 	}
 	s.inForce.Store(&desc.ManifestFilename)
+	s.journal.on.Store(s.format >= journalFormat)
 	if !desc.Exists && s.cfg.ReadOnly {
 		return fmt.Errorf("%w: %s contains no store", ErrNotFound, s.cfg.Dir)
 	}
@@ -212,43 +224,72 @@ func (s *Store) open() error {
 	if err != nil {
 		return fmt.Errorf("open the store in %s: %w", s.cfg.Dir, namedAtOpen(err))
 	}
+	if err := s.replay(); err != nil {
+		return fmt.Errorf("open the store in %s: %w", s.cfg.Dir, err)
+	}
 	if s.cfg.ReadOnly {
 		return nil
 	}
 	if err := s.removeSpool(); err != nil {
-		return fmt.Errorf("remove spooled files: %w", errors.Join(err, s.db.Close()))
+		return fmt.Errorf("remove spooled files: %w", errors.Join(err, s.closeDB()))
 	}
 	if err := s.startSeal(); err != nil {
-		return fmt.Errorf("record the Pebble manifest's length: %w", errors.Join(err, s.db.Close(), s.closeSeal()))
+		return fmt.Errorf("record the Pebble manifest's length: %w", errors.Join(err, s.closeDB(), s.closeSeal()))
 	}
 	return nil
 }
 
-// openDB opens Pebble. What was in the log only is written to tables first, and
-// Pebble tries that for ever: when the store has failed over it, nobody waits.
-func (s *Store) openDB() (*pebble.DB, error) {
-	type opened struct {
-		db  *pebble.DB
-		err error
+// replay brings Pebble up to the end of the journal. After an error Pebble is closed,
+// unless the store has failed.
+func (s *Store) replay() error {
+	if !s.journaled() {
+		return nil
 	}
-	done := make(chan opened, 1)
-	o, rounds := s.options(), newRounds(s.cfg.MemtableBytes)
-	s.sweeper.rounds = rounds
-	go func() {
-		o.EventListener, o.Experimental.CompactionScheduler = s.events.listener(rounds), rounds
-		db, err := pebble.Open(s.cfg.Dir, o)
-		if err != nil {
-			rounds.Unregister() // Pebble does not, and the directory will be another's
+	if s.cfg.ReadOnly {
+		return s.replayReadOnly()
+	}
+	err := s.unlessFailed(s.recoverJournal)
+	if err != nil && s.failed.Load() == nil {
+		err = errors.Join(err, s.closeDB())
+	}
+	return err
+}
+
+func (s *Store) openDB() (*pebble.DB, error) {
+	o := s.options()
+	s.scheduler = scheduler.New()
+	o.EventListener, o.Experimental.CompactionScheduler = s.events.listener(), s.scheduler
+	var db *pebble.DB
+	if err := s.unlessFailed(func() (err error) {
+		if db, err = pebble.Open(s.cfg.Dir, o); err != nil {
+			s.scheduler.Unregister() // Pebble does not, and the directory will be another's
 		}
-		done <- opened{db, err}
-	}()
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return db, nil
+}
+
+func (s *Store) closeDB() error { return errors.Join(s.db.Close(), s.closeJournal()) }
+
+// unlessFailed runs do, but stops waiting for it when the store fails. Pebble retries
+// a failing flush forever, so anything that waits for one may never return.
+func (s *Store) unlessFailed(do func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- do() }()
 	select {
-	case o := <-done:
-		return o.db, o.err
+	case err := <-done:
+		return err
 	case <-s.gone:
-		return nil, *s.failed.Load()
+		return *s.failed.Load()
 	}
 }
+
+// holdCompactions lets no compaction start until done is called, or for a few seconds.
+func (s *Store) holdCompactions() (done func()) { return s.scheduler.Hold() }
+
+func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
 // named makes damage that Pebble found matchable.
 func named(err error) error {
@@ -259,14 +300,14 @@ func named(err error) error {
 }
 
 // namedAtOpen knows more: a table that is missing, or shorter or longer than the
-// list of tables says, and options that no store was ever opened with. Pebble gives
+// list of tables says, a missing format marker, and options that no store was ever opened with. Pebble gives
 // them no type. It also says in which log the damage is.
 func namedAtOpen(err error) error {
 	var place interface{ ErrorDetail() string }
 	if errors.As(err, &place) && pebble.IsCorruptionError(err) {
 		return fmt.Errorf("%w: %s: %w", ErrCorrupt, place.ErrorDetail(), err)
 	}
-	if isNotExist(err) || err != nil && strings.Contains(err.Error(), "object size mismatch") {
+	if isNotExist(err) || errors.Is(err, pebble.ErrDBNotPristine) || err != nil && strings.Contains(err.Error(), "object size mismatch") {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if foreignOptions(err) {
@@ -310,16 +351,18 @@ func (s *Store) fatal(err error) {
 	})
 }
 
-// Close makes everything durable and ends the store. Batches, iterators and
-// snapshots must be closed before. A store that has failed is left as the
+// Close makes everything durable and ends the store. It waits for open iterators, and
+// later reads return ErrClosed. Batches and snapshots must be closed before.
+// A store that has failed is left as the
 // failure left it, and keeps its lock: what Pebble does in the background goes on
 // until the process ends.
 func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return ErrClosed
 	}
-	s.sweeper.stop()
-	s.prefetcher.stop()
+	s.scheduler.Hurry() // stopValues may wait for a compaction
+	s.stopValues()
+	s.prefetcher.Stop(s.failed.Load() == nil)
 	if err := s.failed.Load(); err != nil {
 		return *err
 	}
@@ -328,7 +371,7 @@ func (s *Store) Close() error {
 		return err
 	}
 	s.opened.Store(false)
-	err = errors.Join(err, s.db.Close(), s.stopSeal())
+	err = errors.Join(err, s.closeDB(), s.stopSeal())
 	return errors.Join(err, s.lock.Close(), s.watched.Close())
 }
 
@@ -338,12 +381,8 @@ func (s *Store) empty() error {
 	if s.cfg.ReadOnly {
 		return nil
 	}
-	flushed := make(chan error, 1)
-	go func() { flushed <- s.db.Flush() }()
-	select {
-	case err := <-flushed:
-		return err
-	case <-s.gone:
-		return *s.failed.Load()
-	}
+	return s.unlessFailed(func() error {
+		s.journal.background.Wait()
+		return s.db.Flush()
+	})
 }

@@ -57,7 +57,9 @@ func read(t *testing.T, r Reader, key string) (string, bool) {
 	return s, true
 }
 
-func TestRowsBatchesAndSnapshots(t *testing.T) {
+func TestRowsBatchesAndSnapshots(t *testing.T) { onBothLogs(t, testRowsBatchesAndSnapshots) }
+
+func testRowsBatchesAndSnapshots(t *testing.T, open opener) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	s := open(t, Config{Dir: t.TempDir()})
 	defer mustClose(t, s)
@@ -116,7 +118,9 @@ func TestSecondOpenIsRefused(t *testing.T) {
 	mustClose(t, open(t, Config{Dir: dir}))
 }
 
-func TestReadOnly(t *testing.T) {
+func TestReadOnly(t *testing.T) { onBothLogs(t, testReadOnly) }
+
+func testReadOnly(t *testing.T, open opener) {
 	dir := t.TempDir()
 	if _, err := Open(Config{Dir: dir, ReadOnly: true}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("reading an empty directory answered %v", err)
@@ -239,6 +243,11 @@ func untilCut(below *MemFS, disk FS, rng *rand.Rand, synced int) (*MemFS, int, e
 			_ = c.Close()
 		}
 	}
+	if synced > 100 { // the later lives use the journal
+		if err := s.RaiseFormat(journalVersion); err != nil {
+			return nil, 0, err
+		}
+	}
 	value := make([]byte, 10_000)
 	put := func(sync bool, keys ...string) error {
 		b := s.NewBatch()
@@ -279,4 +288,23 @@ func TestSmallFile(t *testing.T) {
 			t.Errorf("after a power cut: %q, %v, want %q", b, err, text)
 		}
 	}
+}
+
+// openJournaled opens a store and switches it to the journal.
+func openJournaled(t *testing.T, cfg Config) *Store {
+	t.Helper()
+	s := open(t, cfg)
+	if err := s.RaiseFormat(journalVersion); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// opener is open or openJournaled.
+type opener func(*testing.T, Config) *Store
+
+// onBothLogs runs a test with Pebble's log and with the journal.
+func onBothLogs(t *testing.T, test func(*testing.T, opener)) {
+	t.Run("wal", func(t *testing.T) { test(t, open) })
+	t.Run("journal", func(t *testing.T) { test(t, openJournaled) })
 }

@@ -1,18 +1,15 @@
 package storage
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
-	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/storage/internal/collector"
+	"github.com/runnel-io/runnel/storage/internal/tables"
+	"github.com/runnel-io/runnel/storage/internal/values"
 )
 
 // spoolDir is the directory beside the store in which tables wait to be taken in.
@@ -31,18 +28,10 @@ const (
 // goroutine. Files are written below the watch over slow operations, which ends
 // with the store: what is left may be discarded later.
 type Tables struct {
-	s     *Store
-	dir   string
-	opts  sstable.WriterOptions
-	w     *sstable.Writer // of the open table, nil if there is none
-	paths []string
-	limit []byte // where the open table ends at the latest, nil is nowhere
-	bytes int64  // in the open table
-	asked int64  // bytes since it was asked whether they may be written
-	most  int64  // bytes of a table
-
-	next   []byte // the least key that may come next
-	lo, hi []byte // what is left of the gap that Clear has begun; nil is none
+	s      *Store
+	w      tables.Writer
+	change *collector.Change
+	asked  int64 // bytes since it was asked whether they may be written
 }
 
 // NewTables begins tables in a directory of this name, which must not be in use.
@@ -64,7 +53,9 @@ func (s *Store) NewTables(name string) (*Tables, error) {
 	}
 	o := s.options()
 	o.EnsureDefaults()
-	return &Tables{s: s, dir: dir, opts: o.MakeWriterOptions(0, s.db.FormatMajorVersion().MaxTableFormat()), most: tableBytes}, nil
+	opts := o.MakeWriterOptions(0, s.db.FormatMajorVersion().MaxTableFormat())
+	w := tables.Writer{FS: fs, Dir: dir, Options: opts, MaxBytes: tableBytes}
+	return &Tables{s: s, w: w, change: s.collector.NewChange()}, nil
 }
 
 // removeSpool removes what a crash has left.
@@ -79,96 +70,35 @@ func (s *Store) removeSpool() error {
 
 // Set adds a row. Keys come in order, those of gaps included.
 func (t *Tables) Set(k, v []byte) error {
-	if bytes.Compare(k, t.next) < 0 {
-		return fmt.Errorf("key %x is out of order: expected %x or later", k, t.next)
+	stored, err := t.separate(k, v)
+	if err == nil {
+		err = t.w.Set(k, stored)
 	}
-	if t.hi != nil && bytes.Compare(k, t.hi) >= 0 {
-		if err := t.endGap(); err != nil {
-			return err
-		}
-	}
-	if err := t.reach(k); err != nil {
-		return err
-	}
-	t.next = append(append(t.next[:0], k...), 0)
-	if err := t.w.Set(k, v); err != nil {
-		return t.failed(err)
+	if err != nil {
+		return asDiskFull(err)
 	}
 	return t.count(int64(len(k) + len(v)))
+}
+
+// separate returns what the table holds for a value: the value, or a reference to it.
+func (t *Tables) separate(k, v []byte) ([]byte, error) {
+	if !t.s.journaled() || !separated(k, len(v)) {
+		return v, nil
+	}
+	ref, err := t.change.Add(k, v)
+	stored := make([]byte, values.RefSize)
+	ref.Put(stored)
+	return stored, err
 }
 
 // Clear begins a gap: of what the store has in [lo, hi), nothing is left but the
 // rows that are set next.
 func (t *Tables) Clear(lo, hi []byte) error {
-	if err := t.endGap(); err != nil {
-		return err
-	}
-	if bytes.Compare(lo, t.next) < 0 || bytes.Compare(lo, hi) >= 0 {
-		return fmt.Errorf("gap from %x to %x is out of order: expected key %x or later", lo, hi, t.next)
-	}
-	if err := t.reach(lo); err != nil {
-		return err
-	}
-	t.lo, t.hi, t.next = bytes.Clone(lo), bytes.Clone(hi), bytes.Clone(lo)
-	return nil
-}
-
-// reach sees to it that the open table can take key k.
-func (t *Tables) reach(k []byte) error {
-	if t.w != nil && (t.bytes >= t.most || t.limit != nil && bytes.Compare(k, t.limit) >= 0) {
-		if err := t.cut(k); err != nil {
-			return err
-		}
-	}
-	if t.w != nil {
-		return nil
-	}
-	path := t.s.disk.PathJoin(t.dir, fmt.Sprintf("%06d.sst", len(t.paths)))
-	f, err := t.s.disk.Create(path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return t.failed(err)
-	}
-	if planted.On(planted.UnsyncedIngest) {
-		f = unsynced{f}
-	}
-	f = syncing(f)
-	t.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.opts)
-	t.paths = append(t.paths, path)
-	t.limit, t.bytes = key.TableLimit(k), 0
-	return nil
-}
-
-// cut ends the open table before key k, and with it the part of the gap that has
-// come by.
-func (t *Tables) cut(k []byte) error {
-	if t.hi != nil && bytes.Compare(t.lo, k) < 0 {
-		if err := t.w.DeleteRange(t.lo, k); err != nil {
-			return t.failed(err)
-		}
-		t.lo = bytes.Clone(k)
-	}
-	return t.end()
-}
-
-func (t *Tables) end() error {
-	err := t.w.Close() // which syncs
-	t.w = nil
-	return t.failed(err)
-}
-
-// endGap puts what is left of the gap into the open table. A row of the same
-// table in it is as new as the gap, and so not hidden.
-func (t *Tables) endGap() error {
-	if t.hi == nil {
-		return nil
-	}
-	lo, hi := t.lo, t.hi
-	t.lo, t.hi, t.next = nil, nil, hi
-	return t.failed(t.w.DeleteRange(lo, hi))
+	t.change.Delete(lo, hi)
+	return asDiskFull(t.w.Clear(lo, hi))
 }
 
 func (t *Tables) count(n int64) error {
-	t.bytes += n
 	if t.asked += n; t.asked < tableAsk {
 		return nil
 	}
@@ -176,42 +106,25 @@ func (t *Tables) count(n int64) error {
 	return t.s.CheckWritable(n)
 }
 
-func (t *Tables) failed(err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("write a table: %w", asDiskFull(err))
-}
-
 // Rewind ends the open table and lets keys begin anew. Ingest refuses tables that
 // overlap; one reaches from its first key or gap to its last.
-func (t *Tables) Rewind() error {
-	if err := t.endGap(); err != nil {
-		return err
-	}
-	t.next = nil
-	if t.w == nil {
-		return nil
-	}
-	return t.end()
-}
+func (t *Tables) Rewind() error { return asDiskFull(t.w.Rewind()) }
 
 // Finish makes the tables complete and durable, as files.
 func (t *Tables) Finish() error {
 	if err := t.Rewind(); err != nil {
 		return err
 	}
-	return syncDir(t.s.disk, t.dir)
+	if err := t.change.Sync(); err != nil {
+		return asDiskFull(err)
+	}
+	return syncDir(t.s.disk, t.w.Dir)
 }
 
 // Discard removes the files that are left. It may be called at any time, and
 // again.
 func (t *Tables) Discard() error {
-	var err error
-	if t.w != nil {
-		err = t.end()
-	}
-	return errors.Join(err, t.s.disk.RemoveAll(t.dir))
+	return errors.Join(asDiskFull(t.w.Close()), t.change.End(), t.s.disk.RemoveAll(t.w.Dir))
 }
 
 // Ingest takes finished tables into the store, all or nothing, and returns when
@@ -224,24 +137,40 @@ func (s *Store) Ingest(t *Tables, empty Span) error {
 	if err := s.CheckWritable(0); err != nil {
 		return err
 	}
-	if err := s.Flush(); err != nil { // or Pebble would, while nobody else can commit
+	if err := s.prepare(t.change, empty); err != nil {
 		return fmt.Errorf("ingest: %w", asDiskFull(err))
 	}
 	if err := s.ingest(t, empty); err != nil {
-		return fmt.Errorf("ingest %d tables: %w", len(t.paths), asDiskFull(err))
+		return fmt.Errorf("ingest %d tables: %w", len(t.w.Paths), asDiskFull(err))
 	}
+	_ = t.change.End()                    // it has no unfinished file
 	if err := s.sealWhole(); err != nil { // only the next check is weaker
 		s.cfg.Logger.Error("cannot record the Pebble manifest's length", "error", err)
 	}
 	return s.Err()
 }
 
+// prepare precedes a change that bypasses the log. Without the flush, recovery
+// could replay earlier writes over the change, and Pebble would flush while
+// nobody else can commit.
+func (s *Store) prepare(change *collector.Change, emptied ...Span) error {
+	if s.journaled() {
+		for _, span := range emptied {
+			change.Delete(span.Lo, span.Hi)
+		}
+		if err := change.Prepare(); err != nil {
+			return err
+		}
+	}
+	return s.Flush()
+}
+
 func (s *Store) ingest(t *Tables, empty Span) error {
 	if empty.Hi == nil {
-		return s.db.Ingest(context.Background(), t.paths)
+		return s.db.Ingest(context.Background(), t.w.Paths)
 	}
 	defer s.snaps.void(empty)()
-	_, err := s.db.IngestAndExcise(context.Background(), t.paths, nil, nil, pebble.KeyRange{Start: empty.Lo, End: empty.Hi})
+	_, err := s.db.IngestAndExcise(context.Background(), t.w.Paths, nil, nil, pebble.KeyRange{Start: empty.Lo, End: empty.Hi})
 	return err
 }
 
@@ -249,8 +178,10 @@ func (s *Store) ingest(t *Tables, empty Span) error {
 // read: after a range delete they might still be merged, which would fail until the store does. As with Ingest
 // nobody may write there meanwhile, and snapshots that are open can not read them any more.
 func (s *Store) Excise(spans ...Span) error {
-	defer s.sweeper.rounds.hold()() // or the flush would have them merged at once
-	if err := s.Flush(); err != nil {
+	defer s.holdCompactions()() // or the flush would have them merged at once
+	change := s.collector.NewChange()
+	defer func() { _ = change.End() }() // it has no files
+	if err := s.prepare(change, spans...); err != nil {
 		return fmt.Errorf("excise: %w", asDiskFull(err))
 	}
 	for _, span := range spans {
@@ -266,37 +197,3 @@ func (s *Store) Excise(spans ...Span) error {
 	}
 	return s.Err()
 }
-
-// syncing is a file that is synced as it grows.
-func syncing(f vfs.File) vfs.File {
-	once := &closedOnce{File: f}
-	return surelyClosed{File: vfs.NewSyncingFile(once, vfs.SyncingFileOptions{BytesPerSync: 1 << 20}), below: once}
-}
-
-// surelyClosed closes the file below, too: Pebble's stays open if its last sync fails.
-type surelyClosed struct {
-	vfs.File
-	below *closedOnce
-}
-
-func (f surelyClosed) Close() error { return errors.Join(f.File.Close(), f.below.Close()) }
-
-type closedOnce struct {
-	vfs.File
-	closed bool
-}
-
-func (f *closedOnce) Close() error {
-	if f.closed {
-		return nil
-	}
-	f.closed = true
-	return f.File.Close()
-}
-
-// unsynced is a file that is not made durable when it should be, for a planted bug.
-type unsynced struct{ vfs.File }
-
-func (unsynced) Sync() error                { return nil }
-func (unsynced) SyncData() error            { return nil }
-func (unsynced) SyncTo(int64) (bool, error) { return true, nil }

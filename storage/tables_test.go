@@ -76,7 +76,7 @@ func TestIngest(t *testing.T) {
 		}
 		put(t, s, map[string]string{"\x02c": "old", "\x02d": "old", "\x0az": "old", "\x0b": "old"})
 		tables := newTables(t, s, func(b *Tables) error {
-			b.most = most
+			b.w.MaxBytes = most
 			return errors.Join(
 				b.Clear([]byte("\x02b"), []byte("\x02e")),
 				b.Set([]byte("\x02b"), []byte("new")), b.Set([]byte("\x02bb"), []byte("new")), b.Set([]byte("\x02d"), []byte("new")),
@@ -166,8 +166,8 @@ func TestTablesEndWithSegments(t *testing.T) {
 		}
 		return errors.Join(errs...)
 	})
-	if len(tables.paths) != 3 {
-		t.Errorf("%d tables for three segments", len(tables.paths))
+	if len(tables.w.Paths) != 3 {
+		t.Errorf("%d tables for three segments", len(tables.w.Paths))
 	}
 	lo, hi := key.AllBlockBounds(1)
 	if err := s.Ingest(tables, Span{lo, hi}); err != nil {

@@ -7,12 +7,14 @@ import (
 )
 
 // Verify reads every row of the store and so the checksum of every block of
-// every table. It returns the first damage. Progress is told in bytes of keys
+// every table and of every value. It returns the first damage. Progress is told in bytes of keys
 // and values, total being an estimate; pace, if not nil, is called with the
 // bytes of each step and may wait.
 func (s *Store) Verify(ctx context.Context, progress func(done, total int64), pace func(bytes int) error) (err error) {
 	m := s.db.Metrics()
 	total := int64(m.Total().TablesSize) + int64(m.MemTable.Size) //nolint:gosec // sizes of files
+	files := s.collector.Stats()
+	total += int64(files.Bytes - files.DeadBytes) //nolint:gosec // sizes of files
 	it, err := s.NewIter(nil, nil)
 	if err != nil {
 		return err
@@ -22,7 +24,11 @@ func (s *Store) Verify(ctx context.Context, progress func(done, total int64), pa
 	var done int64
 	pending := 0
 	for ok := it.First(); ok; ok = it.Next() {
-		n := len(it.Key()) + len(it.Value())
+		v, err := it.ValueAndErr()
+		if err != nil {
+			return fmt.Errorf("verify: %w", err)
+		}
+		n := len(it.Key()) + len(v)
 		done += int64(n)
 		if pending += n; pending < step {
 			continue

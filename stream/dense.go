@@ -21,6 +21,9 @@ const (
 
 // DensePacker builds dense packs, whose blocks share one header and checksum. The zero value is
 // ready to use, and can be reused after Finish. It is not safe for concurrent use.
+//
+// Runnel no longer writes dense packs. DensePacker remains for programs written against the first
+// release, and to test that they stay readable.
 type DensePacker struct {
 	records, table []byte
 	bytes          int // of the records so far

@@ -38,6 +38,8 @@ type StreamInfo struct {
 	Channels     int      `json:"Channels"`     // set only by DescribeStreamSummary
 	// Stale means that the metadata has had no leader for a while, so this may be outdated.
 	Stale bool `json:"Stale"`
+	// Queues is the number of queues on the stream. Only the Kinesis API reports it.
+	Queues int `json:"Queues,omitempty"`
 }
 
 // ShardInfo describes a shard at one moment.

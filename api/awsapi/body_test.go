@@ -106,6 +106,11 @@ func (s *shared) Read(p []byte) (int, error) {
 // Many large bodies at once are read one after the other: none waits for memory that
 // is held by others who wait for more.
 func TestManyLargeBodies(t *testing.T) {
+	// In simulated time, a wait for memory times out only if no reader can make progress.
+	synctest.Test(t, readManyLargeBodies)
+}
+
+func readManyLargeBodies(t *testing.T) {
 	const size = 14 << 20
 	bs := newBodies(4 * MaxBody)
 	var all sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/runnel-io/runnel/api/awsapi/internal/query"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/auth/sigv4"
@@ -18,6 +19,8 @@ import (
 const (
 	// maxPublicBody limits what a caller who is never authenticated can make the node hold.
 	maxPublicBody = 64 << 10
+	// maxDiscarded is how much of an oversized body is read in order to deliver Operation.TooLarge.
+	maxDiscarded = 4 * MaxBody
 	// streamIdle is how long a streamed body may go without being read or making progress.
 	streamIdle = time.Minute
 )
@@ -25,7 +28,7 @@ const (
 // serveREST serves a request that has matched a route.
 func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []string) {
 	a.operation = op.metric
-	req := &Request{HTTP: r.WithContext(r.Context())} // a copy: the signature covers r as it was sent
+	req := &Request{HTTP: r.WithContext(r.Context()), id: a.id} // a copy: the signature covers r as it was sent
 	for i, s := range op.route.segments {
 		if s.kind != literal {
 			req.HTTP.SetPathValue(s.text, values[i])
@@ -34,13 +37,26 @@ func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []
 	defer h.audited(a, req, op)
 	b, err := h.openBody(a, r, req, op)
 	if b != nil {
-		defer func() { h.bodies.release(b, req.held) }()
+		req.free = func() { h.bodies.release(b, req.held) }
+		defer req.FreeBody()
 	} else {
 		a.unread = r
 	}
 	var v shape.Value
 	if err == nil && op.Input != nil {
 		v, err = h.decodeBody(a, r, b, op.Input)
+	}
+	if err == nil && op.Input != nil && op.BindURI {
+		if invalid := query.BindURI(op.Input, &v, req.HTTP); invalid != nil {
+			err = Validation(invalid.Error())
+		}
+	}
+	if errors.Is(err, errTooLarge) && op.TooLarge != nil {
+		// SDKs read the response only after they have sent the whole body.
+		for left := min(r.ContentLength, maxDiscarded); left > 0; left -= MaxBody {
+			discard(a.control, r)
+		}
+		err = op.TooLarge
 	}
 	if err != nil {
 		h.fail(a, err)

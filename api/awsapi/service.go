@@ -81,6 +81,9 @@ type Operation struct {
 	Route       string
 	RouteHeader string // that a request must have to match, such as X-Amz-Copy-Source
 	Status      int    // of a successful response; 0 is 200
+	// BindURI fills members of Input from the route's labels and, for GET and DELETE, from the query
+	// parameters of the same names.
+	BindURI bool
 	// Serve, instead of Handle, writes the response itself and has no time limit. Its ctx ends when
 	// the client goes or loses the right to the operation. An error is sent like one from Handle or,
 	// if the response has begun, breaks it off.
@@ -95,6 +98,8 @@ type Operation struct {
 	// PerItem is for a REST batch whose items are allowed or denied one by one. Resource is then only
 	// for the audit log, and Serve must call Request.Authorize for each item.
 	PerItem bool
+	// TooLarge, if set, is the error for a REST request whose body exceeds MaxBody.
+	TooLarge *Error
 }
 
 // bytesPerValue keeps the memory of decoded values in proportion to that of the body, which is budgeted.
@@ -117,6 +122,20 @@ type Request struct {
 	also     []Right     // granted besides the operation itself; checked again during a long response
 	held     bool
 	sent     []func()
+	id       string
+	free     func() // releases the body of a REST request; may be nil
+}
+
+// ID returns the request ID in the response to a REST request.
+func (r *Request) ID() string { return r.id }
+
+// FreeBody returns the memory of a REST request's body to the node's budget. A handler that may
+// wait for long calls it after copying what it needs. It must then use neither the input nor the body.
+func (r *Request) FreeBody() {
+	if r.free != nil {
+		r.free()
+		r.free, r.HTTP.Body = nil, http.NoBody
+	}
 }
 
 // WhenSent has f called when the answer, whatever it is, has been sent or cannot be.

@@ -40,7 +40,8 @@ type Access struct {
 	// a rule rejects every call.
 	Rules Rules
 	// ResponseBytes is the memory that all responses of Bounded methods share; 0 means 16 MiB.
-	ResponseBytes int64
+	ResponseBytes    int64
+	NoLocalOperators bool // calling from the node's machine does not make an operator
 }
 
 // Guarded are the options of a server whose callers are asked who they are. Without them
@@ -134,12 +135,14 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 	}
 	if !c.known {
 		if r.unaudited || !g.cfg.Audit.Wants(name) {
-			return handle(ctx, req) // nobody asks who he is
+			resp, err = handle(ctx, req) // nothing needs the identity of the caller
+			return resp, wire.Status(err)
 		}
 		c.caller, c.known = g.caller(ctx), true // as far as anybody wants to
 	}
+	ctx = context.WithValue(ctx, callKey{}, c) // a rule's resource may depend on the caller's account
 	if err = g.admit(ctx, c, &r, req); err == nil {
-		resp, err = handle(context.WithValue(ctx, callKey{}, c), req)
+		resp, err = handle(ctx, req)
 	}
 	code := ""
 	if err != nil {
@@ -152,12 +155,15 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 // identify finds out who makes a call that not everybody may make.
 func (g *gate) identify(ctx context.Context, c *call, r *Rule, method string) error {
 	if s := auth.SessionOf(ctx); s != nil {
-		c.operates = s.Operator && !g.cfg.Guard.Decides()
+		c.operates = s.Operator && !g.cfg.NoLocalOperators && !g.cfg.Guard.Decides()
 	} else {
-		c.operates = r.to != permitted && operates(ctx, &c.caller)
+		c.operates = r.to != permitted && g.operates(ctx, &c.caller)
 	}
 	if !c.operates {
 		if !g.cfg.Guard.Decides() {
+			if g.cfg.NoLocalOperators {
+				return errCertificate
+			}
 			return errOperators
 		}
 		if err := g.authenticate(ctx, &c.caller, method); err != nil {
@@ -239,6 +245,8 @@ var errNoRule = stream.Errorf(stream.CodeAccessDenied, "access denied: no author
 var errOperators = stream.Errorf(stream.CodeAccessDenied, "managing keys, nodes and backups requires operator access: run the command on a node's machine, present "+
 	"a client certificate signed by --grpc-tls-client-ca or, if the cluster runs with --auth strict, use an access key whose policy allows it")
 
+var errCertificate = stream.Errorf(stream.CodeAccessDenied, "with --local-operators off, this call requires a client certificate signed by --grpc-tls-client-ca")
+
 // caller is what the connection tells of who calls.
 func (g *gate) caller(ctx context.Context) auth.Caller {
 	if s := auth.SessionOf(ctx); s != nil {
@@ -258,7 +266,7 @@ func (g *gate) caller(ctx context.Context) auth.Caller {
 
 // operates tells whether a caller runs the cluster, whatever keys he has: he is on the
 // machine of this node, or has a certificate that was verified. It notes which one.
-func operates(ctx context.Context, by *auth.Caller) bool {
+func (g *gate) operates(ctx context.Context, by *auth.Caller) bool {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
 		return false
@@ -268,7 +276,7 @@ func operates(ctx context.Context, by *auth.Caller) bool {
 		return true
 	}
 	from, isTCP := tcpAddr(p.Addr)
-	if !isTCP {
+	if !isTCP || g.cfg.NoLocalOperators {
 		return false
 	}
 	// A machine that calls itself by the address of its network comes from that address.

@@ -80,7 +80,11 @@ func (s *backupService) PinGroup(ctx context.Context, req *runnelv1.PinGroupRequ
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	return &runnelv1.PinGroupResponse{Node: p.Node, Index: p.Index, Kind: p.Kind}, nil
+	if p.HasObjects && !req.GetAcceptObjects() {
+		_ = s.broker.ReleaseGroup(ctx, p.Node, broker.PinCall{Token: token, Group: req.GetGroup()}) // otherwise the pin expires
+		return nil, wire.Status(stream.Errorf(stream.CodeInvalidArgument, "the cluster has records in tiered storage, which this client cannot back up; upgrade the client"))
+	}
+	return &runnelv1.PinGroupResponse{Node: p.Node, Index: p.Index, Kind: p.Kind, HasObjects: p.HasObjects}, nil
 }
 
 func (s *backupService) ListSegments(ctx context.Context, req *runnelv1.ListSegmentsRequest) (*runnelv1.ListSegmentsResponse, error) {
@@ -100,6 +104,7 @@ func (s *backupService) ListSegments(ctx context.Context, req *runnelv1.ListSegm
 	for _, h := range segments {
 		resp.Segments = append(resp.Segments, &runnelv1.StoredSegment{
 			Class: uint32(h.Class), Segment: h.Segment, Last: uint64(h.LastPosition), Blocks: h.Blocks, Size: h.Bytes, Closed: h.Closed,
+			Incremental: h.Incremental,
 		})
 	}
 	return resp, nil
@@ -114,7 +119,10 @@ func (s *backupService) ReadRows(ctx context.Context, req *runnelv1.ReadRowsRequ
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	page, err := s.broker.Rows(ctx, req.GetGroup().GetNode(), broker.RowsCall{PinCall: pin, Of: of, From: req.GetFrom()})
+	page, err := s.broker.Rows(ctx, req.GetGroup().GetNode(), broker.RowsCall{
+		PinCall: pin, Of: of, From: req.GetFrom(), After: stream.Position(req.GetAfterPosition()),
+		ListObjects: req.GetListObjects(), Object: req.GetObject(), ObjectOffset: req.GetObjectOffset(),
+	})
 	if err != nil {
 		return nil, wire.Status(err)
 	}

@@ -8,15 +8,9 @@ import (
 )
 
 // InRegion returns r with a function that gives the region that policies see for a call. r must come
-// from AllowStream, for a method that receives only one message. Unary methods use WithCaller.
+// from AllowStream, and the function sees the first message only. Unary methods use WithCaller.
 func (r Rule) InRegion(region func(req any) string) Rule {
-	resource := r.each
-	r.each = func(ctx context.Context, msg any) (string, error) {
-		if c, ok := ctx.Value(callKey{}).(*call); ok {
-			c.caller.Region = region(msg) // nothing reads it before the first message is admitted
-		}
-		return resource(ctx, msg)
-	}
+	r.adjust = func(c *auth.Caller, req any) { c.Region = region(req) }
 	return r
 }
 

@@ -32,10 +32,17 @@ func RegisterCluster(s grpc.ServiceRegistrar, c Cluster) {
 	runnelv1.RegisterClusterServiceServer(s, &clusterService{cluster: c})
 }
 
+// RegisterStandalone serves ClusterService for a standalone node, whose only change is to raise its
+// format version.
+func RegisterStandalone(s grpc.ServiceRegistrar, finalize func(ctx context.Context, version uint32) error) {
+	runnelv1.RegisterClusterServiceServer(s, &clusterService{finalize: finalize})
+}
+
 // clusterService is runnel.v1.ClusterService.
 type clusterService struct {
 	runnelv1.UnimplementedClusterServiceServer
-	cluster Cluster // nil: the node runs alone
+	cluster  Cluster                             // nil: the node runs alone
+	finalize func(context.Context, uint32) error // set only by RegisterStandalone
 }
 
 var errAlone = stream.Errorf(stream.CodeInvalidArgument, "this is a standalone node; start cluster nodes with \"runnel server\"")
@@ -92,6 +99,9 @@ func (s *clusterService) GetClusterStatus(ctx context.Context, _ *runnelv1.GetCl
 }
 
 func (s *clusterService) ChangeCluster(ctx context.Context, req *runnelv1.ChangeClusterRequest) (*runnelv1.ChangeClusterResponse, error) {
+	if to := req.GetFinalize(); to != nil && s.finalize != nil {
+		return &runnelv1.ChangeClusterResponse{}, wire.Status(s.finalize(ctx, to.GetVersion()))
+	}
 	if s.cluster == nil {
 		return nil, wire.Status(errAlone)
 	}

@@ -135,6 +135,12 @@ func childMessages(children []broker.ChildShard) []*runnelv1.ChildShard {
 	return out
 }
 
-func blockMessage(b *broker.ReadBlock) *runnelv1.Block {
-	return &runnelv1.Block{Encoded: b.Block.Encoded(), First: uint64(b.First), Last: uint64(b.Last)}
+func blockMessages(blocks []broker.ReadBlock) []*runnelv1.Block {
+	messages, list := make([]runnelv1.Block, len(blocks)), make([]*runnelv1.Block, len(blocks))
+	for i := range blocks {
+		b, m := &blocks[i], &messages[i]
+		m.Encoded, m.First, m.Last = b.Block.Encoded(), uint64(b.First), uint64(b.Last)
+		list[i] = m
+	}
+	return list
 }

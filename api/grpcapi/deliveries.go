@@ -39,6 +39,8 @@ type DeliveriesConfig struct {
 	Home stream.Realm // of plain names
 	// Fits tells whether the nodes can deliver to where the definition of a full name says.
 	Fits func(name string, d *definition.Definition) error
+	// MayUse, if set, returns an error unless the caller may use the functions that a definition names.
+	MayUse func(name string, d *definition.Definition, authorize func(action, resource string) error) error
 	// Configure changes a definition to what a JSON document says, in the words of Firehose:
 	// those of a new delivery stream, or of an update.
 	Configure func(d *definition.Definition, document []byte, update bool) error
@@ -103,9 +105,12 @@ func (s *deliveryService) message(d *broker.Delivery) (*runnelv1.Delivery, error
 }
 
 // encode checks a definition and writes it down.
-func (s *deliveryService) encode(name string, d *definition.Definition) ([]byte, error) {
+func (s *deliveryService) encode(ctx context.Context, name string, d *definition.Definition) ([]byte, error) {
 	_, plain := s.cfg.Home.Split(name)
 	if err := firstOf(stream.CheckFullName(name), d.Check(plain)); err != nil {
+		return nil, err
+	}
+	if err := s.caller(ctx).UseFunctions(s.cfg.MayUse, name, d); err != nil {
 		return nil, err
 	}
 	if err := s.cfg.Fits(name, d); err != nil { // last, because it claims the buckets
@@ -136,7 +141,7 @@ func (s *deliveryService) CreateDelivery(ctx context.Context, req *runnelv1.Crea
 	spec := broker.DeliverySpec{Name: req.GetName(), Source: source, KeyID: req.GetKey()}
 	var err error
 	if spec.Tags, err = tagsOf(req.GetTags()); err == nil {
-		spec.Definition, err = s.encode(req.GetName(), d)
+		spec.Definition, err = s.encode(ctx, req.GetName(), d)
 	}
 	if err == nil {
 		err = s.broker.CreateDelivery(ctx, spec)
@@ -182,7 +187,7 @@ func (s *deliveryService) UpdateDelivery(ctx context.Context, req *runnelv1.Upda
 	if err := s.caller(ctx).Update(&old, d); err != nil {
 		return nil, wire.Status(err)
 	}
-	b, err := s.encode(req.GetName(), d)
+	b, err := s.encode(ctx, req.GetName(), d)
 	if err == nil {
 		err = s.broker.UpdateDelivery(ctx, req.GetName(), int(req.GetVersion()), b)
 	}

@@ -18,15 +18,29 @@ const (
 	readRate  = 1 << 20 // bytes a second
 )
 
-// borrowRead waits for memory of an answer, while there is none for a whole one for as
-// little as it must have. It may be shorter than was asked for: the next read goes on
-// behind it.
-func (m *pushMemory) borrowRead(ctx context.Context, least int) (*loan, error) {
+// tailReadBytes is the memory that is reserved for readers near the tail, for when replays have all else.
+const tailReadBytes = stream.MaxReadBytes
+
+// tailFinder is implemented by brokers that can tell a reader near the tail from a replay.
+type tailFinder interface {
+	NearTail(ctx context.Context, token string) bool
+}
+
+// borrowRead waits for memory for the response to a read. A reader near the tail does not queue behind
+// replays.
+func (s *recordService[S]) borrowRead(ctx context.Context, token string) (*loan, error) {
 	nobody := func(error) {}
-	if l := m.ask(stream.MaxReadBytes, nobody); l != nil {
+	if l := s.pushes.ask(stream.MaxReadBytes, nobody); l != nil {
 		return l, nil
 	}
-	return m.borrow(ctx, least, nobody)
+	least := s.broker.LeastRead(token)
+	if l := s.pushes.ask(least, nobody); l != nil {
+		return l, nil
+	}
+	if b, ok := s.broker.(tailFinder); ok && b.NearTail(ctx, token) {
+		return s.tailReads.borrow(ctx, least, nobody)
+	}
+	return s.pushes.borrow(ctx, least, nobody)
 }
 
 // sending is the place where a read leaves its loan for the interceptor.

@@ -16,18 +16,31 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
+const leastRead = 1 << 20
+
+// tailOrReplay knows the iterators "tail" and "replay".
+type tailOrReplay struct{ quickBroker }
+
+var _ tailFinder = (*broker.Broker)(nil)
+
+func (tailOrReplay) LeastRead(string) int { return leastRead }
+
+func (tailOrReplay) NearTail(_ context.Context, token string) bool { return token == "tail" }
+
 func TestReadsShareMemory(t *testing.T) {
-	const leastRead = 1 << 20
-	m := newPushMemory(stream.MaxReadBytes + leastRead)
+	s := &recordService[Subscription]{broker: tailOrReplay{}, pushes: newPushMemory(stream.MaxReadBytes + leastRead), tailReads: newPushMemory(tailReadBytes)}
 	for _, want := range []int64{stream.MaxReadBytes, leastRead} {
-		l, err := m.borrowRead(t.Context(), leastRead)
+		l, err := s.borrowRead(t.Context(), "replay")
 		if err != nil || l.bytes != want {
 			t.Fatalf("borrowed %+v, %v, want %d bytes", l, err, want)
 		}
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errStopping)
-	if _, err := m.borrowRead(ctx, leastRead); !errors.Is(err, errStopping) {
+	if l, err := s.borrowRead(ctx, "tail"); err != nil || l.bytes != leastRead {
+		t.Errorf("a reader at the tail waits for replays: %+v, %v", l, err)
+	}
+	if _, err := s.borrowRead(ctx, "replay"); !errors.Is(err, errStopping) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -14,10 +14,12 @@ import (
 // and subscribe.go.
 type recordService[S Subscription] struct {
 	runnelv1.UnimplementedRecordServiceServer
-	broker Records[S]
-	cfg    Config
-	pushes *pushMemory
-	pace   *flow.Pace
+	broker    Records[S]
+	cfg       Config
+	pushes    *pushMemory
+	tailReads *pushMemory
+	pace      *flow.Pace
+	stopping  flow.Signal
 
 	putting putMemory
 }
@@ -104,7 +106,7 @@ func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRe
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	l, err := s.pushes.borrowRead(ctx, s.broker.LeastRead(req.GetIterator()))
+	l, err := s.borrowRead(ctx, req.GetIterator())
 	if err != nil {
 		return nil, wire.Status(err)
 	}
@@ -119,10 +121,7 @@ func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRe
 	resp := &runnelv1.ReadRecordsResponse{
 		Stale: res.Stale, Forwarded: res.Forwarded, NextIterator: res.NextToken, MillisBehind: res.MillisBehind, Children: childMessages(res.Children),
 		CreatedSec: res.Shard.Start.CreatedSec, Shard: res.Shard.ID.Index,
-		Blocks: make([]*runnelv1.Block, len(res.Blocks)),
-	}
-	for i := range res.Blocks {
-		resp.Blocks[i] = blockMessage(&res.Blocks[i])
+		Blocks: blockMessages(res.Blocks),
 	}
 	return resp, nil
 }

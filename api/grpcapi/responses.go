@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/encoded"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -21,13 +22,18 @@ var errResponseMemory = stream.Errorf(stream.CodeOverloaded, "the node's memory 
 // they are sent. An authorized call first waits for memory for a response of usualBytes. If the
 // response turns out larger, the call drops it, waits for more memory and runs again, so the method
 // must change nothing. Waiting calls hold no part of the budget and therefore cannot deadlock.
+// In a streaming method, each message waits for its own size.
 func (r Rule) Bounded(usualBytes int) Rule {
 	r.responseBytes = usualBytes
 	return r
 }
 
 // responseSize is the size of the response that one run of a handler may build, and that it needs.
-type responseSize struct{ reserved, needed int }
+type responseSize struct {
+	reserved, needed int
+	memory           *pushMemory
+	loan             *loan
+}
 
 type responseSizeKey struct{}
 
@@ -41,24 +47,36 @@ func CheckResponseSize(ctx context.Context, bytes int) error {
 	return nil
 }
 
+// ReserveResponse waits for memory for the response of a Bounded method that must not run twice.
+// It replaces the call's earlier reservation. The handler must return its error.
+func ReserveResponse(ctx context.Context, bytes int) (err error) {
+	if size, ok := ctx.Value(responseSizeKey{}).(*responseSize); ok {
+		size.loan.back()
+		size.reserved = bytes
+		size.loan, err = size.memory.borrowResponse(ctx, bytes)
+	}
+	return err
+}
+
 // bounded implements Rule.Bounded.
 func (m *pushMemory) bounded(handle grpc.UnaryHandler, usualBytes int) grpc.UnaryHandler {
 	return func(ctx context.Context, req any) (any, error) {
-		size := &responseSize{reserved: usualBytes}
+		size := &responseSize{reserved: usualBytes, memory: m}
 		ctx = context.WithValue(ctx, responseSizeKey{}, size)
 		for {
 			l, err := m.borrowResponse(ctx, size.reserved)
 			if err != nil {
 				return nil, wire.Status(err)
 			}
+			size.loan = l
 			resp, err := handle(ctx, req)
 			if err == nil {
-				resp, err = encodeResponse(ctx, resp.(proto.Message), l)
+				resp, err = encodeResponse(ctx, resp.(proto.Message), size.loan)
 			}
 			if err == nil {
 				return resp, nil
 			}
-			l.back()
+			size.loan.back()
 			if size.needed <= size.reserved {
 				return nil, wire.Status(err)
 			}
@@ -93,21 +111,5 @@ func encodeResponse(ctx context.Context, resp proto.Message, l *loan) (mem.Buffe
 		return mem.SliceBuffer(data), nil
 	}
 	l.shrink(len(data))
-	return mem.NewBuffer(&data, notifyingPool{freed: l.untilSent(ctx)}), nil
-}
-
-// notifyingPool reports when gRPC no longer needs a buffer.
-type notifyingPool struct {
-	mem.NopBufferPool
-	freed func()
-}
-
-func (p notifyingPool) Put(*[]byte) { p.freed() }
-
-// Marshal passes on a response that encodeResponse has encoded already.
-func (c requestCodec) Marshal(v any) (mem.BufferSlice, error) {
-	if encoded, ok := v.(mem.Buffer); ok {
-		return mem.BufferSlice{encoded}, nil
-	}
-	return c.CodecV2.Marshal(v)
+	return encoded.Buffer(data, l.untilSent(ctx)), nil
 }

@@ -7,7 +7,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/encoded"
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
+	"github.com/runnel-io/runnel/api/grpcapi/internal/oversize"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/tracing"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -80,6 +82,7 @@ func Register[S Subscription](s grpc.ServiceRegistrar, b Broker[S], cfg Config) 
 	runnelv1.RegisterStreamServiceServer(s, &streamService{broker: b})
 	runnelv1.RegisterRecordServiceServer(s, &recordService[S]{
 		broker: b, cfg: cfg, pushes: newPushMemory(pushMemoryBytes), pace: flow.NewPace(time.Now()), putting: newPutMemory(),
+		tailReads: newPushMemory(tailReadBytes),
 	})
 }
 
@@ -96,8 +99,8 @@ const (
 // speed and in bounded memory.
 func Options() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.ForceServerCodecV2(requestCodec{wire.Codec()}),
-		grpc.ChainUnaryInterceptor(rejectOversize, sendReads),
+		grpc.ForceServerCodecV2(encoded.Codec{CodecV2: oversize.Codec{CodecV2: wire.Codec()}}),
+		grpc.ChainUnaryInterceptor(oversize.Reject, sendReads),
 		grpc.MaxRecvMsgSize(maxReceive),
 		grpc.InitialWindowSize(streamWindow),
 		grpc.InitialConnWindowSize(connWindow),

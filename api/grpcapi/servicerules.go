@@ -74,6 +74,12 @@ func (r Rule) WithCaller(adjust func(c *auth.Caller, req any)) Rule {
 	return r
 }
 
+// WithAction returns r for a unary method whose action depends on the request, which may be nil.
+func (r Rule) WithAction(action func(req any) string) Rule {
+	r.actions = func(req any) []string { return []string{action(req)} }
+	return r
+}
+
 var errNoResource = stream.Errorf(stream.CodeInvalidArgument, "the request names no resource")
 
 func typed[Req any](resource func(context.Context, Req) (string, error)) func(context.Context, any) (string, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -73,7 +74,7 @@ func (s *checkedStream) RecvMsg(msg any) error {
 }
 
 // SendMsg sends a message if a request has been authorized and no right has been lost since.
-func (s *checkedStream) SendMsg(msg any) error {
+func (s *checkedStream) SendMsg(msg any) (err error) {
 	if err := s.denied(); err != nil {
 		return err
 	}
@@ -83,6 +84,12 @@ func (s *checkedStream) SendMsg(msg any) error {
 	if !admitted {
 		return wire.Status(errSendFirst)
 	}
+	if s.rule.responseBytes > 0 {
+		encode := s.gate.responses.bounded(func(_ context.Context, m any) (any, error) { return m, nil }, proto.Size(msg.(proto.Message)))
+		if msg, err = encode(s.ctx, msg); err != nil {
+			return err
+		}
+	}
 	return s.ServerStream.SendMsg(msg)
 }
 
@@ -90,6 +97,9 @@ func (s *checkedStream) SendMsg(msg any) error {
 func (s *checkedStream) admit(msg any) error {
 	if err := s.gate.reachAll(msg); err != nil {
 		return err
+	}
+	if s.rule.adjust != nil && len(s.resources) == 0 { // only admit writes resources
+		s.rule.adjust(&s.call.caller, msg) // nothing reads the region before the first message is admitted
 	}
 	arn, err := s.rule.each(s.ctx, msg)
 	if err != nil {

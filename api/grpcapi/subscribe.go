@@ -54,13 +54,7 @@ func (s *recordService[S]) Subscribe(gs subscribeStream) error {
 	defer cancel(nil)
 	p := &pusher[S]{service: s, grpc: gs, end: cancel, started: make(chan struct{}), credit: flow.NewCredit()}
 	go p.receive()
-	go func() {
-		select {
-		case <-s.cfg.Stopping:
-			cancel(errStopping)
-		case <-ctx.Done():
-		}
-	}()
+	defer s.stopping.AfterClose(s.cfg.Stopping, func() { cancel(errStopping) })()
 	err := p.run(ctx)
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		err = cause

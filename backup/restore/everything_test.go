@@ -51,9 +51,10 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		cfg.Broker.Now = func() time.Time { return now }
 	}
 	dir, place := t.TempDir(), backup.Dir(t.TempDir())
-	original := start(t, 3, dir, configure, bucketsInDataDir(t, dir))
+	original := startUpgraded(t, dir, configure, bucketsInDataDir(t, dir))
 	objects, savedObjects := filepath.Join(dir, "delivery"), filepath.Join(t.TempDir(), "objects")
 	populateTablesAndMetrics(t, original, now)
+	acknowledged := populateQueues(t, original)
 	populate(t, original)
 	populateBuckets(t, original, objects)
 	awaitBackgroundWork(t, original)
@@ -111,6 +112,7 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 			t.Errorf("after %s there are %d access keys, want %d: %v", after.name, len(keys), after.accessKeys, err)
 		}
 		checkTableWorks(t, c, now)
+		checkQueuesWork(t, c, acknowledged)
 		c.stop(t)
 	}
 }
@@ -119,6 +121,7 @@ const (
 	kinesis    = "kinesis Kinesis_20131202"
 	firehose   = "firehose Firehose_20150804"
 	glue       = "glue AWSGlue"
+	athena     = "athena AmazonAthena"
 	dynamoDB   = "dynamodb DynamoDB_20120810"
 	cloudWatch = "monitoring GraniteServiceVersion20100801"
 
@@ -214,6 +217,8 @@ func populate(t *testing.T, c *cluster) {
 		{home, glue, "CreateTable", `{"DatabaseName":"web","TableInput":{"Name":"clicks","PartitionKeys":[{"Name":"year","Type":"int"}],` +
 			`"StorageDescriptor":{"Columns":[{"Name":"id","Type":"bigint"}]}}}`},
 		{home, glue, "CreatePartition", `{"DatabaseName":"web","TableName":"clicks","PartitionInput":{"Values":["2026"]}}`},
+		{home, glue, "CreateCrawler", `{"Name":"raw","Role":"any","DatabaseName":"web","Targets":{"S3Targets":[{"Path":"s3://files/a/"}]}}`},
+		{home, athena, "CreateWorkGroup", `{"Name":"analysts","Description":"reports"}`},
 		{home, glue, "CreateRegistry", `{"RegistryName":"shop"}`},
 		{home, glue, "CreateSchema", `{"RegistryId":{"RegistryName":"shop"},"SchemaName":"order","DataFormat":"JSON","SchemaDefinition":"{\"type\":\"object\"}"}`},
 		{abroad, glue, "CreateDatabase", `{"DatabaseInput":{"Name":"abroad"}}`},
@@ -293,14 +298,19 @@ func describe(t *testing.T, c *cluster) map[string]string {
 		{home, glue, "GetDatabases", `{}`},
 		{home, glue, "GetTable", `{"DatabaseName":"web","Name":"clicks"}`},
 		{home, glue, "GetPartitions", `{"DatabaseName":"web","TableName":"clicks"}`},
+		{home, glue, "GetCrawler", `{"Name":"raw"}`},
+		{home, athena, "GetWorkGroup", `{"WorkGroup":"analysts"}`},
 		{home, glue, "GetRegistry", `{"RegistryId":{"RegistryName":"shop"}}`},
 		{home, glue, "GetSchemaVersion", `{"SchemaId":{"RegistryName":"shop","SchemaName":"order"},"SchemaVersionNumber":{"LatestVersion":true}}`},
 		{abroad, glue, "GetDatabases", `{}`},
 		{abroad, kinesis, "ListStreams", `{}`},
+		{abroad, kinesis, "DescribeStreamSummary", `{"StreamName":"jobs"}`},
+		{abroad, kinesis, "ListTagsForResource", `{"ResourceARN":"` + queueARN("failing") + `"}`},
+		queueCall("DescribeQueue", "failing", ""),
 	} {
 		all[call.operation+" in "+call.region] = call.send(t, c)
 	}
-	for _, name := range []string{"orders", "packed", "changes"} {
+	for _, name := range []string{"orders", "packed", "changes", "old-rows", "old-packs"} {
 		all["reading "+name] = fmt.Sprint(c.read(t, name))
 	}
 	group, err := c.client.DescribeGroup(t.Context(), "orders", "billing")

@@ -49,6 +49,10 @@ func (b *building) restoreMetadata(ctx context.Context) error {
 	if err := meta.Restore(b.store); err != nil {
 		return errBadState(err)
 	}
+	// From here on, records are stored as the cluster's format version stores them.
+	if err := b.store.RaiseFormat(meta.Topology().Version); err != nil {
+		return err
+	}
 	if have := len(b.Manifest.Groups) - 1; have != int(meta.Founded()) {
 		return fmt.Errorf("%w: manifest %s lists %d data groups, but the metadata has %d", backup.ErrDamaged, b.Manifest.ID, have, meta.Founded())
 	}
@@ -87,10 +91,32 @@ func (b *building) restoreGroup(ctx context.Context, g *dataGroup) error {
 	if err := g.machine.Restore(b.store); err != nil {
 		return errBadState(err)
 	}
-	if len(g.listed.Segments) == 0 || b.dryRun {
-		return nil
+	if err := b.matchObjects(g); err != nil || b.dryRun {
+		return err
 	}
-	return b.ingest(fmt.Sprintf("restore-%d-segments", g.id), func(t *storage.Tables) error { return b.segmentRows(ctx, b.store, g, t.Set) })
+	for i, segments := range passes(g.listed.Segments) {
+		err := b.ingest(fmt.Sprintf("restore-%d-segments-%d", g.id, i), func(t *storage.Tables) error {
+			return b.segmentRows(ctx, b.store, g, segments, t.Set)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// passes splits segments into lists whose keys ascend: list n has increment n of each segment.
+func passes(segments []backup.Segment) (lists [][]backup.Segment) {
+	for _, s := range segments {
+		for n, pieces := range s.Increments() {
+			if n == len(lists) {
+				lists = append(lists, nil)
+			}
+			s.Pieces = pieces
+			lists[n] = append(lists[n], s)
+		}
+	}
+	return lists
 }
 
 // stateRows passes on the rows of a group that are outside segments. A dry run
@@ -107,6 +133,12 @@ func (b *building) stateRows(ctx context.Context, g *dataGroup, each func(k, v [
 				skipped = true
 				return nil
 			}
+			if objects := g.kind.Objects; objects != nil {
+				var err error
+				if v, err = objects.Rehome(g.id, k, v, b.cluster); err != nil {
+					return errBadState(err)
+				}
+			}
 			return each(k, v)
 		})
 		if err != nil {
@@ -120,11 +152,11 @@ func (b *building) stateRows(ctx context.Context, g *dataGroup, each func(k, v [
 	return nil
 }
 
-// segmentRows checks the rows of a group's segments and passes on those that a
+// segmentRows checks the rows of one pass over segments and passes on those that a
 // restore keeps. state must hold the group's other rows.
-func (b *building) segmentRows(ctx context.Context, state storage.Reader, g *dataGroup, each func(k, v []byte) error) error {
+func (b *building) segmentRows(ctx context.Context, state storage.Reader, g *dataGroup, segments []backup.Segment, each func(k, v []byte) error) error {
 	rows := rowOrder{spans: []storage.Span{g.bulk}}
-	for _, s := range g.listed.Segments {
+	for _, s := range segments {
 		filter := g.kind.Segments.Filter(state, g.id, kind.SegmentID{Class: s.Class, Segment: s.Segment})
 		err := b.pieces(ctx, s.Pieces, func(k, v []byte) error {
 			keep, err := filter(k, v)

@@ -22,6 +22,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/storage"
@@ -36,6 +37,9 @@ type Config struct {
 	Now      func() time.Time
 	Logger   *slog.Logger
 	Progress func(doing string, done, total int64) // in bytes
+	// Tier is the new cluster's tiered storage, such as an *objectstore.Folder. It is required if
+	// the backup has objects, and may be the original cluster's.
+	Tier tier.Store
 }
 
 // Result tells what was made.
@@ -46,6 +50,8 @@ type Result struct {
 	Records uint64
 	// Paused is the number of delivery streams and channels. All of them are restored paused.
 	Paused int
+	// Objects is the number of objects in tiered storage. Records includes their records.
+	Objects int
 }
 
 // ErrNotEmpty: the data directory holds something.
@@ -65,13 +71,20 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := checkManifest(cfg.Manifest); err != nil {
 		return Result{}, err
 	}
-	if err := claim(cfg.Dir); err != nil {
+	if cfg.Tier == nil && slices.ContainsFunc(cfg.Manifest.Groups, func(g backup.Group) bool { return len(g.Objects) > 0 }) {
+		return Result{}, ErrNeedsTier
+	}
+	if err := claim(ctx, cfg.Dir, cfg.Tier); err != nil {
 		return Result{}, err
 	}
 	stage := filepath.Join(cfg.Dir, stageDir)
 	b := &building{Config: cfg, dir: stage, metaDir: node.MetaDir(stage)}
 	res, err := b.run(ctx)
-	if err == nil {
+	if err != nil {
+		if left := removeUploads(ctx, stage, cfg.Tier); left != nil {
+			return Result{}, errors.Join(err, left) // the stage stays, so that the next Run removes them
+		}
+	} else {
 		err = move(stage, cfg.Dir)
 	}
 	if err != nil {
@@ -100,7 +113,7 @@ func checkManifest(m *backup.Manifest) error {
 }
 
 // claim makes the directory, or sees that it is empty.
-func claim(dir string) error {
+func claim(ctx context.Context, dir string, objects tier.Store) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -111,6 +124,9 @@ func claim(dir string) error {
 		if !left && e.Name() != "lost+found" {
 			return fmt.Errorf("%w: %s contains %s", ErrNotEmpty, dir, e.Name())
 		}
+	}
+	if err := removeUploads(ctx, filepath.Join(dir, stageDir), objects); err != nil {
+		return err
 	}
 	for _, left := range []string{node.MetaDir(dir), filepath.Join(dir, stageDir)} { // the stage last: it tells
 		if err := os.RemoveAll(left); err != nil {
@@ -146,7 +162,10 @@ func (b *building) run(ctx context.Context) (Result, error) {
 	if err != nil {
 		return res, err
 	}
-	err = b.check(ctx, &res)
+	if err := b.check(ctx, &res); err != nil {
+		return res, err
+	}
+	err = b.restoreObjects(ctx, &res)
 	return res, err
 }
 
@@ -174,6 +193,9 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 		if err := b.restoreGroup(ctx, g); err != nil {
 			return res, fmt.Errorf("restore group %d: %w", g.id, err)
 		}
+	}
+	if err := b.settleTier(); err != nil {
+		return res, err
 	}
 	if err := b.raise(); err != nil {
 		return res, err
@@ -235,6 +257,7 @@ type building struct {
 	tokens  [32]byte
 	node    string
 	groups  []*dataGroup
+	objects []object
 
 	done, total int64
 }

@@ -181,14 +181,22 @@ func TestDeletedStreamsLeaveNothing(t *testing.T) {
 // TestPacksAreRestored: the runs that are open in a backup go on after the restore.
 func TestPacksAreRestored(t *testing.T) {
 	t.Parallel()
-	packing := func(cfg *node.Config) { cfg.Broker.Packing = coalesce.Packing{Many: 2, Enough: 2} }
+	t.Run("old", func(t *testing.T) { testPacksAreRestored(t, 3, shardlog.Packed(shardlog.ClassDay)) })
+	t.Run("indexed", func(t *testing.T) { testPacksAreRestored(t, 5, shardlog.Indexed(shardlog.ClassDay)) })
+}
+
+func testPacksAreRestored(t *testing.T, version uint32, class uint8) {
+	t.Parallel()
+	packing := func(cfg *node.Config) {
+		cfg.Broker.Packing, cfg.Broker.Supports = coalesce.Packing{Many: 2, Enough: 2}, version
+	}
 	c, l, to := start(t, 1, "", packing), newLedger(), backup.Dir(t.TempDir())
 	c.create(t, "s", 16)
 	if err := c.put(t.Context(), l, "s", "before", 400, 100); err != nil {
 		t.Fatal(err)
 	}
 	m := c.backup(t, to)
-	if s := m.Groups[1].Segments; len(s) != 1 || s[0].Class != shardlog.Packed(shardlog.ClassDay) {
+	if s := m.Groups[1].Segments; len(s) != 1 || s[0].Class != class {
 		t.Fatalf("nothing is packed: %+v", s)
 	}
 	dir, _ := restored(t, to, m)

@@ -1,6 +1,7 @@
 package restore_test
 
 import (
+	"cmp"
 	"io/fs"
 	"maps"
 	"os"
@@ -23,6 +24,7 @@ const (
 	rewritten                 // it has the key; the restore, or a later log entry, changes the value
 	omitted                   // it does not have the key
 	local                     // the row describes one node or replica, and the restored node has its own
+	rehomed                   // the row exists only with tiered storage; tier_test.go creates and restores it
 )
 
 var fates = map[string]fate{
@@ -37,6 +39,7 @@ var fates = map[string]fate{
 	"GroupState shardlog":   rewritten,
 	"GroupState shardmoves": copied,
 	"GroupState shardpacks": copied,
+	"GroupState tier":       rehomed,
 	"Producer":              copied,
 	"Segment":               copied,
 	"SegmentShard":          copied,
@@ -51,10 +54,12 @@ var fates = map[string]fate{
 	"MetaAccessKey":           omitted,
 	"MetaConsumer":            copied,
 	"MetaDelivery":            rewritten,
+	"MetaDocument crawler":    copied,
 	"MetaDocument database":   copied,
 	"MetaDocument definition": copied,
 	"MetaDocument delivery":   rewritten,
 	"MetaDocument partitions": copied,
+	"MetaDocument queue":      copied,
 	"MetaDocument registry":   copied,
 	"MetaDocument schema":     copied,
 	"MetaDocument table":      copied,
@@ -87,12 +92,15 @@ func compareRows(t *testing.T, original, restored map[string]string) {
 		if kind == "KVItem" && strings.Contains(k, "cloudwatch") {
 			f = rewritten // a save whose outcome is unknown is repeated, with a new revision
 		}
+		if kind == "KVItem" && strings.Contains(k, "queues/") {
+			continue // a dispatcher adds and removes rows after the backup; checkQueuesWork covers them
+		}
 		switch {
 		case f == 0:
 			t.Errorf("row %x is of kind %q, which fates does not list", k, kind)
 		case f == omitted && ok:
 			t.Errorf("%s row %x was restored, but must stay out of backups", kind, k)
-		case (f == copied || f == rewritten) && !ok:
+		case (f == copied || f == rewritten || f == rehomed) && !ok:
 			t.Errorf("%s row %x is missing after the restore", kind, k)
 		case f == copied && got != v:
 			t.Errorf("%s row %x is %x after the restore, want %x", kind, k, got, v)
@@ -100,7 +108,7 @@ func compareRows(t *testing.T, original, restored map[string]string) {
 	}
 	inSource := kindsInSource(t)
 	for _, kind := range inSource {
-		if !created[kind] && fates[kind] != local { // no API creates local rows
+		if !created[kind] && fates[kind] != local && fates[kind] != rehomed { // no API creates local rows
 			t.Errorf("the source code has rows of kind %q, but the test created none: extend populate", kind)
 		}
 	}
@@ -160,18 +168,19 @@ func kindsInSource(t *testing.T) []string {
 		name, literal := strings.CutPrefix(argument, `"`)
 		if !literal {
 			if pkg, exported, ok := strings.Cut(argument, "."); ok {
-				source, argument = "", exported
+				var imported string
 				for dir, text := range packages {
 					if filepath.Base(dir) == pkg {
-						source += text
+						imported += text
 					}
 				}
+				source, argument = cmp.Or(imported, source), exported // without such a package, it is a method
 			}
 			// A function that builds a name begins it with a constant.
-			if prefix := regexp.MustCompile(`func ` + argument + `\(.*\{ return (\w+) \+`).FindStringSubmatch(source); prefix != nil {
+			if prefix := regexp.MustCompile(`func (?:\(.*\) )?` + argument + `\(.*\{ return (\w+) \+`).FindStringSubmatch(source); prefix != nil {
 				argument = prefix[1]
 			}
-			constant := regexp.MustCompile(`\b` + argument + `\s*= "(\w+)`).FindStringSubmatch(source)
+			constant := regexp.MustCompile(`\b` + argument + `\s*= "(?:catalog/)?(\w+)`).FindStringSubmatch(source)
 			if constant == nil {
 				t.Fatalf("cannot find the value of %s, which names a %s row", argument, kind)
 			}
@@ -181,9 +190,11 @@ func kindsInSource(t *testing.T) []string {
 		kinds[kind+" "+leadingWord.FindString(name)] = true
 	}
 	state := regexp.MustCompile(`key\.(MetaState|GroupState)\((?:[\w.]+, )?(?:fmt\.Sprintf\()?("?\w+)`)
-	for _, source := range packages {
+	for dir, source := range packages {
 		for _, m := range state.FindAllStringSubmatch(source, -1) {
-			named(m[1], source, m[2])
+			if m[2] != "table" || dir != "broker/internal/tierstate" { // a parameter; its values also appear as constants
+				named(m[1], source, m[2])
+			}
 		}
 	}
 	for _, m := range regexp.MustCompile(`\b(?:place|exactly)\(("?\w+)"?,`).FindAllStringSubmatch(packages["catalog"], -1) {
@@ -191,6 +202,7 @@ func kindsInSource(t *testing.T) []string {
 			named("MetaDocument", packages["catalog"], m[1])
 		}
 	}
+	named("MetaDocument", packages["broker/metadata"], "QueueDocuments") // written by SetQueue
 	// The catalog, and the functions that pass its calls on, call their parameter "name".
 	document := regexp.MustCompile(`\.SetDocument\([\w.()]+, ("?[\w.]+)`)
 	for dir, source := range packages {

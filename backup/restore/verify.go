@@ -11,7 +11,7 @@ import (
 )
 
 // Verify checks that Run would accept a backup, by running the same code without
-// writing to disk. It ignores cfg.Dir. The metadata and the indexes of the groups
+// writing to disk. It ignores cfg.Dir and cfg.Tier. The metadata and the indexes of the groups
 // are held in memory; records and other bulk rows are checked as they are read and
 // then dropped.
 //
@@ -35,13 +35,18 @@ func Verify(ctx context.Context, cfg Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return Result{Streams: res.Streams, Records: res.Records}, nil
+	return Result{Streams: res.Streams, Records: res.Records, Objects: res.Objects}, nil
 }
 
 // allBulkRows reads the bulk rows of all groups, which a dry run has not stored.
 func (b *building) allBulkRows(ctx context.Context, store storage.Reader, each func(k, v []byte) error) error {
 	for _, g := range b.groups {
-		err := b.segmentRows(ctx, store, g, each)
+		var err error
+		for _, segments := range passes(g.listed.Segments) {
+			if err = b.segmentRows(ctx, store, g, segments, each); err != nil {
+				break
+			}
+		}
 		if err == nil {
 			err = b.pieces(ctx, g.skipped, func(k, v []byte) error {
 				if !g.bulk.Has(k) {

@@ -83,7 +83,7 @@ func (r *Report) Text(w io.Writer) error {
 		_ = t.Flush() // a strings.Builder takes everything
 	}
 	if r.Checked != nil {
-		r.Checked.text(&b)
+		r.Checked.text(&b, r.ruledOut())
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -100,11 +100,19 @@ func (r *Report) circumstances() string {
 	return text
 }
 
-func (c *Checked) text(b *strings.Builder) {
+// ruledOut lists what a check without violations has shown not to happen. Queues promise no order.
+func (r *Report) ruledOut() string {
+	if r.Load == "queue" {
+		return "lost, changed, in flight twice or delivered after its acknowledgement"
+	}
+	return "lost, changed, moved, reordered or duplicated"
+}
+
+func (c *Checked) text(b *strings.Builder, ruledOut string) {
 	fmt.Fprintf(b, "\nchecked\n  %s records acknowledged, %s rejected, %s with unknown outcome; %s read\n",
 		Grouped(float64(c.Acknowledged)), Grouped(float64(c.Refused)), Grouped(float64(c.Unknown)), Grouped(float64(c.Served)))
 	if len(c.Broken) == 0 {
-		fmt.Fprintln(b, "  no record was lost, changed, moved, reordered or duplicated")
+		fmt.Fprintln(b, "  no record was", ruledOut)
 		return
 	}
 	for _, kind := range slices.Sorted(maps.Keys(c.Broken)) {

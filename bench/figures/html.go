@@ -19,7 +19,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{bufio.NewWriter(w)}
 	p.head(r)
 	if r.Checked != nil {
-		p.checked(r.Checked)
+		p.checked(r.Checked, r.ruledOut())
 	}
 	for _, f := range r.flows() {
 		p.add("<h2>%s</h2>\n<dl>", f.name)
@@ -67,13 +67,13 @@ func (p page) head(r *Report) {
 	p.add("</dl>\n")
 }
 
-func (p page) checked(c *Checked) {
+func (p page) checked(c *Checked, ruledOut string) {
 	p.add("<h2>Checked</h2>\n<p>%d records acknowledged, %d rejected, %d with unknown outcome; %d read.</p>\n", c.Acknowledged, c.Refused, c.Unknown, c.Served)
 	for _, kind := range slices.Sorted(maps.Keys(c.Broken)) {
 		p.add("<p class=\"bad\">%d %s</p>", c.Broken[kind], kind)
 	}
 	if len(c.Broken) == 0 {
-		p.add("<p>No record was lost, changed, moved, reordered or duplicated.</p>")
+		p.add("<p>No record was %s.</p>", ruledOut)
 	}
 	p.add("\n")
 	for _, e := range c.Examples {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/freeport"
 )
@@ -92,7 +93,7 @@ func (n *node) balance(ctx context.Context) error {
 		if now != last || len(s.Todo) > 0 {
 			last, since = now, time.Now()
 		}
-		if err := pause(ctx, 200*time.Millisecond); err != nil {
+		if err := host.Pause(ctx, 200*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -131,7 +132,7 @@ func (c *contender) quiet(ctx context.Context) error {
 	for range quietPatience / quietFor {
 		before, err := c.node.processorTime()
 		if err == nil {
-			err = pause(ctx, quietFor)
+			err = host.Pause(ctx, quietFor)
 		}
 		if err != nil {
 			return err

@@ -33,6 +33,11 @@
 //     subscribers; then replay by 1,000 readers and by 256 pollers.
 //   - streams1000: startup with 1,000 streams, after a clean stop and after kill -9.
 //   - cold: the first read of 24 nearly empty shards, next to 20 GB in 64 other shards.
+//   - replay: one reader per shard replays 700 MiB from 8, 1,000 and 10,000 shards, in
+//     alternating rounds. Then one cold shard of the 1,000 is read alone, and 500 puts/s
+//     of 10 records are timed with and without a replay of the 1,000 shards.
+//   - tiered: the same replay from 8 and 1,000 shards whose records are only in a SeaweedFS
+//     server on this machine, alternating with a plain download of their objects.
 //   - start: startup with 100 GB. The records are zeros and finished tables are made
 //     sparse, so 10 GB of disk suffice; the number of tables is that of real data.
 //   - delivery: put-to-object latency, and the cost of 1,000 idle delivery streams.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -113,12 +114,12 @@ type puts struct {
 
 	mu    sync.Mutex
 	total written
-	waits delays // from put to acknowledgement
-	err   error  // the first
+	waits results.Delays // from put to acknowledgement
+	err   error          // the first
 }
 
 // run loads until the end and tells what was stored. The first put that fails ends it.
-func (l *puts) run(ctx context.Context) (written, *delays, error) {
+func (l *puts) run(ctx context.Context) (written, *results.Delays, error) {
 	l.start = time.Now()
 	if l.size == 0 {
 		l.size = recordBytes
@@ -214,7 +215,7 @@ func (l *puts) Ended(c *load.Call) {
 		l.enough()
 		return
 	}
-	l.waits.add(c.Latency)
+	l.waits.Add(c.Latency)
 	l.total.add(f.written)
 	if l.total.bytes >= l.bytes && c.Ended.Sub(l.start) >= l.duration {
 		l.enough()

@@ -7,6 +7,9 @@ import (
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 )
 
 // machine is what the figures were taken on.
@@ -14,7 +17,7 @@ type machine struct {
 	cores  int
 	memory int64
 	kernel string
-	fsync  delays
+	fsync  results.Delays
 	load   string // others on the machine, before we began
 }
 
@@ -24,7 +27,7 @@ const fsyncs = 300
 func look(dir string) (machine, error) {
 	m := machine{cores: runtime.NumCPU()}
 	var err error
-	if m.memory, err = procNumber("/proc/meminfo", "MemTotal"); err != nil {
+	if m.memory, err = host.ProcNumber("/proc/meminfo", "MemTotal"); err != nil {
 		return m, err
 	}
 	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
@@ -54,15 +57,15 @@ func (m *machine) sync(dir string) error {
 		if _, err := f.Write(page); err != nil {
 			return err
 		}
-		if err := datasync(f); err != nil {
+		if err := host.Datasync(f); err != nil {
 			return err
 		}
-		m.fsync.add(time.Since(begun))
+		m.fsync.Add(time.Since(begun))
 	}
 	return nil
 }
 
 func (m machine) String() string {
 	return fmt.Sprintf("%d cores, %.0f GiB, Linux %s, %s; fdatasync after 4 KiB: median %s, p99 %s; load average before: %s",
-		m.cores, float64(m.memory)/(1<<30), m.kernel, runtime.Version(), took(m.fsync.at(0.5)), took(m.fsync.at(0.99)), m.load)
+		m.cores, float64(m.memory)/(1<<30), m.kernel, runtime.Version(), took(m.fsync.At(0.5)), took(m.fsync.At(0.99)), m.load)
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 )
 
 // bench is one run of the program.
@@ -25,7 +27,8 @@ type bench struct {
 	rounds   int    // of scaling
 	profiles string // where profiles of the node are put; "" for none
 	scale    float64
-	report   report
+	replay   replayOptions
+	report   results.Report
 	progress io.Writer
 
 	batchRate float64 // records/s that batch reached; 0: it did not run
@@ -51,6 +54,8 @@ var scenarios = []scenario{
 	{"shards1000", runShards},
 	{"streams1000", runStreams},
 	{"cold", runCold},
+	{"replay", runReplay},
+	{"tiered", runTiered},
 	{"start", runStart},
 	{"delivery", runDelivery},
 	{"idle", runIdle},
@@ -89,7 +94,9 @@ func run(ctx context.Context, args []string) (err error) {
 		b.larger, err = counts(list)
 		return err
 	})
-	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of rounds per size in the scaling scenario; the mean is reported")
+	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of rounds per size in the scaling scenario, which reports the mean, and in replay, which reports the median")
+	flags.BoolVar(&b.replay.cold, "cold", false, "drop the node's files from the page cache before each round of the replay scenario")
+	flags.BoolVar(&b.replay.push, "push", false, "subscribe instead of polling in the replay scenario")
 	only := flags.String("only", "", "comma-separated `NAMES` of the scenarios to run (default all): "+names())
 	parent := flags.String("dir", "bin", "`DIR` for temporary data, on the disk to measure; the cold scenario needs 30 GB")
 	markdown := flags.String("markdown", "", "also write the results to `FILE` as Markdown")
@@ -116,7 +123,7 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	b.sayf("%s", m)
 	if err := b.runAll(ctx, chosen); err != nil {
-		return errors.Join(err, b.report.text(os.Stdout))
+		return errors.Join(err, b.report.Text(os.Stdout))
 	}
 	return b.publish(m, *markdown)
 }
@@ -162,10 +169,10 @@ func (b *bench) runAll(ctx context.Context, chosen []scenario) error {
 
 func (b *bench) publish(m machine, markdown string) error {
 	fmt.Println(m)
-	if err := b.report.text(os.Stdout); err != nil {
+	if err := b.report.Text(os.Stdout); err != nil {
 		return err
 	}
-	if n := b.report.missed(); n > 0 {
+	if n := b.report.Missed(); n > 0 {
 		fmt.Printf("Targets missed: %d\n", n)
 	}
 	if markdown == "" {
@@ -175,7 +182,7 @@ func (b *bench) publish(m machine, markdown string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(b.report.markdown(f, m), f.Close())
+	return errors.Join(b.report.Markdown(f, m), f.Close())
 }
 
 func (b *bench) sayf(format string, args ...any) {

@@ -9,10 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -22,11 +22,11 @@ type node struct {
 	grpc   string
 	admin  string        // http://host:port
 	ready  time.Duration // from exec to the line that says so
-	memory *memoryWatch
+	memory *host.MemoryWatch
 
 	exited chan struct{}
 	err    error // after exited
-	log    *tailLog
+	log    *host.TailLog
 
 	others []*node          // of the same cluster
 	spread []*client.Client // of the others, if each client has one node only
@@ -45,7 +45,7 @@ func startNode(ctx context.Context, program, dataDir string) (*node, error) {
 
 // startProcess runs a command of the program and waits until it is ready.
 func startProcess(ctx context.Context, program string, args ...string) (*node, error) {
-	n := &node{exited: make(chan struct{}), log: &tailLog{}}
+	n := &node{exited: make(chan struct{}), log: &host.TailLog{}}
 	n.cmd = exec.Command(program, append(args, "--quotas", "off", "--pprof=on", "--log-level", "warn",
 		"--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--shard-limit", "100000")...)
 	n.cmd.Stderr = n.log
@@ -68,7 +68,7 @@ func startProcess(ctx context.Context, program string, args ...string) (*node, e
 		n.err = n.cmd.Wait()
 		close(n.exited)
 	}()
-	n.memory = watchMemory(n.cmd.Process.Pid, n.exited)
+	n.memory = host.WatchMemory(n.cmd.Process.Pid, n.exited)
 	select {
 	case at := <-serving:
 		n.ready = at.Sub(begun)
@@ -148,28 +148,4 @@ func (n *node) kill() error {
 	}
 	<-n.exited
 	return nil
-}
-
-// tailLog keeps the end of what the node said, for when it fails.
-type tailLog struct {
-	mu   sync.Mutex
-	text []byte
-}
-
-const logKept = 8 << 10
-
-func (l *tailLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.text = append(l.text, p...)
-	if len(l.text) > 2*logKept {
-		l.text = append(l.text[:0], l.text[len(l.text)-logKept:]...)
-	}
-	return len(p), nil
-}
-
-func (l *tailLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return string(l.text[max(0, len(l.text)-logKept):])
 }

@@ -4,22 +4,24 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 )
 
 func TestReport(t *testing.T) {
-	var r report
-	r.atLeast("a", "rate", 1000, 1_234_567, perSecond)
-	r.below("a", "delay", 0.001, 0.001, seconds)
-	r.atMost("a", "bytes", 2.8, 2.8, ratio)
-	r.note("a", "note", "7")
-	if r.missed() != 1 {
-		t.Errorf("%d goals were missed, want the delay only", r.missed())
+	var r results.Report
+	r.AtLeast("a", "rate", 1000, 1_234_567, perSecond)
+	r.Below("a", "delay", 0.001, 0.001, seconds)
+	r.AtMost("a", "bytes", 2.8, 2.8, ratio)
+	r.Note("a", "note", "7")
+	if r.Missed() != 1 {
+		t.Errorf("%d goals were missed, want the delay only", r.Missed())
 	}
 	var b strings.Builder
-	if err := r.markdown(&b, machine{}); err != nil {
+	if err := r.Markdown(&b, machine{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.text(&b); err != nil {
+	if err := r.Text(&b); err != nil {
 		t.Fatal(err)
 	}
 	for _, row := range []string{
@@ -38,16 +40,16 @@ func TestReport(t *testing.T) {
 }
 
 func TestDelays(t *testing.T) {
-	var d delays
+	var d results.Delays
 	for _, ms := range []int{5, 1, 4, 2, 3} {
-		d.add(time.Duration(ms) * time.Millisecond)
+		d.Add(time.Duration(ms) * time.Millisecond)
 	}
 	for q, want := range map[float64]int{0: 1, 0.2: 1, 0.5: 3, 0.99: 5, 1: 5} {
-		if got := d.at(q); got != time.Duration(want)*time.Millisecond {
+		if got := d.At(q); got != time.Duration(want)*time.Millisecond {
 			t.Errorf("at %v: %v, want %d ms", q, got, want)
 		}
 	}
-	if got := new(delays).at(0.5); got < time.Hour {
+	if got := new(results.Delays).At(0.5); got < time.Hour {
 		t.Errorf("no event was awaited for %v: that would meet any goal", got)
 	}
 }
@@ -92,12 +94,12 @@ func TestChoose(t *testing.T) {
 
 // What grows is a table, and a plot whose axes Mermaid understands.
 func TestGrowth(t *testing.T) {
-	g := &growth{scenario: "sizes", what: "data", columns: []column{{name: "CPU s", text: plain, plot: true}, {name: "records/s", text: grouped}}}
-	g.add("100 B", 0.5, 120_000)
-	g.add("1 MiB", 2100, 99)
-	r := report{growths: []*growth{g}}
+	g := &results.Growth{Scenario: "sizes", What: "data", Columns: []results.Column{{Name: "CPU s", Text: results.Plain, Plot: true}, {Name: "records/s", Text: grouped}}}
+	g.Add("100 B", 0.5, 120_000)
+	g.Add("1 MiB", 2100, 99)
+	r := results.Report{Growths: []*results.Growth{g}}
 	var b strings.Builder
-	if err := r.markdown(&b, machine{}); err != nil {
+	if err := r.Markdown(&b, machine{}); err != nil {
 		t.Fatal(err)
 	}
 	want := "| data | CPU s | records/s |\n|---|---|---|\n| 100 B | 0.5 | 120,000 |\n| 1 MiB | 2,100 | 99 |\n\n" +

@@ -10,6 +10,8 @@ import (
 	"runtime/pprof"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 )
 
 const profileSeconds = 5
@@ -65,7 +67,7 @@ func (b *bench) profileLoad(ctx context.Context, name string) {
 		b.sayf("  cannot profile the load generator: %v", err)
 		return
 	}
-	_ = pause(ctx, profileSeconds*time.Second)
+	_ = host.Pause(ctx, profileSeconds*time.Second)
 	pprof.StopCPUProfile()
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -21,7 +23,7 @@ const (
 	goalBatch = 120_000
 
 	goalBatchCluster = 75_000
-	goalAmplified    = 2.8
+	goalAmplified    = 1.25
 	goalRead         = 300e6
 	goalMemory       = 400 << 20
 )
@@ -45,8 +47,8 @@ func runBatch(ctx context.Context, b *bench) error {
 			return err
 		}
 		b.batchRate, b.batchData = put.rate(), put
-		b.report.atLeast("batch", fmt.Sprintf("records/s, 1 KiB in batches of 500, 8 shards, %s", size(put)), b.goal(goalBatch, goalBatchCluster), put.rate(), perSecond)
-		b.report.note("batch", "batch put latency, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
+		b.report.AtLeast("batch", fmt.Sprintf("records/s, 1 KiB in batches of 500, 8 shards, %s", size(put)), b.goal(goalBatch, goalBatchCluster), put.rate(), perSecond)
+		b.report.Note("batch", "batch put latency, p50 / p99", took(waits.At(0.5))+" / "+took(waits.At(0.99)))
 		if err := b.amplification(ctx, n, "batch", put); err != nil {
 			return err
 		}
@@ -76,21 +78,21 @@ func (b *bench) amplification(ctx context.Context, n *node, scenario string, put
 		}
 		parts[i] = v / float64(put.bytes)
 	}
-	b.report.atMost(scenario, "bytes written to disk per byte put, compactions drained",
+	b.report.AtMost(scenario, "bytes written to disk per byte put, compactions drained",
 		goalAmplified, float64(wrote)/float64(put.bytes)+parts[0], ratio)
-	b.report.note(scenario, "write amplification reported by the store: log / flushes / compactions",
+	b.report.Note(scenario, "write amplification reported by the store: log / flushes / compactions",
 		ratio(parts[1])+" / "+ratio(parts[2])+" / "+ratio(parts[3]))
 	return nil
 }
 
 func (b *bench) memory(n *node, scenario string) {
-	b.report.below(scenario, "peak resident memory of the node", goalMemory, float64(n.memory.highest()), mebibytes)
+	b.report.Below(scenario, "peak resident memory of the node", goalMemory, float64(n.memory.Highest()), mebibytes)
 }
 
 func size(w written) string { return fmt.Sprintf("%.1f GB in %s", float64(w.bytes)/1e9, took(w.took)) }
 
 // load runs a load and tells how it goes.
-func (b *bench) load(ctx context.Context, n *node, name string, l *puts) (written, *delays, error) {
+func (b *bench) load(ctx context.Context, n *node, name string, l *puts) (written, *results.Delays, error) {
 	stop := b.profile(ctx, n, name)
 	defer stop()
 	var before written
@@ -98,7 +100,7 @@ func (b *bench) load(ctx context.Context, n *node, name string, l *puts) (writte
 		rate := float64(w.records-before.records) / (w.took - before.took).Seconds()
 		before = w
 		b.sayf("  %s: %s records, %s now, %s on average, node memory %s", name, grouped(float64(w.records)), perSecond(rate),
-			perSecond(w.rate()), mebibytes(float64(n.memory.now())))
+			perSecond(w.rate()), mebibytes(float64(n.memory.Now())))
 	}
 	put, waits, err := l.run(ctx)
 	if err == nil {
@@ -125,7 +127,7 @@ func runRead(ctx context.Context, b *bench) error {
 	if b.batchData.records == 0 {
 		return errors.New("this scenario reads the data written by batch; use -only batch,read")
 	}
-	if err := evict(b.dataDir("batch")); err != nil {
+	if err := host.Evict(b.dataDir("batch")); err != nil {
 		return err
 	}
 	err := b.with(ctx, "batch", func(n *node) error {
@@ -140,7 +142,7 @@ func runRead(ctx context.Context, b *bench) error {
 			return err
 		}
 		rate := float64(read.bytes) / read.took.Seconds()
-		b.report.atLeast("read", fmt.Sprintf("replay after a restart, cold cache, %s", size(read)), goalRead, rate, megabytesPerSecond)
+		b.report.AtLeast("read", fmt.Sprintf("replay after a restart, cold cache, %s", size(read)), goalRead, rate, megabytesPerSecond)
 		b.memory(n, "read")
 		return nil
 	})

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -23,7 +25,7 @@ const (
 // runCold stores much, and a few records of shards that then hear nothing more:
 // their first record must be found at once.
 func runCold(ctx context.Context, b *bench) error {
-	if free, err := freeBytes(b.dir); err != nil || float64(free) < spare*float64(b.bytes(coldBytes)) {
+	if free, err := host.FreeBytes(b.dir); err != nil || float64(free) < spare*float64(b.bytes(coldBytes)) {
 		return errors.Join(err, fmt.Errorf("only %.0f GB of disk are free, but %.0f GB are needed; change -dir or lower -scale", float64(free)/1e9, spare*float64(b.bytes(coldBytes))/1e9))
 	}
 	var put written
@@ -34,7 +36,7 @@ func runCold(ctx context.Context, b *bench) error {
 	if err != nil {
 		return errors.Join(err, b.remove("cold"))
 	}
-	if err := evict(b.dataDir("cold")); err != nil {
+	if err := host.Evict(b.dataDir("cold")); err != nil {
 		return errors.Join(err, b.remove("cold"))
 	}
 	err = b.with(ctx, "cold", func(n *node) error {
@@ -43,9 +45,9 @@ func runCold(ctx context.Context, b *bench) error {
 			return err
 		}
 		what := fmt.Sprintf("first record of a cold shard, slowest of %d, %s stored, restarted, cold cache", coldShards, gigabytes(put.bytes))
-		b.report.below("cold", what, goalCold.Seconds(), first.at(1).Seconds(), seconds)
-		b.report.note("cold", "first record of a cold shard, median", took(first.at(0.5)))
-		b.report.note("cold", "startup time", took(n.ready))
+		b.report.Below("cold", what, goalCold.Seconds(), first.At(1).Seconds(), seconds)
+		b.report.Note("cold", "first record of a cold shard, median", took(first.At(0.5)))
+		b.report.Note("cold", "startup time", took(n.ready))
 		return nil
 	})
 	return errors.Join(err, b.remove("cold"))
@@ -85,7 +87,7 @@ func (b *bench) fillCold(ctx context.Context, n *node) (total written, err error
 		return total, err
 	}
 	b.memory(n, "cold")
-	b.report.note("cold", "records/s while filling, 64 shards", perSecond(total.rate()))
+	b.report.Note("cold", "records/s while filling, 64 shards", perSecond(total.rate()))
 	b.sayf("  waiting for compactions")
 	_, err = n.drain(ctx)
 	return total, err
@@ -105,7 +107,7 @@ func putCold(ctx context.Context, c *client.Client, every int) error {
 
 // readFirsts reads the first record of every cold shard, each for the first time
 // since the start, and tells how long that took: an iterator and a read.
-func readFirsts(ctx context.Context, n *node) (*delays, error) {
+func readFirsts(ctx context.Context, n *node) (*results.Delays, error) {
 	c, err := n.connect(1)
 	if err != nil {
 		return nil, err
@@ -115,7 +117,7 @@ func readFirsts(ctx context.Context, n *node) (*delays, error) {
 	if err != nil {
 		return nil, err
 	}
-	var first delays
+	var first results.Delays
 	for i, shard := range shards {
 		begun := time.Now()
 		token, err := c.Iterator(ctx, "cold", shard, client.Horizon())
@@ -126,7 +128,7 @@ func readFirsts(ctx context.Context, n *node) (*delays, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read cold shard %d: %w", i, err)
 		}
-		first.add(time.Since(begun))
+		first.Add(time.Since(begun))
 		if err := isRecord(batch, uint64(i)); err != nil {
 			return nil, err
 		}

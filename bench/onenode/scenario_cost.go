@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 )
 
 // costs are the loads of which runCost tells the processor time, one after the other
@@ -50,7 +52,7 @@ func runCost(ctx context.Context, b *bench) error {
 				return err
 			}
 			each := func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()/float64(put.bytes)*1e9) }
-			b.report.note("cost", fmt.Sprintf("CPU time per GB, nodes / load generator, %s", l.of), each(nodesAfter-nodes)+" / "+each(ownAfter-own))
+			b.report.Note("cost", fmt.Sprintf("CPU time per GB, nodes / load generator, %s", l.of), each(nodesAfter-nodes)+" / "+each(ownAfter-own))
 		}
 		return nil
 	})
@@ -60,7 +62,7 @@ func runCost(ctx context.Context, b *bench) error {
 // processorTimes are those of the nodes and of this process.
 func processorTimes(n *node) (nodes, own time.Duration, err error) {
 	if nodes, err = n.processorTime(); err == nil {
-		own, err = timeOf(os.Getpid())
+		own, err = host.TimeOf(os.Getpid())
 	}
 	return nodes, own, err
 }

@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -54,24 +56,24 @@ func (b *bench) idleDeliveries(ctx context.Context, n *node, c *client.Client) e
 			return err
 		}
 	}
-	if err := pause(ctx, 30*time.Second); err != nil {
+	if err := host.Pause(ctx, 30*time.Second); err != nil {
 		return err
 	}
-	n.memory.phase()
+	n.memory.Phase()
 	before, err := n.ownTime()
 	if err != nil {
 		return err
 	}
 	span := max(b.seconds(idleSeconds), 10*time.Second)
-	if err := pause(ctx, span); err != nil {
+	if err := host.Pause(ctx, span); err != nil {
 		return err
 	}
 	after, err := n.ownTime()
 	if err != nil {
 		return err
 	}
-	b.report.below("delivery", "resident memory with 1,000 idle delivery streams", goalIdleDeliveries, float64(n.memory.phase()), mebibytes)
-	b.report.note("delivery", "CPU use with 1,000 idle delivery streams, share of one core", fmt.Sprintf("%.1f %%", 100*(after-before).Seconds()/span.Seconds()))
+	b.report.Below("delivery", "resident memory with 1,000 idle delivery streams", goalIdleDeliveries, float64(n.memory.Phase()), mebibytes)
+	b.report.Note("delivery", "CPU use with 1,000 idle delivery streams, share of one core", fmt.Sprintf("%.1f %%", 100*(after-before).Seconds()/span.Seconds()))
 	return nil
 }
 
@@ -85,8 +87,8 @@ func (b *bench) firstDelays(ctx context.Context, c *client.Client) error {
 		}
 	}
 	waits, err := watchObjects(ctx, c, idleName, filepath.Join(b.dataDir("delivery"), "delivery", to.Name), woken*deliveryEvery)
-	b.report.below("delivery", "put-to-object latency, unbuffered, first record of an idle delivery stream, p99", goalAtOnce.Seconds(), waits.at(0.99).Seconds(), seconds)
-	b.report.note("delivery", fmt.Sprintf("put-to-object latency, median of %d", len(waits.ns)), took(waits.at(0.5)))
+	b.report.Below("delivery", "put-to-object latency, unbuffered, first record of an idle delivery stream, p99", goalAtOnce.Seconds(), waits.At(0.99).Seconds(), seconds)
+	b.report.Note("delivery", fmt.Sprintf("put-to-object latency, median of %d", waits.Len()), took(waits.At(0.5)))
 	return err
 }
 
@@ -104,7 +106,7 @@ var buffers = []struct {
 
 // objectDelays puts a record at a time into each.
 func (b *bench) objectDelays(ctx context.Context, c *client.Client) error {
-	waits := make([]delays, len(buffers))
+	waits := make([]results.Delays, len(buffers))
 	var all errgroup.Group
 	for i, d := range buffers {
 		all.Go(func() (err error) {
@@ -118,8 +120,8 @@ func (b *bench) objectDelays(ctx context.Context, c *client.Client) error {
 	}
 	err := all.Wait()
 	for i, d := range buffers {
-		b.report.below("delivery", d.what, d.goal.Seconds(), waits[i].at(d.share).Seconds(), seconds)
-		b.report.note("delivery", fmt.Sprintf("put-to-object latency, median of %d", len(waits[i].ns)), took(waits[i].at(0.5)))
+		b.report.Below("delivery", d.what, d.goal.Seconds(), waits[i].At(d.share).Seconds(), seconds)
+		b.report.Note("delivery", fmt.Sprintf("put-to-object latency, median of %d", waits[i].Len()), took(waits[i].At(0.5)))
 	}
 	return err
 }
@@ -133,14 +135,14 @@ func createDelivery(ctx context.Context, c *client.Client, to client.Bucket) err
 		if err != nil || d.Status == "ACTIVE" {
 			return err
 		}
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
+		if err := host.Pause(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}
 }
 
 // watchObjects puts records that say when they were put, and tells how long each took to its object.
-func watchObjects(ctx context.Context, c *client.Client, name func(record int) string, dir string, lasts time.Duration) (waits delays, err error) {
+func watchObjects(ctx context.Context, c *client.Client, name func(record int) string, dir string, lasts time.Duration) (waits results.Delays, err error) {
 	var putting errgroup.Group
 	count := int(lasts / deliveryEvery)
 	putting.Go(func() error {
@@ -148,16 +150,16 @@ func watchObjects(ctx context.Context, c *client.Client, name func(record int) s
 			if _, err := c.PutDelivery(ctx, name(i), [][]byte{fmt.Appendln(nil, time.Now().UnixNano())}); err != nil {
 				return err
 			}
-			if err := pause(ctx, deliveryEvery); err != nil {
+			if err := host.Pause(ctx, deliveryEvery); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
 	seen := map[string]bool{}
-	for begun := time.Now(); len(waits.ns) < count; {
+	for begun := time.Now(); waits.Len() < count; {
 		if time.Since(begun) > lasts+2*time.Minute {
-			return waits, errors.Join(fmt.Errorf("only %d of %d records were delivered", len(waits.ns), count), putting.Wait())
+			return waits, errors.Join(fmt.Errorf("only %d of %d records were delivered", waits.Len(), count), putting.Wait())
 		}
 		if err := eachNew(dir, seen, func(content []byte) error {
 			now := time.Now()
@@ -166,13 +168,13 @@ func watchObjects(ctx context.Context, c *client.Client, name func(record int) s
 				if err != nil {
 					return err
 				}
-				waits.add(now.Sub(time.Unix(0, at)))
+				waits.Add(now.Sub(time.Unix(0, at)))
 			}
 			return nil
 		}); err != nil {
 			return waits, errors.Join(err, putting.Wait())
 		}
-		if err := pause(ctx, 5*time.Millisecond); err != nil {
+		if err := host.Pause(ctx, 5*time.Millisecond); err != nil {
 			return waits, err
 		}
 	}

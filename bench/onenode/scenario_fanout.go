@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -48,7 +50,7 @@ func runFanout(ctx context.Context, b *bench) error {
 		if err := o.figures(b, f.goals); err != nil {
 			return err
 		}
-		b.report.below(f.name, "peak resident memory of the node", goalMemory, float64(o.memory), mebibytes)
+		b.report.Below(f.name, "peak resident memory of the node", goalMemory, float64(o.memory), mebibytes)
 	}
 	return nil
 }
@@ -66,7 +68,7 @@ func (b *bench) fanOut(ctx context.Context, name string, subscribers int, rate, 
 		}
 		o = newFanout(name, subscribers, rate, b.seconds(lasts))
 		err = o.run(ctx, b, n, c)
-		o.memory = n.memory.highest()
+		o.memory = n.memory.Highest()
 		return err
 	})
 	return o, errors.Join(err, b.remove(name))
@@ -84,7 +86,7 @@ type fanout struct {
 
 	records, bytes, messages atomic.Int64 // that subscribers got, all together
 	mu                       sync.Mutex
-	waits                    delays // from put to subscriber
+	waits                    results.Delays // from put to subscriber
 
 	took   time.Duration
 	spent  time.Duration // processor time of the node
@@ -131,11 +133,11 @@ func (o *fanout) run(ctx context.Context, b *bench, n *node, c *client.Client) e
 	o.spent = after - before
 	wanted := put.records * int64(o.subscribers)
 	for late := time.Now().Add(fanoutSettles); err == nil && o.records.Load() < wanted && time.Now().Before(late); {
-		err = pause(ctx, time.Millisecond)
+		err = host.Pause(ctx, time.Millisecond)
 	}
 	if late := wanted - o.records.Load(); err == nil && late != 0 {
 		what := fmt.Sprintf("records not yet received %v after the last acknowledgement, out of %s", fanoutSettles, grouped(float64(wanted)))
-		b.report.atMost(o.name, what, 0, float64(late), grouped)
+		b.report.AtMost(o.name, what, 0, float64(late), grouped)
 	}
 	stop()
 	if errReaders := readers.Wait(); err == nil && !errors.Is(errReaders, context.Canceled) {
@@ -151,11 +153,11 @@ func (o *fanout) read(ctx context.Context, n *node, ready chan<- struct{}) error
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	var waits delays
+	var waits results.Delays
 	defer func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.waits.join(&waits)
+		o.waits.Join(&waits)
 	}()
 	told := false
 	return subscribe(ctx, c, streamName, stream.ShardName(0), client.Horizon(), func(b *client.Batch) error {
@@ -168,7 +170,7 @@ func (o *fanout) read(ctx context.Context, n *node, ready chan<- struct{}) error
 		for r := range b.Records() {
 			records++
 			bytes += int64(len(r.Data) + len(r.PartitionKey))
-			waits.add(now - time.Duration(o.put[number(r.Data)].Load()))
+			waits.Add(now - time.Duration(o.put[number(r.Data)].Load()))
 		}
 		o.records.Add(records)
 		o.bytes.Add(bytes)
@@ -180,23 +182,23 @@ func (o *fanout) read(ctx context.Context, n *node, ready chan<- struct{}) error
 func (o *fanout) figures(b *bench, goals bool) error {
 	size := int(o.bytes.Load() / max(1, o.messages.Load()))
 	every := o.took * time.Duration(o.subscribers) / time.Duration(max(1, o.messages.Load()))
-	floor, err := socketCost(o.subscribers, size, every, b.seconds(fanoutSeconds/8))
+	floor, err := host.SocketCost(o.subscribers, size, every, b.seconds(fanoutSeconds/8))
 	if err != nil {
 		return err
 	}
 	what := fmt.Sprintf("%d subscribers of one shard, %s single puts of 1 KiB", o.subscribers, perSecond(o.rate))
 	delay, cores := what+": put-to-subscriber latency, p99", "CPU cores used by the node"
-	if at, share := o.waits.at(0.99).Seconds(), o.spent.Seconds()/o.took.Seconds(); goals {
-		b.report.below(o.name, delay, goalFanoutDelay.Seconds(), at, seconds)
-		b.report.below(o.name, cores, goalFanoutCores, share, ratio)
+	if at, share := o.waits.At(0.99).Seconds(), o.spent.Seconds()/o.took.Seconds(); goals {
+		b.report.Below(o.name, delay, goalFanoutDelay.Seconds(), at, seconds)
+		b.report.Below(o.name, cores, goalFanoutCores, share, ratio)
 	} else {
-		b.report.note(o.name, delay, seconds(at))
-		b.report.note(o.name, cores, ratio(share))
+		b.report.Note(o.name, delay, seconds(at))
+		b.report.Note(o.name, cores, ratio(share))
 	}
-	b.report.note(o.name, "put-to-subscriber latency, p50 / p99.9 / max",
-		fmt.Sprintf("%s / %s / %s", took(o.waits.at(0.5)), took(o.waits.at(0.999)), took(o.waits.at(1))))
+	b.report.Note(o.name, "put-to-subscriber latency, p50 / p99.9 / max",
+		fmt.Sprintf("%s / %s / %s", took(o.waits.At(0.5)), took(o.waits.At(0.999)), took(o.waits.At(1))))
 	sent := float64(o.bytes.Load()) / 1e9
-	b.report.note(o.name, fmt.Sprintf("CPU time per GB sent, node / plain socket writes of %d bytes", size),
+	b.report.Note(o.name, fmt.Sprintf("CPU time per GB sent, node / plain socket writes of %d bytes", size),
 		seconds(o.spent.Seconds()/sent)+" / "+seconds(floor.Seconds()))
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 )
 
 const (
@@ -34,7 +36,7 @@ func runFloor(ctx context.Context, b *bench) (err error) {
 	var seed [32]byte
 	_, _ = rand.NewChaCha8(seed).Read(entry)
 	entries := int(b.bytes(floorBytes)) / floorEntry / floorCopies
-	before, err := timeOf(os.Getpid())
+	before, err := host.TimeOf(os.Getpid())
 	if err != nil {
 		return err
 	}
@@ -47,10 +49,10 @@ func runFloor(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	took := time.Since(begun)
-	after, err := timeOf(os.Getpid())
+	after, err := host.TimeOf(os.Getpid())
 	gigabytes := float64(entries*floorCopies*floorEntry) / 1e9
-	b.report.note("floor", "baseline throughput: send, write, fsync and rewrite three copies", megabytesPerSecond(gigabytes*1e9/took.Seconds()))
-	b.report.note("floor", "baseline CPU time per GB", seconds((after-before).Seconds()/gigabytes))
+	b.report.Note("floor", "baseline throughput: send, write, fsync and rewrite three copies", megabytesPerSecond(gigabytes*1e9/took.Seconds()))
+	b.report.Note("floor", "baseline CPU time per GB", seconds((after-before).Seconds()/gigabytes))
 	return err
 }
 
@@ -120,7 +122,7 @@ func replicate(l net.Listener, name string, size, entries int) (err error) {
 		if _, err := log.Write(buf); err != nil {
 			return err
 		}
-		if err := datasync(log); err != nil {
+		if err := host.Datasync(log); err != nil {
 			return err
 		}
 		if _, err := table.Write(buf); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -21,11 +22,11 @@ var recordSizes = []struct {
 
 // runSizes puts ever larger records, in batches of about as many bytes.
 func runSizes(ctx context.Context, b *bench) error {
-	g := &growth{scenario: "sizes", what: "record size", columns: []column{
-		{name: "CPU seconds per million records", text: plain},
-		{name: "CPU seconds per GB", text: plain, plot: true},
-		{name: "records/s", text: grouped},
-		{name: "MB/s", text: plain, plot: true},
+	g := &results.Growth{Scenario: "sizes", What: "record size", Columns: []results.Column{
+		{Name: "CPU seconds per million records", Text: results.Plain},
+		{Name: "CPU seconds per GB", Text: results.Plain, Plot: true},
+		{Name: "records/s", Text: grouped},
+		{Name: "MB/s", Text: results.Plain, Plot: true},
 	}}
 	for _, size := range recordSizes {
 		name := fmt.Sprintf("sizes-%d", size.bytes)
@@ -35,9 +36,9 @@ func runSizes(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		g.add(size.name, perMillion(spent, put.records), perMillion(spent, put.bytes)*1000, put.rate(), float64(put.bytes)/1e6/put.took.Seconds())
+		g.Add(size.name, perMillion(spent, put.records), perMillion(spent, put.bytes)*1000, put.rate(), float64(put.bytes)/1e6/put.took.Seconds())
 	}
-	b.report.growths = append(b.report.growths, g)
+	b.report.Growths = append(b.report.Growths, g)
 	return nil
 }
 
@@ -96,11 +97,11 @@ const consumerRate = 102.4
 
 // runConsumers has ever more subscribers read one shard, each over a connection of its own.
 func runConsumers(ctx context.Context, b *bench) error {
-	g := &growth{scenario: "consumers", what: "subscribers", columns: []column{
-		{name: "CPU cores used by the node", text: plain, plot: true},
-		{name: "CPU seconds per million records sent", text: plain},
-		{name: "records sent/s", text: grouped},
-		{name: "p99 put-to-subscriber latency, ms", text: plain},
+	g := &results.Growth{Scenario: "consumers", What: "subscribers", Columns: []results.Column{
+		{Name: "CPU cores used by the node", Text: results.Plain, Plot: true},
+		{Name: "CPU seconds per million records sent", Text: results.Plain},
+		{Name: "records sent/s", Text: grouped},
+		{Name: "p99 put-to-subscriber latency, ms", Text: results.Plain},
 	}}
 	for _, count := range []int{1, 10, 100, 1000} {
 		o, err := b.fanOut(ctx, fmt.Sprintf("consumers-%d", count), count, consumerRate, growthSeconds)
@@ -108,9 +109,9 @@ func runConsumers(ctx context.Context, b *bench) error {
 			return err
 		}
 		sent := o.records.Load()
-		g.add(grouped(float64(count)), o.spent.Seconds()/o.took.Seconds(), perMillion(o.spent, sent),
-			float64(sent)/o.took.Seconds(), o.waits.at(0.99).Seconds()*1000)
+		g.Add(grouped(float64(count)), o.spent.Seconds()/o.took.Seconds(), perMillion(o.spent, sent),
+			float64(sent)/o.took.Seconds(), o.waits.At(0.99).Seconds()*1000)
 	}
-	b.report.growths = append(b.report.growths, g)
+	b.report.Growths = append(b.report.Growths, g)
 	return nil
 }

@@ -46,7 +46,7 @@ func runSaturation(ctx context.Context, b *bench) error {
 			elections += term - before[group]
 		}
 		what := fmt.Sprintf("leader elections while %d callers saturate the cluster, %s", callers, size(put))
-		b.report.atMost("saturation", what, 0, float64(elections), func(v float64) string { return fmt.Sprintf("%.0f", v) })
+		b.report.AtMost("saturation", what, 0, float64(elections), func(v float64) string { return fmt.Sprintf("%.0f", v) })
 		return nil
 	})
 	return errors.Join(err, b.remove("saturation"))

@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 )
 
 const (
@@ -71,7 +74,7 @@ func runScaling(ctx context.Context, b *bench) error {
 				found[first].rates = append(found[first].rates, one.put.rate())
 				found[s].rates = append(found[s].rates, other.put.rate())
 				b.sayf("  %s: %s CPU s per million records, %.3f times the %s s of %s; %.3f times including idle heartbeats",
-					s, plain(other.cost()), other.cost()/one.cost(), plain(one.cost()), first, other.grossCost()/one.grossCost())
+					s, results.Plain(other.cost()), other.cost()/one.cost(), results.Plain(one.cost()), first, other.grossCost()/one.grossCost())
 			}
 			found[s].ratios = append(found[s].ratios, mean(ratios))
 		}
@@ -91,25 +94,25 @@ func (b *bench) flat(with, what string, sizes []int, unit float64, of func(size 
 	if len(sizes) < 2 {
 		return
 	}
-	g := &growth{scenario: "scaling, " + with, what: what, columns: []column{
-		{name: "CPU seconds per million records", text: plain, plot: true},
-		{name: "ratio to the first row", text: fine},
-		{name: "min ratio", text: fine},
-		{name: "max ratio", text: fine},
-		{name: "records/s", text: grouped},
+	g := &results.Growth{Scenario: "scaling, " + with, What: what, Columns: []results.Column{
+		{Name: "CPU seconds per million records", Text: results.Plain, Plot: true},
+		{Name: "ratio to the first row", Text: fine},
+		{Name: "min ratio", Text: fine},
+		{Name: "max ratio", Text: fine},
+		{Name: "records/s", Text: grouped},
 	}}
 	for _, size := range sizes {
 		c := of(size)
-		g.add(grouped(float64(size)), unit*mean(c.ratios), mean(c.ratios), slices.Min(c.ratios), slices.Max(c.ratios), mean(c.rates))
+		g.Add(grouped(float64(size)), unit*mean(c.ratios), mean(c.ratios), slices.Min(c.ratios), slices.Max(c.ratios), mean(c.rates))
 	}
-	b.report.growths = append(b.report.growths, g)
-	costs := g.columns[0].values
+	b.report.Growths = append(b.report.Growths, g)
+	costs := g.Columns[0].Values
 	figure := fmt.Sprintf("CPU seconds per million records, %s: ratio of max to min as the number of %s varies", with, what)
 	if b.scale < 1 { // see groupRecords
-		b.report.note("scaling", figure+" (unreliable with -scale below 1)", fine(slices.Max(costs)/slices.Min(costs)))
+		b.report.Note("scaling", figure+" (unreliable with -scale below 1)", fine(slices.Max(costs)/slices.Min(costs)))
 		return
 	}
-	b.report.atMost("scaling", figure, goalFlat, slices.Max(costs)/slices.Min(costs), fine)
+	b.report.AtMost("scaling", figure, goalFlat, slices.Max(costs)/slices.Min(costs), fine)
 }
 
 func fine(ratio float64) string { return fmt.Sprintf("%.3f", ratio) }
@@ -135,7 +138,7 @@ func runIdle(ctx context.Context, b *bench) error {
 			return err
 		}
 		all := append([]*node{n}, n.others...)
-		if err := pause(ctx, 5*time.Second); err != nil {
+		if err := host.Pause(ctx, 5*time.Second); err != nil {
 			return err
 		}
 		before := make([]time.Duration, len(all))
@@ -145,7 +148,7 @@ func runIdle(ctx context.Context, b *bench) error {
 			}
 		}
 		span := max(b.seconds(idleSeconds), 5*time.Second)
-		if err := pause(ctx, span); err != nil {
+		if err := host.Pause(ctx, span); err != nil {
 			return err
 		}
 		var cpu, memory float64
@@ -155,11 +158,11 @@ func runIdle(ctx context.Context, b *bench) error {
 				return err
 			}
 			cpu = max(cpu, 100*(after-before[i]).Seconds()/span.Seconds())
-			memory = max(memory, float64(one.memory.now()))
+			memory = max(memory, float64(one.memory.Now()))
 		}
 		percent := func(v float64) string { return fmt.Sprintf("%.1f %%", v) }
-		b.report.below("idle", "CPU use of the busiest node, 1,000 idle shards, share of one core", goalIdleCPU, cpu, percent)
-		b.report.below("idle", "resident memory of the largest node", goalIdleMemory, memory, mebibytes)
+		b.report.Below("idle", "CPU use of the busiest node, 1,000 idle shards, share of one core", goalIdleCPU, cpu, percent)
+		b.report.Below("idle", "resident memory of the largest node", goalIdleMemory, memory, mebibytes)
 		return nil
 	})
 	return errors.Join(err, b.remove("idle"))

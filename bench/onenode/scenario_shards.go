@@ -34,7 +34,7 @@ func runShards(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		b.report.below("shards1000", "time to create a stream of 1,000 shards", goalCreate, created.Seconds(), seconds)
+		b.report.Below("shards1000", "time to create a stream of 1,000 shards", goalCreate, created.Seconds(), seconds)
 		put, err := b.loadShards(ctx, n, c)
 		if err != nil {
 			return err
@@ -57,7 +57,7 @@ func (b *bench) loadShards(ctx context.Context, n *node, c *client.Client) (writ
 	if err != nil {
 		return total, err
 	}
-	b.report.note("shards1000", "records/s over 1,000 shards, batches of 500", perSecond(total.rate()))
+	b.report.Note("shards1000", "records/s over 1,000 shards, batches of 500", perSecond(total.rate()))
 	if err := b.amplification(ctx, n, "shards1000", total); err != nil {
 		return total, err
 	}
@@ -102,7 +102,7 @@ func (b *bench) loadMore(ctx context.Context, n *node, what string, total *writt
 		return err
 	}
 	total.add(part)
-	b.report.note("shards1000", "records/s, "+what, perSecond(part.rate()))
+	b.report.Note("shards1000", "records/s, "+what, perSecond(part.rate()))
 	b.phase(n, what)
 	return nil
 }
@@ -114,13 +114,13 @@ func (b *bench) readShards(ctx context.Context, n *node, c *client.Client, put w
 	if err != nil {
 		return err
 	}
-	b.report.note("shards1000", "replay with 1,000 concurrent readers", megabytesPerSecond(float64(read.bytes)/read.took.Seconds()))
+	b.report.Note("shards1000", "replay with 1,000 concurrent readers", megabytesPerSecond(float64(read.bytes)/read.took.Seconds()))
 	b.phase(n, "1,000 readers from the start")
 	polled, err := poll(ctx, c, callers, b.seconds(fullSeconds/4))
 	if err != nil {
 		return err
 	}
-	b.report.note("shards1000", "replay with 256 polling readers", megabytesPerSecond(float64(polled.bytes)/polled.took.Seconds()))
+	b.report.Note("shards1000", "replay with 256 polling readers", megabytesPerSecond(float64(polled.bytes)/polled.took.Seconds()))
 	b.phase(n, "256 pollers")
 	return nil
 }
@@ -159,7 +159,7 @@ func poll(ctx context.Context, c *client.Client, callers int, d time.Duration) (
 
 // phase notes the memory since the phase before.
 func (b *bench) phase(n *node, what string) {
-	b.report.note("shards1000", "resident memory: "+what, mebibytes(float64(n.memory.phase())))
+	b.report.Note("shards1000", "resident memory: "+what, mebibytes(float64(n.memory.Phase())))
 }
 
 // tailers read what comes, each shard by its own subscription.

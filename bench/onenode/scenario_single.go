@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 )
 
 const (
@@ -23,8 +25,8 @@ func runSingle256(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		b.report.atLeast("single256", fmt.Sprintf("records/s, single puts of 1 KiB, 256 callers, %s", size(put)), b.goal(goalSingle256, goalSingle256Cluster), put.rate(), perSecond)
-		b.report.note("single256", "put latency, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
+		b.report.AtLeast("single256", fmt.Sprintf("records/s, single puts of 1 KiB, 256 callers, %s", size(put)), b.goal(goalSingle256, goalSingle256Cluster), put.rate(), perSecond)
+		b.report.Note("single256", "put latency, p50 / p99", took(waits.At(0.5))+" / "+took(waits.At(0.99)))
 		if err := b.amplification(ctx, n, "single256", put); err != nil {
 			return err
 		}
@@ -42,14 +44,14 @@ func runSingle1(ctx context.Context, b *bench) error {
 			return err
 		}
 		what := fmt.Sprintf("put latency, one caller, 1 KiB, median of %s puts", grouped(float64(put.records)))
-		b.report.below("single1", what, b.goal(goalSingle1.Seconds(), goalSingle1Cluster.Seconds()), waits.at(0.5).Seconds(), seconds)
-		b.report.note("single1", "put latency, p99", took(waits.at(0.99)))
+		b.report.Below("single1", what, b.goal(goalSingle1.Seconds(), goalSingle1Cluster.Seconds()), waits.At(0.5).Seconds(), seconds)
+		b.report.Note("single1", "put latency, p99", took(waits.At(0.99)))
 		return nil
 	})
 	return errors.Join(err, b.remove("single1"))
 }
 
-func (b *bench) single(ctx context.Context, n *node, name string, callers int, bytes int64) (written, *delays, error) {
+func (b *bench) single(ctx context.Context, n *node, name string, callers int, bytes int64) (written, *results.Delays, error) {
 	c, err := n.connect(connections)
 	if err != nil {
 		return written{}, nil, err
@@ -95,8 +97,8 @@ func runLarge(ctx context.Context, b *bench) error {
 			return err
 		}
 		rate := float64(put.bytes) / put.took.Seconds()
-		b.report.atLeast("large", fmt.Sprintf("64 KiB records, %d callers, %s", largeWorkers, size(put)), goalLarge, rate, megabytesPerSecond)
-		b.report.note("large", "put latency, p50 / p99", took(waits.at(0.5))+" / "+took(waits.at(0.99)))
+		b.report.AtLeast("large", fmt.Sprintf("64 KiB records, %d callers, %s", largeWorkers, size(put)), goalLarge, rate, megabytesPerSecond)
+		b.report.Note("large", "put latency, p50 / p99", took(waits.At(0.5))+" / "+took(waits.At(0.99)))
 		return nil
 	})
 	return errors.Join(err, b.remove("large"))

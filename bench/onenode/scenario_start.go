@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 )
 
 const (
@@ -27,21 +29,21 @@ func runStart(ctx context.Context, b *bench) (err error) {
 	if err != nil {
 		return err
 	}
-	b.report.below("start", "startup time of an empty node", 1, n.ready.Seconds(), seconds)
+	b.report.Below("start", "startup time of an empty node", 1, n.ready.Seconds(), seconds)
 	put, err := b.fillBlank(ctx, n)
 	if err = errors.Join(err, n.kill()); err != nil {
 		return err
 	}
 	for _, after := range []string{"kill -9", "a clean stop"} {
-		if err := evict(b.dataDir("start")); err != nil {
+		if err := host.Evict(b.dataDir("start")); err != nil {
 			return err
 		}
 		err := b.with(ctx, "start", func(n *node) error {
 			what := fmt.Sprintf("startup time with %s after %s, cold cache", gigabytes(put.bytes), after)
-			b.report.below("start", what, goalFullStart.Seconds(), n.ready.Seconds(), seconds)
+			b.report.Below("start", what, goalFullStart.Seconds(), n.ready.Seconds(), seconds)
 			first, err := readFirsts(ctx, n) // a start that serves nothing is none
 			if err == nil {
-				b.report.note("start", "first record of a cold shard, median / max", took(first.at(0.5))+" / "+took(first.at(1)))
+				b.report.Note("start", "first record of a cold shard, median / max", took(first.At(0.5))+" / "+took(first.At(1)))
 			}
 			return err
 		})

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -26,7 +27,7 @@ func runStreams(ctx context.Context, b *bench) error {
 	}
 	best, worst := time.Duration(1<<62), time.Duration(0)
 	for range starts {
-		if err := evict(b.dataDir("streams1000")); err != nil {
+		if err := host.Evict(b.dataDir("streams1000")); err != nil {
 			return err
 		}
 		err := b.with(ctx, "streams1000", func(n *node) error {
@@ -37,13 +38,13 @@ func runStreams(ctx context.Context, b *bench) error {
 			return errors.Join(err, b.remove("streams1000"))
 		}
 	}
-	b.report.below("streams1000", "startup time with 1,000 streams of 1 shard, worst of 3", goalStart.Seconds(), worst.Seconds(), seconds)
-	b.report.note("streams1000", "startup time, best of 3", took(best))
+	b.report.Below("streams1000", "startup time with 1,000 streams of 1 shard, worst of 3", goalStart.Seconds(), worst.Seconds(), seconds)
+	b.report.Note("streams1000", "startup time, best of 3", took(best))
 	killed, err := b.startAfterKill(ctx, "streams1000")
 	if err != nil {
 		return errors.Join(err, b.remove("streams1000"))
 	}
-	b.report.note("streams1000", "startup time after kill -9", took(killed))
+	b.report.Note("streams1000", "startup time after kill -9", took(killed))
 	return b.remove("streams1000")
 }
 
@@ -70,7 +71,7 @@ func (b *bench) makeStreams(ctx context.Context, n *node) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	b.report.note("streams1000", "time to create 1,000 streams and put 10 records into each", took(time.Since(begun)))
+	b.report.Note("streams1000", "time to create 1,000 streams and put 10 records into each", took(time.Since(begun)))
 	return nil
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/onenode/internal/results"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -90,7 +92,7 @@ func (t *tailing) run(ctx context.Context, b *bench, n *node, c, reader *client.
 	}
 	late := time.Now().Add(30 * time.Second)
 	for t.count.Load() < put.records && time.Now().Before(late) && err == nil {
-		err = pause(ctx, 10*time.Millisecond)
+		err = host.Pause(ctx, 10*time.Millisecond)
 	}
 	stop()
 	if errReaders := readers.Wait(); ctx.Err() == nil && errReaders != nil && !errors.Is(errReaders, context.Canceled) {
@@ -120,17 +122,17 @@ func (t *tailing) receive(b *client.Batch) error {
 // figures tells the delays. A subscriber may have a record before the producer
 // has the acknowledgement: then there is no delay.
 func (t *tailing) figures(b *bench, put written) {
-	var afterAck, afterPut delays
+	var afterAck, afterPut results.Delays
 	for id := range min(put.records, int64(len(t.received))) {
 		batch := id / batchRecords
-		afterAck.add(time.Duration(max(0, t.received[id]-t.acked[batch])))
-		afterPut.add(time.Duration(t.received[id] - t.put[batch]))
+		afterAck.Add(time.Duration(max(0, t.received[id]-t.acked[batch])))
+		afterPut.Add(time.Duration(t.received[id] - t.put[batch]))
 	}
 	what := fmt.Sprintf("acknowledgement-to-subscriber latency, p99, at %s", perSecond(put.rate()))
-	b.report.below("tail", what, goalTail.Seconds(), afterAck.at(0.99).Seconds(), seconds)
-	b.report.note("tail", "acknowledgement-to-subscriber latency, p50 / p99.9 / max", fmt.Sprintf("%s / %s / %s", took(afterAck.at(0.5)), took(afterAck.at(0.999)), took(afterAck.at(1))))
-	b.report.note("tail", "put-to-subscriber latency, p50 / p99", took(afterPut.at(0.5))+" / "+took(afterPut.at(0.99)))
+	b.report.Below("tail", what, goalTail.Seconds(), afterAck.At(0.99).Seconds(), seconds)
+	b.report.Note("tail", "acknowledgement-to-subscriber latency, p50 / p99.9 / max", fmt.Sprintf("%s / %s / %s", took(afterAck.At(0.5)), took(afterAck.At(0.999)), took(afterAck.At(1))))
+	b.report.Note("tail", "put-to-subscriber latency, p50 / p99", took(afterPut.At(0.5))+" / "+took(afterPut.At(0.99)))
 	if share := put.rate() / t.rate; math.Abs(share-1) > 0.05 {
-		b.report.note("tail", "fraction of the target rate achieved", ratio(share))
+		b.report.Note("tail", "fraction of the target rate achieved", ratio(share))
 	}
 }

@@ -23,19 +23,7 @@ func (s *Service) Create(ctx context.Context, name string, shards int) error {
 func (s *Service) active(ctx context.Context, operation, description, status string, which func(writer)) error {
 	for {
 		is := ""
-		err := s.ask(ctx, operation, which, func(r reader, name string) {
-			if name != description {
-				r.skip()
-				return
-			}
-			r.each(func(name string) {
-				if name == status {
-					is = r.text()
-					return
-				}
-				r.skip()
-			})
-		})
+		err := s.ask(ctx, operation, which, textIn(description, status, &is))
 		if err != nil && !stream.CodeOf(err).Retryable() {
 			return err
 		}

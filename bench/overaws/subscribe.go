@@ -16,20 +16,7 @@ import (
 
 // Subscriber registers a consumer, which reads a stream by SubscribeToShard. leave takes it away.
 func (s *Service) Subscriber(ctx context.Context, name string, number int) (r load.Reader, leave func(context.Context) error, err error) {
-	arn := ""
-	err = s.ask(ctx, "DescribeStreamSummary", func(w writer) { field(w, "StreamName", name) }, func(r reader, member string) {
-		if member != "StreamDescriptionSummary" {
-			r.skip()
-			return
-		}
-		r.each(func(name string) {
-			if name == "StreamARN" {
-				arn = r.text()
-				return
-			}
-			r.skip()
-		})
-	})
+	arn, err := s.streamARN(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -53,7 +53,7 @@ func services(t *testing.T) map[string]scenario.Service {
 // Every load, over every protocol, on a real node.
 func TestOnANode(t *testing.T) {
 	for protocol, service := range services(t) {
-		for _, name := range []string{"produce", "consume", "fanout", "mixed", "verify", "soak"} {
+		for _, name := range []string{"produce", "consume", "fanout", "mixed", "queue", "verify", "soak"} {
 			t.Run(name+" "+protocol, func(t *testing.T) { runOn(t, name, service) })
 		}
 	}
@@ -115,7 +115,7 @@ func runOn(t *testing.T, name string, service scenario.Service) {
 	defer cancel()
 	r := runUntilBusy(ctx, t, name, scenario.Config{
 		Service: service, Shards: 2, Callers: 4, Batch: batch, Pace: load.Pace{Rate: 200}, Duration: 100 * time.Millisecond,
-		Keys: keys, Sizes: load.Fixed(300), Readers: 2, Push: name == "fanout", Idle: 20 * time.Millisecond, Fill: 50_000,
+		Keys: keys, Sizes: load.Fixed(300), Readers: 2, ReceiveBatch: 10, Push: name == "fanout", Idle: 20 * time.Millisecond, Fill: 50_000,
 	})
 	if r.Put != nil && (r.Put.Records == 0 || len(r.Put.Errors) > 0 || r.Put.Latency.Count() == 0) {
 		t.Errorf("put: %d records, errors %v", r.Put.Records, r.Put.Errors)

@@ -62,10 +62,12 @@ type Config struct {
 	Keys     load.Keys
 	Sizes    load.Sizes
 
-	Readers int           // of each shard
+	Readers int           // of each shard, or of the queue
 	Push    bool          // they subscribe
 	Idle    time.Duration // how long they rest when there is nothing new, if they ask
 	Fill    int64         // bytes that are put first into a stream of its own that is only read
+
+	ReceiveBatch int // the most records in one receive from a queue
 
 	Setup []figures.Setting // for the report
 }
@@ -93,6 +95,7 @@ var scenarios = map[string]func(*Run, context.Context) error{
 	"consume": (*Run).consume,
 	"fanout":  (*Run).together,
 	"mixed":   (*Run).together,
+	"queue":   (*Run).queue,
 	"verify":  (*Run).verify,
 	"soak":    (*Run).soak,
 }
@@ -107,6 +110,9 @@ func New(name string, cfg Config) (*Run, error) {
 	}
 	if _, can := cfg.Service.(Producing); cfg.Producer != nil && (!can || name != "produce" || cfg.Batch != 1) {
 		return nil, errors.New("--producer requires bench produce with --protocol grpc, and cannot be combined with --batch")
+	}
+	if _, can := cfg.Service.(Queuing); name == "queue" && (!can || cfg.Readers < 1 || cfg.ReceiveBatch < 1) {
+		return nil, errors.New("the queue scenario requires a service with queues, at least one reader, and a ReceiveBatch of at least 1")
 	}
 	if name == "soak" && cfg.Stream != "" {
 		return nil, errors.New("soak creates a new stream for each round and does not accept --stream; use verify for an existing stream")

@@ -25,7 +25,7 @@ const (
 )
 
 // Config is what a Coalescer needs. Zero numbers stand for the defaults;
-// Clock, Version2, Version3, Writable, Observe and Logger may be nil.
+// Clock, Version2, Version5, Writable, Observe and Logger may be nil.
 type Config struct {
 	Group   Group
 	Machine *shardlog.Machine
@@ -36,7 +36,8 @@ type Config struct {
 	InFlight   int   // entries proposed and not yet answered; at most 2
 	Packing    Packing
 	Version2   func() bool // tells whether all replicas know the formats of version 2, packs and whole purges; nil: they do not
-	Version3   func() bool // the same of dense packs
+	Version3   func() bool // ignored: dense packs are no longer written
+	Version5   func() bool // like Version2, for the layout with one pack per entry and stream
 
 	// Agrees tells whether the clock may be used to lead: whether it is right, as
 	// others see it. nil: it is.
@@ -91,12 +92,10 @@ type Coalescer struct {
 	term     uint64
 	tip      shardlog.Tip
 	filler   filler
-	placedMs int64 // stamp of the last entry of records
 	takers   takers
-	floor    int64 // the latest arrival floor of all shards that have taken records
-	crowds   map[stream.StreamID]crowd
+	floor    int64   // the latest arrival floor of all shards that have taken records
+	legacy   *legacy // nil from format version 5 on
 	packer   stream.Packer
-	dense    stream.DensePacker
 	rows     []row // of the entry, used again
 	key      []byte
 	scratch  []stream.Record
@@ -137,7 +136,7 @@ func New(cfg Config) *Coalescer {
 		once:   map[onceID]struct{}{},
 
 		takers: takers{},
-		crowds: map[stream.StreamID]crowd{},
+		legacy: &legacy{crowds: map[stream.StreamID]crowd{}},
 	}
 	c.done.Add(2)
 	go c.run(ctx)

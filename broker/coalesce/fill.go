@@ -4,7 +4,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -68,14 +67,21 @@ type filler struct {
 	spare   [][]piece // under the lock
 }
 
-// overhead is what an entry holds beside the records of a block: its key and lengths or its share of
-// those of a pack, and what sealing adds. Where that is a good part, to reckon with too much would make
-// more entries.
+// rowOverhead is an upper bound for what a row adds to an entry: its key, two lengths and a pack's trailer.
+const rowOverhead = 64
+
+// overhead estimates what a new block adds to an entry besides its records. With small records an
+// overestimate would cost additional entries, so a row is counted only where the stream changes.
 func (c *Coalescer) overhead(b *Batch, class uint8) int {
-	if b.Seal == nil && shardlog.Packed(class) != class && c.crowds[b.Shard.Stream].untilMs > c.placedMs {
-		return stream.BlockOverhead + stream.PackBlockOverhead + 4
+	size, blocks := stream.BlockOverhead+stream.PackBlockOverhead, c.filler.blocks
+	if b.Seal != nil {
+		size += stream.SealOverhead
 	}
-	return stream.BlockOverhead + stream.SealOverhead + 64
+	sharesRow := len(blocks) > 0 && blocks[len(blocks)-1].shard.Stream == b.Shard.Stream && blocks[len(blocks)-1].class == class
+	if !sharesRow || c.legacy != nil && !c.legacy.expectsPack(b.Shard.Stream, class) {
+		size += rowOverhead
+	}
+	return size
 }
 
 // fill takes records off the queue until the entry is full. Under the lock. It
@@ -83,6 +89,7 @@ func (c *Coalescer) overhead(b *Batch, class uint8) int {
 func (c *Coalescer) fill() *flight {
 	fl := &c.filler
 	fl.begin()
+	c.chooseLayout()
 	for {
 		k := c.queue.peek()
 		if k == nil || k.command != nil {

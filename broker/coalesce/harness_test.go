@@ -245,6 +245,9 @@ func bubble(t *testing.T, cfg Config, f func(r *rig)) {
 		g := newGroup(t)
 		defer g.close()
 		cfg.Group, cfg.Machine = g, g.machine
+		if cfg.Version2 == nil && cfg.Version5 == nil {
+			cfg.Version2, cfg.Version5 = always, always
+		}
 		if cfg.Clock == nil {
 			cfg.Clock = NewClock(bubbleSource())
 		}
@@ -254,6 +257,8 @@ func bubble(t *testing.T, cfg Config, f func(r *rig)) {
 		f(r)
 	})
 }
+
+func always() bool { return true }
 
 // end closes the coalescer, which then must have forgotten every call.
 func (r *rig) end() {

@@ -1,10 +1,10 @@
 package coalesce
 
 import (
-	"slices"
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -25,12 +25,13 @@ func (r *rig) rowsFor(sizes ...int) (packs, alone int) {
 	}
 	r.check("a", shards, results)
 	for _, row := range r.log()[0].rows {
-		if k, _ := key.ParseBlock(row.Key); !k.IsPack() {
+		k, _ := key.ParseBlock(row.Key)
+		if !k.IsPack() {
 			alone++
 			continue
 		}
 		packs++
-		if p, _ := stream.ParsePack(row.Value); p.Len() > 1 && p.Size() > packBytes {
+		if p, _ := stream.ParsePack(row.Value); k.Class == shardlog.Packed(shardlog.ClassDay) && p.Len() > 1 && p.Size() > packBytes {
 			r.Errorf("a pack of %d blocks has %d bytes", p.Len(), p.Size())
 		}
 	}
@@ -61,41 +62,21 @@ func TestWhenBlocksArePacked(t *testing.T) {
 	})
 }
 
-func TestWhichPacksAreDense(t *testing.T) {
-	plain := func(size int) block { return block{packed: true, size: size} }
-	sealed := plain(100)
-	sealed.seal = &stream.Seal{}
-	for name, c := range map[string]struct {
-		blocks []block
-		want   row
-	}{
-		"one":            {[]block{plain(100)}, row{1, 124, false}},
-		"two":            {[]block{plain(100), plain(100)}, row{2, 172, true}},
-		"large ones":     {[]block{plain(5000), plain(5000)}, row{2, 10_036, false}},
-		"one is sealed":  {[]block{plain(100), sealed, plain(100)}, row{3, 348, false}},
-		"before a large": {[]block{plain(100), plain(100), plain(packBytes)}, row{2, 172, true}},
-		"too many":       {slices.Repeat([]block{plain(1028)}, 20), row{16, 16_028, true}},
-	} {
-		if got := firstRow(c.blocks, true); got != c.want {
-			t.Errorf("%s: %+v", name, got)
+func TestLayoutChangesOnceAtVersion5(t *testing.T) {
+	finalized := false
+	bubble(t, Config{Version5: func() bool { return finalized }}, func(r *rig) {
+		if packs, alone := r.rowsFor(20, 20); packs != 0 || alone != 2 {
+			r.Errorf("before version 5: %d packs and %d other rows", packs, alone)
 		}
-	}
-}
-
-func TestPacksAreDenseFromVersion3On(t *testing.T) {
-	version3 := false
-	cfg := Config{Packing: Packing{Many: 1, Enough: 1}, Version2: func() bool { return true }, Version3: func() bool { return version3 }}
-	bubble(t, cfg, func(r *rig) {
-		for _, want := range []byte{1, 2} {
-			results, err := r.c.Append(r.Context(), []Batch{batch(2, "a", 2, 20), batch(0, "a", 1, 20)})
-			if err != nil {
-				r.Fatal(err)
+		finalized = true
+		for _, sizes := range [][]int{{20}, {20, 20}, {20, 4 * packBytes, 20}} {
+			if packs, alone := r.rowsFor(sizes...); packs != 1 || alone != 0 {
+				r.Errorf("blocks of %v bytes: %d packs and %d other rows", sizes, packs, alone)
 			}
-			r.check("a", []uint32{2, 0}, results)
-			if rows := r.log()[0].rows; len(rows) != 1 || rows[0].Value[len(rows[0].Value)-8] != want {
-				r.Errorf("want one pack of version %d: %x", want, rows)
-			}
-			version3 = true
+		}
+		successor := Coalescer{legacy: &legacy{}, tip: r.c.cfg.Machine.Tip()}
+		if successor.chooseLayout(); successor.legacy != nil {
+			r.Error("a leader with outdated metadata returns to the old layouts")
 		}
 	})
 }

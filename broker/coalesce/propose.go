@@ -37,10 +37,10 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	c.place(f, blocks)
 	at := shardlog.Stamp{Term: c.term, Ms: f.stamp}
 	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f, blocks)})
-	size, dense := len(command), c.cfg.Version3 != nil && c.cfg.Version3()
+	size := len(command)
 	c.rows = c.rows[:0]
 	for rest := blocks; len(rest) > 0; {
-		r := firstRow(rest, dense)
+		r := c.firstRow(rest)
 		c.rows, size, rest = append(c.rows, r), size+keySize+r.bytes, rest[r.blocks:]
 	}
 	entry := raftlog.NewEntryBuilder(raftlog.EntrySize(len(c.rows), size))
@@ -59,13 +59,6 @@ func (c *Coalescer) proposeAppend(f *flight) {
 func (c *Coalescer) appendRow(dst []byte, f *flight, left []block, r row) []byte {
 	if !left[0].packed {
 		return c.appendBlock(dst, f, &left[0])
-	}
-	if r.dense {
-		for i := range r.blocks {
-			f.fetch(left[i+1:])
-			dst = c.dense.Append(dst, left[i].shard.Index, c.recordsOf(f, &left[i]))
-		}
-		return c.dense.Finish(dst, left[0].first, f.stamp)
 	}
 	for i := range r.blocks {
 		f.fetch(left[i+1:])

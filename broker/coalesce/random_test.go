@@ -163,7 +163,9 @@ func (x *random) verify() {
 func TestWhateverHappensWhatIsAcknowledgedIsStored(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			bubble(t, Config{EntryBytes: 1000, QueueBytes: 20_000, Packing: Packing{Many: 2, Enough: 10}, Version2: func() bool { return seed%2 == 1 }, Version3: func() bool { return seed%4 == 1 }}, func(r *rig) {
+			var entries uint64 // the cluster is finalized at once, in mid-run or never
+			finalized := func() bool { entries++; return entries > []uint64{0, seed / 3, 1000}[seed%3] }
+			bubble(t, Config{EntryBytes: 1000, QueueBytes: 20_000, Packing: Packing{Many: 2, Enough: 10}, Version2: func() bool { return seed%2 == 1 }, Version5: finalized}, func(r *rig) {
 				x := &random{rig: r, rnd: rand.New(rand.NewPCG(seed, 1)), term: 1}
 				for range 150 {
 					x.step()

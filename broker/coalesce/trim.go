@@ -281,10 +281,10 @@ func (t *Trimmer) expired(nowMs int64) ([]shardlog.SegmentID, error) {
 		if !ok {
 			continue // not yet
 		}
-		if id != tip.Current[id.Class].SegmentID {
+		if id != tip.Segment(id.Class).SegmentID {
 			known[id] = x
 		}
-		if x.ms < nowMs || t.crowded && id.Class == shardlog.ClassRead {
+		if x.ms < nowMs || t.crowded && shardlog.Retention(id.Class) == shardlog.ClassRead {
 			out = append(out, id)
 		}
 	}
@@ -316,12 +316,15 @@ func (t *Trimmer) read(nowMs int64) (out []shardlog.SegmentID, err error) {
 	t.replicated(nowMs)
 	before := max(t.everywhereMs, nowMs-leastRetentionMs)
 	m, readers := t.cfg.Machine, t.cfg.Machine.Readers()
-	current := m.Tip().Current[shardlog.ClassRead].SegmentID
+	tip := m.Tip()
+	current := func(info shardlog.SegmentInfo) bool { return info.Segment == tip.Segment(info.Class).Segment }
 	all := slices.DeleteFunc(m.Segments(), func(info shardlog.SegmentInfo) bool {
-		return info.Class != shardlog.ClassRead || info.LastArrivalMs >= before ||
-			info.SegmentID == current && info.LastArrivalMs+segmentAgeMs[info.Class] >= nowMs
+		return shardlog.Retention(info.Class) != shardlog.ClassRead || info.LastArrivalMs >= before ||
+			current(info) && info.LastArrivalMs+segmentAgeMs[shardlog.ClassRead] >= nowMs
 	})
-	behind := slices.IndexFunc(all, func(info shardlog.SegmentInfo) bool { return info.Segment > t.asked.Segment })
+	behind := slices.IndexFunc(all, func(info shardlog.SegmentInfo) bool {
+		return info.Class > t.asked.Class || info.Class == t.asked.Class && info.Segment > t.asked.Segment
+	})
 	if behind > 0 {
 		all = append(all[behind:], all[:behind]...)
 	}
@@ -331,7 +334,7 @@ func (t *Trimmer) read(nowMs int64) (out []shardlog.SegmentID, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if whole || some && info.SegmentID != current {
+		if whole || some && !current(info) {
 			out = append(out, info.SegmentID)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 // trimRig is a rig with a trimmer whose passes the test makes, and a wall clock
 // that it may set.
 type trimRig struct {
+	finalized func() bool // Config.Version5
 	*rig
 	trimmer *Trimmer
 	ahead   time.Duration // of the wall
@@ -42,12 +43,16 @@ func (r *trimRig) sleep(d time.Duration) {
 // trimming runs f in a bubble. Every entry begins a segment.
 func trimming(t *testing.T, f func(r *trimRig)) {
 	t.Helper()
-	r := &trimRig{}
+	t.Run("old", func(t *testing.T) { trimmingWith(t, &trimRig{}, f) })
+	t.Run("indexed", func(t *testing.T) { trimmingWith(t, &trimRig{finalized: always}, f) })
+}
+
+func trimmingWith(t *testing.T, r *trimRig, f func(r *trimRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r.start = time.Now().Add(-time.Hour)
 		g := newGroup(t)
 		defer g.close()
-		r.rig = &rig{T: t, group: g, c: New(Config{Group: g, Machine: g.machine, Clock: NewClock(r.source())})}
+		r.rig = &rig{T: t, group: g, c: New(Config{Group: g, Machine: g.machine, Clock: NewClock(r.source()), Version2: always, Version5: r.finalized})}
 		r.open(0, 1, 2)
 		r.do(shardlog.Configure{SegmentBytes: 1})
 		r.newTrimmer(TrimConfig{})
@@ -73,7 +78,7 @@ func (r *trimRig) restart(d time.Duration, cfg TrimConfig) {
 		r.Fatal(err)
 	}
 	r.sleep(d)
-	r.c = New(Config{Group: r.group, Machine: r.machine, Clock: NewClock(r.source())})
+	r.c = New(Config{Group: r.group, Machine: r.machine, Clock: NewClock(r.source()), Version2: always, Version5: r.finalized})
 	r.newTrimmer(cfg)
 }
 
@@ -109,7 +114,7 @@ func (r *trimRig) put(i uint32) {
 // blocks counts the blocks of the group on disk.
 func (r *trimRig) blocks() (n int) {
 	r.Helper()
-	for class := range shardlog.ClassRead + 1 {
+	for class := range shardlog.Indexed(shardlog.ClassRead) + 1 {
 		lo, _ := key.SegmentBounds(1, class, 0)
 		hi, _ := key.SegmentBounds(1, class, 1<<60)
 		it, err := r.store.NewIter(lo, hi)

@@ -24,7 +24,7 @@ var releasedNumbers = map[byte]string{
 	36: "RegisterConsumer", 37: "DeregisterConsumer", 38: "SetCommitment", 39: "AddKey", 40: "ChangeKey",
 	41: "RenewDataKey", 42: "Rescale", 43: "Sealed", 44: "CreateDelivery", 45: "UpdateDelivery",
 	46: "MoveDelivery", 47: "TagDelivery", 48: "SetDocument", 49: "UpdateDelivery",
-	50: "AddGroups",
+	50: "AddGroups", 160: "SetQueue",
 }
 
 // lastOfVersion3 is the highest number that a binary of format version 3 can decode.
@@ -83,9 +83,10 @@ func TestCommandsBlockedByBackup(t *testing.T) {
 	t.Parallel()
 	want := []string{
 		"CreateStream", "DeleteStream", "SplitShard", "MergeShards", "UpdateShardCount", "SetRetention",
-		"Forget", "Grow", "SetEncryption", "RenewDataKey", "Rescale", "AddGroups",
+		"Forget", "Grow", "SetEncryption", "RenewDataKey", "Rescale", "AddGroups", "SetQueue",
 	}
 	w := singleNode(t)
+	w.must(&Finalize{Version: VersionJournal})
 	w.must(&Freeze{Token: [16]byte{1}, UntilMs: w.ms + 1000})
 	var got []string
 	for _, c := range samples() {

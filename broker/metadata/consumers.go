@@ -145,6 +145,18 @@ func (m *Machine) dropGone(s *Stream) {
 	}
 }
 
+// checkConsumerLimit returns an error if s has no room for another consumer or queue.
+func (m *Machine) checkConsumerLimit(s *Stream, l Limits) *stream.Error {
+	most := l.Consumers
+	if most > 0 && m.commitment.Holds(m.sys.timeMs) {
+		most = l.ConsumersCommitted
+	}
+	if most > 0 && len(s.Consumers(m.sys.timeMs))+int(s.settings.Queues) >= int(most) {
+		return m.cfg.Account.tooManyConsumers(s.Name, most)
+	}
+	return nil
+}
+
 func (m *Machine) registerConsumer(c *RegisterConsumer, answer *any) *stream.Error {
 	old, err := m.byName(c.Stream)
 	if err != nil {
@@ -156,23 +168,16 @@ func (m *Machine) registerConsumer(c *RegisterConsumer, answer *any) *stream.Err
 	if _, taken := old.Consumer(c.Name, 0, m.sys.timeMs); taken {
 		return m.cfg.Account.consumerExists(c.Stream, c.Name)
 	}
-	there, creating := 0, 0
+	if err := m.checkConsumerLimit(old, c.Limits); err != nil {
+		return err
+	}
+	creating := 0
 	for _, other := range old.consumers {
-		switch other.StatusAt(m.sys.timeMs) {
-		case ConsumerGone:
-			continue
-		case ConsumerCreating:
+		if other.StatusAt(m.sys.timeMs) == ConsumerCreating {
 			creating++
 		}
-		there++
-	}
-	most := c.Limits.Consumers
-	if most > 0 && m.commitment.Holds(m.sys.timeMs) {
-		most = c.Limits.ConsumersCommitted
 	}
 	switch {
-	case most > 0 && there >= int(most):
-		return m.cfg.Account.tooManyConsumers(c.Stream, most)
 	case c.Limits.ConsumersCreating > 0 && creating >= int(c.Limits.ConsumersCreating):
 		return m.cfg.Account.tooManyConsumersCreating(c.Stream, c.Limits.ConsumersCreating)
 	case len(c.Tags) > MaxTags:

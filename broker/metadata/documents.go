@@ -144,6 +144,9 @@ func (m *Machine) publishDocuments() {
 		} else {
 			m.view.documents.Delete(name)
 		}
+		if strings.HasPrefix(name, QueueDocuments) {
+			close(*m.view.queuesChanged.Swap(new(make(chan struct{}))))
+		}
 	}
 	m.changedDocuments = m.changedDocuments[:0]
 }

@@ -9,13 +9,14 @@ import (
 // ProgramVersion is the newest version of the log, wire and disk formats that this binary
 // supports. The version in use is Topology.Version, which Finalize raises once every member
 // supports the new one.
-const ProgramVersion = VersionKinds + nextVersion
+const ProgramVersion = VersionJournal + nextVersion
 
 // Format versions, named for what they add.
 const (
-	VersionPacks = 2 // blocks of several shards may share a row
-	VersionDense = 3 // and their headers
-	VersionKinds = 4 // data groups of kinds other than KindShards
+	VersionPacks   = 2 // blocks of several shards may share a row
+	VersionDense   = 3 // and their headers
+	VersionKinds   = 4 // data groups of kinds other than KindShards
+	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
 )
 
 // Readable returns an error if this binary does not support the format version in use.

@@ -115,6 +115,9 @@ func (m *Machine) deleteStream(c *DeleteStream) *stream.Error {
 	if old.Status != Active && old.Status != Creating {
 		return m.cfg.Account.NotActive(c.Name, old.Status)
 	}
+	if old.settings.Queues > 0 {
+		return m.cfg.Account.hasQueues(old)
+	}
 	if n := len(old.Consumers(m.sys.timeMs)); n > 0 && !c.EnforceConsumers {
 		return m.cfg.Account.hasConsumers(c.Name, n)
 	}

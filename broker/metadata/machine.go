@@ -81,6 +81,8 @@ type view struct {
 	deliveries atomic.Pointer[Deliveries]
 	documents  sync.Map // string -> *Document
 
+	queuesChanged atomic.Pointer[chan struct{}]
+
 	mu    sync.RWMutex
 	names []string // sorted
 }
@@ -95,6 +97,7 @@ func New(cfg Config) *Machine {
 	m.view.freeze.Store(&freeze{})
 	m.view.commitment.Store(&Commitment{})
 	m.view.deliveries.Store(&Deliveries{superseded: make(chan struct{})})
+	m.view.queuesChanged.Store(new(make(chan struct{})))
 	return m
 }
 

@@ -71,6 +71,7 @@ type Settings struct {
 	// LastConsumerSec is the greatest creation second of a consumer that is no more:
 	// one of the same name that comes after it gets another.
 	LastConsumerSec int64
+	Queues          uint32 // the number of queues on the stream; see SetQueue
 }
 
 // newSettings are what a new stream begins with.
@@ -170,6 +171,8 @@ func (m *Machine) setMode(c *SetMode) *stream.Error {
 		return m.cfg.Account.warmNeedsCommitment(c.Name)
 	case c.WarmMiBps > MaxWarmMiBps:
 		return errTooWarm(c.WarmMiBps)
+	case c.Mode != OnDemand && set.Queues > 0:
+		return m.cfg.Account.hasQueues(old)
 	case c.Mode != OnDemand && set.ScatterKeys:
 		return m.cfg.Account.scatterNeedsOnDemand(c.Name)
 	}

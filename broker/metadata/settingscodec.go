@@ -21,6 +21,7 @@ func (s *Settings) fields(f *codec) {
 	f.times(&s.RekeyedMs)
 	f.time(&s.LastConsumerSec)
 	f.dataKeys(&s.DataKeys)
+	f.added(1, &s.Queues)
 }
 
 func (f *codec) tags(v *[]Tag) {

@@ -3,6 +3,7 @@ package shardlog
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/internal/prefetch"
@@ -138,7 +139,7 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.O
 		return nil, nil
 	}
 	var seg *segment
-	why := m.producers.check(k.Shard, parts)
+	why := m.checkOnce(k.Shard, parts)
 	if why == nil {
 		why = refuses(s, k, block, a.at)
 	}
@@ -150,8 +151,11 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.O
 		a.refused[a.blocks-1] = why
 		return nil, nil
 	}
-	m.recall(s)
-	m.producers.remember(a.b, k, parts, a.at.Ms, m.state.livedMs)
+	for _, p := range parts {
+		m.producers.Remember(a.b, m.group, dedup.ID{Shard: k.Shard, Producer: p.Producer}, dedup.Batch{
+			Epoch: p.Epoch, Sequence: p.Sequence, First: k.First + stream.Position(p.From), Count: p.Count, ArrivedMs: a.at.Ms, LivedMs: m.state.livedMs,
+		})
+	}
 	return seg, nil
 }
 
@@ -183,7 +187,7 @@ func refuses(s *shard, k *key.BlockKey, block *stream.Outline, at Stamp) error {
 	if at.Ms < s.ArrivalFloorMs {
 		return stream.Errorf(stream.CodeUnavailable, "the arrival time is earlier than the closing of the parents of shard %s", s.ID.Name())
 	}
-	if class := s.Class(); k.Class != class && k.Class != Packed(class) {
+	if Retention(k.Class) != s.Class() {
 		return stream.Errorf(stream.CodeUnavailable, "the retention class of shard %s has changed", s.ID.Name())
 	}
 	return nil
@@ -200,6 +204,11 @@ func (m *Machine) segmentFor(b *storage.Batch, k *key.BlockKey) (*segment, error
 		return nil, stream.Errorf(stream.CodeInternal, "%s is not writable; the current segment is %d", id, current)
 	}
 	m.closeSegment(b, k.Class)
+	if isIndexed(k.Class) { // no leader will write the older layouts again
+		for class := range uint8(firstIndexed) {
+			m.endSegment(b, class)
+		}
+	}
 	m.state.current[k.Class] = k.Segment
 	seg := &segment{SegmentInfo: SegmentInfo{SegmentID: id, FirstPosition: k.First}}
 	m.segments[id], m.filling[k.Class] = seg, seg

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc64"
 
+	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -45,10 +46,10 @@ func (m *Machine) apply(b *storage.Batch, e raftlog.Committed) (any, error) {
 	case at.Ms < m.state.timeMs:
 		refusal = errTimeWentBack
 	default:
-		m.state.livedMs += min(at.Ms-m.state.timeMs, maxLeapMs)
+		m.state.livedMs += min(at.Ms-m.state.timeMs, dedup.MaxLeapMs)
 		m.state.timeMs = at.Ms
 	}
-	m.producers.expire(b, m.group, m.state.livedMs)
+	m.producers.Expire(b, m.group, m.state.livedMs)
 	if c, ok := c.(Append); ok {
 		return m.applyAppend(b, at, e.Rows, c.Once, refusal)
 	}
@@ -67,14 +68,20 @@ var errStale = stream.Errorf(stream.CodeUnavailable, "leadership changed; nothin
 
 var errTimeWentBack = stream.Errorf(stream.CodeUnavailable, "the leader's clock went backwards; nothing was stored")
 
+// selfApplying is a command that carries its own implementation.
+type selfApplying interface {
+	apply(m *Machine, b *storage.Batch) (any, error)
+}
+
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
-	m.post()
 	switch c.(type) {
 	case CloseShards, SetRetention, SetSealing, DeleteShards:
 		m.batch.commanded = true
 	}
 	switch c := c.(type) {
 	case consumerCommand:
+		return c.apply(m, b)
+	case selfApplying:
 		return c.apply(m, b)
 	case Prepare:
 		return m.prepare(c), nil
@@ -144,13 +151,12 @@ func (m *Machine) writeState(b *storage.Batch) {
 		}
 		s.dirty = false
 	}
-	m.producers.write(b, m.group)
+	m.producers.Write(b, m.group)
 	b.Set(key.GroupState(m.group, groupRow), m.state.encode())
 }
 
 // touch marks a shard whose row is written with the entry.
 func (m *Machine) touch(s *shard) {
-	m.recall(s)
 	m.show(s)
 	if !s.stale {
 		s.stale = true

@@ -20,7 +20,9 @@ func anyHistory(t *rapid.T, r *replica) {
 	r.opened(at, specs...)
 	r.do(at, Configure{SegmentBytes: 200})
 	readers := ConsumerGroup{Stream: id(0).Stream, Name: "readers"}
-	for range rapid.IntRange(20, 150).Draw(t, "entries") {
+	finalized := rapid.IntRange(0, 150).Draw(t, "entries before version 5")
+	for n := range rapid.IntRange(20, 150).Draw(t, "entries") {
+		r.indexed = n >= finalized
 		s := rapid.SampledFrom(specs).Draw(t, "shard")
 		switch rapid.IntRange(0, 24).Draw(t, "kind") {
 		case 5:

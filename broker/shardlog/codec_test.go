@@ -88,6 +88,7 @@ func sampleRows() map[string][]byte {
 		"group": group.encode(), "shard": sh.encode(), "segment": seg.encode(),
 		"group that waits for readers": waiting.encode(), "shard that waits for readers": drains.encode(),
 		"shard-segment": run{segment: SegmentID{Class: 2, Segment: 11}, firstArrivalMs: 12, before: 300}.encode(),
+		"indexed run":   run{first: 1, segment: SegmentID{Class: 7, Segment: 1}, packs: []inPack{{1, 2, 2, 0, 50}, {9, 3, 3, 60, 44}}}.encode(),
 		"segment-shard": encodeRuns([]stream.Position{1, 300}),
 		"moves":         encodeMoves(nil, 300, 2, []*shard{{ShardLife: sh.ShardLife, last: sh.last, ShardTally: sh.ShardTally}}),
 	}

@@ -10,7 +10,7 @@ type Stamp struct {
 }
 
 // Command is what an entry asks of the group: Append, Prepare, OpenShards,
-// CloseShards, SetRetention, SetSealing, DeleteShards, Purge, Trim, Configure or
+// CloseShards, SetRetention, SetSealing, DeleteShards, Purge, Trim, Configure, Tier or
 // Raise, or one for consumer groups (consumers.go).
 // All may be repeated: the second time changes nothing and answers the same.
 type Command interface {

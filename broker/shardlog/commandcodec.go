@@ -3,6 +3,7 @@ package shardlog
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,6 +23,7 @@ const (
 	kindConfigure    kind = 9
 	kindRaise        kind = 10
 	kindSetSealing   kind = 11
+	kindTier         kind = 12
 )
 
 func (Append) kind() kind       { return kindAppend }
@@ -88,6 +90,8 @@ func decodeBody(r *reader, k kind) Command {
 		return Configure{SegmentBytes: r.Uint64()}
 	case kindRaise:
 		return Raise{To: stream.Position(r.Uint64())}
+	case kindTier:
+		return Tier{tierstate.ReadCommand(&r.Reader)}
 	case kindSetSealing:
 		return SetSealing{Sealing: r.sealing(), Shards: r.shards()}
 	}

@@ -1,6 +1,7 @@
 package shardlog
 
 import (
+	"context"
 	"errors"
 
 	"github.com/runnel-io/runnel/storage/key"
@@ -79,8 +80,8 @@ func (m *Machine) EachCheckpoint(yield func(ConsumerGroup, Checkpoint) bool) err
 
 // Lag is what lies behind a checkpoint.
 type Lag struct {
-	Records   uint64 // exact if they are few, else at most so many
-	ArrivedMs int64  // of the first of them; 0 if there is none
+	Records   uint64 // exact if they are few or begin in an indexed run, else an upper bound
+	ArrivedMs int64  // of the first of them, or of a nearby one if they are many and evicted; 0 if there is none
 }
 
 // How much is read to count records one by one.
@@ -91,7 +92,15 @@ const (
 
 // Lag tells what a shard has from a position on that arrived at or after floorMs.
 func (m *Machine) Lag(id stream.ShardID, next stream.Position, floorMs int64) (Lag, error) {
-	blocks, after, err := m.readWithin(id, limit{from: next, floorMs: floorMs, records: allRows, bytes: lagBytes, packs: lagPacks})
+	return m.LagContext(context.Background(), id, next, floorMs)
+}
+
+// LagContext is like Lag, with a context as for ReadContext.
+func (m *Machine) LagContext(ctx context.Context, id stream.ShardID, next stream.Position, floorMs int64) (Lag, error) {
+	if lag, err := m.evictedLag(ctx, id, next, floorMs); err != nil || lag.Records > 0 {
+		return lag, err
+	}
+	blocks, after, err := m.readWithin(ctx, id, limit{lookup: true, from: next, floorMs: floorMs, records: allRows, bytes: lagBytes, packs: lagPacks})
 	if err != nil || len(blocks) == 0 {
 		return Lag{}, err
 	}
@@ -112,11 +121,19 @@ func (m *Machine) Lag(id stream.ShardID, next stream.Position, floorMs int64) (L
 		return lag, nil
 	}
 	before, err := m.recordsBefore(id, first, s.LastPosition)
+	if err != nil {
+		return lag, err
+	}
+	remote, evicted, err := m.tiers().RecordsBefore(ctx, id, first) // second, in case it is being evicted
+	if evicted {
+		before = remote
+	}
 	lag.Records = max(lag.Records, min(s.Records-min(before, s.Records), uint64(s.LastPosition-first+1)))
 	return lag, err
 }
 
-// recordsBefore is how many records the shard had when the run began that holds a position.
+// recordsBefore returns how many of the shard's records precede the one at p. If its run lists no
+// counts, the result is the number before that run.
 func (m *Machine) recordsBefore(id stream.ShardID, p, last stream.Position) (uint64, error) {
 	runs, err := m.openRuns(id, limit{last: last})
 	if err != nil {
@@ -126,5 +143,9 @@ func (m *Machine) recordsBefore(id stream.ShardID, p, last stream.Position) (uin
 	if err = errors.Join(err, runs.close()); err != nil || !ok {
 		return 0, err
 	}
-	return runs.current.before, nil
+	x := runs.current
+	if i := firstFrom(x.packs, p); isIndexed(x.segment.Class) && p >= x.first && i < len(x.packs) {
+		return x.before + uint64(x.packs[i].records) - uint64(locate(x.packs, i).Last-p+1), nil
+	}
+	return x.before, nil
 }

@@ -30,7 +30,6 @@ func (m *Machine) prepare(c Prepare) Answer {
 		if s == nil {
 			s = &shard{ShardLife: ShardLife{ShardSpec: spec, Phase: Prepared}}
 			m.shards[spec.ID] = s
-			m.outdateRoster()
 			m.touch(s)
 		}
 		if s.Phase == Deleting {
@@ -113,6 +112,7 @@ func (m *Machine) deleteShards(c DeleteShards) Answer {
 		}
 		if s.Phase != Deleting {
 			s.Phase = Deleting
+			m.lookup = lookup{}
 			s.dropRun() // nobody needs its list
 			m.batch.retention = true
 			m.touch(s)
@@ -129,6 +129,7 @@ func (m *Machine) raise(b *storage.Batch, c Raise) (any, error) {
 	last, err := m.lastNumber()
 	if err == nil {
 		m.batch.rows.set(b, key.GroupState(m.group, numbersRow), encodeNumbers(max(last, uint64(c.To))))
+		err = m.disownUploads(b)
 	}
 	return Answer{}, err
 }

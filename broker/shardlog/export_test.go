@@ -10,8 +10,9 @@ import (
 
 // TestExport makes another replica out of what one exports: it has the same rows,
 // and none of an entry that was appended and not applied.
-func TestExport(t *testing.T) {
-	r := newReplica(t, 0)
+func TestExport(t *testing.T) { inBothLayouts(t, testExport) }
+
+func testExport(t *testing.T, r *replica) {
 	r.opened(Stamp{1, 1000}, spec(0, 24), spec(1, 24*30))
 	for i := range 20 {
 		r.put(Stamp{1, int64(1000 + i)}, id(uint32(i%2)), texts("a", 3))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"testing"
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/raftlog"
@@ -43,6 +44,7 @@ type replica struct {
 	log     []raftlog.Committed
 	applied int
 	results []any
+	indexed bool // place and putPack use the layout of format version 5
 }
 
 func newReplica(t tester, cacheBytes int64) *replica {
@@ -202,12 +204,35 @@ func (r *replica) put(at Stamp, shard stream.ShardID, records []stream.Record) {
 func (r *replica) place(at Stamp, shard stream.ShardID, records []stream.Record) raftlog.Row {
 	tip := r.m.Tip()
 	s, _ := r.m.Shard(shard)
-	class := s.Class()
-	segment := tip.Current[class].Segment
-	if tip.Current[class].Blocks == 0 || tip.Current[class].Bytes >= tip.SegmentBytes {
-		segment++
+	class := r.class(s.Class())
+	seg := tip.Segment(class)
+	if seg.Blocks == 0 || seg.Bytes >= tip.SegmentBytes {
+		seg.Segment++
 	}
-	return blockRow(class, segment, shard, tip.Next, at.Ms, records)
+	row := blockRow(class, seg.Segment, shard, tip.Next, at.Ms, records)
+	if r.indexed {
+		return packRow(row)
+	}
+	return row
+}
+
+// class returns the segment class in which place stores a retention class.
+func (r *replica) class(retention uint8) uint8 {
+	if r.indexed {
+		return Indexed(retention)
+	}
+	return retention
+}
+
+// inBothLayouts runs a test with a replica before format version 5, and with one at version 5.
+func inBothLayouts(t *testing.T, test func(t *testing.T, r *replica)) {
+	for _, name := range []string{"old", "indexed"} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplica(t, 0)
+			r.indexed = name == "indexed"
+			test(t, r)
+		})
+	}
 }
 
 type got struct {

@@ -63,19 +63,10 @@ func (h *Held) Segments(after SegmentID, limit int) ([]SegmentInfo, error) {
 // Rows tells rows from a key on, in order: the blocks of a segment, or, if its
 // number is 0, all rows but blocks. An error of each ends it, and is returned.
 func (h *Held) Rows(of SegmentID, from []byte, each func(k, v []byte) error) error {
-	spans := smallSpans(h.group)
 	if of.Segment != 0 {
-		lo, hi := key.SegmentBounds(h.group, of.Class, of.Segment)
-		spans = []storage.Span{{Lo: lo, Hi: hi}}
-		all := each
-		each = func(k, v []byte) error { // entries that are not applied have blocks too
-			if b, err := key.ParseBlock(k); err != nil || b.First >= h.state.next {
-				return err
-			}
-			return all(k, v)
-		}
+		return h.RowsAfter(of, 0, from, each)
 	}
-	for _, s := range spans {
+	for _, s := range smallSpans(h.group) {
 		if bytes.Compare(from, s.Hi) >= 0 {
 			continue
 		}
@@ -88,6 +79,41 @@ func (h *Held) Rows(of SegmentID, from []byte, each func(k, v []byte) error) err
 		}
 	}
 	return nil
+}
+
+// Incremental reports whether a backup may copy a segment in increments. Older layouts are copied
+// whole, so that the release that wrote them can restore the backup.
+func (h *Held) Incremental(id SegmentID) bool { return isIndexed(id.Class) }
+
+// RowsAfter is Rows for the rows of a segment that begin after a position. It does not read the
+// values of the others.
+func (h *Held) RowsAfter(of SegmentID, after stream.Position, from []byte, each func(k, v []byte) error) (err error) {
+	lo, hi := key.SegmentBounds(h.group, of.Class, of.Segment)
+	it, err := h.from.NewIter(lo, hi)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, it.Close()) }()
+	if bytes.Compare(from, lo) < 0 {
+		from = lo
+	}
+	for ok := it.SeekGE(from); ok; ok = it.Next() {
+		b, err := key.ParseBlock(it.Key())
+		if err != nil {
+			return err
+		}
+		if b.First <= after || b.First >= h.state.next { // entries that are not applied have blocks too
+			continue
+		}
+		v, err := it.ValueAndErr()
+		if err == nil {
+			err = each(it.Key(), v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return it.Error()
 }
 
 func smallSpans(group uint32) []storage.Span {

@@ -2,6 +2,7 @@ package shardlog
 
 import (
 	"fmt"
+	"hash/crc64"
 
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -15,7 +16,19 @@ type Run struct {
 	First   stream.Position
 	Segment SegmentID
 	Packs   []stream.Position // where those begin that hold them, if they are in packs
+	// Locations is the sum of LocationSum over its blocks in an indexed class, and otherwise 0.
+	Locations uint64
 }
+
+// LocationSum returns a checksum of a block's positions and of its place in its pack. It lets a caller
+// verify a run's list without keeping it in memory.
+func LocationSum(first, last stream.Position, offset, size uint32) uint64 {
+	var buf [32]byte
+	return crc64.Checksum(putUint(putUint(putUint(putUint(buf[:0], first), last), offset), size), hashTable)
+}
+
+// RunStarts decodes a segment-shard row into the first positions of the shard's runs in the segment.
+func RunStarts(value []byte) ([]stream.Position, error) { return decodeRuns(value) }
 
 // Run reads the shard-segment row of a shard and a position.
 func (m *Machine) Run(id stream.ShardID, first stream.Position, value []byte) (Run, error) {
@@ -33,8 +46,11 @@ func (m *Machine) Run(id stream.ShardID, first stream.Position, value []byte) (R
 
 func (x run) exported() Run {
 	r := Run{First: x.first, Segment: x.segment}
-	for _, b := range x.packs {
+	for i, b := range x.packs {
 		r.Packs = append(r.Packs, b.at)
+		if isIndexed(x.segment.Class) {
+			r.Locations += LocationSum(blockFirst(x.packs, i), b.at+stream.Position(b.end)-1, b.offset, b.size)
+		}
 	}
 	return r
 }

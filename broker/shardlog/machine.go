@@ -8,8 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/broker/internal/contents"
+	"github.com/runnel-io/runnel/broker/internal/dedup"
+	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -23,9 +27,15 @@ type Config struct {
 	Cache  *tailcache.Cache // shared by all groups of the node
 	Logger *slog.Logger
 
+	// Reads schedules the reads of the store for all groups of the node. If it is nil, the machine has its own.
+	Reads *replay.Scheduler
+
 	// OnCorrupt is told of every block that failed its checksum when it was
 	// read. The block is not served.
 	OnCorrupt func(error)
+
+	// Tier reads evicted records. If it is nil, reading them fails.
+	Tier *tier.Client
 }
 
 // Machine is the state machine of one data group.
@@ -35,7 +45,7 @@ type Machine struct {
 	store storage.Reader
 	cache *tailcache.Cache
 	log   *slog.Logger
-	reads chan struct{} // a place for each read of the store that is under way
+	reads *replay.Scheduler
 
 	// What Apply has done; touched by its goroutine alone.
 	state    groupState
@@ -44,15 +54,14 @@ type Machine struct {
 	filling  [classes]*segment // the current ones, unless they were trimmed
 	batch    pending
 	moves    moves
-	contents [classes]contents // of the entry that is being applied
-	buf      []byte            // of a row, used again
-	outlines []stream.Outline  // of a pack, the same
-	roster   roster
+	contents [classes]contents.Builder // of the entry that is being applied
+	buf      []byte                    // of a row, used again
+	outlines []stream.Outline          // of a pack, the same
+	lookup   lookup
 
-	producers producers
+	producers dedup.Window
 
 	// What is published.
-	noted  shownLedger
 	mu     sync.RWMutex
 	seen   map[stream.ShardID]*shard
 	dir    map[SegmentID]SegmentInfo
@@ -60,9 +69,11 @@ type Machine struct {
 	epoch  uint64 // of retention: see RetentionEpoch
 	rules  uint64 // see Tip
 
+	recent    recency
 	watermark atomic.Int64
 	visible   atomic.Uint64                 // see VisiblePosition
 	changed   atomic.Pointer[chan struct{}] // nil if nobody waits
+	waiters   atomic.Int64                  // calls of Wait in progress
 	asked     atomic.Bool                   // for records, since the last blocks came
 }
 
@@ -70,7 +81,6 @@ type Machine struct {
 type pending struct {
 	shards    []*shard // to show
 	counted   []*shard // whose tallies are to be shown
-	noted     ledger
 	stale     []*shard // of the entry that is being applied
 	runs      []row    // the same
 	segments  []*segment
@@ -89,10 +99,6 @@ type segment struct {
 
 const groupRow = "shardlog"
 
-// storeReads is how many reads of the store run at once. Each holds blocks of
-// tables in memory, and more would not get more from a disk.
-const storeReads = 16
-
 // New makes a machine that knows nothing before Restore.
 func New(cfg Config) *Machine {
 	log := cfg.Logger
@@ -101,21 +107,23 @@ func New(cfg Config) *Machine {
 	}
 	m := &Machine{
 		cfg: cfg, group: cfg.Group, store: cfg.Store, cache: cfg.Cache, log: log.With("group", cfg.Group),
-		reads: make(chan struct{}, storeReads),
+		reads: cfg.Reads,
+	}
+	if m.reads == nil {
+		m.reads = replay.NewScheduler()
 	}
 	m.reset()
 	return m
 }
 
 func (m *Machine) reset() {
-	m.noted.post()
 	m.state = groupState{next: 1, segmentBytes: defaultSegmentBytes}
 	m.shards = map[stream.ShardID]*shard{}
 	m.segments = map[SegmentID]*segment{}
 	m.batch = pending{}
-	m.moves, m.roster = moves{}, roster{}
-	m.filling, m.contents = [classes]*segment{}, [classes]contents{}
-	m.producers.reset()
+	m.moves, m.lookup = moves{}, lookup{}
+	m.filling, m.contents = [classes]*segment{}, [classes]contents.Builder{}
+	m.producers.Reset()
 }
 
 // Restore loads the small state. Readers see it when it returns.
@@ -136,7 +144,7 @@ func (m *Machine) Restore(r storage.Reader) error {
 			return fmt.Errorf("restore segments of group %d: %w", m.group, err)
 		}
 	}
-	if err := m.producers.restore(r, m.group); err != nil {
+	if err := m.producers.Restore(r, m.group); err != nil {
 		return fmt.Errorf("restore producers of group %d: %w", m.group, err)
 	}
 	m.cache.DropGroup(m.group)
@@ -202,7 +210,7 @@ func (m *Machine) restoreSegment(k, v []byte) error {
 
 // publishAll shows readers the restored state.
 func (m *Machine) publishAll() {
-	m.producers.publish()
+	m.producers.Publish()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	old := m.seen
@@ -222,6 +230,7 @@ func (m *Machine) publishAll() {
 	}
 	m.public = m.state
 	m.visible.Store(uint64(m.state.next))
+	m.recent.advance(uint64(m.state.next), m.state.timeMs)
 	m.epoch++
 	m.rules++
 }
@@ -230,7 +239,8 @@ func (m *Machine) publishAll() {
 // for it.
 func (m *Machine) Published(uint64) {
 	p := &m.batch
-	m.producers.publish() // first: who sees a shard closed sees what was stored before
+	m.producers.Publish() // first: who sees a shard closed sees what was stored before
+	m.noteWrites(p.tail)
 	m.cacheTail(p.tail)
 	m.mu.Lock()
 	for _, s := range p.shards {
@@ -264,7 +274,6 @@ func (m *Machine) Published(uint64) {
 	for _, s := range p.counted { // after those: a list may be that of another run
 		s.publishTally()
 	}
-	m.noted.add(&p.noted) // after those: from here on readers may change these shards
 	for _, s := range p.gone {
 		s.withdraw()
 	}
@@ -282,7 +291,7 @@ func (m *Machine) Published(uint64) {
 func (m *Machine) cacheTail(tail []tailcache.Entry) {
 	switch {
 	case len(tail) == 0:
-	case m.asked.Swap(false) || m.noted.waiters.Load() > 0:
+	case m.asked.Swap(false) || m.waiters.Load() > 0:
 		m.cache.Add(m.group, tail)
 	default:
 		m.cache.AddUnread(m.group, tail)
@@ -295,7 +304,7 @@ func (p *pending) clear() {
 	clear(p.gone)
 	clear(p.tail)
 	*p = pending{
-		shards: p.shards[:0], counted: p.counted[:0], noted: p.noted, stale: p.stale, runs: p.runs,
+		shards: p.shards[:0], counted: p.counted[:0], stale: p.stale, runs: p.runs,
 		segments: p.segments[:0], gone: p.gone[:0], trimmed: p.trimmed[:0], tail: p.tail[:0],
 	}
 }
@@ -312,7 +321,6 @@ func (m *Machine) Shard(id stream.ShardID) (ShardState, bool) {
 
 // find returns a shard that shows all that is published.
 func (m *Machine) find(id stream.ShardID) *shard {
-	m.noted.post()
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.seen[id]
@@ -320,7 +328,6 @@ func (m *Machine) find(id stream.ShardID) *shard {
 
 // Shards lists all shards of the group in the order of their ids.
 func (m *Machine) Shards() []ShardState {
-	m.noted.post()
 	m.mu.RLock()
 	all := make([]*shard, 0, len(m.seen))
 	for _, s := range m.seen {
@@ -339,7 +346,6 @@ func (m *Machine) Shards() []ShardState {
 
 // EachShardOf calls f for each of a stream's shards in the group, in no particular order.
 func (m *Machine) EachShardOf(id stream.StreamID, f func(ShardState)) {
-	m.noted.post()
 	var all []*shard
 	m.mu.RLock()
 	for key, s := range m.seen {
@@ -454,28 +460,4 @@ func (m *Machine) Expiry(id SegmentID) (int64, error) {
 		}
 	}
 	return expiry, nil
-}
-
-// Tip is where the next entry goes: what the proposer starts from.
-type Tip struct {
-	Next         stream.Position
-	TimeMs       int64
-	SegmentBytes uint64
-	Rules        uint64               // changes whenever a shard may no longer take what Accepts has said
-	Current      [classes]SegmentInfo // the segment of each class that takes blocks; number 0 = none yet
-}
-
-// Tip tells the tip of what is published.
-func (m *Machine) Tip() Tip {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	t := Tip{Next: m.public.next, TimeMs: m.public.timeMs, SegmentBytes: m.public.segmentBytes, Rules: m.rules}
-	for class := range uint8(classes) {
-		id := SegmentID{Class: class, Segment: m.public.current[class]}
-		if info, ok := m.dir[id]; ok {
-			t.Current[class] = info
-		}
-		t.Current[class].SegmentID = id
-	}
-	return t
 }

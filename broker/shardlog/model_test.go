@@ -261,13 +261,13 @@ func (w *world) put(t *rapid.T) {
 		ids := []stream.ShardID{w.pick(t)}
 		s, _ := w.r.m.Shard(ids[0])
 		class := s.Class()
-		if w.packs > 0 && rapid.IntRange(1, 4).Draw(t, "packed") <= w.packs {
-			class = Packed(class)
+		if w.r.indexed || w.packs > 0 && rapid.IntRange(1, 4).Draw(t, "packed") <= w.packs {
+			class = Packed(w.r.class(class))
 			ids = append(ids, w.pick(t), w.pick(t), w.pick(t))
 			slices.SortFunc(ids, compareShards)
 			ids = slices.Compact(ids)
 		}
-		seg := &tip.Current[class]
+		seg := tip.Segment(class)
 		old := isPacked(class) && rapid.IntRange(0, 9).Draw(t, "age") == 0
 		if !rolled[class] && (seg.Blocks == 0 || tip.Full(class) || old) {
 			seg.Segment++
@@ -282,7 +282,7 @@ func (w *world) put(t *rapid.T) {
 		row := blocks[len(blocks)-1]
 		if isPacked(class) {
 			row = packRow(blocks[len(blocks)-len(ids):]...)
-			if rapid.Bool().Draw(t, "dense") {
+			if !w.r.indexed && rapid.Bool().Draw(t, "dense") {
 				row = denseRow(blocks[len(blocks)-len(ids):]...)
 			}
 		}
@@ -302,7 +302,7 @@ func (w *world) put(t *rapid.T) {
 		k, _ := key.ParseBlock(row.Key)
 		s := w.shards[k.Shard]
 		takes := s != nil && s.state.Phase == Open && s.state.ArrivalFloorMs <= w.now && (s.state.Sealing.Key == 0 || s.state.Sealing.Ended)
-		takes = takes && (k.Class == s.state.Class() || k.Class == Packed(s.state.Class()))
+		takes = takes && (k.Class == s.state.Class() || k.Class == Packed(s.state.Class()) || k.Class == Indexed(s.state.Class()))
 		if takes != (refused == nil || refused[i] == nil) {
 			t.Fatalf("block of %v: refused with %v, shard %+v", k.Shard, refused, s)
 		}
@@ -340,6 +340,7 @@ func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{r: newReplica(t, rapid.SampledFrom([]int64{0, 500, 1 << 20}).Draw(t, "cache"))}
 		w.next, w.shards = 1, map[stream.ShardID]*modelShard{}
+		w.r.indexed = rapid.Bool().Draw(t, "indexed")
 		w.packs = rapid.IntRange(0, 4).Draw(t, "packs")
 		for i := range rapid.Uint32Range(0, 6).Draw(t, "open at first") {
 			w.r.opened(w.stamp(), spec(i, 24))
@@ -347,7 +348,7 @@ func TestModel(t *testing.T) {
 		}
 		w.r.do(w.stamp(), Configure{SegmentBytes: rapid.Uint64Range(1, 2000).Draw(t, "segment bytes")})
 		t.Repeat(map[string]func(*rapid.T){
-			"":          func(t *rapid.T) { w.check(t, w.r); w.checkRows(t, w.r) },
+			"":          func(t *rapid.T) { w.check(t, w.r); w.checkRows(t, w.r); w.r.checkLocations() },
 			"prepare":   w.prepare,
 			"open":      w.open,
 			"put":       w.put,
@@ -362,6 +363,7 @@ func TestModel(t *testing.T) {
 			"flip":      w.flip,
 			"trim":      w.trim,
 			"time":      w.advance,
+			"layout":    func(*rapid.T) { w.r.indexed = !w.r.indexed }, // no leader goes back, but Apply must not rely on that
 			"raise":     w.raise,
 			"restart":   func(*rapid.T) { w.r.start() },
 		})
@@ -381,6 +383,7 @@ func (w *world) replay(t *rapid.T) {
 		}
 	}
 	w.check(t, other)
+	other.checkLocations()
 	if a, b := w.r.dump(), other.dump(); a != b {
 		t.Fatalf("other batches gave other rows:\n%s\nand\n%s", a, b)
 	}

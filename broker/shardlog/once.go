@@ -3,6 +3,7 @@ package shardlog
 import (
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -35,27 +36,27 @@ const (
 // if the producer has a later life, CodeForgotten if it may have been stored and is not
 // remembered.
 func (m *Machine) FindOnce(id stream.ShardID, o *stream.Once, records int) (at Stored, stored bool, err error) {
-	last, known, forgottenMs := m.producers.find(producerID{id, o.Producer})
+	last, known, forgottenMs := m.producers.Find(dedup.ID{Shard: id, Producer: o.Producer})
 	switch {
 	case planted.On(planted.StoredTwice):
 		return at, false, nil
 	case !known && o.Age == 0:
 		return at, false, nil
 	case !known:
-		if age := oldestMs(o.Age); (age >= m.producers.keptMs || m.lived()-age <= forgottenMs) && !planted.On(planted.ForgottenAsNew) {
+		if age := oldestMs(o.Age); (age >= m.producers.KeptMs || m.lived()-age <= forgottenMs) && !planted.On(planted.ForgottenAsNew) {
 			return at, false, errForgotten
 		}
 		return at, false, nil
-	case o.Epoch < last.epoch && !planted.On(planted.NoFence):
-		return at, false, stream.Errorf(stream.CodeFenced, "the producer is fenced: its current epoch is %d, but this request has epoch %d", last.epoch, o.Epoch)
-	case !last.holds(o.Epoch, o.Sequence):
+	case o.Epoch < last.Epoch && !planted.On(planted.NoFence):
+		return at, false, stream.Errorf(stream.CodeFenced, "the producer is fenced: its current epoch is %d, but this request has epoch %d", last.Epoch, o.Epoch)
+	case !last.Holds(o.Epoch, o.Sequence):
 		return at, false, nil
-	case o.Sequence < last.sequence:
+	case o.Sequence < last.Sequence:
 		return at, false, errForgotten
-	case int(last.count) != records:
-		return at, false, stream.Errorf(stream.CodeInvalidArgument, "batch %d was stored with %d records, but the retry has %d", o.Sequence, last.count, records)
+	case int(last.Count) != records:
+		return at, false, stream.Errorf(stream.CodeInvalidArgument, "batch %d was stored with %d records, but the retry has %d", o.Sequence, last.Count, records)
 	}
-	return Stored{First: last.first, ArrivedMs: last.arrivedMs}, true, nil
+	return Stored{First: last.First, ArrivedMs: last.ArrivedMs}, true, nil
 }
 
 // oldestMs is for how long a batch of that age may have been stored.
@@ -111,19 +112,15 @@ func (r *reader) producer() (id stream.ProducerID) {
 	return id
 }
 
-// A producer row is a lastBatch.
-func (l *lastBatch) encode() []byte {
-	dst := append(make([]byte, 0, 40), rowVersion)
-	dst = putUint(putUint(dst, l.epoch), l.sequence)
-	dst = putUint(putUint(dst, uint64(l.first)), l.count)
-	return putUint(putUint(dst, l.arrivedMs), l.livedMs)
+// checkOnce rejects a block with a batch that its shard already has. The leader checks before it
+// proposes, so that a duplicate does not cause the other batches in its block to be rejected.
+func (m *Machine) checkOnce(shard stream.ShardID, parts []OncePart) error {
+	for _, p := range parts {
+		if m.producers.Has(dedup.ID{Shard: shard, Producer: p.Producer}, p.Epoch, p.Sequence) {
+			return errRepeated
+		}
+	}
+	return nil
 }
 
-func decodeLastBatch(b []byte) (lastBatch, error) {
-	r := newReader(b)
-	if err := r.version("producer row"); err != nil {
-		return lastBatch{}, err
-	}
-	l := lastBatch{epoch: r.Uint64(), sequence: r.Uint64(), first: r.position(), count: r.Uint32(), arrivedMs: r.Int64(), livedMs: r.Int64()}
-	return l, r.end("producer row")
-}
+var errRepeated = stream.Errorf(stream.CodeUnavailable, "a duplicate batch was submitted; this batch was not stored")

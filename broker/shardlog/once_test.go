@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -53,11 +54,11 @@ func TestAppendOnceIsWhatTheFormatSays(t *testing.T) {
 			t.Errorf("cut to %d bytes it is taken", n)
 		}
 	}
-	last := lastBatch{epoch: 1, sequence: 2, first: 300, count: 4, arrivedMs: 5, livedMs: 6}
-	if got := hex.EncodeToString(last.encode()); got != "01"+"0102ac02040506" {
+	last := dedup.Batch{Epoch: 1, Sequence: 2, First: 300, Count: 4, ArrivedMs: 5, LivedMs: 6}
+	if got := hex.EncodeToString(last.Encode()); got != "01"+"0102ac02040506" {
 		t.Errorf("row %s", got)
 	}
-	if got, err := decodeLastBatch(last.encode()); err != nil || got != last {
+	if got, err := dedup.DecodeBatch(last.Encode()); err != nil || got != last {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -83,7 +84,7 @@ type onceWorld struct {
 	r      *replica
 	now    int64
 	puts   []*oncePut
-	latest map[producerID]uint64 // sequences that were given, over all epochs
+	latest map[dedup.ID]uint64 // sequences that were given, over all epochs
 	epochs map[byte]uint64
 }
 
@@ -98,7 +99,7 @@ type oncePut struct {
 func (w *onceWorld) begin(t *rapid.T) {
 	producer, shard := rapid.ByteRange(1, 5).Draw(t, "producer"), id(rapid.Uint32Range(0, 2).Draw(t, "shard"))
 	p := &oncePut{shard: shard, records: rapid.IntRange(1, 3).Draw(t, "records"), since: w.now}
-	key := producerID{shard, stream.ProducerID{producer}}
+	key := dedup.ID{Shard: shard, Producer: stream.ProducerID{producer}}
 	w.latest[key]++
 	p.once = batchOf(producer, w.latest[key])
 	p.once.Epoch = w.epochs[producer]
@@ -147,7 +148,7 @@ func (w *onceWorld) again(t *rapid.T) {
 		}
 	case code != stream.CodeForgotten:
 		t.Fatalf("batch %+v: %v", p, err)
-	case p.once.Sequence == w.latest[producerID{p.shard, p.once.Producer}] && p.at != 0 && w.r.m.producers.most > 15 && w.now-p.since < w.r.m.producers.keptMs/2:
+	case p.once.Sequence == w.latest[dedup.ID{Shard: p.shard, Producer: p.once.Producer}] && p.at != 0 && w.r.m.producers.Most > 15 && w.now-p.since < w.r.m.producers.KeptMs/2:
 		t.Fatalf("the latest batch %+v: %v", p, err)
 	}
 }
@@ -155,7 +156,7 @@ func (w *onceWorld) again(t *rapid.T) {
 // blindly has a leader store a batch that is there: the shard refuses it.
 func (w *onceWorld) blindly(t *rapid.T) {
 	for _, p := range w.puts {
-		if at, stored, _ := w.r.find(p.shard, p.once, p.records); stored && at.ArrivedMs >= w.now-w.r.m.producers.keptMs {
+		if at, stored, _ := w.r.find(p.shard, p.once, p.records); stored && at.ArrivedMs >= w.now-w.r.m.producers.KeptMs {
 			if _, err := w.r.putOnce(Stamp{1, w.now}, p.shard, p.once, p.records); !errors.Is(err, errRepeated) {
 				t.Fatalf("batch %+v a second time: %v", p, err)
 			}
@@ -168,20 +169,24 @@ func (w *onceWorld) blindly(t *rapid.T) {
 // However little is remembered, no batch is stored twice, and all replicas forget the same.
 func TestOnceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := &onceWorld{r: newReplica(t, 0), now: 1000, latest: map[producerID]uint64{}, epochs: map[byte]uint64{}}
+		w := &onceWorld{r: newReplica(t, 0), now: 1000, latest: map[dedup.ID]uint64{}, epochs: map[byte]uint64{}}
 		most := rapid.SampledFrom([]int{1, 3, 100}).Draw(t, "remembered")
-		kept := rapid.SampledFrom([]int64{producersKeptMs, 3 * onceOnItsWay.Milliseconds()}).Draw(t, "kept")
+		kept := rapid.SampledFrom([]int64{dedup.KeptMs, 3 * onceOnItsWay.Milliseconds()}).Draw(t, "kept")
 		bound := func(r *replica) {
 			p := &r.m.producers
-			p.most, p.keptMs, p.restored = most, kept, true
-			p.publish()
+			p.Most, p.KeptMs = most, kept
+			p.Reset()
+			if err := p.Restore(r.store, 1); err != nil {
+				t.Fatal(err)
+			}
+			p.Publish()
 		}
 		bound(w.r)
 		w.r.opened(Stamp{1, w.now}, spec(0, 24), spec(1, 24), spec(2, 24))
 		t.Repeat(map[string]func(*rapid.T){
 			"begin": w.begin, "begin more": w.begin, "again": w.again, "again and again": w.again, "blindly": w.blindly,
 			"time": func(t *rapid.T) {
-				w.now += rapid.SampledFrom([]int64{1, 1000, maxLeapMs, maxLeapMs, 2 * producersKeptMs}).Draw(t, "passes")
+				w.now += rapid.SampledFrom([]int64{1, 1000, dedup.MaxLeapMs, dedup.MaxLeapMs, 2 * dedup.KeptMs}).Draw(t, "passes")
 			},
 			"close": func(t *rapid.T) {
 				if rapid.IntRange(0, 9).Draw(t, "end") == 0 {
@@ -221,7 +226,7 @@ func TestLeapsOfTheClockForgetNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.do(Stamp{1, 24 * producersKeptMs}, Trim{})
+	r.do(Stamp{1, 24 * dedup.KeptMs}, Trim{})
 	o.Age = time.Second
 	if got, stored, err := r.find(id(0), o, 2); !stored || got.First != at {
 		t.Errorf("found at %+v, %v, %v", got, stored, err)

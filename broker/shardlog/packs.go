@@ -2,7 +2,9 @@ package shardlog
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/contents"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage"
@@ -10,158 +12,87 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// A row of the store costs more than a small block is worth. Where an entry has blocks of very
-// many shards of a stream, they share rows: packs, which lie in segments of their own, in
-// the order of their positions (docs/decisions/0025-packs.md).
-//
-// A shard's blocks do not follow each other there, so its run lists their packs. While the
-// run is open the list is in memory, and the contents of the entries stand for it on disk.
-// It is written when the run is closed: with its segment, or when the shard begins another.
+// A pack is one row with the blocks that an entry has for several shards of a stream
+// (docs/decisions/0025-packs.md). A shard's blocks are therefore not adjacent, and its run lists
+// them. While the run is open the list is in memory, and can be rebuilt from the contents rows of
+// the entries. It is written when the run closes: with its segment, or when the shard begins another.
 
-// Bounds of what is in memory for open runs, and is read for them at a start.
-const (
-	// A segment of packs is so many times as large as others, or it would hold hardly more
-	// than one block of each shard.
-	packedSegments = 64
-
-	maxPackedBlocks = 1 << 18 // of a segment
-	maxRunBlocks    = 1 << 10
-)
-
-// Packed is the class in whose segments the blocks of a retention class lie when they are
-// in packs. What goes when it is read goes shard by shard, and never is: its class stays.
-func Packed(class uint8) uint8 {
-	if class >= ClassRead {
-		return class
-	}
-	return class + firstPacked
+// addBlock appends a block to the shard's open run.
+func (s *shard) addBlock(c *contents.Block) {
+	s.runRecords += c.Count
+	s.packs = append(s.packs, inPack{at: c.Pack, end: uint32(c.First-c.Pack) + c.Count, records: s.runRecords, offset: c.Offset, size: c.Size})
 }
 
-func isPacked(class uint8) bool { return class >= firstPacked }
-
-// fullBytes is at how many bytes a segment of a class is full.
-func fullBytes(class uint8, segmentBytes uint64) uint64 {
-	if isPacked(class) {
-		return segmentBytes * packedSegments
-	}
-	return segmentBytes
-}
-
-// Full tells whether the current segment of a class should take no more entries.
-func (t *Tip) Full(class uint8) bool {
-	seg := &t.Current[class]
-	return seg.Bytes >= fullBytes(class, t.SegmentBytes) || isPacked(class) && seg.Blocks >= maxPackedBlocks
-}
-
-// inPack is a block of a run. The row of a closed run has only at; the rest is 0 then.
-type inPack struct {
-	at      stream.Position // where its pack begins
-	end     uint32          // behind the block's last position, from at on
-	records uint32          // of the run, up to there
-}
-
-// addPack appends a block of the pack at a position to the open run. next is the position behind it.
-func (s *shard) addPack(pack, next stream.Position, records uint32) {
-	s.runRecords += records
-	s.packs = append(s.packs, inPack{at: pack, end: uint32(next - pack), records: s.runRecords})
-}
-
-// applyPack takes the blocks of a pack, and tells whether it took any. Those that it
-// refuses stay in it, and no run leads to them. So many rows are left of the entry.
-func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int) (taken bool, err error) {
+// checkPack verifies a pack and leaves the outlines of its blocks in m.outlines.
+func (m *Machine) checkPack(class uint8, value []byte) (stream.Pack, error) {
 	pack, err := stream.ParsePack(value)
-	if err == nil {
-		m.outlines, err = pack.Check(m.outlines[:0])
+	if err != nil {
+		return pack, err
 	}
+	if pack.Dense() && isIndexed(class) {
+		return pack, fmt.Errorf("class %d cannot hold a dense pack", class)
+	}
+	m.outlines, err = pack.Check(m.outlines[:0])
+	return pack, err
+}
+
+// applyPack adds the blocks of a pack to their shards, and reports whether it accepted any. Rejected
+// blocks stay in the pack, but no run lists them. left is the number of remaining rows in the entry.
+func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int) (taken bool, err error) {
+	pack, err := m.checkPack(k.Class, value)
 	if err != nil {
 		return false, fmt.Errorf("pack at position %d: %w", k.First, err)
 	}
-	m.contents[k.Class].expect(pack)
-	of := m.roster.stream(m.shards, k.Shard.Stream)
-	begun := false
-	for i := 0; i < len(m.outlines); i++ {
-		own := k // the key that the block would have alone
-		if i > 0 {
-			own.First = m.outlines[i].First
-		}
-		if passed := m.takePassing(a, of, own, k.First, m.outlines[i:]); passed > 0 {
-			taken, i = true, i+passed-1
-			continue
-		}
+	m.contents[k.Class].Expect(isIndexed(k.Class), pack.Dense())
+	own := k // the key that the block would have alone
+	c, begun := contents.Block{Pack: k.First}, false
+	for i, s := range m.lookup.shardsOf(m.shards, k.Shard.Stream, m.outlines) {
 		block := &m.outlines[i]
-		own.Shard.Index = block.Shard
-		s := m.shards[own.Shard]
+		if own.Shard.Index = block.Shard; i > 0 {
+			own.First = block.First
+		}
+		if isIndexed(k.Class) {
+			c.Offset, c.Size = c.Offset+c.Size, block.Size
+		}
 		seg, err := m.admit(a, &own, s, block)
 		if err != nil {
 			return false, err
 		}
 		if seg == nil {
+			if planted.On(planted.OffsetOfTaken) {
+				c.Size = 0
+			}
 			continue
 		}
-		begins, err := m.takePacked(a.b, s, seg, k.First, block)
-		if err != nil {
-			return false, err
+		c.BlockHeader, c.Shard, c.BeginsRun = block.BlockHeader, s.ID, !s.goesOn(seg)
+		if c.BeginsRun {
+			if err := m.beginPackedRun(a.b, s, seg, &block.BlockHeader); err != nil {
+				return false, err
+			}
 		}
-		m.grant(of, s, blockKind{block.KeyNumber, k.Class})
-		taken, begun = true, begun || begins
+		s.addBlock(&c)
+		m.count(s, seg, block)
+		m.contents[k.Class].Add(&c)
+		taken, begun = true, begun || c.BeginsRun
 	}
 	if begun {
 		m.batch.rows.set(a.b, key.SegmentShard(m.group, k.Class, k.Segment, k.Shard), encodeRuns(nil))
 	}
 	if taken {
-		if a.tail.Packs == nil {
-			a.tail.Packs = make([]tailcache.Pack, 0, left)
-		}
-		a.tail.Packs = append(a.tail.Packs, tailcache.Pack{First: k.First, Last: m.state.next - 1, Pack: pack})
+		a.tail.Packs = append(slices.Grow(a.tail.Packs, left), tailcache.Pack{First: k.First, Last: m.state.next - 1, Pack: pack})
 	}
 	return taken, nil
 }
 
-// takePassing takes blocks of the pack at a position for as long as their shards have passes for them, and
-// tells how many. k is that of the first. It does what admit and takePacked would, and leaves to those whatever
-// is in doubt.
-func (m *Machine) takePassing(a *appending, of *streamRoster, k key.BlockKey, pack stream.Position, blocks []stream.Outline) (n int) {
-	seg := m.filling[k.Class]
-	if a.refusal != nil || len(a.once) > 0 || k.First != m.state.next || of.takes.class != k.Class || seg == nil || seg.Segment != k.Segment {
-		return 0
+// beginPackedRun opens a run whose first block has header h.
+func (m *Machine) beginPackedRun(b *storage.Batch, s *shard, seg *segment, h *stream.BlockHeader) error {
+	if err := m.beginRun(b, s, seg, h.First, h.ArrivedMs); err != nil {
+		return err
 	}
-	noted, contents, most := &m.batch.noted, &m.contents[k.Class], m.mostBytes(k.Class)
-	for ; n < len(blocks); n++ {
-		b := &blocks[n]
-		place, ok := of.place(b.Shard)
-		if !ok || of.passes[place] <= spentPass || b.KeyNumber != of.takes.keyNumber ||
-			b.First != m.state.next || b.ArrivedMs != a.at.Ms || seg.Bytes >= most {
-			break
-		}
-		of.passes[place]--
-		m.state.next += stream.Position(b.Count)
-		seg.count(&b.BlockHeader, int(b.Size))
-		contents.add(stream.ShardID{Stream: k.Shard.Stream, Index: b.Shard}, &b.BlockHeader, pack, false)
-		noted.blocks = append(noted.blocks, notedBlock{place: place, count: b.Count, bytes: uint32(b.Bytes)})
-	}
-	if n > 0 {
-		a.blocks += n
-		m.touchSegment(seg)
-		noted.packs = append(noted.packs, notedPack{of: of, at: pack, first: k.First, arrivedMs: a.at.Ms, blocks: n})
-	}
-	return n
-}
-
-// takePacked adds a block of the pack at a position to the shard's open run, and tells whether it had to begin one.
-func (m *Machine) takePacked(b *storage.Batch, s *shard, seg *segment, pack stream.Position, block *stream.Outline) (begins bool, err error) {
-	h := block.BlockHeader
-	if begins = !s.goesOn(seg); begins {
-		if err := m.beginRun(b, s, seg, h.First, h.ArrivedMs); err != nil {
-			return false, err
-		}
-		s.open = opening{first: h.First, after: s.LastPosition, arrivalMs: h.ArrivedMs, before: s.Records}
-		s.packs = make([]inPack, 0, max(s.hadPacks+s.hadPacks/4, 8)) // most runs are about as long as the one before
-		m.show(s)
-	}
-	s.addPack(pack, h.First+stream.Position(h.Count), h.Count)
-	m.count(s, seg, block)
-	m.contents[seg.Class].add(s.ID, &h, pack, begins)
-	return begins, nil
+	s.open = opening{first: h.First, after: s.LastPosition, arrivalMs: h.ArrivedMs, before: s.Records}
+	s.packs = make([]inPack, 0, min(s.hadPacks+s.hadPacks/4+4, maxRunBlocks)) // most runs are about as long as the one before
+	m.show(s)
+	return nil
 }
 
 // goesOn tells whether the shard's open run takes a block of the current segment of a class.
@@ -188,14 +119,39 @@ func (m *Machine) closeSegment(b *storage.Batch, class uint8) {
 	if seg == nil || !isPacked(class) {
 		return
 	}
-	m.post()
-	for _, s := range m.roster.all(m.shards) {
+	var open []*shard
+	for _, s := range m.shards { // sorted below
 		if s.last == seg.SegmentID {
-			m.closeRun(s)
+			open = append(open, s)
 		}
+	}
+	slices.SortFunc(open, func(a, b *shard) int { return compareShards(a.ID, b.ID) })
+	for _, s := range open {
+		m.closeRun(s)
 	}
 	m.writeRuns(b)
 	m.dropContents(b, class)
+}
+
+// endSegment closes the current segment of a class without beginning another. It skips a segment
+// number, because a segment counts as closed only if its number is below the current one.
+func (m *Machine) endSegment(b *storage.Batch, class uint8) {
+	if m.filling[class] != nil {
+		if planted.On(planted.OldRunsLost) {
+			m.filling[class] = nil
+		}
+		m.closeSegment(b, class)
+		m.state.current[class]++
+	}
+}
+
+// removeBlocks deletes a shard's blocks in a segment, after its runs there have been removed.
+func (m *Machine) removeBlocks(b *storage.Batch, in SegmentID, id stream.ShardID) error {
+	if isPacked(in.Class) {
+		return m.purgePacks(b, in, id)
+	}
+	b.DeleteRange(key.BlockBounds(m.group, in.Class, in.Segment, id))
+	return nil
 }
 
 // purgePacks deletes the packs of a stream in a segment if the shard was its last one there.

@@ -14,9 +14,15 @@ import (
 
 // pack is the next pack of a group, with these records for each of the shards.
 func pack(m *Machine, ms int64, records []stream.Record, shards ...stream.ShardID) raftlog.Row {
-	tip, class := m.Tip(), Packed(ClassDay)
-	segment := tip.Current[class].Segment
-	if tip.Current[class].Blocks == 0 || tip.Full(class) {
+	return packIn(Packed(ClassDay), m, ms, records, shards...)
+}
+
+func (r *replica) packClass() uint8 { return Packed(r.class(ClassDay)) }
+
+func packIn(class uint8, m *Machine, ms int64, records []stream.Record, shards ...stream.ShardID) raftlog.Row {
+	tip := m.Tip()
+	segment := tip.Segment(class).Segment
+	if tip.Segment(class).Blocks == 0 || tip.Full(class) {
 		segment++
 	}
 	var blocks []raftlog.Row
@@ -28,7 +34,7 @@ func pack(m *Machine, ms int64, records []stream.Record, shards ...stream.ShardI
 
 func (r *replica) putPack(at Stamp, shards ...stream.ShardID) {
 	r.t.Helper()
-	if res := r.do(at, Append{}, pack(r.m, at.Ms, texts("p", 1), shards...)); res != nil {
+	if res := r.do(at, Append{}, packIn(r.packClass(), r.m, at.Ms, texts("p", 1), shards...)); res != nil {
 		r.t.Fatalf("append: %v", res)
 	}
 }
@@ -39,8 +45,9 @@ func (r *replica) rowsIn(lo, hi []byte) (n int) {
 }
 
 // TestPackedBlocksCostNoRows is what packs are for.
-func TestPackedBlocksCostNoRows(t *testing.T) {
-	r := newReplica(t, 0)
+func TestPackedBlocksCostNoRows(t *testing.T) { inBothLayouts(t, testPackedBlocksCostNoRows) }
+
+func testPackedBlocksCostNoRows(t *testing.T, r *replica) {
 	var specs []ShardSpec
 	var ids []stream.ShardID
 	for i := range uint32(500) {
@@ -49,7 +56,7 @@ func TestPackedBlocksCostNoRows(t *testing.T) {
 	r.opened(Stamp{1, 1000}, specs...)
 	r.putPack(Stamp{1, 1000}, ids...)
 	for range 2 * moveWindow {
-		r.append(raftlog.Committed{Term: 1, Command: Encode(nil, Stamp{1, 1000}, Append{}), Rows: []raftlog.Row{pack(r.m, 1000, texts("p", 1), ids...)}})
+		r.append(raftlog.Committed{Term: 1, Command: Encode(nil, Stamp{1, 1000}, Append{}), Rows: []raftlog.Row{packIn(r.packClass(), r.m, 1000, texts("p", 1), ids...)}})
 		b := r.store.NewBatch()
 		if _, err := r.m.ApplyBatch(b, r.log[len(r.log)-1:]); err != nil || b.Count() != 3 {
 			t.Fatalf("%d rows are written beside the pack, want contents, segment and group: %v", b.Count(), err)
@@ -97,8 +104,10 @@ func TestLongRunsInPacks(t *testing.T) {
 	}
 }
 
-func TestPacksGoWithTheirLastShard(t *testing.T) {
-	r, at := newReplica(t, 0), Stamp{1, 1000}
+func TestPacksGoWithTheirLastShard(t *testing.T) { inBothLayouts(t, testPacksGoWithTheirLastShard) }
+
+func testPacksGoWithTheirLastShard(t *testing.T, r *replica) {
+	at := Stamp{1, 1000}
 	other := ShardSpec{ID: stream.ShardID{Stream: 8}, RetentionHours: 24}
 	r.opened(at, spec(0, 24), spec(1, 24), spec(2, 24), spec(3, 24), other)
 	r.putPack(at, id(0), id(1), id(2))
@@ -112,7 +121,7 @@ func TestPacksGoWithTheirLastShard(t *testing.T) {
 	// A follower has stored the next pack of the stream before it applies the purge.
 	r.do(at, DeleteShards{Shards: []stream.ShardID{id(1)}})
 	r.append(raftlog.Committed{Term: 1, Command: Encode(nil, at, Purge{Shard: id(1), Segments: 1})})
-	r.append(raftlog.Committed{Term: 1, Command: Encode(nil, at, Append{}), Rows: []raftlog.Row{pack(r.m, at.Ms, texts("p", 1), id(3))}})
+	r.append(raftlog.Committed{Term: 1, Command: Encode(nil, at, Append{}), Rows: []raftlog.Row{packIn(r.packClass(), r.m, at.Ms, texts("p", 1), id(3))}})
 	r.apply(2)
 	r.cache.DropGroup(1)
 	if n := r.rowsIn(key.AllBlockBounds(1)); n != 2 || len(r.readAll(id(3), 0, 0, 10)) != 1 || len(r.readAll(other.ID, 0, 0, 10)) != 1 {
@@ -199,7 +208,7 @@ func TestReaderOfAPurgedShard(t *testing.T) {
 	r.do(at, DeleteShards{Shards: []stream.ShardID{id(0)}})
 	r.do(at, Purge{Shard: id(0), Segments: 2})
 	r.cache.DropGroup(1)
-	if blocks, err := r.m.read(id(0), limit{from: 1, last: s.LastPosition, open: open, records: 10, bytes: 1 << 20, packs: 10}); len(blocks) > 0 || err != nil {
+	if blocks, err := r.m.read(t.Context(), id(0), limit{from: 1, last: s.LastPosition, open: open, records: 10, bytes: 1 << 20, packs: 10}); len(blocks) > 0 || err != nil {
 		t.Errorf("%d blocks, %v", len(blocks), err)
 	}
 }
@@ -257,11 +266,14 @@ func TestPacksThatHaltTheGroup(t *testing.T) {
 	}
 	packed := Packed(ClassDay)
 	for name, row := range map[string]raftlog.Row{
-		"a pack among blocks":        packRow(one(ClassDay, 0, 1)),
-		"a block among packs":        one(packed, 0, 1),
-		"a position twice":           packRow(one(packed, 0, 1), one(packed, 1, 2)),
-		"another position than said": {Key: packRow(one(packed, 0, 1)).Key, Value: packRow(one(packed, 0, 5)).Value},
-		"no pack":                    {Key: packRow(one(packed, 0, 1)).Key, Value: one(packed, 0, 1).Value},
+		"a pack among blocks":              packRow(one(ClassDay, 0, 1)),
+		"a block among packs":              one(packed, 0, 1),
+		"a position twice":                 packRow(one(packed, 0, 1), one(packed, 1, 2)),
+		"another position than said":       {Key: packRow(one(packed, 0, 1)).Key, Value: packRow(one(packed, 0, 5)).Value},
+		"a dense pack in an indexed class": denseRow(one(Indexed(ClassDay), 0, 1), one(Indexed(ClassDay), 1, 3)),
+		"a block in an indexed class":      one(Indexed(ClassDay), 0, 1),
+		"an unknown class":                 packRow(one(classes, 0, 1)),
+		"no pack":                          {Key: packRow(one(packed, 0, 1)).Key, Value: one(packed, 0, 1).Value},
 	} {
 		r := newReplica(t, 0)
 		r.opened(Stamp{1, 1000}, spec(0, 24), spec(1, 24))
@@ -274,20 +286,16 @@ func TestPacksThatHaltTheGroup(t *testing.T) {
 
 // TestRowsOfPacks holds the bytes against docs/format/shardlog.md.
 func TestRowsOfPacks(t *testing.T) {
-	c, terse := contents{}, contents{terse: true}
-	for _, c := range []*contents{&c, &terse} {
-		c.add(id(3), &stream.BlockHeader{First: 7, ArrivedMs: 9, Count: 2, Bytes: 5}, 7, true)
-		c.add(id(4), &stream.BlockHeader{First: 10, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
-	}
-	terse.add(id(6), &stream.BlockHeader{First: 11, ArrivedMs: 9, Count: 1, Bytes: 6}, 7, false)
-	terse.add(id(7), &stream.BlockHeader{First: 12, ArrivedMs: 9, Count: 3, Bytes: 6}, 7, false)
+	indexed := run{first: 7, segment: SegmentID{7, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{6, 3, 2, 48, 53}, {20, 1, 3, 0, 50}}}
+	upgraded := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, livedMs: 9}
 	closed := run{first: 7, segment: SegmentID{4, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{at: 6}, {at: 10}, {at: 20}}}
 	group := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7}, livedMs: 9}
 	for want, got := range map[string][]byte{
-		"010709" + "070301000205" + "070402030106":                         c.row,
-		"020709" + "00070301000205" + "00070402030106" + "020c" + "010d03": terse.row,
-		"0104020901" + "0102040a":                                          closed.encode(),
-		"04010000" + "0000000000000000" + "000102030904050607":             group.encode(),
+		"0104020901" + "0102040a":                              closed.encode(),
+		"04010000" + "0000000000000000" + "000102030904050607": group.encode(),
+
+		"0107020901" + "02" + "0001023035" + "0b00010032":                   indexed.encode(),
+		"05010000" + "0000000000000000" + "000102030904050607" + "08090a0b": upgraded.encode(),
 	} {
 		if hex.EncodeToString(got) != want {
 			t.Errorf("%x, want %s", got, want)
@@ -298,6 +306,11 @@ func TestRowsOfPacks(t *testing.T) {
 // TestCatchUpWithPacks: closed segments of packs stay, too, but for the packs of a stream that
 // has gone. Runs that are open come with the snapshot.
 func TestCatchUpWithPacks(t *testing.T) {
+	t.Run("old", func(t *testing.T) { testCatchUpWithPacks(t, Packed(ClassDay)) })
+	t.Run("indexed", func(t *testing.T) { testCatchUpWithPacks(t, Indexed(ClassDay)) })
+}
+
+func testCatchUpWithPacks(t *testing.T, class uint8) {
 	inTrio(t, func(t *testing.T, c *trio, n *member) {
 		other := stream.ShardID{Stream: 8}
 		c.do(Configure{SegmentBytes: trioSegmentBytes / packedSegments})
@@ -305,7 +318,7 @@ func TestCatchUpWithPacks(t *testing.T) {
 		c.do(OpenShards{Shards: []Opening{{ID: other}}})
 		put := func(packs int, shards ...stream.ShardID) {
 			for range packs {
-				if why := c.do(Append{}, pack(c.leader.m, c.ms, []stream.Record{{Data: make([]byte, trioBlockBytes)}}, shards...)); why != nil {
+				if why := c.do(Append{}, packIn(class, c.leader.m, c.ms, []stream.Record{{Data: make([]byte, trioBlockBytes)}}, shards...)); why != nil {
 					t.Fatal(why)
 				}
 			}

@@ -2,9 +2,12 @@ package shardlog
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/replay"
+	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -21,14 +24,20 @@ import (
 // opens one gives it to the tail cache. Errors: CodeNotFound for an
 // unknown shard, CodeCorrupt for a block that fails its checksum.
 func (m *Machine) Read(id stream.ShardID, from stream.Position, floorMs int64, maxRecords, maxBytes int) (blocks []stream.Block, next stream.Position, err error) {
-	return m.readWithin(id, limit{from: from, floorMs: floorMs, records: maxRecords, bytes: maxBytes, packs: readPacks})
+	return m.ReadContext(context.Background(), id, from, floorMs, maxRecords, maxBytes)
+}
+
+// ReadContext is like Read, but fails with CodeUnavailable if ctx ends while it waits for its turn or
+// for the object store.
+func (m *Machine) ReadContext(ctx context.Context, id stream.ShardID, from stream.Position, floorMs int64, maxRecords, maxBytes int) (blocks []stream.Block, next stream.Position, err error) {
+	return m.readWithin(ctx, id, limit{from: from, floorMs: floorMs, records: maxRecords, bytes: maxBytes, packs: readPacks})
 }
 
 // readPacks is after how many packs from the store a read ends, however little it has found in them:
 // they are about the 10 MiB that a read may take.
 const readPacks = 640
 
-func (m *Machine) readWithin(id stream.ShardID, l limit) (blocks []stream.Block, next stream.Position, err error) {
+func (m *Machine) readWithin(ctx context.Context, id stream.ShardID, l limit) (blocks []stream.Block, next stream.Position, err error) {
 	if !m.asked.Load() {
 		m.asked.Store(true)
 	}
@@ -43,7 +52,7 @@ func (m *Machine) readWithin(id stream.ShardID, l limit) (blocks []stream.Block,
 	if s.LastArrivalMs < l.floorMs {
 		return nil, s.LastPosition + 1, nil
 	}
-	if blocks, err = m.read(id, l); err != nil {
+	if blocks, err = m.read(ctx, id, l); err != nil {
 		return nil, l.from, err
 	}
 	if len(blocks) == 0 {
@@ -64,7 +73,7 @@ func (m *Machine) readable(id stream.ShardID) (state ShardState, open openRun, e
 }
 
 // read asks the tail cache, and then the store, for a shard that has something to give.
-func (m *Machine) read(id stream.ShardID, l limit) (blocks []stream.Block, err error) {
+func (m *Machine) read(ctx context.Context, id stream.ShardID, l limit) (blocks []stream.Block, err error) {
 	if l.open.first > 0 && l.from > l.open.after {
 		blocks, err = m.readTail(id, l)
 	} else {
@@ -73,13 +82,30 @@ func (m *Machine) read(id stream.ShardID, l limit) (blocks []stream.Block, err e
 	if len(blocks) > 0 || err != nil {
 		return blocks, err
 	}
-	return m.readStore(id, l)
+	return m.readHistory(ctx, id, l)
+}
+
+// readHistory reads what the tail cache does not hold, from the store or from evicted objects.
+func (m *Machine) readHistory(ctx context.Context, id stream.ShardID, l limit) ([]stream.Block, error) {
+	q := tierstate.Range{Shard: id, From: l.from, Last: l.last, FloorMs: l.floorMs}
+	if s, ok := m.Shard(id); ok {
+		q.From = max(q.From, s.FirstPosition) // skips the objects from before a reshard
+	}
+	return m.tiers().Read(ctx, q, l.records, l.bytes, func(from, last stream.Position) ([]stream.Block, error) {
+		l.from, l.last = from, last
+		return m.readStore(ctx, id, l)
+	})
 }
 
 // SeekTime finds the first position of the shard whose record arrived at or
 // after ms and has not been hidden by a change of retention; the position after
 // the last record if there is none.
 func (m *Machine) SeekTime(id stream.ShardID, ms int64) (stream.Position, error) {
+	return m.SeekTimeContext(context.Background(), id, ms)
+}
+
+// SeekTimeContext is like SeekTime, with a context as for ReadContext.
+func (m *Machine) SeekTimeContext(ctx context.Context, id stream.ShardID, ms int64) (stream.Position, error) {
 	s, open, err := m.readable(id)
 	if err != nil {
 		return 0, err
@@ -88,7 +114,7 @@ func (m *Machine) SeekTime(id stream.ShardID, ms int64) (stream.Position, error)
 	if s.LastPosition == 0 || s.LastArrivalMs < ms {
 		return s.LastPosition + 1, nil
 	}
-	blocks, err := m.readStore(id, limit{from: 1, floorMs: ms, last: s.LastPosition, open: open, records: 1, bytes: 1})
+	blocks, err := m.readHistory(ctx, id, limit{lookup: true, from: 1, floorMs: ms, last: s.LastPosition, open: open, records: 1, bytes: 1})
 	if err != nil {
 		return 0, err
 	}
@@ -104,7 +130,8 @@ type limit struct {
 	open           openRun         // as it was then
 	floorMs        int64
 	records, bytes int
-	packs          int // from the store
+	packs          int  // from the store, in the layout before version 5
+	lookup         bool // the read is short and not part of a replay
 }
 
 // full counts a block and tells whether the read has enough.
@@ -121,9 +148,16 @@ func (l *limit) full(b stream.Block) bool {
 
 // readStore reads blocks from the store: one seek finds the run of blocks that
 // holds the position, one the block in it.
-func (m *Machine) readStore(id stream.ShardID, l limit) (blocks []stream.Block, err error) {
-	m.reads <- struct{}{}
-	defer func() { <-m.reads }()
+func (m *Machine) readStore(ctx context.Context, id stream.ShardID, l limit) (blocks []stream.Block, err error) {
+	priority := replay.Bulk
+	if l.lookup || m.nearTail(l.open, l.from) {
+		priority = replay.Prompt
+	}
+	call, err := m.reads.Begin(ctx, priority)
+	if err != nil {
+		return nil, interrupted(err)
+	}
+	defer func() { call.End(blocks) }()
 	runs, err := m.openRuns(id, l)
 	if err != nil {
 		return nil, err
@@ -134,7 +168,7 @@ func (m *Machine) readStore(id stream.ShardID, l limit) (blocks []stream.Block, 
 			return nil, err
 		}
 		var full bool
-		if blocks, full, err = m.readRun(id, runs.current, runs.end, &l, blocks); err != nil || full {
+		if blocks, full, err = m.readRun(ctx, call, id, runs.current, runs.end, &l, blocks); err != nil || full {
 			return blocks, err
 		}
 	}
@@ -142,10 +176,27 @@ func (m *Machine) readStore(id stream.ShardID, l limit) (blocks []stream.Block, 
 }
 
 // readRun adds the blocks of one run, which ends before position end.
-func (m *Machine) readRun(id stream.ShardID, x run, end stream.Position, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	if isPacked(x.segment.Class) {
-		return m.readPacked(id, x, l, blocks)
+func (m *Machine) readRun(ctx context.Context, call *replay.Call, id stream.ShardID, x run, end stream.Position, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
+	if !isPacked(x.segment.Class) {
+		return m.readRows(id, x, end, l, blocks)
 	}
+	if x.packs == nil {
+		if x.packs, err = openPacks(x, l.open); err != nil {
+			return nil, false, m.corrupt(fmt.Errorf("shard %s of stream %d: %w", id.Name(), id.Stream, err))
+		}
+	}
+	if isIndexed(x.segment.Class) {
+		return m.readIndexed(ctx, call, id, x, l, blocks)
+	}
+	return m.readPacked(id, x, l, blocks)
+}
+
+func interrupted(err error) error {
+	return stream.Wrap(stream.CodeUnavailable, err, "stopped waiting to read stored records")
+}
+
+// readRows is readRun for the layout before version 5 in which each block is a row.
+func (m *Machine) readRows(id stream.ShardID, x run, end stream.Position, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
 	k := key.BlockKey{Group: m.group, Class: x.segment.Class, Segment: x.segment.Segment, Shard: id, First: x.first}
 	lo := k.Append(nil)
 	k.First = end
@@ -204,9 +255,14 @@ func (c *cursor) at(p stream.Position) []byte {
 
 // load copies and checks the block under the iterator.
 func (c *cursor) load() bool {
+	value, err := c.it.ValueAndErr()
+	if err != nil {
+		c.err = c.m.readError(c.key.Shard, run{segment: SegmentID{Class: c.key.Class, Segment: c.key.Segment}}, err)
+		return false
+	}
 	k, err := key.ParseBlock(c.it.Key())
 	if err == nil {
-		c.block, err = stream.ParseStoredBlock(bytes.Clone(c.it.Value()))
+		c.block, err = stream.ParseStoredBlock(bytes.Clone(value))
 	}
 	if err == nil {
 		err = beginsAt(c.block, k.First)

@@ -9,8 +9,9 @@ func untilReadSpec(index uint32) ShardSpec {
 }
 
 // Records that wait for their readers go when all of them have done them, and not before.
-func TestTrimOfWhatIsRead(t *testing.T) {
-	r := newReplica(t, 0)
+func TestTrimOfWhatIsRead(t *testing.T) { inBothLayouts(t, testTrimOfWhatIsRead) }
+
+func testTrimOfWhatIsRead(t *testing.T, r *replica) {
 	smallSegments(r, 1)
 	r.opened(Stamp{1, 1}, untilReadSpec(0), untilReadSpec(1))
 	for range 3 { // a segment each, of positions 1, 2 and 3
@@ -19,11 +20,11 @@ func TestTrimOfWhatIsRead(t *testing.T) {
 	trimmed := func(ms int64) (n int) {
 		t.Helper()
 		for segment := uint64(1); segment <= 3; segment++ {
-			_, before, err := r.m.Readers().Have(SegmentID{ClassRead, segment})
+			_, before, err := r.m.Readers().Have(SegmentID{r.class(ClassRead), segment})
 			if err != nil {
 				t.Fatal(err)
 			}
-			a := r.do(Stamp{1, ms}, Trim{Segments: []SegmentID{{ClassRead, segment}}}).(Answer)
+			a := r.do(Stamp{1, ms}, Trim{Segments: []SegmentID{{r.class(ClassRead), segment}}}).(Answer)
 			if before && a.Refused > 0 {
 				t.Errorf("segment %d is said to be read and does not go", segment)
 			}
@@ -53,20 +54,21 @@ func TestTrimOfWhatIsRead(t *testing.T) {
 	if n := trimmed(2000 + day); n != 0 {
 		t.Errorf("%d segments went after a day in which nobody read them", n)
 	}
-	all := Trim{Segments: []SegmentID{{ClassRead, 2}, {ClassRead, 3}}, Crowded: true}
+	all := Trim{Segments: []SegmentID{{r.class(ClassRead), 2}, {r.class(ClassRead), 3}}, Crowded: true}
 	if a := r.do(Stamp{1, 2000 + day}, all).(Answer); a.Trimmed != 2 {
 		t.Errorf("when there is no room: %+v", a)
 	}
 }
 
 // A segment of several shards waits for the readers of each.
-func TestTrimWaitsForAllReaders(t *testing.T) {
-	r := newReplica(t, 0)
+func TestTrimWaitsForAllReaders(t *testing.T) { inBothLayouts(t, testTrimWaitsForAllReaders) }
+
+func testTrimWaitsForAllReaders(t *testing.T, r *replica) {
 	r.opened(Stamp{1, 1}, untilReadSpec(0), untilReadSpec(1))
 	r.put(Stamp{1, 1000}, id(0), texts("a", 2))
 	r.put(Stamp{1, 1000}, id(1), texts("b", 1))
 	trim := func() int {
-		return r.do(Stamp{1, 2000}, Trim{Segments: []SegmentID{{ClassRead, 1}}}).(Answer).Trimmed
+		return r.do(Stamp{1, 2000}, Trim{Segments: []SegmentID{{r.class(ClassRead), 1}}}).(Answer).Trimmed
 	}
 	first, second := r.lease("m", 0, 0), r.lease("m", 1, 0)
 	r.save(0, first.Epoch, 3, false) // all that the shard has; the segment goes on to position 3
@@ -89,8 +91,9 @@ func TestTrimWaitsForAllReaders(t *testing.T) {
 }
 
 // What one reader has done does not take along what waits for another for more than a day.
-func TestTrimKeepsWhatWaits(t *testing.T) {
-	r := newReplica(t, 0)
+func TestTrimKeepsWhatWaits(t *testing.T) { inBothLayouts(t, testTrimKeepsWhatWaits) }
+
+func testTrimKeepsWhatWaits(t *testing.T, r *replica) {
 	r.opened(Stamp{1, 1}, untilReadSpec(0), untilReadSpec(1))
 	r.put(Stamp{1, 1000}, id(0), texts("a", 2))
 	r.put(Stamp{1, 1000}, id(1), texts("b", 1))
@@ -98,7 +101,7 @@ func TestTrimKeepsWhatWaits(t *testing.T) {
 	r.put(Stamp{1, 2000}, id(1), texts("c", 1)) // in a segment of its own
 	held := r.lease("m", 0, 0)
 	r.save(0, held.Epoch, 3, false)
-	a := r.do(Stamp{1, 3 * day}, Trim{Segments: []SegmentID{{ClassRead, 1}}}).(Answer)
+	a := r.do(Stamp{1, 3 * day}, Trim{Segments: []SegmentID{{r.class(ClassRead), 1}}}).(Answer)
 	if left := r.readAll(id(1), 0, 0, 10); a.Trimmed != 0 || len(left) != 2 || len(r.readAll(id(0), 0, 0, 10)) != 0 {
 		t.Errorf("%+v; of the shard that nobody read there is %v", a, left)
 	}

@@ -64,12 +64,15 @@ func (r *Readers) have(s ShardState, seg SegmentInfo) (bool, error) {
 // reads the store.
 func (r *Readers) Have(id SegmentID) (some, all bool, err error) {
 	info, ok := r.m.Segment(id)
-	if !ok || id.Class != ClassRead {
+	if !ok || Retention(id.Class) != ClassRead {
 		return false, false, nil
 	}
 	holds, err := r.m.holders(id, nil)
 	all = true
 	for _, h := range holds {
+		if h.isPacks() {
+			continue
+		}
 		read := true
 		if s, ok := r.m.Shard(h.shard); ok && s.Phase != Deleting {
 			if read, err = r.have(s, info); err != nil {
@@ -87,6 +90,9 @@ func (r *Readers) Have(id SegmentID) (some, all bool, err error) {
 func (m *Machine) removeRead(b *storage.Batch, seg *segment, holds []holding, by *Readers) (unread bool, err error) {
 	var read []holding
 	for _, h := range holds {
+		if h.isPacks() {
+			continue
+		}
 		s := m.shards[h.shard]
 		if s != nil && s.Phase != Deleting {
 			if is, err := by.have(s.state(), seg.SegmentInfo); err != nil {
@@ -98,13 +104,14 @@ func (m *Machine) removeRead(b *storage.Batch, seg *segment, holds []holding, by
 		}
 		read = append(read, h)
 	}
-	if !unread || seg.Class != ClassRead || seg.Segment == m.state.current[ClassRead] {
+	if !unread || Retention(seg.Class) != ClassRead || seg.Segment == m.state.current[seg.Class] {
 		return unread, nil
 	}
 	for _, h := range read {
-		lo, hi := key.BlockBounds(m.group, seg.Class, seg.Segment, h.shard)
-		b.DeleteRange(lo, hi)
 		m.removeRuns(b, seg.SegmentID, h)
+		if err := m.removeBlocks(b, seg.SegmentID, h.shard); err != nil {
+			return false, err
+		}
 	}
 	return true, nil
 }

@@ -38,13 +38,8 @@ func (m *Machine) readTail(id stream.ShardID, l limit) ([]stream.Block, error) {
 	return blocks, err
 }
 
-// readPacked adds the blocks of one run in packs.
+// readPacked adds the blocks of one run in packs of a format version before 5, which are read whole.
 func (m *Machine) readPacked(id stream.ShardID, x run, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	if x.packs == nil {
-		if x.packs, err = openPacks(x, l.open); err != nil {
-			return nil, false, m.corrupt(fmt.Errorf("shard %s of stream %d: %w", id.Name(), id.Stream, err))
-		}
-	}
 	r := packReader{m: m, shard: id, run: x, store: true}
 	blocks, full, err = r.read(l, blocks)
 	if errors.Is(err, errTrimmed) {
@@ -56,7 +51,7 @@ func (m *Machine) readPacked(id stream.ShardID, x run, l *limit, blocks []stream
 	return blocks, full, err
 }
 
-// openPacks are the packs of a run whose row lists none. It is open, so it was the shard's
+// openPacks returns the blocks of a run whose row lists none. It is open, so it was the shard's
 // last when open was published.
 func openPacks(x run, open openRun) ([]inPack, error) {
 	if open.first != x.first {
@@ -113,8 +108,7 @@ func (r *packReader) skipTo(packs []inPack, ms int64) (_ []inPack, err error) {
 
 // load gets and checks the shard's block in the pack that begins at a position.
 func (r *packReader) load(first stream.Position) (block stream.Block, err error) {
-	if pack, ok := r.m.cache.Pack(r.m.group, first); ok {
-		block, err = r.unpack(pack, first, stream.Pack.KeptBlock) // Apply has checked it
+	if block, hit, err := r.m.cache.Block(r.m.group, first, r.shard.Index); hit {
 		return block, r.damaged(first, err)
 	}
 	if !r.store {
@@ -142,15 +136,14 @@ func (r *packReader) seek(p stream.Position) (value []byte, err error) {
 		}
 	}
 	if r.buf = k.Append(r.buf[:0]); r.it.SeekGE(r.buf) && bytes.Equal(r.it.Key(), r.buf) {
-		return r.it.Value(), nil
+		value, err = r.it.ValueAndErr()
+		return value, r.m.readError(r.shard, r.run, err)
 	}
-	// A pack goes with the rows that name its shards, or after them.
-	named, err := HasShard(r.m.store, r.m.group, in, r.shard)
-	if err = errors.Join(r.it.Error(), err); err != nil {
+	if err := r.it.Error(); err != nil {
 		return nil, r.m.readError(r.shard, r.run, err)
 	}
-	if named {
-		return nil, r.damaged(p, errors.New("its pack is missing"))
+	if err := r.m.checkRemoved(r.shard, r.run, fmt.Errorf("the pack at position %d is missing", p)); err != nil {
+		return nil, err
 	}
 	return nil, errTrimmed
 }

@@ -25,11 +25,12 @@ const defaultSegmentBytes = 4 << 20
 
 // groupVersion 2 says that shards may be further than their rows: see moves. readVersion
 // is that of a group that has had records which go when they are read, packedVersion of one that
-// has had packs.
+// has had packs, and indexedVersion of one that has had an indexed class.
 const (
-	groupVersion  = 2
-	readVersion   = 3
-	packedVersion = 4
+	groupVersion   = 2
+	readVersion    = 3
+	packedVersion  = 4
+	indexedVersion = 5
 )
 
 func (g groupState) encode() []byte {
@@ -39,6 +40,9 @@ func (g groupState) encode() []byte {
 	}
 	if slices.Max(g.current[firstPacked:]) > 0 {
 		version = packedVersion
+	}
+	if slices.Max(g.current[firstIndexed:]) > 0 {
+		version = indexedVersion
 	}
 	dst := append(make([]byte, 0, 64), version)
 	dst = putUint(dst, uint64(g.next))
@@ -63,6 +67,8 @@ func (g *groupState) later(version byte) []uint64 {
 	case readVersion:
 		return g.current[ClassRead:firstPacked]
 	case packedVersion:
+		return g.current[ClassRead:firstIndexed]
+	case indexedVersion:
 		return g.current[ClassRead:]
 	}
 	return nil
@@ -71,7 +77,7 @@ func (g *groupState) later(version byte) []uint64 {
 func decodeGroup(b []byte) (groupState, error) {
 	r := newReader(b)
 	v := r.Byte()
-	if r.Failed() || v < rowVersion || v > packedVersion {
+	if r.Failed() || v < rowVersion || v > indexedVersion {
 		return groupState{}, fmt.Errorf("group row: version %d is unknown", v)
 	}
 	g := groupState{next: r.position(), timeMs: r.Int64(), segmentBytes: r.Uint64(), hash: r.Fixed64(), entries: r.Uint64()}
@@ -126,93 +132,4 @@ func decodeShard(b []byte) (shardRow, error) {
 	s.last = SegmentID{Class: r.Byte(), Segment: r.Uint64()}
 	r.Require(s.Phase >= Prepared && s.Phase <= Deleting)
 	return s, r.end("shard row")
-}
-
-func (s SegmentInfo) encode() []byte {
-	dst := append(make([]byte, 0, 48), rowVersion)
-	dst = putUint(dst, uint64(s.FirstPosition))
-	dst = putUint(dst, uint64(s.LastPosition))
-	dst = putUint(dst, s.FirstArrivalMs)
-	dst = putUint(dst, s.LastArrivalMs)
-	dst = putUint(dst, s.Bytes)
-	return putUint(dst, s.Blocks)
-}
-
-func decodeSegment(id SegmentID, b []byte) (SegmentInfo, error) {
-	r := newReader(b)
-	if err := r.version("segment row"); err != nil {
-		return SegmentInfo{}, err
-	}
-	s := SegmentInfo{
-		SegmentID: id, FirstPosition: r.position(), LastPosition: r.position(),
-		FirstArrivalMs: r.Int64(), LastArrivalMs: r.Int64(), Bytes: r.Uint64(), Blocks: r.Uint64(),
-	}
-	return s, r.end("segment row")
-}
-
-// run is a stretch of one shard's blocks within one segment: the value of a
-// shard-segment row, whose key holds the shard and the first position.
-type run struct {
-	first          stream.Position
-	segment        SegmentID
-	firstArrivalMs int64
-	before         uint64 // records that the shard had when it began
-	// Its blocks, if they are in packs. The row has them once the run is closed.
-	packs []inPack
-}
-
-func (x run) encode() []byte {
-	dst := append(make([]byte, 0, 24+3*len(x.packs)), rowVersion, x.segment.Class)
-	dst = putUint(putUint(putUint(dst, x.segment.Segment), x.firstArrivalMs), x.before)
-	if x.packs == nil {
-		return dst
-	}
-	dst = putUint(putUint(dst, uint64(x.first-x.packs[0].at)), len(x.packs)-1)
-	for i := 1; i < len(x.packs); i++ {
-		dst = putUint(dst, uint64(x.packs[i].at-x.packs[i-1].at))
-	}
-	return dst
-}
-
-func decodeRun(first stream.Position, b []byte) (run, error) {
-	r := newReader(b)
-	if err := r.version("shard-segment row"); err != nil {
-		return run{}, err
-	}
-	x := run{first: first, segment: SegmentID{Class: r.Byte(), Segment: r.Uint64()}, firstArrivalMs: r.Int64(), before: r.Uint64()}
-	if isPacked(x.segment.Class) && r.Len() > 0 {
-		before := r.position()
-		x.packs = make([]inPack, 1+r.Count(1))
-		x.packs[0].at = first - before
-		r.Require(before < first)
-		for i := 1; i < len(x.packs); i++ {
-			x.packs[i].at = x.packs[i-1].at + r.position()
-			r.Require(x.packs[i].at > x.packs[i-1].at)
-		}
-	}
-	return x, r.end("shard-segment row")
-}
-
-// A segment-shard row lists the first positions of the shard's runs in the
-// segment: one, or more after it went to another class and came back, or if they are long
-// and in packs. The row of a stream's packs lists none.
-func encodeRuns(firsts []stream.Position) []byte {
-	dst := append(make([]byte, 0, 16), rowVersion)
-	dst = putUint(dst, len(firsts))
-	for _, p := range firsts {
-		dst = putUint(dst, uint64(p))
-	}
-	return dst
-}
-
-func decodeRuns(b []byte) ([]stream.Position, error) {
-	r := newReader(b)
-	if err := r.version("segment-shard row"); err != nil {
-		return nil, err
-	}
-	firsts := make([]stream.Position, r.Count(1))
-	for i := range firsts {
-		firsts[i] = r.position()
-	}
-	return firsts, r.end("segment-shard row")
 }

@@ -29,7 +29,11 @@ func scan(r storage.Reader, lo, hi []byte, f func(k, v []byte) error) (err error
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
-		if err := f(it.Key(), it.Value()); err != nil {
+		v, err := it.ValueAndErr()
+		if err == nil {
+			err = f(it.Key(), v)
+		}
+		if err != nil {
 			return err
 		}
 	}

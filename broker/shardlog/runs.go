@@ -81,6 +81,9 @@ func (r *runs) load() (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	if x, err = decodeRun(x.first, r.it.Value()); err != nil {
+		return false, r.m.corrupt(err)
+	}
 	r.current, r.end = x, r.last+1
 	if r.it.Next() {
 		after, err := r.parse()
@@ -99,12 +102,13 @@ func (r *runs) next() (bool, error) {
 	return r.load()
 }
 
+// parse decodes the run under the iterator without its list of blocks.
 func (r *runs) parse() (run, error) {
 	_, _, first, err := key.ParseShardSegment(r.it.Key())
 	if err != nil {
 		return run{}, r.m.corrupt(err)
 	}
-	x, err := decodeRun(first, r.it.Value())
+	x, _, err := decodeRunHead(first, r.it.Value())
 	if err != nil {
 		return run{}, r.m.corrupt(err)
 	}

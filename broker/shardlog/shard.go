@@ -12,7 +12,7 @@ import (
 // shard is one shard: as Apply has it, and as readers see it. It has an odd number of cache lines, or the
 // first ones of all shards would compete for a few places in the cache.
 type shard struct {
-	// Apply's, or of who posts a ledger. All that a block in a pack changes is in one cache line.
+	// Apply's. All that a block in a pack changes is in one cache line.
 	packs []inPack // of its open run; only appended to
 	ShardTally
 	runRecords uint32 // of its open run
@@ -24,15 +24,15 @@ type shard struct {
 	shownRun   openRun
 	wake       chan struct{} // closed when anything changes; nil if nobody waits
 
-	// Apply's.
-	open     opening   // of its last run, while that is in packs and may get more
-	hadPacks int       // in its last run that was closed
-	last     SegmentID // that holds its last block, zero if it never had one
-	movedBy  uint64    // the latest entry that gave it records, as the group counts them
-	dirty    bool      // all of it is shown when the batch under way is published
-	stale    bool      // its row is written with the entry that is being applied
-	seen     bool      // readers find it
+	// Apply's. Every block reads the first two, which prefetchShards expects here.
+	last SegmentID // that holds its last block, zero if it never had one
 	ShardLife
+	open     opening // of its last run, while that is in packs and may get more
+	hadPacks int     // in its last run that was closed
+	movedBy  uint64  // the latest entry that gave it records, as the group counts them
+	dirty    bool    // all of it is shown when the batch under way is published
+	stale    bool    // its row is written with the entry that is being applied
+	seen     bool    // readers find it
 
 	shownLife            ShardLife // under mu
 	outRecords, outBytes atomic.Uint64
@@ -138,8 +138,8 @@ func (s *shard) changed() (ShardState, <-chan struct{}) {
 // never be one because the shard is closed. It costs no polling. The error is
 // the context's, or CodeNotFound if the shard is unknown or being deleted.
 func (m *Machine) Wait(ctx context.Context, id stream.ShardID, from stream.Position) error {
-	m.noted.waiters.Add(1)
-	defer m.noted.waiters.Add(-1)
+	m.waiters.Add(1)
+	defer m.waiters.Add(-1)
 	for {
 		s := m.find(id)
 		if s == nil {
@@ -179,7 +179,6 @@ func (m *Machine) Served(id stream.ShardID, records int, bytes int) {
 
 // Stats lists the counters of all shards, in no order.
 func (m *Machine) Stats() []ShardStats {
-	m.noted.post()
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	out := make([]ShardStats, 0, len(m.seen))

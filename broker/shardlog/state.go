@@ -104,33 +104,3 @@ func (s ShardLife) RetentionMs() int64 { return int64(s.RetentionHours) * msPerH
 func (s ShardLife) HorizonMs(nowMs int64) int64 { return max(nowMs-s.RetentionMs(), s.FloorMs) }
 
 const msPerHour = 3_600_000
-
-// Classes of retention: shards of one class share segments.
-const (
-	ClassDay  uint8 = 0 // up to 24 hours
-	ClassWeek uint8 = 1 // up to 7 days
-	ClassLong uint8 = 2 // longer
-	ClassRead uint8 = 3 // until they are read
-
-	firstPacked = 4 // see Packed
-	classes     = 7
-)
-
-// SegmentID names a segment within a group.
-type SegmentID struct {
-	Class   uint8  `json:"Class"`
-	Segment uint64 `json:"Segment"` // from 1, per class
-}
-
-func (s SegmentID) String() string { return fmt.Sprintf("segment %d of class %d", s.Segment, s.Class) }
-
-// SegmentInfo is a segment's row in the directory.
-type SegmentInfo struct {
-	SegmentID
-	FirstPosition  stream.Position `json:"FirstPosition"`
-	LastPosition   stream.Position `json:"LastPosition"`
-	FirstArrivalMs int64           `json:"FirstArrivalMs"`
-	LastArrivalMs  int64           `json:"LastArrivalMs"`
-	Bytes          uint64          `json:"Bytes"` // encoded blocks
-	Blocks         uint64          `json:"Blocks"`
-}

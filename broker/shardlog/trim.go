@@ -58,6 +58,9 @@ type holding struct {
 	firsts []stream.Position
 }
 
+// isPacks reports whether h stands for a stream's packs instead of a shard.
+func (h holding) isPacks() bool { return h.shard == key.Packs(h.shard.Stream) }
+
 // holders reads which shards the segment holds, under the rows of a batch.
 func (m *Machine) holders(id SegmentID, over *overlay) ([]holding, error) {
 	lo, hi := key.SegmentShardBounds(m.group, id.Class, id.Segment)
@@ -127,7 +130,7 @@ func (m *Machine) removeSegment(b *storage.Batch, seg *segment, holds []holding)
 	b.Delete(key.Segment(m.group, seg.Class, seg.Segment))
 	delete(m.segments, seg.SegmentID)
 	m.batch.trimmed = append(m.batch.trimmed, seg.SegmentID)
-	return nil
+	return m.dropUploads(b, seg.SegmentID)
 }
 
 // removeRuns deletes the rows that lead to a shard's blocks in a segment.
@@ -168,7 +171,6 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 	}
 	b.Delete(key.Shard(m.group, s.ID))
 	delete(m.shards, s.ID)
-	m.outdateRoster()
 	m.batch.gone = append(m.batch.gone, s)
 	return Answer{Trimmed: len(rows)}, nil
 }
@@ -192,9 +194,5 @@ func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row, whole bool) error 
 		h.firsts = append(h.firsts, first) // which is named no more if a purge before was not whole
 	}
 	m.removeRuns(b, x.segment, h)
-	if isPacked(x.segment.Class) {
-		return m.purgePacks(b, x.segment, s.ID)
-	}
-	b.DeleteRange(key.BlockBounds(m.group, x.segment.Class, x.segment.Segment, s.ID))
-	return nil
+	return m.removeBlocks(b, x.segment, s.ID)
 }

@@ -80,3 +80,34 @@ func TestOpenedBlocksKeepWithinTheBound(t *testing.T) {
 		t.Error("the newest is not opened")
 	}
 }
+
+func TestOpenedBlocksOfPacksAreShared(t *testing.T) {
+	entry, opened := sealedEntry(t, 1)
+	sealed := entry.Items[0].Block.Encoded()
+	var packer stream.Packer
+	packer.Add(0, sealed)
+	pack, err := stream.ParsePack(packer.Finish(sealed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := New(1 << 20)
+	c.Add(1, []Entry{{Packs: []Pack{{First: 1, Last: 1, Pack: pack}}}})
+	before := c.Stats().Bytes
+	c.Opened(1, shard(1), opened) // not in the pack
+	for _, wantSealed := range []bool{true, false} {
+		if b, hit, err := c.Block(1, 1, 0); !hit || err != nil || b.Sealed() != wantSealed {
+			t.Fatalf("hit %t, sealed %t: %v", hit, b.Sealed(), err)
+		}
+		c.Opened(1, shard(0), opened)
+	}
+	if got := c.Stats().Bytes - before; got != int64(len(opened.Encoded()))+itemBytes {
+		t.Errorf("the opened block counts as %d bytes", got)
+	}
+	if _, _, err := c.Block(1, 1, 1); stream.CodeOf(err) != stream.CodeCorrupt {
+		t.Errorf("a shard that is not in the pack: %v", err)
+	}
+	c.DropGroup(1)
+	if _, hit, _ := c.Block(1, 1, 0); hit || c.Stats().Bytes != 0 {
+		t.Errorf("hit %t, and %+v is left", hit, c.Stats())
+	}
+}

@@ -35,6 +35,9 @@ type Item struct {
 type Pack struct {
 	First, Last stream.Position
 	stream.Pack
+
+	entry  *held
+	opened map[uint32]stream.Block // by shard index; guarded by Cache.mu
 }
 
 // Entry is the blocks of one log entry, in the order of their positions. Bytes is what they keep in
@@ -137,6 +140,7 @@ func (c *Cache) add(group uint32, entries []Entry, read bool) {
 				h.bytes += int64(e.Packs[i].Size())
 			}
 			h.bytes += itemBytes
+			e.Packs[i].entry = h
 			s.packs.push(&e.Packs[i])
 		}
 		s.entries.push(h)
@@ -151,21 +155,53 @@ func (c *Cache) add(group uint32, entries []Entry, read bool) {
 	c.shrink()
 }
 
-// Pack finds the pack of a group that holds a position.
+// Pack returns the pack of a group that holds a position.
 func (c *Cache) Pack(group uint32, p stream.Position) (_ stream.Pack, hit bool) {
-	defer func() { c.count(hit) }()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.groups[group]
-	if s == nil {
+	pack := c.findPack(group, p)
+	if c.count(pack != nil); pack == nil {
 		return stream.Pack{}, false
+	}
+	return pack.Pack, true
+}
+
+// Block returns a shard's block in the pack that holds position p. The block is decrypted if a reader
+// has passed it to Opened. An error means that the cached pack is corrupt or has no such block.
+func (c *Cache) Block(group uint32, p stream.Position, shard uint32) (block stream.Block, hit bool, err error) {
+	var opened bool
+	c.mu.Lock()
+	pack := c.findPack(group, p)
+	if hit = pack != nil; hit {
+		block, opened = pack.opened[shard]
+	}
+	c.mu.Unlock()
+	if c.count(hit); !hit || opened {
+		return block, hit, nil
+	}
+	block, err = pack.block(shard)
+	return block, true, err
+}
+
+func (p *Pack) block(shard uint32) (stream.Block, error) {
+	i, ok := p.Find(shard)
+	if !ok {
+		return stream.Block{}, stream.Errorf(stream.CodeCorrupt, "the pack has no block of %s", stream.ShardName(shard))
+	}
+	return p.KeptBlock(i)
+}
+
+func (c *Cache) findPack(group uint32, p stream.Position) *Pack {
+	s := c.groups[group]
+	if s == nil || s.packs.len() == 0 || p < s.packs.at(0).First {
+		return nil
 	}
 	q := &s.packs
 	i := sort.Search(q.len(), func(i int) bool { return q.at(i).Last >= p })
 	if i == q.len() || q.at(i).First > p {
-		return stream.Pack{}, false
+		return nil
 	}
-	return q.at(i).Pack, true
+	return q.at(i)
 }
 
 func (c *Cache) count(hit bool) {
@@ -197,21 +233,46 @@ func (c *Cache) shrink() {
 func (c *Cache) Opened(group uint32, shard stream.ShardID, opened stream.Block) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.tails[id{group, shard}]
-	if t == nil {
-		return
+	var entry *held
+	size := int64(len(opened.Encoded()))
+	if pack := c.findPack(group, opened.Header().First); pack != nil {
+		entry, size = pack.keepOpened(shard.Index, opened), size+itemBytes
+	} else if t := c.tails[id{group, shard}]; t != nil {
+		entry = t.keepOpened(opened)
 	}
+	if entry != nil {
+		entry.bytes += size
+		entry.share.used += size
+		c.used += size
+		c.shrink()
+	}
+}
+
+// keepOpened returns the entry that now holds the opened block, or nil if it was not needed.
+func (p *Pack) keepOpened(shard uint32, opened stream.Block) *held {
+	if _, ok := p.opened[shard]; ok {
+		return nil
+	}
+	if stored, err := p.block(shard); err != nil || stored.Header() != opened.Header() || !stored.Sealed() {
+		return nil
+	}
+	if p.opened == nil {
+		p.opened = map[uint32]stream.Block{}
+	}
+	p.opened[shard] = opened
+	return p.entry
+}
+
+// keepOpened is like Pack.keepOpened, for a block with its own row.
+func (t *tail) keepOpened(opened stream.Block) *held {
 	h := opened.Header()
 	i := sort.Search(t.blocks.len(), func(i int) bool { return t.blocks.at(i).Block.Header().First >= h.First })
 	if i == t.blocks.len() || t.blocks.at(i).Block.Header() != h || !t.blocks.at(i).Block.Sealed() {
-		return
+		return nil
 	}
 	it := t.blocks.at(i)
 	it.Block = opened
-	it.entry.bytes += int64(len(opened.Encoded()))
-	it.entry.share.used += int64(len(opened.Encoded()))
-	c.used += int64(len(opened.Encoded()))
-	c.shrink()
+	return it.entry
 }
 
 func (c *Cache) append(k id, it *Item) {

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 // Bounds of what is remembered. What has more members than these is a map whose keys are
@@ -94,6 +95,32 @@ func (s *Schema) Columns() []catalog.Column {
 		columns = append(columns, catalog.Column{Name: m.name, Type: m.value.String()})
 	}
 	return columns
+}
+
+// Fields is Columns for a caller that combines several schemas, and so must not guess yet: a value that
+// was only null has a nil type, and an object that was always empty is a struct without fields.
+func (s *Schema) Fields() []hive.Field { return s.root.fields() }
+
+var hiveKinds = [...]hive.Kind{
+	boolean: hive.Boolean, whole: hive.BigInt, fraction: hive.Double, text: hive.String, list: hive.Array, object: hive.Struct, mapping: hive.Map,
+}
+
+func (v *value) fields() (all []hive.Field) {
+	for _, m := range v.members {
+		all = append(all, hive.Field{Name: m.name, Type: m.value.hiveType()})
+	}
+	return all
+}
+
+func (v *value) hiveType() *hive.Type {
+	if v == nil || v.kind == unknown {
+		return nil
+	}
+	t := &hive.Type{Kind: hiveKinds[v.kind], Element: v.element.hiveType(), Fields: v.fields()}
+	if v.kind == mapping {
+		t.Key = &hive.Type{Kind: hive.String}
+	}
+	return t
 }
 
 // String is the type in Hive's words.

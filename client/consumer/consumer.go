@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
@@ -38,6 +39,7 @@ type Consumer struct {
 	changed chan struct{} // a shard has ended
 	dirty   chan struct{} // somebody waits for a checkpoint
 	failed  chan error    // why the member can not go on
+	failing atomic.Bool   // Run is about to return an error, so no reader may start
 
 	mu       sync.Mutex
 	ran      bool
@@ -147,6 +149,7 @@ func (c *Consumer) all() []*reader {
 
 // fail ends Run.
 func (c *Consumer) fail(err error) {
+	c.failing.Store(true)
 	select {
 	case c.failed <- err:
 	default: // there is a reason already

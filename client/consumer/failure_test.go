@@ -196,3 +196,20 @@ func TestDeadLettersWithManualCheckpoints(t *testing.T) {
 		t.Errorf("record 2 was given up %d times", n)
 	}
 }
+
+type assignCounter struct{ atomic.Int32 }
+
+func (a *assignCounter) OnAssign(string) { a.Add(1) }
+
+// A heartbeat can be sent between a failure and the end of Run. Reading the shards that it assigns
+// would pass the failed record to the handler again.
+func TestFailedMemberReadsNoNewShards(t *testing.T) {
+	g := start(t, 1)
+	var assigned assignCounter
+	c := g.member(t, WithHooks(&assigned))
+	c.fail(errBad)
+	err := run(t, c, func(context.Context, Record) error { return nil }).wait(t)
+	if !errors.Is(err, errBad) || assigned.Load() != 0 {
+		t.Errorf("Run returned %v after %d assignments, want %v after none", err, assigned.Load(), errBad)
+	}
+}

@@ -106,7 +106,7 @@ func (c *Consumer) assign(held []client.HeldLease, leases []client.Lease) {
 
 // begin reads a shard. c.mu is held.
 func (c *Consumer) begin(l client.Lease) {
-	if c.stopping {
+	if c.stopping || c.failing.Load() {
 		return
 	}
 	r := newReader(c, l)

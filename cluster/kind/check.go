@@ -53,6 +53,8 @@ type Contents struct {
 	Blocks    uint64 // that passed their checksums
 	Records   uint64 // in those blocks
 	Unapplied uint64 // blocks of log entries that the next start will apply
+
+	EvictedObjects, EvictedBytes uint64 // in tiered storage, without a local copy
 }
 
 // ShardReport compares a shard's state with the records that were found.

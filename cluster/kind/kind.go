@@ -36,6 +36,9 @@ type Kind struct {
 	// CheckRow returns an error that matches storage.ErrCorrupt unless a row outside
 	// segments is intact. A backup fails on such a row, which a restore would reject.
 	CheckRow func(k, v []byte) error
+	// Redact returns the value that a backup stores for a row outside segments: v
+	// itself, or a copy without its secrets.
+	Redact func(k, v []byte) ([]byte, error)
 	// Bulk returns the keys of the rows that may not fit in memory. Machine.Restore
 	// and the Raise command must not need them: verifying a backup checks these
 	// rows as they stream past and holds only the others.
@@ -43,6 +46,8 @@ type Kind struct {
 	// Segments is set if the bulk rows are stored in segments that become immutable.
 	// A backup then copies each closed segment once, not on every run.
 	Segments Segments
+	// Objects is set if a group can move data to tiered storage.
+	Objects Objects
 	// WritesToOtherGroups is set if a group's leader passes data on to other groups,
 	// as an outbox does. The State of its cluster.Replica must then be a Pauser.
 	WritesToOtherGroups bool

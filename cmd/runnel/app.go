@@ -43,10 +43,10 @@ func explainMissingApp(ctx context.Context, c *client.Client, full string, err e
 	explained := err
 	for _, a := range apps {
 		if a.Name == full {
-			return &failure{code: exitNotFound, err: err} // something else is missing
+			return &failure{Code: exitNotFound, Err: err} // something else is missing
 		}
 		if plainName(a.Name) == plainName(full) {
-			explained = &failure{exitNotFound, err, fmt.Sprintf("Did you mean %s? Select its region with --region.", a.ARN)}
+			explained = &failure{Code: exitNotFound, Err: err, Hint: fmt.Sprintf("Did you mean %s? Select its region with --region.", a.ARN)}
 		}
 	}
 	return explained
@@ -125,8 +125,8 @@ func (r *remote) waitApp(ctx context.Context, c *client.Client, name, transition
 		switch a := d.GetApplication(); {
 		case errors.Is(ctx.Err(), context.DeadlineExceeded):
 			return &failure{
-				exitUnavailable, fmt.Errorf("application %s is still %s after %s", name, transition, w.timeout),
-				`The change continues in the background. Check "runnel app describe ` + name + `".`,
+				Code: exitUnavailable, Err: fmt.Errorf("application %s is still %s after %s", name, transition, w.timeout),
+				Hint: `The change continues in the background. Check "runnel app describe ` + name + `".`,
 			}
 		case err != nil && transition == "DELETING" && stream.CodeOf(err) == stream.CodeNotFound:
 			r.say("application %s deleted", name)

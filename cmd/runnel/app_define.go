@@ -146,7 +146,7 @@ func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d 
 		return f.codeError(d, errs[0])
 	}
 	if warnings := checked.GetWarnings(); len(warnings) > 0 { // AWS accepts these, but nobody intends them
-		return &failure{exitUsage, errors.New(strings.Join(warnings, "; ")), "Correct the code, or set outputs with --to and columns with --column."}
+		return &failure{Code: exitUsage, Err: errors.New(strings.Join(warnings, "; ")), Hint: "Correct the code, or set outputs with --to and columns with --column."}
 	}
 	d.Code = cmp.Or(checked.GetApplicationCode(), d.Code)
 	for _, o := range d.Outputs {
@@ -225,7 +225,7 @@ func (r *remote) discover(ctx context.Context, c *client.Client, req *runnelv1.D
 	if raw := found.GetRawRecords(); len(raw) > 0 {
 		hint = fmt.Sprintf("The data begins with %.100q.\nRecords that are neither JSON nor CSV need a --preprocessor.", raw[0])
 	}
-	return found, &failure{exitFailed, fmt.Errorf("%s: %s", cmp.Or(sqltext.ResourceName(req.GetSource()), req.GetObject().GetKey()), found.GetProblem()), hint}
+	return found, &failure{Code: exitFailed, Err: fmt.Errorf("%s: %s", cmp.Or(sqltext.ResourceName(req.GetSource()), req.GetObject().GetKey()), found.GetProblem()), Hint: hint}
 }
 
 func newAppDiscover(std stdio) *cobra.Command {
@@ -259,10 +259,10 @@ in the format of the AWS API. Text and integer columns get the widest types, so 
 		}
 		t := newTable(std.out, "COLUMN", "TYPE", "FROM "+sqltext.FormatName(schema.GetFormat()))
 		for i, column := range schema.GetColumns() {
-			t.row(column.GetName(), column.GetType(), cmp.Or(column.GetMapping(), fmt.Sprint("field ", i+1)))
+			t.Row(column.GetName(), column.GetType(), cmp.Or(column.GetMapping(), fmt.Sprint("field ", i+1)))
 		}
-		t.row()
-		if err := t.flush(); err != nil {
+		t.Row()
+		if err := t.Flush(); err != nil {
 			return err
 		}
 		return sqltext.NewPrinter(std.out, "table", schema.GetColumns(), false).Print(rows[:min(5, len(rows))])

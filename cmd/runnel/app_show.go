@@ -59,9 +59,9 @@ only those of your access key's account, in one region.`,
 			if now := a.Activity; now != nil {
 				copy(cells[3:], []any{took(time.Duration(now.LagMs) * time.Millisecond), fmt.Sprintf("%.1f", now.InputRate), fmt.Sprintf("%.1f", now.OutputRate), number(now.ErrorRows)})
 			}
-			t.row(cells...)
+			t.Row(cells...)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 
@@ -108,36 +108,36 @@ func printApp(w io.Writer, a *sqltext.Application, streams []*runnelv1.SqlStream
 		{"preprocessor", a.Preprocessor},
 	} {
 		if row[1] != "" {
-			t.row(row[0], row[1])
+			t.Row(row[0], row[1])
 		}
 	}
 	if a.Reference != nil {
-		t.row("reference", a.Reference.Table+" from "+a.Reference.Object)
+		t.Row("reference", a.Reference.Table+" from "+a.Reference.Object)
 	}
 	for _, o := range a.Outputs {
-		t.row("output", o.Stream+" to "+o.Destination+" as "+o.Format)
+		t.Row("output", o.Stream+" to "+o.Destination+" as "+o.Format)
 	}
 	if now := a.Activity; now != nil {
 		if now.Node != "" { // a single node has no name
-			t.row("node", now.Node)
+			t.Row("node", now.Node)
 		}
-		t.row("lag", took(time.Duration(now.LagMs)*time.Millisecond))
-		t.row("read", fmt.Sprintf("%s, %.1f/s", plural(now.InputRecords, "record"), now.InputRate))
-		t.row("written", fmt.Sprintf("%s, %.1f/s", plural(now.OutputRows, "row"), now.OutputRate))
-		t.row("rejected", fmt.Sprintf("%s, %.1f/s", plural(now.ErrorRows, "row"), now.ErrorRate))
-		t.row("state", size(now.StateBytes))
+		t.Row("lag", took(time.Duration(now.LagMs)*time.Millisecond))
+		t.Row("read", fmt.Sprintf("%s, %.1f/s", plural(now.InputRecords, "record"), now.InputRate))
+		t.Row("written", fmt.Sprintf("%s, %.1f/s", plural(now.OutputRows, "row"), now.OutputRate))
+		t.Row("rejected", fmt.Sprintf("%s, %.1f/s", plural(now.ErrorRows, "row"), now.ErrorRate))
+		t.Row("state", size(now.StateBytes))
 	}
 	for _, problem := range a.Problems {
-		t.row("problem", problem)
+		t.Row("problem", problem)
 	}
-	t.row()
-	t.row("STREAM", "COLUMNS")
+	t.Row()
+	t.Row("STREAM", "COLUMNS")
 	for _, s := range streams {
 		if s.GetName() != errorStream {
-			t.row(s.GetName(), sqltext.Columns(s.GetColumns()))
+			t.Row(s.GetName(), sqltext.Columns(s.GetColumns()))
 		}
 	}
-	if err := t.flush(); err != nil {
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", strings.ReplaceAll(strings.TrimSpace(a.Code), "\r\n", "\n"))

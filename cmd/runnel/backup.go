@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,8 +10,9 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/location"
-	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/internal/config"
 )
 
@@ -57,47 +57,19 @@ CLI.`,
 		}
 		return r.backup(ctx, c, to, rate, patience)
 	})
-	cmd.AddCommand(newBackupList(std), newBackupVerify(std), newBackupPrune(std))
+	cmd.AddCommand(local.BackupList(std.local()), local.BackupVerify(std.local()), local.BackupPrune(std.local()))
 	return cmd
 }
 
-func oneArg(text string) cobra.PositionalArgs {
-	return func(_ *cobra.Command, args []string) error {
-		if len(args) != 1 {
-			return usage("%s", text)
-		}
-		return nil
-	}
-}
-
-// backupView is what --output json prints of a backup.
-type backupView struct {
-	ID      string `json:"id"`
-	Cluster string `json:"cluster"`
-	Begun   string `json:"begun"`
-	Ended   string `json:"ended"`
-	Groups  int    `json:"groups"`
-	Bytes   int64  `json:"bytes"`
-	Written int64  `json:"written"`           // by this one
-	Warning string `json:"warning,omitempty"` // only of a backup that was just taken
-}
-
-func backupViewOf(m *backup.Manifest) backupView {
-	return backupView{
-		ID: m.ID, Cluster: m.Cluster, Begun: moment(time.UnixMilli(m.BegunMs)), Ended: moment(time.UnixMilli(m.EndedMs)),
-		Groups: len(m.Groups) - 1, Bytes: m.Bytes(), Written: m.Written,
-	}
-}
-
 func (r *remote) backup(ctx context.Context, c *client.Client, to backup.Place, rate int, patience time.Duration) error {
-	bar := newProgress(r.std.err, -1, "backup", true)
-	defer bar.finish()
+	bar := progress.NewBar(r.std.err, -1, "backup", true)
+	defer bar.Finish()
 	o := backup.Options{
 		Random: rand.Reader, Now: time.Now, Program: buildVersion(), Patience: patience,
 		Progress: func(p backup.Progress) {
-			bar.describe(p.Doing)
-			bar.total(max(p.Total, 1))
-			bar.set(p.Done)
+			bar.Describe(p.Doing)
+			bar.Total(max(p.Total, 1))
+			bar.Set(p.Done)
 		},
 	}
 	if rate > 0 {
@@ -105,11 +77,11 @@ func (r *remote) backup(ctx context.Context, c *client.Client, to backup.Place, 
 	}
 	begun := time.Now()
 	m, err := backup.Take(ctx, backup.Cluster{Calls: c.Backups()}, to, o)
-	bar.finish()
+	bar.Finish()
 	if err != nil {
-		return backupFailure(err)
+		return local.BackupFailure(err)
 	}
-	v := backupViewOf(m)
+	v := local.BackupViewOf(m)
 	if v.Warning = objectsWarning(ctx, c, to); v.Warning != "" {
 		defer fmt.Fprintln(r.std.err, v.Warning) // after the result, where it is noticed
 	}
@@ -136,131 +108,5 @@ func pace(bytesPerSecond int64) func(ctx context.Context, bytes int) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-	}
-}
-
-// backupFailure gives errors of backups their exit codes.
-func backupFailure(err error) error {
-	switch {
-	case errors.Is(err, backup.ErrDamaged):
-		return &failure{exitCorrupt, err, ""}
-	case errors.Is(err, backup.ErrNotFound):
-		return &failure{exitNotFound, err, `Run "runnel backup list" to see the available backups.`}
-	case errors.Is(err, backup.ErrBusy):
-		return &failure{exitFailed, err, `If no backup or prune is running there, run "runnel backup prune --interrupted" to remove the stale marker.`}
-	}
-	return err
-}
-
-// offline is a command that needs no node.
-func offline(std stdio, cmd *cobra.Command, s *config.Settings, do func(ctx context.Context, from backup.Place) error) *cobra.Command {
-	s.Bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(sources(cmd), config.Known()...); err != nil {
-			return err
-		}
-		from, err := location.Open(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		return backupFailure(do(cmd.Context(), from))
-	}
-	return cmd
-}
-
-func newBackupList(std stdio) *cobra.Command {
-	var output string
-	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
-	cmd := &cobra.Command{
-		Use:     "list DEST",
-		Short:   "List the backups in a directory or bucket",
-		Example: "  runnel backup list s3://my-bucket/runnel",
-		Args:    oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
-	}
-	return offline(std, cmd, s, func(ctx context.Context, from backup.Place) error {
-		complete, interrupted, err := backup.List(ctx, from)
-		if err != nil {
-			return err
-		}
-		if output == "json" {
-			return listJSON(std, complete)
-		}
-		return listTable(std, complete, interrupted)
-	})
-}
-
-func listJSON(std stdio, complete []backup.Entry) error {
-	views := []backupView{}
-	var errs []error
-	for _, e := range complete {
-		if e.Err != nil {
-			errs = append(errs, e.Err)
-			continue
-		}
-		views = append(views, backupViewOf(e.Manifest))
-	}
-	return errors.Join(printJSON(std.out, views), errors.Join(errs...))
-}
-
-func listTable(std stdio, complete []backup.Entry, interrupted []string) error {
-	t := newTable(std.out, "BACKUP", "CLUSTER", "BEGUN", "GROUPS", "SIZE", "NEW")
-	var errs []error
-	for _, e := range complete {
-		if e.Err != nil {
-			errs = append(errs, e.Err)
-			continue
-		}
-		v := backupViewOf(e.Manifest)
-		t.row(v.ID, v.Cluster, v.Begun, v.Groups, size(v.Bytes), size(v.Written))
-	}
-	if err := t.flush(); err != nil {
-		return err
-	}
-	for _, id := range interrupted {
-		fmt.Fprintf(std.err, "backup %s is incomplete (interrupted or still running); the next backup reuses its files\n", id)
-	}
-	return errors.Join(errs...)
-}
-
-func newBackupVerify(std stdio) *cobra.Command {
-	var id string
-	s := &config.Settings{}
-	addID(s, &id)
-	cmd := &cobra.Command{
-		Use:   "verify DEST",
-		Short: "Verify that a backup can be restored",
-		Long: `Check that a backup can be restored. This runs a restore with all of its checks, but writes nothing to disk. Exit code 7
-means that the backup is corrupt; the error names each corrupt file.`,
-		Example: "  runnel backup verify /mnt/backups",
-		Args:    oneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
-	}
-	return offline(std, cmd, s, func(ctx context.Context, from backup.Place) error {
-		m, err := backup.Load(ctx, from, id)
-		if err != nil {
-			return err
-		}
-		bar := newProgress(std.err, m.Bytes(), "checking", true)
-		defer bar.finish()
-		_, err = restore.Verify(ctx, restore.Config{
-			From: from, Manifest: m, Random: rand.Reader, Now: time.Now,
-			Progress: func(_ string, done, _ int64) { bar.set(done) },
-		})
-		bar.finish()
-		if err == nil {
-			fmt.Fprintf(std.out, "backup %s: %s, no corruption found\n", m.ID, size(m.Bytes()))
-		}
-		return err
-	})
-}
-
-func addID(s *config.Settings, id *string) {
-	s.Add(config.Setting{Name: "backup", Usage: "`ID` of the backup (default: the newest)", Parse: anyText(id)})
-}
-
-func anyText(p *string) func(string) error {
-	return func(text string) error {
-		*p = text
-		return nil
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/bench/overgrpc"
 	"github.com/runnel-io/runnel/bench/scenario"
 	"github.com/runnel-io/runnel/client/producer"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/textfile"
 	"github.com/runnel-io/runnel/stream"
@@ -87,6 +88,18 @@ arrival at each reader.`,
   runnel bench mixed --push --keys hot:0.8`,
 	},
 	{
+		name: "queue", short: "Measure and verify a queue: put, receive and acknowledge", readers: 16, duration: "30s",
+		long: `Put records while receivers take them from a temporary queue and acknowledge them. Reports the latency from each
+record's scheduled put to its arrival at a receiver. With --rate max, puts slow down to the pace of the receivers.
+
+Every stored record must arrive unchanged, never during the visibility timeout of another delivery, and never after
+its acknowledgement. On a violation the exit code is 7, and the queue and its stream are kept. The run ends after at
+most ten million records. An existing --stream must be in on-demand mode.`,
+		example: `  runnel bench queue
+  runnel bench queue --rate max --batch 100 --receive-batch 500 --push
+  runnel bench queue --protocol json --receivers 64`,
+	},
+	{
 		name: "verify", short: "Check that no acknowledged record is lost, duplicated or reordered", readers: 1, duration: "1m",
 		long: `Put identifiable records, read them as they arrive, and read the whole stream again at the end. Meanwhile you can
 kill nodes, partition the network or reshard. Every acknowledged record must be present exactly once, unchanged and
@@ -131,7 +144,9 @@ func newBenchLoad(std stdio, l benchLoad) *cobra.Command {
 	b := &bench{remote: newRemote(std, "table", "json"), load: l.name}
 	b.where()
 	b.what(l)
-	if l.readers > 0 {
+	if l.name == "queue" {
+		b.receivers(l)
+	} else if l.readers > 0 {
 		b.readers(l)
 	}
 	b.files.add(b.settings)
@@ -220,6 +235,20 @@ func (b *bench) readers(l benchLoad) {
 	}
 	s.Add(config.Setting{Name: "push", Usage: "`on|off`: read by subscription instead of polling", Default: "off", Bool: true, Parse: config.Switch(&run.Push)})
 	s.Add(config.Setting{Name: "idle", Usage: "`DURATION` between polls of a reader that has caught up", Default: "200ms", Parse: config.Duration(&run.Idle, 0, time.Minute)})
+}
+
+// receivers adds the settings of a queue's receivers.
+func (b *bench) receivers(l benchLoad) {
+	s, run := b.settings, &b.run
+	s.Add(config.Setting{Name: "receivers", Usage: "`COUNT` of concurrent receivers", Default: strconv.Itoa(l.readers), Parse: config.Int(&run.Readers, 1, 10_000)})
+	s.Add(config.Setting{Name: "receive-batch", Usage: "maximum number of `RECORDS` per receive: up to 1000 over gRPC, or 10 over the AWS API", Default: "10", Parse: config.Int(&run.ReceiveBatch, 1, 1000)})
+	s.Add(config.Setting{Name: "push", Usage: "`on|off`: receive and acknowledge on gRPC streams instead of polling", Default: "off", Bool: true, Parse: config.Switch(&run.Push)})
+	s.Check(func() error {
+		if b.protocol != "grpc" && (run.Push || run.ReceiveBatch > 10) {
+			return errors.New("--push and a --receive-batch above 10 require --protocol grpc")
+		}
+		return nil
+	})
 }
 
 func benchRate(p *float64) func(string) error {
@@ -340,7 +369,7 @@ func (b *bench) do(ctx context.Context) error {
 	if err := b.files.create(); err != nil {
 		return err
 	}
-	stop := b.watch(run)
+	stop := progress.WatchLoad(b.std.err, run)
 	result, err := run.Do(ctx)
 	stop()
 	if result == nil {
@@ -369,11 +398,11 @@ func (b *bench) publish(r *figures.Report) error {
 func benchOutcome(r *figures.Report, err error) error {
 	switch {
 	case errors.Is(err, scenario.ErrBroken):
-		return &failure{code: exitCorrupt, err: err}
+		return &failure{Code: exitCorrupt, Err: err}
 	case err != nil:
 		return err
 	case r.Put != nil && r.Put.Records == 0 && len(r.Put.Errors) > 0:
-		return &failure{code: exitFailed, err: errors.New("no record was stored"), hint: "See the errors in the report."}
+		return &failure{Code: exitFailed, Err: errors.New("no record was stored"), Hint: "See the errors in the report."}
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func readReport(path string) (*figures.Report, error) {
 	const maxReport = 256 << 20 // a soak of several days has a point for every second
 	text, err := readJSON(path, maxReport)
 	if err != nil {
-		return nil, &failure{code: exitUsage, err: err}
+		return nil, &failure{Code: exitUsage, Err: err}
 	}
 	r, err := figures.Read(bytes.NewReader(text))
 	if err != nil {

@@ -36,6 +36,12 @@ func TestBench(t *testing.T) {
 	if out := must(t, "", "bench", "compare", path("a.json"), path("b.json")); !strings.Contains(out, "put records/s") || !strings.Contains(out, "2.00") {
 		t.Errorf("compared:\n%s", out)
 	}
+	if out := must(t, "", "bench", "queue", "--duration", "100ms", "--rate", "max", "--callers", "2", "--push"); !strings.Contains(out, "no record was lost, changed, in flight twice") {
+		t.Errorf("the queue's report:\n%s", out)
+	}
+	if o := call(t, "", "bench", "queue", "--protocol", "json", "--receive-batch", "11"); o.code != exitUsage {
+		t.Errorf("a batch that the AWS API does not allow: %+v", o)
+	}
 	if out := must(t, "", "stream", "list"); !strings.Contains(out, "There are no streams") {
 		t.Errorf("a load has left something:\n%s", out)
 	}

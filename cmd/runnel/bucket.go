@@ -77,8 +77,8 @@ If the cluster runs with --auth strict, the command lists only the buckets of yo
 		}
 		t := newTable(r.std.out, "NAME", "ACCOUNT", "REGION", "CREATED")
 		for _, v := range views {
-			t.row(v.Name, v.Account, v.Region, v.Created)
+			t.Row(v.Name, v.Account, v.Region, v.Created)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }

@@ -140,17 +140,17 @@ func newBucketStat(std stdio) *cobra.Command {
 			return printJSON(r.std.out, v)
 		}
 		t := newTable(r.std.out)
-		t.row("key", v.Key)
-		t.row("size", plural(v.Bytes, "byte"))
-		t.row("modified", v.Modified)
-		t.row("etag", v.ETag)
+		t.Row("key", v.Key)
+		t.Row("size", plural(v.Bytes, "byte"))
+		t.Row("modified", v.Modified)
+		t.Row("etag", v.ETag)
 		if v.Checksum != "" {
-			t.row(strings.ToLower(v.ChecksumAlgorithm), v.Checksum)
+			t.Row(strings.ToLower(v.ChecksumAlgorithm), v.Checksum)
 		}
 		for _, name := range slices.Sorted(maps.Keys(v.Headers)) {
-			t.row(name, v.Headers[name])
+			t.Row(name, v.Headers[name])
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 )
 
 func TestCertCluster(t *testing.T) {
@@ -103,7 +105,7 @@ func TestCertFiles(t *testing.T) {
 	if o := call(t, "", "cert", "node", "../one"); o.code == exitOK {
 		t.Error("a name leads out of the directory")
 	}
-	var views []certView
+	var views []local.CertView
 	if err := json.Unmarshal([]byte(must(t, "", "cert", "show", "--output", "json")), &views); err != nil || len(views) != 3 {
 		t.Fatalf("%v %v", views, err)
 	}

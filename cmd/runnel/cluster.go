@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -33,7 +35,7 @@ Exit code 10 means that the state of the cluster does not allow the change; the 
 	}
 	cmd.AddCommand(
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
-		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), newClusterRecover(std),
+		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), local.ClusterRecover(std.local()),
 	)
 	return cmd
 }
@@ -69,11 +71,11 @@ func clusterFailure(err error) error {
 	}
 	switch e.Code {
 	case stream.CodeNotFound:
-		return &failure{exitNotFound, err, `Run "runnel cluster status" to list the nodes.`}
+		return &failure{Code: exitNotFound, Err: err, Hint: `Run "runnel cluster status" to list the nodes.`}
 	case stream.CodeInvalidArgument, stream.CodeInUse:
-		return &failure{exitInUse, err, ""}
+		return &failure{Code: exitInUse, Err: err, Hint: ""}
 	case stream.CodeUnknownOutcome:
-		return &failure{exitFailed, err, `The outcome is unknown. Check "runnel cluster status", or repeat the command, which is safe.`}
+		return &failure{Code: exitFailed, Err: err, Hint: `The outcome is unknown. Check "runnel cluster status", or repeat the command, which is safe.`}
 	}
 	return err
 }
@@ -90,9 +92,9 @@ func (r *clusterCmd) follow(ctx context.Context, c *client.Client, what string, 
 	parent := ctx
 	ctx, cancel := context.WithTimeout(ctx, r.wait.timeout)
 	defer cancel()
-	bar := newProgress(r.std.err, -1, what, false)
-	defer bar.finish()
-	defer tick(bar)()
+	bar := progress.NewBar(r.std.err, -1, what, false)
+	defer bar.Finish()
+	defer bar.Spin()()
 	left := ""
 	for {
 		s, err := c.ClusterStatus(ctx)
@@ -101,7 +103,7 @@ func (r *clusterCmd) follow(ctx context.Context, c *client.Client, what string, 
 			if left = until(&s); left == "" {
 				return s, nil
 			}
-			bar.describe(what + ": " + left)
+			bar.Describe(what + ": " + left)
 		case ctx.Err() == nil && !retryLater(err):
 			return s, err
 		case err != nil && ctx.Err() == nil:
@@ -114,8 +116,8 @@ func (r *clusterCmd) follow(ctx context.Context, c *client.Client, what string, 
 				return s, context.Cause(parent)
 			}
 			return s, &failure{
-				exitUnavailable, fmt.Errorf("%s: timed out after %s: %s", what, r.wait.timeout, left),
-				`The change continues in the background. Check "runnel cluster status", or use a longer --timeout.`,
+				Code: exitUnavailable, Err: fmt.Errorf("%s: timed out after %s: %s", what, r.wait.timeout, left),
+				Hint: `The change continues in the background. Check "runnel cluster status", or use a longer --timeout.`,
 			}
 		}
 	}

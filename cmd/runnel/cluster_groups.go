@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/stream"
 )
 
 func newClusterBalance(std stdio) *cobra.Command {
@@ -98,11 +99,11 @@ func newClusterTransfer(std stdio) *cobra.Command {
 			return err
 		}
 		if g, ok := s.Group(group); !ok {
-			return &failure{exitNotFound, fmt.Errorf("group %d not found", group), `Run "runnel cluster status" to list the groups.`}
+			return &failure{Code: exitNotFound, Err: fmt.Errorf("group %d not found", group), Hint: `Run "runnel cluster status" to list the groups.`}
 		} else if g.Leader == n.ID {
 			return r.done(&s, "node %s already leads group %s", n.ID, groupName(group))
 		} else if m, member := g.Member(n.ID); !member || !m.Voter {
-			return &failure{exitInUse, fmt.Errorf("node %s is not a voter in group %s and cannot lead it", n.ID, groupName(group)), `Run "runnel cluster status" to list the group's replicas.`}
+			return &failure{Code: exitInUse, Err: fmt.Errorf("node %s is not a voter in group %s and cannot lead it", n.ID, groupName(group)), Hint: `Run "runnel cluster status" to list the group's replicas.`}
 		}
 		if err := c.Transfer(ctx, group, n.ID); err != nil {
 			return err
@@ -144,7 +145,7 @@ is corrupt, use "runnel cluster replace" instead.`,
 			return err
 		}
 		if _, ok := s.Group(group); !ok {
-			return &failure{exitNotFound, fmt.Errorf("group %d not found", group), `Run "runnel cluster status" to list the groups.`}
+			return &failure{Code: exitNotFound, Err: fmt.Errorf("group %d not found", group), Hint: `Run "runnel cluster status" to list the groups.`}
 		}
 		if err := c.Rebuild(ctx, group, n.ID); err != nil {
 			return err
@@ -192,7 +193,7 @@ func newClusterFinalize(std stdio) *cobra.Command {
 		Use:   "finalize",
 		Short: "Switch to the newest formats after upgrading all nodes",
 		Long: `Switch the cluster to the log, wire and disk formats of the new release. The command is rejected while any node runs
-an older release. You can downgrade nodes before finalizing, but not afterwards.`,
+an older release. You can downgrade nodes before finalizing, but not afterwards. It also works on a standalone node.`,
 		Example: "  runnel cluster finalize",
 		Args:    cobra.NoArgs,
 	}
@@ -201,6 +202,9 @@ an older release. You can downgrade nodes before finalizing, but not afterwards.
 			return err
 		}
 		s, err := c.ClusterStatus(ctx)
+		if stream.CodeOf(err) == stream.CodeInvalidArgument { // a standalone node has no cluster status
+			return r.done(nil, "the standalone node is finalized")
+		}
 		if err != nil {
 			return err
 		}

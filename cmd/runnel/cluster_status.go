@@ -30,10 +30,16 @@ LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 		if err != nil {
 			return err
 		}
+		view := viewOfCluster(&s)
+		view.Tier = viewOfTier(ctx, c, &s)
 		if r.json() {
-			return printJSON(r.std.out, viewOfCluster(&s))
+			return printJSON(r.std.out, view)
 		}
-		return r.picture(&s)
+		if err := r.picture(&s); err != nil || view.Tier == nil {
+			return err
+		}
+		r.printTier(view.Tier)
+		return nil
 	})
 }
 
@@ -51,9 +57,9 @@ func (r *clusterCmd) picture(s *client.ClusterStatus) error {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		leads, holds := shares(s, n.ID)
-		t.row(n.ID, n.State, dash(n.Zone), health(n), skew(n), leads, holds, dash(n.Peer), dash(n.HTTP), dash(n.GRPC), dash(n.Admin))
+		t.Row(n.ID, n.State, dash(n.Zone), health(n), skew(n), leads, holds, dash(n.Peer), dash(n.HTTP), dash(n.GRPC), dash(n.Admin))
 	}
-	if err := t.flush(); err != nil {
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	fmt.Fprintln(r.std.out)
@@ -65,9 +71,9 @@ func (r *clusterCmd) picture(s *client.ClusterStatus) error {
 		if g.Leader != "" {
 			leader = name(g.Leader)
 		}
-		t.row(groupName(g.ID), leader, g.Shards, g.Last, strings.Join(replicas(s, g, name), ", "))
+		t.Row(groupName(g.ID), leader, g.Shards, g.Last, strings.Join(replicas(s, g, name), ", "))
 	}
-	if err := t.flush(); err != nil {
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	for i, line := range append(alarms(s), s.Todo...) {
@@ -77,20 +83,6 @@ func (r *clusterCmd) picture(s *client.ClusterStatus) error {
 		fmt.Fprintln(r.std.out, "  "+line)
 	}
 	return nil
-}
-
-func groupName(id uint32) string {
-	if id == 0 {
-		return "metadata"
-	}
-	return fmt.Sprint(id)
-}
-
-func dash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
 }
 
 // shares are of how many data groups a node leads and holds a replica.

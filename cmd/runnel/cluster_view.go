@@ -15,6 +15,7 @@ type clusterView struct {
 	Groups   []groupView `json:"groups"`
 	Alarms   []string    `json:"alarms"`
 	Todo     []string    `json:"todo"`
+	Tier     *tierView   `json:"tier,omitempty"`
 }
 
 type nodeView struct {

@@ -122,9 +122,9 @@ func newDeliveryList(std stdio) *cobra.Command {
 			if v.Paused != "" {
 				status += " (paused)"
 			}
-			t.row(v.Name, status, v.source(), v.to(), v.Created)
+			t.Row(v.Name, status, v.source(), v.to(), v.Created)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 
@@ -141,30 +141,30 @@ func newDeliveryDescribe(std stdio) *cobra.Command {
 			return printJSON(r.std.out, v)
 		}
 		t := newTable(r.std.out)
-		t.row("name", v.Name)
-		t.row("status", v.Status)
+		t.Row("name", v.Name)
+		t.Row("status", v.Status)
 		if v.Paused != "" {
-			t.row("paused", v.Paused)
+			t.Row("paused", v.Paused)
 		}
-		t.row("from", v.source())
-		t.row("to", v.to())
+		t.Row("from", v.source())
+		t.Row("to", v.to())
 		if v.Bucket == "" {
-			t.row("as", string(v.Destination))
+			t.Row("as", string(v.Destination))
 		} else {
-			t.row("delivers", "after "+v.BufferFor+" or "+size(int64(v.BufferMiB)<<20))
-			t.row("compression", v.Compression)
+			t.Row("delivers", "after "+v.BufferFor+" or "+size(int64(v.BufferMiB)<<20))
+			t.Row("compression", v.Compression)
 		}
 		for _, more := range [][2]string{{"error prefix", v.ErrorPrefix}, {"extension", v.Extension}, {"time zone", v.TimeZone}, {"encrypted with", v.KMSKey}} {
 			if more[1] != "" {
-				t.row(more[0], more[1])
+				t.Row(more[0], more[1])
 			}
 		}
 		if d.Key != "" {
-			t.row("records encrypted with", d.Key)
+			t.Row("records encrypted with", d.Key)
 		}
-		t.row("version", v.Version)
-		t.row("created", v.Created)
-		return t.flush()
+		t.Row("version", v.Version)
+		t.Row("created", v.Created)
+		return t.Flush()
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -19,7 +20,7 @@ const deliveryPutExample = "runnel delivery put NAME"
 
 func newDeliveryPut(std stdio) *cobra.Command {
 	r := newRemote(std)
-	r.retries = &retryNotice{w: std.err, command: "runnel delivery put"}
+	r.retries = progress.NewRetryNotice(std.err, "runnel delivery put")
 	var in recordInput
 	in.add(r.settings)
 	cmd := &cobra.Command{
@@ -61,7 +62,7 @@ objects have one record per line. A record whose response is lost is sent again,
 			err = cmp.Or(context.Cause(ctx), err)
 			code, hint = classify(cmd, err)
 		}
-		return &failure{code, err, strings.TrimSpace(hint + resumeHint(int64(in.skip)+put) + in.formatHint(err))}
+		return &failure{Code: code, Err: err, Hint: strings.TrimSpace(hint + resumeHint(int64(in.skip)+put) + in.formatHint(err))}
 	})
 }
 
@@ -116,7 +117,7 @@ func (r *remote) putAll(ctx context.Context, c *client.Client, name string, reco
 				return result.Err
 			}
 			if result.Err != nil {
-				r.retries.observe(began, result.Err) // the hook sees only errors of the whole call
+				r.retries.Observe(began, result.Err) // the hook sees only errors of the whole call
 				left = append(left, records[i])
 			}
 		}

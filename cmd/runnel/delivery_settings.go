@@ -58,9 +58,9 @@ func (r *remote) showTags(ctx context.Context, c *client.Client, name string) er
 	}
 	t := newTable(r.std.out, "KEY", "VALUE")
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
-		t.row(key, tags[key])
+		t.Row(key, tags[key])
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 func newDeliveryEncrypt(std stdio) *cobra.Command {

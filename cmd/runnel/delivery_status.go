@@ -78,10 +78,10 @@ bytes of the latest failed records.`,
 		t := newTable(r.std.out, "SHARD", "NODE", "WAITING", "OLDEST")
 		for i, s := range v.Shards {
 			if !s.Finished {
-				t.row(s.ID, s.Node, number(s.LagRecords), took(d.Shards[i].Lag))
+				t.Row(s.ID, s.Node, number(s.LagRecords), took(d.Shards[i].Lag))
 			}
 		}
-		if err := t.flush(); err != nil {
+		if err := t.Flush(); err != nil {
 			return err
 		}
 		if note := backlogNote(&d); note != "" {
@@ -154,16 +154,16 @@ func (v *deliveryNodeView) failures(r *remote) error {
 	}
 	codes := newTable(r.std.out, "ERROR CODE", "RECORDS")
 	for _, code := range slices.Sorted(maps.Keys(v.SetAside)) {
-		codes.row(code, number(v.SetAside[code]))
+		codes.Row(code, number(v.SetAside[code]))
 	}
-	if err := codes.flush(); err != nil {
+	if err := codes.Flush(); err != nil {
 		return err
 	}
 	last := newTable(r.std.out, "AT", "RECORD", "CODE", "MESSAGE", "DATA")
 	for _, f := range v.Failures {
-		last.row(f.At, f.Record, f.Code, strconv.Quote(f.Message), strconv.Quote(string(f.Data)))
+		last.Row(f.At, f.Record, f.Code, strconv.Quote(f.Message), strconv.Quote(string(f.Data)))
 	}
-	return last.flush()
+	return last.Flush()
 }
 
 func statusOfDelivery(d *client.DeliveryInfo) deliveryStatusView {

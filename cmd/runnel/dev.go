@@ -23,6 +23,8 @@ import (
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/service/deliverysvc/setup"
+	"github.com/runnel-io/runnel/service/functionsvc"
+	"github.com/runnel-io/runnel/service/querysvc"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -150,12 +152,13 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 		return nil, err
 	}
 	nc.DataDir, nc.Pprof, nc.CORSOrigins = cfg.DataDir, cfg.Pprof, cfg.CORSOrigins
-	nc.NoConsole, nc.Version = !cfg.Console, buildVersion()
+	nc.NoConsole, nc.NoLocalOperators, nc.Version = !cfg.Console, !cfg.LocalOperators, buildVersion()
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited
 	b.ShardLimit, b.TrimAfterClockJump = cfg.ShardLimit, cfg.TrimAfterClockJump
 	b.Packing = coalesce.PackingFrom(cfg.PackFrom)
+	nc.TierTo, b.TierLocalBytes, b.TierLocalAge = cfg.Tier.To, cfg.Tier.LocalBytes, cfg.Tier.LocalAge
 	if cfg.HTTPCert != "" {
 		nc.HTTPTLS = &awsapi.TLS{CertFile: cfg.HTTPCert, KeyFile: cfg.HTTPKey}
 		if _, err := nc.HTTPTLS.Load(); err != nil {
@@ -169,7 +172,8 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 		}
 	}
 	nc.Auth = auth.Mode(cfg.Auth)
-	nc.SQL.StateLimit = int64(cfg.SQLStateLimit) << 20
+	nc.SQL.StateLimit, nc.Query = int64(cfg.SQLStateLimit)<<20, querysvc.Config(cfg.Query)
+	nc.Functions = functionsvc.Config(cfg.FunctionSettings())
 	if err := openAudit(&nc, cfg.AuditLog); err != nil {
 		return nil, err
 	}
@@ -202,7 +206,7 @@ func openAudit(nc *node.Config, name string) error {
 	}
 	f, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return &failure{code: exitUsage, err: fmt.Errorf("--audit-log: %w", err)}
+		return &failure{Code: exitUsage, Err: fmt.Errorf("--audit-log: %w", err)}
 	}
 	logger := nc.Logger
 	nc.Audit = auth.NewAudit(f, func(err error) { logger.Error("cannot write to the audit log; an entry was lost", "error", err) })
@@ -211,7 +215,7 @@ func openAudit(nc *node.Config, name string) error {
 
 func makeDataDir(cfg *config.Node) error {
 	if err := storage.MakeDir(storage.OSFS(), cfg.DataDir); err != nil {
-		return &failure{code: exitUsage, err: fmt.Errorf("data directory: %w", err), hint: "Choose another directory with --data-dir."}
+		return &failure{Code: exitUsage, Err: fmt.Errorf("data directory: %w", err), Hint: "Choose another directory with --data-dir."}
 	}
 	return nil
 }
@@ -242,8 +246,8 @@ func listen(all []listening) error {
 		}
 	}
 	return &failure{
-		code: exitUsage, err: errors.Join(faults...),
-		hint: "Another node may be running. Choose other ports with --http, --grpc and --admin; port 0 selects a free port.",
+		Code: exitUsage, Err: errors.Join(faults...),
+		Hint: "Another node may be running. Choose other ports with --http, --grpc and --admin; port 0 selects a free port.",
 	}
 }
 
@@ -268,15 +272,15 @@ func announce(std stdio, cfg *config.Node, n *node.Node, d time.Duration) {
 	}
 	fmt.Fprintf(std.out, "runnel %s, node %s\n", buildVersion(), n.ID())
 	t := newTable(std.out)
-	t.row("  AWS", awsURL(cfg, addr.HTTP), "boto3, the AWS CLI and SDKs; "+credentials(cfg.Auth))
-	t.row("  gRPC", addr.GRPC, "runnel stream, put and tail")
-	t.row("  admin", "http://"+addr.Admin, "health and metrics")
+	t.Row("  AWS", awsURL(cfg, addr.HTTP), "boto3, the AWS CLI and SDKs; "+credentials(cfg.Auth))
+	t.Row("  gRPC", addr.GRPC, "runnel stream, put and tail")
+	t.Row("  admin", "http://"+addr.Admin, "health and metrics")
 	if addr.Peer != "" {
-		t.row("  peer", addr.Peer, "other nodes")
+		t.Row("  peer", addr.Peer, "other nodes")
 	}
-	t.row("  data", home(cfg.DataDir), "kept between runs")
-	t.row("  quotas", quotas)
-	_ = t.flush() // whoever closed our output does not want to know
+	t.Row("  data", home(cfg.DataDir), "kept between runs")
+	t.Row("  quotas", quotas)
+	_ = t.Flush() // a closed standard output must not stop the node
 	announceConsole(std, cfg, addr.HTTP)
 	fmt.Fprintf(std.out, "ready after %s\n", took(d))
 }
@@ -323,18 +327,18 @@ func stopped(cfg *config.Node, err error) error {
 	case errors.As(err, &f):
 		return err
 	case errors.Is(err, storage.ErrLocked):
-		return &failure{exitLocked, fmt.Errorf("the data directory %s is in use by another process", cfg.DataDir), "Stop that process, or choose another directory with --data-dir."}
+		return &failure{Code: exitLocked, Err: fmt.Errorf("the data directory %s is in use by another process", cfg.DataDir), Hint: "Stop that process, or choose another directory with --data-dir."}
 	case errors.Is(err, storage.ErrDiskFull):
-		return &failure{exitDiskFull, fmt.Errorf("the disk of %s is full: %w", cfg.DataDir, err), "No acknowledged data was lost. Free disk space and restart the node."}
+		return &failure{Code: exitDiskFull, Err: fmt.Errorf("the disk of %s is full: %w", cfg.DataDir, err), Hint: "No acknowledged data was lost. Free disk space and restart the node."}
 	case errors.Is(err, storage.ErrCorrupt):
 		return &failure{
-			exitCorrupt, fmt.Errorf("corrupt data in %s: %w", cfg.DataDir, err),
-			`Nothing was changed. Find the corruption with "runnel inspect ` + cfg.DataDir + "\", and restore the directory from a copy.",
+			Code: exitCorrupt, Err: fmt.Errorf("corrupt data in %s: %w", cfg.DataDir, err),
+			Hint: `Nothing was changed. Find the corruption with "runnel inspect ` + cfg.DataDir + "\", and restore the directory from a copy.",
 		}
 	case errors.Is(err, node.ErrOtherCluster), errors.Is(err, node.ErrRefused):
-		return &failure{code: exitUsage, err: err}
+		return &failure{Code: exitUsage, Err: err}
 	case errors.Is(err, node.ErrDisk):
-		return &failure{exitSync, fmt.Errorf("the disk of %s failed: %w", cfg.DataDir, err), "No acknowledged data was lost. Check the system log for disk errors, then restart the node."}
+		return &failure{Code: exitSync, Err: fmt.Errorf("the disk of %s failed: %w", cfg.DataDir, err), Hint: "No acknowledged data was lost. Check the system log for disk errors, then restart the node."}
 	}
 	return err
 }

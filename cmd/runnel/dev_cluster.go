@@ -165,9 +165,9 @@ func announceCluster(std stdio, cfg *config.Dev, nodes []*node.Node, d time.Dura
 	t := newTable(std.out, "NODE", "AWS", "GRPC", "ADMIN")
 	for _, n := range nodes {
 		addr := n.Addr()
-		t.row(n.ID(), awsURL(&cfg.Node, addr.HTTP), addr.GRPC, "http://"+addr.Admin)
+		t.Row(n.ID(), awsURL(&cfg.Node, addr.HTTP), addr.GRPC, "http://"+addr.Admin)
 	}
-	_ = t.flush() // whoever closed our output does not want to know
+	_ = t.Flush() // a closed standard output must not stop the node
 	announceConsole(std, &cfg.Node, nodes[0].Addr().HTTP)
 	fmt.Fprintf(std.out, "ready after %s\n", took(d))
 }

@@ -87,7 +87,7 @@ func (r *remote) diagnosis(all []doctor.Finding, asJSON bool) error {
 		fmt.Fprintf(r.std.out, "\n%s, %s, %s\n", plural(len(all), "finding"), plural(v.Warnings, "warning"), plural(v.Failures, "failure"))
 	}
 	if v.Failures > 0 {
-		return &failure{code: exitFailed, err: fmt.Errorf("found %s", plural(v.Failures, "failure"))}
+		return &failure{Code: exitFailed, Err: fmt.Errorf("found %s", plural(v.Failures, "failure"))}
 	}
 	return nil
 }

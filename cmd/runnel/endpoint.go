@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -18,7 +19,7 @@ type remote struct {
 	cfg      config.Client
 	settings *config.Settings
 
-	retries *retryNotice // nil if the command does not report that calls keep failing
+	retries *progress.RetryNotice // nil if the command does not report that calls keep failing
 
 	region string // "" for the cluster's own
 	// The realm of plain names and that of --region; both are zero until findRegion needs them.
@@ -29,7 +30,7 @@ func newRemote(std stdio, outputs ...string) *remote {
 	r := &remote{std: std}
 	r.settings = r.cfg.Settings(outputs...)
 	r.settings.Add(config.Setting{
-		Name: "region", Usage: "`NAME` of the region of streams, delivery streams, schemas, tables and applications (default: the cluster's region)", Parse: regionName(&r.region),
+		Name: "region", Usage: "`NAME` of the region of streams, queues, tables and other resources (default: the cluster's region)", Parse: regionName(&r.region),
 	})
 	return r
 }
@@ -58,7 +59,7 @@ func (r *remote) bind(cmd *cobra.Command, do func(ctx context.Context, c *client
 		}
 		var opts []client.Option
 		if r.retries != nil {
-			defer r.retries.stop()
+			defer r.retries.Stop()
 			opts = append(opts, client.WithHooks(r.retries))
 		}
 		c, err := r.connect(opts...)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 // clearEnvironment removes the settings of the user who runs the tests.
@@ -54,5 +56,5 @@ func runIn(ctx context.Context, t *testing.T, args []string, std stdio) int {
 		value := getenv(t, name)
 		return value, value != ""
 	}
-	return run(context.WithValue(ctx, environmentKey{}, lookup), args, std)
+	return run(context.WithValue(ctx, cli.EnvironmentKey{}, lookup), args, std)
 }

@@ -14,40 +14,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// The exit codes, as docs/cli.md lists them.
-const (
-	exitOK          = 0
-	exitFailed      = 1 // what no other code says
-	exitUsage       = 2 // wrong arguments, flags or configuration
-	exitUnavailable = 3 // no node answers, or it cannot serve now
-	exitLocked      = 4 // the data directory is in use
-	exitDiskFull    = 5 // the log could not be written: no space
-	exitSync        = 6 // the log could not be synced
-	exitCorrupt     = 7 // stored data is damaged
-	exitPartial     = 8 // put: some lines were not stored
-	exitNotFound    = 9 // no such stream or shard
-	exitInUse       = 10
-	exitInterrupted = 130
-)
-
 // interrupted is the cause of a context that a signal ended.
 type interrupted struct{ signal os.Signal }
 
 func (i *interrupted) Error() string { return "stopped by " + i.signal.String() }
-
-// failure is an error whose exit code and advice are known where it is made.
-type failure struct {
-	code int
-	err  error
-	hint string // what to do next, may be ""
-}
-
-func (f *failure) Error() string { return f.err.Error() }
-func (f *failure) Unwrap() error { return f.err }
-
-func usage(format string, args ...any) error {
-	return &failure{code: exitUsage, err: fmt.Errorf(format, args...)}
-}
 
 // report tells of the error on w and returns the exit code.
 func report(w io.Writer, cmd *cobra.Command, err error) int {
@@ -72,7 +42,7 @@ func classify(cmd *cobra.Command, err error) (code int, hint string) {
 	var signal *interrupted
 	switch {
 	case errors.As(err, &f):
-		return f.code, f.hint
+		return f.Code, f.Hint
 	case errors.As(err, &faults):
 		return exitUsage, fmt.Sprintf("Run %q to list all settings.", cmd.CommandPath()+" --help")
 	case errors.As(err, &signal):
@@ -89,6 +59,16 @@ func classify(cmd *cobra.Command, err error) (code int, hint string) {
 
 // classifyCode is for errors of the catalogue, which come from a node.
 func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
+	if strings.HasPrefix(cmd.CommandPath(), "runnel function ") {
+		switch e.Code {
+		case stream.CodeNotFound:
+			return exitNotFound, `Run "runnel function list" to list the functions, and select a region with --region.`
+		case stream.CodeOverloaded: // the node is running, but has no capacity for the function
+			return exitUnavailable, ""
+		case stream.CodeLimitExceeded: // --quotas does not lift the limits of functions
+			return exitFailed, ""
+		}
+	}
 	switch e.Code {
 	case stream.CodeUnavailable, stream.CodeOverloaded:
 		return exitUnavailable, unreachable(cmd)
@@ -108,6 +88,15 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 		if cmd.HasParent() && cmd.Parent().Name() == "bucket" {
 			return exitNotFound, `Run "runnel bucket list" to list the buckets, or "runnel bucket ls BUCKET" to list objects.`
 		}
+		if cmd.HasParent() && cmd.Parent().Name() == "queue" && cmd.Name() != "create" {
+			return exitNotFound, `Run "runnel queue list" to list the queues, and select a region with --region.`
+		}
+		if cmd.Name() == "query" {
+			return exitNotFound, "SHOW DATABASES and SHOW TABLES list the catalog. To query a stream, name it with --stream."
+		}
+		if cmd.HasParent() && cmd.Parent().Name() == "chart" {
+			return exitNotFound, `Run "runnel chart list" to list the charts.`
+		}
 		return exitNotFound, `Run "runnel stream list" to list the streams.`
 	case stream.CodeInUse:
 		return exitInUse, ""
@@ -118,9 +107,15 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 	case stream.CodeDiskFull:
 		return exitUnavailable, "The node's disk is full. Free disk space or delete streams; writes then resume automatically."
 	case stream.CodeCorrupt:
+		if strings.Contains(e.Error(), "tiered object ") { // the cause does not cross gRPC
+			return exitCorrupt, "Put an intact copy of the object back into tiered storage, for example from the bucket's version history."
+		}
 		return exitCorrupt, `The node's log identifies the corrupt data. Stop the node and run "runnel inspect" on its data directory.`
 	case stream.CodeLimitExceeded, stream.CodeThroughputExceeded:
-		if cmd.Name() == "sql" { // --quotas does not lift the limits of a query
+		if cmd.Name() == "sql" || cmd.Name() == "query" || cmd.Name() == "save" { // --quotas does not lift the limits of queries and charts
+			return exitFailed, ""
+		}
+		if cmd.HasParent() && cmd.Parent().Name() == "queue" { // --quotas does not lift most limits of queues
 			return exitFailed, ""
 		}
 		return exitFailed, "Try again later, or run the node with --quotas off."

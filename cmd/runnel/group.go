@@ -98,9 +98,9 @@ func newGroupList(std stdio) *cobra.Command {
 		}
 		t := newTable(r.std.out, "NAME", "MEMBERS", "CREATED")
 		for _, v := range views {
-			t.row(v.Name, v.Members, v.Created)
+			t.Row(v.Name, v.Members, v.Created)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 

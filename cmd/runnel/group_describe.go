@@ -61,26 +61,26 @@ func groupShardState(s client.ConsumerGroupShard) string {
 
 func (r *remote) describeGroup(v consumersView, info client.ConsumerGroupInfo) error {
 	t := newTable(r.std.out)
-	t.row("name", v.Name)
-	t.row("created", v.Created)
-	t.row("members", v.Members)
-	if err := t.flush(); err != nil {
+	t.Row("name", v.Name)
+	t.Row("created", v.Created)
+	t.Row("members", v.Members)
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	if len(v.MemberList) > 0 {
 		fmt.Fprintln(r.std.out)
 		t = newTable(r.std.out, "MEMBER", "LABEL", "SHARDS", "JOINED", "LAST HEARTBEAT")
 		for _, m := range v.MemberList {
-			t.row(m.ID, m.Label, m.Shards, m.Joined, m.LastHeartbeat)
+			t.Row(m.ID, m.Label, m.Shards, m.Joined, m.LastHeartbeat)
 		}
-		if err := t.flush(); err != nil {
+		if err := t.Flush(); err != nil {
 			return err
 		}
 	}
 	fmt.Fprintln(r.std.out)
 	t = newTable(r.std.out, "SHARD", "STATE", "BEHIND", "FOR", "CHECKPOINT", "MEMBER")
 	for i, s := range v.Shards {
-		t.row(s.ID, s.State, plural(s.LagRecords, "record"), took(info.Shards[i].Lag), s.Checkpointed, cmp.Or(s.Owner, "-"))
+		t.Row(s.ID, s.State, plural(s.LagRecords, "record"), took(info.Shards[i].Lag), s.Checkpointed, cmp.Or(s.Owner, "-"))
 	}
-	return t.flush()
+	return t.Flush()
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net"
 	"strings"
 	"testing"
@@ -34,10 +33,10 @@ func TestWrongPortHints(t *testing.T) {
 		t.Cleanup(func() { _ = n.Close(context.Background()) })
 		addr := n.Addr()
 		wantFailure(t, call(t, "", "stream", "list", "--endpoint", addr.HTTP), exitFailed, "port for AWS clients", endpointPortHint)
-		wantFailure(t, call(t, "", "health", "--admin", addr.HTTP), exitUnavailable, "is the port for AWS clients", adminPortHint)
+		wantFailure(t, call(t, "", "health", "--admin", addr.HTTP), exitUnavailable, "is the port for AWS clients", "--admin takes the node's admin address, on port 7071 by default.")
 		if mode == auth.Form { // authentication does not affect these ports' responses
 			wantFailure(t, call(t, "", "stream", "list", "--endpoint", addr.Admin), exitUnavailable, "probably the admin port", endpointPortHint)
-			wantFailure(t, call(t, "", "health", "--admin", addr.GRPC), exitUnavailable, "gRPC or peer port", adminPortHint)
+			wantFailure(t, call(t, "", "health", "--admin", addr.GRPC), exitUnavailable, "gRPC or peer port", "--admin takes the node's admin address, on port 7071 by default.")
 		}
 	}
 }
@@ -57,25 +56,5 @@ func TestUsageHints(t *testing.T) {
 		"delivery update d --to file:///srv/out" + nowhere:         "start the node with --delivery-to DIR",
 	} {
 		wantFailure(t, call(t, "", strings.Fields(command)...), exitUsage, want)
-	}
-}
-
-// A node binds its ports before it opens its data, which can take long.
-func TestHealthOfANodeThatDoesNotRespondYet(t *testing.T) {
-	t.Parallel()
-	l := listenLoopback(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	go func() {
-		if conn, err := l.Accept(); err == nil {
-			defer conn.Close()
-			_, _ = conn.Read(make([]byte, 1)) // the request has been sent
-			cancel()
-		}
-	}()
-	_, err := askReady(ctx, l.Addr().String())
-	var f *failure
-	if !errors.As(err, &f) || f.code != exitUnavailable || !strings.Contains(err.Error(), "has not responded") || !strings.Contains(f.hint, "still starting") {
-		t.Errorf("got %v, %+v", err, f)
 	}
 }

@@ -1,21 +1,16 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
-	"path/filepath"
-	"strings"
 	"syscall"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/textfile"
-	"github.com/runnel-io/runnel/stream"
 )
 
 // maxTextFile limits the decoded size of a file that is read whole.
@@ -60,7 +55,7 @@ func (r *remote) openRecords(name, command string) (input io.ReadCloser, length 
 
 // withPipeHint returns a usage error that shows how to give command a record without a file.
 func withPipeHint(err error, command string) error {
-	return &failure{exitUsage, err, "Records come from a file or from standard input. To put text, pipe it in: echo 'TEXT' | " + command}
+	return &failure{Code: exitUsage, Err: err, Hint: "Records come from a file or from standard input. To put text, pipe it in: echo 'TEXT' | " + command}
 }
 
 // readAll returns the text of a file, or of standard input for "-".
@@ -145,36 +140,9 @@ func (in *recordInput) formatOf(file, keyField string, notes io.Writer) (feed.Fo
 	case keyField != "":
 		return feed.JSONObjects, nil
 	}
-	format := feed.Lines
-	switch filepath.Ext(strings.TrimSuffix(strings.ToLower(file), ".gz")) {
-	case ".csv":
-		format = feed.CSV
-	case ".json":
-		format = formatOfJSONFile(file, notes)
-	}
+	format := feed.FormatOfFile(file, notes)
 	in.fromName = format != feed.Lines
 	return format, nil
-}
-
-// formatOfJSONFile chooses JSON only if the first line is the start of a longer document. Lines
-// that stand alone may be meant as records, whatever they contain.
-func formatOfJSONFile(name string, notes io.Writer) feed.Format {
-	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // a pipe cannot be read twice
-		return feed.Lines
-	}
-	file, err := os.Open(name)
-	if err != nil {
-		return feed.Lines // the caller reports it
-	}
-	defer file.Close()
-	first, _ := feed.NewScanner(file, feed.Lines, stream.MaxRecordBytes).Next() // the caller meets the same error
-	if errors.Is(json.NewDecoder(bytes.NewReader(first.Text)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF) {
-		return feed.JSONObjects
-	}
-	if first.Err != nil || bytes.HasPrefix(bytes.TrimSpace(first.Text), []byte("[")) {
-		fmt.Fprintf(notes, "%s: each line is one record; to put the elements of an array instead, use --format json\n", name)
-	}
-	return feed.Lines
 }
 
 // formatHint explains how to read input that err rejected because of an assumed format.

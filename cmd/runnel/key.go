@@ -40,7 +40,7 @@ func bindKey(r *remote, cmd *cobra.Command, do func(ctx context.Context, c *clie
 			return err
 		}
 		if e.Code == stream.CodeNotFound {
-			return &failure{exitNotFound, err, `Run "runnel key list" to list the access keys.`}
+			return &failure{Code: exitNotFound, Err: err, Hint: `Run "runnel key list" to list the access keys.`}
 		}
 		return err
 	})
@@ -98,17 +98,17 @@ func (r *remote) tell(k *client.NewKey) error {
 		return nil
 	}
 	t := newTable(r.std.out)
-	t.row("access key", v.ID)
-	t.row("secret", v.Secret)
+	t.Row("access key", v.ID)
+	t.Row("secret", v.Secret)
 	if v.SessionToken != "" {
-		t.row("session token", v.SessionToken)
+		t.Row("session token", v.SessionToken)
 	}
-	t.row("account", v.Account)
-	t.row("user", v.User)
+	t.Row("account", v.Account)
+	t.Row("user", v.User)
 	if v.Expires != "" {
-		t.row("expires", v.Expires)
+		t.Row("expires", v.Expires)
 	}
-	if err := t.flush(); err != nil {
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	fmt.Fprintln(r.std.err, "Save the secret now: it cannot be shown again.")
@@ -141,9 +141,9 @@ func newKeyList(std stdio) *cobra.Command {
 		}
 		t := newTable(r.std.out, "ACCESS KEY", "ACCOUNT", "USER", "STATUS", "CREATED", "EXPIRES")
 		for _, v := range views {
-			t.row(v.ID, v.Account, v.User, v.Status, v.Created, v.Expires)
+			t.Row(v.ID, v.Account, v.User, v.Status, v.Created, v.Expires)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 

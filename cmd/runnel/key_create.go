@@ -14,8 +14,9 @@ import (
 
 // Policies of keys that are made without one.
 const (
-	// allData allows every AWS API that nodes serve, and consumer groups.
-	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","dynamodb:*","s3:*","cloudwatch:*","kinesisanalytics:*","lambda:InvokeFunction"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
+	// allData allows every AWS API that nodes serve, charts, function logs and consumer groups.
+	// It does not allow uploading code, which needs runnel:UploadFunctionCode.
+	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","athena:*","runnel:ListCharts","runnel:PutChart","runnel:DeleteChart","dynamodb:*","s3:*","cloudwatch:*","kinesisanalytics:*","lambda:*","runnel:GetFunctionLogs"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
 	// everything allows also what operators do: keys, nodes and backups.
 	everything = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`
 )
@@ -81,7 +82,7 @@ func readPolicies(files string, operator bool) ([]string, error) {
 	for name := range strings.SplitSeq(files, ",") {
 		text, err := readJSON(strings.TrimSpace(name), maxTextFile)
 		if err != nil {
-			return nil, &failure{code: exitUsage, err: fmt.Errorf("policy: %w", err)}
+			return nil, &failure{Code: exitUsage, Err: fmt.Errorf("policy: %w", err)}
 		}
 		policies = append(policies, string(text))
 	}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 )
 
 func TestKeyring(t *testing.T) {
@@ -27,7 +29,7 @@ func TestKeyring(t *testing.T) {
 	if o := call(t, "", "keyring", "rotate", "alias/other"); o.code != exitNotFound {
 		t.Errorf("an unknown key: %+v", o)
 	}
-	var keys []ringKeyView
+	var keys []local.RingKeyView
 	if err := json.Unmarshal([]byte(must(t, "", "keyring", "list", "--output", "json")), &keys); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback" // the container has no file of them
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
@@ -24,6 +25,8 @@ type stdio struct {
 	in       io.Reader
 	out, err io.Writer
 }
+
+func (s stdio) local() local.Stdio { return local.Stdio{In: s.in, Out: s.out, Err: s.err} }
 
 // run runs one command and returns the exit code. The first SIGINT or SIGTERM
 // ends the context of the command, the second ends the process at once.

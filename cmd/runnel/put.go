@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -31,7 +32,7 @@ type put struct {
 
 func newPut(std stdio) *cobra.Command {
 	p := &put{remote: newRemote(std, "table", "json")}
-	p.retries = &retryNotice{w: std.err, command: "runnel put"}
+	p.retries = progress.NewRetryNotice(std.err, "runnel put")
 	s := p.settings
 	s.Add(config.Setting{Name: "partition-key", Usage: "use this partition `KEY` for all records, which sends them to one shard in order", Parse: optional(&p.key)})
 	s.Add(config.Setting{Name: "key-field", Usage: "take each record's partition key from this `JSONPATH`, e.g. id or $.user.id", Parse: optional(&p.keyField)})
@@ -150,8 +151,8 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 
 // watch runs the feed and shows its progress on a terminal.
 func (p *put) watch(ctx context.Context, f *feed.Feed, length int64) (feed.Summary, error) {
-	bar := newProgress(p.std.err, length, "putting", true)
-	defer bar.finish()
+	bar := progress.NewBar(p.std.err, length, "putting", true)
+	defer bar.Finish()
 	done := make(chan struct{})
 	var sum feed.Summary
 	var err error
@@ -167,8 +168,8 @@ func (p *put) watch(ctx context.Context, f *feed.Feed, length int64) (feed.Summa
 			return sum, err
 		case <-t.C:
 			now := f.Progress()
-			bar.describe(fmt.Sprintf("%s stored", plural(now.Records, "record")))
-			bar.set(now.ReadBytes)
+			bar.Describe(fmt.Sprintf("%s stored", plural(now.Records, "record")))
+			bar.Set(now.ReadBytes)
 		}
 	}
 }
@@ -203,7 +204,7 @@ func (p *put) outcome(sum feed.Summary, err error) error {
 	case errors.As(err, &bad) && !fromNode(err):
 		hint += "\nSkip such records with --skip-bad."
 	}
-	return &failure{code: code, err: err, hint: hint}
+	return &failure{Code: code, Err: err, Hint: hint}
 }
 
 // fromNode tells whether the error came with an answer, and not of the line.

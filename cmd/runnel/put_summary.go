@@ -59,9 +59,9 @@ func (p *put) print(v putView) error {
 	}
 	t := newTable(p.std.out, "SHARD", "RECORDS", "BYTES", "LAST SEQUENCE NUMBER")
 	for _, s := range v.Shards {
-		t.row(s.Shard, number(s.Records), size(s.Bytes), s.Last)
+		t.Row(s.Shard, number(s.Records), size(s.Bytes), s.Last)
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 func retried(n int64) string {

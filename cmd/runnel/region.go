@@ -36,6 +36,7 @@ const (
 	schemaSubject   subject = "database"
 	tableSubject    subject = "table"
 	appSubject      subject = "application"
+	queueSubject    subject = "queue"
 )
 
 // subjectOf goes by the top-level command, so that new subcommands follow --region too.
@@ -47,6 +48,10 @@ func subjectOf(cmd *cobra.Command) subject {
 		return deliverySubject
 	case "table":
 		return tableSubject
+	case "queue":
+		if cmd.Name() != "create" { // a new queue is in the region of its stream
+			return queueSubject
+		}
 	case "app":
 		if cmd.Name() != "discover" {
 			return appSubject
@@ -154,7 +159,7 @@ func explainNotFound(ctx context.Context, c *client.Client, about subject, full 
 		hints = append(hints, otherKindHint(about, full))
 	}
 	list := fmt.Sprintf(`Run "runnel %s list" to list the %ss.`, strings.Fields(string(about))[0], about)
-	return &failure{exitNotFound, fmt.Errorf("in region %s: %w", searched.Region, err), cmp.Or(strings.Join(hints, "\n"), list)}
+	return &failure{Code: exitNotFound, Err: fmt.Errorf("in region %s: %w", searched.Region, err), Hint: cmp.Or(strings.Join(hints, "\n"), list)}
 }
 
 // otherKindHint is for the name of a delivery stream given as a stream's, or the reverse.

@@ -2,12 +2,12 @@ package main
 
 import (
 	"errors"
-	"os"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 	"github.com/runnel-io/runnel/internal/config"
 )
 
@@ -34,13 +34,13 @@ file.`,
 	root.SetOut(std.out)
 	root.SetErr(std.err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return &failure{code: exitUsage, err: err, hint: `See "` + cmd.CommandPath() + ` --help".`}
+		return &failure{Code: exitUsage, Err: err, Hint: `See "` + cmd.CommandPath() + ` --help".`}
 	})
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
-		newDev(std), newServer(std), newHealth(std), newDoctor(std), newCert(std), newKeyring(std), newInspect(std), newRestore(std),
-		newStream(std), newGroup(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCluster(std), newBackup(std),
-		newSQL(std), newApp(std), newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
+		newDev(std), newServer(std), local.Health(std.local()), newDoctor(std), local.Cert(std.local()), local.Keyring(std.local()), local.Inspect(std.local()), local.Restore(std.local()),
+		newStream(std), newGroup(std), newQueue(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCluster(std), newBackup(std),
+		newSQL(std), newApp(std), newQuery(std), newChart(std), newFunction(std), newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)
 	addVersionFlag(root)
@@ -54,10 +54,10 @@ func checkArgs(cmd *cobra.Command) {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
 				hint := "Usage: " + cmd.UseLine()
-				if f, ok := errors.AsType[*failure](err); ok && f.hint != "" {
-					hint += "\n" + f.hint
+				if f, ok := errors.AsType[*failure](err); ok && f.Hint != "" {
+					hint += "\n" + f.Hint
 				}
-				return &failure{code: exitUsage, err: err, hint: hint}
+				return &failure{Code: exitUsage, Err: err, Hint: hint}
 			}
 			return nil
 		}
@@ -67,8 +67,8 @@ func checkArgs(cmd *cobra.Command) {
 				return nil
 			}
 			return &failure{
-				code: exitUsage, err: unknownCommand(cmd, args[0]),
-				hint: `See "` + cmd.CommandPath() + ` --help".`,
+				Code: exitUsage, Err: unknownCommand(cmd, args[0]),
+				Hint: `See "` + cmd.CommandPath() + ` --help".`,
 			}
 		}
 		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
@@ -95,40 +95,4 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 		text += "; did you mean \"" + strings.Join(near, `" or "`) + "\"?"
 	}
 	return usage("%s", text)
-}
-
-// environmentKey is the context key of a function that replaces os.LookupEnv for the settings of a
-// command, so that several commands with different environments can run in one process.
-type environmentKey struct{}
-
-// sources are the places that settings are read from beside the flags.
-func sources(cmd *cobra.Command) config.Sources {
-	lookup, ok := cmd.Context().Value(environmentKey{}).(func(string) (string, bool))
-	if !ok {
-		lookup = os.LookupEnv
-	}
-	file, _ := cmd.Flags().GetString("config")
-	optional := false
-	if file == "" {
-		file, _ = lookup(config.EnvPrefix + "CONFIG")
-	}
-	if file == "" {
-		file, optional = config.DefaultFile(), true
-	}
-	if expanded, err := config.ExpandHome(file); err == nil { // otherwise the file is reported as missing
-		file = expanded
-	}
-	src := config.System(file, optional)
-	src.Lookup, src.Known = lookup, config.Names(cmd.Root())
-	return src
-}
-
-// home shortens a path below the home for people.
-func home(path string) string {
-	if dir, err := os.UserHomeDir(); err == nil && dir != "/" {
-		if rest, ok := strings.CutPrefix(path, dir+"/"); ok {
-			return "~/" + rest
-		}
-	}
-	return path
 }

@@ -165,12 +165,12 @@ func newSchemaGet(std stdio) *cobra.Command {
 		}
 		t := newTable(r.std.out, "COLUMN", "TYPE", "COMMENT")
 		for _, c := range s.Columns {
-			t.row(c.Name, c.Type, c.Comment)
+			t.Row(c.Name, c.Type, c.Comment)
 		}
 		for _, c := range s.PartitionKeys {
-			t.row(c.Name, c.Type, strings.TrimSpace("(partition key) "+c.Comment))
+			t.Row(c.Name, c.Type, strings.TrimSpace("(partition key) "+c.Comment))
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 
@@ -198,9 +198,9 @@ func newSchemaList(std stdio) *cobra.Command {
 		}
 		t := newTable(r.std.out, "TABLE", "COLUMNS", "VERSION", "LOCATION", "UPDATED")
 		for _, v := range views {
-			t.row(v.Database+"."+v.Table, len(v.Columns), v.Version, v.Location, v.Updated)
+			t.Row(v.Database+"."+v.Table, len(v.Columns), v.Version, v.Location, v.Updated)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 
@@ -265,9 +265,9 @@ result: numbers that never have a fraction become bigint, and timestamps and fie
 		}
 		t := newTable(r.std.out)
 		for _, c := range s.Columns() {
-			t.row(quoteColumn(c.Name), c.Type)
+			t.Row(quoteColumn(c.Name), c.Type)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 

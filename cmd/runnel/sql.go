@@ -105,7 +105,7 @@ func (q *sqlQuery) run(ctx context.Context, c *client.Client, _ []string) (err e
 // quietInterrupt is for commands that usually end by an interrupt, which needs no message.
 func quietInterrupt(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
-		return &failure{code: exitInterrupted, err: errors.New("")}
+		return &failure{Code: exitInterrupted, Err: errors.New("")}
 	}
 	return err
 }
@@ -125,7 +125,7 @@ func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv
 		case errors.Is(err, io.EOF) && printer != nil:
 			return printer.Print(nil) // the header of an empty result
 		case err != nil && printer != nil && stream.CodeOf(err) == stream.CodeUnavailable:
-			return &failure{exitUnavailable, err, "The query was cut off. Run it again, with --from to include the records since."}
+			return &failure{Code: exitUnavailable, Err: err, Hint: "The query was cut off. Run it again, with --from to include the records since."}
 		case err != nil:
 			return err
 		case event.GetWaiting() != "":

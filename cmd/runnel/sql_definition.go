@@ -117,7 +117,7 @@ func (f *sqlFlags) readSchema(file string) (*runnelv1.SqlSchema, error) {
 	}
 	schema, err := sqltext.ParseSchema(text)
 	if err != nil {
-		return nil, &failure{exitUsage, fmt.Errorf("%s: %w", inputName(file), err), `"runnel app discover SOURCE --output json" prints a schema that you can edit.`}
+		return nil, &failure{Code: exitUsage, Err: fmt.Errorf("%s: %w", inputName(file), err), Hint: `"runnel app discover SOURCE --output json" prints a schema that you can edit.`}
 	}
 	return schema, nil
 }
@@ -163,7 +163,7 @@ func (r *remote) findSQLResource(ctx context.Context, c *client.Client, name str
 			hint = fmt.Sprintf("One of that name exists in %s of account %s. Select that region with --region %[1]s.", realm.Region, realm.Account)
 		}
 	}
-	return "", "", &failure{exitNotFound, fmt.Errorf("no stream or delivery stream named %q was found", full), hint}
+	return "", "", &failure{Code: exitNotFound, Err: fmt.Errorf("no stream or delivery stream named %q was found", full), Hint: hint}
 }
 
 // codeError shows an error in its line of code, and the columns that the code can use.
@@ -177,5 +177,5 @@ func (f *sqlFlags) codeError(d *runnelv1.SqlDefinition, diagnostic *runnelv1.Sql
 	} else if strings.HasPrefix(diagnostic.GetMessage(), "LIMIT ") {
 		hint += "\nTo print only the first rows, use --limit."
 	}
-	return &failure{exitUsage, errors.New(message), strings.TrimPrefix(hint, "\n")}
+	return &failure{Code: exitUsage, Err: errors.New(message), Hint: strings.TrimPrefix(hint, "\n")}
 }

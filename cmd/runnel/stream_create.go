@@ -53,7 +53,7 @@ A name has 1 to 128 letters, digits, dots, hyphens and underscores.`,
 		existed := err != nil && stream.CodeOf(err) == stream.CodeInUse
 		switch {
 		case existed && !ifNotExists:
-			return &failure{code: exitInUse, err: err, hint: `Add --if-not-exists to accept the existing stream, or run "runnel stream describe ` + name + "\"."}
+			return &failure{Code: exitInUse, Err: err, Hint: `Add --if-not-exists to accept the existing stream, or run "runnel stream describe ` + name + "\"."}
 		case err != nil && !existed:
 			return err
 		}

@@ -42,19 +42,19 @@ func newStreamDescribe(std stdio) *cobra.Command {
 
 func (r *remote) describe(v streamView) error {
 	t := newTable(r.std.out)
-	t.row("name", v.Name)
-	t.row("arn", v.ARN)
-	t.row("status", v.Status)
-	t.row("mode", v.Mode)
-	t.row("created", v.Created)
-	t.row("retention", retention(v.RetentionHours))
-	t.row("max record size", size(int64(v.MaxRecordBytes)))
+	t.Row("name", v.Name)
+	t.Row("arn", v.ARN)
+	t.Row("status", v.Status)
+	t.Row("mode", v.Mode)
+	t.Row("created", v.Created)
+	t.Row("retention", retention(v.RetentionHours))
+	t.Row("max record size", size(int64(v.MaxRecordBytes)))
 	if v.WarmMiBps > 0 {
-		t.row("warm throughput", fmt.Sprintf("%d MiB/s", v.WarmMiBps))
+		t.Row("warm throughput", fmt.Sprintf("%d MiB/s", v.WarmMiBps))
 	}
-	t.row("distribution", v.Distribution)
-	t.row("open shards", v.OpenShards)
-	if err := t.flush(); err != nil || len(v.Shards) == 0 {
+	t.Row("distribution", v.Distribution)
+	t.Row("open shards", v.OpenShards)
+	if err := t.Flush(); err != nil || len(v.Shards) == 0 {
 		return err
 	}
 	fmt.Fprintln(r.std.out)
@@ -66,9 +66,9 @@ func (r *remote) describe(v streamView) error {
 				parents = append(parents, p)
 			}
 		}
-		t.row(s.ID, s.State, s.StartHashKey+" to "+s.EndHashKey, strings.Join(parents, " + "), s.Opened, s.Closed)
+		t.Row(s.ID, s.State, s.StartHashKey+" to "+s.EndHashKey, strings.Join(parents, " + "), s.Opened, s.Closed)
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 // retention is a number of hours for people.

@@ -39,8 +39,8 @@ func newStreamList(std stdio) *cobra.Command {
 		}
 		t := newTable(r.std.out, "NAME", "STATUS", "OPEN SHARDS", "RETENTION", "CREATED")
 		for _, v := range views {
-			t.row(v.Name, v.Status, v.OpenShards, retention(v.RetentionHours), v.Created)
+			t.Row(v.Name, v.Status, v.OpenShards, retention(v.RetentionHours), v.Created)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }

@@ -70,9 +70,9 @@ Without --region, it uses the cluster's default region.`,
 		}
 		t := newTable(r.std.out, "NAME")
 		for _, e := range entries {
-			t.row(e.Name)
+			t.Row(e.Name)
 		}
-		return t.flush()
+		return t.Flush()
 	})
 }
 
@@ -162,28 +162,28 @@ func newTableDescribe(std stdio) *cobra.Command {
 
 func (v *tableView) print(std stdio) error {
 	t := newTable(std.out)
-	t.row("name", v.Name)
-	t.row("arn", v.ARN)
-	t.row("created", v.Created)
-	t.row("key", v.Key)
-	t.row("size", plural(v.Items, "item")+", "+size(v.Bytes))
+	t.Row("name", v.Name)
+	t.Row("arn", v.ARN)
+	t.Row("created", v.Created)
+	t.Row("key", v.Key)
+	t.Row("size", plural(v.Items, "item")+", "+size(v.Bytes))
 	if v.DeletionProtection {
-		t.row("deletion protection", "on")
+		t.Row("deletion protection", "on")
 	}
 	if v.TTLAttribute != "" {
-		t.row("time to live", v.TTLAttribute)
+		t.Row("time to live", v.TTLAttribute)
 	}
 	if to := v.Destination; to != nil {
-		t.row("change capture", "to stream "+to.Stream+": "+cmp.Or(to.Problems, plural(to.Backlog, "record")+" waiting"))
+		t.Row("change capture", "to stream "+to.Stream+": "+cmp.Or(to.Problems, plural(to.Backlog, "record")+" waiting"))
 	}
 	if len(v.Indexes) > 0 {
-		t.row()
-		t.row("INDEX", "KIND", "STATUS", "KEY", "PROJECTION", "ITEMS", "SIZE")
+		t.Row()
+		t.Row("INDEX", "KIND", "STATUS", "KEY", "PROJECTION", "ITEMS", "SIZE")
 	}
 	for _, x := range v.Indexes {
-		t.row(x.Name, x.Kind, x.Status, x.Key, x.Projection, number(x.Items), size(x.Bytes))
+		t.Row(x.Name, x.Kind, x.Status, x.Key, x.Projection, number(x.Items), size(x.Bytes))
 	}
-	err := t.flush()
+	err := t.Flush()
 	if len(v.DeniedActions) > 0 {
 		fmt.Fprintf(std.err, "Some settings are not shown, because the access key lacks %s.\n", strings.Join(v.DeniedActions, " and "))
 	}

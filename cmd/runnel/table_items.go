@@ -72,7 +72,7 @@ value that starts with a hyphen. Exit code 9 means that the table or the item do
 			return err
 		}
 		if len(resp.GetItem()) == 0 {
-			return &failure{code: exitNotFound, err: fmt.Errorf("table %s has no item with the key %q", args[0], args[1:])}
+			return &failure{Code: exitNotFound, Err: fmt.Errorf("table %s has no item with the key %q", args[0], args[1:])}
 		}
 		return printJSON(r.std.out, json.RawMessage(resp.GetItem()))
 	})

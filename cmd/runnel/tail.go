@@ -104,7 +104,7 @@ func (t *tail) run(ctx context.Context, c *client.Client, args []string) error {
 		err = ferr
 	}
 	if ctx.Err() != nil { // an interrupt is how a tail usually ends
-		return &failure{code: exitInterrupted, err: errors.New("")}
+		return &failure{Code: exitInterrupted, Err: errors.New("")}
 	}
 	return err
 }
@@ -177,13 +177,7 @@ type recordView struct {
 	DataBase64   []byte  `json:"dataBase64,omitempty"`
 }
 
-func (t *tail) record(w *bufio.Writer, shard string, r client.StoredRecord) error {
-	if !t.json() {
-		if _, err := w.Write(r.Data); err != nil {
-			return err
-		}
-		return w.WriteByte('\n')
-	}
+func viewOfRecord(shard string, r client.StoredRecord) recordView {
 	v := recordView{Shard: shard, Sequence: r.Sequence.String(), Arrived: moment(r.Arrived()), PartitionKey: r.PartitionKey}
 	if utf8.Valid(r.Data) {
 		text := string(r.Data)
@@ -191,7 +185,17 @@ func (t *tail) record(w *bufio.Writer, shard string, r client.StoredRecord) erro
 	} else {
 		v.DataBase64 = r.Data
 	}
+	return v
+}
+
+func (t *tail) record(w *bufio.Writer, shard string, r client.StoredRecord) error {
+	if !t.json() {
+		if _, err := w.Write(r.Data); err != nil {
+			return err
+		}
+		return w.WriteByte('\n')
+	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	return enc.Encode(viewOfRecord(shard, r))
 }

@@ -154,7 +154,7 @@ func TestTopOnATerminal(t *testing.T) {
 }
 
 // ofMachine are lines of runnel doctor, with their advice, that tell of the machine.
-var ofMachine = regexp.MustCompile(`(?m)^(?:ok|warn|fail) +(open files|file system|disk space|disk sync|disks) .*\n(?: +-> .*\n)?`)
+var ofMachine = regexp.MustCompile(`(?m)^(?:ok|warn|fail) +(open files|file system|disk space|disk sync|queries|disks) .*\n(?: +-> .*\n)?`)
 
 // A cluster without fault, and settings with some, on a terminal.
 func TestDoctorOnATerminal(t *testing.T) {

@@ -64,7 +64,7 @@ func (t *topCmd) run(ctx context.Context, c *client.Client) error {
 	}
 	screen, restore, err := top.Terminal(t.std.in, t.std.out)
 	if errors.Is(err, top.ErrNoTerminal) {
-		return &failure{exitUsage, err, "Use --once to print a single snapshot."}
+		return &failure{Code: exitUsage, Err: err, Hint: "Use --once to print a single snapshot."}
 	}
 	if err != nil {
 		return err

@@ -2,10 +2,7 @@ package main
 
 import "strings"
 
-const (
-	endpointPortHint = "--endpoint takes the node's gRPC address, on port 7070 by default."
-	adminPortHint    = "--admin takes the node's admin address, on port 7071 by default."
-)
+const endpointPortHint = "--endpoint takes the node's gRPC address, on port 7070 by default."
 
 // wrongEndpointHint returns a hint if err shows that --endpoint is one of the node's HTTP ports, or "".
 // grpc-go reports both cases only in the text of its errors.

@@ -29,7 +29,7 @@ type Redshift struct {
 
 // Database is where a table is.
 type Database struct {
-	Redshift bool // else PostgreSQL
+	Redshift bool // the URL is jdbc:redshift://; the server may still be PostgreSQL
 	Address  string
 	Name     string
 	TLS      string // sslmode of PostgreSQL's clients
@@ -51,7 +51,8 @@ func (r *Redshift) Database() (d Database, err error) {
 		return d, invalid("ClusterJDBCURL must be jdbc:redshift://HOST:PORT/DATABASE or jdbc:postgresql://HOST:PORT/DATABASE")
 	}
 	d = Database{Redshift: u.Scheme == "redshift", Address: net.JoinHostPort(u.Hostname(), u.Port()), Name: u.Path[1:], TLS: "prefer"}
-	if d.Redshift {
+	// A local PostgreSQL rarely has a certificate, and loopback traffic does not leave the machine.
+	if loopback := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback(); d.Redshift && !loopback {
 		d.TLS = "verify-full"
 	}
 	for name, values := range u.Query() {

@@ -3,11 +3,10 @@ package function
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,14 +17,14 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/runtimeapi"
 )
 
 // process is a program that runs as a custom runtime of AWS Lambda: it asks its Runtime API,
 // a server of its own, for one event after the other.
 type process struct {
 	cmd    *exec.Cmd
-	server *http.Server
-	api    *runtimeAPI
+	api    *runtimeapi.Server
 	exited chan struct{} // closed when it has; then its error
 	err    error
 	ending sync.Once
@@ -36,13 +35,12 @@ type process struct {
 // start starts a program. It gets none of the node's environment but where programs are, and
 // where it may write: there can be secrets.
 func start(cfg *Config, program, name string) (*process, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	api, err := runtimeapi.Listen()
 	if err != nil {
-		return nil, fmt.Errorf("serve the Runtime API: %w", err)
+		return nil, err
 	}
-	api := newRuntimeAPI()
-	p := &process{api: api, of: changed(program), server: &http.Server{Handler: api.handler(), ReadHeaderTimeout: 10 * time.Second}, exited: make(chan struct{})}
-	go func() { _ = p.server.Serve(listener) }() // until it is closed
+	api.Start(nil)
+	p := &process{api: api, of: changed(program), exited: make(chan struct{})}
 	log := &lines{log: cfg.Logger.With("function", name)}
 	p.cmd = exec.Command(program)
 	p.cmd.Dir = filepath.Dir(program)
@@ -52,14 +50,15 @@ func start(cfg *Config, program, name string) (*process, error) {
 	p.cmd.WaitDelay = time.Second
 	p.cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + os.TempDir(), "TMPDIR=" + os.TempDir(), "LANG=en_US.UTF-8", "TZ=:UTC",
-		"AWS_LAMBDA_RUNTIME_API=" + listener.Addr().String(), "LAMBDA_TASK_ROOT=" + p.cmd.Dir, "_HANDLER=" + name,
+		"AWS_LAMBDA_RUNTIME_API=" + api.Addr(), "LAMBDA_TASK_ROOT=" + p.cmd.Dir, "_HANDLER=" + name,
 		"AWS_LAMBDA_FUNCTION_NAME=" + name, "AWS_LAMBDA_FUNCTION_VERSION=$LATEST", "AWS_LAMBDA_FUNCTION_MEMORY_SIZE=1024",
 		"AWS_LAMBDA_LOG_GROUP_NAME=/aws/lambda/" + name, "AWS_LAMBDA_LOG_STREAM_NAME=runnel", "AWS_REGION=" + cfg.Region, "AWS_DEFAULT_REGION=" + cfg.Region,
 	}
 	started := make(chan error)
 	go p.run(started)
 	if err := <-started; err != nil {
-		return nil, errors.Join(fmt.Errorf("start the function: %w", err), p.server.Close())
+		api.Close()
+		return nil, fmt.Errorf("start the function: %w", err)
 	}
 	return p, nil
 }
@@ -100,17 +99,27 @@ func (p *process) runs() bool {
 // invoke has the process work on an event. After an error that is no FunctionError it is of no
 // more use.
 func (p *process) invoke(ctx context.Context, f processing.Function, event []byte) ([]byte, error) {
-	c := newCall(ctx, f, event)
+	deadline, _ := ctx.Deadline()
+	c := &runtimeapi.Call{
+		ID: rand.Text(), FunctionARN: f.ARN, Event: event,
+		Deadline: func() time.Time { return deadline }, Done: make(chan runtimeapi.Response, 1),
+	}
 	select {
-	case p.api.calls <- c:
+	case p.api.Calls() <- c:
 	case <-p.exited:
 		return nil, p.death()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	select {
-	case r := <-c.result:
-		return r.answer, r.err
+	case r := <-c.Done:
+		switch {
+		case r.Err != nil:
+			return nil, failed("cannot read the function's response: %w", r.Err)
+		case r.Failed:
+			return nil, failed("the function failed: %.500s", r.Body)
+		}
+		return r.Body, nil
 	case <-p.exited:
 		return nil, p.death()
 	case <-ctx.Done():
@@ -119,8 +128,10 @@ func (p *process) invoke(ctx context.Context, f processing.Function, event []byt
 }
 
 func (p *process) death() error {
-	if reason := p.api.initError.Load(); reason != nil {
-		return fmt.Errorf("the function failed to initialize: %s", *reason)
+	select {
+	case reason := <-p.api.InitError():
+		return fmt.Errorf("the function failed to initialize: %.500s", bytes.ToValidUTF8(reason, []byte("?")))
+	default:
 	}
 	return fmt.Errorf("the function exited (%v); its output is in the node's log at level debug", p.err)
 }
@@ -139,7 +150,7 @@ func (p *process) end() (err error) {
 			err = fmt.Errorf("stop a function: %w", killed)
 		}
 		<-p.exited
-		err = errors.Join(err, p.server.Close())
+		p.api.Close()
 	})
 	return err
 }

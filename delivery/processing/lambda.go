@@ -34,7 +34,7 @@ func transform(c *Config, s *Surroundings) (destination.Stage, error) {
 		return nil, err
 	}
 	if s.Functions != nil && !s.Functions.Has(t.function) {
-		return nil, invalid("Function %s does not exist on this server. Functions are configured on the nodes with --functions or --lambda-endpoint", t.function.Name)
+		return nil, invalid("Function %s does not exist on this server, or cannot run. Functions are configured on the nodes with --function-uploads, --functions or --lambda-endpoint", t.function.Name)
 	}
 	return t.stage, nil
 }

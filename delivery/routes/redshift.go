@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/postgres"
 	"github.com/runnel-io/runnel/delivery/destination/redshift"
+	"github.com/runnel-io/runnel/delivery/internal/warehouse"
 )
 
 // database sets a route that leads to a table of PostgreSQL, or of Redshift.
@@ -35,30 +36,31 @@ func (p *Places) database(r *delivery.Route, s *delivery.Stream, version int, to
 		}
 		return said[0], said[1], nil
 	}}
-	r.Retry = to.Retry()
-	if !at.Redshift {
-		r.Kind, r.Patience = postgres.Kind, 5*time.Minute
+	table := func() (*postgres.Destination, error) {
 		d, err := postgres.New(server, p.Home.DeliveryARN(s.Name), command)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		d.OpenObjectsWith(func(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
 			return p.openObject(ctx, s, bucket, key)
 		})
-		r.To = d
-		return nil
+		return d, nil
 	}
-	store, err := p.staging(to.Bucket)
+	r.Retry = to.Retry()
+	if !at.Redshift {
+		r.Kind, r.Patience = postgres.Kind, 5*time.Minute
+		r.To, err = table()
+		return err
+	}
+	store, names, err := p.store(to.Bucket, s, version)
 	if err != nil {
 		return err
 	}
-	_, name := p.Home.Split(s.Name)
-	names, err := to.Bucket.Namer(name, version)
-	if err != nil {
-		return err
+	cfg := warehouse.Config{Server: server, Postgres: table, Staging: warehouse.Staging{Bucket: to.Bucket, Store: store, Names: names}}
+	if s3, ok := store.(redshift.Store); ok {
+		cfg.Redshift = redshift.New(redshift.Config{Server: server, Store: s3, Names: names, Format: to.Bucket.Compression, Command: command, Role: to.Role})
 	}
-	d := redshift.New(redshift.Config{Server: server, Store: store, Names: names, Format: to.Bucket.Compression, Command: command, Role: to.Role})
-	r.Kind, r.Patience, r.To = redshift.Kind, 15*time.Minute, d
+	r.Kind, r.Patience, r.To, r.WholeBatches = redshift.Kind, 15*time.Minute, warehouse.New(cfg), true
 	return nil
 }
 
@@ -78,14 +80,23 @@ func (p *Places) openObject(ctx context.Context, s *delivery.Stream, bucket, key
 	return archive.Open(ctx, key)
 }
 
-// staging is a bucket that Redshift can read.
-func (p *Places) staging(b *definition.S3) (redshift.Store, error) {
-	store, err := p.Buckets(b.Bucket, b.KMSKey)
-	if err != nil {
-		return nil, err
+// checkDatabase rejects a jdbc:redshift:// destination that cannot work. Redshift reads only from
+// S3, so with any other bucket the server must be PostgreSQL.
+func (p *Places) checkDatabase(to *definition.Redshift) error {
+	at, err := to.Database()
+	if err != nil || !at.Redshift {
+		return err
 	}
-	if s, ok := store.(redshift.Store); ok {
-		return s, nil
+	store, err := p.Buckets(to.Bucket.Bucket, to.Bucket.KMSKey)
+	if _, inS3 := store.(redshift.Store); err != nil || inS3 {
+		return err
 	}
-	return nil, errors.New("a Redshift destination loads only from S3 buckets; start the nodes with --delivery-to s3://?region=NAME")
+	if warehouse.IsAmazon(at.Address) {
+		return warehouse.ErrNeedsS3
+	}
+	command, err := to.Command()
+	if err == nil {
+		_, err = command.Format()
+	}
+	return err
 }

@@ -23,11 +23,11 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination/iceberg"
 	"github.com/runnel-io/runnel/delivery/destination/kafka"
 	"github.com/runnel-io/runnel/delivery/destination/objects"
-	"github.com/runnel-io/runnel/delivery/destination/redshift"
 	"github.com/runnel-io/runnel/delivery/destination/search"
 	"github.com/runnel-io/runnel/delivery/destination/splunk"
 	"github.com/runnel-io/runnel/delivery/destination/streams"
 	"github.com/runnel-io/runnel/delivery/function"
+	"github.com/runnel-io/runnel/delivery/internal/warehouse"
 	"github.com/runnel-io/runnel/delivery/objectname"
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/delivery/reach"
@@ -50,6 +50,8 @@ type Places struct {
 	Secrets *secrets.Directory      // nil for none
 	// Functions are those that processors may call; nil: there are none.
 	Functions processing.Functions
+	// FunctionsOf, if set, replaces Functions. It returns those that a realm's delivery streams may call.
+	FunctionsOf func(stream.Realm) processing.Functions
 	// Called hears of each call of a function, by the full name of the delivery stream; nil: nobody does.
 	Called  func(delivery string, took time.Duration, err error)
 	Iceberg *iceberg.Catalog // of tables; nil for none
@@ -82,11 +84,7 @@ func (p *Places) Check(name string, d *definition.Definition) error {
 		return err
 	}
 	if d.Redshift != nil {
-		at, err := d.Redshift.Database()
-		if err == nil && at.Redshift {
-			_, err = p.staging(d.Redshift.Bucket)
-		}
-		if err != nil {
+		if err := p.checkDatabase(d.Redshift); err != nil {
 			return err
 		}
 	}
@@ -101,7 +99,9 @@ func (p *Places) stages(name string, d *definition.Definition) ([]destination.St
 	}
 	realm, _ := p.Home.Split(name)
 	s := &processing.Surroundings{Functions: p.Functions, Delivery: p.Home.DeliveryARN(name), Region: realm.Region, Source: d.Source.StreamARN}
-	if s.Functions == nil || !p.ownAccount(name) { // they run as the node's user, or by its credentials
+	if p.FunctionsOf != nil {
+		s.Functions = p.FunctionsOf(realm)
+	} else if s.Functions == nil || !p.ownAccount(name) { // they run as the node's user, or by its credentials
 		s.Functions = function.First{}
 	}
 	if p.Called != nil {
@@ -132,8 +132,8 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 	if p.ownAccount(s.Name) { // other accounts must not read the buckets
 		r.Failures = aside
 	}
-	if to, ok := r.To.(*redshift.Destination); ok {
-		r.Aside = &redshift.Aside{To: to, Rest: aside}
+	if to, ok := r.To.(*warehouse.Destination); ok {
+		r.Aside = &warehouse.Aside{To: to, DeadLetters: aside}
 	}
 	if d.BackupAll {
 		if r.Backup, err = p.bucket(d.Backup, s, version); err != nil {

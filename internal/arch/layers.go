@@ -15,7 +15,7 @@ var layers = [][]string{
 	{"service"},
 	{"api", "objectstore"},
 	{"delivery"},
-	{"catalog"},
+	{"catalog", "internal/simcluster"},
 	{"broker", "client"},
 	{"kv"},
 	{"internal/clustertest"},
@@ -33,6 +33,7 @@ var layers = [][]string{
 var misplaced = map[string]string{
 	"client/clienttest":    "it starts a whole node for the tests of the client's users, who look for it beside the client",
 	"internal/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
+	"internal/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
 	"broker/metadata":      "the metadata group also holds the topology, which cluster needs, and its import path is released",
 	"broker/placement":     "it also places replicas and leaders for cluster, and its import path is released",
 }

@@ -33,6 +33,8 @@ type Node struct {
 	CORSOrigins []string // allowed in browsers, besides loopback origins
 	Console     bool     // serve the web console
 
+	LocalOperators bool // callers on the node's machine are operators
+
 	Keyring string // file of the keys that streams are encrypted with
 
 	DeliveryTo     string // where the buckets of delivery streams are; "" is below DataDir
@@ -48,6 +50,10 @@ type Node struct {
 	TraceSample     float64 // part of the calls
 	DeliverySecrets string  // directory of their secrets, "" = none
 
+	Tier    Tier
+	Query   Query
+	Uploads Uploads
+
 	TrimAfterClockJump bool
 	PackFrom           int // blocks a second; 0: never
 	Pprof              bool
@@ -55,7 +61,7 @@ type Node struct {
 	LogLevel  slog.Level
 	LogFormat string // text or json
 
-	Paths []Path // of all the command's settings except delivery-to, and of the configuration file
+	Paths []Path // of all the command's settings except delivery-to and tier-to, and of the configuration file
 
 	SQLStateLimit int // MiB; 0 is the default
 }
@@ -105,6 +111,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Parse: OneOf(&d.Auth, "off", "form", "strict"),
 	})
 	s.Add(Setting{
+		Name: "local-operators", Usage: "`on|off`: let callers on this machine manage keys, nodes and backups without an operator's key or certificate",
+		Default: "on", Parse: Switch(&d.LocalOperators),
+	})
+	s.Add(Setting{
 		Name: "cors-origin", Usage: "comma-separated `ORIGINS` of web pages that may call from a browser, e.g. https://app.example.com, or * for all; loopback origins are always allowed",
 		Default: "", Parse: origins(&d.CORSOrigins),
 	})
@@ -127,7 +137,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Name: "sql-state-limit", Usage: "maximum `MIB` of state for one SQL application; 0 allows the budget of all applications on the node, a third of its heap limit",
 		Default: "0", Parse: Int(&d.SQLStateLimit, 0, 2048),
 	})
-	s.Add(Setting{Name: "functions", Usage: "`DIR` of functions for delivery streams and SQL applications: executables, which run on this machine, and WebAssembly modules", Default: "", Parse: optional(&d.Functions)})
+	s.Add(Setting{Name: "functions", Usage: "`DIR` of functions for delivery streams, SQL applications and triggers: executables, which run on this machine, and WebAssembly modules", Default: "", Parse: optional(&d.Functions)})
 	s.Add(Setting{
 		Name: "lambda-endpoint", Usage: "`URL` of a Lambda-compatible server for functions that are not in --functions; append ?region=NAME to sign requests",
 		Default: "", Parse: optional(&d.LambdaEndpoint),
@@ -145,9 +155,12 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Default: "off", Bool: true, Parse: Switch(&d.TrimAfterClockJump),
 	})
 	s.Add(Setting{
-		Name: "pack-from", Usage: "store a stream in packs above this many `BLOCKS` per second per Raft group, which makes writes cheaper and replay of small blocks slower; in a cluster, each 2 KiB of a large block counts as one block; 0 disables packs",
+		Name: "pack-from", Usage: "ignored from format version 5 on; before that, store a stream in packs above this many `BLOCKS` per second per Raft group, which makes writes cheaper and replay of small blocks slower; in a cluster, each 2 KiB of a large block counts as one block; 0 disables packs",
 		Default: "2000", Parse: Int(&d.PackFrom, 0, 1e6),
 	})
+	d.Tier.add(s)
+	d.Query.add(s)
+	d.addUploads(s)
 	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), e.g. http://127.0.0.1:4318 (default: no tracing)", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
 	s.Add(Setting{Name: "trace-sample", Usage: "`FRACTION` of requests to trace, 0 to 1; a request with a traceparent follows its parent's sampling decision", Default: "0.01", Parse: part(&d.TraceSample)})
 	s.Add(Setting{Name: "pprof", Usage: "`on|off`: serve /debug/pprof at the admin address", Default: "off", Bool: true, Parse: Switch(&d.Pprof)})

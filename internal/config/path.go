@@ -22,11 +22,15 @@ type Path struct {
 	Dir           bool
 }
 
-// namedPaths returns the configuration file and the values of all FILE and DIR settings.
+// namedPaths returns the configuration file and the values of all FILE, DIR and DIRS settings.
 func (s *Settings) namedPaths(configFile string) (paths []Path) {
 	for _, set := range s.list {
 		if kind := set.placeholder(); set.Text != "" && (kind == "FILE" || kind == "DIR") {
 			paths = append(paths, Path{Setting: set.Name, Name: set.Text, Dir: kind == "DIR"})
+		} else if kind == "DIRS" {
+			for _, dir := range splitList(set.Text) {
+				paths = append(paths, Path{Setting: set.Name, Name: dir, Dir: true})
+			}
 		}
 	}
 	if configFile != "" {
@@ -41,7 +45,7 @@ func (s *Setting) resolvePath(text, literal string) (path string, err error) {
 	switch s.placeholder() {
 	case "FILE", "DIR", "DIRECTORY", "PLACE":
 		path, err = ExpandHome(text)
-	case "FILES":
+	case "FILES", "DIRS":
 		paths := strings.Split(text, ",")
 		for i := 0; i < len(paths) && err == nil; i++ {
 			paths[i], err = ExpandHome(strings.TrimSpace(paths[i]))

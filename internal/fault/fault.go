@@ -12,10 +12,20 @@ type Point string
 // any lock held: it must not call back.
 type Hook func(at Point, group uint32)
 
+// Points of the store's journal.
+const (
+	JournalWritten      Point = "journal: written"      // but not synced
+	JournalSealed       Point = "journal: file sealed"  // the next one does not exist
+	JournalCreated      Point = "journal: file created" // its directory is not synced
+	JournalCheckpointed Point = "journal: checkpointed"
+	JournalReplayed     Point = "journal: replayed"
+	JournalPrepared     Point = "journal: switch prepared"
+	JournalSwitched     Point = "journal: switched" // Pebble's logs still exist
+)
+
 // Points of the log of a group.
 const (
 	AppendBegun   Point = "append: begun"
-	AppendSplit   Point = "append: segment ended" // the rows before it are written, the others are not
 	AppendSynced  Point = "append: synced"
 	WatermarkUp   Point = "append: watermark raised"
 	WatermarkSync Point = "watermark: synced"
@@ -48,6 +58,15 @@ const (
 	BootstrapTerm    Point = "bootstrap: term synced"
 	Bootstrapped     Point = "bootstrap: entry synced"
 	BootstrapChecked Point = "bootstrap: noted" // that the metadata group has been
+)
+
+// Points of reclaiming the space of deleted values.
+const (
+	ReclaimScanned   Point = "reclaim: scanned"
+	ReclaimRecorded  Point = "reclaim: recorded"
+	ReclaimRemoved   Point = "reclaim: file removed"
+	RewriteSynced    Point = "rewrite: synced"
+	RewriteInstalled Point = "rewrite: installed"
 )
 
 // Points of the node.
@@ -102,4 +121,19 @@ const (
 	Finished          Point = "finish"
 	ExpireShards      Point = "expire: shards deleted"
 	ExpireRecorded    Point = "expire: recorded"
+)
+
+// Points of tiered storage. They are passed on the leader of a data group.
+const (
+	TierClosed    Point = "tier: segment closed"
+	TierAnnounced Point = "tier: upload announced"
+	TierWriting   Point = "tier: blocks written" // the object is not complete
+	TierUploaded  Point = "tier: uploaded and verified"
+	TierCommitted Point = "tier: upload committed"
+	TierChecked   Point = "tier: checked for eviction"
+	TierEvicted   Point = "tier: evicted"
+	TierDiscarded Point = "tier: upload discarded"
+	TierExpired   Point = "tier: expired"
+	TierDeleted   Point = "tier: objects deleted"
+	TierForgotten Point = "tier: deletion recorded"
 )

@@ -3,6 +3,7 @@
 package hive
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -61,6 +62,9 @@ type Field struct {
 
 	spelling string // of Name in the text that Parse read; Name is in lower case, as in Hive
 }
+
+// Spelling returns the name of a field in the letter case in which its type was written.
+func Spelling(f Field) string { return cmp.Or(f.spelling, f.Name) }
 
 // Limits of types, against those that nobody means.
 const (

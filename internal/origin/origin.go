@@ -2,7 +2,7 @@
 //
 // A node on loopback is reachable by every page that its user opens, either across origins or,
 // after DNS rebinding, under the page's own host name. Pages served from loopback are allowed;
-// the operator lists any others. Clients that are not browsers are never restricted.
+// the operator lists any others. Only MayBeRebound and CheckHost apply to clients that are not browsers.
 package origin
 
 import (
@@ -94,6 +94,14 @@ func (p Policy) CheckHost(r *http.Request) error {
 		return nil
 	}
 	return fmt.Errorf("browser requests for host %.200q are not allowed: use the node's IP address, or add the host's origin to --cors-origin", r.Host)
+}
+
+// MayBeRebound reports whether r came without TLS for an unlisted name that a stranger could register.
+// That excludes the names of services in Docker and Kubernetes.
+func (p Policy) MayBeRebound(r *http.Request) bool {
+	labels := strings.Split(strings.ToLower((&url.URL{Host: r.Host}).Hostname()), ".")
+	private := len(labels) == 1 || slices.Contains([]string{"internal", "local", "svc"}, labels[len(labels)-1])
+	return r.TLS == nil && !private && p.CheckHost(r) != nil
 }
 
 // fromBrowser reports whether a browser sent r. Sec-Fetch-Mode is no evidence, because Node's

@@ -11,8 +11,8 @@ type Bug string
 
 // Bugs of the store and the log.
 //
-// Omitting the memtable flushes around an ingest is not among them. Pebble's WAL makes
-// those flushes a second safeguard, and power cuts lose nothing without them.
+// Omitting the memtable flushes around an ingest is not among them. Pebble itself flushes
+// a memtable that overlaps the ingest, so those flushes are a second safeguard.
 const (
 	SkipSync       Bug = "skip-sync"            // a commit is answered before it is on disk
 	VoteNotSynced  Bug = "vote-not-synced"      // term and vote are
@@ -25,6 +25,17 @@ const (
 	InstallDeletes Bug = "install-deletes-rows" // and then its blocks are deleted with the old ones
 	KeptForEver    Bug = "kept-for-ever"        // closed segments stay with a receiver though the sender has trimmed them
 	AppliedApart   Bug = "applied-apart"        // state and how far it is go into two batches
+)
+
+// Bugs of the journal.
+const (
+	JournalBehindTables     Bug = "journal-behind-tables"  // a flush becomes durable before the records that it contains
+	JournalSwitchUnflushed  Bug = "journal-early-switch"   // the switch abandons batches that are only in Pebble's log
+	JournalRotatesUnsynced  Bug = "journal-early-rotation" // a file is created before its predecessor is durable
+	JournalNameUnsynced     Bug = "journal-name-unsynced"  // the directory is not synced after a file is created
+	JournalReplaysUnsynced  Bug = "journal-early-replay"   // recovery builds on records that a killed process had not synced
+	JournalTornValues       Bug = "journal-torn-values"    // recovery accepts a last record without checking its values
+	JournalCorruptionAsTail Bug = "journal-flip-as-tail"   // recovery takes any invalid record for the end
 )
 
 // Bugs of replication.
@@ -43,6 +54,15 @@ const (
 	UnreadLeader  Bug = "unreadable-state-leads" // a leader that can not read its state for another node leads on
 )
 
+// Bugs of value files.
+const (
+	ValueFileUnsynced Bug = "value-file-unsynced" // a value file is used before its content is on disk
+	ValueNameUnsynced Bug = "value-name-unsynced" // a value file is used before its directory entry is on disk
+	ReadersIgnored    Bug = "readers-ignored"     // values are dropped although an open reader can see them
+	ReclaimBeforeSync Bug = "reclaim-before-sync" // values are dropped before their deletion is on disk
+	UnreadableIsDead  Bug = "unreadable-is-dead"  // values are dropped because their rows cannot be read
+)
+
 // Bugs of brokers and nodes.
 const (
 	ReusePosition   Bug = "reuse-position"     // two records get the same one, and nobody checks
@@ -50,6 +70,8 @@ const (
 	ExportUnapplied Bug = "export-unapplied"   // a snapshot has blocks that were not applied
 	OpenRunsLost    Bug = "open-runs-lost"     // a start does not look for what was packed since the rows of shards were written
 	PacksGoEarly    Bug = "packs-go-early"     // with the first shard of theirs that is purged
+	OffsetOfTaken   Bug = "offset-of-taken"    // a block's offset in its pack omits the rejected blocks before it
+	OldRunsLost     Bug = "old-runs-lost"      // the change to the indexed layout ends old segments without writing their open runs
 	ForwardUnsure   Bug = "forward-unanswered" // a put whose forwarding failed is acknowledged
 	FlipFirst       Bug = "flip-before-close"  // the shard map changes while the parents still take records
 	EarlyPromotion  Bug = "promote-early"      // a replica votes before it has caught up
@@ -74,4 +96,24 @@ const (
 	KVBatchDropped Bug = "kv-batch-dropped" // a new leader's relay assumes that the recorded batch was never sent
 	KVStaleRead    Bug = "kv-stale-read"    // a replica serves reads without confirming that it leads
 	KVNoSearch     Bug = "kv-no-search"     // the relay resends a batch that the shard has forgotten, without looking for it
+)
+
+// Bugs of tiered storage.
+const (
+	TierEvictEarly     Bug = "tier-evict-early"     // a segment is evicted although one of its streams has no object
+	TierLateCommit     Bug = "tier-late-commit"     // an upload is committed after it was queued for deletion
+	TierStaleExpiry    Bug = "tier-stale-expiry"    // an object expires although retention was raised meanwhile
+	TierDeleteOnce     Bug = "tier-delete-once"     // an abandoned upload that completes late stays for ever
+	TierNoRecheck      Bug = "tier-no-recheck"      // a segment is evicted although its object was lost after the upload
+	TierReadRace       Bug = "tier-read-race"       // a read skips a segment that is evicted during it
+	TierSkipUnreadable Bug = "tier-skip-unreadable" // a read skips an object that it cannot get
+)
+
+// Bugs of queues.
+const (
+	QueueEarlyAck    Bug = "queue-early-ack"    // an acknowledgement returns before it is committed
+	QueueNoFence     Bug = "queue-no-fence"     // a dispatcher that has been replaced can still commit
+	QueueIgnoresSkew Bug = "queue-ignores-skew" // a new dispatcher assumes that its clock agrees with its predecessor's
+	QueueStaleHandle Bug = "queue-stale-handle" // an expired receipt handle acts on a later delivery
+	QueueSkipsClosed Bug = "queue-skips-closed" // a shard that closed before its first delivery is never read
 )

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -21,6 +22,9 @@ func Standalone(r Report, now time.Time) Findings {
 	var f Findings
 	f.Pass("cluster", "standalone node: records are not replicated")
 	f.report("the node", r, now)
+	if UsesTier(r) {
+		f.tier("the node", r.Tier)
+	}
 	return f
 }
 
@@ -32,12 +36,18 @@ func Cluster(s *client.ClusterStatus, reports []Report, now time.Time) Findings 
 	f.clocks(s)
 	f.groups(s)
 	f.versions(s)
+	if UsesTier(reports...) && s.Version < metadata.VersionJournal {
+		f.Add(TierCheck, Warn, fmt.Sprintf("nothing is uploaded until the cluster uses format version %d", metadata.VersionJournal), `run "runnel cluster finalize"`)
+	}
 	if n, _ := s.Node(s.ToldBy); s.StrictAuth && !s.PeerTLS {
 		f.WarnOfOpenPeerPort(n.Peer)
 	}
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Reached {
 			f.report("node "+n.ID, reports[i], now)
+			if reports[i].Err == nil && UsesTier(reports...) {
+				f.tier("node "+n.ID, reports[i].Tier)
+			}
 		}
 	}
 	return f

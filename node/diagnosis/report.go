@@ -19,6 +19,7 @@ type Report struct {
 	SpareBytes   *int64 // free disk space above the reserve; nil if unknown
 	MeanSync     time.Duration
 	Certificates map[string]time.Time // expiry times, by the setting that names the file
+	Tier         Tier
 
 	// Err is why the report could not be fetched, and Remedy is what to do about that.
 	Err    error

@@ -68,7 +68,13 @@ func isShard(k []byte) bool { _, _, err := key.ParseShard(k); return err == nil 
 func isLog(k []byte) bool   { g, _, err := key.ParseLog(k); return err == nil && g == 1 }
 
 func block(k key.BlockKey, records int) []byte {
-	return stream.AppendBlock(nil, stream.BlockHeader{First: k.First, ArrivedMs: 1}, make([]stream.Record, records))
+	b := stream.AppendBlock(nil, stream.BlockHeader{First: k.First, ArrivedMs: 1}, make([]stream.Record, records))
+	if !k.IsPack() {
+		return b
+	}
+	var packer stream.Packer
+	packer.Add(0, b)
+	return packer.Finish(b)
 }
 
 // in changes a file.
@@ -118,6 +124,9 @@ var damages = []damage{
 		keys, values := rows(t, s, isBlock)
 		at := slices.IndexFunc(values, func(v []byte) bool {
 			b, err := stream.ParseStoredBlock(v)
+			if pack, notPack := stream.ParsePack(v); notPack == nil {
+				b, err = pack.Block(0)
+			}
 			return err == nil && b.Sealed()
 		})
 		values[at][70] ^= 1
@@ -199,9 +208,9 @@ var damages = []damage{
 		b[4608+8] ^= 1
 		return b
 	})},
-	{name: "flipped end of the store's log", killed: true, want: BadLog, detail: "was on disk", do: in("store/*.log", flipped(-30))},
-	{name: "half of the store's log", killed: true, want: BadLog, detail: "was on disk", do: in("store/*.log", halved)},
-	{name: "no log of the store", killed: true, want: BadLog, detail: "was on disk", do: in("store/*.log", removed)},
+	{name: "flipped end of the store's log", killed: true, want: BadLog, detail: "was on disk", do: in("store/journal/*.log", flipped(-30))},
+	{name: "half of the store's log", killed: true, want: BadLog, detail: "was on disk", do: in("store/journal/*.log", halved)},
+	{name: "no log of the store", killed: true, detail: "the journal file is missing", do: in("store/journal/*.log", removed)},
 	{name: "flipped bit of the identity", want: BadIdentity, do: in("store/identity", flipped(10))},
 	{name: "no identity", want: BadIdentity, do: in("store/identity", removed)},
 	{name: "no table", detail: "sstable", do: in("store/*.sst", removed)},

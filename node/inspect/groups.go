@@ -98,6 +98,7 @@ func (in *inspection) finishGroups() {
 		next, timeMs := g.machine.Progress()
 		in.report.Groups = append(in.report.Groups, Group{
 			Group: id, Kind: g.kind.Name, NextPosition: next, TimeMs: timeMs, Rows: g.rows, Log: logOf(g.log),
+			EvictedObjects: found.EvictedObjects, EvictedBytes: found.EvictedBytes,
 			// An empty list is printed as [] and not as null.
 			Shards: append([]Shard{}, found.Shards...), Segments: append([]Segment{}, found.Segments...),
 		})

@@ -74,6 +74,8 @@ type inspection struct {
 	names  map[stream.StreamID]string
 	groups map[uint32]*group
 	total  int64
+
+	lastBad [2]string // segment and file of the last corrupt value
 }
 
 // The identity is two lines: what it is, and the node's name.
@@ -146,7 +148,7 @@ func (in *inspection) streamName(id stream.StreamID) string {
 	return fmt.Sprintf("stream %d", id)
 }
 
-// scan reads every row. A file that fails its checksum ends an iterator; the
+// scan reads every row. A table that fails its checksum ends an iterator; the
 // next one begins behind the segment in which that happened.
 func (in *inspection) scan(ctx context.Context) error {
 	var from []byte
@@ -177,8 +179,16 @@ func (in *inspection) scanFrom(ctx context.Context, from []byte) (last []byte, e
 	const step = 1 << 20
 	var pending int
 	for ok := it.First(); ok; ok = it.Next() {
-		k, v := it.Key(), it.Value()
+		k := it.Key()
 		last = append(last[:0], k...)
+		v, err := it.ValueAndErr()
+		if corrupt, ok := errors.AsType[*storage.CorruptionError](err); ok && ctx.Err() == nil {
+			in.badValue(k, corrupt)
+			continue
+		}
+		if err != nil {
+			return last, err
+		}
 		in.row(k, v)
 		in.report.Verified.Rows++
 		in.report.Verified.Bytes += uint64(len(k) + len(v))
@@ -192,6 +202,16 @@ func (in *inspection) scanFrom(ctx context.Context, from []byte) (last []byte, e
 	}
 	in.progress()
 	return last, it.Error()
+}
+
+// badValue reports the first corrupt value of each segment in each file, so that
+// one lost file does not crowd out all other findings.
+func (in *inspection) badValue(k []byte, err *storage.CorruptionError) {
+	where := in.near(k)
+	if place := [2]string{where, err.Path}; place != in.lastBad {
+		in.lastBad = place
+		in.report.find(BadBlock, where, "%v", err)
+	}
 }
 
 func (in *inspection) progress() {

@@ -12,13 +12,14 @@ import (
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // packedData is the directory of a node that has stopped, with ten entries whose blocks are in packs.
-func packedData(t *testing.T) string {
+func packedData(t *testing.T, version uint32) string {
 	t.Helper()
 	dir := t.TempDir()
-	n, err := node.Start(t.Context(), node.Config{DataDir: dir, Broker: broker.Config{Packing: coalesce.Packing{Many: 1, Enough: 1}, DataGroups: 1}})
+	n, err := node.Start(t.Context(), node.Config{DataDir: dir, Broker: broker.Config{Packing: coalesce.Packing{Many: 1, Enough: 1}, DataGroups: 1, Supports: version}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,12 +81,37 @@ func TestNewerFormatsAreNotJudged(t *testing.T) {
 }
 
 func TestPacks(t *testing.T) {
+	t.Run("old", func(t *testing.T) { testPacks(t, metadata.VersionDense) })
+	t.Run("indexed", func(t *testing.T) { testPacks(t, metadata.VersionJournal) })
+}
+
+// The pack is intact and has every record, but its blocks are not where the runs say.
+func TestBlocksMovedWithinAPack(t *testing.T) {
+	dir := packedData(t, metadata.VersionJournal)
+	changePack(t, dir, func(b *storage.Batch, k, v []byte) {
+		pack, _ := stream.ParsePack(v)
+		var packer stream.Packer
+		var moved []byte
+		for i := range pack.Len() {
+			old, _ := pack.Block(i)
+			shorter := stream.AppendBlock(nil, old.Header(), make([]stream.Record, old.Header().Count))
+			packer.Add(pack.Shard(i), shorter)
+			moved = append(moved, shorter...)
+		}
+		b.Set(k, packer.Finish(moved))
+	})
+	if r, err := Run(t.Context(), Config{Dir: dir}); err != nil || !strings.Contains(fmt.Sprint(r.Findings), "offsets do not match") {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
+func testPacks(t *testing.T, version uint32) {
 	for want, change := range map[Kind]func(b *storage.Batch, k, v []byte){
 		"":             func(*storage.Batch, []byte, []byte) {},
 		BadBlock:       func(b *storage.Batch, k, v []byte) { v[50] ^= 1; b.Set(k, v) },
 		MissingRecords: func(b *storage.Batch, k, _ []byte) { b.Delete(k) },
 	} {
-		dir := packedData(t)
+		dir := packedData(t, version)
 		changePack(t, dir, change)
 		r, err := Run(t.Context(), Config{Dir: dir})
 		switch {

@@ -38,6 +38,10 @@ type Group struct {
 	Log          Log       `json:"log"`
 	Shards       []Shard   `json:"shards"`
 	Segments     []Segment `json:"segments"`
+
+	// These count the objects that hold records only in tiered storage. They are not verified.
+	EvictedObjects uint64 `json:"evictedObjects,omitempty"`
+	EvictedBytes   uint64 `json:"evictedBytes,omitempty"`
 }
 
 // Log is the replicated log of a group, with its term and vote. First and Last

@@ -208,6 +208,20 @@ func survivors(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []
 		}
 		return errors.Join(errors.New("another leads the metadata"), b.Change(ctx, broker.Change{Op: broker.ChangeTransfer, Node: nodes[0].ID()}))
 	})
+	// Planning reads unapplied entries, so corruption in one would be found before any copy.
+	insist(ctx, t, func() error {
+		status, err := b.ClusterStatus(ctx)
+		applied := map[string][]uint64{}
+		for _, n := range status.Nodes {
+			for _, g := range n.Status.Groups {
+				applied[n.ID] = append(applied[n.ID], g.Applied)
+			}
+		}
+		if first := applied[nodes[0].ID()]; err == nil && (first == nil || !slices.Equal(first, applied[nodes[1].ID()])) {
+			return fmt.Errorf("the survivors have applied different entries: %v", applied)
+		}
+		return err
+	})
 	for _, n := range slices.Backward(nodes[:2]) {
 		if err := n.Close(ctx); err != nil {
 			t.Fatal(err)

@@ -33,6 +33,9 @@ func openHeld(t *testing.T) *heldLog {
 	if h.store, err = storage.Open(storage.Config{Dir: "data", FS: fs}); err != nil {
 		t.Fatal(err)
 	}
+	if err := h.store.RaiseFormat(journalVersion); err != nil {
+		t.Fatal(err)
+	}
 	c := damageLog(h.store)
 	c.Leads = h.leads.Load
 	if h.Log, err = Open(c); err != nil {

@@ -31,12 +31,24 @@ func damageLog(s *storage.Store) Config {
 	return Config{Group: testGroup, Store: s, Logger: slog.New(slog.DiscardHandler), Applied: func() uint64 { return 0 }}
 }
 
+// journalVersion is the format version from which a store uses its journal.
+const journalVersion = 5
+
+// onBothLogs runs a test with Pebble's log and with the journal.
+func onBothLogs(t *testing.T, test func(t *testing.T, version uint32)) {
+	t.Run("wal", func(t *testing.T) { test(t, journalVersion-1) })
+	t.Run("journal", func(t *testing.T) { test(t, journalVersion) })
+}
+
 // killed is the disk of a process that was killed right after it had
 // acknowledged entries, a term and a vote.
-func killed(t *testing.T) *storage.MemFS {
+func killed(t *testing.T, version uint32) *storage.MemFS {
 	t.Helper()
 	fs := storage.NewCrashableMem()
 	s, err := storage.Open(storage.Config{Dir: "data", FS: fs})
+	if err == nil {
+		err = s.RaiseFormat(version)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,8 +113,10 @@ func outcome(t *testing.T, fs storage.FS, where string) error {
 	return nil
 }
 
-func TestUndamaged(t *testing.T) {
-	if err := outcome(t, killed(t), "nothing"); err != nil {
+func TestUndamaged(t *testing.T) { onBothLogs(t, testUndamaged) }
+
+func testUndamaged(t *testing.T, version uint32) {
+	if err := outcome(t, killed(t, version), "nothing"); err != nil {
 		t.Error(err)
 	}
 }
@@ -111,11 +125,15 @@ func TestUndamaged(t *testing.T) {
 // were.
 func newestLog(t *testing.T, fs storage.FS) (path string, size int64) {
 	t.Helper()
-	names, err := fs.List("data")
+	dir := "data/journal/"
+	if _, err := fs.Stat("data/journal"); err != nil {
+		dir = "data/"
+	}
+	names, err := fs.List(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	path = "data/" + slices.Max(slices.DeleteFunc(names, func(n string) bool { return !strings.HasSuffix(n, ".log") }))
+	path = dir + slices.Max(slices.DeleteFunc(names, func(n string) bool { return !strings.HasSuffix(n, ".log") }))
 	if size, err = faultfs.Size(fs, path); err != nil {
 		t.Fatal(err)
 	}
@@ -133,8 +151,10 @@ func newestLog(t *testing.T, fs storage.FS) (path string, size int64) {
 
 // TestFlippedLog flips bits all over the log of a killed process. Pebble takes
 // those near the end for the end; the watermark does not.
-func TestFlippedLog(t *testing.T) {
-	fs := killed(t)
+func TestFlippedLog(t *testing.T) { onBothLogs(t, testFlippedLog) }
+
+func testFlippedLog(t *testing.T, version uint32) {
+	fs := killed(t, version)
 	path, size := newestLog(t, fs)
 	step := max(1, size/testenv.Size[int64](50, 300))
 	byMark, byStore, flips := 0, 0, 0
@@ -167,8 +187,10 @@ func TestFlippedLog(t *testing.T) {
 }
 
 // TestShortLog takes away the end of the log, down to nothing, and the file.
-func TestShortLog(t *testing.T) {
-	fs := killed(t)
+func TestShortLog(t *testing.T) { onBothLogs(t, testShortLog) }
+
+func testShortLog(t *testing.T, version uint32) {
+	fs := killed(t, version)
 	path, size := newestLog(t, fs)
 	for keep := int64(0); keep < size; keep += max(1, size/150) {
 		damaged := copyOf(fs)
@@ -183,14 +205,20 @@ func TestShortLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := outcome(t, fs, "no log")
-	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "the log ends at entry 0, but was on disk up to entry 20") {
+	want, detail := ErrDamaged, "the log ends at entry 0, but was on disk up to entry 20"
+	if version == journalVersion {
+		want, detail = storage.ErrCorrupt, path+": the journal file is missing"
+	}
+	if !errors.Is(err, want) || !strings.Contains(err.Error(), detail) {
 		t.Errorf("without the log: %v", err)
 	}
 }
 
 // TestLostVote loses the last write of the log, which is a vote.
-func TestLostVote(t *testing.T) {
-	fs := killed(t)
+func TestLostVote(t *testing.T) { onBothLogs(t, testLostVote) }
+
+func testLostVote(t *testing.T, version uint32) {
+	fs := killed(t, version)
 	path, size := newestLog(t, fs)
 	if err := faultfs.Flip(fs, path, size-20, 1); err != nil {
 		t.Fatal(err)
@@ -204,7 +232,7 @@ func TestLostVote(t *testing.T) {
 // TestDamagedWatermark damages the mark itself.
 func TestDamagedWatermark(t *testing.T) {
 	const path = "data/group-7.watermark"
-	fs := killed(t)
+	fs := killed(t, journalVersion)
 	size, err := faultfs.Size(fs, path)
 	if err != nil {
 		t.Fatal(err)
@@ -230,8 +258,10 @@ func TestDamagedWatermark(t *testing.T) {
 
 // TestListOfTables damages what says which tables there are, once the entries
 // are in tables.
-func TestListOfTables(t *testing.T) {
-	fs := killed(t)
+func TestListOfTables(t *testing.T) { onBothLogs(t, testListOfTables) }
+
+func testListOfTables(t *testing.T, version uint32) {
+	fs := killed(t, version)
 	s, err := storage.Open(storage.Config{Dir: "data", FS: fs}) // moves all to tables
 	if err != nil {
 		t.Fatal(err)
@@ -271,7 +301,7 @@ func TestHoles(t *testing.T) {
 		"is missing":                      key.GroupState(testGroup, "row 10"),
 		"the log begins at entry 2":       key.Log(testGroup, 1),
 	} {
-		fs := killed(t)
+		fs := killed(t, journalVersion)
 		s, err := storage.Open(storage.Config{Dir: "data", FS: fs})
 		if err != nil {
 			t.Fatal(err)

@@ -79,6 +79,9 @@ type Log struct {
 
 	unfilled atomic.Uint64 // the last entry whose data Fill could not read
 
+	readMu sync.RWMutex // see readUnlessClosed
+	closed bool
+
 	writeMu sync.Mutex // held by everything that writes
 	writes  uint64     // how often term and vote were written
 	mark    *storage.Mark
@@ -316,6 +319,9 @@ func (l *Log) Close() error {
 	}
 	close(l.stop)
 	<-l.rest
+	l.readMu.Lock()
+	l.closed = true
+	l.readMu.Unlock()
 	l.recent.leave()
 	return errors.Join(l.closeMark(), l.back.close())
 }

@@ -82,6 +82,9 @@ func (b *bench) burn(string) error {
 func (b *bench) open(t *rapid.T) {
 	var err error
 	b.store, err = storage.Open(storage.Config{Dir: "data", FS: faultfs.Hook(b.mem, b.burn), MemtableBytes: 256 << 10, BlockCacheBytes: 1 << 20})
+	if err == nil && b.rng.IntN(3) > 0 { // otherwise a later start may switch
+		err = b.store.RaiseFormat(journalVersion)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +159,7 @@ func (b *bench) checkRows(m *model) (err error) {
 	if b.file != "" {
 		return nil
 	}
-	lo, hi := key.GroupStateBounds(testGroup)
+	lo, hi := key.AllBlockBounds(testGroup)
 	it, err := b.store.NewIter(lo, hi)
 	if err != nil {
 		return err
@@ -194,7 +197,9 @@ func (b *bench) draw(t *rapid.T, m *model, index uint64) *raft.Log {
 		}
 		for i := range rapid.IntRange(0, 3).Draw(t, "rows") {
 			// Other terms may use the same keys.
-			k := key.GroupState(testGroup, fmt.Sprintf("row %d %d", index, i))
+			block := key.BlockKey{Group: testGroup, Segment: index}
+			block.Shard.Index = uint32(i)
+			k := block.Append(nil)
 			e.Rows = append(e.Rows, entry.Row{Key: k, Value: bytes.Repeat([]byte{byte(index)}, rapid.IntRange(0, 3000).Draw(t, "size"))})
 		}
 		l.Data = entry.Encode(e).Bytes()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/raftlog/entry"
 	"github.com/runnel-io/runnel/storage"
@@ -21,7 +20,6 @@ type rowLog struct {
 	store *storage.Store
 	group uint32
 	buf   []byte // headers, reused between appends
-	turns turns
 }
 
 // load checks every header.
@@ -51,9 +49,7 @@ func (p *rowLog) load(each func(index, term uint64) error) (err error) {
 	return it.Error()
 }
 
-// append stores headers and rows of the entries in one synced batch, or, where a
-// segment begins, in two with one sync: of the first then all is on disk before any
-// of the second.
+// append stores headers and rows of the entries in one synced batch.
 func (p *rowLog) append(logs []*raft.Log) (size int, synced func() error, err error) {
 	if planted.On(planted.DropLastBatch) && len(logs) > 1 {
 		logs = logs[:len(logs)-1]
@@ -66,20 +62,8 @@ func (p *rowLog) append(logs []*raft.Log) (size int, synced func() error, err er
 	}()
 	for _, l := range logs {
 		h, values := split(l)
-		if ended, begins := p.turns.at(h.items); begins {
-			size += b.Bytes()
-			if err := b.Commit(false); err != nil {
-				return size, nil, err
-			}
-			p.store.Pass(fault.AppendSplit, p.group)
-			b.Close()
-			b = p.store.NewBatch()
-			if err := p.store.MakeRoom(ended); err != nil {
-				return size, nil, err
-			}
-		}
 		for i, it := range h.items {
-			b.Set(it.key, values[i])
+			b.SetBorrowed(it.key, values[i])
 		}
 		k := key.Log(p.group, l.Index)
 		p.buf = h.encode(p.buf[:0], k)
@@ -88,7 +72,7 @@ func (p *rowLog) append(logs []*raft.Log) (size int, synced func() error, err er
 	if cap(p.buf) > 1<<20 {
 		p.buf = nil
 	}
-	size += b.Bytes()
+	size = b.Bytes()
 	synced, err = b.Begin()
 	return size, synced, err
 }

@@ -73,7 +73,7 @@ func (l *Log) get(index uint64, log *raft.Log, mostBytes int) error {
 	} else if l.recent.get(index, log) {
 		return nil
 	}
-	err := l.back.read(index, applied, log, mostBytes)
+	err := l.readUnlessClosed(index, applied, log, mostBytes)
 	if live && errors.Is(err, storage.ErrCorrupt) {
 		l.cfg.OnDamage(err)
 		if index > applied {
@@ -81,4 +81,15 @@ func (l *Log) get(index uint64, log *raft.Log, mostBytes int) error {
 		}
 	}
 	return err
+}
+
+// readUnlessClosed keeps reads away from a closed store, which would panic. A leader's metrics
+// goroutine in hashicorp/raft reads the oldest entry, and Shutdown does not wait for it.
+func (l *Log) readUnlessClosed(index, applied uint64, log *raft.Log, mostBytes int) error {
+	l.readMu.RLock()
+	defer l.readMu.RUnlock()
+	if l.closed {
+		return storage.ErrClosed
+	}
+	return l.back.read(index, applied, log, mostBytes)
 }

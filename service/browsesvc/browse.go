@@ -10,7 +10,7 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/browsesvc/internal/match"
-	"github.com/runnel-io/runnel/service/browsesvc/internal/scan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -88,7 +88,7 @@ func (b *browse) run(ctx context.Context, req *runnelv1.BrowseRecordsRequest) (e
 		}
 		return b.tail(ctx, from)
 	}
-	snapshot, err := scan.Take(ctx, b.env.Broker, scan.Cursor{Stream: from.Stream, Shard: from.Shard})
+	snapshot, err := shardscan.Take(ctx, b.env.Broker, shardscan.Cursor{Stream: from.Stream, Shard: from.Shard})
 	if err != nil {
 		return err
 	}
@@ -106,8 +106,8 @@ func (b *browse) run(ctx context.Context, req *runnelv1.BrowseRecordsRequest) (e
 }
 
 // startOf returns the cursor that a request names. Without a start, only its stream and shard are set.
-func startOf(meta *metadata.Stream, req *runnelv1.BrowseRecordsRequest) (c scan.Cursor, err error) {
-	shard := int64(scan.AllShards)
+func startOf(meta *metadata.Stream, req *runnelv1.BrowseRecordsRequest) (c shardscan.Cursor, err error) {
+	shard := int64(shardscan.AllShards)
 	if req.GetShard() != "" {
 		index, err := stream.ParseShardName(req.GetShard())
 		if _, ok := meta.Shard(index); err != nil || !ok {
@@ -119,22 +119,22 @@ func startOf(meta *metadata.Stream, req *runnelv1.BrowseRecordsRequest) (c scan.
 	case *runnelv1.BrowseRecordsRequest_Sequence:
 		c, err = cursorAt(meta, start.Sequence)
 	case *runnelv1.BrowseRecordsRequest_Token:
-		c, err = scan.ParseToken(start.Token)
+		c, err = shardscan.ParseToken(start.Token)
 	default:
-		c = scan.Cursor{Stream: meta.ID, Shard: shard, SinceMs: req.GetTimestampMs()}
+		c = shardscan.Cursor{Stream: meta.ID, Shard: shard, SinceMs: req.GetTimestampMs()}
 	}
 	switch {
 	case err != nil:
 	case c.Stream != meta.ID: // the caller is authorized only for the stream that the request names
 		err = stream.Errorf(stream.CodeInvalidArgument, "the token is from another stream, or %s was deleted and created again; start over", meta.Name)
-	case shard != scan.AllShards && c.Shard != shard:
+	case shard != shardscan.AllShards && c.Shard != shard:
 		err = stream.Errorf(stream.CodeInvalidArgument, "the starting position is not in %s; leave the shard empty", req.GetShard())
 	}
 	return c, err
 }
 
 // search sends up to limit matching records, and skips none.
-func (b *browse) search(ctx context.Context, snapshot *scan.Snapshot, from scan.Cursor, limit int, timeout time.Duration, followToken []byte) error {
+func (b *browse) search(ctx context.Context, snapshot *shardscan.Snapshot, from shardscan.Cursor, limit int, timeout time.Duration, followToken []byte) error {
 	for began := time.Now(); ; {
 		p, err := b.readPage(ctx, snapshot, from, b.filter, budget{records: limit, work: math.MaxInt, time: pageTime})
 		if err != nil {
@@ -153,11 +153,11 @@ func (b *browse) search(ctx context.Context, snapshot *scan.Snapshot, from scan.
 // tail sends the records that arrive after a cursor. Each round scans backward from the newest record
 // to where the round before began, and skips what exceeds its budget. Therefore a tail never falls
 // behind, and its cost does not grow with the stream's throughput.
-func (b *browse) tail(ctx context.Context, from scan.Cursor) error {
+func (b *browse) tail(ctx context.Context, from shardscan.Cursor) error {
 	var sent time.Time
 	for credit := tailBurst; ; {
 		began := time.Now()
-		snapshot, err := scan.Take(ctx, b.env.Broker, from)
+		snapshot, err := shardscan.Take(ctx, b.env.Broker, from)
 		if err != nil {
 			return err
 		}

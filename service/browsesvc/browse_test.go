@@ -19,7 +19,7 @@ import (
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/service/browsesvc/internal/scan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 )
 
 func aggregate(key string, data ...string) string {
@@ -207,13 +207,13 @@ func TestSnapshotsDuringPutsNeitherOverlapNorLeaveGaps(t *testing.T) {
 	defer func() { <-done }()
 	meta, _ := n.Broker().Cluster().Metadata().Stream("s")
 	var got []string
-	for at, last := (scan.Cursor{Stream: meta.ID, Shard: scan.AllShards}), false; !last; {
+	for at, last := (shardscan.Cursor{Stream: meta.ID, Shard: shardscan.AllShards}), false; !last; {
 		select {
 		case <-done:
 			last = true
 		default:
 		}
-		snapshot, err := scan.Take(t.Context(), n.Broker(), at)
+		snapshot, err := shardscan.Take(t.Context(), n.Broker(), at)
 		n.must(err)
 		at = snapshot.End()
 		for scanner := snapshot.Scan(at.Reversed()); ; {
@@ -293,7 +293,7 @@ func TestReadsAreAuditedButNotCountedAsConsumption(t *testing.T) {
 
 func TestTokenFormat(t *testing.T) {
 	const want = "\x01" + `{"stream":7,"shard":-1,"backward":true,"sinceMs":5,"groups":{"1":{"at":90,"done":2,"records":40}}}`
-	if c, err := scan.ParseToken([]byte(want)); err != nil || string(c.Token()) != want {
+	if c, err := shardscan.ParseToken([]byte(want)); err != nil || string(c.Token()) != want {
 		t.Errorf("got %q, %v", c.Token(), err)
 	}
 }

@@ -8,7 +8,8 @@ import (
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/browsesvc/internal/match"
-	"github.com/runnel-io/runnel/service/browsesvc/internal/scan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/unpack"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -29,7 +30,7 @@ type budget struct {
 // page is one response, and the place where its scan stopped.
 type page struct {
 	*runnelv1.BrowseRecordsResponse
-	next   scan.Cursor
+	next   shardscan.Cursor
 	stored uint64 // records examined completely; an aggregate counts once
 
 	filter   *match.Filter
@@ -40,7 +41,7 @@ type page struct {
 }
 
 // readPage scans a snapshot from a cursor until its end or the end of the budget.
-func (s *server) readPage(ctx context.Context, snapshot *scan.Snapshot, from scan.Cursor, filter *match.Filter, b budget) (*page, error) {
+func (s *server) readPage(ctx context.Context, snapshot *shardscan.Snapshot, from shardscan.Cursor, filter *match.Filter, b budget) (*page, error) {
 	if err := s.scans.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
@@ -67,7 +68,7 @@ func (s *server) readPage(ctx context.Context, snapshot *scan.Snapshot, from sca
 
 // advance returns the next record. A long wait, as for an election, does not count against the
 // page's time, or a tail would skip records of a quiet stream.
-func (p *page) advance(ctx context.Context, scanner *scan.Scanner) (*scan.Record, error) {
+func (p *page) advance(ctx context.Context, scanner *shardscan.Scanner) (*shardscan.Record, error) {
 	const longWait = 100 * time.Millisecond
 	began := time.Now()
 	r, err := scanner.Next(ctx)
@@ -80,8 +81,8 @@ func (p *page) full() bool {
 }
 
 // examineParts examines the records within a stored record until the page is full.
-func (p *page) examineParts(ctx context.Context, r *scan.Record, backward bool) (done uint32, all bool) {
-	parts, aggregated := match.Parts(r.Record)
+func (p *page) examineParts(ctx context.Context, r *shardscan.Record, backward bool) (done uint32, all bool) {
+	parts, aggregated := unpack.Parts(r.Record)
 	count := uint32(len(parts))
 	for done = r.Done; done < count; done++ {
 		if p.full() || ctx.Err() != nil {
@@ -110,7 +111,7 @@ func (p *page) examine(ctx context.Context, at stream.Stamp, r stream.Record) *r
 	if !p.filter.MatchKey(r.PartitionKey) {
 		return nil
 	}
-	content := match.Decompress(r.Data)
+	content := unpack.Decompress(r.Data)
 	p.work += max(content.Expanded-len(r.Data), 0)
 	output, ok, err := p.filter.MatchData(ctx, r.PartitionKey, content.Data)
 	if err != nil {

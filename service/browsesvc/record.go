@@ -7,8 +7,8 @@ import (
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
-	"github.com/runnel-io/runnel/service/browsesvc/internal/match"
-	"github.com/runnel-io/runnel/service/browsesvc/internal/scan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/unpack"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -30,7 +30,7 @@ func (s *server) getRecord(ctx context.Context, req *runnelv1.GetRecordRequest) 
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := scan.Take(ctx, s.env.Broker, at)
+	snapshot, err := shardscan.Take(ctx, s.env.Broker, at)
 	if err != nil {
 		return nil, err
 	}
@@ -46,14 +46,14 @@ func (s *server) getRecord(ctx context.Context, req *runnelv1.GetRecordRequest) 
 		return nil, stream.Errorf(stream.CodeNotFound, "stream %s has no record %s; it may have expired", meta.Name, req.GetSequence())
 	}
 	if req.GetRaw() {
-		return describe(r.Stamp, r.Record, match.Content{Data: r.Data}, len(r.Data)), nil
+		return describe(r.Stamp, r.Record, unpack.Content{Data: r.Data}, len(r.Data)), nil
 	}
-	parts, aggregated := match.Parts(r.Record)
+	parts, aggregated := unpack.Parts(r.Record)
 	i := req.GetSubSequence()
 	if i >= uint32(len(parts)) {
 		return nil, stream.Errorf(stream.CodeNotFound, "record %s has no sub-sequence number %d; its last is %d", r.Sequence, i, len(parts)-1)
 	}
-	record := describe(r.Stamp, parts[i], match.Decompress(parts[i].Data), match.MaxDataBytes)
+	record := describe(r.Stamp, parts[i], unpack.Decompress(parts[i].Data), unpack.MaxDataBytes)
 	if aggregated {
 		record.SubSequence, record.Aggregated = i, uint32(len(parts))
 	}
@@ -61,7 +61,7 @@ func (s *server) getRecord(ctx context.Context, req *runnelv1.GetRecordRequest) 
 }
 
 // describe copies what it takes, so that a waiting response keeps no blocks in memory.
-func describe(at stream.Stamp, stored stream.Record, content match.Content, maxBytes int) *runnelv1.BrowsedRecord {
+func describe(at stream.Stamp, stored stream.Record, content unpack.Content, maxBytes int) *runnelv1.BrowsedRecord {
 	r := &runnelv1.BrowsedRecord{
 		Shard: stream.ShardName(at.Sequence.Shard), Sequence: at.Sequence.String(), ArrivedMs: at.ArrivedMs,
 		PartitionKey: excerpt(stored.PartitionKey), Data: bytes.Clone(content.Data[:min(len(content.Data), maxBytes)]),

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/browsesvc/internal/scan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -72,17 +72,17 @@ func (s *server) lookup(ctx context.Context, name string) (*metadata.Stream, err
 }
 
 // cursorAt returns a forward cursor at a sequence number, for that number's shard.
-func cursorAt(meta *metadata.Stream, sequence string) (scan.Cursor, error) {
+func cursorAt(meta *metadata.Stream, sequence string) (shardscan.Cursor, error) {
 	seq, err := stream.ParseSequence(sequence)
 	if err != nil {
-		return scan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "%.80q is not a sequence number; copy all 56 digits of one", sequence)
+		return shardscan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "%.80q is not a sequence number; copy all 56 digits of one", sequence)
 	}
 	sh, ok := meta.Shard(seq.Shard)
 	if !ok || sh.CreatedSec != seq.CreatedSec {
-		return scan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "sequence number %s is not from stream %s, or its shard has expired", seq, meta.Name)
+		return shardscan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "sequence number %s is not from stream %s, or its shard has expired", seq, meta.Name)
 	}
 	if seq == seq.Gap() { // a continuation number stands after the record at its position
 		seq.Position++
 	}
-	return scan.Cursor{Stream: meta.ID, Shard: int64(seq.Shard), Groups: map[uint32]scan.Cut{sh.Group: {At: seq.Position}}}, nil
+	return shardscan.Cursor{Stream: meta.ID, Shard: int64(seq.Shard), Groups: map[uint32]shardscan.Cut{sh.Group: {At: seq.Position}}}, nil
 }

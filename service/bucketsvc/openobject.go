@@ -2,9 +2,13 @@ package bucketsvc
 
 import (
 	"context"
+	"errors"
 	"io"
+	"path/filepath"
 
+	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -26,7 +30,11 @@ func (s *Service) openObject(ctx context.Context, account, bucket, key string) (
 		return nil, err
 	}
 	if s.buckets.Delivery.BucketPlace().Remote != "" {
-		return s.buckets.OpenRemote(ctx, account, bucket, key)
+		objects, err := s.buckets.OpenRemote(ctx, account, bucket)
+		if err != nil {
+			return nil, err
+		}
+		return objects.Open(ctx, key)
 	}
 	b, err := s.Open(ctx, account, bucket)
 	if err != nil {
@@ -41,4 +49,32 @@ func (s *Service) openObject(ctx context.Context, account, bucket, key string) (
 		io.Reader
 		io.Closer
 	}{io.NewSectionReader(object, 0, object.Size), object}, nil
+}
+
+// Lake returns the buckets as queries and crawlers use them, wherever delivery keeps them.
+func (s *Service) Lake() *lake.Lake {
+	return &lake.Lake{Logger: s.env.Logger, Open: func(ctx context.Context, account, name string) (lake.Bucket, error) {
+		b, err := s.openInLake(ctx, account, name)
+		if err != nil {
+			return nil, s.userError(ctx, err)
+		}
+		return b, nil
+	}}
+}
+
+func (s *Service) openInLake(ctx context.Context, account, name string) (lake.Bucket, error) {
+	place := s.buckets.Delivery.BucketPlace()
+	if place.Remote == "" {
+		b, err := s.Open(ctx, account, name)
+		return lake.Directory(b, filepath.Join(place.Dir, name)), err
+	}
+	objects, err := s.buckets.OpenRemote(ctx, account, name)
+	if err != nil {
+		return nil, err
+	}
+	browser, ok := destination.AsBrowser(objects)
+	if !ok {
+		return nil, errors.New("the object store cannot describe its objects")
+	}
+	return lake.Remote(browser), nil
 }

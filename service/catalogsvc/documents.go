@@ -30,3 +30,16 @@ func (d documents) Documents(ctx context.Context, prefix string) ([]catalog.Docu
 	}
 	return all, err
 }
+
+func (d documents) Get(ctx context.Context, name string) ([]byte, uint32, error) {
+	found, err := d.Document(ctx, name)
+	return found.Value, found.Version, err
+}
+
+func (d documents) Values(ctx context.Context, prefix string) (values [][]byte, err error) {
+	found, err := d.broker.Documents(ctx, prefix)
+	for _, one := range found {
+		values = append(values, one.Value)
+	}
+	return values, err
+}

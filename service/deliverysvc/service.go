@@ -76,6 +76,7 @@ type Service struct {
 	log     *slog.Logger
 	engine  *delivery.Engine // nil if cfg.Buckets is
 
+	resolver    FunctionResolver // may be nil
 	pauses      atomic.Pointer[decodedPauses]
 	bucketUsers atomic.Pointer[bucketUsers]
 }
@@ -94,10 +95,10 @@ func (s *Service) Register(r *service.Registry) error {
 			s.OnPut(u)
 		}
 	}
-	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, Observe: count}))
+	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, MayUse: s.authorizeFunctions, Observe: count}))
 	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), s.broker, grpcapi.DeliveriesConfig{
 		Home: home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
-		Pauses: pauses{s}, AssignBucket: s.assignBucket,
+		MayUse: s.authorizeFunctions, Pauses: pauses{s}, AssignBucket: s.assignBucket,
 		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
 			count(firehose.UsageOf("PutDelivery", name, records, results))
 		},
@@ -138,7 +139,7 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) places() *routes.Places {
 	to := reach.Policy{Local: s.cfg.Local, Roots: s.cfg.Roots}
 	return &routes.Places{
-		Buckets: s.cfg.Buckets, Reach: to, HTTP: to.HTTP(), Home: s.env.Home, AWS: s.cfg.AWS, Secrets: s.cfg.Secrets, Functions: s.cfg.Functions,
+		Buckets: s.cfg.Buckets, Reach: to, HTTP: to.HTTP(), Home: s.env.Home, AWS: s.cfg.AWS, Secrets: s.cfg.Secrets, FunctionsOf: s.FunctionsOf,
 		Iceberg: s.cfg.Iceberg, Schemas: registrySchemas{s.catalog},
 		Tables: func(of stream.Realm) convert.Tables { return tables{s.catalog, of, s.log} },
 	}
@@ -159,9 +160,6 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 	}
 	return s.claimBuckets(name, d)
 }
-
-// Functions returns the node's functions, or nil if it has none. They are closed when Run returns.
-func (s *Service) Functions() processing.Functions { return s.cfg.Functions }
 
 // BucketPlace returns where the buckets are.
 func (s *Service) BucketPlace() Place { return s.cfg.Place }

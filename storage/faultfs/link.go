@@ -1,14 +1,14 @@
 package faultfs
 
 import (
+	"io"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// LinkUnder is a file system that holds mu while it links. Who clones a MemFS that may
-// be ingesting holds mu too: its Link takes a read lock twice, and a CrashClone that
-// comes in between blocks both for ever.
+// LinkUnder returns a file system that holds mu during Link and Lock. Callers of a MemFS's CrashClone
+// must hold mu too: both methods take a read lock twice, and deadlock with a clone in between.
 func LinkUnder(fs vfs.FS, mu sync.Locker) vfs.FS { return linkFS{fs, mu} }
 
 type linkFS struct {
@@ -22,4 +22,10 @@ func (l linkFS) Link(oldname, newname string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.FS.Link(oldname, newname)
+}
+
+func (l linkFS) Lock(name string) (io.Closer, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.FS.Lock(name)
 }

@@ -17,6 +17,9 @@ type BlockKey struct {
 	First   stream.Position
 }
 
+// FirstIndexedClass is the lowest class that is written from format version 5 on.
+const FirstIndexedClass = 7
+
 // Packs stands in the place of a shard in the keys of a stream's packs: rows that hold
 // blocks of several of its shards. No shard has this index.
 func Packs(of stream.StreamID) stream.ShardID {

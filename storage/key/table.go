@@ -20,9 +20,15 @@ func InOneSegment(lo, hi []byte) bool {
 // segment that is trimmed drops whole tables, and new segments overlap no table
 // of an old one, which lets them move down the tree without being rewritten.
 // Packs come in the order of their keys within each stream, so a table of them ends with its stream.
+// The rows of indexed classes are only references to the journal, so their tables end with the class:
+// a table per stream would make every flush write thousands of tiny files.
 // Logs grow at their ends, too: a table with the ends of two would overlap all of the second.
 // A table of key-value rows ends with its group, so that corruption in it quarantines only that group.
 func TableLimit(start []byte) []byte {
+	if len(start) > groupPrefix && start[0] == spaceBlock && start[groupPrefix] >= FirstIndexedClass {
+		_, hi := bounds(bytes.Clone(start[:groupPrefix+1]))
+		return hi
+	}
 	if k, err := ParseBlock(start); err == nil && k.IsPack() {
 		_, hi := BlockBounds(k.Group, k.Class, k.Segment, k.Shard)
 		return hi

@@ -26,3 +26,12 @@ func TestInOneSegment(t *testing.T) {
 		}
 	}
 }
+
+func TestIndexedPacksOfAClassShareTables(t *testing.T) {
+	limit := TableLimit(BlockKey{Group: 3, Class: FirstIndexedClass, Segment: 1, Shard: Packs(1)}.Append(nil))
+	later := BlockKey{Group: 3, Class: FirstIndexedClass, Segment: 2, Shard: Packs(2)}.Append(nil)
+	nextClass := BlockKey{Group: 3, Class: FirstIndexedClass + 1}.Append(nil)
+	if bytes.Compare(later, limit) >= 0 || bytes.Compare(nextClass, limit) < 0 {
+		t.Errorf("the table ends at %x", limit)
+	}
+}

@@ -61,11 +61,13 @@ type Config struct {
 	// Fits tells whether the server can deliver to where the definition of a full name says.
 	Fits    func(name string, d *definition.Definition) error
 	Observe Observe // may be nil
+	// MayUse, if set, returns an error unless the caller may use the functions that a definition names.
+	MayUse func(name string, d *definition.Definition, authorize func(action, resource string) error) error
 }
 
 // Service is the Firehose API on a broker.
 func Service(b Broker, cfg Config) awsapi.Service {
-	s := service{broker: b, home: cfg.Home, fits: cfg.Fits, observe: cfg.Observe}
+	s := service{broker: b, home: cfg.Home, fits: cfg.Fits, mayUse: cfg.MayUse, observe: cfg.Observe}
 	all := awsapi.Service{
 		Target:    "Firehose_20150804",
 		Namespace: "com.amazonaws.firehose.v20150804",
@@ -94,6 +96,7 @@ type service struct {
 	broker  Broker
 	home    stream.Realm
 	fits    func(name string, d *definition.Definition) error
+	mayUse  func(name string, d *definition.Definition, authorize func(action, resource string) error) error
 	observe Observe
 }
 
@@ -143,6 +146,11 @@ func nothing(err error) (shape.Reply, error) {
 func (s service) encode(r *awsapi.Request, d *definition.Definition) ([]byte, error) {
 	if err := d.Check(r.Text("DeliveryStreamName")); err != nil {
 		return nil, err
+	}
+	if s.mayUse != nil {
+		if err := s.mayUse(s.name(r), d, r.Authorize); err != nil {
+			return nil, err
+		}
 	}
 	if err := s.fits(s.name(r), d); err != nil {
 		return nil, err

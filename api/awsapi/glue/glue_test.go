@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/crawler"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -65,7 +66,8 @@ type client struct {
 func serviceOn(s *shelf) awsapi.Service {
 	id := "i"
 	newID := func() string { id += "d"; return id }
-	return Service(catalog.New(catalog.Config{Store: s, Now: func() time.Time { return time.UnixMilli(1500) }, NewID: newID}))
+	// The crawlers are here for their shapes. test/clients/test_crawlers.py calls them.
+	return ServiceWithCrawlers(catalog.New(catalog.Config{Store: s, Now: func() time.Time { return time.UnixMilli(1500) }, NewID: newID}), &crawler.Store{})
 }
 
 func newClient(t *testing.T) *client {
@@ -306,7 +308,7 @@ func TestPartitions(t *testing.T) {
 	if got := c.do("BatchDeletePartition", of+`"PartitionsToDelete": [{"Values": ["2026", "01"]}, {"Values": ["2026", "02"]}]}`); got != want || len(values(`"MaxResults": 5`)) != 10 {
 		t.Errorf("deleted: %s", got)
 	}
-	c.refused("GetPartitions", of+`"Expression": "year = 1 OR year = 2"}`, "InvalidInputException", "OR")
+	c.refused("GetPartitions", of+`"Expression": "year = 1 XOR year = 2"}`, "InvalidInputException", "XOR")
 	c.refused("GetPartitions", of+`"NextToken": "*"}`, "InvalidInputException", "NextToken")
 }
 

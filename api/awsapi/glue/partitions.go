@@ -57,10 +57,7 @@ func faults(of []catalog.Partition, failed []error) (shape.Reply, error) {
 	all := []any{}
 	for i, err := range failed {
 		if err != nil {
-			e := awsapi.ErrorOf(errorOf(err))
-			all = append(all, map[string]any{
-				"PartitionValues": of[i].Values, "ErrorDetail": map[string]any{"ErrorCode": e.Code, "ErrorMessage": e.Message},
-			})
+			all = append(all, map[string]any{"PartitionValues": of[i].Values, "ErrorDetail": errorDetail(err)})
 		}
 	}
 	return reply(map[string]any{"Errors": all})
@@ -85,7 +82,7 @@ func (s service) batchDeletePartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchDeletePartition", Doc: "Deletes partitions of a table. Each succeeds or fails individually.",
 		Input: input("BatchDeletePartitionRequest", database, table,
-			required("PartitionsToDelete", list("BatchDeletePartitionValueList", input("PartitionValueList", required("Values", values, "the partition's values")), 25), "the partitions")),
+			required("PartitionsToDelete", list("BatchDeletePartitionValueList", partitionValues, 25), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in []catalog.Partition
@@ -115,7 +112,7 @@ func (s service) getPartitions() awsapi.Operation {
 		Name: "GetPartitions", Doc: "Lists the partitions of a table, sorted by their values.",
 		Input: input("GetPartitionsRequest", append([]shape.Member{
 			database, table,
-			optional("Expression", filter, "comparisons of partition keys with values, joined by AND: `year = '2026' AND month >= '11'`"),
+			optional("Expression", filter, "conditions on partition keys, with comparisons, IN, BETWEEN, LIKE, IS NULL, AND, OR and NOT: `year = '2026' AND month >= '11'`"),
 			optional("Segment", segment, "one segment of the partitions, for reading in parallel"),
 			optional("ExcludeColumnSchema", boolean, "omit the columns from the response"),
 		}, paging(most)...)...),
@@ -136,20 +133,21 @@ func (s service) getPartitions() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return answerPage("Partitions", told(page, &t, r.Bool("ExcludeColumnSchema")), next)
+			return answerPage("Partitions", describePartitions(r, page, &t, r.Bool("ExcludeColumnSchema")), next)
 		},
-		Notes: []string{"A partition without its own StorageDescriptor inherits the table's. Expression does not support OR, IN, LIKE, BETWEEN or NOT."},
+		Notes: []string{"A partition without its own StorageDescriptor inherits the table's."},
 	}
 }
 
+const maxResponseBytes = 4 << 20
+
 // fitting is how many partitions an answer may have that repeat the descriptor of their table.
 func fitting(d *catalog.StorageDescriptor) int64 {
-	const answer = 4 << 20
 	b, err := json.Marshal(d)
 	if err != nil {
 		return 1
 	}
-	return int64(max(1, answer/len(b)))
+	return int64(max(1, maxResponseBytes/len(b)))
 }
 
 func keyOf(p *catalog.Partition) string {
@@ -169,9 +167,10 @@ type toldPartition struct {
 	catalog.Partition
 
 	DatabaseName, TableName string
+	CatalogID               string `json:"CatalogId"`
 }
 
-func told(page []catalog.Partition, t *catalog.Table, bare bool) []toldPartition {
+func describePartitions(r *awsapi.Request, page []catalog.Partition, t *catalog.Table, bare bool) []toldPartition {
 	all := make([]toldPartition, len(page))
 	for i, p := range page {
 		if bare && p.StorageDescriptor != nil {
@@ -179,7 +178,115 @@ func told(page []catalog.Partition, t *catalog.Table, bare bool) []toldPartition
 			d.Columns = nil
 			p.StorageDescriptor = &d
 		}
-		all[i] = toldPartition{p, t.DatabaseName, t.Name}
+		all[i] = toldPartition{p, t.DatabaseName, t.Name, r.Caller.Account}
 	}
 	return all
+}
+
+var partitionValues = input("PartitionValueList", required("Values", values, "the partition's values"))
+
+func (s service) getPartition() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "GetPartition", Doc: "Returns a partition.",
+		Input:  input("GetPartitionRequest", database, table, required("PartitionValues", values, "the partition's values")),
+		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			found, t, err := s.catalog.FindPartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), [][]string{texts(r.Struct, "PartitionValues")})
+			if err != nil {
+				return nil, err
+			}
+			if len(found) == 0 {
+				return nil, &awsapi.Error{Code: codeEntityNotFound, Message: "Partition not found."}
+			}
+			return reply(map[string]any{"Partition": describePartitions(r, found, &t, false)[0]})
+		},
+	}
+}
+
+func (s service) batchGetPartition() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "BatchGetPartition", Doc: "Returns partitions by their values, and omits those that do not exist.",
+		Input: input("BatchGetPartitionRequest", database, table,
+			required("PartitionsToGet", list("BatchGetPartitionValueList", partitionValues, 1000), "the partitions")),
+		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			var wanted [][]string
+			for _, p := range r.List("PartitionsToGet") {
+				wanted = append(wanted, texts(p, "Values"))
+			}
+			found, t, err := s.catalog.FindPartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), wanted)
+			if err != nil {
+				return nil, err
+			}
+			n, rest := 0, []any{}
+			for size := 0; n < len(found) && size < maxResponseBytes; n++ {
+				encoded, _ := json.Marshal(found[n]) // it was decoded from JSON
+				size += len(encoded)
+			}
+			for _, p := range found[n:] {
+				rest = append(rest, map[string]any{"Values": p.Values})
+			}
+			return reply(map[string]any{"Partitions": describePartitions(r, found[:n], &t, false), "UnprocessedKeys": rest})
+		},
+		Notes: []string{"Partitions beyond 4 MiB are returned in UnprocessedKeys."},
+	}
+}
+
+var partitionUpdate = []shape.Member{
+	required("PartitionValueList", values, "the partition's values"),
+	required("PartitionInput", input("PartitionInput", append([]shape.Member{optional("Values", values, "the same values: they cannot change")},
+		partitionInput.Members[1:]...)...), "the complete new definition"),
+}
+
+type partitionChange struct {
+	PartitionValueList []string
+	PartitionInput     catalog.Partition
+}
+
+func (s service) changePartition(ctx context.Context, r *awsapi.Request, c partitionChange) error {
+	if v := c.PartitionInput.Values; len(v) > 0 && !slices.Equal(v, c.PartitionValueList) {
+		return invalidInput("The values of a partition cannot change. Delete the partition and create another.")
+	}
+	c.PartitionInput.Values = c.PartitionValueList
+	return s.catalog.UpdatePartition(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), c.PartitionInput)
+}
+
+func (s service) updatePartition() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "UpdatePartition", Doc: "Replaces the definition of a partition.",
+		Input:  input("UpdatePartitionRequest", append([]shape.Member{database, table}, partitionUpdate...)...),
+		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			var change partitionChange
+			if err := takeAll(r.Struct, &change); err != nil {
+				return nil, err
+			}
+			return nothing(s.changePartition(ctx, r, change))
+		},
+	}
+}
+
+func (s service) batchUpdatePartition() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "BatchUpdatePartition", Doc: "Replaces the definitions of partitions. Each succeeds or fails individually.",
+		Input: input("BatchUpdatePartitionRequest", database, table,
+			required("Entries", list("BatchUpdatePartitionRequestEntryList", input("BatchUpdatePartitionRequestEntry", partitionUpdate...), 100), "the updates")),
+		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			var changes []partitionChange
+			if err := take(r, "Entries", &changes); err != nil {
+				return nil, err
+			}
+			if _, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), ""); err != nil {
+				return nil, err
+			}
+			failed := []any{}
+			for _, change := range changes {
+				if err := s.changePartition(ctx, r, change); err != nil {
+					failed = append(failed, map[string]any{"PartitionValueList": change.PartitionValueList, "ErrorDetail": errorDetail(err)})
+				}
+			}
+			return reply(map[string]any{"Errors": failed})
+		},
+	}
 }

@@ -8,11 +8,14 @@ package glue
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/crawler"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -36,16 +39,22 @@ var codes = map[stream.Code]string{
 }
 
 // Service is the Data Catalog on a catalog of ours.
-func Service(c *catalog.Catalog) awsapi.Service {
-	s := service{c}
+func Service(c *catalog.Catalog) awsapi.Service { return ServiceWithCrawlers(c, nil) }
+
+// ServiceWithCrawlers is Service with the operations on a node's crawlers.
+func ServiceWithCrawlers(c *catalog.Catalog, crawlers *crawler.Store) awsapi.Service {
+	s := service{c, crawlers}
 	all := awsapi.Service{
 		Target: "AWSGlue", Namespace: "com.amazonaws.glue.webapi",
 		Operations: []awsapi.Operation{
 			s.createDatabase(), s.updateDatabase(), s.getDatabase(), s.getDatabases(), s.deleteDatabase(),
 			s.createTable(), s.updateTable(), s.getTable(), s.getTables(), s.getTableVersions(), s.deleteTable(),
+			s.batchDeleteTable(), s.getTableVersion(), s.searchTables(),
 			s.createPartition(), s.batchCreatePartition(), s.getPartitions(), s.deletePartition(), s.batchDeletePartition(), s.getPartitionIndexes(),
+			s.getPartition(), s.batchGetPartition(), s.updatePartition(), s.batchUpdatePartition(),
 		},
 	}
+	all.Operations = slices.Concat(all.Operations, statistics{s, "Table"}.operations(), statistics{s, "Partition"}.operations())
 	for i := range all.Operations {
 		ofCatalog(&all.Operations[i])
 	}
@@ -55,13 +64,19 @@ func Service(c *catalog.Catalog) awsapi.Service {
 		s.registerVersion(), s.getVersion(), s.getByDefinition(), s.listVersions(), s.checkSchema(),
 		s.getTags(), s.tagResource(), s.untagResource(),
 	)
+	if crawlers != nil {
+		all.Operations = append(all.Operations, s.crawlerOperations()...)
+	}
 	for i := range all.Operations {
 		finish(&all.Operations[i])
 	}
 	return all
 }
 
-type service struct{ catalog *catalog.Catalog }
+type service struct {
+	catalog  *catalog.Catalog
+	crawlers *crawler.Store // may be nil
+}
 
 // ofCatalog gives an operation what those of the Data Catalog have: a catalogue that is the
 // caller's own.
@@ -92,6 +107,9 @@ func finish(op *awsapi.Operation) {
 func errorOf(err error) error {
 	if err == nil {
 		return nil
+	}
+	if state, ok := errors.AsType[*crawler.StateError](err); ok {
+		return &awsapi.Error{Code: state.Code, Message: state.Message}
 	}
 	own := awsapi.ErrorOf(err)
 	if code, ok := codes[stream.CodeOf(err)]; ok {

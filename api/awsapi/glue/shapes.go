@@ -113,10 +113,13 @@ func optional(name string, s *shape.Shape, doc string) shape.Member {
 }
 
 // missing is a member that asks for something that is not there. A request that has it is
-// refused, unless it is an empty map.
+// refused, unless it is an empty map, list or string, or false.
 func missing(name string, kind shape.Kind) shape.Member {
 	s := &shape.Shape{Kind: kind, Name: unavailable}
-	if kind == shape.Map {
+	switch kind {
+	case shape.List:
+		s.Element, s.Bounds = input("Unsupported"), shape.Between(0, 50)
+	case shape.Map:
 		s.Key, s.Element, s.Bounds = token, token, shape.Between(0, 50)
 	}
 	return optional(name, s, "not supported: a request that sets it is rejected")
@@ -127,7 +130,7 @@ const unavailable = "Unavailable"
 // refused tells which member of a structure is missing here and was asked for.
 func refused(s shape.Struct) error {
 	for i, m := range s.Shape.Members {
-		if v := s.At(i); v.Set && m.Shape.Name == unavailable && (m.Shape.Kind == shape.Structure || v.Num > 0) {
+		if v := s.At(i); v.Set && m.Shape.Name == unavailable && (m.Shape.Kind == shape.Structure || v.Num > 0 || len(v.Bytes) > 0) {
 			return &awsapi.Error{Code: codeInvalidInput, Message: s.Shape.Name + "." + m.Name + " is not available."}
 		}
 	}

@@ -2,7 +2,6 @@ package glue
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,8 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/namepattern"
+	"github.com/runnel-io/runnel/stream"
 )
 
 var database = required("DatabaseName", name, "the database")
@@ -90,20 +91,6 @@ func (s service) getTable() awsapi.Operation {
 	}
 }
 
-// namePattern reads a pattern of names. Clients send regular expressions, and patterns as Hive
-// has them, where a * stands for any text: it does if it follows nothing that it could repeat
-// but a letter.
-func namePattern(expression string) (*regexp.Regexp, error) {
-	var b strings.Builder
-	for i := range len(expression) {
-		if expression[i] == '*' && (i == 0 || strings.IndexByte(".])", expression[i-1]) < 0) {
-			b.WriteByte('.')
-		}
-		b.WriteByte(expression[i])
-	}
-	return regexp.Compile("^(?:" + b.String() + ")$")
-}
-
 func (s service) getTables() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
@@ -118,7 +105,7 @@ func (s service) getTables() awsapi.Operation {
 				return nil, err
 			}
 			if r.Text("Expression") != "" {
-				fits, err := namePattern(r.Text("Expression"))
+				fits, err := namepattern.Compile(r.Text("Expression"))
 				if err != nil {
 					return nil, &awsapi.Error{Code: codeInvalidInput, Message: "Expression: " + err.Error()}
 				}
@@ -167,4 +154,94 @@ func (s service) deleteTable() awsapi.Operation {
 			return nothing(s.catalog.DeleteTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("Name")))
 		},
 	}
+}
+
+func (s service) batchDeleteTable() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "BatchDeleteTable", Doc: "Deletes tables. Each succeeds or fails individually.",
+		Input:  input("BatchDeleteTableRequest", database, required("TablesToDelete", list("BatchDeleteTableNameList", name, 100), "the tables")),
+		Errors: []string{codeEntityNotFound}, Resource: databaseARN("DatabaseName"),
+		Also: func(r *awsapi.Request) (rights []awsapi.Right) {
+			for _, t := range texts(r.Struct, "TablesToDelete") {
+				rights = append(rights, awsapi.Right{Action: "glue:BatchDeleteTable", Resource: catalog.ARN(r.Caller.Realm, r.Text("DatabaseName"), t)})
+			}
+			return rights
+		},
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			if _, err := s.catalog.Database(ctx, r.Caller.Realm, r.Text("DatabaseName")); err != nil {
+				return nil, err
+			}
+			failed := []any{}
+			for _, t := range texts(r.Struct, "TablesToDelete") {
+				if err := s.catalog.DeleteTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), t); err != nil {
+					failed = append(failed, map[string]any{"TableName": t, "ErrorDetail": errorDetail(err)})
+				}
+			}
+			return reply(map[string]any{"Errors": failed})
+		},
+	}
+}
+
+func (s service) getTableVersion() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "GetTableVersion", Doc: "Returns a version of a table.",
+		Input:  input("GetTableVersionRequest", database, table, optional("VersionId", version, "the version; the latest by default")),
+		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			t, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), r.Text("VersionId"))
+			if err != nil {
+				return nil, err
+			}
+			return reply(map[string]any{"TableVersion": map[string]any{"Table": describeTable(r, &t), "VersionId": t.VersionId}})
+		},
+	}
+}
+
+func (s service) searchTables() awsapi.Operation {
+	return awsapi.Operation{
+		Name: "SearchTables", Doc: "Finds tables in all databases by their names, descriptions, locations, parameters and columns.",
+		Input: input("SearchTablesRequest", append([]shape.Member{
+			optional("SearchText", filter, "a part of one of those, in any letter case, or the whole in double quotes"),
+			missing("Filters", shape.List), missing("SortCriteria", shape.List),
+		}, paging(1000)...)...),
+		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			databases, err := s.catalog.Databases(ctx, r.Caller.Realm)
+			if err != nil {
+				return nil, err
+			}
+			var found []catalog.Table
+			for _, d := range databases {
+				all, err := s.catalog.Tables(ctx, r.Caller.Realm, d.Name)
+				if err != nil && stream.CodeOf(err) != stream.CodeNotFound {
+					return nil, err
+				}
+				found = append(found, slices.DeleteFunc(all, func(t catalog.Table) bool {
+					return !mentions(&t, r.Text("SearchText")) || r.Authorize("glue:GetTable", catalog.ARN(r.Caller.Realm, d.Name, t.Name)) != nil
+				})...)
+			}
+			key := func(t *catalog.Table) string { return t.DatabaseName + "\x00" + t.Name }
+			slices.SortFunc(found, func(a, b catalog.Table) int { return strings.Compare(key(&a), key(&b)) })
+			return listed(r, "TableList", found, 100, key, describeTable)
+		},
+		Notes: []string{"Only tables on which the caller has `glue:GetTable` are returned, at most 100 on a page."},
+	}
+}
+
+func mentions(t *catalog.Table, search string) bool {
+	fields := []string{t.Name, t.DatabaseName, t.Description}
+	if t.StorageDescriptor != nil {
+		fields = append(fields, t.StorageDescriptor.Location)
+	}
+	for key, value := range t.Parameters {
+		fields = append(fields, key, value)
+	}
+	for _, c := range slices.Concat(t.Columns(), t.PartitionKeys) {
+		fields = append(fields, c.Name, c.Comment)
+	}
+	search = strings.ToLower(search)
+	return slices.ContainsFunc(fields, func(field string) bool {
+		field = strings.ToLower(field)
+		return strings.Contains(field, search) || `"`+field+`"` == search
+	})
 }

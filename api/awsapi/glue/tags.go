@@ -7,37 +7,47 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/crawler"
 )
 
 var (
-	resourceMember = required("ResourceArn", glueARN, "a database, a registry or a schema; an empty account means the caller's")
+	resourceMember = required("ResourceArn", glueARN, "a crawler, a database, a registry or a schema; an empty account means the caller's")
 
 	// Terraform builds a database's ARN itself, without an account if it has skip_requesting_account_id.
-	taggablePattern = regexp.MustCompile(`^arn:[a-z-]+:glue:([a-z0-9-]+):(\d{12})?:(?:database/(.+)|registry/([^/]+)|schema/([^/]+)/([^/]+))$`)
+	taggablePattern = regexp.MustCompile(`^arn:[a-z-]+:glue:([a-z0-9-]+):(\d{12})?:(?:database/(.+)|registry/([^/]+)|schema/([^/]+)/([^/]+)|crawler/(.+))$`)
 )
 
+// taggable is a resource of the catalog, or a crawler if that has a name.
+type taggable struct {
+	catalog.Resource
+	crawler crawler.ID
+}
+
 // resourceOf returns the resource that a request's ResourceArn names.
-func resourceOf(r *awsapi.Request) (catalog.Resource, error) {
+func resourceOf(r *awsapi.Request) (taggable, error) {
 	arn := r.Text("ResourceArn")
 	parts := taggablePattern.FindStringSubmatch(arn)
 	if parts == nil {
-		return catalog.Resource{}, invalidInput("ResourceArn must name a database, a registry or a schema: " + arn)
+		return taggable{}, invalidInput("ResourceArn must name a crawler, a database, a registry or a schema: " + arn)
 	}
 	if region, account := parts[1], parts[2]; region != r.Caller.Region || account != "" && account != r.Caller.Account {
-		return catalog.Resource{}, &awsapi.Error{Code: codeEntityNotFound, Message: "ResourceArn is in another account or region than the caller: " + arn}
+		return taggable{}, &awsapi.Error{Code: codeEntityNotFound, Message: "ResourceArn is in another account or region than the caller: " + arn}
 	}
-	return catalog.Resource{Database: parts[3], Registry: parts[4] + parts[5], Schema: parts[6]}, nil
+	return taggable{catalog.Resource{Database: parts[3], Registry: parts[4] + parts[5], Schema: parts[6]}, crawlerID(r, parts[7])}, nil
 }
 
 // resourceARN returns the canonical ARN, so that no other spelling escapes a policy that denies it.
 func resourceARN(r *awsapi.Request) (string, error) {
 	resource, err := resourceOf(r)
+	if resource.crawler.Name != "" {
+		return resource.crawler.ARN(), nil
+	}
 	return resource.ARN(r.Caller.Realm), err
 }
 
 func (s service) getTags() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetTags", Doc: "Returns the tags of a database, a registry or a schema.",
+		Name: "GetTags", Doc: "Returns the tags of a crawler, a database, a registry or a schema.",
 		Input:  input("GetTagsRequest", resourceMember),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -45,7 +55,7 @@ func (s service) getTags() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			tags, err := s.catalog.Tags(ctx, r.Caller.Realm, resource)
+			tags, err := s.tagsOf(ctx, r, resource)
 			if err != nil {
 				return nil, err
 			}
@@ -93,5 +103,19 @@ func (s service) changeTags(ctx context.Context, r *awsapi.Request, set map[stri
 	if err != nil {
 		return nil, err
 	}
-	return nothing(s.catalog.Tag(ctx, r.Caller.Realm, resource, set, remove))
+	if resource.crawler.Name != "" && s.crawlers != nil {
+		return nothing(s.crawlers.Tag(ctx, resource.crawler, set, remove))
+	}
+	return nothing(s.catalog.Tag(ctx, r.Caller.Realm, resource.Resource, set, remove))
+}
+
+func (s service) tagsOf(ctx context.Context, r *awsapi.Request, resource taggable) (map[string]string, error) {
+	if resource.crawler.Name == "" || s.crawlers == nil {
+		return s.catalog.Tags(ctx, r.Caller.Realm, resource.Resource)
+	}
+	c, err := s.crawlers.Get(ctx, resource.crawler)
+	if err != nil {
+		return nil, err
+	}
+	return c.Tags, nil
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
@@ -17,11 +19,7 @@ func take(r *awsapi.Request, member string, into any) error {
 	if err != nil {
 		return err
 	}
-	b, err := json.Marshal(said)
-	if err == nil {
-		err = json.Unmarshal(b, into)
-	}
-	return err
+	return convert(said, into)
 }
 
 // plain is a value as package json has it.
@@ -50,6 +48,10 @@ func plain(s *shape.Shape, v shape.Value) (any, error) {
 		return all, nil
 	case shape.String:
 		return string(v.Bytes), nil
+	case shape.Blob:
+		return v.Bytes, nil
+	case shape.Double: // as a string, because JSON has no infinity
+		return strconv.FormatFloat(math.Float64frombits(uint64(v.Num)), 'g', -1, 64), nil
 	case shape.Boolean:
 		return v.Num != 0, nil
 	}
@@ -76,7 +78,7 @@ func members(s shape.Struct) (any, error) {
 }
 
 // times are the members whose numbers are milliseconds.
-var times = []string{"CreateTime", "CreationTime", "UpdateTime", "LastAccessTime", "LastAnalyzedTime"}
+var times = []string{"CreateTime", "CreationTime", "UpdateTime", "LastAccessTime", "LastAnalyzedTime", "LastUpdated", "StartTime", "EndTime"}
 
 // reply is the members of an answer, which are values of package catalog or of plain types.
 // What such a value does not have is left out.
@@ -123,9 +125,45 @@ func write(o shape.Out, v any) {
 	case string:
 		o.Encoder.Text(v)
 	case json.Number:
-		n, _ := v.Int64() // it was one
-		o.Encoder.Int(n)
+		if n, err := v.Int64(); err == nil {
+			o.Encoder.Int(n)
+		} else {
+			f, _ := v.Float64()
+			o.Encoder.Float(f)
+		}
 	case bool:
 		o.Encoder.Bool(v)
 	}
+}
+
+// takeAll decodes the members that a structure has into the fields of the same names.
+func takeAll(s shape.Struct, into any) error {
+	said, err := members(s)
+	if err != nil {
+		return err
+	}
+	return convert(said, into)
+}
+
+func convert(from, into any) error {
+	b, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, into)
+}
+
+// texts returns a member that is a list of strings. The result is never nil.
+func texts(s shape.Struct, member string) []string {
+	all := []string{}
+	for _, item := range s.Get(member).Items {
+		all = append(all, string(item.Bytes))
+	}
+	return all
+}
+
+// errorDetail describes the failure of one item of a batch.
+func errorDetail(err error) map[string]any {
+	e := awsapi.ErrorOf(errorOf(err))
+	return map[string]any{"ErrorCode": e.Code, "ErrorMessage": e.Message}
 }

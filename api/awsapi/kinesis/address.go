@@ -75,16 +75,6 @@ func invalidARN(member, text string) error {
 	return awsapi.InvalidArgument(fmt.Sprintf("%s %s is invalid.", member, text))
 }
 
-// resource is the stream or consumer that ResourceARN names.
-func (s service) resource(r *awsapi.Request) (broker.Resource, error) {
-	text := r.Text("ResourceARN")
-	a, ok := parseARN(text)
-	if !ok {
-		return broker.Resource{}, invalidARN("ResourceARN", text)
-	}
-	return s.resourceOf(a), inRegion(r, "ResourceARN", a.realm)
-}
-
 func (s service) resourceOf(a arn) broker.Resource {
 	return broker.Resource{Stream: s.home.Full(a.realm, a.stream), Consumer: a.consumer, CreatedSec: a.createdSec}
 }

@@ -14,6 +14,8 @@ const (
 	// eventBytes the same for events, so that neither subscribers nor readers hold up the others.
 	answerBytes = 32 << 20
 	eventBytes  = 32 << 20
+	// tailAnswerBytes is reserved for readers near the tail, for when replays have all of answerBytes.
+	tailAnswerBytes = stream.MaxReadBytes
 	// leastAnswer is what a read gets while there is no room for a whole answer, unless one
 	// record may take more.
 	leastAnswer = 1 << 20
@@ -28,6 +30,33 @@ type answers struct{ free *semaphore.Weighted }
 func newAnswers(bytes int64) *answers { return &answers{semaphore.NewWeighted(bytes)} }
 
 var errBusy = stream.Errorf(stream.CodeOverloaded, "too many records are being read at once; retry later")
+
+// tailFinder is implemented by brokers that can tell a reader near the tail from a replay.
+type tailFinder interface {
+	NearTail(ctx context.Context, token string) bool
+}
+
+// reserveAnswer waits for memory for a GetRecords response, and returns the pool that it came from. A
+// reader near the tail does not queue behind replays.
+func (s service) reserveAnswer(ctx context.Context, token string) (pool *answers, bytes int, err error) {
+	record := s.broker.LeastRead(token)
+	if b, ok := s.broker.(tailFinder); ok && s.answers.full(record) && b.NearTail(ctx, token) {
+		bytes, err = s.tailAnswers.least(ctx, record, answerPatience)
+		return s.tailAnswers, bytes, err
+	}
+	bytes, err = s.answers.room(ctx, record)
+	return s.answers, bytes, err
+}
+
+// full reports whether even the least answer would have to wait.
+func (a *answers) full(record int) bool {
+	bytes := max(leastAnswer, record)
+	if !a.free.TryAcquire(int64(bytes)) {
+		return true
+	}
+	a.leave(bytes)
+	return false
+}
 
 // room waits until there is memory for an answer and tells how much; leave gives it
 // back. record is how large one record may be.

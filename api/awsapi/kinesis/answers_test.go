@@ -1,13 +1,38 @@
 package kinesis
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/stream"
 )
+
+// tailOrReplay knows the iterators "tail" and "replay".
+type tailOrReplay struct{ Broker }
+
+var _ tailFinder = (*broker.Broker)(nil)
+
+func (tailOrReplay) LeastRead(string) int { return leastAnswer }
+
+func (tailOrReplay) NearTail(_ context.Context, token string) bool { return token == "tail" }
+
+func TestTailReadsPassReplays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := service{broker: tailOrReplay{}, answers: newAnswers(leastAnswer), tailAnswers: newAnswers(tailAnswerBytes)}
+		for _, want := range []error{nil, errBusy} {
+			if _, _, err := s.reserveAnswer(t.Context(), "replay"); !errors.Is(err, want) {
+				t.Fatalf("a replay got %v, want %v", err, want)
+			}
+		}
+		if pool, bytes, err := s.reserveAnswer(t.Context(), "tail"); pool != s.tailAnswers || bytes != leastAnswer || err != nil {
+			t.Errorf("a reader at the tail got %d bytes, %v", bytes, err)
+		}
+	})
+}
 
 func TestAnswersShareMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

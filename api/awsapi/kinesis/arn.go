@@ -18,7 +18,10 @@ type arn struct {
 // parseARN reads arn:<partition>:kinesis:<region>:<account>:stream/<name>, with
 // /consumer/<name>:<second> behind it for a consumer. The patterns of the service's model let more pass
 // than can be a name. Which partition it is makes no difference.
-func parseARN(text string) (a arn, ok bool) {
+func parseARN(text string) (arn, bool) { return parseARNOf("stream/", text) }
+
+// parseARNOf is parseARN for resources whose path begins with prefix.
+func parseARNOf(prefix, text string) (a arn, ok bool) {
 	var parts [5]string
 	for i := range parts {
 		if parts[i], text, ok = strings.Cut(text, ":"); !ok {
@@ -26,7 +29,7 @@ func parseARN(text string) (a arn, ok bool) {
 		}
 	}
 	a.realm = stream.Realm{Region: parts[3], Account: parts[4]}
-	path, ok := strings.CutPrefix(text, "stream/")
+	path, ok := strings.CutPrefix(text, prefix)
 	if !ok || parts[0] != "arn" || parts[2] != "kinesis" {
 		return a, false
 	}

@@ -11,7 +11,7 @@ import (
 func (s service) deleteResourcePolicy() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeleteResourcePolicy",
-		Doc:      "Deletes the resource policy of a stream or consumer. Fails if there is none.",
+		Doc:      "Deletes the resource policy of a stream, consumer or queue. Fails if there is none.",
 		Input:    ofResource("DeleteResourcePolicyInput"),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
@@ -20,14 +20,14 @@ func (s service) deleteResourcePolicy() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			policy, err := s.broker.Policy(ctx, of)
+			policy, err := of.Policy(ctx)
 			if err != nil {
 				return nil, err
 			}
 			if policy == "" {
 				return nil, stream.Errorf(stream.CodeNotFound, "No resource policy found for resource ARN %s.", r.Text("ResourceARN"))
 			}
-			return nil, s.broker.SetPolicy(ctx, of, "")
+			return nil, of.SetPolicy(ctx, "")
 		},
 	}
 }

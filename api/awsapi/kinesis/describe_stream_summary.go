@@ -37,6 +37,7 @@ func (s service) summarized(o shape.Out, info *broker.StreamInfo) {
 	o.Int("OpenShardCount", int64(info.OpenShards))
 	o.Int("ConsumerCount", int64(info.Consumers))
 	o.Int("ChannelCount", int64(info.Channels))
+	o.Int("QueueCount", int64(info.Queues))
 	o.Int("MaxRecordSizeInKiB", int64(info.MaxRecordBytes>>10))
 	if info.Mode != broker.ModeOnDemand {
 		return

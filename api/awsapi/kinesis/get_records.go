@@ -40,11 +40,11 @@ func (s service) doGetRecords(ctx context.Context, r *awsapi.Request, u *Usage) 
 		return nil, err
 	}
 	token := r.Text("ShardIterator")
-	room, err := s.answers.room(ctx, s.broker.LeastRead(token))
+	pool, room, err := s.reserveAnswer(ctx, token)
 	if err != nil {
 		return nil, err
 	}
-	r.WhenSent(func() { s.answers.leave(room) })
+	r.WhenSent(func() { pool.leave(room) })
 	res, err := s.broker.ReadUpTo(ctx, token, int(r.Int("Limit", stream.MaxReadRecords)), room)
 	if err != nil {
 		u.Stream, _ = s.broker.IteratorStream(ctx, token)
@@ -54,7 +54,7 @@ func (s service) doGetRecords(ctx context.Context, r *awsapi.Request, u *Usage) 
 	if s.observe != nil {
 		u.read(res.Records(), res.MillisBehind)
 	}
-	room = s.answers.keep(room, blockBytes(res.Blocks))
+	room = pool.keep(room, blockBytes(res.Blocks))
 	return func(o shape.Out) { readResult(o, &res) }, nil
 }
 

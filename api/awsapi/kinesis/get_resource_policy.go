@@ -10,7 +10,7 @@ import (
 func (s service) getResourcePolicy() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "GetResourcePolicy",
-		Doc:      "Returns the policy of a stream or consumer, {} if it has none.",
+		Doc:      "Returns the policy of a stream, consumer or queue, {} if it has none.",
 		Input:    ofResource("GetResourcePolicyInput"),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
@@ -19,7 +19,7 @@ func (s service) getResourcePolicy() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			policy, err := s.broker.Policy(ctx, of)
+			policy, err := of.Policy(ctx)
 			if err != nil {
 				return nil, err
 			}

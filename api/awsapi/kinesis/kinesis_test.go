@@ -302,3 +302,13 @@ func FuzzRequests(f *testing.F) {
 		}
 	})
 }
+
+func TestChannelIsNoResourceForTagsOrPolicies(t *testing.T) {
+	h := awsapi.New(awsapi.Config{Services: []awsapi.Service{Service(&fake{t: t}, Config{})}})
+	for _, op := range []string{"ListTagsForResource", "GetResourcePolicy"} {
+		w := call(h, op, []byte(`{"ResourceARN":"arn:aws:kinesis:us-east-1:000000000000:channel/lake"}`))
+		if !strings.Contains(w.Body.String(), `"ValidationException"`) {
+			t.Errorf("%s: got %s", op, w.Body)
+		}
+	}
+}

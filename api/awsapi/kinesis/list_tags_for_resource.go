@@ -10,7 +10,7 @@ import (
 func (s service) listTagsForResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "ListTagsForResource",
-		Doc:      "Lists the tags of a stream or consumer, sorted by key.",
+		Doc:      "Lists the tags of a stream, consumer or queue, sorted by key.",
 		Input:    ofResource("ListTagsForResourceInput"),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
@@ -19,7 +19,7 @@ func (s service) listTagsForResource() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			tags, err := s.broker.Tags(ctx, of)
+			tags, err := of.Tags(ctx)
 			if err != nil {
 				return nil, err
 			}

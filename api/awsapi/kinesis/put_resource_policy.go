@@ -17,7 +17,7 @@ var policyErrors = []string{
 func (s service) putResourcePolicy() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "PutResourcePolicy",
-		Doc:      "Attaches a resource policy to a stream or consumer, replacing any existing one.",
+		Doc:      "Attaches a resource policy to a stream, consumer or queue, replacing any existing one.",
 		Notes:    []string{"A policy can be up to 20 KiB. Elements that Runnel would not evaluate are rejected."},
 		Input:    ofResource("PutResourcePolicyInput", required("Policy", &shape.Shape{Kind: shape.String, Name: "Policy"}, "a JSON document")),
 		Errors:   policyErrors,
@@ -31,7 +31,7 @@ func (s service) putResourcePolicy() awsapi.Operation {
 			if err := checkPolicy(text); err != nil {
 				return nil, err
 			}
-			return nil, s.broker.SetPolicy(ctx, of, string(text))
+			return nil, of.SetPolicy(ctx, string(text))
 		},
 	}
 }

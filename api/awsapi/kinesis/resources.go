@@ -55,7 +55,10 @@ func (s service) aboutSubscriber(r *awsapi.Request) (string, error) {
 }
 
 // aboutResource is for ResourceARN.
-func (s service) aboutResource(r *awsapi.Request) (string, error) { return s.arnOf(s.resource(r)) }
+func (s service) aboutResource(r *awsapi.Request) (string, error) {
+	of, err := s.resource(r)
+	return of.arn, err
+}
 
 // aboutNewChannel is for the ChannelName of a channel that is to be.
 func (s service) aboutNewChannel(r *awsapi.Request) (string, error) {

@@ -123,6 +123,8 @@ type Config struct {
 	MakeTable func(ctx context.Context, name string, c *definition.Channel) error
 	DropTable func(ctx context.Context, c *definition.Channel) error
 	ChannelID func() string // makes one that no other channel has; nil: a random one
+	// QueueLabels returns the tags and policy of a queue. If it is nil, the ARNs of queues are rejected.
+	QueueLabels func(realm stream.Realm, name string) ResourceLabels
 }
 
 // Service is the Kinesis API on a broker.
@@ -131,8 +133,9 @@ func Service(b Broker, cfg Config) awsapi.Service {
 		cfg.ChannelID = func() string { return strings.ToLower(rand.Text()) }
 	}
 	s := service{
-		broker: b, home: homeOf(b), answers: newAnswers(answerBytes), events: newAnswers(eventBytes),
+		broker: b, home: homeOf(b), answers: newAnswers(answerBytes), tailAnswers: newAnswers(tailAnswerBytes), events: newAnswers(eventBytes),
 		observe: cfg.Observe, fits: cfg.Fits, makeTable: cfg.MakeTable, dropTable: cfg.DropTable, channelID: cfg.ChannelID,
+		queueLabels: cfg.QueueLabels,
 	}
 	return awsapi.Service{
 		Target:    "Kinesis_20131202",
@@ -194,16 +197,19 @@ func Service(b Broker, cfg Config) awsapi.Service {
 }
 
 type service struct {
-	broker  Broker
-	home    stream.Realm // whose streams have plain names
-	answers *answers     // of GetRecords
-	events  *answers     // of SubscribeToShard
-	observe Observe      // may be nil
+	broker      Broker
+	home        stream.Realm // whose streams have plain names
+	answers     *answers     // of GetRecords
+	tailAnswers *answers     // of GetRecords near the tail, while answers is full
+	events      *answers     // of SubscribeToShard
+	observe     Observe      // may be nil
 
 	fits      func(name string, d *definition.Definition) error // may be nil
 	makeTable func(ctx context.Context, name string, c *definition.Channel) error
 	dropTable func(ctx context.Context, c *definition.Channel) error
 	channelID func() string
+
+	queueLabels func(realm stream.Realm, name string) ResourceLabels // may be nil
 }
 
 // homeOf is the realm of a plain name.

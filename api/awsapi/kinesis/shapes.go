@@ -25,7 +25,8 @@ var (
 	}
 	resourceARN = &shape.Shape{
 		Kind: shape.String, Name: "ResourceARN", Bounds: shape.Between(1, 2048),
-		Pattern: shape.Regexp(`arn:aws.*:kinesis:.*:\d{12}:.*stream/\S+`,
+		// The model's pattern also admits channels, but none of these operations takes one.
+		Pattern: shape.Regexp(`arn:aws.*:kinesis:.*:\d{12}:.*(stream|queue)/\S+`,
 			"arn:aws:kinesis:us-east-1:000000000000:stream/example", "arn:aws:kinesis:us-east-1:000000000000:channel/example"),
 	}
 	shardID      = &shape.Shape{Kind: shape.String, Name: "ShardId", Bounds: shape.Between(1, 128), Pattern: namePattern}
@@ -93,10 +94,10 @@ func addressed(name string, members ...shape.Member) *shape.Shape {
 	}, members...)...)
 }
 
-// ofResource is the input of an operation on a stream or consumer.
+// ofResource is the input of an operation on a stream, consumer or queue.
 func ofResource(name string, members ...shape.Member) *shape.Shape {
 	return input(name, append([]shape.Member{
-		required("ResourceARN", resourceARN, "a stream or consumer"),
+		required("ResourceARN", resourceARN, "a stream, consumer or queue"),
 		optional("StreamId", streamID, "reserved, ignored"),
 	}, members...)...)
 }

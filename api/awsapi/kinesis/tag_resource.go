@@ -10,7 +10,7 @@ import (
 func (s service) tagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "TagResource",
-		Doc:      "Adds tags to a stream or consumer, or replaces their values. A resource can have 50 tags.",
+		Doc:      "Adds tags to a stream, consumer or queue, or replaces their values. A resource can have 50 tags.",
 		Input:    ofResource("TagResourceInput", required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
@@ -19,11 +19,11 @@ func (s service) tagResource() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			tags, err := tagsOf(r, s.bearerOf(of))
+			tags, err := tagsOf(r, of.description)
 			if err != nil {
 				return nil, err
 			}
-			return nil, s.broker.ChangeTags(ctx, of, tags, nil)
+			return nil, of.ChangeTags(ctx, tags, nil)
 		},
 	}
 }

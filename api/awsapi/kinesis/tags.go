@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/tagtext"
 )
 
 // tagErrors are the errors of all operations on tags.
@@ -25,9 +25,6 @@ var (
 	tagKeys = &shape.Shape{Kind: shape.List, Name: "TagKeyList", Bounds: shape.Between(1, 50), Element: tagKey}
 )
 
-var errTagCharacters = awsapi.InvalidArgument("Some tags contain invalid characters. Valid characters: " +
-	"Unicode letters, digits, white space, _ . / = + - % @.")
-
 // tagsOf reads the Tags of a request, by key. to is what will bear them, for errors.
 func tagsOf(r *awsapi.Request, to string) ([]broker.Tag, error) {
 	items := r.Get("Tags").Items
@@ -37,17 +34,10 @@ func tagsOf(r *awsapi.Request, to string) ([]broker.Tag, error) {
 	}
 	texts := make([]string, 0, len(items))
 	for _, t := range tags {
-		if strings.HasPrefix(strings.ToLower(t.Key), "aws:") {
-			return nil, awsapi.InvalidArgument("Tag keys that begin with aws: are reserved.")
-		}
-		// Not in checkTagTexts: a stored tag with a line feed or tab must stay removable.
-		if strings.ContainsFunc(t.Key+t.Value, unicode.IsControl) {
-			return nil, errTagCharacters
-		}
 		texts = append(texts, t.Key, t.Value)
 	}
 	slices.SortStableFunc(tags, func(a, b broker.Tag) int { return strings.Compare(a.Key, b.Key) })
-	return tags, checkTagTexts(texts, "add tags to "+to)
+	return tags, tagtext.CheckAdded(texts, to)
 }
 
 // tagKeysOf reads the TagKeys of a request.
@@ -57,29 +47,7 @@ func tagKeysOf(r *awsapi.Request, from string) ([]string, error) {
 	for i := range items {
 		keys[i] = string(items[i].Bytes)
 	}
-	return keys, checkTagTexts(keys, "remove tags from "+from)
-}
-
-// checkTagTexts refuses characters. The service counts % to the valid ones and refuses it
-// all the same.
-func checkTagTexts(texts []string, doing string) error {
-	percent := false
-	for _, text := range texts {
-		if strings.ContainsFunc(text, notInTags) {
-			return errTagCharacters
-		}
-		percent = percent || strings.Contains(text, "%")
-	}
-	if percent {
-		return awsapi.InvalidArgument("Failed to " + doing + " because some tags contained illegal characters. " +
-			"The allowed characters are Unicode letters, white-spaces, '_',',','/','=','+','-','@'.")
-	}
-	return nil
-}
-
-// notInTags lets the colon pass, which the rules for tags of all services allow.
-func notInTags(c rune) bool {
-	return !unicode.IsLetter(c) && !unicode.IsMark(c) && !unicode.IsDigit(c) && !unicode.IsSpace(c) && !strings.ContainsRune("_./=+-%@:", c)
+	return keys, tagtext.CheckRemoved(keys, from)
 }
 
 // bearer is how errors about tags call a stream.

@@ -10,7 +10,7 @@ import (
 func (s service) untagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "UntagResource",
-		Doc:      "Removes tags from a stream or consumer. Unknown keys are ignored.",
+		Doc:      "Removes tags from a stream, consumer or queue. Unknown keys are ignored.",
 		Input:    ofResource("UntagResourceInput", required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
@@ -19,11 +19,11 @@ func (s service) untagResource() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			keys, err := tagKeysOf(r, s.bearerOf(of))
+			keys, err := tagKeysOf(r, of.description)
 			if err != nil {
 				return nil, err
 			}
-			return nil, s.broker.ChangeTags(ctx, of, nil, keys)
+			return nil, of.ChangeTags(ctx, nil, keys)
 		},
 	}
 }

@@ -15,7 +15,7 @@ var settingErrors = []string{
 func (s service) updateStreamMode() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateStreamMode",
-		Doc:  "Switches a stream between PROVISIONED and ON_DEMAND, at most twice a day. The stream keeps its shards and is UPDATING during the change.",
+		Doc:  "Switches a stream between PROVISIONED and ON_DEMAND, at most twice a day. The stream keeps its shards and is UPDATING during the change. A stream that has queues must stay ON_DEMAND.",
 		Input: input("UpdateStreamModeInput",
 			required("StreamARN", streamARN, "the stream"),
 			optional("StreamId", streamID, "reserved, ignored"),

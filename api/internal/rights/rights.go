@@ -95,3 +95,14 @@ func secretUseOf(d *definition.Definition) secretUse {
 	}
 	return secretUse{}
 }
+
+// FunctionCheck returns an error unless authorize allows the functions that a definition names.
+type FunctionCheck = func(name string, d *definition.Definition, authorize func(action, resource string) error) error
+
+// UseFunctions applies check, which may be nil, to the delivery stream with the given full name.
+func (c Caller) UseFunctions(check FunctionCheck, name string, d *definition.Definition) error {
+	if check == nil {
+		return nil
+	}
+	return check(name, d, c.Authorize)
+}

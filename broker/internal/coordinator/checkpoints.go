@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -162,7 +163,9 @@ func (svc *Service) progress(ctx context.Context, s *metadata.Stream, of shardlo
 	return all, err
 }
 
-func (svc *Service) handleProgress(_ context.Context, c progressCall) ([]progress, error) {
+func (svc *Service) handleProgress(ctx context.Context, c progressCall) ([]progress, error) {
+	bounded, cancel := context.WithTimeout(ctx, lagTimeout)
+	defer cancel()
 	g := svc.groups.Get(c.Group)
 	if g == nil || !g.Coalescer.Serving() {
 		return nil, cluster.ErrNoLeader
@@ -178,7 +181,11 @@ func (svc *Service) handleProgress(_ context.Context, c progressCall) ([]progres
 		if !c.Lag || p.Finished {
 			continue
 		}
-		if out[i].LagRecords, out[i].LagMs, err = lagOf(g, c.Of.Stream, p); err != nil {
+		out[i].LagRecords, out[i].LagMs, err = svc.lagOf(bounded, g, c.Of.Stream, p)
+		if err != nil && bounded.Err() != nil { // the records are local, and a busy disk is worth waiting for
+			out[i].LagRecords, out[i].LagMs, err = svc.lagOf(ctx, g, c.Of.Stream, p)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -186,17 +193,38 @@ func (svc *Service) handleProgress(_ context.Context, c progressCall) ([]progres
 }
 
 // lagOf returns an upper bound on the records after a checkpoint, and the age of the first.
-func lagOf(g *shardgroup.Group, of stream.StreamID, p shardlog.Checkpoint) (records uint64, ms int64, err error) {
+func (svc *Service) lagOf(ctx context.Context, g *shardgroup.Group, of stream.StreamID, p shardlog.Checkpoint) (records uint64, ms int64, err error) {
 	id := stream.ShardID{Stream: of, Index: p.Shard}
 	s, ok := g.Machine.Shard(id)
 	if !ok || s.Phase == shardlog.Deleting {
 		return 0, 0, nil
 	}
-	lag, err := g.Machine.Lag(id, p.Next, s.HorizonMs(g.Coalescer.ExpiryMs()))
+	floorMs := s.HorizonMs(g.Coalescer.ExpiryMs())
+	lag, err := g.Machine.LagContext(ctx, id, p.Next, floorMs)
+	if err != nil {
+		if estimate, ok := svc.estimateEvictedLag(g.ID, s, p.Next, floorMs); ok {
+			lag, err = estimate, nil
+		}
+	}
 	if err != nil || lag.Records == 0 {
 		return 0, 0, err
 	}
 	return lag.Records, max(0, g.Coalescer.NowMs()-lag.ArrivedMs), nil
+}
+
+// estimateEvictedLag uses only the rows of tiered objects, so that a consumer's lag is still reported
+// while it cannot read them. ok is false unless records from next on have been evicted.
+func (svc *Service) estimateEvictedLag(group uint32, s shardlog.ShardState, next stream.Position, floorMs int64) (lag shardlog.Lag, ok bool) {
+	q := tierstate.Range{Shard: s.ID, From: max(next, s.FirstPosition), Last: s.LastPosition, FloorMs: floorMs}
+	objects, err := tierstate.Find(svc.cluster.Store(), group, q)
+	if err != nil || len(objects) == 0 || q.From > q.Last {
+		return lag, false
+	}
+	lag = shardlog.Lag{Records: min(s.Records, uint64(q.Last-q.From+1)), ArrivedMs: s.LastArrivalMs}
+	for _, o := range objects {
+		lag.ArrivedMs = min(lag.ArrivedMs, o.LastArrivalMs)
+	}
+	return lag, true
 }
 
 // moveCall asks a data group's leader to set a consumer group's position in some shards.

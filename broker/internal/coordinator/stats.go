@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
@@ -21,8 +22,14 @@ type GroupLag struct {
 // maxLags bounds the work of GroupLags.
 const maxLags = 2000
 
+// lagTimeout keeps a slow object store from stalling metrics and descriptions. After it, local records
+// are still read, and the lag in evicted records is estimated.
+const lagTimeout = 2 * time.Second
+
 // GroupLags implements broker.Broker.GroupLags, which documents it.
 func (svc *Service) GroupLags() []GroupLag {
+	ctx, cancel := context.WithTimeout(svc.cluster.Context(), lagTimeout)
+	defer cancel()
 	var out []GroupLag
 	for _, g := range svc.groups.All() {
 		if !g.Coalescer.Serving() {
@@ -33,7 +40,7 @@ func (svc *Service) GroupLags() []GroupLag {
 			if !ok || p.Finished {
 				return true
 			}
-			if records, ms, err := lagOf(g, of.Stream, p); err == nil {
+			if records, ms, err := svc.lagOf(ctx, g, of.Stream, p); err == nil {
 				out = append(out, GroupLag{Stream: s.Name, Group: of.Name, Shard: p.Shard, Records: records, Ms: ms})
 			}
 			return len(out) < maxLags
@@ -51,7 +58,9 @@ func (svc *Service) ShardLag(group uint32, id stream.ShardID, next stream.Positi
 	if g == nil || !g.Coalescer.Serving() {
 		return 0, 0, cluster.ErrNoLeader
 	}
-	return lagOf(g, id.Stream, shardlog.Checkpoint{Shard: id.Index, Next: next})
+	ctx, cancel := context.WithTimeout(svc.cluster.Context(), lagTimeout)
+	defer cancel()
+	return svc.lagOf(ctx, g, id.Stream, shardlog.Checkpoint{Shard: id.Index, Next: next})
 }
 
 // GroupActivity holds the counters of a consumer group that this node coordinates.

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -27,6 +28,7 @@ type Service struct {
 	meta    *metadata.Machine
 	control *control.Service
 	kinds   kind.Set
+	objects tier.Source
 	pins    pins
 	pauses  pauses
 }
@@ -41,14 +43,15 @@ var (
 )
 
 // New returns a Service and registers its peer calls.
-func New(c *cluster.Cluster, streams *control.Service, kinds kind.Set) *Service {
-	svc := &Service{cluster: c, meta: c.Metadata(), control: streams, kinds: kinds}
+func New(c *cluster.Cluster, streams *control.Service, kinds kind.Set, objects tier.Source) *Service {
+	svc := &Service{cluster: c, meta: c.Metadata(), control: streams, kinds: kinds, objects: objects}
 	cluster.Handle(c, callFreeze, svc.freeze)
 	cluster.Handle(c, callThaw, svc.thaw)
 	cluster.Handle(c, callPin, svc.pin)
 	cluster.Handle(c, callSegments, svc.segments)
 	cluster.Handle(c, callRows, svc.rowsRaw)
 	cluster.Handle(c, callRelease, svc.release)
+	cluster.Handle(c, callPinned, svc.pinned)
 	cluster.Handle(c, callPause, svc.pause)
 	cluster.Handle(c, callResume, svc.resume)
 	return svc
@@ -97,6 +100,8 @@ type Pinned struct {
 	Node  string `json:"Node"`
 	Index uint64 `json:"Index"`
 	Kind  string `json:"Kind,omitempty"` // empty for the metadata and for shards
+	// HasObjects is set if some of the group's data is only in tiered storage.
+	HasObjects bool `json:"HasObjects,omitempty"`
 }
 
 // SegmentsCall asks for the segments of a pinned group that follow After.
@@ -110,7 +115,8 @@ type SegmentsCall struct {
 type HeldSegment struct {
 	shardlog.SegmentInfo
 
-	Closed bool `json:"Closed"` // it takes no more blocks
+	Closed      bool `json:"Closed"`                // it takes no more blocks
+	Incremental bool `json:"Incremental,omitempty"` // a backup may set RowsCall.After
 }
 
 // RowsCall asks for the rows of a segment of a pinned group. Segment number 0 stands
@@ -118,8 +124,15 @@ type HeldSegment struct {
 type RowsCall struct {
 	PinCall
 
-	Of   shardlog.SegmentID `json:"Of"`
-	From []byte             `json:"From"`
+	Of    shardlog.SegmentID `json:"Of"`
+	From  []byte             `json:"From"`
+	After stream.Position    `json:"After,omitempty"` // skip a segment's rows up to this position
+
+	// ListObjects asks for one row per object in tiered storage instead.
+	ListObjects bool `json:"ListObjects,omitempty"`
+	// Object is the key of such a row, and asks for the object's raw bytes from ObjectOffset.
+	Object       []byte `json:"Object,omitempty"`
+	ObjectOffset int64  `json:"ObjectOffset,omitempty"`
 }
 
 // HeldRows is a page of rows: uvarint length of key and of value, key, value; and so on.
@@ -213,8 +226,13 @@ func (svc *Service) pin(ctx context.Context, c PinCall) (Pinned, error) {
 			pinned.Kind = p.kind.Name
 		}
 	}
+	svc.pins.taking.Lock()
+	defer svc.pins.taking.Unlock()
 	p.snap = svc.cluster.Store().NewSnapshot()
 	pinned.Index, err = raftlog.AppliedIn(p.snap, c.Group)
+	if err == nil {
+		pinned.HasObjects, err = p.hasObjects()
+	}
 	if err == nil {
 		err = svc.pins.add(c, p)
 	}
@@ -244,7 +262,7 @@ func (svc *Service) segments(_ context.Context, c SegmentsCall) (out []HeldSegme
 	}
 	for _, s := range segments {
 		// The response types are released API, in the terms of the first kind with segments.
-		out = append(out, HeldSegment{Closed: s.Closed, SegmentInfo: shardlog.SegmentInfo{
+		out = append(out, HeldSegment{Closed: s.Closed, Incremental: s.Incremental, SegmentInfo: shardlog.SegmentInfo{
 			SegmentID: shardlog.SegmentID(s.SegmentID), FirstPosition: s.FirstPosition, LastPosition: s.LastPosition,
 			FirstArrivalMs: s.FirstArrivalMs, LastArrivalMs: s.LastArrivalMs, Bytes: s.Bytes, Blocks: s.Blocks,
 		}})
@@ -266,7 +284,10 @@ func (svc *Service) Rows(ctx context.Context, node string, c RowsCall) (HeldRows
 
 var errPage = errors.New("the page is full")
 
-func (svc *Service) rows(_ context.Context, c RowsCall) (page HeldRows, err error) {
+func (svc *Service) rows(ctx context.Context, c RowsCall) (page HeldRows, err error) {
+	if len(c.Object) > 0 {
+		return svc.objectPage(ctx, c)
+	}
 	p, done, err := svc.pins.use(c.PinCall)
 	if err != nil {
 		return page, err
@@ -282,7 +303,7 @@ func (svc *Service) rows(_ context.Context, c RowsCall) (page HeldRows, err erro
 		page.Next = append(append(page.Next, k...), 0)
 		return errPage
 	}
-	if err := p.rows(kind.SegmentID(c.Of), c.From, each); err != nil && !errors.Is(err, errPage) {
+	if err := p.rows(c, each); err != nil && !errors.Is(err, errPage) {
 		if errors.Is(err, kind.ErrBadRow) {
 			svc.cluster.Quarantine(p.group, err) // so that the next backup reads an intact replica
 		}

@@ -33,12 +33,15 @@ type pin struct {
 func (p *pin) segmented() bool { return p.kind != nil && p.kind.Segments != nil }
 
 // rows calls each for the rows that a RowsCall asks for, in key order, until each fails.
-func (p *pin) rows(of kind.SegmentID, from []byte, each func(k, v []byte) error) error {
+func (p *pin) rows(c RowsCall, each func(k, v []byte) error) error {
+	of, from := kind.SegmentID(c.Of), c.From
 	switch {
+	case c.ListObjects:
+		return p.objectRows(from, each)
 	case p.kind == nil:
 		return metadata.Rows(p.snap, from, redact.Delivery, each)
 	case of.Segment != 0 && p.segmented():
-		return p.kind.Segments.Rows(p.snap, p.group, of, from, each)
+		return p.kind.Segments.Rows(p.snap, p.group, of, c.After, from, each)
 	case of.Segment != 0:
 		return nil // like any other segment that does not exist
 	}
@@ -62,12 +65,21 @@ func (p *pin) scan(s storage.Span, each func(k, v []byte) error) (err error) {
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
+		v, err := it.ValueAndErr()
+		if err != nil {
+			return err
+		}
 		if check := p.kind.CheckRow; check != nil {
-			if err := check(it.Key(), it.Value()); err != nil {
+			if err := check(it.Key(), v); err != nil {
 				return fmt.Errorf("%w: %w", kind.ErrBadRow, err)
 			}
 		}
-		if err := each(it.Key(), it.Value()); err != nil {
+		if p.kind.Redact != nil {
+			if v, err = p.kind.Redact(it.Key(), v); err != nil {
+				return err
+			}
+		}
+		if err := each(it.Key(), v); err != nil {
 			return err
 		}
 	}
@@ -86,6 +98,8 @@ func (p *pin) close() {
 
 // pins are the snapshots that this node holds for backups.
 type pins struct {
+	taking sync.Mutex // held from taking a snapshot until adding it, so that has misses none
+
 	mu     sync.Mutex
 	all    map[PinCall]*pin
 	closed bool
@@ -106,6 +120,20 @@ func (s *pins) add(c PinCall, p *pin) error {
 	s.all[c] = p
 	p.life = time.AfterFunc(pinLife, func() { s.expire(c, p) })
 	return nil
+}
+
+// has reports whether any backup has pinned the group on this node.
+func (s *pins) has(group uint32) bool {
+	s.taking.Lock()
+	defer s.taking.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.all {
+		if c.Group == group {
+			return true
+		}
+	}
+	return false
 }
 
 // use returns a pin, which stays open until done is called.

@@ -58,6 +58,11 @@ func (svc *Service) Iterator(ctx context.Context, name, shard string, from strea
 	if err != nil {
 		return "", err
 	}
+	if from.Kind != stream.Latest {
+		if err := svc.groups.Reads.AdmitReader(ctx); err != nil {
+			return "", stream.Wrap(stream.CodeUnavailable, err, "stopped waiting for an iterator")
+		}
+	}
 	p, err := svc.locate(ctx, r, locateCall{From: from, Caller: "GetShardIterator", Charge: true})
 	if err != nil {
 		return "", err
@@ -132,7 +137,7 @@ func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shar
 	case stream.Latest:
 		return svc.latest(ctx, r, g)
 	case stream.AtTimestamp:
-		return svc.atTimestamp(r, g, from.TimestampMs)
+		return svc.atTimestamp(ctx, r, g, from.TimestampMs)
 	}
 	return 1, nil // TRIM_HORIZON: reads skip expired records
 }
@@ -202,7 +207,7 @@ func (svc *Service) latest(ctx context.Context, r shardgroup.ShardRef, g *shardg
 	return st.LastPosition + 1, nil
 }
 
-func (svc *Service) atTimestamp(r shardgroup.ShardRef, g *shardgroup.Group, ms int64) (stream.Position, error) {
+func (svc *Service) atTimestamp(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, ms int64) (stream.Position, error) {
 	now := g.Coalescer.NowMs()
 	if ms > now {
 		return 0, shardgroup.FutureTimestamp(ms, now)
@@ -211,7 +216,7 @@ func (svc *Service) atTimestamp(r shardgroup.ShardRef, g *shardgroup.Group, ms i
 	if err != nil {
 		return 0, err
 	}
-	p, err := g.Machine.SeekTime(r.Shard.ID, max(ms, st.HorizonMs(g.Coalescer.ExpiryMs())))
+	p, err := g.Machine.SeekTimeContext(ctx, r.Shard.ID, max(ms, st.HorizonMs(g.Coalescer.ExpiryMs())))
 	if err != nil {
 		return 0, svc.readError(r, err)
 	}

@@ -122,9 +122,9 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 	if req.Last {
 		const maxWidth = 1 << 16 // a restore leaves a gap that inflates the estimate
 		positionsPerByte := float64(st.LastPosition-st.FirstPosition) / float64(st.Bytes+1)
-		blocks, err = span.readLast(req.MaxBytes, stream.Position(min(positionsPerByte*float64(req.MaxBytes)/2, maxWidth))+1)
+		blocks, err = span.readLast(ctx, req.MaxBytes, stream.Position(min(positionsPerByte*float64(req.MaxBytes)/2, maxWidth))+1)
 	} else {
-		blocks, err = span.read(span.from, req.MaxBytes)
+		blocks, err = span.read(ctx, span.from, req.MaxBytes)
 	}
 	if err == nil {
 		blocks, err = svc.keys.OpenBlocks(ctx, r, g, blocks)
@@ -150,11 +150,11 @@ type shardSpan struct {
 }
 
 // read returns the first blocks of the span that have records at or after a position.
-func (s shardSpan) read(at stream.Position, maxBytes int) ([]stream.Block, error) {
+func (s shardSpan) read(ctx context.Context, at stream.Position, maxBytes int) ([]stream.Block, error) {
 	if at >= s.before {
 		return nil, nil
 	}
-	blocks, _, err := s.machine.Read(s.shard, at, s.floorMs, int(min(s.before-at, stream.MaxReadRecords)), max(maxBytes, 1))
+	blocks, _, err := s.machine.ReadContext(ctx, s.shard, at, s.floorMs, int(min(s.before-at, stream.MaxReadRecords)), max(maxBytes, 1))
 	if i := slices.IndexFunc(blocks, func(b stream.Block) bool { return b.Header().First >= s.before }); i >= 0 {
 		blocks = blocks[:i]
 	}
@@ -164,13 +164,13 @@ func (s shardSpan) read(at stream.Position, maxBytes int) ([]stream.Block, error
 // readLast returns the last blocks of the span. The store reads only forward and positions have gaps
 // of any length, so it searches for a start from which one read reaches the end. It steps back by
 // width, further after each miss, and bisects once it has stepped too far.
-func (s shardSpan) readLast(maxBytes int, width stream.Position) ([]stream.Block, error) {
+func (s shardSpan) readLast(ctx context.Context, maxBytes int, width stream.Position) ([]stream.Block, error) {
 	for bisect := false; s.from < s.before; width *= 4 {
 		if bisect {
 			width = (s.before - s.from + 1) / 2
 		}
 		at := s.before - min(width, s.before-s.from)
-		blocks, err := s.read(at, maxBytes)
+		blocks, err := s.read(ctx, at, maxBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -178,7 +178,7 @@ func (s shardSpan) readLast(maxBytes int, width stream.Position) ([]stream.Block
 			s.before = at
 			continue
 		}
-		later, err := s.read(blocks[len(blocks)-1].Last()+1, 1)
+		later, err := s.read(ctx, blocks[len(blocks)-1].Last()+1, 1)
 		if len(later) == 0 || err != nil {
 			return blocks, err
 		}

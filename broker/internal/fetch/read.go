@@ -2,12 +2,15 @@ package fetch
 
 import (
 	"context"
+	"errors"
 	"math"
+	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -62,6 +65,16 @@ func (svc *Service) LeastRead(token string) int {
 		return stream.DefaultMaxRecordBytes
 	}
 	return s.Settings().MaxRecordBytes()
+}
+
+// NearTail implements broker.Broker.NearTail, which documents it.
+func (svc *Service) NearTail(ctx context.Context, token string) bool {
+	r, from, err := svc.openIterator(ctx, token)
+	if err != nil {
+		return false
+	}
+	g := svc.groups.Get(r.Shard.Group)
+	return g != nil && g.Machine.NearTail(r.Shard.ID, from)
 }
 
 // ReadRequest asks for a part of a shard.
@@ -179,21 +192,33 @@ func (svc *Service) canServe(g *shardgroup.Group, req ReadRequest) bool {
 
 // readPart reads from a position.
 func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) (Part, error) {
+	// A replica knows the retention only up to its last entry. It may have missed an increase since.
+	nowMs := g.Coalescer.ExpiryMs()
+	knownMs := nowMs
+	if req.Stale || req.follower {
+		knownMs = min(nowMs, g.Machine.GroupTimeMs())
+	}
 	// Read the state before the blocks. If the shard is closed at this point, no record can follow those
 	// that the read sees.
 	st, err := svc.state(r, g)
 	if err != nil {
 		return Part{}, err
 	}
-	horizon := st.HorizonMs(g.Coalescer.ExpiryMs())
-	blocks, next, err := g.Machine.Read(r.Shard.ID, req.From, horizon, req.MaxRecords, req.MaxBytes)
+	blocks, next, err := g.Machine.ReadContext(ctx, r.Shard.ID, req.From, st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
+	if knownMs < nowMs && errors.Is(err, tier.ErrMissing) {
+		return Part{}, cluster.ErrNoLeader // the leader may have deleted the object as expired
+	}
 	if err != nil {
 		return Part{}, svc.readError(r, err)
+	}
+	if knownMs < nowMs && len(blocks) > 0 && blocks[0].Header().ArrivedMs < st.HorizonMs(nowMs) {
+		return Part{}, cluster.ErrNoLeader // only the leader knows whether to serve or skip these records
 	}
 	if blocks, err = svc.keys.OpenBlocks(ctx, r, g, blocks); err != nil {
 		return Part{}, err
 	}
 	p := Part{Shard: shardgroup.ShardInfo(r.Shard), Next: next}
+	p.Blocks = slices.Grow(p.Blocks, len(blocks))
 	fill := (*Part).fill
 	if req.Whole {
 		fill = (*Part).fillWhole

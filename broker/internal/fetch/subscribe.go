@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
@@ -18,6 +19,7 @@ type Subscription struct {
 	r      shardgroup.ShardRef
 	shard  stream.ShardInfo // as it was last read
 	next   stream.Position
+	behind bool // stored records may follow next
 	closed bool
 	claim  *heldClaim // of a registered consumer
 
@@ -58,7 +60,7 @@ func (svc *Service) Subscribe(ctx context.Context, name, shard string, from stre
 	if err != nil {
 		return nil, err
 	}
-	return &Subscription{svc: svc, r: r, shard: shardgroup.ShardInfo(r.Shard), next: next}, nil
+	return &Subscription{svc: svc, r: r, shard: shardgroup.ShardInfo(r.Shard), next: next, behind: from.Kind != stream.Latest}, nil
 }
 
 // SubscribeOn is Subscribe with options.
@@ -78,7 +80,7 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 }
 
 // Rewind moves the subscription back to an earlier position.
-func (s *Subscription) Rewind(to stream.Position) { s.next = min(s.next, to) }
+func (s *Subscription) Rewind(to stream.Position) { s.next, s.behind = min(s.next, to), true }
 
 // Next waits for new records and returns whole blocks of at most maxBytes in total, or one larger
 // block. At the end of a closed shard it returns an event with Ended and Children set, on every call.
@@ -104,7 +106,7 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 		if s.claim != nil {
 			s.claim.pace.Spend(s.svc.cluster.Now(), float64(p.Bytes))
 		}
-		s.next, s.shard = p.Next, p.Shard
+		s.next, s.shard, s.behind = p.Next, p.Shard, p.MillisBehind > 0
 		if p.Records > 0 || p.Ended {
 			return s.event(p), nil
 		}
@@ -118,6 +120,12 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true}
+	if s.behind {
+		if p, err := s.catchUp(ctx, req); err != nil || p.Records > 0 || p.Ended || p.Stale {
+			return p, err
+		}
+		s.behind = false
+	}
 	p, here := s.readLocal(ctx, req)
 	switch {
 	case here && (p.Records > 0 || p.Ended):
@@ -135,6 +143,28 @@ func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 		return Part{}, ctx.Err()
 	}
 	return p, err
+}
+
+// catchUp reads stored records, however long ago ctx expired, and does not wait for new ones.
+func (s *Subscription) catchUp(ctx context.Context, req ReadRequest) (Part, error) {
+	reading, cancel := s.svc.withoutDeadline(ctx)
+	defer cancel()
+	if p, here := s.readLocal(reading, req); here {
+		return p, nil
+	}
+	p, err := s.readFromLeader(reading, req)
+	switch {
+	case err == nil:
+		return p, nil
+	case s.svc.cluster.Context().Err() != nil:
+		return Part{}, cluster.ErrStopping
+	case errors.Is(reading.Err(), context.Canceled):
+		return Part{}, ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		// Not wrapped: callers would mistake it for the end of ctx.
+		return Part{}, stream.Errorf(stream.CodeUnavailable, "cannot read stored records: %v", err)
+	}
+	return Part{}, err
 }
 
 // readLocal reads without waiting if this node is the leader or a fresh enough follower. It is the hot
@@ -163,6 +193,22 @@ func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, 
 	}
 	s.fromFollower, s.forwarded = req.follower, false
 	return p, true
+}
+
+// withoutDeadline returns the context for reading records that are already stored. The deadline of
+// Next limits only the wait for new records, and its callers take a timeout to mean that there are none,
+// so it must not cut short a slow read of history. A later cancellation does end the read.
+func (svc *Service) withoutDeadline(next context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(svc.cluster.Context(), cluster.OperationTimeout)
+	if next.Err() != nil {
+		return ctx, cancel
+	}
+	stop := context.AfterFunc(next, func() {
+		if !errors.Is(next.Err(), context.DeadlineExceeded) {
+			cancel()
+		}
+	})
+	return ctx, func() { stop(); cancel() }
 }
 
 // await waits until the local replica may have more records or the claim is due. The next read reports

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/internal/offload"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -18,6 +19,7 @@ type Group struct {
 	Machine   *shardlog.Machine
 	Coalescer *coalesce.Coalescer
 	Trimmer   *coalesce.Trimmer
+	Offloader *offload.Offloader
 
 	freshness followerFreshness
 }
@@ -58,8 +60,9 @@ func (svc *Service) Ready(ctx context.Context) error {
 
 func (svc *Service) newMachine(id uint32) raftlog.StateMachine {
 	return shardlog.New(shardlog.Config{
-		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Logger: svc.log,
+		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Reads: svc.Reads, Logger: svc.log,
 		OnCorrupt: func(err error) { svc.ReportCorrupt(id, err) },
+		Tier:      svc.cfg.Tier,
 	})
 }
 
@@ -71,7 +74,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	}
 	store, log := svc.cluster.Store(), svc.log.With("group", r.ID)
 	packing := svc.cfg.Packing
-	if svc.cluster.Standalone() { // its flushes come between segments (storage.Store.MakeRoom)
+	if svc.cluster.Standalone() { // with one group, packing large blocks saves little
 		packing.Large = 0
 	}
 	g := &Group{ID: r.ID, Raft: r.Raft, Machine: r.Machine.(*shardlog.Machine)}
@@ -83,7 +86,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 		QueueBytes: 2 * svc.cfg.InFlightBytes, // what the two write semaphores admit
 		Packing:    packing,
 		Version2:   func() bool { return svc.meta.Topology().Version >= metadata.VersionPacks },
-		Version3:   func() bool { return svc.meta.Topology().Version >= metadata.VersionDense },
+		Version5:   func() bool { return svc.meta.Topology().Version >= metadata.VersionJournal },
 		Logger:     log,
 	})
 	g.Trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{
@@ -92,7 +95,9 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 		Crowded: store.Crowded, Followed: g.Raft.Followed,
 		Believed: believed, Doubted: func(ms int64) error { return svc.storeTrustedTime(r.ID, ms) },
 	})
+	g.Offloader = svc.newOffloader(g)
 	r.State = g
+	svc.cluster.Go(func() { g.Offloader.Run(ctx) })
 	svc.cluster.Go(func() { g.Trimmer.Run(ctx) })
 	return g.Coalescer.Close, nil
 }

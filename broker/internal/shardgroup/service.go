@@ -1,16 +1,20 @@
 // Package shardgroup is the kind of data group that holds shards. It starts what runs beside each
-// replica (the coalescer and the trimmer), sends commands to a group's leader, and finds streams and
-// shards in the metadata. The other packages of the broker reach shards through it.
+// replica (the coalescer, trimmer and offloader), sends commands to a group's leader, and finds streams
+// and shards in the metadata. The other packages of the broker reach shards through it.
 package shardgroup
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/internal/offload"
+	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/tier"
 )
 
 // Config holds the fields of broker.Config that concern groups.
@@ -25,18 +29,27 @@ type Config struct {
 	ClockTrusted func() bool
 	// OnCorrupt, if set, is called for each block that is not served because it is corrupt.
 	OnCorrupt func(group uint32, err error)
+
+	Tier           *tier.Client
+	TierLocalBytes int64
+	TierLocalAge   time.Duration
+	// Pinned, if set, reports whether a backup is reading a group.
+	Pinned func(ctx context.Context, group uint32) bool
 }
 
 // Service hosts this node's groups of shards. It is safe for concurrent use.
 type Service struct {
 	// Cache holds the recent blocks of all groups.
 	Cache *tailcache.Cache
+	// Reads schedules the reads of all groups that Cache cannot serve.
+	Reads *replay.Scheduler
 
 	cfg     Config
 	cluster *cluster.Cluster
 	meta    *metadata.Machine
 	account metadata.Account
 	log     *slog.Logger
+	offload *offload.Node
 }
 
 var (
@@ -47,13 +60,20 @@ var (
 
 // New registers the kind and its peer calls with c, which must not be open yet.
 func New(c *cluster.Cluster, cfg Config) *Service {
-	svc := &Service{Cache: tailcache.New(cfg.TailCacheBytes), cfg: cfg, cluster: c, meta: c.Metadata(), account: cfg.Account, log: c.Logger()}
+	svc := &Service{Cache: tailcache.New(cfg.TailCacheBytes), Reads: replay.NewScheduler(), cfg: cfg, cluster: c, meta: c.Metadata(), account: cfg.Account, log: c.Logger()}
+	svc.offload = offload.NewNode(offload.NodeConfig{
+		Store: c.Store(), Metadata: svc.meta, Client: cfg.Tier, LocalBytes: cfg.TierLocalBytes, LocalAge: cfg.TierLocalAge, ExpireEvery: cfg.TrimEvery,
+	})
 	c.AddKind(cluster.Kind{ID: metadata.KindShards, Name: "streams", NewMachine: svc.newMachine, Start: svc.start, Erased: svc.Cache.DropGroup})
 	cluster.Handle(c, callDo, svc.handleDo)
 	cluster.Handle(c, callTraffic, svc.handleTraffic)
 	cluster.Handle(c, callGroupIndex, svc.handleIndex)
+	cluster.Handle(c, callEvict, svc.handleEvict)
 	return svc
 }
+
+// Tiered reports whether the node has tiered storage.
+func (svc *Service) Tiered() bool { return svc.cfg.Tier != nil }
 
 // Cluster returns the cluster that hosts the groups.
 func (svc *Service) Cluster() *cluster.Cluster { return svc.cluster }

@@ -1,10 +1,9 @@
 package shardkind
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/storage/key"
@@ -21,6 +20,8 @@ type checker struct {
 	segments      map[shardlog.SegmentID]*kind.SegmentReport // point into contents.Segments
 	contents      kind.Contents
 	unappliedRows int
+	evicted       map[stream.StreamID]stream.Position // the last position that is only in tiered storage
+	packEnd       key.BlockKey                        // the previous pack's key, with the position after its last
 }
 
 // shard is a shard's stored state and what was found of its records.
@@ -30,13 +31,15 @@ type shard struct {
 	firstFound   stream.Position
 	firstFoundMs int64
 	lastFound    stream.Position
-	runs         []shardlog.Run     // the index, by first position
+	named        []stream.Position  // the runs that segments of packs name
+	runs         []run              // the index, by first position
 	unindexed    shardlog.SegmentID // the last segment reported as missing from the index
 }
 
 func newChecker(in kind.Inspection) kind.Checker {
 	m, _ := in.Machine.(machine) // Kind.NewMachine returns no other type
 	c := &checker{Inspection: in, machine: m.Machine, shards: map[stream.ShardID]*shard{}, segments: map[shardlog.SegmentID]*kind.SegmentReport{}}
+	c.evicted = map[stream.StreamID]stream.Position{}
 	if !in.Loaded {
 		return c
 	}
@@ -66,6 +69,14 @@ func (c *checker) Row(k, v []byte) {
 		c.checkBlockRow(b, v)
 	} else if _, id, first, err := key.ParseShardSegment(k); err == nil {
 		c.addRun(id, first, v)
+	} else if _, class, _, id, err := key.ParseSegmentShard(k); err == nil && class != shardlog.Retention(class) {
+		c.addNamedRuns(id, k, v)
+	} else if o, ok, err := tierstate.ParseRow(c.Group, k, v); err != nil {
+		c.Report(kind.BadRow, fmt.Sprintf("row %x", k), "%v", err)
+	} else if ok && o.State == tierstate.Evicted {
+		c.evicted[o.Stream] = max(c.evicted[o.Stream], o.Last)
+		c.contents.EvictedObjects++
+		c.contents.EvictedBytes += uint64(o.Bytes)
 	} else if key.KindOf(k) == "" {
 		c.Report(kind.BadRow, fmt.Sprintf("row %x", k), "unrecognized key type")
 	}
@@ -73,28 +84,34 @@ func (c *checker) Row(k, v []byte) {
 
 // addRun records a row of a shard's index. These rows sort before all blocks.
 func (c *checker) addRun(id stream.ShardID, first stream.Position, v []byte) {
-	run, err := c.machine.Run(id, first, v)
+	x, err := c.machine.Run(id, first, v)
 	if err != nil {
 		c.Report(kind.BadRow, fmt.Sprintf("group %d, index of %s of %s, position %d", c.Group, id.Name(), c.StreamName(id.Stream), first), "%v", err)
 		return
 	}
 	if s := c.shards[id]; s != nil {
-		s.runs = append(s.runs, run)
+		s.runs = append(s.runs, run{Run: x})
 	}
 }
 
 // checkBlockRow checks a block, or a pack of blocks, against its checksums and its key.
 func (c *checker) checkBlockRow(k key.BlockKey, v []byte) {
 	applied := k.First < c.machine.NextPosition()
+	if k.IsPack() && applied {
+		c.checkPackKey(k)
+	}
+	var offset uint32
 	err := shardlog.EachBlock(k, v, func(own key.BlockKey, b stream.Block) {
 		c.contents.Blocks++
 		c.contents.Records += uint64(b.Header().Count)
 		s := c.shards[own.Shard]
 		switch {
 		case k.IsPack() && applied:
-			if s != nil && s.indexes(own, k.First) { // otherwise the block was rejected, or its shard deleted
+			if s != nil && s.runOf(own.First).meet(k.First, offset, b) { // otherwise the block was rejected, delivered or deleted
 				c.checkBlock(s, own, b)
 			}
+			offset += uint32(len(b.Encoded()))
+			c.packEnd.First = b.Last() + 1
 		case s == nil || own.First > s.state.LastPosition:
 			// The log has stored the block. The shard's state follows when the entry is applied.
 			c.contents.Unapplied++
@@ -144,27 +161,13 @@ func (c *checker) checkBlock(s *shard, k key.BlockKey, b stream.Block) {
 	s.lastFound = max(s.lastFound, b.Last())
 }
 
-// runOf returns the run in which a reader would look for p, or the zero Run.
-func (s *shard) runOf(p stream.Position) shardlog.Run {
-	next, _ := slices.BinarySearchFunc(s.runs, p+1, func(r shardlog.Run, p stream.Position) int { return cmp.Compare(r.First, p) })
-	if next == 0 {
-		return shardlog.Run{}
-	}
-	return s.runs[next-1]
-}
-
-// indexes reports whether the shard's index points to the pack that contains block k.
-func (s *shard) indexes(k key.BlockKey, pack stream.Position) bool {
-	_, found := slices.BinarySearch(s.runOf(k.First).Packs, pack)
-	return found
-}
-
 func (c *checker) Finish() kind.Contents {
 	if c.unappliedRows > c.Pending {
 		c.Report(kind.OrphanBlock, fmt.Sprintf("group %d", c.Group), "%d blocks are beyond the applied state, but the log has only %d pending", c.unappliedRows, c.Pending)
 	}
 	for _, state := range c.machine.Shards() {
 		s := c.shards[state.ID]
+		c.checkRuns(s)
 		c.checkComplete(s)
 		c.contents.Shards = append(c.contents.Shards, s.found)
 	}
@@ -180,9 +183,10 @@ func (c *checker) checkComplete(s *shard) {
 	}
 	where := fmt.Sprintf("%s of %s", s.found.Shard, s.found.Stream)
 	horizonMs := s.state.HorizonMs(c.machine.GroupTimeMs())
-	switch {
+	switch evicted := c.evicted[s.state.ID.Stream]; {
 	case s.state.LastArrivalMs <= horizonMs: // every record may have been trimmed
-	case s.firstFound == s.state.FirstPosition && s.firstFoundMs > horizonMs && s.found.Records != s.state.Records:
+	case s.state.LastPosition <= evicted: // or evicted
+	case s.firstFound > evicted && s.firstFound == s.state.FirstPosition && s.firstFoundMs > horizonMs && s.found.Records != s.state.Records:
 		c.Report(kind.MissingRecords, where, "only %d of its %d records were found", s.found.Records, s.state.Records)
 	case s.found.Records > 0 && s.lastFound != s.state.LastPosition:
 		c.Report(kind.MissingRecords, where, "its last record should be at position %d, but the newest found is at %d", s.state.LastPosition, s.lastFound)

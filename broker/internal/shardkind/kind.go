@@ -30,6 +30,7 @@ var Kind = &kind.Kind{
 		return storage.Span{Lo: lo, Hi: hi}
 	},
 	Segments: segments{},
+	Objects:  objects{},
 }
 
 type machine struct{ *shardlog.Machine }

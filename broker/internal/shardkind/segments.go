@@ -24,17 +24,18 @@ func (segments) List(snapshot storage.Reader, group uint32, after kind.SegmentID
 		list = append(list, kind.Segment{
 			SegmentID: kind.SegmentID(s.SegmentID), FirstPosition: s.FirstPosition, LastPosition: s.LastPosition,
 			FirstArrivalMs: s.FirstArrivalMs, LastArrivalMs: s.LastArrivalMs, Bytes: s.Bytes, Blocks: s.Blocks, Closed: held.Closed(s.SegmentID),
+			Incremental: held.Incremental(s.SegmentID),
 		})
 	}
 	return list, err
 }
 
-func (segments) Rows(snapshot storage.Reader, group uint32, id kind.SegmentID, from []byte, each func(k, v []byte) error) error {
+func (segments) Rows(snapshot storage.Reader, group uint32, id kind.SegmentID, after stream.Position, from []byte, each func(k, v []byte) error) error {
 	held, err := shardlog.Hold(snapshot, group)
 	if err != nil {
 		return err
 	}
-	return held.Rows(shardlog.SegmentID(id), from, each)
+	return held.RowsAfter(shardlog.SegmentID(id), after, from, each)
 }
 
 func (segments) Filter(state storage.Reader, group uint32, id kind.SegmentID) func(k, v []byte) (bool, error) {

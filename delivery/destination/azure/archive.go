@@ -2,9 +2,14 @@ package azure
 
 import (
 	"context"
+	"errors"
 	"io"
+	"io/fs"
 	"iter"
+	"net/http"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
@@ -12,26 +17,71 @@ import (
 	"github.com/runnel-io/runnel/delivery/objectname"
 )
 
-var _ destination.Archive = (*Store)(nil)
+var _ destination.Browser = (*Store)(nil)
 
 // List implements destination.Archive. Azure can not begin after a name: those before it are
 // passed over.
 func (s *Store) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		pages := s.container.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: &prefix})
-		for pages.More() {
-			page, err := pages.NextPage(ctx)
-			if err != nil {
-				yield("", about(s.container.URL(), prefix, err))
+		for e, err := range s.Entries(ctx, prefix, false) {
+			if (err != nil || e.Name > after) && !yield(e.Name, err) {
 				return
-			}
-			for _, o := range page.Segment.BlobItems {
-				if o.Name != nil && *o.Name > after && !yield(*o.Name, nil) {
-					return
-				}
 			}
 		}
 	}
+}
+
+// Entries implements destination.Browser.
+func (s *Store) Entries(ctx context.Context, prefix string, shallow bool) iter.Seq2[destination.Entry, error] {
+	return func(yield func(destination.Entry, error) bool) {
+		list := s.listFlat
+		if shallow {
+			list = s.listShallow
+		}
+		if err := list(ctx, prefix, yield); err != nil {
+			yield(destination.Entry{}, about(s.container.URL(), prefix, err))
+		}
+	}
+}
+
+func (s *Store) listFlat(ctx context.Context, prefix string, yield func(destination.Entry, error) bool) error {
+	for pages := s.container.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: &prefix}); pages.More(); {
+		if page, err := pages.NextPage(ctx); err != nil || !yieldBlobs(page.Segment.BlobItems, yield) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Store) listShallow(ctx context.Context, prefix string, yield func(destination.Entry, error) bool) error {
+	for pages := s.container.NewListBlobsHierarchyPager("/", &container.ListBlobsHierarchyOptions{Prefix: &prefix}); pages.More(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil || !yieldBlobs(page.Segment.BlobItems, yield) {
+			return err
+		}
+		for _, folder := range page.Segment.BlobPrefixes {
+			if folder.Name != nil && !yield(destination.Entry{Name: *folder.Name}, nil) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+func yieldBlobs(blobs []*container.BlobItem, yield func(destination.Entry, error) bool) bool {
+	for _, o := range blobs {
+		if o.Name == nil {
+			continue
+		}
+		e := destination.Entry{Name: *o.Name}
+		if p := o.Properties; p != nil && p.ContentLength != nil && p.LastModified != nil {
+			e.Size, e.Modified = *p.ContentLength, *p.LastModified
+		}
+		if !yield(e, nil) {
+			return false
+		}
+	}
+	return true
 }
 
 // Open implements destination.Archive.
@@ -44,6 +94,26 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 		return nil, about(s.container.URL(), name, err)
 	}
 	return answer.Body, nil
+}
+
+// OpenRange reads length bytes from offset, or fewer if the object ends before. length must be
+// positive. The error for a missing object matches fs.ErrNotExist.
+func (s *Store) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	if err := objectname.Check(name); err != nil {
+		return nil, err
+	}
+	response, err := s.container.NewBlobClient(name).DownloadStream(ctx, &blob.DownloadStreamOptions{
+		Range: blob.HTTPRange{Offset: offset, Count: length},
+	})
+	switch rejection, rejected := errors.AsType[*azcore.ResponseError](err); {
+	case err == nil:
+		return response.Body, nil
+	case rejected && rejection.StatusCode == http.StatusRequestedRangeNotSatisfiable:
+		return http.NoBody, nil
+	case bloberror.HasCode(err, bloberror.BlobNotFound):
+		err = fs.ErrNotExist
+	}
+	return nil, about(s.container.URL(), name, err)
 }
 
 // Remove implements destination.Archive.

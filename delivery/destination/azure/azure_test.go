@@ -64,6 +64,7 @@ func TestAzurite(t *testing.T) {
 	})
 	for name, try := range map[string]func(t *testing.T, b blobs, n *deliverytest.Network){
 		"archive":      func(t *testing.T, b blobs, _ *deliverytest.Network) { deliverytest.Archive(t, b) },
+		"browser":      func(t *testing.T, b blobs, _ *deliverytest.Network) { deliverytest.Browser(t, b) },
 		"get":          func(t *testing.T, b blobs, _ *deliverytest.Network) { deliverytest.Get(t, b) },
 		"lost answers": func(t *testing.T, b blobs, n *deliverytest.Network) { deliverytest.LostAnswers(t, n, b, b) },
 		"two writers":  twoWriters,

@@ -71,6 +71,22 @@ func (s *Store) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	return s.open(name)
 }
 
+// OpenRange reads length bytes from offset, or fewer if the object ends before. length must be
+// positive. The error for a missing object matches fs.ErrNotExist.
+func (s *Store) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	if err := errors.Join(objectname.Check(name), ctx.Err()); err != nil {
+		return nil, err
+	}
+	f, err := s.open(name)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.NewSectionReader(f, offset, length), f}, nil
+}
+
 // Remove implements destination.Archive. What is removed stays so after a power cut.
 func (s *Store) Remove(_ context.Context, name string) error {
 	if err := objectname.Check(name); err != nil {

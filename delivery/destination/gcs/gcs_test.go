@@ -69,6 +69,7 @@ func TestServer(t *testing.T) {
 	})
 	for name, try := range map[string]func(t *testing.T, b *bucket, n *deliverytest.Network){
 		"archive":      func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Archive(t, b) },
+		"browser":      func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Browser(t, b) },
 		"get":          func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Get(t, b) },
 		"lost answers": func(t *testing.T, b *bucket, n *deliverytest.Network) { deliverytest.LostAnswers(t, n, b, b) },
 		"no bucket":    noBucket,

@@ -86,6 +86,11 @@ func (d *Destination) Deliver(ctx context.Context, b *destination.Batch) ([]dest
 		}
 		return failed, nil
 	}
+	// Without a row there is nothing to deduplicate. Recording the batch would make every later retry
+	// of these dead letters repeat this outcome, even after the table is fixed.
+	if !l.accepted {
+		return l.failed, nil
+	}
 	if err := d.end(ctx, l.conn, b, l.failed); err != nil {
 		return nil, errorOf(err, false)
 	}

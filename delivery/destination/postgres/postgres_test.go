@@ -82,6 +82,22 @@ func TestRefusedAgain(t *testing.T) {
 	}
 }
 
+// Each retry of an error object is the same batch. One that came before the table was fixed must not
+// decide the outcome of the next.
+func TestRejectedBatchLoadsAfterTheTableIsFixed(t *testing.T) {
+	ask(t, fresh)
+	d, _ := open(t, "t", "n", "csv")
+	b := deliverytest.Batch([]string{"1000000"})
+	if failed, err := d.Deliver(t.Context(), b); err != nil || len(failed) != 1 {
+		t.Fatalf("before the fix: %+v, %v", failed, err)
+	}
+	ask(t, "ALTER TABLE t DROP CONSTRAINT t_n_check")
+	failed, err := d.Deliver(t.Context(), b)
+	if rows := ask(t, "SELECT n FROM t"); err != nil || len(failed) != 0 || len(rows) != 1 {
+		t.Errorf("after the fix: rows %q, %+v, %v", rows, failed, err)
+	}
+}
+
 // The same place in another cluster is another batch.
 func TestOtherBatches(t *testing.T) {
 	ask(t, fresh)

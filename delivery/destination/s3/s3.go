@@ -83,7 +83,7 @@ func regionHint(err error) string {
 		return ""
 	}
 	if region := response.Response.Header.Get("X-Amz-Bucket-Region"); region != "" {
-		return fmt.Sprintf("; the bucket is in region %.40q: set that region in --delivery-to, or use a bucket of the configured region", region)
+		return fmt.Sprintf("; the bucket is in region %.40q: set that region in --delivery-to or --tier-to, or use a bucket of the configured region", region)
 	}
 	return ""
 }

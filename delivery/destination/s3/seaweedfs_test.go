@@ -54,4 +54,5 @@ func TestSeaweedFS(t *testing.T) {
 		return b, b
 	})
 	t.Run("get", func(t *testing.T) { deliverytest.Get(t, open(t)) })
+	t.Run("browser", func(t *testing.T) { deliverytest.Browser(t, open(t)) })
 }

@@ -59,3 +59,20 @@ func replicaMessage(g *client.GroupStatus, n *client.NodeStatus) *runnelv1.Repli
 	}
 	return m
 }
+
+// tierMessage returns nil if the cluster does not use tiered storage.
+func tierMessage(reports []diagnosis.Report) *runnelv1.TierHealth {
+	if !diagnosis.UsesTier(reports...) {
+		return nil
+	}
+	m := &runnelv1.TierHealth{}
+	for _, r := range reports {
+		t := r.Tier
+		m.LocalBytes += t.LocalBytes
+		m.PendingBytes += t.PendingBytes
+		m.RemoteBytes += t.RemoteBytes
+		m.EvictedBytes += t.EvictedBytes
+		m.Failing = m.Failing || t.FailingFor > 0 || t.Needed && !t.Enabled
+	}
+	return m
+}

@@ -31,6 +31,7 @@ type Vitals struct {
 	MeanSync     time.Duration        `json:"meanSyncNs"`
 	Uptime       time.Duration        `json:"uptimeNs"` // set by this package
 	Certificates map[string]time.Time `json:"certificates"`
+	Tier         diagnosis.Tier       `json:"tier,omitzero"`
 }
 
 const callVitals broker.ServiceCall[struct{}, Vitals] = "doctor.vitals"
@@ -101,6 +102,7 @@ func (s *server) diagnose(ctx context.Context) (*runnelv1.DiagnoseResponse, erro
 		}
 	}
 	calls.Wait()
+	resp.Tier = tierMessage(reports)
 	if c.Standalone() {
 		resp.Findings = findingMessages(diagnosis.Standalone(reports[0], time.Now()))
 	} else {
@@ -141,5 +143,5 @@ func (s *server) addVitals(ctx context.Context, m *runnelv1.NodeHealth) diagnosi
 	}
 	m.Version, m.UptimeMs = v.Version, v.Uptime.Milliseconds()
 	m.Disk = &runnelv1.DiskHealth{TotalBytes: v.TotalBytes, FreeBytes: v.FreeBytes, SpareBytes: v.SpareBytes, SyncMs: 1000 * v.MeanSync.Seconds()}
-	return diagnosis.Report{SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates}
+	return diagnosis.Report{SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates, Tier: v.Tier}
 }

@@ -217,9 +217,11 @@ func (*ThawStreamsResponse) Descriptor() ([]byte, []int) {
 }
 
 type PinGroupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Token         []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	Group         uint32                 `protobuf:"varint,2,opt,name=group,proto3" json:"group,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Token []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	Group uint32                 `protobuf:"varint,2,opt,name=group,proto3" json:"group,omitempty"`
+	// True if the client copies objects. Otherwise the call fails for a group that has any.
+	AcceptObjects bool `protobuf:"varint,3,opt,name=accept_objects,json=acceptObjects,proto3" json:"accept_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -268,6 +270,13 @@ func (x *PinGroupRequest) GetGroup() uint32 {
 	return 0
 }
 
+func (x *PinGroupRequest) GetAcceptObjects() bool {
+	if x != nil {
+		return x.AcceptObjects
+	}
+	return false
+}
+
 type PinGroupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node that holds the snapshot.
@@ -275,7 +284,9 @@ type PinGroupResponse struct {
 	// The applied log index of the snapshot.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	// The kind of the group, such as "kv". Empty for the metadata and for groups that hold shards.
-	Kind          string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// True if some of the group's records exist only as objects in tiered storage.
+	HasObjects    bool `protobuf:"varint,4,opt,name=has_objects,json=hasObjects,proto3" json:"has_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -329,6 +340,13 @@ func (x *PinGroupResponse) GetKind() string {
 		return x.Kind
 	}
 	return ""
+}
+
+func (x *PinGroupResponse) GetHasObjects() bool {
+	if x != nil {
+		return x.HasObjects
+	}
+	return false
 }
 
 // PinnedGroup identifies a snapshot created by PinGroup.
@@ -402,7 +420,9 @@ type StoredSegment struct {
 	Blocks  uint64 `protobuf:"varint,4,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	Size    uint64 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
 	// True if the segment accepts no more blocks.
-	Closed        bool `protobuf:"varint,6,opt,name=closed,proto3" json:"closed,omitempty"`
+	Closed bool `protobuf:"varint,6,opt,name=closed,proto3" json:"closed,omitempty"`
+	// True if ReadRows accepts after_position for the segment.
+	Incremental   bool `protobuf:"varint,7,opt,name=incremental,proto3" json:"incremental,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -475,6 +495,13 @@ func (x *StoredSegment) GetSize() uint64 {
 func (x *StoredSegment) GetClosed() bool {
 	if x != nil {
 		return x.Closed
+	}
+	return false
+}
+
+func (x *StoredSegment) GetIncremental() bool {
+	if x != nil {
+		return x.Incremental
 	}
 	return false
 }
@@ -599,7 +626,15 @@ type ReadRowsRequest struct {
 	// The segment to read, or 0 for all rows outside segments.
 	Segment uint64 `protobuf:"varint,3,opt,name=segment,proto3" json:"segment,omitempty"`
 	// The next field of the previous response; empty on the first call.
-	From          []byte `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	From []byte `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	// Return only the rows that were added after the segment's last position had this value.
+	AfterPosition uint64 `protobuf:"varint,5,opt,name=after_position,json=afterPosition,proto3" json:"after_position,omitempty"`
+	// List the group's objects instead, one row each; see docs/format/backup.md.
+	ListObjects bool `protobuf:"varint,6,opt,name=list_objects,json=listObjects,proto3" json:"list_objects,omitempty"`
+	// Read the object with this key in that list instead. The response's rows field is then
+	// its raw bytes from object_offset: 4 MiB, or the rest if that is less.
+	Object        []byte `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
+	ObjectOffset  int64  `protobuf:"varint,8,opt,name=object_offset,json=objectOffset,proto3" json:"object_offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +695,34 @@ func (x *ReadRowsRequest) GetFrom() []byte {
 		return x.From
 	}
 	return nil
+}
+
+func (x *ReadRowsRequest) GetAfterPosition() uint64 {
+	if x != nil {
+		return x.AfterPosition
+	}
+	return 0
+}
+
+func (x *ReadRowsRequest) GetListObjects() bool {
+	if x != nil {
+		return x.ListObjects
+	}
+	return false
+}
+
+func (x *ReadRowsRequest) GetObject() []byte {
+	if x != nil {
+		return x.Object
+	}
+	return nil
+}
+
+func (x *ReadRowsRequest) GetObjectOffset() int64 {
+	if x != nil {
+		return x.ObjectOffset
+	}
+	return 0
 }
 
 type ReadRowsResponse struct {
@@ -810,25 +873,29 @@ const file_runnel_v1_backup_proto_rawDesc = "" +
 	"\apending\x18\x03 \x01(\rR\apending\"*\n" +
 	"\x12ThawStreamsRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\"\x15\n" +
-	"\x13ThawStreamsResponse\"=\n" +
+	"\x13ThawStreamsResponse\"d\n" +
 	"\x0fPinGroupRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\rR\x05group\"P\n" +
+	"\x05group\x18\x02 \x01(\rR\x05group\x12%\n" +
+	"\x0eaccept_objects\x18\x03 \x01(\bR\racceptObjects\"q\n" +
 	"\x10PinGroupResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04kind\x18\x03 \x01(\tR\x04kind\"M\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x1f\n" +
+	"\vhas_objects\x18\x04 \x01(\bR\n" +
+	"hasObjects\"M\n" +
 	"\vPinnedGroup\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x12\n" +
-	"\x04node\x18\x03 \x01(\tR\x04node\"\x97\x01\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\"\xb9\x01\n" +
 	"\rStoredSegment\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\rR\x05class\x12\x18\n" +
 	"\asegment\x18\x02 \x01(\x04R\asegment\x12\x12\n" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\x12\x16\n" +
 	"\x06blocks\x18\x04 \x01(\x04R\x06blocks\x12\x12\n" +
 	"\x04size\x18\x05 \x01(\x04R\x04size\x12\x16\n" +
-	"\x06closed\x18\x06 \x01(\bR\x06closed\"\x89\x01\n" +
+	"\x06closed\x18\x06 \x01(\bR\x06closed\x12 \n" +
+	"\vincremental\x18\a \x01(\bR\vincremental\"\x89\x01\n" +
 	"\x13ListSegmentsRequest\x12,\n" +
 	"\x05group\x18\x01 \x01(\v2\x16.runnel.v1.PinnedGroupR\x05group\x12\x1f\n" +
 	"\vafter_class\x18\x02 \x01(\rR\n" +
@@ -836,12 +903,16 @@ const file_runnel_v1_backup_proto_rawDesc = "" +
 	"\rafter_segment\x18\x03 \x01(\x04R\fafterSegment\"`\n" +
 	"\x14ListSegmentsResponse\x124\n" +
 	"\bsegments\x18\x01 \x03(\v2\x18.runnel.v1.StoredSegmentR\bsegments\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x83\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x8a\x02\n" +
 	"\x0fReadRowsRequest\x12,\n" +
 	"\x05group\x18\x01 \x01(\v2\x16.runnel.v1.PinnedGroupR\x05group\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\rR\x05class\x12\x18\n" +
 	"\asegment\x18\x03 \x01(\x04R\asegment\x12\x12\n" +
-	"\x04from\x18\x04 \x01(\fR\x04from\":\n" +
+	"\x04from\x18\x04 \x01(\fR\x04from\x12%\n" +
+	"\x0eafter_position\x18\x05 \x01(\x04R\rafterPosition\x12!\n" +
+	"\flist_objects\x18\x06 \x01(\bR\vlistObjects\x12\x16\n" +
+	"\x06object\x18\a \x01(\fR\x06object\x12#\n" +
+	"\robject_offset\x18\b \x01(\x03R\fobjectOffset\":\n" +
 	"\x10ReadRowsResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\fR\x04rows\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\fR\x04next\"C\n" +

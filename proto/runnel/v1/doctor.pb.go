@@ -73,8 +73,10 @@ type DiagnoseResponse struct {
 	Replication uint32 `protobuf:"varint,7,opt,name=replication,proto3" json:"replication,omitempty"`
 	// Planned changes, and blocked changes with their reasons.
 	PlannedChanges []string `protobuf:"bytes,8,rep,name=planned_changes,json=plannedChanges,proto3" json:"planned_changes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Absent if the cluster does not use tiered storage.
+	Tier          *TierHealth `protobuf:"bytes,9,opt,name=tier,proto3" json:"tier,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiagnoseResponse) Reset() {
@@ -163,6 +165,95 @@ func (x *DiagnoseResponse) GetPlannedChanges() []string {
 	return nil
 }
 
+func (x *DiagnoseResponse) GetTier() *TierHealth {
+	if x != nil {
+		return x.Tier
+	}
+	return nil
+}
+
+// TierHealth describes tiered storage. Sizes count one replica of each group that has a leader.
+type TierHealth struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Records on the local disk, whether uploaded or not.
+	LocalBytes int64 `protobuf:"varint,1,opt,name=local_bytes,json=localBytes,proto3" json:"local_bytes,omitempty"`
+	// Closed segments that wait to be uploaded.
+	PendingBytes int64 `protobuf:"varint,2,opt,name=pending_bytes,json=pendingBytes,proto3" json:"pending_bytes,omitempty"`
+	// Segments in the object store.
+	RemoteBytes int64 `protobuf:"varint,3,opt,name=remote_bytes,json=remoteBytes,proto3" json:"remote_bytes,omitempty"`
+	// The part of remote_bytes that has no local copy.
+	EvictedBytes int64 `protobuf:"varint,4,opt,name=evicted_bytes,json=evictedBytes,proto3" json:"evicted_bytes,omitempty"`
+	// True if a node cannot use the object store.
+	Failing       bool `protobuf:"varint,5,opt,name=failing,proto3" json:"failing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TierHealth) Reset() {
+	*x = TierHealth{}
+	mi := &file_runnel_v1_doctor_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TierHealth) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TierHealth) ProtoMessage() {}
+
+func (x *TierHealth) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_doctor_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TierHealth.ProtoReflect.Descriptor instead.
+func (*TierHealth) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TierHealth) GetLocalBytes() int64 {
+	if x != nil {
+		return x.LocalBytes
+	}
+	return 0
+}
+
+func (x *TierHealth) GetPendingBytes() int64 {
+	if x != nil {
+		return x.PendingBytes
+	}
+	return 0
+}
+
+func (x *TierHealth) GetRemoteBytes() int64 {
+	if x != nil {
+		return x.RemoteBytes
+	}
+	return 0
+}
+
+func (x *TierHealth) GetEvictedBytes() int64 {
+	if x != nil {
+		return x.EvictedBytes
+	}
+	return 0
+}
+
+func (x *TierHealth) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
 // Finding is the outcome of a check, as "runnel doctor --json" prints it.
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -178,7 +269,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[2]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -190,7 +281,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[2]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -203,7 +294,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{2}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Finding) GetCheck() string {
@@ -259,7 +350,7 @@ type NodeHealth struct {
 
 func (x *NodeHealth) Reset() {
 	*x = NodeHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[3]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -271,7 +362,7 @@ func (x *NodeHealth) String() string {
 func (*NodeHealth) ProtoMessage() {}
 
 func (x *NodeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[3]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -284,7 +375,7 @@ func (x *NodeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeHealth.ProtoReflect.Descriptor instead.
 func (*NodeHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{3}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *NodeHealth) GetId() string {
@@ -380,7 +471,7 @@ type DiskHealth struct {
 
 func (x *DiskHealth) Reset() {
 	*x = DiskHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[4]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -392,7 +483,7 @@ func (x *DiskHealth) String() string {
 func (*DiskHealth) ProtoMessage() {}
 
 func (x *DiskHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[4]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -405,7 +496,7 @@ func (x *DiskHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskHealth.ProtoReflect.Descriptor instead.
 func (*DiskHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{4}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DiskHealth) GetTotalBytes() uint64 {
@@ -452,7 +543,7 @@ type GroupHealth struct {
 
 func (x *GroupHealth) Reset() {
 	*x = GroupHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -464,7 +555,7 @@ func (x *GroupHealth) String() string {
 func (*GroupHealth) ProtoMessage() {}
 
 func (x *GroupHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -477,7 +568,7 @@ func (x *GroupHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHealth.ProtoReflect.Descriptor instead.
 func (*GroupHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{5}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GroupHealth) GetId() uint32 {
@@ -529,7 +620,7 @@ type ReplicaHealth struct {
 
 func (x *ReplicaHealth) Reset() {
 	*x = ReplicaHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +632,7 @@ func (x *ReplicaHealth) String() string {
 func (*ReplicaHealth) ProtoMessage() {}
 
 func (x *ReplicaHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +645,7 @@ func (x *ReplicaHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaHealth.ProtoReflect.Descriptor instead.
 func (*ReplicaHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{6}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReplicaHealth) GetNode() string {
@@ -583,7 +674,7 @@ var File_runnel_v1_doctor_proto protoreflect.FileDescriptor
 const file_runnel_v1_doctor_proto_rawDesc = "" +
 	"\n" +
 	"\x16runnel/v1/doctor.proto\x12\trunnel.v1\"\x11\n" +
-	"\x0fDiagnoseRequest\"\xc5\x02\n" +
+	"\x0fDiagnoseRequest\"\xf0\x02\n" +
 	"\x10DiagnoseResponse\x12.\n" +
 	"\bfindings\x18\x01 \x03(\v2\x12.runnel.v1.FindingR\bfindings\x12+\n" +
 	"\x05nodes\x18\x02 \x03(\v2\x15.runnel.v1.NodeHealthR\x05nodes\x12.\n" +
@@ -594,7 +685,16 @@ const file_runnel_v1_doctor_proto_rawDesc = "" +
 	"\x04node\x18\x05 \x01(\tR\x04node\x12%\n" +
 	"\x0eformat_version\x18\x06 \x01(\rR\rformatVersion\x12 \n" +
 	"\vreplication\x18\a \x01(\rR\vreplication\x12'\n" +
-	"\x0fplanned_changes\x18\b \x03(\tR\x0eplannedChanges\"c\n" +
+	"\x0fplanned_changes\x18\b \x03(\tR\x0eplannedChanges\x12)\n" +
+	"\x04tier\x18\t \x01(\v2\x15.runnel.v1.TierHealthR\x04tier\"\xb4\x01\n" +
+	"\n" +
+	"TierHealth\x12\x1f\n" +
+	"\vlocal_bytes\x18\x01 \x01(\x03R\n" +
+	"localBytes\x12#\n" +
+	"\rpending_bytes\x18\x02 \x01(\x03R\fpendingBytes\x12!\n" +
+	"\fremote_bytes\x18\x03 \x01(\x03R\vremoteBytes\x12#\n" +
+	"\revicted_bytes\x18\x04 \x01(\x03R\fevictedBytes\x12\x18\n" +
+	"\afailing\x18\x05 \x01(\bR\afailing\"c\n" +
 	"\aFinding\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\tR\x05check\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\tR\x06result\x12\x12\n" +
@@ -652,29 +752,31 @@ func file_runnel_v1_doctor_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_doctor_proto_rawDescData
 }
 
-var file_runnel_v1_doctor_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_runnel_v1_doctor_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_runnel_v1_doctor_proto_goTypes = []any{
 	(*DiagnoseRequest)(nil),  // 0: runnel.v1.DiagnoseRequest
 	(*DiagnoseResponse)(nil), // 1: runnel.v1.DiagnoseResponse
-	(*Finding)(nil),          // 2: runnel.v1.Finding
-	(*NodeHealth)(nil),       // 3: runnel.v1.NodeHealth
-	(*DiskHealth)(nil),       // 4: runnel.v1.DiskHealth
-	(*GroupHealth)(nil),      // 5: runnel.v1.GroupHealth
-	(*ReplicaHealth)(nil),    // 6: runnel.v1.ReplicaHealth
+	(*TierHealth)(nil),       // 2: runnel.v1.TierHealth
+	(*Finding)(nil),          // 3: runnel.v1.Finding
+	(*NodeHealth)(nil),       // 4: runnel.v1.NodeHealth
+	(*DiskHealth)(nil),       // 5: runnel.v1.DiskHealth
+	(*GroupHealth)(nil),      // 6: runnel.v1.GroupHealth
+	(*ReplicaHealth)(nil),    // 7: runnel.v1.ReplicaHealth
 }
 var file_runnel_v1_doctor_proto_depIdxs = []int32{
-	2, // 0: runnel.v1.DiagnoseResponse.findings:type_name -> runnel.v1.Finding
-	3, // 1: runnel.v1.DiagnoseResponse.nodes:type_name -> runnel.v1.NodeHealth
-	5, // 2: runnel.v1.DiagnoseResponse.groups:type_name -> runnel.v1.GroupHealth
-	4, // 3: runnel.v1.NodeHealth.disk:type_name -> runnel.v1.DiskHealth
-	6, // 4: runnel.v1.GroupHealth.replicas:type_name -> runnel.v1.ReplicaHealth
-	0, // 5: runnel.v1.DoctorService.Diagnose:input_type -> runnel.v1.DiagnoseRequest
-	1, // 6: runnel.v1.DoctorService.Diagnose:output_type -> runnel.v1.DiagnoseResponse
-	6, // [6:7] is the sub-list for method output_type
-	5, // [5:6] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	3, // 0: runnel.v1.DiagnoseResponse.findings:type_name -> runnel.v1.Finding
+	4, // 1: runnel.v1.DiagnoseResponse.nodes:type_name -> runnel.v1.NodeHealth
+	6, // 2: runnel.v1.DiagnoseResponse.groups:type_name -> runnel.v1.GroupHealth
+	2, // 3: runnel.v1.DiagnoseResponse.tier:type_name -> runnel.v1.TierHealth
+	5, // 4: runnel.v1.NodeHealth.disk:type_name -> runnel.v1.DiskHealth
+	7, // 5: runnel.v1.GroupHealth.replicas:type_name -> runnel.v1.ReplicaHealth
+	0, // 6: runnel.v1.DoctorService.Diagnose:input_type -> runnel.v1.DiagnoseRequest
+	1, // 7: runnel.v1.DoctorService.Diagnose:output_type -> runnel.v1.DiagnoseResponse
+	7, // [7:8] is the sub-list for method output_type
+	6, // [6:7] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_doctor_proto_init() }
@@ -682,14 +784,14 @@ func file_runnel_v1_doctor_proto_init() {
 	if File_runnel_v1_doctor_proto != nil {
 		return
 	}
-	file_runnel_v1_doctor_proto_msgTypes[6].OneofWrappers = []any{}
+	file_runnel_v1_doctor_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_doctor_proto_rawDesc), len(file_runnel_v1_doctor_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -48,52 +48,91 @@ func (b *Block) size() int {
 	return n
 }
 
-// gather builds a message of small pieces, which it copies, and large ones,
-// which it does not.
-type gather struct {
-	out   mem.BufferSlice
-	small []byte // since the last large piece
+// appendHead and appendTail append what precedes and follows the block's bytes as an element of
+// field 1, which holds the blocks in both messages that have them.
+func (b *Block) appendHead(dst []byte) []byte {
+	return appendBytesHead(appendBytesHead(dst, readBlocks, b.size()), blockEncoded, len(b.Encoded))
 }
 
-func (g *gather) large(b []byte) {
-	if len(b) < copyBelow {
-		g.small = append(g.small, b...)
+func (b *Block) appendTail(dst []byte) []byte {
+	return appendVarintField(appendVarintField(dst, blockFirst, uint64(b.First)), blockLast, uint64(b.Last))
+}
+
+// gather appends the encoding of blocks to out. It copies the small ones only.
+func gather(out mem.BufferSlice, blocks []Block) mem.BufferSlice {
+	var frame [blockFraming]byte
+	var carry []byte // the tail of the preceding large block
+	for len(blocks) > 0 || len(carry) > 0 {
+		small, size := 0, len(carry)+blockFraming
+		for ; small < len(blocks) && len(blocks[small].Encoded) < copyBelow; small++ {
+			size += sizeBytesField(blocks[small].size())
+		}
+		w := chunkWriter{out: out, left: size}
+		w.write(carry)
+		for i := range blocks[:small] {
+			w.write(blocks[i].appendHead(frame[:0]))
+			w.write(blocks[i].Encoded)
+			w.write(blocks[i].appendTail(frame[:0]))
+		}
+		if small == len(blocks) {
+			return w.flush()
+		}
+		large := &blocks[small]
+		w.write(large.appendHead(frame[:0]))
+		out = append(w.flush(), mem.SliceBuffer(large.Encoded))
+		carry, blocks = large.appendTail(frame[:0]), blocks[small+1:]
+	}
+	return out
+}
+
+// chunkWriter copies bytes into pooled chunks. It allocates a remainder of less than half a chunk
+// exactly, so that a short message to a slow reader holds little memory.
+type chunkWriter struct {
+	out    mem.BufferSlice
+	left   int // an upper bound of the bytes still to come
+	buf    []byte
+	pooled *[]byte // the origin of buf, or nil
+}
+
+func (w *chunkWriter) write(b []byte) {
+	for len(b) > 0 {
+		if len(w.buf) == cap(w.buf) {
+			w.grow()
+		}
+		n := min(len(b), cap(w.buf)-len(w.buf))
+		w.buf, b, w.left = append(w.buf, b[:n]...), b[n:], w.left-n
+	}
+}
+
+func (w *chunkWriter) grow() {
+	if w.flush(); w.left < chunkBytes/2 {
+		w.buf = make([]byte, 0, w.left)
 		return
 	}
-	g.flush()
-	g.out = append(g.out, mem.SliceBuffer(b))
+	w.pooled = chunkPool{}.Get(chunkBytes)
+	w.buf = (*w.pooled)[:0]
 }
 
-func (g *gather) flush() {
-	if len(g.small) > 0 {
-		n := len(g.small)
-		g.out = append(g.out, mem.SliceBuffer(g.small[:n:n]))
-		g.small = g.small[n:]
+func (w *chunkWriter) flush() mem.BufferSlice {
+	if w.pooled != nil {
+		*w.pooled = w.buf
+		w.out = append(w.out, mem.NewBuffer(w.pooled, chunkPool{}))
+	} else if len(w.buf) > 0 {
+		w.out = append(w.out, mem.SliceBuffer(w.buf))
 	}
+	w.buf, w.pooled = nil, nil
+	return w.out
 }
 
-// blocks appends the blocks as elements of field 1, which they are in both
-// messages that have them.
-func (g *gather) blocks(blocks []Block) {
-	small := 0
-	for i := range blocks {
-		small += blockFraming
-		if n := len(blocks[i].Encoded); n < copyBelow {
-			small += n
-		}
-	}
-	if cap(g.small)-len(g.small) < small {
-		g.small = append(make([]byte, 0, len(g.small)+small), g.small...)
-	}
-	for i := range blocks {
-		b := &blocks[i]
-		g.small = appendBytesHead(g.small, readBlocks, b.size())
-		g.small = appendBytesHead(g.small, blockEncoded, len(b.Encoded))
-		g.large(b.Encoded)
-		g.small = appendVarintField(g.small, blockFirst, uint64(b.First))
-		g.small = appendVarintField(g.small, blockLast, uint64(b.Last))
-	}
-}
+const chunkBytes = 32 << 10
+
+var chunks = sync.Pool{New: func() any { b := make([]byte, chunkBytes); return &b }}
+
+// chunkPool differs from gRPC's default pool in that it does not clear its buffers.
+type chunkPool struct{}
+
+func (chunkPool) Get(int) *[]byte { return chunks.Get().(*[]byte) }
+func (chunkPool) Put(b *[]byte)   { chunks.Put(b) }
 
 // Read is a ReadRecordsResponse on its way out. Sent is called when it is on the
 // wire. After the end of the connection it may not be called.
@@ -115,10 +154,7 @@ func encodeRead(m *runnelv1.ReadRecordsResponse, sent func()) (mem.BufferSlice, 
 	for i, b := range m.GetBlocks() {
 		blocks[i] = Block{b.GetEncoded(), stream.Position(b.GetFirst()), stream.Position(b.GetLast())}
 	}
-	var g gather
-	g.blocks(blocks)
-	g.flush()
-	return append(g.out, last(rest, sent)), nil
+	return append(gather(nil, blocks), last(rest, sent)), nil
 }
 
 // Push is a SubscribeResponse with blocks on its way out. Sent, if it is set, is
@@ -146,15 +182,16 @@ func (p *Push) encode() mem.BufferSlice {
 	}
 	if whole := 1 + maxVarint + size + len(rest) + len(p.Blocks)*blockFraming; whole < pooledBelow {
 		buf := mem.DefaultBufferPool().Get(max(whole, leastPooled))
-		g := gather{small: appendBytesHead((*buf)[:0], pushMessage, size+len(rest))}
-		g.blocks(p.Blocks)
-		*buf = append(g.small, rest...)
+		msg := appendBytesHead((*buf)[:0], pushMessage, size+len(rest))
+		for i := range p.Blocks {
+			b := &p.Blocks[i]
+			msg = b.appendTail(append(b.appendHead(msg), b.Encoded...))
+		}
+		*buf = append(msg, rest...)
 		return mem.BufferSlice{mem.NewBuffer(buf, pooled(p.Sent))}
 	}
-	g := gather{small: appendBytesHead(make([]byte, 0, 1+maxVarint), pushMessage, size+len(rest))}
-	g.blocks(p.Blocks)
-	g.flush()
-	return append(g.out, last(rest, p.Sent))
+	head := mem.SliceBuffer(appendBytesHead(nil, pushMessage, size+len(rest)))
+	return append(gather(mem.BufferSlice{head}, p.Blocks), last(rest, p.Sent))
 }
 
 // leastPooled is how large a buffer must be for gRPC to give it back.
@@ -195,7 +232,13 @@ func (s sent) Put(b *[]byte) {
 }
 
 // own is the message as one slice that nobody else writes: blocks alias it.
-func own(data mem.BufferSlice) []byte { return data.Materialize() }
+func own(data mem.BufferSlice) []byte {
+	parts := make([][]byte, len(data))
+	for i, b := range data {
+		parts[i] = b.ReadOnlyData()
+	}
+	return bytes.Join(parts, nil) // unlike Materialize, it does not clear the memory first
+}
 
 func decodeRead(data mem.BufferSlice, m *runnelv1.ReadRecordsResponse) error {
 	m.Reset()
@@ -234,6 +277,7 @@ func decodePush(data mem.BufferSlice, m *runnelv1.SubscribeResponse) error {
 
 // splitBlocks takes the elements of field 1 out of msg; rest is all else.
 func splitBlocks(msg []byte) (blocks []*runnelv1.Block, rest []byte, err error) {
+	var spare []runnelv1.Block // allocated together, because a replay has a block for nearly every record
 	for len(msg) > 0 {
 		f, after, err := next(msg)
 		if err != nil {
@@ -244,7 +288,11 @@ func splitBlocks(msg []byte) (blocks []*runnelv1.Block, rest []byte, err error) 
 			msg = after
 			continue
 		}
-		b := &runnelv1.Block{}
+		if len(spare) == 0 {
+			spare = make([]runnelv1.Block, min(len(blocks)+1, 32))
+		}
+		b := &spare[0]
+		spare = spare[1:]
 		if err := parseBlock(f.b, b); err != nil {
 			return nil, nil, err
 		}

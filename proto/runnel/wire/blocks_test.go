@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -31,7 +32,11 @@ func asPush(m *runnelv1.SubscribeBlocks, sent func()) *Push {
 // it is sent.
 func TestPush(t *testing.T) {
 	for _, m := range []*runnelv1.SubscribeBlocks{
-		{}, {Next: 5, StaleMs: 6}, {Next: 5, Forwarded: true}, pushOf(), pushOf(0), pushOf(1, 2), pushOf(leastPooled, 1), pushOf(make([]int, 3000)...), pushOf(copyBelow-1, copyBelow, copyBelow+1, 10), pushOf(3*copyBelow, 1),
+		{},
+		{Next: 5, StaleMs: 6},
+		{Next: 5, Forwarded: true},
+		pushOf(), pushOf(0), pushOf(1, 2), pushOf(leastPooled, 1), pushOf(make([]int, 3000)...), pushOf(copyBelow-1, copyBelow, copyBelow+1, 10), pushOf(3*copyBelow, 1),
+		pushOf(slices.Repeat([]int{1021}, 200)...), pushOf(slices.Repeat([]int{chunkBytes/2 + 7, 900, copyBelow}, 5)...),
 	} {
 		sent := 0
 		data, err := Codec().Marshal(asPush(m, func() { sent++ }))

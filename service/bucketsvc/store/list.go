@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/dirindex"
 )
@@ -19,6 +20,8 @@ type Query struct {
 	// Epoch is Page.Epoch of the previous page, or 0. With it, a page may omit objects that were created
 	// after the first page. That saves sorting a large folder again on a network file system.
 	Epoch uint64
+	// SkipDigests leaves out the objects' digests, so that the listing does not open each file.
+	SkipDigests bool
 }
 
 // Page is a part of a listing.
@@ -150,6 +153,13 @@ func (l *lister) visitEntries(ctx context.Context, dir folder, path string) erro
 }
 
 func (l *lister) visitFile(dir folder, name, key string) error {
+	if l.SkipDigests {
+		st, err := dir.stat(name)
+		if err != nil || !isRegular(st) {
+			return ifAbsent(err, nil)
+		}
+		return l.add(Info{Key: key, Size: st.Size, Modified: time.Unix(st.Mtim.Unix())})
+	}
 	o, err := l.bucket.openIn(dir, name, key)
 	switch {
 	case err == nil:

@@ -17,6 +17,9 @@ func exposedSetting(cfg *config.Node, dir string) string {
 	if Exposes(dir, cfg.DataDir) { // with "dev --nodes", a subdirectory of the flag's value
 		return "--data-dir"
 	}
+	if Exposes(dir, cfg.Tier.Dir()) {
+		return "--tier-to"
+	}
 	for _, p := range cfg.Paths {
 		level := objectLevel
 		if p.Dir {

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
@@ -56,7 +57,18 @@ func reports(ctx context.Context, addrs []string) []diagnosis.Report {
 		for _, c := range a.Metrics["runnel_certificate_expiry_timestamp_seconds"] {
 			r.Certificates[c.Labels["setting"]] = time.Unix(int64(c.Value), 0)
 		}
+		r.Tier = tierReport(a.Metrics)
 		all = append(all, r)
 	}
 	return all
+}
+
+func tierReport(m scrape.Metrics) diagnosis.Tier {
+	enabled, _ := m.Value("runnel_tier_enabled")
+	failing, _ := m.Value("runnel_tier_failing_seconds")
+	damaged, _ := m.Value("runnel_tier_damaged_reads_total")
+	return diagnosis.Tier{
+		Enabled: enabled == 1, FailingFor: time.Duration(failing * float64(time.Second)), DamagedReads: uint64(damaged),
+		Needed: slices.ContainsFunc(m["runnel_tier_evicted_bytes"], func(s scrape.Sample) bool { return s.Value > 0 }),
+	}
 }

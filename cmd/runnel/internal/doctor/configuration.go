@@ -33,6 +33,8 @@ func Unsound(err error) []Finding {
 func Configuration(cfg *config.Server, m Machine) []Finding {
 	var f findings
 	f.machine(cfg, m)
+	f.queries(cfg.Query.DuckDB, m)
+	f.functions(cfg, m)
 	f.certificates(cfg, m.Now())
 	f.secrets(cfg)
 	f.cluster(cfg)

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/cert"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/duckdbcli"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -27,6 +28,8 @@ func sound() Machine {
 		Space:      func(string) (uint64, uint64, error) { return 80 << 30, 100 << 30, nil },
 		FileSystem: func(string) (string, error) { return "ext4", nil },
 		Sync:       func(string) (Latency, error) { return Latency{time.Millisecond, 3 * time.Millisecond}, nil },
+		DuckDB:     func(string) (duckdbcli.Program, error) { return duckdbcli.Program{Version: "2.0.1"}, nil },
+		Landlock:   true,
 	}
 }
 
@@ -94,6 +97,22 @@ func TestSettings(t *testing.T) {
 			}
 			expect(t, Configuration(cfg, sound()), c.want...)
 		})
+	}
+}
+
+func TestQueries(t *testing.T) {
+	check := func(name string, m Machine) []Finding {
+		var f findings
+		f.queries(name, m)
+		return f.Findings
+	}
+	m, standard := sound(), settings(t, nil).Query.DuckDB
+	m.Landlock = false
+	expect(t, check(standard, m), "warn queries: DuckDB 2.0.1")
+	t.Setenv("PATH", t.TempDir())
+	expect(t, check("other", ThisMachine()), "fail queries: --duckdb other")
+	if got := check(standard, ThisMachine())[0]; got.Result != OK || !strings.Contains(got.Do, "pip install duckdb-cli") {
+		t.Errorf("without DuckDB: %+v", got)
 	}
 }
 

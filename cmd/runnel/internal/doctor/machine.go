@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/runnel-io/runnel/internal/duckdbcli"
+	"github.com/runnel-io/runnel/internal/sandbox"
 )
 
 // Machine is what the configuration is held against.
@@ -19,6 +22,9 @@ type Machine struct {
 	Space      func(dir string) (free, total uint64, err error)
 	FileSystem func(dir string) (name string, err error) // "" if it is not known
 	Sync       func(dir string) (Latency, error)
+	DuckDB     func(name string) (duckdbcli.Program, error)
+	Landlock   bool
+	PortRules  bool // Landlock can restrict TCP ports
 }
 
 // Latency is how long it took to store something on the disk.
@@ -26,7 +32,10 @@ type Latency struct{ Median, Worst time.Duration }
 
 // ThisMachine is the one that runs this program.
 func ThisMachine() Machine {
-	return Machine{Now: time.Now, OpenFiles: openFiles, Space: space, FileSystem: fileSystem, Sync: syncLatency}
+	return Machine{
+		Now: time.Now, OpenFiles: openFiles, Space: space, FileSystem: fileSystem, Sync: syncLatency,
+		DuckDB: findDuckDB, Landlock: sandbox.RestrictsFiles(), PortRules: sandbox.RestrictsPorts(),
+	}
 }
 
 func openFiles() (uint64, error) {

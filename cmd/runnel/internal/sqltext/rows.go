@@ -1,4 +1,4 @@
-// Package sqltext prints the rows and errors of streaming SQL, and reads and writes schema files.
+// Package sqltext prints the rows and errors of SQL, and reads and writes schema files.
 package sqltext
 
 import (
@@ -46,7 +46,7 @@ func NewPrinter(w io.Writer, format string, columns []*runnelv1.SqlColumn, rowti
 	}
 	for _, c := range p.columns {
 		kind, _, _ := strings.Cut(c.GetType(), "(")
-		p.numeric = append(p.numeric, slices.Contains([]string{"TINYINT", "SMALLINT", "INTEGER", "BIGINT", "DECIMAL", "REAL", "DOUBLE"}, kind))
+		p.numeric = append(p.numeric, slices.Contains([]string{"TINYINT", "SMALLINT", "INTEGER", "BIGINT", "DECIMAL", "REAL", "FLOAT", "DOUBLE"}, kind))
 		p.widths = append(p.widths, max(minWidth, uniseg.StringWidth(termsafe.Line(c.GetName()))))
 	}
 	return p
@@ -114,9 +114,9 @@ func (p *Printer) json(lines [][]*string) {
 			}
 			quote(&p.columns[i].Name)
 			p.buf.WriteByte(':')
-			if cell != nil && (p.numeric[i] || p.columns[i].GetType() == "BOOLEAN") {
-				p.buf.WriteString(*cell)
-			} else {
+			// JSON has no NaN or Infinity, so those become strings.
+			kind := p.columns[i].GetType()
+			if bare := p.numeric[i] || kind == "BOOLEAN" || kind == "JSON"; cell == nil || !bare || json.Compact(&p.buf, []byte(*cell)) != nil {
 				quote(cell)
 			}
 		}

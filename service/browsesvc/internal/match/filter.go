@@ -1,4 +1,4 @@
-// Package match unpacks records and compares them with a user's filter.
+// Package match compares records with a user's filter.
 package match
 
 import (

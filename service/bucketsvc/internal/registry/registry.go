@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/netip"
 	"regexp"
@@ -18,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/service/deliverysvc"
@@ -115,19 +115,15 @@ func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, err
 	return &Bucket{b, r.define(name, c)}, nil
 }
 
-// OpenRemote opens an object in the external object store for an account.
-func (r *Registry) OpenRemote(ctx context.Context, account, name, key string) (io.ReadCloser, error) {
+// OpenRemote opens a bucket in the external object store for an account.
+func (r *Registry) OpenRemote(ctx context.Context, account, name string) (destination.Archive, error) {
 	if strings.Trim(name, ".") == "" || strings.Contains(name, "/") { // in a URL's path, it would select another bucket
 		return nil, store.ErrNoBucket
 	}
 	if _, err := r.claimFor(ctx, account, name); err != nil {
 		return nil, err
 	}
-	objects, err := r.Delivery.Archive(name)
-	if err != nil {
-		return nil, err
-	}
-	return objects.Open(ctx, key)
+	return r.Delivery.Archive(name)
 }
 
 // restoreDirectory opens a bucket that was created but has no directory, as after a restore or a crash.

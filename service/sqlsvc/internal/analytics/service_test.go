@@ -11,10 +11,10 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
 )
 
 // These tests cover what needs simulated time or generated requests. test/clients has the rest.

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

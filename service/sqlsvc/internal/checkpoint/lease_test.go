@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -79,7 +79,7 @@ func (m *Manager) sample(ctx context.Context, may Authorize, of stream.Realm, s 
 		return nil, invalid("Discovery needs exactly one stream, delivery stream or object.")
 	}
 	if s.Processor != nil {
-		if err := cmp.Or(m.checkProcessor(of, s.Processor), may.invoke(*s.Processor), m.checkFunction(*s.Processor)); err != nil {
+		if err := cmp.Or(m.checkProcessor(of, s.Processor), may.invoke(*s.Processor), m.checkFunction(of, *s.Processor)); err != nil {
 			return nil, err
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -43,7 +43,7 @@ func (m *Manager) Start(ctx context.Context, may Authorize, k app.Key, inputID s
 		if err := m.AuthorizeAll(ctx, may, &a.Definition); err != nil {
 			return err
 		}
-		if err := m.checkRunnable(&a.Definition); err != nil {
+		if err := m.checkRunnable(a.Realm, &a.Definition); err != nil {
 			return err
 		}
 		a.Run = app.Run{
@@ -123,12 +123,12 @@ func (m *Manager) awaitTransition(ctx context.Context, k app.Key) {
 
 // checkRunnable rejects what can never work. A missing stream or object is accepted, because the
 // application waits for it.
-func (m *Manager) checkRunnable(d *app.Definition) error {
+func (m *Manager) checkRunnable(of stream.Realm, d *app.Definition) error {
 	if d.Input == nil {
 		return &NotRunnableError{cause: invalid("An application needs an input in order to run.")}
 	}
 	for _, f := range d.Functions() {
-		if err := m.checkFunction(f); err != nil {
+		if err := m.checkFunction(of, f); err != nil {
 			return &NotRunnableError{cause: err}
 		}
 	}
@@ -152,9 +152,9 @@ func (m *Manager) checkRunnable(d *app.Definition) error {
 	return nil
 }
 
-func (m *Manager) checkFunction(r app.Resource) error {
-	if f := r.Function(); m.Functions == nil || !m.Functions.Has(f) {
-		return invalid("This server has no function %s. An operator can add it with --functions or --lambda-endpoint.", f.Name)
+func (m *Manager) checkFunction(of stream.Realm, r app.Resource) error {
+	if f := r.Function(); m.FunctionsOf == nil || !m.FunctionsOf(of).Has(f) {
+		return invalid("This server has no function %s that it can run. Upload it, which needs --function-uploads, or have an operator add it with --functions or --lambda-endpoint.", f.Name)
 	}
 	return nil
 }

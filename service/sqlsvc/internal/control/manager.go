@@ -73,7 +73,7 @@ func (m *Manager) Update(ctx context.Context, may Authorize, k app.Key, version 
 			return err
 		}
 		request(a, app.Updating)
-		return m.checkRunnable(&a.Definition)
+		return m.checkRunnable(a.Realm, &a.Definition)
 	})
 }
 

@@ -118,8 +118,9 @@ func (m *Manager) checkResource(of stream.Realm, r app.Resource) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	if r.Kind == app.Function && of.Account != m.Home.Account { // they run as the node's user, or with its credentials
-		return invalid("Only the cluster's own account can use functions, so account %s cannot use %s.", of.Account, r.ARN)
+	if r.Kind == app.Function && of.Account != m.Home.Account && m.checkFunction(of, r) != nil {
+		// The operator's functions run as the node's user, or with its credentials.
+		return invalid("Account %s has no runnable uploaded function %s, and only the cluster's own account can use the operator's functions.", of.Account, r.ARN)
 	}
 	if r.Kind == app.Function && !m.Strict {
 		return nil // functions are found by name, so their realm matters only to policies

@@ -16,10 +16,11 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // world is a node with a runner and the streams "in" and "out", on simulated time.
@@ -56,7 +57,7 @@ func simulate(t *testing.T, cfg Config, f func(*testing.T, *world)) {
 		w := &world{Node: testbroker.Start(t), t: t}
 		w.Create("in", 1)
 		w.Create("out", 1)
-		cfg.Source = source.Env{Broker: w.Broker, Home: testbroker.Home, Now: time.Now, Functions: &w.handler, OpenObject: w.openObject, Strict: true}
+		cfg.Source = source.Env{Broker: w.Broker, Home: testbroker.Home, Now: time.Now, FunctionsOf: func(stream.Realm) processing.Functions { return &w.handler }, OpenObject: w.openObject, Strict: true}
 		cfg.KV, cfg.Apps, cfg.Logger, cfg.ClusterID = w.KV, app.NewStore(w.KV), slog.New(slog.DiscardHandler), func() string { return "" }
 		w.runner = New(cfg)
 		w.run(w.runner)

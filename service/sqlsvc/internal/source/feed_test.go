@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/google/uuid"
 
 	"github.com/runnel-io/runnel/delivery/processing"
@@ -65,7 +66,7 @@ type Response struct {
 // Invoke calls a function once and returns its responses in the order of the event's records. Each
 // record must have exactly one response, with one of the given results.
 func (e Env) Invoke(ctx context.Context, f app.Resource, event Event, results ...string) ([]Response, error) {
-	if e.Functions == nil {
+	if e.FunctionsOf == nil {
 		return nil, fmt.Errorf("cannot call %s: this server has no functions configured", f.ARN)
 	}
 	event.InvocationID = uuid.NewString()
@@ -75,7 +76,11 @@ func (e Env) Invoke(ctx context.Context, f app.Resource, event Event, results ..
 	}
 	ctx, cancel := context.WithTimeout(ctx, processing.LongestCall)
 	defer cancel()
-	body, err := e.Functions.Invoke(ctx, f.Function(), request)
+	owner, err := arn.Parse(event.ApplicationARN)
+	if err != nil {
+		return nil, err
+	}
+	body, err := e.FunctionsOf(stream.Realm{Account: owner.AccountID, Region: owner.Region}).Invoke(ctx, f.Function(), request)
 	if err != nil {
 		return nil, fmt.Errorf("function %s failed: %w", f.ARN, err)
 	}

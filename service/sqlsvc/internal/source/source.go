@@ -22,10 +22,10 @@ const NoTimer = math.MaxInt64
 
 // Env is what a node can read. It checks no permissions.
 type Env struct {
-	Broker    *broker.Broker
-	Home      stream.Realm
-	Strict    bool                 // policies apply, so app.Input.Upstream is enforced
-	Functions processing.Functions // nil if the node runs none
+	Broker      *broker.Broker
+	Home        stream.Realm
+	Strict      bool                                    // policies apply, so app.Input.Upstream is enforced
+	FunctionsOf func(stream.Realm) processing.Functions // those that a realm may call; nil if the node runs none
 	// OpenObject opens an object on behalf of an account.
 	OpenObject func(ctx context.Context, account, bucket, key string) (io.ReadCloser, error)
 	Now        func() time.Time

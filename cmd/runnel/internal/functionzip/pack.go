@@ -1,0 +1,134 @@
+// Package functionzip packs a function's file or folder into a zip file, and finds its handler.
+package functionzip
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// The server's limits. Checking them here ends a mistake, such as packing a home directory, early.
+const (
+	maxZipBytes      = 50 << 20
+	maxUnpackedBytes = 250 << 20
+)
+
+var errTooLarge = fmt.Errorf("the code is too large: the limits are %d MiB zipped and %d MiB unzipped", maxZipBytes>>20, maxUnpackedBytes>>20)
+
+// Code is the code of a function.
+type Code struct {
+	Zip   []byte
+	files fs.FS
+}
+
+// Pack reads a zip file, or creates one from a folder, a source file or an executable. The same
+// contents always give the same bytes.
+func Pack(path string) (*Code, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	var data []byte
+	p := newPacker()
+	dir, name, ext := os.DirFS(filepath.Dir(path)), filepath.Base(path), filepath.Ext(path)
+	switch {
+	case info.IsDir():
+		data, err = p.finish(p.addFolder(path))
+	case strings.EqualFold(ext, ".zip") && info.Size() > maxZipBytes:
+		err = errTooLarge
+	case strings.EqualFold(ext, ".zip"):
+		data, err = os.ReadFile(path)
+	case runtimeOf[ext] != "":
+		data, err = p.finish(p.add(dir, name, name))
+	case info.Mode()&0o100 != 0 || name == bootstrap:
+		data, err = p.finish(p.add(dir, name, bootstrap))
+	default:
+		return nil, fmt.Errorf("%s is not a folder, a zip file, a .py, .js, .mjs or .cjs file, or an executable", path)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	files, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return &Code{data, files}, nil
+}
+
+type packer struct {
+	out           bytes.Buffer
+	zip           *zip.Writer
+	unpackedBytes int64
+}
+
+func newPacker() *packer {
+	p := &packer{}
+	p.zip = zip.NewWriter(&p.out)
+	return p
+}
+
+// addFolder skips hidden entries at the top, such as .git and .env. Deeper ones stay, because
+// packages keep libraries in them.
+func (p *packer) addFolder(path string) error {
+	root, err := os.OpenRoot(path) // a link must not upload a file from outside the folder
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		switch skip := name[0] == '.' || entry.Name() == "__pycache__"; {
+		case skip && entry.IsDir():
+			return fs.SkipDir
+		case skip || entry.IsDir():
+			return nil
+		}
+		return p.add(root.FS(), name, name)
+	})
+}
+
+func (p *packer) add(dir fs.FS, name, storedName string) error {
+	info, err := fs.Stat(dir, name)
+	if os.IsPermission(err) {
+		return err
+	}
+	if err != nil || !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is neither a regular file nor a relative link to a file inside the folder; remove it or replace it with a copy", name)
+	}
+	if p.unpackedBytes += info.Size(); p.unpackedBytes > maxUnpackedBytes || p.out.Len() > maxZipBytes {
+		return errTooLarge
+	}
+	header := &zip.FileHeader{Name: storedName, Method: zip.Deflate}
+	header.SetMode(0o644)
+	if info.Mode()&0o100 != 0 || storedName == bootstrap {
+		header.SetMode(0o755)
+	}
+	file, err := dir.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	w, err := p.zip.CreateHeader(header)
+	if err == nil {
+		_, err = io.Copy(w, file)
+	}
+	return err
+}
+
+// finish returns the zip file, unless adding its entries failed with err.
+func (p *packer) finish(err error) ([]byte, error) {
+	if err == nil {
+		err = p.zip.Close()
+	}
+	if err == nil && p.out.Len() > maxZipBytes {
+		err = errTooLarge
+	}
+	return p.out.Bytes(), err
+}

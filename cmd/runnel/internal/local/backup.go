@@ -1,0 +1,159 @@
+package local
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/location"
+	"github.com/runnel-io/runnel/backup/restore"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
+	"github.com/runnel-io/runnel/internal/config"
+)
+
+// BackupView is what --output json prints of a backup.
+type BackupView struct {
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	Begun   string `json:"begun"`
+	Ended   string `json:"ended"`
+	Groups  int    `json:"groups"`
+	Bytes   int64  `json:"bytes"`
+	Written int64  `json:"written"`           // by this one
+	Warning string `json:"warning,omitempty"` // only of a backup that was just taken
+}
+
+// BackupViewOf describes a manifest.
+func BackupViewOf(m *backup.Manifest) BackupView {
+	return BackupView{
+		ID: m.ID, Cluster: m.Cluster, Begun: cli.Moment(time.UnixMilli(m.BegunMs)), Ended: cli.Moment(time.UnixMilli(m.EndedMs)),
+		Groups: len(m.Groups) - 1, Bytes: m.Bytes(), Written: m.Written,
+	}
+}
+
+// BackupFailure gives errors of backups their exit codes.
+func BackupFailure(err error) error {
+	switch {
+	case errors.Is(err, backup.ErrDamaged):
+		return &cli.Failure{Code: cli.ExitCorrupt, Err: err, Hint: ""}
+	case errors.Is(err, backup.ErrNotFound):
+		return &cli.Failure{Code: cli.ExitNotFound, Err: err, Hint: `Run "runnel backup list" to see the available backups.`}
+	case errors.Is(err, backup.ErrBusy):
+		return &cli.Failure{Code: cli.ExitFailed, Err: err, Hint: `If no backup or prune is running there, run "runnel backup prune --interrupted" to remove the stale marker.`}
+	}
+	return err
+}
+
+// offline is a command that needs no node.
+func offline(cmd *cobra.Command, s *config.Settings, do func(ctx context.Context, from backup.Place) error) *cobra.Command {
+	s.Bind(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
+			return err
+		}
+		from, err := location.Open(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		return BackupFailure(do(cmd.Context(), from))
+	}
+	return cmd
+}
+
+// BackupList returns "runnel backup list".
+func BackupList(std Stdio) *cobra.Command {
+	var output string
+	s := &config.Settings{}
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	cmd := &cobra.Command{
+		Use:     "list DEST",
+		Short:   "List the backups in a directory or bucket",
+		Example: "  runnel backup list s3://my-bucket/runnel",
+		Args:    cli.OneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
+	}
+	return offline(cmd, s, func(ctx context.Context, from backup.Place) error {
+		complete, interrupted, err := backup.List(ctx, from)
+		if err != nil {
+			return err
+		}
+		if output == "json" {
+			return listJSON(std, complete)
+		}
+		return listTable(std, complete, interrupted)
+	})
+}
+
+func listJSON(std Stdio, complete []backup.Entry) error {
+	views := []BackupView{}
+	var errs []error
+	for _, e := range complete {
+		if e.Err != nil {
+			errs = append(errs, e.Err)
+			continue
+		}
+		views = append(views, BackupViewOf(e.Manifest))
+	}
+	return errors.Join(cli.PrintJSON(std.Out, views), errors.Join(errs...))
+}
+
+func listTable(std Stdio, complete []backup.Entry, interrupted []string) error {
+	t := cli.NewTable(std.Out, "BACKUP", "CLUSTER", "BEGUN", "GROUPS", "SIZE", "NEW")
+	var errs []error
+	for _, e := range complete {
+		if e.Err != nil {
+			errs = append(errs, e.Err)
+			continue
+		}
+		v := BackupViewOf(e.Manifest)
+		t.Row(v.ID, v.Cluster, v.Begun, v.Groups, cli.Size(v.Bytes), cli.Size(v.Written))
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	for _, id := range interrupted {
+		fmt.Fprintf(std.Err, "backup %s is incomplete (interrupted or still running); the next backup reuses its files\n", id)
+	}
+	return errors.Join(errs...)
+}
+
+// BackupVerify returns "runnel backup verify".
+func BackupVerify(std Stdio) *cobra.Command {
+	var id string
+	s := &config.Settings{}
+	addID(s, &id)
+	cmd := &cobra.Command{
+		Use:   "verify DEST",
+		Short: "Verify that a backup can be restored",
+		Long: `Check that a backup can be restored. This runs a restore with all of its checks, but writes nothing to disk. Exit code 7
+means that the backup is corrupt; the error names each corrupt file.`,
+		Example: "  runnel backup verify /mnt/backups",
+		Args:    cli.OneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
+	}
+	return offline(cmd, s, func(ctx context.Context, from backup.Place) error {
+		m, err := backup.Load(ctx, from, id)
+		if err != nil {
+			return err
+		}
+		bar := progress.NewBar(std.Err, m.Bytes(), "checking", true)
+		defer bar.Finish()
+		_, err = restore.Verify(ctx, restore.Config{
+			From: from, Manifest: m, Random: rand.Reader, Now: time.Now,
+			Progress: func(_ string, done, _ int64) { bar.Set(done) },
+		})
+		bar.Finish()
+		if err == nil {
+			fmt.Fprintf(std.Out, "backup %s: %s, no corruption found\n", m.ID, cli.Size(m.Bytes()))
+		}
+		return err
+	})
+}
+
+func addID(s *config.Settings, id *string) {
+	s.Add(config.Setting{Name: "backup", Usage: "`ID` of the backup (default: the newest)", Parse: cli.AnyText(id)})
+}

@@ -1,0 +1,111 @@
+package local
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/restore"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/tier"
+	"github.com/runnel-io/runnel/objectstore"
+)
+
+// Restore returns "runnel restore".
+func Restore(std Stdio) *cobra.Command {
+	var id, dir, tierTo string
+	s := &config.Settings{}
+	addID(s, &id)
+	s.Add(config.Setting{Name: "data-dir", Usage: "data `DIRECTORY` of the new node; it must be empty or not exist", Parse: cli.AnyText(&dir)})
+	s.Add(config.Setting{
+		Name: "tier-to", Parse: cli.AnyText(&tierTo),
+		Usage: "`PLACE` of the new cluster's tiered storage, as for \"runnel server\"; required if the backup has records from tiered storage",
+	})
+	cmd := &cobra.Command{
+		Use:     "restore SRC",
+		Short:   "Create a new cluster from a backup",
+		GroupID: "node",
+		Long: `Restore a backup from SRC, a directory or s3://BUCKET/PREFIX, into the data directory of the first node of a new
+cluster. Start that node with "runnel server --data-dir DIRECTORY --bootstrap-expect 1" (or "runnel dev"), then add
+nodes with --join.
+
+The new cluster has its own ID and never reuses a sequence number that the original may have assigned after the
+backup. It has the same number of Raft groups, on any number of nodes. All data is verified during the restore. An
+interrupted restore is cleaned up by the next one.
+
+Records that were only in tiered storage are uploaded to --tier-to and need no local space. That may be the original
+cluster's location: the new cluster keeps its objects under its own ID. Start the nodes with the same --tier-to.
+
+Delivery streams and channels are restored paused, so that a copy does not write to the live destinations. Resume
+them with "runnel delivery resume --all". Function triggers are restored disabled; enable each with
+"runnel function trigger set FUNCTION STREAM --enabled on".
+
+Buckets are restored empty. Before you start the node, copy the old delivery directory to
+DIRECTORY/delivery with "cp -a", or name it with --delivery-to.`,
+		Example: `  runnel restore /mnt/backups --data-dir /var/lib/runnel
+  runnel restore s3://my-bucket/runnel --backup 20260131T235959.999Z-0a1b2c3d --data-dir /var/lib/runnel`,
+		Args: cli.OneArg("specify the backup location: a directory or s3://BUCKET/PREFIX"),
+	}
+	return offline(cmd, s, func(ctx context.Context, from backup.Place) error {
+		if dir == "" {
+			return cli.Usage("specify the new node's data directory with --data-dir")
+		}
+		return restoreTo(ctx, std, from, id, dir, tierTo)
+	})
+}
+
+func restoreTo(ctx context.Context, std Stdio, from backup.Place, id, dir, tierTo string) error {
+	m, err := backup.Load(ctx, from, id)
+	if err != nil {
+		return err
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	var objects tier.Store
+	if tierTo != "" {
+		if objects, err = objectstore.OpenFolder(ctx, objectstore.Config{Location: tierTo, Setting: "--tier-to"}); err != nil {
+			return err
+		}
+	}
+	bar := progress.NewBar(std.Err, m.Bytes(), "restoring", true)
+	defer bar.Finish()
+	res, err := restore.Run(ctx, restore.Config{
+		From: from, Manifest: m, Dir: dir, Tier: objects, Random: rand.Reader, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
+		Progress: func(doing string, done, total int64) {
+			bar.Describe(doing)
+			bar.Total(max(total, 1))
+			bar.Set(done)
+		},
+	})
+	bar.Finish()
+	if errors.Is(err, restore.ErrNeedsTier) {
+		return cli.Usage("the backup has records from tiered storage; specify a directory or bucket for them with --tier-to")
+	}
+	if errors.Is(err, restore.ErrNotEmpty) {
+		return &cli.Failure{Code: cli.ExitInUse, Err: err, Hint: "A restore creates a new node: specify a directory that is empty or does not exist."}
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(std.Out, "restored %s with %s of backup %s to %s: node %s of the new cluster %s\n",
+		cli.Plural(res.Streams, "stream"), cli.Plural(res.Records, "record"), m.ID, cli.Home(dir), res.Node, res.Cluster)
+	fmt.Fprintf(std.Out, "start it with \"runnel server --data-dir %s --bootstrap-expect 1\"\n", dir)
+	if res.Objects > 0 {
+		fmt.Fprintf(std.Out, "uploaded %s to tiered storage under %s/; start every node with the same --tier-to\n", cli.Plural(res.Objects, "object"), res.Cluster)
+	}
+	fmt.Fprintf(std.Out, "objects in buckets are not part of a backup; if you had any, first copy their directory to %s, or name it with --delivery-to\n", filepath.Join(dir, "delivery"))
+	if res.Paused > 0 {
+		fmt.Fprintf(std.Out, "%s paused; once the original cluster has stopped delivering, run \"runnel delivery resume --all\"\n", cli.Plural(res.Paused, "delivery stream"))
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+package progress
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/bench/scenario"
+	"github.com/runnel-io/runnel/internal/termsafe"
+)
+
+const (
+	liveEvery  = time.Second
+	plainEvery = 10 * time.Second
+	sparks     = 40 // how many of the last rates are drawn
+)
+
+// WatchLoad shows the rates of a load test until stop is called: as a live graph on a terminal,
+// and elsewhere as a line every ten seconds.
+func WatchLoad(w io.Writer, run *scenario.Run) (stop func()) {
+	v := &liveView{w: w, terminal: Terminal(w), rates: map[string][]float64{}}
+	every := plainEvery
+	if v.terminal {
+		every = liveEvery
+	}
+	done := make(chan struct{})
+	var showing sync.WaitGroup
+	showing.Go(func() {
+		t := time.NewTicker(every)
+		defer t.Stop()
+		for {
+			select {
+			case <-t.C:
+				v.show(run.Progress())
+			case <-done:
+				v.clear()
+				return
+			}
+		}
+	})
+	return func() { close(done); showing.Wait() }
+}
+
+type liveView struct {
+	w        io.Writer
+	terminal bool
+	lines    int // that are shown
+	rates    map[string][]float64
+}
+
+func (v *liveView) clear() {
+	if v.lines > 0 {
+		fmt.Fprintf(termsafe.Unwrap(v.w), "\x1b[%dA\x1b[J", v.lines)
+		v.lines = 0
+	}
+}
+
+func (v *liveView) show(p scenario.Progress) {
+	lines := []string{p.Phase}
+	if p.Elapsed > 0 {
+		lines[0] = fmt.Sprintf("%s, %s", p.Phase, p.Elapsed.Round(time.Second))
+	}
+	for _, f := range []struct {
+		name string
+		*figures.Rates
+	}{{"put ", p.Put}, {"read", p.Read}} {
+		if f.Rates != nil {
+			lines = append(lines, f.name+" "+ratesLine(f.Rates)+v.spark(f.name, f.Records))
+		}
+	}
+	if !v.terminal {
+		fmt.Fprintln(v.w, strings.Join(lines, "; "))
+		return
+	}
+	v.clear()
+	fmt.Fprintln(v.w, strings.Join(lines, "\n"))
+	v.lines = len(lines)
+}
+
+func ratesLine(r *figures.Rates) string {
+	text := fmt.Sprintf("%s/s, %.1f MB/s, p50 %s, p99 %s", figures.Grouped(r.Records), r.Bytes/1e6, figures.Took(r.Median), figures.Took(r.P99))
+	if r.Failed > 0 {
+		text += fmt.Sprintf(", %s failed so far", figures.Grouped(float64(r.Failed)))
+	}
+	return text
+}
+
+// spark draws the last rates on a terminal, the highest of them at full height.
+func (v *liveView) spark(name string, rate float64) string {
+	if !v.terminal {
+		return ""
+	}
+	all := append(v.rates[name], rate)
+	all = all[max(0, len(all)-sparks):]
+	v.rates[name] = all
+	most := 1.0
+	for _, r := range all {
+		most = max(most, r)
+	}
+	var b strings.Builder
+	b.WriteString("  ")
+	for _, r := range all {
+		b.WriteRune([]rune("▁▂▃▄▅▆▇█")[int(r/most*7.99)])
+	}
+	return b.String()
+}

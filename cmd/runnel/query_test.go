@@ -1,0 +1,58 @@
+//go:build integration
+
+package main
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
+)
+
+func TestQueryCommand(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("duckdb"); err != nil {
+		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+	}
+	n := startDev(t, t.TempDir(), "--auth", "strict")
+	u := newAWSUser(t, n, "", "--for-account", "222222222222")
+	u.putS3("/lake", "")
+	u.expect("stream create orders --region eu-west-1", exitOK)
+	must(t, `{"item":"a,b","price":2}`+"\n"+`{"price":3}`, "put", "orders", "--region", "eu-west-1", "--partition-key", "k", "--key", u.keyFile)
+	must(t, "CREATE DATABASE shop; -- a comment;\nCREATE TABLE shop.sales WITH (location = 's3://lake/sales/') AS FROM orders;",
+		"query", "--file", "-", "--stream", "orders", "--from", "1d", "--region", "eu-west-1", "--key", u.keyFile)
+
+	const query = "query --region eu-west-1 --database shop "
+	for command, want := range map[string]string{
+		"^FROM sales^":              "item         price\na,b              2\nNULL             3\n",
+		"--output csv ^FROM sales^": "item,price\n\"a,b\",2\n,3\n",
+		"--output csv --stream orders --to 2001-01-01 ^SELECT item, price FROM orders^":                            "item,price\n",
+		"--output json --parameter 3 ^SELECT *, 'nan'::DOUBLE AS d, to_json([1]) AS j FROM sales WHERE price = ?^": `{"item":null,"price":3,"d":"NaN","j":[1]}` + "\n",
+	} {
+		if got := u.expect(query+command, exitOK); got != want {
+			t.Errorf("%s printed %q, want %q", command, got, want)
+		}
+	}
+	u.expect(query+"^SHOW TABLES; SELECT colour FROM sales; DROP TABLE sales^", exitUsage, "statement 2 of 3", "colour")
+	u.expect(query+"^EXPLAIN FROM sales^", exitOK, "Files after pruning: 1")
+	u.expect("query ^FROM shop.sales^", exitNotFound, "table shop.sales does not exist")
+	u.expect("query --from 1h ^FROM orders^", exitUsage, "need --stream")
+	u.expect("query --stream orders --to soon ^FROM orders^", exitUsage, "--to: invalid time")
+	u.expect("query SHOW TABLES", exitUsage, "in quotes")
+
+	narrow := newAWSUser(t, n, `{"Effect":"Allow","Action":["athena:*","glue:Get*","s3:ListBucket"],"Resource":"*"}`, "--for-account", "222222222222")
+	narrow.expect(query+"^FROM sales^", exitFailed, "s3:GetObject")
+	narrow.expect(query+"--stream orders ^FROM orders^", exitFailed, "kinesis:GetShardIterator")
+	narrow.expect(query+"^DROP TABLE sales^", exitFailed, "glue:DeleteTable")
+	other := newAWSUser(t, n, "")
+	other.expect(query+"--stream 222222222222/eu-west-1/orders ^FROM orders^", exitUsage)
+	other.expect("query ^COPY (SELECT 1) TO 's3://lake/theirs/'^", exitFailed, "another account")
+
+	u.expect("chart save ^All sales^ ^FROM orders;^ --type bar --y a,b --stream orders --from 15m", exitOK)
+	u.expect("chart list", exitOK, "All sales bar FROM orders")
+	u.expect("chart list --output json", exitOK, `"streamSeconds": 900`, `"y": [ "a", "b" ]`)
+	u.expect("chart save Pie ^FROM sales^ --type pie", exitUsage, "invalid type")
+	other.expect("chart delete ^All sales^", exitNotFound, "runnel chart list")
+	u.expect("chart delete ^All sales^", exitOK)
+	u.expect("chart list --output json", exitOK, "[]")
+}

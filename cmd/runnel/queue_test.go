@@ -1,0 +1,131 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/client"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+)
+
+// untilPrints repeats a command until its output contains text, and returns that output.
+func (u awsUser) untilPrints(command, text string) string {
+	u.t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		o := call(u.t, "", append(words(command), "--key", u.keyFile)...)
+		if o.code == exitOK && strings.Contains(o.out, text) {
+			return o.out
+		}
+		if time.Now().After(deadline) {
+			u.t.Fatalf("runnel %s did not print %q: %+v", command, text, o)
+		}
+	}
+}
+
+func (u awsUser) receiveHandle(args string) string {
+	u.t.Helper()
+	var r struct{ ReceiptHandle string }
+	if err := json.Unmarshal([]byte(u.untilPrints("queue receive --limit 1 "+args, "receiptHandle")), &r); err != nil {
+		u.t.Fatal(err)
+	}
+	return r.ReceiptHandle
+}
+
+func TestQueueCommands(t *testing.T) {
+	t.Parallel()
+	audit := filepath.Join(t.TempDir(), "audit")
+	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off", "--audit-log", audit), "")
+	u.expect("stream create orders --mode on-demand", exitOK)
+	u.putLines("orders", "tea\n")
+	u.expect("queue create q --stream orders --from horizon --max-receives 1 --tag team=a", exitOK, "created")
+	u.expect("queue create q --stream orders", exitInUse)
+	u.expect("queue create q --stream orders --if-not-exists", exitOK, "already exists")
+	u.expect("queue create r --stream missing", exitNotFound, "runnel stream list")
+	for _, bad := range []string{
+		"create r", "update q", "update q --max-receives -1", "update q --visibility-timeout 13h", "receive q --all", "receive q --wait 1m",
+		"restore q", "restore q handle --all", "ack q", "describe \xff", "work q ./missing", "work q cat --concurrency 0",
+	} {
+		u.expect("queue "+bad, exitUsage)
+	}
+	u.expect("queue list orders", exitOK, "q orders ACTIVE 30s 1")
+
+	u.untilPrints("queue describe q --output json", `"backlog": 1`)
+	u.expect("queue receive q --visibility-timeout 0 --wait 20s", exitOK)
+	u.untilPrints("queue receive q --dead-letters --visibility-timeout 0 --output raw", "tea\n")
+	u.expect("queue restore q --all", exitOK, "restored 1 of 1")
+	u.expect("queue update q --max-receives 0", exitOK)
+	u.expect("queue ack q forged "+u.receiveHandle("q"), exitFailed, "forged:", "only 1 of 2")
+	u.expect("queue describe q", exitOK, "unlimited", "1 acknowledged")
+
+	u.putLines("orders", "milk\n")
+	u.untilPrints("queue receive q --ack --all --wait 10ms", `"data":"milk"`)
+	u.putLines("orders", "sugar\n")
+	worker := u.begin("queue work q cat --grace 2m").shows("sugar")
+	worker.interrupt()
+	worker.ends(exitOK, "")
+	u.expect("queue describe q", exitOK, "3 acknowledged")
+	log, err := os.ReadFile(audit)
+	if !strings.Contains(string(log), "kinesis:RestoreDeadLetterQueueRecords") || strings.Contains(string(log), "kinesis:AcknowledgeQueueRecords") {
+		t.Errorf("the audit log must have the restore and no acknowledgement (%v):\n%s", err, log)
+	}
+
+	u.expect("queue delete q", exitOK)
+	u.untilPrints("queue delete q --if-exists", "does not exist")
+	u.expect("queue receive q", exitNotFound, "runnel queue list")
+}
+
+func TestQueuesFollowPolicies(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, t.TempDir(), "--auth", "strict", "--quotas", "off")
+	const west, arn = " --region eu-west-1", "arn:aws:kinesis:eu-west-1:000000000000:queue/q"
+	owner := newAWSUser(t, n, "")
+	owner.expect("stream create orders --mode on-demand"+west, exitOK)
+	owner.expect("queue create q --stream orders"+west, exitOK)
+	owner.expect("stream create fixed --shards 1"+west, exitOK)
+	owner.expect("queue create f --stream fixed"+west, exitUsage, "runnel stream update 000000000000/eu-west-1/fixed")
+	owner.expect("queue list", exitOK, "no queues")
+	owner.expect("queue list"+west, exitOK, "q orders")
+	owner.putLines("000000000000/eu-west-1/orders", "tea\nmilk\n")
+
+	stranger := newAWSUser(t, n, "", "--for-account", "111111111111")
+	stranger.expect("queue list 000000000000/eu-west-1/orders", exitOK, "no queues")
+	for _, command := range []string{"describe ?", "receive ?", "ack ? handle", "update ? --max-receives 1", "delete ?", "work ? cat"} {
+		stranger.expect("queue "+strings.Replace(command, "?", arn, 1), exitFailed, "is not authorized")
+	}
+
+	reader := newAWSUser(t, n, `{"Effect":"Allow","Action":["kinesis:ReceiveQueueRecords","kinesis:CreateQueue"],"Resource":"*",
+		"Condition":{"StringEquals":{"aws:RequestedRegion":"eu-west-1"}}}`)
+	handle := reader.receiveHandle("q" + west)
+	for command, action := range map[string]string{
+		"create r --stream orders":       "GetRecords",
+		"receive q --dead-letters":       "ReceiveDeadLetterQueueRecords",
+		"ack q " + handle:                "AcknowledgeQueueRecords",
+		"ack q --dead-letters " + handle: "AcknowledgeDeadLetterQueueRecords",
+		"restore q " + handle:            "RestoreDeadLetterQueueRecords",
+		"work q false":                   "UpdateQueueRecordsVisibility",
+	} {
+		reader.expect("queue "+command+west, exitFailed, "kinesis:"+action)
+	}
+
+	// A stream that may receive must not be able to acknowledge.
+	c, err := client.New(n.addr, client.WithKey(reader.key.AccessKeyID, reader.key.SecretAccessKey, ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	consume, err := c.Queues().ConsumeQueue(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = consume.Send(&runnelv1.ConsumeQueueRequest{ // Recv returns the error
+		Start:      &runnelv1.ConsumeQueueRequest_Start{Queue: arn},
+		Settlement: &runnelv1.QueueSettlement{Action: runnelv1.QueueSettlement_ACTION_ACKNOWLEDGE, ReceiptHandles: []string{handle}},
+	})
+	if resp, err := consume.Recv(); resp.GetSettled().GetError().GetCode() != runnelv1.ErrorCode_ERROR_CODE_ACCESS_DENIED {
+		t.Errorf("got %v, %v", resp, err)
+	}
+}

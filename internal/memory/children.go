@@ -1,0 +1,23 @@
+package memory
+
+import "io/fs"
+
+// ForChildren returns how much of the container's memory a node leaves for its child processes.
+// It reports false if memory is not limited.
+func ForChildren(root fs.FS) (bytes int64, limited bool) {
+	limit := containerLimit(root)
+	return max(0, limit-Plenty/4*5), limit > 0
+}
+
+// ForFunctions lowers the memory of functions to their share of ForChildren, because the kernel may kill
+// the whole container when it runs out. A function of the default size can always run.
+func ForFunctions(root fs.FS, wanted int64, withQueries bool) int64 {
+	left, limited := ForChildren(root)
+	if !limited {
+		return wanted
+	}
+	if withQueries {
+		left /= 2
+	}
+	return min(wanted, max(left, 128<<20))
+}

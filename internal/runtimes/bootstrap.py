@@ -1,0 +1,153 @@
+"""Runs a Python handler against the Lambda Runtime API, with only the standard library."""
+
+from __future__ import annotations
+
+import decimal
+import importlib
+import json
+import logging
+import os
+import socket
+import sys
+import time
+import traceback
+from types import SimpleNamespace
+from typing import Any
+
+
+class RuntimeFault(Exception):
+    """An error that Lambda reports with a type of its own."""
+
+    def __init__(self, kind: str, message: str) -> None:
+        super().__init__(message)
+        self.kind = "Runtime." + kind
+
+
+class Client:
+    """Speaks just enough HTTP for the node. http.client is slower, and handlers often patch it."""
+
+    def __init__(self) -> None:
+        host, port = os.environ["AWS_LAMBDA_RUNTIME_API"].split(":")
+        self.socket = socket.socket()
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket.connect((host, int(port)))
+        self.reader = self.socket.makefile("rb")
+
+    def call(self, method: str, path: str, body: bytes = b"") -> tuple[dict[str, str], bytes]:
+        head = f"{method} /2018-06-01/runtime/{path} HTTP/1.1\r\nHost: runtime\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.socket.sendall(head.encode() + body)
+        if not self.reader.readline().startswith(b"HTTP/1.1 2"):
+            os._exit(1)
+        headers = {}
+        while line := self.reader.readline().strip():
+            name, _, value = line.decode(errors="replace").partition(": ")
+            headers[name] = value
+        return headers, self.reader.read(int(headers["Content-Length"]))
+
+
+class LambdaContext:
+    def __init__(self, headers: dict[str, str]) -> None:
+        self.aws_request_id = headers["Lambda-Runtime-Aws-Request-Id"]
+        self.invoked_function_arn = headers.get("Lambda-Runtime-Invoked-Function-Arn")
+        self.function_name = os.environ.get("AWS_LAMBDA_FUNCTION_NAME")
+        self.function_version = os.environ.get("AWS_LAMBDA_FUNCTION_VERSION")
+        self.memory_limit_in_mb = os.environ.get("AWS_LAMBDA_FUNCTION_MEMORY_SIZE")
+        self.log_group_name = os.environ.get("AWS_LAMBDA_LOG_GROUP_NAME")
+        self.log_stream_name = os.environ.get("AWS_LAMBDA_LOG_STREAM_NAME")
+        self.identity = SimpleNamespace(cognito_identity_id=None, cognito_identity_pool_id=None)
+        self.tenant_id = None
+        self.client_context = None
+        if text := headers.get("Lambda-Runtime-Client-Context"):
+            given = json.loads(text)
+            client = SimpleNamespace(**given["client"]) if given.get("client") else None
+            self.client_context = SimpleNamespace(custom=given.get("custom"), env=given.get("env"), client=client)
+        self._deadline_ms = int(headers["Lambda-Runtime-Deadline-Ms"])
+
+    def get_remaining_time_in_millis(self) -> int:
+        return max(0, self._deadline_ms - int(time.time() * 1000))
+
+    def log(self, message: object) -> None:
+        sys.stdout.write(str(message))
+
+
+class RequestFilter(logging.Filter):
+    """Adds aws_request_id, which handlers use in their own log formats."""
+
+    request_id = ""
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        record.aws_request_id = self.request_id
+        return True
+
+
+def load_handler(name: str) -> Any:
+    module_name, _, attribute = name.rpartition(".")
+    module_name = module_name.replace("/", ".").lstrip(".")
+    if not module_name:
+        raise RuntimeFault("MalformedHandlerName", f"Bad handler '{name}': expected FILE.FUNCTION")
+    try:
+        module = importlib.import_module(module_name)
+    except ImportError as error:
+        raise RuntimeFault("ImportModuleError", f"Unable to import module '{module_name}': {error}") from None
+    except SyntaxError as error:
+        raise RuntimeFault("UserCodeSyntaxError", f"Syntax error in module '{module_name}': {error}") from None
+    if not callable(getattr(module, attribute, None)):
+        raise RuntimeFault("HandlerNotFound", f"Handler '{attribute}' missing on module '{module_name}'")
+    return getattr(module, attribute)
+
+
+def encode_other(value: object) -> float:
+    if isinstance(value, decimal.Decimal):
+        return int(value) if value == value.to_integral_value() else float(value)
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+
+
+def invoke(handler: Any, headers: dict[str, str], body: bytes) -> bytes:
+    try:
+        event = json.loads(body)
+    except ValueError as error:
+        raise RuntimeFault("UnmarshalError", f"Unable to unmarshal input: {error}") from None
+    result = handler(event, LambdaContext(headers))
+    if isinstance(result, bytes):
+        return result
+    try:
+        return json.dumps(result, default=encode_other, ensure_ascii=False).encode(errors="backslashreplace")
+    except (TypeError, ValueError) as error:
+        raise RuntimeFault("MarshalError", f"Unable to marshal response: {error}") from None
+
+
+def report(error: Exception, request_id: str) -> bytes:
+    """Prints an error, and returns it in Lambda's format."""
+    kind = error.kind if isinstance(error, RuntimeFault) else type(error).__name__
+    frames = traceback.extract_tb(error.__traceback__)
+    stack = traceback.format_list([f for f in frames if f.filename != __file__ and "importlib" not in f.filename])
+    print(f"[ERROR] {kind}: {error}")
+    if stack:
+        print("Traceback (most recent call last):\n" + "".join(stack), end="")
+    fields = {"errorMessage": str(error), "errorType": kind, "requestId": request_id, "stackTrace": stack}
+    return json.dumps(fields).encode()
+
+
+def main() -> None:
+    client, current = Client(), RequestFilter()
+    output = logging.StreamHandler(sys.stdout)
+    output.addFilter(current)
+    logging.basicConfig(handlers=[output], format="[%(levelname)s] %(message)s")
+    sys.path.insert(0, os.environ["LAMBDA_TASK_ROOT"])
+    try:
+        handler = load_handler(os.environ["_HANDLER"])
+    except Exception as error:  # noqa: BLE001 - every error of the user's code is reported
+        client.call("POST", "init/error", report(error, ""))
+        sys.exit(1)
+    while True:
+        headers, body = client.call("GET", "invocation/next")
+        current.request_id = headers["Lambda-Runtime-Aws-Request-Id"]
+        try:
+            outcome, body = "response", invoke(handler, headers, body)
+        except Exception as error:  # noqa: BLE001
+            outcome, body = "error", report(error, current.request_id)
+        client.call("POST", f"invocation/{current.request_id}/{outcome}", body)
+
+
+if __name__ == "__main__":
+    main()

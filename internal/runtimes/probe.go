@@ -1,0 +1,60 @@
+package runtimes
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"time"
+)
+
+type language struct {
+	bootstrap Script
+	probeArgs []string // make the interpreter print an interpreter as JSON
+}
+
+type interpreter struct {
+	Program, Version string
+	Paths            []string
+}
+
+var pythonProgram = regexp.MustCompile(`^(python|pypy)[\d.]*t?$`)
+
+// nodeProbe repeats a match so that V8 compiles it, which fails where executable memory is forbidden.
+const nodeProbe = `for (let i = 0; i < 9; i++) /a+b/.test("aab" + i);
+JSON.stringify({program: process.execPath, version: process.versions.node})`
+
+func languageOf(program string) (language, bool) {
+	switch name := filepath.Base(program); {
+	case pythonProgram.MatchString(name):
+		return language{Script{"bootstrap.py", pythonBootstrap}, []string{"-I", "-c", `import json, sys
+print(json.dumps({"program": sys.executable, "version": sys.version.split()[0], "paths": sys.path + [sys.base_prefix + "/lib"]}))`}}, true
+	case name == "node" || name == "nodejs":
+		return language{Script{"bootstrap.cjs", nodeBootstrap}, []string{"-p", nodeProbe}}, true
+	}
+	return language{}, false
+}
+
+// probe asks an interpreter where it is installed. The program on PATH is often the shim of a version
+// manager, which works only with the node's environment and files. No uploaded code runs here.
+func (l language) probe(program string) (found interpreter, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, l.probeArgs...)
+	cmd.WaitDelay = 30 * time.Second
+	out, err := cmd.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && !exit.Exited() && ctx.Err() == nil {
+		return found, fmt.Errorf("%s crashes (%w), as Node.js does under systemd unless MemoryDenyWriteExecute=no", program, err)
+	} else if err != nil {
+		return found, fmt.Errorf("%s does not run: %w", program, err)
+	}
+	out = bytes.TrimSpace(out)
+	if json.Unmarshal(out[bytes.LastIndexByte(out, '\n')+1:], &found) != nil || !filepath.IsAbs(found.Program) {
+		return found, fmt.Errorf("%s did not report where it is installed", program)
+	}
+	return found, nil
+}

@@ -1,0 +1,53 @@
+package runtimes
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestFind(t *testing.T) {
+	home := t.TempDir()
+	bin := filepath.Join(home, "bin")
+	t.Setenv("PATH", bin)
+	if err := os.Mkdir(bin, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, script := range map[string]string{ // like the shims of a version manager
+		"python3":    `echo notice; echo '{"program": "/default/python3"}'`,
+		"python3.12": `echo '{"program": "/exact/python3"}'`,
+		"python3.13": "exit 127",
+		"ric":        "",
+	} {
+		if err := os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	table, err := Parse([]string{" ruby* = ric -v", "python3.9=python3 -m awslambdaric"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{
+		"python3.12": "/exact/python3 bootstrap.py", "python3.13": "/default/python3 bootstrap.py",
+		"python3.9": "/default/python3 -m awslambdaric ", "ruby3.4": bin + "/ric -v ", "provided.al2": " ",
+	} {
+		r, err := table.Find(name)
+		if got := strings.Join(r.Command, " ") + " " + r.Bootstrap.Name; got != want || err != nil || slices.Contains(r.Readable, home) {
+			t.Errorf("%s: %q reading %v, %v, want %q", name, got, r.Readable, err, want)
+		}
+	}
+	for name, want := range map[string]string{
+		"nodejs22.x": "not available", "ric": "not supported", "python3.1/../ric": "not supported", "": "not supported",
+	} {
+		if _, err := table.Find(name); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", name, err, want)
+		}
+	}
+	for _, mapping := range []string{"python3", "python3= ", "=python3", "[=python3"} {
+		if _, err := Parse([]string{mapping}); err == nil {
+			t.Errorf("%q was accepted", mapping)
+		}
+	}
+}

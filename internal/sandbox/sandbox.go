@@ -1,0 +1,87 @@
+// Package sandbox starts a child process with the restrictions that the operating system offers
+// without privileges. The child never outlives its parent.
+package sandbox
+
+import (
+	"os/exec"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// Policy says what a process may use. Only Linux enforces it.
+type Policy struct {
+	Execute   []string // programs, libraries and directories of them
+	Read      []string // files and directories; missing ones are skipped
+	Write     string   // a directory, or ""
+	DataBytes int64    // writable virtual memory
+	FileBytes int64    // the size of each written file
+
+	Env []string // the whole environment, on every system
+
+	// Application is for arbitrary programs. They may use IP sockets, list the directories that they can
+	// read, and run and link files in Write. They cannot leave their process group, signal or reconfigure
+	// other processes, or change the modes, owners and times of files.
+	Application bool
+	// DeniedPorts are TCP ports that an Application can neither connect to nor bind, at any address.
+	// See RestrictsPorts.
+	DeniedPorts []uint16
+}
+
+// GroupUsage is what a process and its descendants use.
+type GroupUsage struct {
+	MemoryBytes   int64 // resident or swapped, without mapped files
+	Threads       int
+	CPU           time.Duration
+	UnlinkedBytes int64 // open files that are in no directory
+}
+
+// Process is a started child. It is safe for concurrent use.
+type Process struct {
+	cmd     *exec.Cmd
+	release func()
+	wait    func() error // reaps the process once
+
+	mu      sync.Mutex // held while the process ID is in use, because reaping frees the ID
+	stopped bool
+	exit    error
+}
+
+// Start starts cmd with only the policy's environment, in a process group of its own. The caller must call Stop.
+func Start(cmd *exec.Cmd, policy Policy) (*Process, error) {
+	cmd.Env = append([]string{}, policy.Env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p := &Process{cmd: cmd, release: func() {}, wait: sync.OnceValue(cmd.Wait)}
+	if err := p.start(policy); err != nil {
+		_ = p.Stop()
+		return nil, err
+	}
+	return p, nil
+}
+
+// Stop kills the process group, waits for the process and returns how it ended. It may be called repeatedly.
+func (p *Process) Stop() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.stopped {
+		p.stopped = true
+		if p.cmd.Process != nil {
+			_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
+			_ = p.cmd.Process.Kill() // in case it has left the group
+			p.exit = p.wait()
+		}
+		p.release()
+	}
+	return p.exit
+}
+
+// LowerPriority makes all threads of the process yield CPU and disk to other processes.
+func (p *Process) LowerPriority() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.stopped {
+		// This fails if the priority is already lower.
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, 10)
+		lowerIOPriority(p.cmd.Process.Pid)
+	}
+}

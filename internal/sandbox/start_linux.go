@@ -1,0 +1,137 @@
+package sandbox
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
+)
+
+// start restricts one thread of this process and forks from it, so that the child inherits the
+// restrictions. The thread then ends: Landlock would let the child read its memory through /proc.
+func (p *Process) start(policy Policy) error {
+	var lifeline [2]int
+	if err := unix.Pipe2(lifeline[:], unix.O_CLOEXEC); err != nil {
+		return err
+	}
+	p.release = func() {
+		_, _ = unix.Close(lifeline[0]), unix.Close(lifeline[1])
+		p.reapOrphans()
+	}
+	rules := offlineRules()
+	if policy.Application {
+		rules = applicationRules(p.cmd.SysProcAttr, landlockVersion())
+	}
+	started := make(chan error)
+	go onDisposableThread(func() {
+		err := restrictThread(policy, rules)
+		if err == nil {
+			err = p.cmd.Start()
+		}
+		started <- err
+	})
+	if err := <-started; err != nil {
+		return err
+	}
+	pid := p.cmd.Process.Pid
+	// PR_SET_PDEATHSIG would fire when the thread ends. Instead, this process holds both ends of a pipe
+	// whose I/O signal is SIGKILL to the child's group. When this process dies, the kernel closes one end
+	// first, which raises the signal of the other.
+	for _, end := range lifeline {
+		for _, setting := range [][2]int{{unix.F_SETOWN, -pid}, {unix.F_SETSIG, int(unix.SIGKILL)}, {unix.F_SETFL, unix.O_ASYNC}} {
+			if _, err := unix.FcntlInt(uintptr(end), setting[0], setting[1]); err != nil {
+				return fmt.Errorf("tie the child's life to this process: %w", err)
+			}
+		}
+	}
+	// Best effort: /proc may be missing or read-only.
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("1000"), 0)
+	for resource, most := range resourceLimits(policy) {
+		var limit unix.Rlimit
+		if err := unix.Getrlimit(resource, &limit); err != nil {
+			return fmt.Errorf("read resource limit %d: %w", resource, err)
+		}
+		limit.Cur = min(limit.Cur, uint64(most))
+		limit.Max = limit.Cur
+		if err := unix.Prlimit(pid, resource, &limit, nil); err != nil {
+			return fmt.Errorf("set resource limit %d: %w", resource, err)
+		}
+	}
+	return nil
+}
+
+func resourceLimits(policy Policy) map[int]int64 {
+	limits := map[int]int64{unix.RLIMIT_CORE: 0, unix.RLIMIT_DATA: policy.DataBytes, unix.RLIMIT_FSIZE: policy.FileBytes}
+	if policy.Application {
+		limits[unix.RLIMIT_NOFILE] = 1024
+		// This limit counts all threads of the user, so it is only a backstop between two calls of Measure.
+		var load string
+		var running, threads int64
+		text, _ := os.ReadFile("/proc/loadavg")
+		if _, err := fmt.Sscanf(string(text), "%s %s %s %d/%d", &load, &load, &load, &running, &threads); err == nil {
+			limits[unix.RLIMIT_NPROC] = threads + 4096
+		}
+	}
+	return limits
+}
+
+// onDisposableThread runs f on a thread that ends with the calling goroutine and runs no other
+// goroutine until then. It avoids the main thread, which Go cannot end.
+func onDisposableThread(f func()) {
+	runtime.LockOSThread()
+	if unix.Gettid() != unix.Getpid() {
+		f()
+		return
+	}
+	defer runtime.UnlockOSThread()
+	moved := make(chan struct{})
+	go onDisposableThread(func() {
+		close(moved)
+		f()
+	})
+	<-moved
+}
+
+func restrictThread(policy Policy, rules []rule) error {
+	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+		return fmt.Errorf("set no_new_privs: %w", err)
+	}
+	if err := applyLandlock(policy); err != nil {
+		return fmt.Errorf("apply Landlock rules: %w", err)
+	}
+	dropCapabilities()
+	if err := restrictSystemCalls(rules); err != nil {
+		return fmt.Errorf("apply seccomp filter: %w", err)
+	}
+	return nil
+}
+
+// dropCapabilities matters if this process runs as root. The child keeps only the means to read
+// files of other owners. A service manager may forbid the calls, and then grants no capabilities.
+func dropCapabilities() {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData
+	if unix.Capget(&header, &sets[0]) == nil && sets[0].Permitted|sets[1].Permitted != 0 {
+		kept := sets[0].Effective & (1 << unix.CAP_DAC_OVERRIDE)
+		sets = [2]unix.CapUserData{{Effective: kept, Permitted: kept}}
+		_ = unix.Capset(&header, &sets[0])
+	}
+}
+
+// Usage returns the resident memory and the CPU time of the process, if they are known.
+func (p *Process) Usage() (residentBytes int64, cpu time.Duration, ok bool) {
+	proc, err := procfs.NewProc(p.cmd.Process.Pid)
+	if err != nil {
+		return 0, 0, false
+	}
+	stat, err := proc.Stat()
+	return int64(stat.ResidentMemory()), time.Duration(stat.CPUTime() * float64(time.Second)), err == nil
+}
+
+func lowerIOPriority(group int) {
+	const whoProcessGroup, lowestBestEffort = 2, 2<<13 | 7
+	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, whoProcessGroup, uintptr(group), lowestBestEffort)
+}

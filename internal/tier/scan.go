@@ -1,0 +1,73 @@
+package tier
+
+import (
+	"context"
+	"slices"
+
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Verify downloads an object and checks every byte of it.
+func Verify(ctx context.Context, store Source, ref Ref) error {
+	return Scan(ctx, store, ref, func(stream.ShardID, stream.Block, uint64) error { return nil })
+}
+
+// Check verifies only an object's index, with one small request. It shows that the object exists and
+// is the one that ref describes.
+func Check(ctx context.Context, store Source, ref Ref) error {
+	_, err := readIndex(ctx, store, ref)
+	return err
+}
+
+// Scan calls each for every block of an object, in the order of shards and positions. A block has been
+// verified, and is valid only during the call. Scan holds one chunk at a time and uses no cache.
+//
+// With a Writer's Add as each, Scan makes an exact copy.
+func Scan(ctx context.Context, store Source, ref Ref, each func(id stream.ShardID, b stream.Block, before uint64) error) error {
+	x, err := readIndex(ctx, store, ref)
+	if err != nil {
+		return err
+	}
+	d := download{store: store, name: ref.Name, end: ref.indexOffset()}
+	defer d.close()
+	var (
+		data   []byte
+		blocks []stream.Block
+	)
+	for _, c := range x.chunks {
+		data = slices.Grow(data[:0], int(c.bytes))[:c.bytes]
+		if err := d.read(ctx, data); err != nil {
+			return err
+		}
+		if blocks, err = c.parse(blocks[:0], data); err != nil {
+			return corrupt(ref.Name, err)
+		}
+		for _, b := range blocks {
+			if err := each(stream.ShardID{Stream: x.stream, Index: c.shard}, b, c.before); err != nil {
+				return err
+			}
+			c.before += uint64(b.Header().Count)
+		}
+	}
+	return nil
+}
+
+func readIndex(ctx context.Context, store Source, ref Ref) (*index, error) {
+	if store == nil {
+		return nil, errNoStore(ref.Name)
+	}
+	if err := ref.validate(); err != nil {
+		return nil, corrupt(ref.Name, err)
+	}
+	d := download{store: store, name: ref.Name, offset: ref.indexOffset(), end: ref.Bytes}
+	defer d.close()
+	b := make([]byte, ref.IndexBytes)
+	if err := d.read(ctx, b); err != nil {
+		return nil, err
+	}
+	x, err := parseIndex(b, ref)
+	if err != nil {
+		return nil, corrupt(ref.Name, err)
+	}
+	return x, nil
+}

@@ -1,0 +1,270 @@
+package classify
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/hive"
+)
+
+const (
+	delimiters  = "\x01\t|;," // the rarer in ordinary text, the earlier
+	maxPreamble = 10
+)
+
+// presence says whether the first row is a header.
+type presence int
+
+const (
+	absent   presence = iota
+	possible          // it has only text, but so have the other rows
+	repeated          // as possible, but all files begin with the same row
+	present
+)
+
+// dialect describes delimited text. The fields of its Schema are named by position, and their types come
+// from the rows after first.
+type dialect struct {
+	delimiter rune
+	quoted    bool
+	preamble  int // lines before the first row, such as a title
+	header    presence
+	first     []string // the first row as column names, unless the header is absent
+	words     []bool   // see wordColumns
+}
+
+var (
+	// A leading zero or plus sign marks a code or a phone number, which must stay as it is.
+	integerText = regexp.MustCompile(`^-?(0|[1-9]\d*)$`)
+	decimalText = regexp.MustCompile(`^-?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)?$`)
+	// figureText matches numbers, amounts, dates and times in most notations.
+	figureText = regexp.MustCompile(`^[-+($€£ ]*\d[-+\d.,:/%) TZ]*$`)
+)
+
+func cellType(cell string) *hive.Type {
+	if cell == "" || cell == `\N` {
+		return nil
+	}
+	switch cell = strings.Trim(cell, " "); {
+	case strings.EqualFold(cell, "true") || strings.EqualFold(cell, "false"):
+		return scalar(hive.Boolean)
+	case integerText.MatchString(cell):
+		if _, err := strconv.ParseInt(cell, 10, 64); err == nil {
+			return scalar(hive.BigInt)
+		}
+	case decimalText.MatchString(cell), cell == "NaN", cell == "Infinity", cell == "-Infinity":
+		return scalar(hive.Double)
+	}
+	return scalar(hive.String)
+}
+
+// isWord reports whether a cell could name a column.
+func isWord(cell string) bool {
+	t := cellType(cell)
+	return t != nil && t.Kind == hive.String && !figureText.MatchString(cell)
+}
+
+func readCSV(text []byte, truncated bool) (*Schema, error) {
+	if truncated {
+		text = text[:bytes.LastIndexByte(text, '\n')+1]
+	}
+	if bytes.IndexByte(text, 0) >= 0 || !utf8.Valid(text) {
+		return nil, errors.New("it is binary, or text in another encoding than UTF-8 or UTF-16")
+	}
+	var best grid
+	for _, delimiter := range delimiters {
+		if g := readGrid(text, delimiter, truncated); g.betterThan(best) {
+			best = g
+		}
+	}
+	if best.regular == 0 {
+		return nil, errors.New("it is not JSON, Parquet, or delimited text with two or more columns in its rows")
+	}
+	s := &Schema{Format: CSV, csv: best.dialect, fields: make([]hive.Field, best.width)}
+	rows := best.rows
+	if s.csv.header = best.findHeader(); s.csv.header != absent {
+		for _, cell := range rows[0] {
+			s.csv.first = append(s.csv.first, fmt.Sprintf("%.120s", strings.ToLower(strings.Join(strings.Fields(cell), " "))))
+		}
+		rows = rows[1:]
+	}
+	for i := range s.fields {
+		s.fields[i].Name = fmt.Sprint("col", i)
+	}
+	for _, row := range rows {
+		for i, cell := range row[:min(len(row), best.width)] {
+			if f := &s.fields[i]; f.Type == nil || f.Type.Kind != hive.String {
+				f.Type = widener{CSV}.widen(f.Type, cellType(cell))
+			}
+		}
+	}
+	if irregular := len(best.rows) - best.regular; irregular > 0 {
+		return s, fmt.Errorf("%d of its rows do not have %d fields", irregular, best.width)
+	}
+	return s, nil
+}
+
+// grid is text split by one delimiter.
+type grid struct {
+	dialect
+	rows           [][]string
+	width, regular int // the usual number of fields, and the rows that have it
+}
+
+// betterThan compares g with the grid of a rarer delimiter.
+func (g grid) betterThan(rarer grid) bool {
+	if g.regular != rarer.regular || g.regular == 0 {
+		return g.regular > rarer.regular
+	}
+	decimalCommas := !slices.ContainsFunc(rarer.rows[0], func(cell string) bool { return strings.ContainsRune(cell, g.delimiter) && isWord(cell) })
+	return g.width > rarer.width && strconv.IsPrint(rarer.delimiter) && !decimalCommas
+}
+
+// readGrid returns the zero grid unless most rows have the same number of fields, and at least two.
+func readGrid(text []byte, delimiter rune, truncated bool) grid {
+	const maxCells = 100_000
+	if !bytes.ContainsRune(text, delimiter) {
+		return grid{}
+	}
+	for line := range bytes.Lines(text) { // a field costs the reader far more memory than its one byte
+		if bytes.Count(line, []byte{byte(delimiter)}) > maxCells {
+			return grid{}
+		}
+	}
+	g := grid{dialect: dialect{delimiter: delimiter}}
+	g.quoted = text[0] == '"' || bytes.Contains(text, []byte("\n\"")) || bytes.Contains(text, []byte{byte(delimiter), '"'})
+	r := csv.NewReader(bytes.NewReader(text))
+	r.Comma, r.FieldsPerRecord, r.LazyQuotes = delimiter, -1, true
+	var lines []int
+	widths := map[int]int{}
+	for cells := 0; cells < maxCells; {
+		row, err := r.Read()
+		if err == io.EOF || truncated && r.InputOffset() == int64(len(text)) { // the last row may be incomplete
+			break
+		} else if err != nil {
+			return grid{}
+		}
+		line, _ := r.FieldPos(0)
+		g.rows, lines, cells = append(g.rows, row), append(lines, line), cells+len(row)
+		if widths[len(row)]++; widths[len(row)] > g.regular {
+			g.width, g.regular = len(row), widths[len(row)]
+		}
+	}
+	if g.width < 2 || g.regular*2 <= len(g.rows) {
+		return grid{}
+	}
+	start := g.findStart()
+	for _, row := range g.rows[:start] {
+		if len(row) == g.width {
+			g.regular--
+		}
+	}
+	g.rows, g.preamble = g.rows[start:], lines[start]-1
+	g.width = max(g.width, len(g.rows[0]))
+	return g
+}
+
+// findStart returns the number of rows, such as titles, that have at most one value and precede a header.
+func (g grid) findStart() int {
+	start := slices.IndexFunc(g.rows, func(row []string) bool { return len(row) > 1 && strings.TrimSpace(strings.Join(row[1:], "")) != "" })
+	if start > 0 && start <= maxPreamble {
+		if g.rows = g.rows[start:]; g.findHeader() == present {
+			return start
+		}
+	}
+	return 0
+}
+
+// findHeader takes the first row for a header if it has no figure, and some column has mostly figures below.
+func (g grid) findHeader() presence {
+	found := absent
+	for i, cell := range g.rows[0] {
+		if strings.TrimSpace(cell) == "" {
+			continue
+		}
+		if !isWord(cell) {
+			return absent
+		}
+		figures := 0 // less the words
+		for _, row := range g.rows[1:min(len(g.rows), 100)] {
+			switch {
+			case i >= len(row) || cellType(row[i]) == nil:
+			case isWord(row[i]):
+				figures--
+			default:
+				figures++
+			}
+		}
+		if found = max(found, possible); figures > 0 {
+			found = present
+		}
+	}
+	return found
+}
+
+// merge combines the dialects of two files. Fields are read by position, so a header may only grow at its end.
+func (d dialect) merge(other dialect) (dialect, error) {
+	n := min(len(d.first), len(other.first))
+	switch d.quoted = d.quoted || other.quoted; {
+	case d.delimiter != other.delimiter:
+		return d, fmt.Errorf("the delimiter is %q, but that of the other files is %q", other.delimiter, d.delimiter)
+	case d.preamble == other.preamble && n > 0 && slices.Equal(d.first[:n], other.first[:n]):
+		d.header, d.first = max(repeated, d.header, other.header), slices.Concat(d.first, other.first[n:])
+	case d.header == present || other.header == present:
+		return d, errors.New("the header differs from that of the other files")
+	default:
+		d.words, d.header, d.first, d.preamble = d.wordColumns(other), absent, nil, 0
+	}
+	return d, nil
+}
+
+// wordColumns returns for each position whether a first row that has turned out to be data has text there.
+func (d dialect) wordColumns(other dialect) []bool {
+	words := make([]bool, max(len(d.first), len(d.words), len(other.first), len(other.words)))
+	for i := range words {
+		words[i] = d.hasWord(i) || other.hasWord(i)
+	}
+	return words
+}
+
+func (d dialect) hasWord(i int) bool {
+	return i < len(d.first) && d.first[i] != "" || i < len(d.words) && d.words[i]
+}
+
+// column completes the field at a position with what the first row says.
+func (d dialect) column(i int, f hive.Field) hive.Field {
+	if d.header >= repeated && i < len(d.first) {
+		f.Name = cmp.Or(strings.Map(printable, d.first[i]), f.Name)
+	} else if d.hasWord(i) {
+		f.Type = scalar(hive.String)
+	}
+	return f
+}
+
+func printable(r rune) rune {
+	if !strconv.IsPrint(r) {
+		return -1
+	}
+	return r
+}
+
+func (d dialect) serde() *catalog.SerDeInfo {
+	if d.quoted {
+		return &catalog.SerDeInfo{
+			SerializationLibrary: "org.apache.hadoop.hive.serde2.OpenCSVSerde", Parameters: map[string]string{"separatorChar": string(d.delimiter), "quoteChar": `"`},
+		}
+	}
+	return &catalog.SerDeInfo{
+		SerializationLibrary: "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe", Parameters: map[string]string{"field.delim": string(d.delimiter)},
+	}
+}

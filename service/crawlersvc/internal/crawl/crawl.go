@@ -1,0 +1,137 @@
+// Package crawl does one crawl: it samples the files below each target, groups the folders into tables and
+// partitions, and brings the catalog in line with them.
+//
+// The catalog changes only after all targets have been read, so a failed listing never looks like deleted
+// data. Each change is derived from the catalog's current state, so repeating a crawl is harmless.
+package crawl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	maxTables    = 1000
+	keptWarnings = 5
+)
+
+// Config is what a crawl needs. Buckets and Authorize apply the rights of the crawler's owner.
+type Config struct {
+	Crawler   *crawler.Crawler
+	Catalog   *catalog.Catalog
+	Buckets   *lake.View
+	Authorize func(action, resource string) error
+	Now       time.Time
+}
+
+type crawl struct {
+	Config
+	realm    stream.Realm
+	database string
+	options  crawler.Options
+
+	known   map[lake.Location]bool // partitions that an incremental crawl need not read again
+	roots   []*folder
+	schemas map[string]*classify.Schema // so that folders share equal schemas
+	memory  int                         // bytes held by the folders and schemas, roughly
+
+	result   crawler.Result
+	warnings []string
+	unlisted int // further warnings
+}
+
+// Run crawls. The result is valid also with an error, and its Message holds the warnings.
+func Run(ctx context.Context, cfg Config) (crawler.Result, error) {
+	c := &crawl{
+		Config: cfg, realm: cfg.Crawler.ID().Realm, database: cfg.Crawler.DatabaseName,
+		known: map[lake.Location]bool{}, schemas: map[string]*classify.Schema{},
+	}
+	err := c.run(ctx)
+	if c.unlisted > 0 {
+		c.warnings = append(c.warnings, fmt.Sprintf("%d more warnings.", c.unlisted))
+	}
+	c.result.Message = strings.Join(c.warnings, "\n")
+	return c.result, err
+}
+
+func (c *crawl) run(ctx context.Context) (err error) {
+	if c.options, err = c.Crawler.Options(); err != nil {
+		return err
+	}
+	targets, err := parseTargets(&c.Crawler.Definition)
+	if err != nil {
+		return err
+	}
+	if c.Crawler.RecrawlPolicy.RecrawlBehavior == crawler.NewFoldersOnly {
+		if err := Retry(ctx, func() error { return c.loadKnown(ctx) }); err != nil {
+			return err
+		}
+	}
+	var tables []*table
+	for _, t := range targets {
+		root, err := c.survey(ctx, t)
+		if err != nil {
+			return err
+		}
+		c.roots, tables = append(c.roots, root), append(tables, c.group(root)...)
+	}
+	if limit := min(cmp.Or(c.options.CrawlerOutput.Tables.TableThreshold, maxTables), maxTables); len(tables) > limit {
+		return fmt.Errorf("the folders hold %d tables, and the limit is %d; set TableLevelConfiguration or Exclusions", len(tables), limit)
+	}
+	unreadable := len(tables) == 0 && len(c.warnings) > 0
+	if err := Retry(ctx, func() error { return c.publish(ctx, tables) }); err != nil {
+		return err
+	}
+	if unreadable {
+		return errors.New("no table was found")
+	}
+	for _, root := range c.roots {
+		if !root.occupied {
+			c.warn("%s has no files; a target must be a folder", root.at)
+		}
+	}
+	return nil
+}
+
+func (c *crawl) warn(format string, args ...any) {
+	switch text := fmt.Sprintf("Warning: %.500s.", fmt.Sprintf(format, args...)); {
+	case slices.Contains(c.warnings, text):
+	case len(c.warnings) < keptWarnings:
+		c.warnings = append(c.warnings, text)
+	default:
+		c.unlisted++
+	}
+}
+
+// Transient reports whether err may pass by itself, as after a change of leader or a concurrent update.
+func Transient(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || slices.Contains([]stream.Code{
+		stream.CodeUnavailable, stream.CodeUnknownOutcome, stream.CodeOverloaded, stream.CodeFenced, stream.CodeInUse,
+	}, stream.CodeOf(err))
+}
+
+// Retry repeats an idempotent step while its error is transient, with pauses of 25 seconds in all.
+func Retry(ctx context.Context, step func() error) error {
+	for pause := 100 * time.Millisecond; ; pause *= 2 {
+		err := step()
+		if !Transient(err) || pause > 20*time.Second {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}

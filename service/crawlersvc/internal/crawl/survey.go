@@ -1,0 +1,216 @@
+package crawl
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	parallelReads = 8
+	blockBytes    = 256 << 10
+	maxBlocks     = 128 // read from one file
+	maxMemory     = 64 << 20
+	folderBytes   = 400 // of memory, without the key
+	schemaFactor  = 12  // bytes of memory for each byte of a schema's text
+)
+
+// folder is a folder with what its files have shown.
+type folder struct {
+	at       lake.Location
+	children map[string]*folder
+	occupied bool             // it has files at some depth, even if none could be read
+	schema   *classify.Schema // of the files directly in it
+	sampled  int
+
+	// series is shared by folders whose paths differ only in the values of their last partition keys. They
+	// end up in one table, so each starts from the schema of the one before. With optional fields, every
+	// folder would otherwise hold a schema of its own.
+	series *series
+}
+
+type series struct {
+	latest *classify.Schema
+	below  map[string]*series // by partition key
+}
+
+func newSeries() *series { return &series{below: map[string]*series{}} }
+
+func (c *crawl) seriesOf(parent *folder, name string) *series {
+	if !namesPartition(parent.at.Join(name)) || level(parent.at) < c.options.Grouping.TableLevelConfiguration {
+		return newSeries()
+	}
+	key, _ := splitName(name)
+	if parent.series.below[key] == nil {
+		parent.series.below[key] = newSeries()
+	}
+	return parent.series.below[key]
+}
+
+// survey lists a target and reads samples of its files.
+func (c *crawl) survey(ctx context.Context, t target) (*folder, error) {
+	if err := Retry(ctx, func() error { return c.Buckets.Check(ctx, lake.ActionList, t.at) }); err != nil {
+		return nil, err
+	}
+	root := &folder{at: t.at, series: newSeries()}
+	var batch []*sample
+	for o, err := range c.Buckets.List(ctx, t.at) {
+		if err != nil {
+			return nil, err
+		}
+		relative := strings.TrimPrefix(o.Key, t.at.Key)
+		if o.Size == 0 || lake.Hidden(relative) || t.excludes(relative) {
+			continue
+		}
+		f := c.folderOf(root, relative)
+		if c.memory > maxMemory {
+			return nil, errors.New("the targets have too many folders or different schemas; split the crawler, or use partition projection")
+		}
+		if f.sampled > 0 && (f.sampled == t.sampleSize || c.known[f.at]) {
+			continue
+		}
+		f.sampled++
+		if batch = append(batch, &sample{ctx: ctx, view: c.Buckets, object: o, in: f}); len(batch) == parallelReads {
+			if err := c.read(batch); err != nil {
+				return nil, err
+			}
+			batch = nil
+		}
+	}
+	return root, c.read(batch)
+}
+
+// folderOf returns the folder of a key that is relative to f, and adds the folders that lead to it.
+func (c *crawl) folderOf(f *folder, relative string) *folder {
+	f.occupied = true
+	name, rest, nested := strings.Cut(relative, "/")
+	if !nested {
+		return f
+	}
+	if f.children == nil {
+		f.children = map[string]*folder{}
+	}
+	if f.children[name] == nil {
+		f.children[strings.Clone(name)] = &folder{at: f.at.Join(name + "/"), series: c.seriesOf(f, name)}
+		c.memory += folderBytes + len(f.at.Key) + 2*len(name)
+	}
+	return c.folderOf(f.children[name], rest)
+}
+
+// gone reports whether a location is below a target and has no files.
+func (c *crawl) gone(at lake.Location) (gone bool) {
+	for _, f := range c.roots {
+		relative, below := strings.CutPrefix(at.Key, f.at.Key)
+		if !below || at.Bucket != f.at.Bucket || lake.Hidden(relative) {
+			continue
+		}
+		for name := range strings.SplitSeq(relative, "/") {
+			if f != nil && name != "" {
+				f = f.children[name]
+			}
+		}
+		if f != nil && f.occupied {
+			return false
+		}
+		gone = true
+	}
+	return gone
+}
+
+// read fetches the beginnings of files in parallel, to hide an object store's latency, but parses them in
+// order, so that a crawl uses one core and always finds the same order of columns.
+func (c *crawl) read(batch []*sample) error {
+	var fetches sync.WaitGroup
+	for _, s := range batch {
+		fetches.Go(func() { s.load(0) })
+	}
+	fetches.Wait()
+	for _, s := range batch {
+		schema, problem := classify.File(io.NewSectionReader(s, 0, s.object.Size), s.object.Key)
+		switch code := stream.CodeOf(s.err); {
+		case code == stream.CodeNotFound: // deleted since the listing
+		case s.err != nil && code != stream.CodeInvalidArgument:
+			return s.err
+		case schema != nil:
+			c.add(s, schema, problem)
+		case problem != nil:
+			c.warn("%q was skipped: %v", s.object.Location, problem)
+		}
+	}
+	return nil
+}
+
+func (c *crawl) add(s *sample, schema *classify.Schema, problem error) {
+	if problem != nil {
+		c.warn("%q: %v", s.object.Location, problem)
+	}
+	if s.in.schema == nil && schema.Format != classify.CSV {
+		if continued, err := s.in.series.latest.Merge(schema); err == nil {
+			schema = continued
+		}
+	}
+	merged, err := s.in.schema.Merge(schema)
+	if err != nil {
+		c.warn("%q does not fit its table, and must be moved out of the folder: %v", s.object.Location, err)
+		return
+	}
+	text := merged.String()
+	if c.schemas[text] == nil {
+		c.schemas[text], c.memory = merged, c.memory+schemaFactor*len(text)
+	}
+	s.in.schema, s.in.series.latest = c.schemas[text], c.schemas[text]
+}
+
+// sample reads an object in blocks. It keeps the storage's error apart from those of the file's content.
+type sample struct {
+	ctx    context.Context
+	view   *lake.View
+	object lake.Object
+	in     *folder
+
+	block  []byte
+	offset int64 // of block
+	loads  int
+	err    error
+}
+
+func (s *sample) load(offset int64) {
+	if s.loads++; s.loads > maxBlocks {
+		s.err = stream.Errorf(stream.CodeInvalidArgument, "its first %d MiB hold too little data", maxBlocks*blockBytes>>20)
+		return
+	}
+	s.offset = max(0, min(offset, s.object.Size-blockBytes)) // the last block then has the whole footer
+	s.err = Retry(s.ctx, func() error {
+		r, err := s.view.OpenRange(s.ctx, s.object.Location, s.offset, blockBytes)
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+		s.block, err = io.ReadAll(io.LimitReader(r, blockBytes))
+		return err
+	})
+	if s.err == nil && !s.holds(offset) {
+		s.err = stream.Errorf(stream.CodeInvalidArgument, "it changed during the crawl")
+	}
+}
+
+func (s *sample) holds(offset int64) bool {
+	return offset >= s.offset && offset < s.offset+int64(len(s.block))
+}
+
+func (s *sample) ReadAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) && s.err == nil {
+		if at := offset + int64(n); s.holds(at) {
+			n += copy(p[n:], s.block[at-s.offset:])
+		} else {
+			s.load(at)
+		}
+	}
+	return n, s.err
+}

@@ -1,0 +1,76 @@
+// Package crawlersvc runs Glue crawlers, which find the tables and partitions in folders of buckets.
+//
+// The catalog service stores crawlers and serves their API. This package schedules and supervises crawls,
+// internal/crawl does one crawl, and internal/classify finds the schema of one file.
+package crawlersvc
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc"
+	"github.com/runnel-io/runnel/service/catalogsvc"
+	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Service implements service.Service.
+type Service struct{ runner *runner }
+
+// New returns the service, and makes it the runner of the catalog's crawlers.
+func New(env *service.Env, catalog *catalogsvc.Service, buckets *bucketsvc.Service, guard *auth.Guard) *Service {
+	return &Service{newRunner(catalog.Crawlers, env.Logger, func(ctx context.Context, c *crawler.Crawler) (crawler.Result, error) {
+		o := c.Owner
+		caller := (&auth.Caller{Realm: c.ID().Realm, AccessKeyID: o.AccessKeyID, User: o.User, Source: o.Source, Secure: o.Secure}).AsOwner()
+		authorize := func(action, resource string) error {
+			err := guard.Authorize(&caller, action, resource)
+			if err != nil && stream.CodeOf(err) == stream.CodeInternal { // the key was rejected, not the action
+				return stream.Errorf(stream.CodeAccessDenied, "The crawler has no valid access key. Call UpdateCrawler to run it with yours.")
+			}
+			return err
+		}
+		view := buckets.Lake().For(c.Account, authorize)
+		defer view.Close()
+		return crawl.Run(ctx, crawl.Config{Crawler: c, Catalog: catalog.Catalog, Buckets: view, Authorize: authorize, Now: env.Now()})
+	})}
+}
+
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) error {
+	r.Metrics().MustRegister(s.runner.ended, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "runnel_crawls_active", Help: "Crawls that are running or waiting on this node.",
+	}, func() float64 { return float64(len(s.runner.admitted)) }))
+	return nil
+}
+
+// Run implements service.Service. It starts the crawlers that are due at the beginning of each minute.
+func (s *Service) Run(ctx context.Context) error {
+	r := s.runner
+	var crawls sync.WaitGroup
+	crawls.Go(func() { r.serve(ctx) })
+	defer crawls.Wait()
+	for {
+		if now := r.store.Now(); !sleep(ctx, now.Truncate(time.Minute).Add(time.Minute+100*time.Millisecond).Sub(now)) {
+			return nil
+		}
+		if err := r.store.StartDue(ctx); err != nil && ctx.Err() == nil && !crawl.Transient(err) {
+			r.log.Warn("cannot start a scheduled crawl; trying again in a minute", "error", err)
+		}
+	}
+}
+
+// sleep reports whether d has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,211 @@
+// Package control creates, updates and deletes functions, for the Lambda API and for gRPC.
+package control
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// UploadAction is the right to choose what a function executes. It is not a lambda: action, so that
+	// a policy copied from AWS does not grant running code on the nodes.
+	UploadAction = "runnel:UploadFunctionCode"
+	// maxUploads limits the zip files that a node holds in memory.
+	maxUploads = 2
+)
+
+// Authorize returns an error unless the caller may apply an action to a resource.
+type Authorize = func(action, resource string) error
+
+// Manager validates and applies changes. It checks UploadAction; its callers check the action of
+// their own operation. It is safe for concurrent use.
+type Manager struct {
+	// Accounts, unless nil, lists the accounts that may upload. A function runs on a node's machine,
+	// so a policy that allows everything within a guest account is not enough.
+	Accounts []string
+
+	store   *store.Store
+	invoker *invoker.Invoker
+	now     func() time.Time
+	uploads chan struct{}
+}
+
+// New returns a Manager.
+func New(s *store.Store, v *invoker.Invoker, now func() time.Time) *Manager {
+	return &Manager{store: s, invoker: v, now: now, uploads: make(chan struct{}, maxUploads)}
+}
+
+// Enabled returns an error that names the flag unless this node accepts uploads.
+func (m *Manager) Enabled() error { return m.invoker.Enabled() }
+
+// MayUpload returns an error unless the caller may choose what a function executes.
+func (m *Manager) MayUpload(may Authorize, ref store.Ref) error {
+	if err := m.Enabled(); err != nil {
+		return err
+	}
+	if m.Accounts != nil && !slices.Contains(m.Accounts, ref.Account) {
+		return stream.Errorf(stream.CodeAccessDenied, "Account %s may not upload functions. An operator can allow it with --function-accounts.", ref.Account)
+	}
+	return may(UploadAction, ref.ARN())
+}
+
+// Create creates a function. If it exists, the error has stream.CodeInUse.
+func (m *Manager) Create(ctx context.Context, may Authorize, ref store.Ref, c Change) (*store.Function, error) {
+	if err := m.MayUpload(may, ref); err != nil {
+		return nil, err
+	}
+	switch {
+	case c.Zip == nil || c.Runtime == nil:
+		return nil, invalid("A new function needs code and a Runtime.")
+	case m.invoker.Installed(ref):
+		return nil, stream.Errorf(stream.CodeInUse, "The operator has installed a function named %s with --functions. Choose another name.", ref.Name)
+	}
+	return m.save(ctx, may, ref, c, func(old *store.Function) (*store.Function, error) {
+		if old != nil {
+			return nil, stream.Errorf(stream.CodeInUse, "Function already exist: %s", ref.Name) // tools match AWS's wording
+		}
+		return &store.Function{Ref: ref, ID: rand.Text(), Architecture: "x86_64", TimeoutSeconds: 3, MemoryMiB: 128, ScratchMiB: 512}, nil
+	})
+}
+
+// Update changes the code or the configuration of a function. If c.IfRevision does not match, the
+// error has stream.CodeFenced.
+func (m *Manager) Update(ctx context.Context, may Authorize, ref store.Ref, c Change) (*store.Function, error) {
+	return m.save(ctx, may, ref, c, func(old *store.Function) (*store.Function, error) {
+		switch {
+		case old == nil:
+			return nil, ref.NotFound()
+		case c.IfRevision != "" && c.IfRevision != old.RevisionID:
+			return nil, stream.Errorf(stream.CodeFenced, "The RevisionId does not match the function's. Call GetFunction for the current one.")
+		}
+		return old, nil
+	})
+}
+
+// save applies c to the function that base derives from the stored one.
+func (m *Manager) save(ctx context.Context, may Authorize, ref store.Ref, c Change, base func(*store.Function) (*store.Function, error)) (*store.Function, error) {
+	next := func(old *store.Function) (*store.Function, error) {
+		f, err := base(old)
+		if err != nil {
+			return nil, err
+		}
+		if c.altersExecution(f) {
+			if err := m.MayUpload(may, ref); err != nil {
+				return nil, err
+			}
+		}
+		c.apply(f)
+		f.RevisionID, f.ModifiedMs = uuid.NewString(), m.now().UnixMilli()
+		if err := validate(f); err != nil || m.Enabled() != nil {
+			return f, err
+		}
+		return f, m.invoker.Validate(f)
+	}
+	defer m.invoker.Refresh(ctx, ref)
+	if c.Zip == nil {
+		return m.store.Update(ctx, ref, next)
+	}
+	return m.saveWithCode(ctx, ref, c, next)
+}
+
+func (m *Manager) saveWithCode(ctx context.Context, ref store.Ref, c Change, next func(*store.Function) (*store.Function, error)) (*store.Function, error) {
+	// A trial run rejects a bad request before its code is read.
+	f, err := m.store.Get(ctx, ref)
+	if err == nil || stream.CodeOf(err) == stream.CodeNotFound {
+		f, err = next(f)
+	}
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case m.uploads <- struct{}{}:
+		defer func() { <-m.uploads }()
+	case <-ctx.Done():
+		return nil, stream.Errorf(stream.CodeOverloaded, "This node is busy with other uploads. Try again.")
+	}
+	zip, err := readZip(c.Zip)
+	if err != nil {
+		return nil, err
+	}
+	code := store.NewCode(zip)
+	if c.DryRun {
+		f.Code = code
+		return f, nil
+	}
+	if err = m.store.Upload(ctx, code, zip); err == nil {
+		f, err = m.store.Update(ctx, ref, func(old *store.Function) (*store.Function, error) {
+			f, err := next(old)
+			if err == nil {
+				f.Code = code
+			}
+			return f, err
+		})
+	}
+	if err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		_ = m.store.Discard(ctx, code) // if this fails too, a later upload deletes the code
+		return nil, err
+	}
+	return f, nil
+}
+
+func readZip(r io.Reader) ([]byte, error) {
+	zip, err := io.ReadAll(io.LimitReader(r, archive.MaxZipBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(zip) > archive.MaxZipBytes {
+		return nil, invalid("The zip file is larger than %d MiB.", archive.MaxZipBytes>>20)
+	}
+	if err := archive.Check(zip); err != nil {
+		return nil, invalid("Could not unzip the uploaded file: %v", err)
+	}
+	return zip, nil
+}
+
+// Delete deletes a function and its code. Running invocations finish, and event source mappings remain.
+func (m *Manager) Delete(ctx context.Context, ref store.Ref) error {
+	return m.modify(ctx, ref, func(*store.Function) (*store.Function, error) { return nil, nil })
+}
+
+// SetConcurrency limits a function's concurrent invocations on each node. nil removes the limit.
+func (m *Manager) SetConcurrency(ctx context.Context, ref store.Ref, limit *int) error {
+	return m.modify(ctx, ref, func(f *store.Function) (*store.Function, error) {
+		f.Concurrency, f.RevisionID = limit, uuid.NewString()
+		return f, nil
+	})
+}
+
+// UpdateTags lets edit, which may be called more than once, change a function's tags.
+func (m *Manager) UpdateTags(ctx context.Context, ref store.Ref, edit func(map[string]string) error) error {
+	return m.modify(ctx, ref, func(f *store.Function) (*store.Function, error) {
+		if f.Tags == nil {
+			f.Tags = map[string]string{}
+		}
+		return f, cmp.Or(edit(f.Tags), validate(f))
+	})
+}
+
+// modify is store.Store.Update for a function that must exist.
+func (m *Manager) modify(ctx context.Context, ref store.Ref, change func(*store.Function) (*store.Function, error)) error {
+	defer m.invoker.Refresh(ctx, ref)
+	_, err := m.store.Update(ctx, ref, func(f *store.Function) (*store.Function, error) {
+		if f == nil {
+			return nil, ref.NotFound()
+		}
+		return change(f)
+	})
+	return err
+}

@@ -1,0 +1,233 @@
+// Package invoker calls functions by name, for the Lambda API, event source mappings, delivery
+// streams and SQL applications. A function runs on the node that invokes it.
+package invoker
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// Action is the right to invoke a function. The callers of an Invoker check it.
+	Action = "lambda:InvokeFunction"
+	// MaxPayloadBytes limits an event and a response.
+	MaxPayloadBytes = runner.MaxPayloadBytes
+	// capacityWait is how long a client's invocation waits for a process before it is throttled.
+	capacityWait = 10 * time.Second
+)
+
+var errStopping error = stream.Errorf(stream.CodeUnavailable, "The node is shutting down. Try again.")
+
+// Config configures an Invoker.
+type Config struct {
+	Store   *store.Store
+	Runner  *runner.Runner
+	Logs    *logs.Store
+	Home    stream.Realm
+	Uploads bool // uploaded functions may run on this node
+	// Installed has the functions of --functions, and Remote those of --lambda-endpoint. Either may be
+	// nil. Remote signs with the node's credentials, so only delivery and SQL reach it.
+	Installed, Remote processing.Functions
+}
+
+// Request is one invocation.
+type Request struct {
+	ID            string // generated if empty
+	Payload       []byte
+	ClientContext string // JSON, or empty
+	Tail          bool   // return the end of the function's output
+	// Background is for callers that invoke continuously and bound their own memory. The invocation
+	// may use a definition that is one second old, and waits for a process until the context ends.
+	Background bool
+}
+
+// Result is the outcome of an invocation that reached the function.
+type Result struct {
+	RequestID string
+	Payload   []byte // the response or, if Failed, an object with errorType and errorMessage
+	Failed    bool   // the function returned an error, crashed or exceeded a limit
+	Tail      []byte
+	Duration  time.Duration
+
+	failure runner.Failure
+}
+
+// Invoker is safe for concurrent use. It authorizes nothing.
+type Invoker struct {
+	cfg           Config
+	metrics       metrics
+	calls, events budget
+
+	life    context.Context // of asynchronous invocations; cancelled under mu
+	stop    context.CancelFunc
+	pending sync.WaitGroup
+
+	mu    sync.Mutex
+	known map[store.Ref]definition
+}
+
+// New returns an Invoker. It starts nothing.
+func New(cfg Config) *Invoker {
+	v := &Invoker{cfg: cfg, metrics: newMetrics(), known: map[store.Ref]definition{}}
+	v.life, v.stop = context.WithCancel(context.Background())
+	return v
+}
+
+// Run releases what deleted functions hold on this node. When ctx ends, it cancels the asynchronous
+// invocations.
+func (v *Invoker) Run(ctx context.Context) {
+	for sleep(ctx, time.Minute) {
+		v.refreshAll(ctx)
+	}
+	v.mu.Lock()
+	v.stop()
+	v.mu.Unlock()
+	v.pending.Wait()
+}
+
+// sleep reports whether d passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Enabled returns an error unless this node accepts and runs uploaded code.
+func (v *Invoker) Enabled() error {
+	if !v.cfg.Uploads {
+		return stream.Errorf(stream.CodeInvalidArgument, "This node does not accept or run uploaded functions. Start every node with --function-uploads to allow them.")
+	}
+	return nil
+}
+
+// Validate returns an error unless this node supports the runtime, handler, environment and memory size of f.
+func (v *Invoker) Validate(f *store.Function) error {
+	if err := v.cfg.Runner.Check(v.revision(f)); err != nil {
+		return stream.Errorf(stream.CodeInvalidArgument, "%v", err)
+	}
+	return nil
+}
+
+// Check returns an error with stream.CodeNotFound unless the function exists.
+func (v *Invoker) Check(ctx context.Context, ref store.Ref) error {
+	if v.invokesInstalled(ref) {
+		return nil
+	}
+	_, err := v.cfg.Store.Get(ctx, ref)
+	return err
+}
+
+// Runnable returns an error unless the function exists and this node may run it.
+func (v *Invoker) Runnable(ctx context.Context, ref store.Ref) error {
+	if v.invokesInstalled(ref) {
+		return nil
+	}
+	f, err := v.lookup(ctx, ref, false)
+	if err != nil {
+		return err
+	}
+	return v.checkState(f)
+}
+
+func (v *Invoker) checkState(f *store.Function) error {
+	if f.EnvironmentLost() {
+		return stream.Errorf(stream.CodeInUse, "%s", f.LostReason())
+	}
+	return v.Enabled()
+}
+
+// Invoke calls a function and waits for its result. An error is never the function's fault: it did
+// not run, or was interrupted. A throttled invocation has stream.CodeOverloaded.
+func (v *Invoker) Invoke(ctx context.Context, ref store.Ref, req Request) (Result, error) {
+	if len(req.Payload) > MaxPayloadBytes {
+		return Result{}, stream.Errorf(stream.CodeValidation, "The payload has %d bytes; the limit is %d.", len(req.Payload), MaxPayloadBytes)
+	}
+	if req.ID == "" {
+		req.ID = uuid.NewString()
+	}
+	if !req.Background {
+		release, err := v.calls.reserve(ref, len(req.Payload))
+		if err != nil {
+			return Result{}, err
+		}
+		defer release()
+	}
+	if v.invokesInstalled(ref) {
+		result, err := v.runInstalled(ctx, ref, req)
+		v.record(ctx, ref, req.ID, result, err)
+		return result, err
+	}
+	const maxReloads = 3
+	for reloads := 0; ; reloads++ {
+		f, err := v.lookup(ctx, ref, req.Background && reloads == 0)
+		if err != nil {
+			return Result{}, err
+		}
+		result, err := v.run(ctx, f, req)
+		if !errors.Is(err, store.ErrCodeReplaced) || reloads == maxReloads {
+			v.record(ctx, ref, req.ID, result, err)
+			return result, err
+		}
+	}
+}
+
+func (v *Invoker) run(ctx context.Context, f *store.Function, req Request) (Result, error) {
+	if err := v.checkState(f); err != nil {
+		return Result{}, err
+	}
+	if f.Concurrency != nil && *f.Concurrency == 0 {
+		return Result{}, throttled("the reserved concurrency of function %s is 0", f.Name)
+	}
+	call := runner.Request{ID: req.ID, Payload: req.Payload, ClientContext: req.ClientContext}
+	if !req.Background {
+		call.MaxWait = capacityWait
+	}
+	r, err := v.cfg.Runner.Invoke(ctx, v.revision(f), call)
+	switch {
+	case errors.Is(err, runner.ErrThrottled):
+		return Result{}, throttled("%v", err)
+	case errors.Is(err, runner.ErrClosed):
+		return Result{}, errStopping
+	case err != nil && ctx.Err() == nil && stream.CodeOf(err) == stream.CodeInternal:
+		return Result{}, stream.Errorf(stream.CodeUnavailable, "This node cannot run function %s: %v", f.Name, err)
+	case !req.Tail:
+		r.LogTail = nil
+	}
+	return Result{RequestID: req.ID, Payload: r.Payload, Failed: r.Failure != "", Tail: r.LogTail, Duration: r.Duration, failure: r.Failure}, err
+}
+
+func throttled(format string, args ...any) error {
+	return stream.Errorf(stream.CodeOverloaded, "Rate exceeded: %s.", fmt.Sprintf(format, args...))
+}
+
+// revision returns f as the runner needs it.
+func (v *Invoker) revision(f *store.Function) *runner.Function {
+	return &runner.Function{
+		ID: f.ID, Revision: f.RevisionID, Name: f.Name, ARN: f.ARN(), Region: f.Region,
+		Runtime: f.Runtime, Handler: f.Handler, Environment: f.Environment,
+		Timeout: time.Duration(f.TimeoutSeconds) * time.Second, MemoryMB: f.MemoryMiB, ScratchMB: f.ScratchMiB,
+		Concurrency: *cmp.Or(f.Concurrency, new(0)), CodeSHA256: hex.EncodeToString(f.Code.SHA256),
+		Code: func(ctx context.Context) ([]byte, error) {
+			zip := bytes.NewBuffer(make([]byte, 0, f.Code.Bytes))
+			err := v.cfg.Store.CopyCode(ctx, zip, f.Code)
+			return zip.Bytes(), err
+		},
+	}
+}

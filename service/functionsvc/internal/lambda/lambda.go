@@ -1,0 +1,159 @@
+// Package lambda serves the REST API of AWS Lambda.
+package lambda
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/origin"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	codeConflict     = "ResourceConflictException"
+	codeContent      = "InvalidRequestContentException"
+	codeInvalid      = "InvalidParameterValueException"
+	codeNotFound     = awsapi.CodeResourceNotFound
+	codePrecondition = "PreconditionFailedException"
+	codeStorage      = "CodeStorageExceededException"
+	codeThrottled    = "TooManyRequestsException"
+	codeTooLarge     = "RequestTooLargeException"
+
+	functionsPath = "/2015-03-31/functions"
+	functionPath  = functionsPath + "/{FunctionName}"
+)
+
+// API holds what the operations use.
+type API struct {
+	Store    *store.Store
+	Control  *control.Manager
+	Invoker  *invoker.Invoker
+	Mappings *mapping.Registry
+	Lake     *lake.Lake
+	Guard    *auth.Guard
+	Origins  origin.Policy
+	Now      func() time.Time
+}
+
+// Service returns the operations on functions, event source mappings and their tags.
+func (a *API) Service() awsapi.Service {
+	all := slices.Concat(a.changes(), a.reads(), []awsapi.Operation{a.invokeOperation()}, a.concurrency(), a.tags())
+	for i := range all {
+		op := &all[i]
+		op.BindURI = true
+		if op.Resource == nil {
+			op.Resource = func(r *awsapi.Request) (string, error) {
+				ref, err := functionOf(r)
+				return ref.ARN(), err
+			}
+		}
+	}
+	all = append(all, a.Mappings.Operations()...)
+	for i := range all {
+		translateErrors(&all[i])
+	}
+	return awsapi.Service{Protocol: awsapi.RESTJSON, SigningName: "lambda", Namespace: "com.amazonaws.lambda", Unsigned: true, Operations: all}
+}
+
+// functionOf returns the function that a request names.
+func functionOf(r *awsapi.Request) (store.Ref, error) {
+	name := r.HTTP.PathValue("FunctionName")
+	if name == "" {
+		name = r.Text("FunctionName")
+	}
+	ref, err := store.ParseOwnRef(r.Caller.Realm, name)
+	for _, qualifier := range r.HTTP.URL.Query()["Qualifier"] {
+		if err == nil {
+			err = ref.CheckQualifier(qualifier)
+		}
+	}
+	return ref, err
+}
+
+type handler = func(context.Context, *awsapi.Request) (shape.Reply, error)
+
+// named returns the handler of an operation that names a function.
+func named(handle func(context.Context, *awsapi.Request, store.Ref) (shape.Reply, error)) handler {
+	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+		ref, err := functionOf(r)
+		if err == nil {
+			err = rejectUnsupported(r.Struct, "")
+		}
+		if err != nil {
+			return nil, err
+		}
+		return handle(ctx, r, ref)
+	}
+}
+
+// rejectUnsupported accepts empty values of unsupported members, which deployment tools send.
+func rejectUnsupported(in shape.Struct, path string) error {
+	for i, m := range in.Shape.Members {
+		switch v := in.At(i); {
+		case !v.Set:
+		case m.Missing && (m.Shape.Kind == shape.Structure || v.Num != 0 || len(v.Bytes) > 0):
+			return invalid("Runnel does not support %s%s.", path, m.Name)
+		case m.Shape.Kind == shape.Structure:
+			if err := rejectUnsupported(in.Inner(m.Name), path+m.Name+"."); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func invalid(format string, args ...any) error {
+	return stream.Errorf(stream.CodeInvalidArgument, format, args...)
+}
+
+var lambdaErrors = map[stream.Code]awsapi.Error{
+	stream.CodeInvalidArgument: {Code: codeInvalid},
+	stream.CodeLimitExceeded:   {Code: codeInvalid},
+	stream.CodeInUse:           {Code: codeConflict, Status: http.StatusConflict},
+	stream.CodeFenced:          {Code: codePrecondition, Status: http.StatusPreconditionFailed},
+	stream.CodeOverloaded:      {Code: codeThrottled, Status: http.StatusTooManyRequests},
+}
+
+// translateErrors makes op return Lambda's error codes where they differ from those of Kinesis.
+func translateErrors(op *awsapi.Operation) {
+	translate := func(err error) error {
+		e, ok := errors.AsType[*stream.Error](err)
+		if !ok || lambdaErrors[e.Code].Code == "" {
+			return err
+		}
+		to := lambdaErrors[e.Code]
+		if e.Code == stream.CodeLimitExceeded && slices.Contains(op.Errors, codeStorage) {
+			to.Code = codeStorage
+		}
+		to.Message = e.Message
+		return &to
+	}
+	resource, handle, serve := op.Resource, op.Handle, op.Serve
+	if resource != nil {
+		op.Resource = func(r *awsapi.Request) (string, error) {
+			arn, err := resource(r)
+			return arn, translate(err)
+		}
+	}
+	if serve != nil {
+		op.Serve = func(ctx context.Context, w http.ResponseWriter, r *awsapi.Request) error {
+			return translate(serve(ctx, w, r))
+		}
+		return
+	}
+	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+		reply, err := handle(ctx, r)
+		return reply, translate(err)
+	}
+}

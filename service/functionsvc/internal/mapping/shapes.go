@@ -1,0 +1,182 @@
+package mapping
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+)
+
+const reportFailures = "ReportBatchItemFailures"
+
+func structure(name string, members ...shape.Member) *shape.Shape {
+	return &shape.Shape{Kind: shape.Structure, Name: name, Members: members}
+}
+
+func text(low, high int64) *shape.Shape {
+	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(low, high)}
+}
+
+func integer(low, high int64) *shape.Shape {
+	return &shape.Shape{Kind: shape.Integer, Bounds: shape.Between(low, high)}
+}
+
+func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
+
+func list(element *shape.Shape) *shape.Shape { return &shape.Shape{Kind: shape.List, Element: element} }
+
+func unsupported(name string, s *shape.Shape) shape.Member {
+	return shape.Member{Name: name, Shape: s, Missing: true, Doc: "not supported: rejected unless it is empty"}
+}
+
+var (
+	boolean  = &shape.Shape{Kind: shape.Boolean}
+	document = &shape.Shape{Kind: shape.Document}
+	anyText  = text(0, 10_000)
+	idMember = shape.Member{Name: "UUID", Shape: text(36, 36), Required: true}
+
+	settingsMembers = []shape.Member{
+		{Name: "Enabled", Shape: boolean, Doc: "true by default"},
+		{Name: "BatchSize", Shape: integer(0, 10_000), Doc: "100 by default, or if it is 0"},
+		{Name: "MaximumBatchingWindowInSeconds", Shape: integer(0, 300)},
+		{Name: "ParallelizationFactor", Shape: integer(1, maxLanes)},
+		{Name: "MaximumRetryAttempts", Shape: integer(Unlimited, 10_000), Doc: "-1, the default, sets no limit"},
+		{Name: "MaximumRecordAgeInSeconds", Shape: integer(Unlimited, 604_800), Doc: "at least 60; -1, the default, sets no limit"},
+		{Name: "BisectBatchOnFunctionError", Shape: boolean},
+		{Name: "FunctionResponseTypes", Shape: list(enum(reportFailures))},
+		{Name: "FilterCriteria", Shape: structure("FilterCriteria",
+			shape.Member{Name: "Filters", Shape: list(structure("Filter", shape.Member{Name: "Pattern", Shape: text(0, filter.MaxPatternLength)}))})},
+		{Name: "DestinationConfig", Shape: structure("DestinationConfig",
+			shape.Member{Name: "OnFailure", Shape: structure("OnFailure", shape.Member{Name: "Destination", Shape: text(0, 350), Doc: "the ARN of a bucket"})},
+			unsupported("OnSuccess", document))},
+		unsupported("TumblingWindowInSeconds", integer(0, 900)),
+		unsupported("KMSKeyArn", anyText),
+		unsupported("MetricsConfig", structure("EventSourceMappingMetricsConfig", shape.Member{Name: "Metrics", Shape: list(anyText)})),
+		unsupported("LoggingConfig", document),
+		unsupported("ScalingConfig", document),
+		unsupported("SourceAccessConfigurations", list(document)),
+		unsupported("AmazonManagedKafkaEventSourceConfig", document),
+		unsupported("SelfManagedKafkaEventSourceConfig", document),
+		unsupported("DocumentDBEventSourceConfig", document),
+		unsupported("ProvisionedPollerConfig", document),
+	}
+
+	createInput = structure("CreateEventSourceMappingRequest", slices.Concat([]shape.Member{
+		{Name: "FunctionName", Shape: text(1, 256), Required: true},
+		{Name: "EventSourceArn", Shape: anyText, Doc: "the ARN of a stream or of a registered consumer"},
+		{Name: "StartingPosition", Shape: enum(TrimHorizon, Latest, AtTimestamp)},
+		{Name: "StartingPositionTimestamp", Shape: &shape.Shape{Kind: shape.Timestamp}},
+		{Name: "Tags", Shape: &shape.Shape{Kind: shape.Map, Key: text(1, 128), Element: text(0, 256)}},
+	}, settingsMembers, []shape.Member{
+		unsupported("Topics", list(anyText)), unsupported("Queues", list(anyText)), unsupported("SelfManagedEventSource", document),
+	})...)
+
+	updateInput = structure("UpdateEventSourceMappingRequest", append([]shape.Member{idMember, {Name: "FunctionName", Shape: text(1, 256)}}, settingsMembers...)...)
+
+	listInput = structure("ListEventSourceMappingsRequest",
+		shape.Member{Name: "EventSourceArn", Shape: anyText},
+		shape.Member{Name: "FunctionName", Shape: text(1, 256)},
+		shape.Member{Name: "Marker", Shape: anyText},
+		shape.Member{Name: "MaxItems", Shape: integer(1, 10_000), Doc: "a page has at most 100"})
+)
+
+// rejectUnsupported accepts empty values, which Terraform sends for arguments that are not set.
+func rejectUnsupported(in shape.Struct) error {
+	for i, m := range in.Shape.Members {
+		if m.Missing && hasContent(in.At(i)) {
+			return invalid("%s is not supported in Runnel's event source mappings.", m.Name)
+		}
+	}
+	return nil
+}
+
+func hasContent(v shape.Value) bool {
+	return v.Num != 0 || len(bytes.Trim(v.Bytes, "{} \t\r\n")) > 0 || slices.ContainsFunc(v.Items, hasContent)
+}
+
+// readSettings copies the members that a request has into s.
+func readSettings(in *awsapi.Request, s *Settings) (err error) {
+	for name, field := range map[string]*int{
+		"BatchSize": &s.BatchSize, "MaximumBatchingWindowInSeconds": &s.WindowSeconds, "ParallelizationFactor": &s.Parallelization,
+		"MaximumRetryAttempts": &s.MaxRetries, "MaximumRecordAgeInSeconds": &s.MaxAgeSeconds,
+	} {
+		*field = int(in.Int(name, int64(*field)))
+	}
+	s.BatchSize = cmp.Or(s.BatchSize, defaultBatchSize) // Terraform sends 0 when batch_size is removed
+	for name, field := range map[string]*bool{"Enabled": &s.Enabled, "BisectBatchOnFunctionError": &s.Bisect} {
+		if in.Has(name) {
+			*field = in.Bool(name)
+		}
+	}
+	if in.Has("FunctionResponseTypes") {
+		s.ReportFailures = in.Len("FunctionResponseTypes") > 0
+	}
+	if in.Has("FilterCriteria") {
+		s.Filters = nil
+		for _, f := range in.Inner("FilterCriteria").List("Filters") {
+			s.Filters = append(s.Filters, f.Text("Pattern"))
+		}
+	}
+	destinations := in.Inner("DestinationConfig")
+	if in.Has("DestinationConfig") {
+		s.OnFailure = destinations.Inner("OnFailure").Text("Destination")
+	}
+	if in.Has("FunctionName") {
+		s.Function, err = store.ParseRef(in.Caller.Realm, in.Text("FunctionName"))
+	}
+	return cmp.Or(err, rejectUnsupported(in.Struct), rejectUnsupported(destinations))
+}
+
+// configuration writes an EventSourceMappingConfiguration.
+func configuration(m *Mapping, p Progress) shape.Reply {
+	return func(o shape.Out) {
+		o.Text("UUID", m.UUID)
+		o.Text("EventSourceMappingArn", m.ARN())
+		o.Text("EventSourceArn", m.StreamARN)
+		o.Text("FunctionArn", m.Function.ARN())
+		o.Text("State", cmp.Or(p.Transition, m.State()))
+		o.Text("StateTransitionReason", "User action")
+		o.Time("LastModified", m.ModifiedMs)
+		if p.LastResult != "" {
+			o.Text("LastProcessingResult", p.LastResult)
+		}
+		o.Text("StartingPosition", m.Start)
+		if m.Start == AtTimestamp {
+			o.Time("StartingPositionTimestamp", m.StartMs)
+		}
+		writeSettings(o, &m.Settings)
+	}
+}
+
+func writeSettings(o shape.Out, s *Settings) {
+	o.Int("BatchSize", int64(s.BatchSize))
+	o.Int("MaximumBatchingWindowInSeconds", int64(s.WindowSeconds))
+	o.Int("ParallelizationFactor", int64(s.Parallelization))
+	o.Int("MaximumRetryAttempts", int64(s.MaxRetries))
+	o.Int("MaximumRecordAgeInSeconds", int64(s.MaxAgeSeconds))
+	o.Int("TumblingWindowInSeconds", 0)
+	o.Bool("BisectBatchOnFunctionError", s.Bisect)
+	if s.ReportFailures {
+		o.Texts("FunctionResponseTypes", reportFailures)
+	} else {
+		o.Texts("FunctionResponseTypes")
+	}
+	if s.OnFailure != "" {
+		o.Struct("DestinationConfig", func(o shape.Out) {
+			o.Struct("OnFailure", func(o shape.Out) { o.Text("Destination", s.OnFailure) })
+		})
+	}
+	if len(s.Filters) > 0 {
+		o.Struct("FilterCriteria", func(o shape.Out) {
+			o.List("Filters", func(o shape.Out) {
+				for _, pattern := range s.Filters {
+					o.Item(func(o shape.Out) { o.Text("Pattern", pattern) })
+				}
+			})
+		})
+	}
+}

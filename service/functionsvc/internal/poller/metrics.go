@@ -1,0 +1,47 @@
+package poller
+
+import (
+	"errors"
+	"maps"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/runnel-io/runnel/internal/metric"
+)
+
+// counters count a mapping's records on this node.
+type counters struct{ processed, failed, filtered, discarded, gaps atomic.Uint64 }
+
+// RegisterMetrics registers the metrics of mappings. Their lag is among those of consumer groups.
+func (p *Poller) RegisterMetrics(r prometheus.Registerer) error {
+	records := &metric.Collector[*atomic.Uint64]{
+		Metrics: []metric.Scraped[*atomic.Uint64]{metric.Counter("runnel_mapping_records_total",
+			"Records that an event source mapping has processed, filtered out or discarded on this node, or that failed in an attempt.",
+			[]string{"mapping", "function", "outcome"}, func(n *atomic.Uint64) float64 { return float64(n.Load()) })},
+		Items: func(yield func(*atomic.Uint64, ...string)) {
+			p.eachCounters(func(c *counters, labels ...string) {
+				yield(&c.processed, append(labels, "processed")...)
+				yield(&c.failed, append(labels, "failed")...)
+				yield(&c.filtered, append(labels, "filtered")...)
+				yield(&c.discarded, append(labels, "discarded")...)
+			})
+		},
+	}
+	gaps := &metric.Collector[*counters]{
+		Metrics: []metric.Scraped[*counters]{metric.Counter("runnel_mapping_gaps_total",
+			"Times that retention overtook an event source mapping on this node, so that records may have expired unprocessed.",
+			[]string{"mapping", "function"}, func(c *counters) float64 { return float64(c.gaps.Load()) })},
+		Items: p.eachCounters,
+	}
+	return errors.Join(r.Register(records), r.Register(gaps))
+}
+
+func (p *Poller) eachCounters(yield func(c *counters, labels ...string)) {
+	p.mu.Lock()
+	tasks := maps.Clone(p.tasks)
+	p.mu.Unlock()
+	for id, t := range tasks {
+		yield(t.counters, id, p.env.Home.Full(t.def.Function.Realm, t.def.Function.Name))
+	}
+}

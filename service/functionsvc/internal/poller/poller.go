@@ -1,0 +1,166 @@
+// Package poller runs event source mappings: it reads their streams and invokes their functions.
+//
+//	Poller   one on each node; follows the definitions
+//	member   one for each enabled mapping; holds leases in the mapping's consumer group
+//	shard    one for each lease; collects the progress of its lanes into a checkpoint
+//	lane     ParallelizationFactor for each shard; invokes the function with its share of the keys
+//
+// The consumer group divides shards among nodes and withholds children until their parents are
+// finished. The stream is the only buffer: a lane that waits for a batching window or a retry holds no
+// records, and reads them again later. A failing function therefore costs others no memory.
+package poller
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// reloadInterval is how often a node looks for changes whose announcement it has missed.
+	reloadInterval = 2 * time.Second
+	// unusedInterval replaces it while there are no mappings.
+	unusedInterval = 15 * time.Second
+)
+
+// Invoker is implemented by *invoker.Invoker.
+type Invoker interface {
+	Runnable(context.Context, store.Ref) error
+	Invoke(context.Context, store.Ref, invoker.Request) (invoker.Result, error)
+}
+
+// Poller runs one node's share of all mappings.
+type Poller struct {
+	env      *service.Env
+	mappings *mapping.Registry
+	invoker  Invoker
+	budget   *budget
+
+	idleCheckpoint time.Duration // idleCheckpointInterval, except in tests
+
+	mu    sync.Mutex
+	tasks map[string]*task // by UUID
+}
+
+// task serves one version of a mapping. It starts when the task of the previous version is done.
+type task struct {
+	def      *mapping.Mapping
+	counters *counters // shared by all versions
+	retire   context.CancelFunc
+	done     chan struct{}
+}
+
+// New returns a Poller. It starts nothing.
+func New(env *service.Env, mappings *mapping.Registry, functions Invoker) *Poller {
+	heap := debug.SetMemoryLimit(-1) // a negative argument only reads the limit
+	return &Poller{
+		env: env, mappings: mappings, invoker: functions, tasks: map[string]*task{},
+		budget: newBudget(int(min(heap/5, 256<<20))), idleCheckpoint: idleCheckpointInterval,
+	}
+}
+
+// Run runs mappings until ctx ends, and then stores their checkpoints and hands over their shards.
+func (p *Poller) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for announced, pause := false, reloadInterval; ctx.Err() == nil; pause = reloadInterval {
+		if announced || p.env.KV.InUse() {
+			if all, err := p.mappings.All(ctx); err == nil {
+				if p.reconcile(ctx, all, &running); len(all) == 0 {
+					pause = unusedInterval
+				}
+			} else if ctx.Err() == nil && !transient(err) {
+				p.env.Logger.Warn("cannot load event source mappings", "error", err)
+				pause = unusedInterval
+			}
+		}
+		select {
+		case <-p.mappings.Changed():
+			announced = true
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (p *Poller) reconcile(node context.Context, all []*mapping.Mapping, running *sync.WaitGroup) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	outdated := p.tasks
+	p.tasks = make(map[string]*task, len(all))
+	for _, def := range all {
+		old := outdated[def.UUID]
+		if old != nil && old.def.Version == def.Version && old.def.Deleted == def.Deleted {
+			p.tasks[def.UUID] = old
+			delete(outdated, def.UUID)
+			continue
+		}
+		current, retire := context.WithCancel(node)
+		t := &task{def: def, counters: new(counters), retire: retire, done: make(chan struct{})}
+		if p.tasks[def.UUID] = t; old != nil {
+			t.counters = old.counters
+		}
+		running.Go(func() {
+			defer close(t.done)
+			if old != nil {
+				<-old.done
+			}
+			p.serve(node, current, t)
+		})
+	}
+	for _, t := range outdated {
+		t.retire()
+	}
+}
+
+func (p *Poller) serve(node, current context.Context, t *task) {
+	switch {
+	case t.def.Deleted:
+		for failures := 1; current.Err() == nil && p.mappings.Purge(current, t.def) != nil; failures++ {
+			sleep(current, backoff(failures))
+		}
+	case t.def.Enabled:
+		if m, err := newMember(p, t); err != nil {
+			p.env.Logger.Error("cannot run an event source mapping", "mapping", t.def.UUID, "error", err)
+		} else {
+			m.run(node, current)
+		}
+	}
+}
+
+// transient reports whether err is the kind that an election or a burst of load causes.
+func transient(err error) bool {
+	return stream.CodeOf(err).Retryable() || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+}
+
+// backoff returns the pause after a number of consecutive failures: from 100 ms to 10 s, with jitter.
+func backoff(failures int) time.Duration {
+	d := min(50*time.Millisecond<<min(failures, 8), 10*time.Second)
+	return d - rand.N(d/4)
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// signal wakes one goroutine. It needs a capacity of 1.
+type signal chan struct{}
+
+func (s signal) notify() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}

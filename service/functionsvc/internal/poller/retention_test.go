@@ -1,0 +1,76 @@
+package poller
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const retentionResult = "retention period"
+
+func TestRecordThatExpiresWhileFailingIsReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.handle(failOn("X"))
+		w.put("X")
+		w.skip(24*time.Hour - 10*time.Second)
+		w.put("a")
+		m := w.connect(func(s *mapping.Spec) { s.BatchSize = 1 })
+		p, stop := w.start("a")
+		w.expect(25, "(X )+a")
+		if stop(); p.tasks[m.UUID].counters.gaps.Load() != 1 {
+			w.t.Error("the gap was not counted once")
+		}
+
+		w.start("b")
+		w.put("b")
+		w.expect(2, "b")
+		w.expectProgress(m, false, retentionResult)
+		w.expectProgress(w.update(m, func(*mapping.Settings) {}), false, mapping.ResultOK)
+	})
+}
+
+func TestRecordsThatExpireWhileStoppedAreReported(t *testing.T) {
+	for unread, want := range map[string]string{"": mapping.ResultOK, "bc": retentionResult} {
+		simulate(t, func(w *world) {
+			w.put("a")
+			m := w.connect(func(s *mapping.Spec) { s.Parallelization = 2 })
+			_, stop := w.start("a")
+			w.expect(2, "a")
+			if stop(); unread != "" {
+				w.put(unread)
+			}
+			w.skip(25 * time.Hour)
+			w.start("a")
+			w.expect(2, "")
+			w.put("d")
+			w.expect(2, "d")
+			w.expectProgress(m, false, want)
+		})
+	}
+}
+
+func TestQuietShardAndReplayAreNotReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.put("a")
+		m := w.connect(nil)
+		_, stop := w.start("a")
+		w.expect(2, "a")
+		for range 2 {
+			w.skip(13 * time.Hour)
+			w.expect(65, "")
+		}
+		stop()
+		w.Create("other", 6) // its records take positions in the same Raft group
+		w.Put("other", strings.Split("abcdefghijklmnopqrstuvwxyz", "")...)
+		w.put("a")
+		w.start("b")
+		w.expect(2, "a")
+		w.expectProgress(m, false, mapping.ResultOK)
+		w.Must(w.Broker.ResetConsumerGroup(w.t.Context(), "s", m.Group(), stream.From{Kind: stream.TrimHorizon}, nil))
+		w.expect(10, "a")
+		w.expectProgress(m, false, mapping.ResultOK)
+	})
+}

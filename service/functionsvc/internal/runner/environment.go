@@ -1,0 +1,93 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/runnel-io/runnel/internal/runtimes"
+)
+
+func (f *Function) memoryBytes() int64     { return int64(cmp.Or(f.MemoryMB, 128)) << 20 }
+func (f *Function) scratchBytes() int64    { return int64(cmp.Or(f.ScratchMB, 512)) << 20 }
+func (f *Function) timeout() time.Duration { return cmp.Or(f.Timeout, 3*time.Second) }
+
+// Check returns an error for the user if this node cannot run f: its Runtime, Handler, Environment or MemoryMB.
+func (r *Runner) Check(f *Function) error {
+	runtime, err := r.runtimes.Find(f.Runtime)
+	if err != nil {
+		return err
+	}
+	switch {
+	case strings.HasPrefix(f.Handler, "-") || strings.ContainsFunc(f.Handler, unicode.IsControl):
+		return fmt.Errorf("handler %q must not start with a hyphen or contain control characters", f.Handler)
+	case runtime.Bootstrap.Name != "" && !strings.Contains(strings.Trim(filepath.Base(f.Handler), "."), "."):
+		return fmt.Errorf("handler %q must have the form FILE.FUNCTION, such as app.handler", f.Handler)
+	}
+	reserved := reservedVariables(f, "", "")
+	for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
+		if _, ok := reserved[name]; ok {
+			return fmt.Errorf("environment variable %s is reserved", name)
+		}
+		if name == "" || strings.ContainsAny(name, "=\x00") || strings.Contains(f.Environment[name], "\x00") {
+			return fmt.Errorf("environment variable %q has an invalid name or contains a NUL character", name)
+		}
+	}
+	return r.checkMemory(f)
+}
+
+func (r *Runner) checkMemory(f *Function) error {
+	if limit := min(r.admission.limit.memoryBytes, max(128<<20, r.admission.limit.quarters(3).memoryBytes)); f.memoryBytes() > limit {
+		return fmt.Errorf("the memory size of %d MB exceeds this node's limit of %d MB; raise --function-memory and any memory limit of the node's container", f.memoryBytes()>>20, limit>>20)
+	}
+	return nil
+}
+
+func reservedVariables(f *Function, codeDir, apiAddr string) map[string]string {
+	return map[string]string{
+		"_HANDLER":                        f.Handler,
+		"LAMBDA_TASK_ROOT":                codeDir,
+		"AWS_LAMBDA_RUNTIME_API":          apiAddr,
+		"AWS_REGION":                      f.Region,
+		"AWS_DEFAULT_REGION":              f.Region,
+		"AWS_EXECUTION_ENV":               "AWS_Lambda_" + f.Runtime,
+		"AWS_LAMBDA_FUNCTION_NAME":        f.Name,
+		"AWS_LAMBDA_FUNCTION_VERSION":     "$LATEST",
+		"AWS_LAMBDA_FUNCTION_MEMORY_SIZE": strconv.FormatInt(f.memoryBytes()>>20, 10),
+		"AWS_LAMBDA_INITIALIZATION_TYPE":  "on-demand",
+		"AWS_LAMBDA_LOG_GROUP_NAME":       "/aws/lambda/" + f.Name,
+		"AWS_LAMBDA_LOG_STREAM_NAME":      "runnel",
+	}
+}
+
+// environment returns all variables of a process. None comes from the node's environment.
+func (r *Runner) environment(p *process, runtime runtimes.Runtime) (list []string) {
+	f := p.function
+	env := map[string]string{
+		"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": p.scratch, "TMPDIR": p.scratch, "LANG": "C.UTF-8", "TZ": "UTC",
+		"LD_LIBRARY_PATH":  p.code.dir + ":" + filepath.Join(p.code.dir, "lib"),
+		"PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1", "PYTHONIOENCODING": "utf-8:backslashreplace",
+		// SDKs send no request without a key. This one works only if the node does not verify signatures.
+		"AWS_ACCESS_KEY_ID": "function", "AWS_SECRET_ACCESS_KEY": "function", "AWS_EC2_METADATA_DISABLED": "true",
+	}
+	if len(runtime.Command) > 0 {
+		bin := filepath.Dir(runtime.Command[0])
+		env["PATH"] = bin + ":" + env["PATH"]
+		env["NODE_PATH"] = filepath.Join(bin, "../lib/node_modules")
+	}
+	if r.cfg.Endpoint != nil {
+		env["AWS_ENDPOINT_URL"] = r.cfg.Endpoint()
+	}
+	maps.Copy(env, f.Environment)
+	maps.Copy(env, reservedVariables(f, p.code.dir, p.api.Addr()))
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		list = append(list, name+"="+env[name])
+	}
+	return list
+}

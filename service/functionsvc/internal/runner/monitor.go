@@ -1,0 +1,131 @@
+package runner
+
+import (
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/sandbox"
+)
+
+const (
+	activeInterval = 100 * time.Millisecond
+	// Suspended processes are measured too, because a timer signal can resume them.
+	suspendedInterval = 2 * time.Second
+	// interactiveCPU is the CPU time after which an invocation's process yields to the node.
+	interactiveCPU = 5 * time.Second
+	// A process may use smallScratchBytes even if less than minFreeBytes of the disk are free.
+	smallScratchBytes = 16 << 20
+	minFreeBytes      = 2 << 30
+)
+
+// samples is what the monitor remembers about a process.
+type samples struct {
+	overMemory bool
+	invocation int64
+	cpuBefore  time.Duration // at the first sample of that invocation
+	walking    atomic.Bool   // the scratch directory is being measured
+}
+
+// wakeMonitor is called under mu by a running invocation.
+func (r *Runner) wakeMonitor() {
+	if !r.monitoring {
+		r.monitoring = true
+		r.work.Go(r.monitor)
+	}
+	select {
+	case r.resumed <- struct{}{}:
+	default:
+	}
+}
+
+// monitor enforces limits, and suspends and stops idle processes. It returns when no process is left.
+func (r *Runner) monitor() {
+	for {
+		select {
+		case <-time.After(activeInterval):
+		case <-r.closing.Done():
+			return
+		}
+		processes, active := r.tendIdle()
+		if len(processes) == 0 {
+			return
+		}
+		children := make([]*sandbox.Process, len(processes))
+		for i, p := range processes {
+			children[i] = p.child
+		}
+		for i, usage := range sandbox.Measure(children) {
+			r.enforce(processes[i], usage)
+		}
+		if !active {
+			select {
+			case <-time.After(suspendedInterval):
+			case <-r.resumed:
+			case <-r.closing.Done():
+			}
+		}
+	}
+}
+
+// tendIdle suspends or stops idle processes. It returns all processes, and whether any is not suspended.
+func (r *Runner) tendIdle() (processes []*process, active bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	expired := func(p *process) bool { return p.alive.Err() != nil || time.Since(p.idleSince) > r.limits.stopAfter }
+	for _, p := range r.idle {
+		if expired(p) {
+			r.work.Go(func() { r.stopIdle(expired) }) // deleting files must not delay the next sample
+		} else if time.Since(p.idleSince) > r.limits.suspendAfter {
+			p.suspended = true
+			p.child.Suspend(true)
+		}
+	}
+	r.monitoring = len(r.processes) > 0
+	return slices.Clone(r.processes), slices.ContainsFunc(r.processes, func(p *process) bool { return !p.suspended })
+}
+
+func (r *Runner) enforce(p *process, usage sandbox.GroupUsage) {
+	s, limit := &p.samples, p.function.memoryBytes()
+	// Memory is counted twice between vfork and exec, so a moderate excess must last for two samples.
+	if usage.MemoryBytes > 2*limit || usage.MemoryBytes > limit && s.overMemory {
+		p.stop(limitFault("Runtime.OutOfMemory", "the function used %d MB of memory; its MemorySize is %d MB", usage.MemoryBytes>>20, limit>>20))
+	}
+	s.overMemory = usage.MemoryBytes > limit
+	if usage.Threads > r.limits.threads {
+		p.stop(limitFault("Runtime.ThreadLimitExceeded", "the function has more than %d processes and threads", r.limits.threads))
+	}
+	if n := p.invocations.Load(); n != s.invocation {
+		s.invocation, s.cpuBefore = n, usage.CPU
+	} else if usage.CPU-s.cpuBefore > interactiveCPU {
+		p.child.LowerPriority()
+	}
+	if s.walking.CompareAndSwap(false, true) {
+		r.work.Go(func() {
+			defer s.walking.Store(false)
+			begun := time.Now()
+			p.enforceScratch(usage.UnlinkedBytes)
+			select { // a directory with many files is measured less often
+			case <-time.After(min(20*time.Since(begun), suspendedInterval)):
+			case <-r.closing.Done():
+			}
+		})
+	}
+}
+
+func (p *process) enforceScratch(unlinkedBytes int64) {
+	const errorType = "Runtime.StorageLimitExceeded"
+	limit := p.function.scratchBytes()
+	used, err := treeBytes(p.scratch, limit)
+	used += unlinkedBytes
+	var disk syscall.Statfs_t
+	switch {
+	case err != nil:
+		p.stop(limitFault(errorType, "cannot measure the function's temporary directory: %.300q", err))
+	case used > limit:
+		p.stop(limitFault(errorType, "the function's temporary files exceed its EphemeralStorage of %d MB", limit>>20))
+	case used > smallScratchBytes && syscall.Statfs(p.scratch, &disk) == nil && int64(disk.Bavail)*int64(disk.Bsize) < minFreeBytes:
+		p.stop(limitFault(errorType, "the function has %d MB of temporary files, and the node's disk is nearly full", used>>20))
+	}
+}

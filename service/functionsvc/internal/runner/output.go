@@ -1,0 +1,147 @@
+package runner
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	maxLineBytes = 8 << 10
+	tailBytes    = 4 << 10
+	// lineCostBytes is charged for each line besides its text, which limits the number of short lines.
+	lineCostBytes = 64
+)
+
+// output splits the standard output and error of a process into lines. The pipe is only read under mu
+// and without blocking, so that an invocation can collect all that was written before its response.
+type output struct {
+	pipe       *os.File
+	raw        syscall.RawConn
+	limitBytes int
+	stop       func(error)
+	emit       func(Line)
+	reader     sync.WaitGroup
+
+	mu        sync.Mutex
+	buffer    [64 << 10]byte // the capacity of a pipe
+	partial   []byte
+	tail      []byte
+	requestID string
+	usedBytes int // since the last invocation began
+}
+
+// newOutput also returns the end of the pipe for the process.
+func newOutput(limitBytes int, stop func(error), emit func(Line)) (*output, *os.File, error) {
+	pipe, sink, err := os.Pipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	raw, _ := pipe.SyscallConn() // fails only for a nil file
+	return &output{pipe: pipe, raw: raw, limitBytes: limitBytes, stop: stop, emit: emit}, sink, nil
+}
+
+// begin starts an invocation. The output of initialization belongs to the first one.
+func (o *output) begin(requestID string, first bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if first {
+		o.reader.Go(o.follow)
+	} else {
+		o.flush()
+	}
+	o.requestID, o.tail, o.usedBytes = requestID, o.tail[:0], 0
+	o.add("START RequestId: "+requestID+" Version: $LATEST", true)
+}
+
+// report adds lines of the runner after what the process has written.
+func (o *output) report(lines ...string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.flush()
+	for _, line := range lines {
+		o.add(line, true)
+	}
+}
+
+// end reports the last lines of an invocation, and returns the end of its output.
+func (o *output) end(lines ...string) []byte {
+	o.report(lines...)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.requestID = ""
+	return bytes.ToValidUTF8(o.tail[max(0, len(o.tail)-tailBytes):], nil)
+}
+
+func (o *output) close() {
+	o.report()
+	_ = o.pipe.Close()
+	o.reader.Wait()
+}
+
+func (o *output) follow() {
+	for n := 1; n > 0; {
+		n = 0
+		_ = o.raw.Read(func(fd uintptr) bool {
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			var err error
+			n, err = o.read(fd)
+			return err != syscall.EAGAIN
+		})
+	}
+}
+
+func (o *output) flush() {
+	_ = o.raw.Control(func(fd uintptr) { _, _ = o.read(fd) })
+	if len(o.partial) > 0 {
+		o.addPrinted(o.partial)
+		o.partial = o.partial[:0]
+	}
+}
+
+func (o *output) read(fd uintptr) (int, error) {
+	n, err := syscall.Read(int(fd), o.buffer[:])
+	if n <= 0 {
+		return 0, err
+	}
+	o.partial = append(o.partial, o.buffer[:n]...)
+	for rest := o.partial; ; {
+		line, after, complete := bytes.Cut(rest, []byte("\n"))
+		if len(line) > maxLineBytes {
+			cut := maxLineBytes
+			for cut > maxLineBytes-utf8.UTFMax && !utf8.RuneStart(rest[cut]) {
+				cut--
+			}
+			line, after = rest[:cut], rest[cut:]
+		} else if !complete {
+			o.partial = append(o.partial[:0], rest...)
+			return n, nil
+		}
+		o.addPrinted(line)
+		rest = after
+	}
+}
+
+func (o *output) addPrinted(line []byte) {
+	if o.usedBytes > o.limitBytes {
+		return
+	}
+	if o.usedBytes += len(line) + lineCostBytes; o.usedBytes > o.limitBytes {
+		o.stop(limitFault("Runtime.OutputLimitExceeded", "the function printed more than %d MiB in one invocation", o.limitBytes>>20))
+		return
+	}
+	o.add(strings.ToValidUTF8(strings.TrimSuffix(string(line), "\r"), "?"), false)
+}
+
+func (o *output) add(text string, system bool) {
+	if len(o.tail) > 2*tailBytes {
+		o.tail = append(o.tail[:0], o.tail[len(o.tail)-tailBytes:]...)
+	}
+	o.tail = append(append(o.tail, text...), '\n')
+	o.emit(Line{Time: time.Now(), RequestID: o.requestID, Text: text, System: system})
+}

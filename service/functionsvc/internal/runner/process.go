@@ -1,0 +1,185 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/runtimeapi"
+	"github.com/runnel-io/runnel/internal/sandbox"
+)
+
+// errStale means that a reused process failed before it took the event, so another one may take it.
+var errStale = errors.New("the process is no longer usable")
+
+// A fault is a failure of a function that the runner detected.
+type fault struct {
+	failure Failure
+	Type    string `json:"errorType"`
+	Message string `json:"errorMessage"`
+}
+
+func (f *fault) Error() string { return f.Type + ": " + f.Message }
+
+func exitFault(err error) *fault {
+	if err == nil {
+		return &fault{Crashed, "Runtime.ExitError", "Runtime exited without providing a reason"}
+	}
+	return &fault{Crashed, "Runtime.ExitError", "Runtime exited with error: " + err.Error()}
+}
+
+func limitFault(errorType, format string, args ...any) *fault {
+	return &fault{LimitExceeded, errorType, fmt.Sprintf(format, args...)}
+}
+
+// process is one instance of a function. It belongs either to one invocation or to the idle list.
+type process struct {
+	function *Function
+	code     *code
+	scratch  string
+	api      *runtimeapi.Server
+	output   *output
+	child    *sandbox.Process
+
+	deniedPorts []uint16
+
+	alive       context.Context
+	stop        context.CancelCauseFunc // kills the process; the first cause is reported
+	invocations atomic.Int64
+
+	// Guarded by Runner.mu.
+	idleSince          time.Time
+	suspended, retired bool
+
+	samples samples // only the monitor uses it
+}
+
+func (p *process) invoke(ctx context.Context, req Request, initTime time.Duration) (Result, error) {
+	result := Result{RequestID: req.ID, ColdStart: p.invocations.Add(1) == 1}
+	if !result.ColdStart && p.alive.Err() != nil {
+		p.reportIdleFault()
+		return Result{}, errStale
+	}
+	timeout := p.function.timeout()
+	call := &runtimeapi.Call{
+		ID: req.ID, FunctionARN: p.function.ARN, ClientContext: req.ClientContext, Event: req.Payload,
+		Deadline: func() time.Time { return time.Now().Add(timeout) }, Done: make(chan runtimeapi.Response, 1),
+	}
+	p.output.begin(req.ID, result.ColdStart)
+	begun := time.Now()
+	initError, err := p.deliver(ctx, call, initTime)
+	delivered := time.Now()
+	switch {
+	case initError != nil:
+		p.stop(nil)
+		result.Failure, result.Payload = InitError, initError
+	case err == nil:
+		var response runtimeapi.Response
+		response, err = p.await(ctx, call, timeout)
+		result.Duration, result.Payload = time.Since(delivered), response.Body
+		if response.Failed {
+			result.Failure = HandlerError
+		}
+	case !result.ColdStart && ctx.Err() == nil:
+		p.stop(err)
+		p.reportIdleFault()
+		return Result{}, errStale
+	}
+	if err != nil {
+		p.stop(err)
+		failure, ok := errors.AsType[*fault](err)
+		if !ok {
+			p.output.end("The invocation was canceled, and its process was stopped.")
+			return Result{}, err
+		}
+		result.Failure = failure.failure
+		result.Payload, _ = json.Marshal(failure) // strings always encode
+		p.output.report(failure.Error())
+	}
+	if result.Failure != "" && deniedTmp.Match(result.Payload) {
+		result.Payload = appendToMessage(result.Payload, tmpHint)
+		p.output.report(tmpHint)
+	}
+	result.LogTail = p.output.end("END RequestId: "+req.ID, p.summary(result, delivered.Sub(begun)))
+	return result, nil
+}
+
+// deliver waits until the process takes the event. Initialization does not count against the timeout.
+func (p *process) deliver(ctx context.Context, call *runtimeapi.Call, limit time.Duration) (initError []byte, err error) {
+	select {
+	case p.api.Calls() <- call:
+		return nil, nil
+	case body := <-p.api.InitError():
+		return body, nil
+	case <-p.alive.Done():
+		if len(p.api.InitError()) > 0 {
+			return <-p.api.InitError(), nil
+		}
+		return nil, context.Cause(p.alive)
+	case <-time.After(limit):
+		return nil, &fault{InitError, "Sandbox.Timedout", fmt.Sprintf("The runtime did not ask for an event within %.0f seconds", limit.Seconds())}
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (p *process) await(ctx context.Context, call *runtimeapi.Call, timeout time.Duration) (response runtimeapi.Response, err error) {
+	select {
+	case response = <-call.Done:
+	case <-p.alive.Done():
+		err = context.Cause(p.alive)
+	case <-time.After(timeout):
+		err = &fault{TimedOut, "Sandbox.Timedout", fmt.Sprintf("Task timed out after %.2f seconds", timeout.Seconds())}
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if len(call.Done) > 0 { // a process may respond and then exit
+		response, err = <-call.Done, nil
+	}
+	p.output.report() // the last output may exceed the limit
+	switch stopped, ok := errors.AsType[*fault](context.Cause(p.alive)); {
+	case ok && stopped.failure == LimitExceeded:
+		err = stopped
+	case errors.Is(response.Err, runtimeapi.ErrTooLarge):
+		err = &fault{HandlerError, "Function.ResponseSizeTooLarge", response.Err.Error()}
+	case response.Err != nil:
+		err = cmp.Or[error](context.Cause(p.alive), &fault{Crashed, "Runtime.TruncatedResponse", "cannot read the response: " + response.Err.Error()})
+	}
+	return response, err
+}
+
+func (p *process) summary(result Result, initTime time.Duration) string {
+	text := fmt.Sprintf("REPORT RequestId: %s\tDuration: %.2f ms\tMemory Size: %d MB", result.RequestID, result.Duration.Seconds()*1000, p.function.memoryBytes()>>20)
+	if result.ColdStart {
+		text += fmt.Sprintf("\tInit Duration: %.2f ms", initTime.Seconds()*1000)
+	}
+	if result.Failure != "" {
+		text += "\tStatus: " + string(result.Failure)
+	}
+	return text
+}
+
+// reportIdleFault reports a failure that no invocation will return.
+func (p *process) reportIdleFault() {
+	if failure, ok := errors.AsType[*fault](context.Cause(p.alive)); ok {
+		p.output.end("A process ended between invocations. " + failure.Error())
+	}
+}
+
+// close kills the process, which may be only partly started, and waits for it.
+func (p *process) close() {
+	p.stop(nil)
+	if p.child != nil {
+		_ = p.child.Stop()
+	}
+	if p.api != nil {
+		p.api.Close()
+	}
+	if p.output != nil {
+		p.output.close()
+	}
+}

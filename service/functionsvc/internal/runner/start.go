@@ -1,0 +1,153 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/runtimeapi"
+	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/sandbox"
+)
+
+// systemPaths are readable for every function: programs, libraries, and what name resolution and TLS
+// need. /etc, /usr/local and /proc are not listed whole, because they hold keys and command lines.
+var systemPaths = []string{
+	"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share",
+	"/usr/local/bin", "/usr/local/lib", "/usr/local/lib64", "/usr/local/share", "/nix/store", "/home/linuxbrew/.linuxbrew/Cellar",
+	"/etc/ld.so.cache", "/etc/localtime", "/etc/os-release", "/etc/passwd", "/etc/group", "/etc/mime.types",
+	"/etc/resolv.conf", "/etc/hosts", "/etc/host.conf", "/etc/nsswitch.conf", "/etc/gai.conf", "/etc/services", "/etc/protocols",
+	"/etc/ssl/certs", "/etc/ssl/cert.pem", "/etc/ssl/openssl.cnf", "/etc/ca-certificates", "/var/lib/ca-certificates",
+	"/etc/pki/ca-trust", "/etc/pki/tls/certs", "/etc/pki/tls/openssl.cnf", "/etc/crypto-policies",
+	"/dev/zero", "/dev/random", "/dev/urandom", "/proc/cpuinfo", "/proc/meminfo", "/proc/stat", "/sys/devices/system/cpu",
+}
+
+// start returns a new process. If the function's own program cannot run, the process has already
+// failed, and its first invocation reports why.
+func (r *Runner) start(ctx context.Context, f *Function) (*process, error) {
+	runtime, err := r.runtimes.Find(f.Runtime)
+	if err != nil {
+		return nil, err
+	}
+	scripts, err := r.workspace.prepare(packageScope, runtime.Bootstrap)
+	if err != nil {
+		return nil, err
+	}
+	p := &process{function: f, deniedPorts: r.cfg.DeniedPorts()}
+	if p.code, err = r.cache.acquire(ctx, f); err != nil {
+		return nil, err
+	}
+	p.alive, p.stop = context.WithCancelCause(context.Background())
+	if err := r.launch(ctx, p, runtime, scripts); err != nil {
+		if failure, ok := errors.AsType[*fault](err); ok {
+			p.stop(failure)
+			return p, nil
+		}
+		r.dispose(p)
+		return nil, fmt.Errorf("start function %s: %w", f.Name, err)
+	}
+	p.api.Start(p.child.Dialed)
+	context.AfterFunc(p.alive, func() { _ = p.child.Stop() })
+	go func() {
+		p.child.AwaitExit()
+		p.stop(exitFault(p.child.Stop()))
+	}()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.processes = append(r.processes, p)
+	r.wakeMonitor()
+	return p, nil
+}
+
+func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtime, scripts []string) (err error) {
+	f := p.function
+	if p.scratch, err = os.MkdirTemp(r.cfg.Dir, "tmp-"); err != nil {
+		return err
+	}
+	if p.api, err = listenOutside(p.deniedPorts); err != nil {
+		return err
+	}
+	var sink *os.File
+	p.output, sink, err = newOutput(r.limits.outputBytes, p.stop, func(line Line) {
+		if r.cfg.Output != nil {
+			r.cfg.Output(f, line)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	defer sink.Close()
+	shared := sandbox.Without(slices.Concat(systemPaths, runtime.Readable, r.cfg.Readable), append([]string{r.cfg.Dir}, r.cfg.Hidden...))
+	policy := sandbox.Policy{
+		Application: true, DeniedPorts: p.deniedPorts, Env: r.environment(p, runtime),
+		Execute: append(shared, p.code.dir), Read: scripts, Write: p.scratch, FileBytes: f.scratchBytes(),
+		// Thread stacks and allocators reserve far more than they use, so this only stops huge
+		// allocations. The monitor enforces the memory size.
+		DataBytes: 2*f.memoryBytes() + 4<<30,
+	}
+	args := r.command(p, runtime)
+	for {
+		cmd := &exec.Cmd{Path: args[0], Args: args, Dir: p.code.dir, Stdout: sink, Stderr: sink}
+		p.child, err = sandbox.Start(cmd, policy)
+		// A process that was forked while the program was unpacked has it open for writing until it execs.
+		if !errors.Is(err, syscall.ETXTBSY) || ctx.Err() != nil {
+			break
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+	if err != nil && len(runtime.Command) == 0 {
+		return explainEntrypoint(args[0], err)
+	}
+	return err
+}
+
+// listenOutside opens a Runtime API on a port that is not denied. Another node's port may be free here.
+func listenOutside(denied []uint16) (*runtimeapi.Server, error) {
+	api, err := runtimeapi.Listen()
+	if err != nil || !slices.Contains(denied, netip.MustParseAddrPort(api.Addr()).Port()) {
+		return api, err
+	}
+	defer api.Close() // afterwards, so that the next port differs
+	return listenOutside(denied)
+}
+
+func (r *Runner) command(p *process, runtime runtimes.Runtime) []string {
+	args := slices.Clone(runtime.Command)
+	switch {
+	case len(args) == 0:
+		return []string{filepath.Join(p.code.dir, "bootstrap")}
+	case runtime.Bootstrap.Name == "":
+		return append(args, p.function.Handler)
+	case filepath.Ext(runtime.Bootstrap.Name) == ".cjs":
+		// By default V8 sizes its heap for the machine, and would collect garbage too late.
+		mb := p.function.memoryBytes() >> 20
+		args = append(args, fmt.Sprint("--max-old-space-size=", mb*9/10-32), fmt.Sprint("--max-semi-space-size=", min(16, mb/32)))
+	}
+	return append(args, filepath.Join(r.cfg.Dir, runtime.Bootstrap.Name))
+}
+
+// explainEntrypoint returns a fault if the function's bootstrap is the cause of err.
+func explainEntrypoint(program string, err error) error {
+	var message string
+	switch info, statErr := os.Stat(program); {
+	case errors.Is(statErr, fs.ErrNotExist) || statErr == nil && info.IsDir():
+		message = "the zip file has no file named bootstrap at its top level"
+	case errors.Is(err, syscall.ENOEXEC):
+		message = "bootstrap is neither a script that starts with #! nor a program for this node's system and architecture"
+	case errors.Is(err, syscall.ENOENT):
+		message = "the interpreter of bootstrap is not installed on this node, or its #! line ends with a carriage return"
+	case errors.Is(err, syscall.EACCES):
+		message = "bootstrap cannot be executed: its interpreter needs --function-read-path, or the data directory is mounted noexec"
+	default:
+		return err
+	}
+	return &fault{InitError, "Runtime.InvalidEntrypoint", message}
+}

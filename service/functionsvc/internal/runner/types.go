@@ -1,0 +1,118 @@
+// Package runner runs uploaded functions on one node, in pools of confined processes that speak the
+// Runtime API of AWS Lambda.
+package runner
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+)
+
+// MaxPayloadBytes limits an event and a response.
+const MaxPayloadBytes = 6 << 20
+
+// Defaults of Config.
+const (
+	DefaultProcesses   = 32
+	DefaultMemoryBytes = 4 << 30
+	DefaultCacheBytes  = 2 << 30
+)
+
+// These errors mean that the invocation failed through no fault of the function.
+var (
+	// ErrThrottled means that the node had no capacity, and the function did not run.
+	ErrThrottled = errors.New("the node has no capacity for another invocation")
+	// ErrClosed means that the node is shutting down. The function may have run.
+	ErrClosed = errors.New("the node is shutting down")
+)
+
+// Config configures a Runner. Zero limits select the defaults.
+type Config struct {
+	// Dir holds unpacked code and scratch directories. The Runner deletes its contents.
+	Dir string
+	// Runtimes has the operator's mappings, each "NAME=COMMAND ARG...". NAME may contain "*".
+	Runtimes []string
+	// Readable lists paths that functions may read and execute, besides the system's and their runtime's.
+	Readable []string
+	// Hidden lists paths that functions must not read even if they lie inside a readable directory:
+	// the data directory, and files with keys or secrets. Empty strings are skipped.
+	Hidden []string
+	// Endpoint returns the URL of the node's AWS API, for AWS_ENDPOINT_URL. It may be nil.
+	Endpoint func() string
+	// DeniedPorts returns the TCP ports that functions must not use, in a stable order. A process gets
+	// no further event once they have changed. It may be nil.
+	DeniedPorts func() []uint16
+
+	// Processes limits the runtime processes, and MemoryBytes the sum of their functions' memory
+	// sizes. One function gets at most half of each, but always one process.
+	Processes   int
+	MemoryBytes int64
+	CacheBytes  int64 // unpacked code
+
+	// Output receives what functions print, and the runner's reports. It must not block, and may be nil.
+	Output func(*Function, Line)
+	Logger *slog.Logger
+}
+
+// Function is one revision of a function. It must not change after it is passed to Invoke.
+type Function struct {
+	ID       string // unique among all functions, including deleted ones
+	Revision string // changes with the code or the configuration; processes of other revisions are replaced
+
+	Name, ARN, Region string
+	Runtime, Handler  string
+	Environment       map[string]string
+	Timeout           time.Duration
+	MemoryMB          int // 0 means 128
+	ScratchMB         int // EphemeralStorage; 0 means 512
+	Concurrency       int // if positive, a further limit on the function's processes on this node
+
+	CodeSHA256 string                                // the key of the code in the cache, in any encoding
+	Code       func(context.Context) ([]byte, error) // loads the zip file if it is not cached
+}
+
+// Request is one invocation.
+type Request struct {
+	ID            string // generated if empty
+	Payload       []byte
+	ClientContext string // JSON, or empty
+	// MaxWait is how long to wait for capacity before returning ErrThrottled. Zero waits until the context ends.
+	MaxWait time.Duration
+}
+
+// Failure says how a function failed. Its values are suitable as metric labels.
+type Failure string
+
+// The kinds of failure. Only an error that the handler raised leaves the process running.
+const (
+	HandlerError  Failure = "error" // the handler raised an error, or its response is too large
+	InitError     Failure = "init"
+	TimedOut      Failure = "timeout"
+	Crashed       Failure = "crash"
+	LimitExceeded Failure = "limit" // memory, threads, scratch space or output
+)
+
+// Result is the outcome of an invocation.
+type Result struct {
+	RequestID string
+	Failure   Failure // empty on success
+	Payload   []byte  // the response, or an error object with errorType and errorMessage
+	LogTail   []byte  // the last 4 KiB of output
+	Duration  time.Duration
+	ColdStart bool
+}
+
+// Line is one line of output, in valid UTF-8 and of at most 8 KiB.
+type Line struct {
+	Time      time.Time
+	RequestID string // empty between invocations
+	Text      string
+	System    bool // written by the runner: START, END, REPORT, or why a process was stopped
+}
+
+// Stats describes the current load of a Runner.
+type Stats struct {
+	Busy, Idle, Waiting     int
+	MemoryBytes, CacheBytes int64 // MemoryBytes is reserved memory
+}

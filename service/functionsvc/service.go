@@ -1,0 +1,142 @@
+// Package functionsvc runs uploaded functions, triggers them from streams, and serves the API of AWS
+// Lambda. See docs/functions/overview.md.
+package functionsvc
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/origin"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc"
+	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/lambda"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+)
+
+// Config configures uploaded functions. All nodes of a cluster should have the same.
+type Config struct {
+	Enabled     bool     // accept and run uploaded code
+	Accounts    []string // may upload in strict mode, besides the cluster's own
+	Runtimes    []string // each "NAME=COMMAND ARG...", where NAME may contain "*"
+	Readable    []string // directories that functions may read, besides the system's
+	Hidden      []string // paths that functions must never read, besides the data directory
+	Processes   int      // on the node; 0 means 32
+	MemoryBytes int64    // sum of the processes' memory sizes; 0 means 4 GiB
+}
+
+// Peers carries the service's calls between nodes.
+type Peers struct{ logs *logs.Logs }
+
+// NewPeers registers the calls with a cluster that has not been opened yet.
+func NewPeers(c *cluster.Cluster) Peers { return Peers{logs.New(c)} }
+
+// Deps are the parts of the node that the service uses.
+type Deps struct {
+	DataDir  string // "" if the node does not use the real disk
+	Endpoint string // the URL at which functions reach the node's AWS API, or ""
+	Peers    Peers
+	Guard    *auth.Guard
+	Delivery *deliverysvc.Service
+	Buckets  *bucketsvc.Service
+
+	DeniedPorts func() []uint16 // the TCP ports that functions must not use, sorted
+	Origins     []string        // of the web pages that may call the node
+	RunsQueries bool            // queries need a share of a container's memory
+}
+
+// Service is the function service of one node. It must be listed before the delivery and SQL
+// services, which invoke functions until they stop.
+type Service struct {
+	env  *service.Env
+	cfg  Config
+	deps Deps
+	dir  string
+	logs *logs.Logs
+
+	// Register sets the rest.
+	store    *store.Store
+	runner   *runner.Runner
+	invoker  *invoker.Invoker
+	control  *control.Manager
+	mappings *mapping.Registry
+}
+
+// New returns the function service.
+func New(env *service.Env, cfg Config, deps Deps) *Service {
+	cfg.MemoryBytes = memory.ForFunctions(os.DirFS("/"), cmp.Or(cfg.MemoryBytes, runner.DefaultMemoryBytes), deps.RunsQueries)
+	s := &Service{env: env, cfg: cfg, deps: deps, logs: deps.Peers.logs}
+	// The directory is deleted at will, so it avoids a name that an operator may have chosen for --functions.
+	s.dir = filepath.Join(deps.DataDir, "function-cache")
+	if deps.DataDir == "" {
+		s.dir = filepath.Join(os.TempDir(), "runnel-functions-"+rand.Text())
+	}
+	return s
+}
+
+// MemoryBytes returns the memory that the processes of uploaded functions may use on this node.
+func (s *Service) MemoryBytes() int64 {
+	if !s.cfg.Enabled {
+		return 0
+	}
+	return s.cfg.MemoryBytes
+}
+
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) error {
+	if err := s.open(); err != nil {
+		return fmt.Errorf("start the function service: %w", err)
+	}
+	s.deps.Delivery.UseFunctions(s.invoker)
+	api := &lambda.API{
+		Store: s.store, Control: s.control, Invoker: s.invoker, Mappings: s.mappings, Lake: s.deps.Buckets.Lake(),
+		Guard: s.deps.Guard, Origins: origin.NewPolicy(s.deps.Origins), Now: s.env.Now,
+	}
+	r.AWS(api.Service())
+	r.HTTP(api.DownloadRoute())
+	s.registerGRPC(r)
+	s.invoker.RegisterMetrics(r.Metrics())
+	return nil
+}
+
+func (s *Service) open() (err error) {
+	env, cfg, deps := s.env, s.cfg, s.deps
+	s.runner, err = runner.New(runner.Config{
+		Dir: s.dir, Runtimes: cfg.Runtimes, Readable: cfg.Readable, Hidden: append([]string{deps.DataDir, deps.Delivery.BucketPlace().Dir}, cfg.Hidden...),
+		Processes: cfg.Processes, MemoryBytes: cfg.MemoryBytes, DeniedPorts: deps.DeniedPorts, Logger: env.Logger.With("part", "functions"),
+		Endpoint: func() string { return deps.Endpoint },
+		Output:   func(f *runner.Function, line runner.Line) { s.logs.Append(f.ARN, line.RequestID, line.Text) },
+	})
+	if err != nil {
+		return err
+	}
+	installed, remote := deps.Delivery.OperatorFunctions()
+	s.store = store.New(env.KV, env.Now)
+	s.invoker = invoker.New(invoker.Config{
+		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote,
+	})
+	s.control = control.New(s.store, s.invoker, env.Now)
+	if env.Strict {
+		s.control.Accounts = append([]string{env.Home.Account}, cfg.Accounts...)
+	}
+	s.mappings = mapping.New(mapping.Config{Env: env, Guard: deps.Guard, Lake: deps.Buckets.Lake(), CheckFunction: s.invoker.Runnable})
+	return nil
+}
+
+// Run implements service.Service.
+func (s *Service) Run(ctx context.Context) error {
+	s.invoker.Run(ctx)
+	return s.runner.Close()
+}

@@ -1,0 +1,70 @@
+// Package shardscan reads all shards of a stream as one sequence, forward or backward, in bounded memory.
+//
+// Records are ordered by arrival time, Raft group and position. Arrival times never decrease within
+// a group, so a scan passes each group's records by position, and one position for each group is
+// enough to resume it.
+package shardscan
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Snapshot is the records that a stream had after some cursor at one moment.
+type Snapshot struct {
+	broker  *broker.Broker
+	start   Cursor
+	groups  []uint32
+	extents []broker.Extents // of each of groups
+}
+
+// Take asks the leaders which shards have records after start. It reads no records.
+func Take(ctx context.Context, b *broker.Broker, start Cursor) (*Snapshot, error) {
+	meta, ok := b.Cluster().Metadata().StreamByID(start.Stream)
+	if !ok || meta.Status == metadata.Deleting {
+		return nil, stream.Errorf(stream.CodeNotFound, "the stream has been deleted")
+	}
+	groups := map[uint32]bool{}
+	for _, sh := range meta.Shards() {
+		if start.Shard == AllShards || start.Shard == int64(sh.ID.Index) {
+			groups[sh.Group] = true
+		}
+	}
+	s := &Snapshot{broker: b, start: start, groups: slices.Sorted(maps.Keys(groups)), extents: make([]broker.Extents, len(groups))}
+	var calls errgroup.Group
+	for i, group := range s.groups {
+		calls.Go(func() (err error) {
+			s.extents[i], err = b.Extents(ctx, broker.ExtentsRequest{Group: group, Stream: start.Stream, Shard: start.Shard, From: start.Groups[group].At})
+			return err
+		})
+	}
+	return s, calls.Wait()
+}
+
+// End returns a forward cursor after the snapshot's last record.
+func (s *Snapshot) End() Cursor {
+	end := s.start.clone()
+	for i, group := range s.groups {
+		// A deposed leader can be behind the one that was asked before.
+		if e := s.extents[i]; e.Next >= end.Groups[group].At {
+			end.Groups[group] = Cut{At: e.Next, Records: e.Records}
+		}
+	}
+	return end
+}
+
+// Records returns about how many records the snapshot has, if its start came from End.
+func (s *Snapshot) Records() (n uint64) {
+	for i, group := range s.groups {
+		total := s.extents[i].Records
+		n += total - min(total, s.start.Groups[group].Records)
+	}
+	return n
+}

@@ -1,0 +1,125 @@
+package textprep
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// Dialect describes delimited text.
+type Dialect struct {
+	Delimiter      string
+	Quote, Escape  byte // 0 if there is none
+	Header, Footer int  // rows to skip in each file
+}
+
+// Irregular reports whether text has escapes or an unpaired quote. DuckDB would misread either
+// without an error.
+func (d Dialect) Irregular(r io.Reader) (bool, error) {
+	buffer := make([]byte, 64<<10)
+	for quotes := 0; ; {
+		n, err := r.Read(buffer)
+		quotes += bytes.Count(buffer[:n], []byte{d.Quote})
+		switch {
+		case bytes.IndexByte(buffer[:n], d.Escape) >= 0:
+			return true, nil
+		case err == io.EOF:
+			return quotes%2 != 0, nil
+		case err != nil:
+			return false, err
+		}
+	}
+}
+
+// Standardize rewrites text whose lines end in line feeds as RFC 4180 CSV, without header, footer
+// and empty lines. DuckDB knows neither footers nor Hive's escapes.
+func (d Dialect) Standardize(w io.Writer, r io.Reader) error {
+	in, out := bufio.NewReader(r), bufio.NewWriter(w)
+	var held bytes.Buffer // the latest rows, which may turn out to be the footer
+	var lengths []int
+	var row []byte
+	for number := 1; ; number++ {
+		if _, err := in.Peek(1); err == io.EOF {
+			return out.Flush()
+		}
+		blank := consume(in, "\n")
+		if !blank {
+			var err error
+			if row, err = d.appendRow(row[:0], in); err != nil {
+				return fmt.Errorf("row %d: %w", number, err)
+			}
+		}
+		if blank || number <= d.Header {
+			continue
+		}
+		if held.Len() > MaxRecordBytes {
+			return errTooLong
+		}
+		held.Write(row)
+		if lengths = append(lengths, len(row)); len(lengths) > d.Footer {
+			if _, err := out.Write(held.Next(lengths[0])); err != nil {
+				return err
+			}
+			lengths = lengths[1:]
+		}
+	}
+}
+
+// appendRow converts one row, quoting every field.
+func (d Dialect) appendRow(row []byte, in *bufio.Reader) ([]byte, error) {
+	row = append(row, '"')
+	start, quoted := len(row), false
+	for len(row) < MaxRecordBytes {
+		c, err := in.ReadByte()
+		isQuote := c == d.Quote && c != 0
+		switch {
+		case err == io.EOF && quoted:
+			return nil, errors.New("a quoted field has no closing quote")
+		case err == io.EOF, err == nil && c == '\n' && !quoted:
+			return append(row, '"', '\n'), nil
+		case err != nil:
+			return nil, err
+		case c == d.Escape && c != 0:
+			c = d.escaped(in)
+		case isQuote && quoted && consume(in, string(c)): // a doubled quote stands for one
+		case isQuote && quoted:
+			quoted = false
+			continue
+		case isQuote && len(bytes.TrimRight(row[start:], " ")) == 0:
+			row, quoted = row[:start], true
+			continue
+		case !quoted && c == d.Delimiter[0] && consume(in, d.Delimiter[1:]):
+			row = append(row, `","`...)
+			start = len(row)
+			continue
+		}
+		if row = append(row, c); c == '"' {
+			row = append(row, c)
+		}
+	}
+	return nil, errTooLong
+}
+
+// escaped returns the character that an escape character introduces. Before a character that needs
+// no escape, as in \N or C:\temp, the escape character stands for itself.
+func (d Dialect) escaped(in *bufio.Reader) byte {
+	special := []byte{d.Escape, d.Quote}
+	if d.Quote == 0 {
+		special = []byte{d.Escape, d.Delimiter[0], '\n', '"'}
+	}
+	if next, _ := in.Peek(1); len(next) == 0 || bytes.IndexByte(special, next[0]) < 0 {
+		return d.Escape
+	}
+	c, _ := in.ReadByte()
+	return c
+}
+
+func consume(in *bufio.Reader, text string) bool {
+	if next, _ := in.Peek(len(text)); string(next) != text {
+		return false
+	}
+	_, _ = in.Discard(len(text)) // it is buffered
+	return true
+}

@@ -1,0 +1,131 @@
+package textprep
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/runnel-io/runnel/delivery/pack"
+)
+
+func packed(t testing.TB, format pack.Format, text string) string {
+	var b strings.Builder
+	w, err := pack.NewWriter(&b, format, "object")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = io.WriteString(w, text); errors.Join(err, w.Close()) != nil {
+		t.Fatal("cannot compress:", err)
+	}
+	return b.String()
+}
+
+func unpack(content, name string) (string, error) {
+	file := io.NewSectionReader(strings.NewReader(content), 0, int64(len(content)))
+	container, err := Detect(file, name)
+	if err != nil {
+		return "", err
+	}
+	r, err := Open(file, container)
+	if err != nil {
+		return "", err
+	}
+	defer r.Close()
+	text, err := io.ReadAll(io.LimitReader(r, 1<<20))
+	return string(text), err
+}
+
+func TestOpen(t *testing.T) {
+	text := strings.Repeat("several blocks\n", 40_000)
+	for _, format := range append(pack.Formats(), pack.SnappyJava) {
+		content := packed(t, format, text)
+		if got, err := unpack(content, ""); got != text || err != nil {
+			t.Errorf("%s: got %d bytes, %v", format, len(got), err)
+		}
+		if _, err := unpack(content[:len(content)-3], ""); err == nil && format != pack.None {
+			t.Errorf("%s: a truncated file gives no error", format)
+		}
+	}
+	for name, content := range map[string]string{
+		"bzip2":     "\x42\x5a\x68\x39\x31\x41\x59\x26\x53\x59\x77\x4b\xb0\x14\x00\x00\x00\x00\x80\x00\x40\x20\x00\x21\x18\x46\x82\xee\x48\xa7\x0a\x12\x0e\xe9\x76\x02\x80",
+		"a.deflate": "\x78\x9c\xab\x00\x00\x00\x79\x00\x79",
+	} {
+		if got, err := unpack(content, name); got != "x" || err != nil {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+	for _, text := range []string{"ORCL,120\n", "PAR1,Paris\n", "BZh,1\n", "Obj\x01x\n"} {
+		if got, err := unpack(text, ""); got != text || err != nil {
+			t.Errorf("%q was not read as text: %v", text, err)
+		}
+	}
+}
+
+func FuzzOpen(f *testing.F) {
+	f.Add(packed(f, pack.HadoopSnappy, "text"))
+	f.Add(packed(f, pack.SnappyJava, "text"))
+	f.Fuzz(func(t *testing.T, content string) {
+		_, _ = unpack(content, "") // must not panic
+		if got, err := unpack(packed(t, pack.HadoopSnappy, content), ""); got != content || err != nil {
+			t.Errorf("got %q, %v", got, err)
+		}
+	})
+}
+
+func TestBlankMalformed(t *testing.T) {
+	for in, want := range map[string]string{
+		`{"a":"}{\""}{"b":[{"c":1}]} `:  `{"a":"}{\""} {"b":[{"c":1}]}`,
+		"{\"a\":\n\t{\"b\":1}\n}":       `{"a": {"b":1} }`,
+		"text\n{\"a\":\n{\"b\":1}\n{\"": `{} {} {"b":1} {}`,
+		`{"a":1{"b":1}text{"c":1}`:      `{} {"b":1} {} {"c":1}`,
+		`{"a":"cut{"b":1}{"c":1}`:       `{} {"c":1}`,
+		"{\"a\":\"\xff\"}":              `{}`,
+	} {
+		var out strings.Builder
+		replaced, err := BlankMalformed(t.Context(), &out, iotest.OneByteReader(strings.NewReader(in)))
+		if got := strings.Join(strings.Fields(out.String()), " "); got != want || replaced != strings.Contains(want, "{}") || err != nil {
+			t.Errorf("%q: got %s, %t, %v", in, got, replaced, err)
+		}
+	}
+}
+
+func FuzzBlankMalformed(f *testing.F) {
+	f.Add("{\"a\":[{}]}x\n{\"b")
+	f.Fuzz(func(t *testing.T, in string) {
+		var out bytes.Buffer
+		if _, err := BlankMalformed(t.Context(), &out, strings.NewReader(in)); err != nil {
+			t.Fatal(err)
+		}
+		for d := json.NewDecoder(&out); d.More(); {
+			if err := d.Decode(new(struct{})); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func FuzzStandardize(f *testing.F) {
+	f.Add(`a;"b"\`, "two\nlines")
+	f.Fuzz(func(t *testing.T, a, b string) {
+		// The reference reader, encoding/csv, drops carriage returns.
+		a, b = strings.ReplaceAll(a, "\r", ""), strings.ReplaceAll(b, "\r", "")
+		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
+		bare := strings.NewReplacer(`\`, `\\`, ";", `\;`, "\n", "\\\n").Replace
+		for quote, row := range map[byte]string{'"': `"` + quoted(a) + `";"` + quoted(b) + `"`, 0: bare(a) + ";" + bare(b)} {
+			var out bytes.Buffer
+			d := Dialect{Delimiter: ";", Quote: quote, Escape: '\\', Header: 1, Footer: 1}
+			if err := d.Standardize(&out, strings.NewReader("header\n"+row+"\nfooter\n\n")); err != nil {
+				t.Fatal(err)
+			}
+			if got, err := csv.NewReader(&out).ReadAll(); len(got) != 1 || !slices.Equal(got[0], []string{a, b}) {
+				t.Errorf("%q: got %q, %v", row, got, err)
+			}
+		}
+	})
+}

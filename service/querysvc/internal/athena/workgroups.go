@@ -1,0 +1,234 @@
+package athena
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
+)
+
+const (
+	autoEngine = "AUTO"
+	engineDoc  = "`AUTO`, `DuckDB` or `Athena engine version 3`; the effective engine is always `DuckDB`"
+)
+
+var (
+	// settingMembers are common to a workgroup's configuration and to its updates.
+	settingMembers = []shape.Member{
+		optional("EnforceWorkGroupConfiguration", boolean, "the workgroup decides where results go, whatever a query asks for"),
+		optional("BytesScannedCutoffPerQuery", &shape.Shape{Kind: shape.Long, Bounds: shape.AtLeast(10_000_000)}, "fails a query whose files are larger in total"),
+		optional("PublishCloudWatchMetricsEnabled", boolean, "stored and returned; query metrics are published only to Prometheus"),
+		structure("EngineVersion", "the engine", optional("SelectedEngineVersion", identifier, engineDoc)),
+		unsupported("RequesterPaysEnabled", boolean), unsupported("EnableMinimumEncryptionConfiguration", boolean),
+		unsupported("AdditionalConfiguration", identifier), unsupported("ExecutionRole", text(20, 2048)),
+		unsupported("MonitoringConfiguration", anyStructure), unsupported("EngineConfiguration", anyStructure),
+		unsupported("CustomerContentEncryptionConfiguration", anyStructure), unsupported("QueryResultsS3AccessGrantsConfiguration", anyStructure),
+	}
+	managedEnabled = optional("Enabled", boolean, "if true, queries need no output location")
+
+	configuration = structure("Configuration", "the settings", slices.Concat([]shape.Member{
+		resultConfiguration, structure("ManagedQueryResultsConfiguration", "results on the node", managedEnabled, encryption),
+	}, settingMembers, []shape.Member{
+		unsupported("IdentityCenterConfiguration", anyStructure), unsupported("SystemTableStatuses", list(anyStructure, 0, 50)),
+	})...)
+	configurationUpdates = structure("ConfigurationUpdates", "the settings to change", slices.Concat([]shape.Member{
+		structure("ResultConfigurationUpdates", "where results go", slices.Concat(resultMembers, []shape.Member{
+			removal("OutputLocation"), removal("ExpectedBucketOwner"), removal("AclConfiguration"),
+		})...),
+		structure("ManagedQueryResultsConfigurationUpdates", "results on the node", managedEnabled, encryption),
+		removal("BytesScannedCutoffPerQuery"),
+	}, settingMembers)...)
+)
+
+func removal(name string) shape.Member { return optional("Remove"+name, boolean, "unsets `"+name+"`") }
+
+func (a *api) workGroupOperations() []awsapi.Operation {
+	return []awsapi.Operation{{
+		Name: "CreateWorkGroup", Route: "POST /workgroups", Doc: "Creates a workgroup.",
+		Input:    input(required("Name", groupName, "the workgroup's name"), description, configuration, optional("Tags", tagList, "needs `athena:TagResource`")),
+		Resource: func(r *awsapi.Request) (string, error) { return workgroup.ARN(r.Caller.Realm, r.Text("Name")), nil },
+		Handle:   a.createWorkGroup,
+	}, {
+		Name: "GetWorkGroup", Route: "GET /workgroups/{WorkGroup}", Doc: "Returns a workgroup.",
+		Input: input(requiredGroup), Resource: groupARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			g, err := a.groups.Get(ctx, r.Caller.Realm, groupOf(r))
+			return func(o shape.Out) {
+				o.Struct("WorkGroup", func(o shape.Out) {
+					writeWorkGroup(o, g)
+					o.Struct("Configuration", func(o shape.Out) { writeConfiguration(o, g) })
+				})
+			}, err
+		},
+	}, {
+		Name: "ListWorkGroups", Route: "GET /workgroups", Doc: "Lists the workgroups by name.",
+		Input: input(nextToken, maxResults(1, maxListItems)), Resource: awsapi.WholeAccount,
+		Handle: paged(func(ctx context.Context, r *awsapi.Request, page kvdoc.Page) (shape.Reply, string, error) {
+			groups, next, err := a.groups.List(ctx, r.Caller.Realm, page)
+			return func(o shape.Out) {
+				writeList(o, "WorkGroups", groups, func(o shape.Out, g *workgroup.WorkGroup) {
+					writeWorkGroup(o, g)
+					o.Struct("EngineVersion", describeEngine(g.SelectedEngine))
+				})
+			}, next, err
+		}),
+	}, {
+		Name: "UpdateWorkGroup", Route: "PATCH /workgroups/{WorkGroup}", Doc: "Changes a workgroup. Setting an output location turns managed results off.",
+		Input:    input(requiredGroup, description, optional("State", enum("ENABLED", "DISABLED"), "a disabled workgroup accepts no queries"), configurationUpdates),
+		Resource: groupARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			return empty, a.groups.Update(ctx, r.Caller.Realm, groupOf(r), func(g *workgroup.WorkGroup) error { return applyUpdates(r, g) })
+		},
+	}, {
+		Name: "DeleteWorkGroup", Route: "DELETE /workgroups/{WorkGroup}", Doc: "Deletes a workgroup other than `primary`.",
+		Input: input(requiredGroup, optional("RecursiveDeleteOption", boolean, "also deletes its history, named queries and prepared statements")), Resource: groupARN,
+		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			return empty, a.queries.DeleteWorkGroup(ctx, r.Caller.Realm, groupOf(r), r.Bool("RecursiveDeleteOption"))
+		},
+	}, {
+		Name: "ListEngineVersions", Route: "GET /engine-versions", Doc: "Lists the engines.",
+		Input: input(nextToken, maxResults(1, 10)), Resource: awsapi.WholeAccount,
+		Handle: paged(func(_ context.Context, _ *awsapi.Request, page kvdoc.Page) (shape.Reply, string, error) {
+			names, next := cutPage([]string{autoEngine, engineName}, page, func(name string) string { return name })
+			return func(o shape.Out) {
+				writeList(o, "EngineVersions", names, func(o shape.Out, name string) { describeEngine(name)(o) })
+			}, next, nil
+		}),
+	}}
+}
+
+func (a *api) createWorkGroup(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+	g := &workgroup.WorkGroup{Name: r.Text("Name"), Description: r.Text("Description"), CreatedMs: a.now().UnixMilli(), Enforce: true, PublishMetrics: true}
+	if g.Name == "." || g.Name == ".." {
+		return nil, invalid("A workgroup cannot be named %q, because no URL path could name it.", g.Name)
+	}
+	if addTags(r, g); len(g.Tags) > 0 {
+		if err := r.Authorize("athena:TagResource", workgroup.ARN(r.Caller.Realm, g.Name)); err != nil {
+			return nil, err
+		}
+	}
+	c := r.Inner(configuration.Name)
+	if err := applySettings(r, g, c, c.Inner("ResultConfiguration"), c.Inner("ManagedQueryResultsConfiguration")); err != nil {
+		return nil, err
+	}
+	return empty, a.groups.Create(ctx, r.Caller.Realm, g)
+}
+
+func applyUpdates(r *awsapi.Request, g *workgroup.WorkGroup) error {
+	setText(&g.Description, r.Struct, "Description")
+	if r.Has("State") {
+		g.Disabled = r.Text("State") == "DISABLED"
+	}
+	c := r.Inner(configurationUpdates.Name)
+	result := c.Inner("ResultConfigurationUpdates")
+	for name, field := range map[string]*string{"OutputLocation": &g.OutputLocation, "ExpectedBucketOwner": &g.BucketOwner, "AclConfiguration": &g.ACL} {
+		if result.Bool("Remove" + name) {
+			*field = ""
+		}
+	}
+	if c.Bool("RemoveBytesScannedCutoffPerQuery") {
+		g.MaxScannedBytes = 0
+	}
+	return applySettings(r, g, c, result, c.Inner("ManagedQueryResultsConfigurationUpdates"))
+}
+
+// applySettings copies the settings that a request has into g.
+func applySettings(r *awsapi.Request, g *workgroup.WorkGroup, settings, result, managed shape.Struct) error {
+	setBool(&g.Enforce, settings, "EnforceWorkGroupConfiguration")
+	setBool(&g.PublishMetrics, settings, "PublishCloudWatchMetricsEnabled")
+	g.MaxScannedBytes = settings.Int("BytesScannedCutoffPerQuery", g.MaxScannedBytes)
+	setText(&g.SelectedEngine, settings.Inner("EngineVersion"), "SelectedEngineVersion")
+	if result.Has("OutputLocation") {
+		g.OutputLocation = outputLocation(result)
+	}
+	setText(&g.BucketOwner, result, "ExpectedBucketOwner")
+	setText(&g.ACL, result.Inner("AclConfiguration"), "S3AclOption")
+	g.ManagedResults = g.ManagedResults && g.OutputLocation == ""
+	setBool(&g.ManagedResults, managed, "Enabled")
+	return cmp.Or(checkEngine(g.SelectedEngine), checkResults(r, result))
+}
+
+func setText(field *string, from shape.Struct, name string) {
+	if from.Has(name) {
+		*field = from.Text(name)
+	}
+}
+
+func setBool(field *bool, from shape.Struct, name string) {
+	if from.Has(name) {
+		*field = from.Bool(name)
+	}
+}
+
+func checkEngine(name string) error {
+	for _, known := range []string{"", autoEngine, engineName, "Athena engine version 3"} {
+		if strings.EqualFold(name, known) {
+			return nil
+		}
+	}
+	return invalid("Runnel does not support the engine %q. Select AUTO or DuckDB.", name)
+}
+
+func outputLocation(result shape.Struct) string {
+	location := result.Text("OutputLocation")
+	if strings.TrimRight(location, "/") == "s3:" { // Terraform's aws_athena_database without a bucket
+		return ""
+	}
+	return location
+}
+
+func checkResults(r *awsapi.Request, result shape.Struct) (err error) {
+	if owner := result.Text("ExpectedBucketOwner"); owner != "" && owner != r.Caller.Account {
+		return invalid("ExpectedBucketOwner must be %s: a query can use only the buckets of its own account.", r.Caller.Account)
+	}
+	if location := outputLocation(result); location != "" {
+		_, err = lake.Parse(location)
+	}
+	return err
+}
+
+func describeEngine(selected string) shape.Reply {
+	return func(o shape.Out) {
+		o.Text("SelectedEngineVersion", cmp.Or(selected, autoEngine))
+		o.Text("EffectiveEngineVersion", engineName)
+	}
+}
+
+func writeWorkGroup(o shape.Out, g *workgroup.WorkGroup) {
+	state := "ENABLED"
+	if g.Disabled {
+		state = "DISABLED"
+	}
+	o.Text("Name", g.Name)
+	o.Text("State", state)
+	o.Text("Description", g.Description)
+	writeTimeIfSet(o, "CreationTime", g.CreatedMs)
+}
+
+func writeConfiguration(o shape.Out, g *workgroup.WorkGroup) {
+	if g.OutputLocation+g.BucketOwner+g.ACL != "" {
+		o.Struct("ResultConfiguration", func(o shape.Out) {
+			writeIfSet(o, "OutputLocation", g.OutputLocation)
+			writeIfSet(o, "ExpectedBucketOwner", g.BucketOwner)
+			if g.ACL != "" {
+				o.Struct("AclConfiguration", func(o shape.Out) { o.Text("S3AclOption", g.ACL) })
+			}
+		})
+	}
+	if g.ManagedResults {
+		o.Struct("ManagedQueryResultsConfiguration", func(o shape.Out) { o.Bool("Enabled", true) })
+	}
+	if g.MaxScannedBytes > 0 {
+		o.Int("BytesScannedCutoffPerQuery", g.MaxScannedBytes)
+	}
+	o.Bool("EnforceWorkGroupConfiguration", g.Enforce)
+	o.Bool("PublishCloudWatchMetricsEnabled", g.PublishMetrics)
+	o.Bool("RequesterPaysEnabled", false)
+	o.Struct("EngineVersion", describeEngine(g.SelectedEngine))
+}

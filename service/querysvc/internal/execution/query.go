@@ -1,0 +1,152 @@
+package execution
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
+	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	watchInterval  = 5 * time.Second
+	persistTimeout = 20 * time.Second
+	persistPause   = 200 * time.Millisecond
+)
+
+// query is a statement that is queued or running on this node.
+type query struct {
+	request     executor.Request
+	submitted   time.Time
+	skipHistory bool
+	record      Record // belongs to the goroutine that runs the query
+
+	ctx       context.Context
+	cancel    context.CancelCauseFunc
+	startedMs atomic.Int64  // 0 while it is queued
+	done      chan struct{} // closed when it is no longer active
+}
+
+func (q *query) realm() stream.Realm { return q.request.Caller.Realm }
+
+// wait reports whether the query ended within the timeout.
+func (q *query) wait(ctx context.Context, timeout time.Duration) bool {
+	select {
+	case <-q.done:
+		return true
+	case <-time.After(timeout):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// run takes an admitted query through the queue, calls execute, and records the outcome.
+func (m *Manager) run(q *query, execute func(context.Context) (executor.Stats, error)) (executor.Stats, error) {
+	go m.watch(q)
+	stats, err := m.runInSlot(q, execute)
+	if err != nil && q.ctx.Err() != nil {
+		err = context.Cause(q.ctx)
+	}
+	r := &q.record
+	r.StartedMs, r.PlanningMs = q.startedMs.Load(), stats.Planning.Milliseconds()
+	r.ScannedBytes, r.WrittenRows, r.Manifest = stats.ScannedBytes, stats.WrittenRows, stats.Manifest
+	r.end(err, m.nowMs())
+	m.metrics.observe(r, stats)
+	if err != nil && stream.CodeOf(err) == stream.CodeInternal {
+		m.cfg.Logger.Error("query failed", "query", r.ID, "error", err)
+	}
+	if !q.skipHistory {
+		m.recordEnd(q)
+	}
+	return stats, err
+}
+
+func (m *Manager) runInSlot(q *query, execute func(context.Context) (executor.Stats, error)) (stats executor.Stats, err error) {
+	timeout := time.AfterFunc(m.cfg.Timeout, func() {
+		phase := "ran"
+		if q.startedMs.Load() == 0 {
+			phase = "was queued"
+		}
+		q.cancel(stream.Errorf(stream.CodeLimitExceeded, "Query timeout: the query %s for longer than %s (--query-timeout).", phase, m.cfg.Timeout))
+	})
+	defer timeout.Stop()
+	m.metrics.queued.Inc()
+	err = m.slots.Acquire(q.ctx, 1)
+	m.metrics.queued.Dec()
+	if err != nil {
+		return stats, err
+	}
+	timeout.Reset(m.cfg.Timeout)
+	q.startedMs.Store(max(m.nowMs(), q.record.SubmittedMs))
+	m.metrics.running.Inc()
+	release := sync.OnceFunc(func() {
+		m.metrics.running.Dec()
+		m.slots.Release(1)
+	})
+	defer release()
+	// Cancellation kills DuckDB, but execute may stay blocked on a client that has stopped reading.
+	defer context.AfterFunc(q.ctx, func() { time.AfterFunc(stopWait, release) })()
+	defer func() {
+		if p := recover(); p != nil { // a bug that one statement triggers must not stop the node
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	stats, err = execute(q.ctx)
+	return stats, catalogued(err)
+}
+
+// watch cancels a query once its caller has lost the right to run it, or another node has ended or
+// deleted its record.
+func (m *Manager) watch(q *query) {
+	arn := workgroup.ARN(q.realm(), q.record.WorkGroup)
+	for !q.wait(q.ctx, watchInterval) && q.ctx.Err() == nil {
+		if err := q.request.Caller.Authorize("athena:StartQueryExecution", arn); stream.CodeOf(err) == stream.CodeAccessDenied {
+			q.cancel(err)
+		} else if !q.skipHistory {
+			r, err := m.history.get(q.ctx, q.realm(), q.request.ID, nil)
+			if stream.CodeOf(err) == stream.CodeNotFound || err == nil && r.State.Final() {
+				q.cancel(errCancelled)
+			}
+		}
+	}
+}
+
+func (m *Manager) recordEnd(q *query) {
+	err := m.persist(func(ctx context.Context) error {
+		_, err := m.history.finish(ctx, q.realm(), &q.record)
+		return err
+	})
+	if err != nil && stream.CodeOf(err) != stream.CodeNotFound {
+		m.cfg.Logger.Warn("cannot record the end of a query; it will be reported as failed", "query", q.record.ID, "error", err)
+	}
+	if m.untrimmed.Add(int64(len(kvdoc.Encode(&q.record)))) > trimEveryBytes {
+		select {
+		case m.trimNow <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// persist repeats an idempotent write for long enough to outlast an election.
+func (m *Manager) persist(write func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(m.cfg.Peers.cluster.Context(), persistTimeout)
+	defer cancel()
+	for {
+		err := write(ctx)
+		if code := stream.CodeOf(err); err == nil || code != stream.CodeUnavailable && code != stream.CodeOverloaded && !kv.OutcomeUnknown(err) {
+			return err
+		}
+		select {
+		case <-time.After(persistPause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}

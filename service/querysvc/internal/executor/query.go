@@ -1,0 +1,91 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
+	"github.com/runnel-io/runnel/service/querysvc/internal/scan"
+)
+
+// withQuery binds a query in a new session and calls use. If the fast reader fails on the data, it
+// starts over with the lenient one, so use must have no effects before DuckDB has finished.
+func (r *run) withQuery(ctx context.Context, sql string, how binding, use func(*duckdb.Session, duckdb.Relation) error) error {
+	err := r.attempt(ctx, sql, how, use)
+	if err == nil || !scan.NeedsLenient(err) {
+		return err
+	}
+	if !r.sink.released {
+		how.lenient = true
+		return r.attempt(ctx, sql, how, use)
+	}
+	if e, ok := errors.AsType[*duckdb.Error](err); ok {
+		e.Message += "\n" + scan.LenientHint
+	}
+	return err
+}
+
+func (r *run) attempt(ctx context.Context, sql string, how binding, use func(*duckdb.Session, duckdb.Relation) error) error {
+	began := r.Now()
+	session, err := r.Engine.Open(ctx)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	r.stats = Stats{}
+	q, err := session.Parse(ctx, sql, r.Parameters)
+	if err != nil {
+		return err
+	}
+	b := &binder{run: r, binding: how, session: session}
+	relation, err := b.bind(ctx, q, r.store.Database)
+	if r.stats.Planning = r.Now().Sub(began); err != nil {
+		return err
+	}
+	return use(session, relation)
+}
+
+func (r *run) query(ctx context.Context, st *ddl.Query) error {
+	return r.withQuery(ctx, st.SQL, binding{schemaOnly: st.Describe}, func(s *duckdb.Session, relation duckdb.Relation) error {
+		switch {
+		case st.Describe:
+			columns, err := columnsOf(ctx, s, relation)
+			return r.send(metastore.Description(columns, nil), err)
+		case st.Explain:
+			plan, err := s.Explain(ctx, relation, st.Analyze)
+			plan = fmt.Sprintf("Files after pruning: %d (%d bytes)\n%s", r.stats.ScannedFiles, r.stats.ScannedBytes, plan)
+			return r.send(metastore.Lines("Query Plan", plan), err)
+		}
+		return s.Run(ctx, relation, r.sink)
+	})
+}
+
+// columnsOf returns the columns of a query. A type that Hive lacks keeps DuckDB's name.
+func columnsOf(ctx context.Context, s *duckdb.Session, relation duckdb.Relation) ([]catalog.Column, error) {
+	described, err := s.Describe(ctx, relation)
+	columns := make([]catalog.Column, len(described))
+	for i, c := range described {
+		kind, err := ddl.HiveType(c.Type)
+		if err != nil {
+			kind = strings.ToLower(c.Type)
+		}
+		columns[i] = catalog.Column{Name: strings.ToLower(c.Name), Type: kind}
+	}
+	return columns, err
+}
+
+func (r *run) createView(ctx context.Context, st *ddl.CreateView) error {
+	how := binding{schemaOnly: true, views: []ddl.Name{r.store.Qualify(st.Name)}}
+	return r.withQuery(ctx, st.Query, how, func(s *duckdb.Session, relation duckdb.Relation) error {
+		columns, err := columnsOf(ctx, s, relation)
+		if err != nil {
+			return err
+		}
+		return r.store.CreateView(ctx, st, columns)
+	})
+}

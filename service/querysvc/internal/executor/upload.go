@@ -1,0 +1,149 @@
+package executor
+
+import (
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
+	"github.com/runnel-io/runnel/service/querysvc/internal/output"
+	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	parallelUploads = 4
+	cleanupTimeout  = 20 * time.Second
+)
+
+// upload stores files as objects and commits the target. After an error it removes the objects. The
+// manifest is stored first, so that it lists what a crash may have left behind.
+func (r *run) upload(ctx context.Context, to *target, root lake.Location, files []output.File) (err error) {
+	objects, partitions, err := r.place(ctx, to, root, files)
+	if err != nil {
+		return err
+	}
+	if err := r.checkEmpty(ctx, to, root, nil); err != nil { // the query may have run for a long time
+		return err
+	}
+	var written []string
+	own := map[lake.Location]bool{}
+	for _, at := range objects {
+		written, own[at] = append(written, at.String()), true
+	}
+	manifest, err := r.putManifest(ctx, written)
+	if err != nil {
+		return err
+	}
+	if manifest != nil {
+		own[*manifest] = true
+	}
+	// Each statement looks for other objects after it has stored its own. So of two that race for a
+	// folder, at least one sees the other and fails.
+	if err = r.putAll(ctx, objects, files); err == nil {
+		err = r.checkEmpty(ctx, to, root, own)
+	}
+	if err == nil && to.commit != nil {
+		err = to.commit(partitions)
+	}
+	if err != nil {
+		if to.oneObject {
+			objects = nil // its name lacks the query's ID, so an object there may be another writer's
+		}
+		r.undo(ctx, objects, manifest)
+		return err
+	}
+	if r.stats.Written = written; manifest != nil {
+		r.stats.Manifest = manifest.String()
+	}
+	return nil
+}
+
+// place returns the location for each file, if the caller may write them all, and the files' partitions.
+func (r *run) place(ctx context.Context, to *target, root lake.Location, files []output.File) (objects []lake.Location, partitions []catalog.Partition, err error) {
+	for i, f := range files {
+		at := root
+		if f.Partition != nil {
+			if at, err = to.folderOf(root, f.Partition); err != nil {
+				return nil, nil, err
+			}
+			partitions = append(partitions, metastore.NewPartition(f.Partition, at))
+		}
+		if !to.oneObject {
+			at = at.Join(r.objectName(i, f))
+		}
+		if err := r.store.Lake.Check(ctx, lake.ActionPut, at); err != nil {
+			return nil, nil, err
+		}
+		objects = append(objects, at)
+	}
+	return objects, partitions, nil
+}
+
+func (to *target) folderOf(root lake.Location, values []string) (lake.Location, error) {
+	path, known := partition.Path(to.table.PartitionKeys, values), metastore.Find(to.known, values)
+	if known == nil || known.StorageDescriptor.Location == "" {
+		return root.Join(path + "/"), nil
+	}
+	if !output.Fits(&to.table, known) {
+		return root, invalid("cannot insert into partition %s, because its format differs from the table's", path)
+	}
+	at, err := lake.Parse(known.StorageDescriptor.Location)
+	return at.Folder(), err
+}
+
+// putManifest returns nil if the request has no output location.
+func (r *run) putManifest(ctx context.Context, objects []string) (*lake.Location, error) {
+	if r.OutputLocation == "" {
+		return nil, nil
+	}
+	folder, err := lake.Parse(r.OutputLocation)
+	if err != nil {
+		return nil, err
+	}
+	var lines strings.Builder
+	for _, object := range objects {
+		lines.WriteString(object + "\n")
+	}
+	at := folder.Folder().Join(r.ID + "-manifest.csv")
+	return &at, r.store.Lake.Put(ctx, at, strings.NewReader(lines.String()))
+}
+
+func (r *run) putAll(ctx context.Context, objects []lake.Location, files []output.File) error {
+	uploads, ctx := errgroup.WithContext(ctx)
+	uploads.SetLimit(parallelUploads)
+	for i, at := range objects {
+		uploads.Go(func() error {
+			if err := context.Cause(ctx); err != nil {
+				return err
+			}
+			f, err := os.Open(files[i].Path)
+			if err != nil {
+				return stream.Wrap(stream.CodeInternal, err, "read the query's output")
+			}
+			defer f.Close()
+			return r.store.Lake.PutNew(ctx, at, f)
+		})
+	}
+	return uploads.Wait()
+}
+
+// undo removes objects, even after ctx has ended. The manifest stays if any of them may remain.
+func (r *run) undo(ctx context.Context, objects []lake.Location, manifest *lake.Location) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	var removals errgroup.Group
+	removals.SetLimit(parallelUploads)
+	for _, at := range objects {
+		removals.Go(func() error { return r.store.Lake.UndoPut(ctx, at) })
+	}
+	err := removals.Wait()
+	if manifest != nil && (err != nil || r.store.Lake.UndoPut(ctx, *manifest) != nil) {
+		r.stats.Manifest = manifest.String()
+	}
+}

@@ -1,0 +1,128 @@
+package metastore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/namepattern"
+	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
+)
+
+// Result is a small table of text.
+type Result struct {
+	Columns []string
+	Rows    [][]string
+}
+
+func newResult(columns ...string) *Result { return &Result{Columns: columns} }
+
+func (r *Result) add(values ...string) { r.Rows = append(r.Rows, values) }
+
+// Lines returns a result with a row for each line of a text.
+func Lines(column, text string) *Result {
+	r := newResult(column)
+	for line := range strings.Lines(text) {
+		r.add(strings.TrimRight(line, "\n"))
+	}
+	return r
+}
+
+// Description returns the result of DESCRIBE.
+func Description(columns, partitionKeys []catalog.Column) *Result {
+	r := newResult("column_name", "column_type", "partition_key", "comment")
+	for i, c := range slices.Concat(columns, partitionKeys) {
+		r.add(c.Name, c.Type, strconv.FormatBool(i >= len(columns)), c.Comment)
+	}
+	return r
+}
+
+// Show runs SHOW or DESCRIBE.
+func (s *Store) Show(ctx context.Context, st *ddl.Show) (*Result, error) {
+	switch st.Verb() {
+	case ddl.ShowDatabases:
+		databases, err := s.databases(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r := newResult("database_name")
+		for i := range databases {
+			r.add(databases[i].Name)
+		}
+		return r, r.filter(st.Filter)
+	case ddl.ShowTables, ddl.ShowViews:
+		tables, err := s.tables(ctx, s.Qualify(st.Name).Database)
+		if err != nil {
+			return nil, err
+		}
+		r := newResult("tab_name")
+		for i := range tables {
+			if st.Verb() == ddl.ShowTables || tables[i].TableType == ddl.View {
+				r.add(tables[i].Name)
+			}
+		}
+		return r, r.filter(st.Filter)
+	case ddl.ShowPartitions:
+		t, all, err := s.partitioned(ctx, "GetTable", st.Name)
+		r := newResult("partition")
+		for _, p := range all {
+			r.add(partition.Path(t.PartitionKeys, p.Values))
+		}
+		return r, err
+	}
+	t, err := s.Table(ctx, st.Name)
+	if err != nil {
+		return nil, err
+	}
+	return showTable(st, t)
+}
+
+func showTable(st *ddl.Show, t *catalog.Table) (*Result, error) {
+	switch st.Verb() {
+	case ddl.ShowColumns:
+		r := newResult("field")
+		for _, c := range slices.Concat(t.Columns(), t.PartitionKeys) {
+			r.add(c.Name)
+		}
+		return r, nil
+	case ddl.ShowProperties:
+		r := newResult("prpt_name", "prpt_value")
+		for _, key := range slices.Sorted(maps.Keys(t.Parameters)) {
+			if st.Filter == "" || st.Filter == key {
+				r.add(key, t.Parameters[key])
+			}
+		}
+		return r, nil
+	case ddl.ShowCreateTable:
+		return Lines("createtab_stmt", ddl.Print(t)), CheckKind(t, false)
+	case ddl.ShowCreateView:
+		query, _, err := ViewQuery(t)
+		if err != nil {
+			return nil, err
+		}
+		return Lines("create view", "CREATE VIEW "+duckdb.Identifier(t.DatabaseName)+"."+duckdb.Identifier(t.Name)+" AS\n"+query), CheckKind(t, true)
+	}
+	return Description(t.Columns(), t.PartitionKeys), nil
+}
+
+// filter keeps the names that match a regular expression, in which * and % also stand for any text.
+func (r *Result) filter(pattern string) error {
+	const maxPatternBytes = 1024
+	if pattern == "" {
+		return nil
+	}
+	if len(pattern) > maxPatternBytes {
+		return invalid("the pattern is longer than %d bytes", maxPatternBytes)
+	}
+	re, err := namepattern.CompileFolded(strings.ReplaceAll(pattern, "%", ".*"))
+	if err != nil {
+		return invalid("the pattern %q is not a valid regular expression: %v", pattern, err)
+	}
+	r.Rows = slices.DeleteFunc(r.Rows, func(row []string) bool { return !re.MatchString(row[0]) })
+	return nil
+}

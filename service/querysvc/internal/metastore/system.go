@@ -1,0 +1,120 @@
+package metastore
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
+	"github.com/runnel-io/runnel/service/querysvc/internal/scan"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// InformationSchema is the database of the tables that describe the catalog.
+const InformationSchema = "information_schema"
+
+// informationColumns has both Trino's and DuckDB's name for a column's comment.
+var informationColumns = map[string]string{
+	"schemata": "catalog_name schema_name",
+	"tables":   "table_catalog table_schema table_name table_type",
+	"views":    "table_catalog table_schema table_name view_definition",
+	"columns":  "table_catalog table_schema table_name column_name ordinal_position column_default is_nullable data_type comment extra_info column_comment",
+}
+
+// Information returns a SELECT for a table of information_schema. It leaves out the tables of
+// databases that the caller may not list.
+func (s *Store) Information(ctx context.Context, table string) (string, error) {
+	r := newResult(strings.Fields(informationColumns[table])...)
+	if len(r.Columns) == 0 {
+		return "", stream.Errorf(stream.CodeNotFound, "information_schema has no table %.255q; it has schemata, tables, views and columns", table)
+	}
+	databases, err := s.databases(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, d := range databases {
+		if table == "schemata" {
+			r.add(ddl.Catalog, d.Name)
+			continue
+		}
+		tables, err := s.tables(ctx, d.Name)
+		if err != nil && !missing(err) && stream.CodeOf(err) != stream.CodeAccessDenied {
+			return "", err
+		}
+		for i := range tables {
+			r.addInformation(table, &tables[i])
+		}
+	}
+	return r.query(map[string]string{"ordinal_position": "BIGINT"}, "")
+}
+
+func (r *Result) addInformation(table string, t *catalog.Table) {
+	add := func(values ...string) { r.add(append([]string{ddl.Catalog, t.DatabaseName, t.Name}, values...)...) }
+	switch view := t.TableType == ddl.View; {
+	case table == "tables" && view:
+		add("VIEW")
+	case table == "tables":
+		add("BASE TABLE")
+	case table == "views" && view:
+		query, _, _ := ViewQuery(t) // a broken view is listed without its definition
+		add(query)
+	case table == "columns":
+		for i, c := range slices.Concat(t.Columns(), t.PartitionKeys) {
+			kind, err := scan.DuckDBType(c.Type)
+			if err != nil {
+				kind = c.Type
+			}
+			extra := ""
+			if i >= len(t.Columns()) {
+				extra = "partition key"
+			}
+			add(strings.ToLower(c.Name), strconv.Itoa(i+1), "", "YES", strings.ToLower(kind), c.Comment, extra, c.Comment)
+		}
+	}
+}
+
+// PartitionsQuery returns a SELECT for "table$partitions", which has a row for each partition.
+func (s *Store) PartitionsQuery(ctx context.Context, n ddl.Name) (string, error) {
+	t, all, err := s.partitioned(ctx, "GetTable", n)
+	if err != nil {
+		return "", err
+	}
+	r, types := newResult(), map[string]string{}
+	for _, key := range t.PartitionKeys {
+		r.Columns = append(r.Columns, key.Name)
+		if types[key.Name], err = scan.DuckDBType(key.Type); err != nil {
+			return "", err
+		}
+	}
+	for _, p := range all {
+		r.add(p.Values...)
+	}
+	return r.query(types, partition.Null)
+}
+
+// query returns a SELECT of r, in which the text null becomes NULL. DuckDB parses one JSON literal
+// much faster than a VALUES list.
+func (r *Result) query(types map[string]string, null string) (string, error) {
+	items := make([]string, len(r.Columns))
+	for i, name := range r.Columns {
+		items[i] = fmt.Sprintf("CAST(nullif(source.r[%d], %s) AS %s) AS %s", i+1, duckdb.Literal(null), cmp.Or(types[name], "VARCHAR"), duckdb.Identifier(name))
+	}
+	// Rows share long names in memory but not as text, so the size is checked while it grows.
+	const maxBytes = 32 << 20
+	var rows []byte
+	for _, row := range r.Rows {
+		encoded, _ := json.Marshal(row) // strings always encode
+		if rows = append(append(rows, encoded...), ','); len(rows) > maxBytes {
+			return "", stream.Errorf(stream.CodeLimitExceeded, "the catalog's description exceeds %d MiB; use SHOW or DESCRIBE instead", maxBytes>>20)
+		}
+	}
+	list := "[" + strings.TrimSuffix(string(rows), ",") + "]"
+	return fmt.Sprintf(`SELECT %s FROM unnest(from_json(%s, '[["VARCHAR"]]')) AS source(r)`, strings.Join(items, ", "), duckdb.Literal(list)), nil
+}

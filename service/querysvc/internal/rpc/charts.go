@@ -1,0 +1,76 @@
+package rpc
+
+import (
+	"cmp"
+	"context"
+
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/querysvc/internal/charts"
+	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
+)
+
+var chartTypes = map[runnelv1.ChartType]charts.Type{
+	runnelv1.ChartType_CHART_TYPE_TABLE:   charts.Table,
+	runnelv1.ChartType_CHART_TYPE_LINE:    charts.Line,
+	runnelv1.ChartType_CHART_TYPE_BAR:     charts.Bar,
+	runnelv1.ChartType_CHART_TYPE_SCATTER: charts.Scatter,
+}
+
+// PutChart implements runnelv1.QueryServiceServer.
+func (s *Server) PutChart(ctx context.Context, req *runnelv1.PutChartRequest) (*runnelv1.PutChartResponse, error) {
+	realm, err := s.realm(ctx, req)
+	c := chartFromProto(req.GetChart())
+	if err := cmp.Or(err, c.Check(), checkName("workgroup", c.WorkGroup), checkName("stream", c.Stream)); err != nil {
+		return nil, err
+	}
+	if !executor.Classify(c.SQL).ReadOnly {
+		return nil, invalid("a chart's SQL must be one statement that only reads, such as SELECT")
+	}
+	return &runnelv1.PutChartResponse{}, s.Charts.Put(ctx, realm, c, req.GetCreateOnly())
+}
+
+// ListCharts implements runnelv1.QueryServiceServer.
+func (s *Server) ListCharts(ctx context.Context, req *runnelv1.ListChartsRequest) (*runnelv1.ListChartsResponse, error) {
+	realm, err := s.realm(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.Charts.List(ctx, realm)
+	if err != nil {
+		return nil, err
+	}
+	resp := &runnelv1.ListChartsResponse{}
+	for _, c := range all {
+		resp.Charts = append(resp.Charts, chartToProto(c))
+	}
+	return resp, nil
+}
+
+// DeleteChart implements runnelv1.QueryServiceServer.
+func (s *Server) DeleteChart(ctx context.Context, req *runnelv1.DeleteChartRequest) (*runnelv1.DeleteChartResponse, error) {
+	realm, err := s.realm(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return &runnelv1.DeleteChartResponse{}, s.Charts.Delete(ctx, realm, req.GetName())
+}
+
+func chartFromProto(c *runnelv1.Chart) charts.Chart {
+	return charts.Chart{
+		Name: c.GetName(), Type: chartTypes[c.GetType()], SQL: c.GetSql(), Database: c.GetDatabase(), WorkGroup: c.GetWorkgroup(),
+		X: c.GetX(), Y: c.GetY(), Series: c.GetSeries(), Stream: c.GetStream(), StreamSeconds: c.GetStreamSeconds(),
+	}
+}
+
+func chartToProto(c charts.Chart) *runnelv1.Chart {
+	out := &runnelv1.Chart{
+		Name: c.Name, Sql: c.SQL, Database: c.Database, Workgroup: c.WorkGroup,
+		X: c.X, Y: c.Y, Series: c.Series, Stream: c.Stream, StreamSeconds: c.StreamSeconds,
+	}
+	for number, name := range chartTypes {
+		if name == c.Type {
+			out.Type = number
+		}
+	}
+	return out
+}

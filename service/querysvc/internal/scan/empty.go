@@ -1,0 +1,12 @@
+package scan
+
+import "github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+
+// Empty returns a relation with the columns that Open would give, and no rows. It lists no objects.
+func Empty(r Request) (duckdb.Relation, error) {
+	t, err := parseTable(&r.Table.TableInput)
+	if err != nil {
+		return duckdb.Relation{}, about("table "+r.Table.DatabaseName+"."+r.Table.Name, err)
+	}
+	return duckdb.Relation{SQL: (&scanner{Request: r, table: t}).selectNothing()}, nil
+}

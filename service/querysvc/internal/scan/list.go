@@ -1,0 +1,203 @@
+package scan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
+	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	maxFiles         = 100_000 // that one reference to a table may list
+	maxFormats       = 100     // among the partitions that it reads
+	parallelListings = 8
+	// blindListings is how many projected folders are listed without first looking at their parents.
+	blindListings = 32
+	// maxSQLBytes limits a relation's text while it is built. The text repeats a partition's values
+	// for each object, and the columns for each format.
+	maxSQLBytes = 64 << 20
+)
+
+var errTooMuchSQL = stream.Errorf(stream.CodeLimitExceeded, "its object names, partition values and formats expand to more than %d MiB; select fewer partitions", maxSQLBytes>>20)
+
+// folder is a partition, or the whole of a table that has no partition keys.
+type folder struct {
+	partition.Partition
+
+	format *serde.Format
+}
+
+// file is an object of the table.
+type file struct {
+	lake.Object
+
+	folder *folder
+	path   string       // on this machine
+	layout serde.Layout // zero if the file has no rows
+}
+
+// folders returns the folders that can have rows for the query.
+func (s *scanner) folders(ctx context.Context) (folders []folder, err error) {
+	switch {
+	case len(s.keys) == 0:
+		return []folder{{partition.Partition{Location: s.Table.StorageDescriptor.Location}, s.format}}, nil
+	case s.projection == nil:
+		return s.registeredFolders(ctx)
+	}
+	tree := folderTree{view: s.Lake, known: len(s.projection.Prefix()), children: map[string][]string{}}
+	projected, err := s.projection.Select(ctx, s.Session, s.Conjuncts, func(location string) (bool, error) {
+		return tree.mayHave(ctx, location)
+	})
+	for _, p := range projected {
+		folders = append(folders, folder{p, s.format})
+	}
+	return folders, err
+}
+
+func (s *scanner) registeredFolders(ctx context.Context) ([]folder, error) {
+	for _, p := range s.Partitions {
+		if len(p.Values) != len(s.keys) {
+			return nil, invalid("the partition %.200q does not have one value for each of the %d partition keys", p.Values, len(s.keys))
+		}
+	}
+	kept, err := partition.Prune(ctx, s.Session, s.keys, s.Conjuncts, s.Partitions, func(p catalog.Partition, key int) string { return p.Values[key] })
+	if err != nil {
+		return nil, err
+	}
+	folders, formats := make([]folder, len(kept)), []*serde.Format{s.format}
+	for i, p := range kept {
+		name, whole := partition.Path(s.Table.PartitionKeys, p.Values), s.Table.StorageDescriptor
+		own := cmp.Or(p.StorageDescriptor, &catalog.StorageDescriptor{})
+		location := cmp.Or(own.Location, strings.TrimSuffix(whole.Location, "/")+"/"+name)
+		folders[i] = folder{partition.Partition{Values: p.Values, Location: location}, s.format}
+		if own.SerdeInfo == nil || own.SerdeInfo == whole.SerdeInfo || own.SerdeInfo.SerializationLibrary == "" {
+			continue
+		}
+		if err := context.Cause(ctx); err != nil { // there may be thousands of properties and partitions
+			return nil, err
+		}
+		format, err := serde.ParseFormat(&s.Table.TableInput, own)
+		if err != nil {
+			return nil, invalid("partition %s: %v", name, err)
+		}
+		// Partitions that share a format share a reader.
+		at := slices.IndexFunc(formats, func(f *serde.Format) bool { return reflect.DeepEqual(f, format) })
+		if at < 0 {
+			at, formats = len(formats), append(formats, format)
+		}
+		if at == maxFormats {
+			return nil, invalid("its partitions have more than %d different formats", maxFormats)
+		}
+		folders[i].format = formats[at]
+	}
+	return folders, nil
+}
+
+// folderTree rules out projected folders by listing their parents, so that a year without data
+// costs no listing instead of 8,760.
+type folderTree struct {
+	view     *lake.View
+	known    int // the length of the prefix that all locations share
+	asked    int
+	children map[string][]string // sorted, by the parent's location
+}
+
+func (t *folderTree) mayHave(ctx context.Context, location string) (bool, error) {
+	if t.asked++; t.asked <= blindListings {
+		return true, nil
+	}
+	end := 0
+	for depth, name := range strings.Split(strings.TrimSuffix(location, "/"), "/") {
+		parent := location[:end]
+		if end += len(name) + 1; depth < len([]string{"s3:", "", "bucket"}) || end <= t.known || name == "" {
+			continue
+		}
+		names, listed := t.children[parent]
+		if !listed {
+			at, err := lake.Parse(parent)
+			if err == nil {
+				names, err = t.view.Folders(ctx, at)
+			}
+			if err != nil {
+				return false, err
+			}
+			t.children[parent] = names
+		}
+		if _, found := slices.BinarySearch(names, name); !found {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// list returns the objects in and below the folders, except hidden and empty ones.
+func (s *scanner) list(ctx context.Context, folders []folder) ([]*file, error) {
+	found := make([][]*file, len(folders))
+	var count, size atomic.Int64
+	err := inParallel(ctx, len(folders), parallelListings, func(ctx context.Context, i int) error {
+		at, err := lake.Parse(folders[i].Location)
+		if err != nil {
+			return err
+		}
+		at = at.Folder()
+		valueBytes := s.valueBytes(&folders[i])
+		for o, err := range s.Lake.List(ctx, at) {
+			switch {
+			case err != nil:
+				return err
+			case o.Size == 0 || lake.Hidden(strings.TrimPrefix(o.Key, at.Key)):
+			case count.Add(1) > maxFiles:
+				return stream.Errorf(stream.CodeLimitExceeded, "the query covers more than %d objects; partition the table, and add conditions on its partition keys", maxFiles)
+			case size.Add(int64(len(o.Key)+valueBytes)) > maxSQLBytes:
+				return errTooMuchSQL
+			default:
+				found[i] = append(found[i], &file{Object: o, folder: &folders[i]})
+			}
+		}
+		return nil
+	})
+	return slices.Concat(found...), err
+}
+
+// valueBytes returns how much SQL the partition values add for each object in a folder.
+func (s *scanner) valueBytes(f *folder) int {
+	size := len(partition.List(f.Values))
+	if slices.Contains(s.Columns, "$partition") {
+		size += len(partition.List([]string{partition.Path(s.Table.PartitionKeys, f.Values)}))
+	}
+	return size
+}
+
+// inParallel calls do for each index below n, and stops at the first error.
+func inParallel(ctx context.Context, n, workers int, do func(ctx context.Context, i int) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	var next atomic.Int64
+	for range min(n, workers) {
+		group.Go(func() (err error) {
+			defer func() {
+				if p := recover(); p != nil { // a decoder's bug with a user's file must not end the node
+					err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+				}
+			}()
+			for i := int(next.Add(1)) - 1; i < n && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
+				if err := do(ctx, i); err != nil {
+					return err
+				}
+			}
+			return context.Cause(ctx)
+		})
+	}
+	return group.Wait()
+}

@@ -1,0 +1,91 @@
+package scan
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"runtime"
+
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// prepare gives each file a layout, and a path at which DuckDB can read it.
+func (s *scanner) prepare(ctx context.Context, files []*file) error {
+	objects := make([]lake.Object, len(files))
+	for i, f := range files {
+		objects[i] = f.Object
+	}
+	paths, err := s.Lake.Local(ctx, objects, lake.Scratch{Dir: s.Session.Dir(), Reserve: s.Session.Reserve})
+	if err != nil {
+		return err
+	}
+	// Unlike DuckDB, this work runs at the node's own priority, so it leaves most cores to puts.
+	return inParallel(ctx, len(files), max(1, runtime.GOMAXPROCS(0)/4), func(ctx context.Context, i int) error {
+		f := files[i]
+		f.path = paths[i]
+		v, err := s.verdict(ctx, f)
+		if f.layout = v.layout; err == nil && v.rewrite {
+			err = s.rewrite(ctx, f, v)
+		}
+		return fileError(ctx, f, err)
+	})
+}
+
+// fileError names the object, and hides the paths of this machine.
+func fileError(ctx context.Context, f *file, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if limit, ok := errors.AsType[*duckdb.Error](err); ok {
+		return limit
+	}
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return stream.Errorf(stream.CodeUnavailable, "cannot read %s: %v", f, e.Err)
+	}
+	return invalid("cannot read %s: %v", f, err)
+}
+
+// rewrite replaces a file's path by that of an uncompressed, regular copy in the scratch directory.
+func (s *scanner) rewrite(ctx context.Context, f *file, v verdict) error {
+	out, err := os.CreateTemp(s.Session.Dir(), "text-")
+	if err != nil {
+		return err
+	}
+	w := &reservingWriter{out, s}
+	err = withText(ctx, f, v, func(text io.Reader) (err error) {
+		switch {
+		case v.layout.Standardized:
+			err = f.folder.format.Dialect.Standardize(w, text)
+		case f.folder.format.IgnoreMalformed && !v.layout.Array:
+			_, err = textprep.BlankMalformed(ctx, w, text)
+		default:
+			_, err = io.Copy(w, text)
+		}
+		return err
+	})
+	f.path, f.layout.Compression = out.Name(), textprep.Plain
+	return cmp.Or(err, out.Close())
+}
+
+// reservingWriter counts what a file expands to against the query's scratch space.
+type reservingWriter struct {
+	file    io.Writer
+	scanner *scanner
+}
+
+func (w *reservingWriter) Write(p []byte) (int, error) {
+	const step = 4 << 20 // a reservation measures the whole directory
+	size := int64(len(p))
+	if total := w.scanner.rewritten.Add(size); total/step != (total-size)/step {
+		if err := w.scanner.Session.Reserve(max(step, size)); err != nil {
+			return 0, err
+		}
+	}
+	return w.file.Write(p)
+}

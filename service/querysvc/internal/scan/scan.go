@@ -1,0 +1,185 @@
+// Package scan turns a table of the catalog into a relation that DuckDB can query:
+//
+//	prune partitions -> list their objects -> prune objects -> make them local -> inspect them -> write SQL
+//
+// Objects are listed and opened only after pruning, and always with the caller's rights.
+package scan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
+	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Request is one reference to a table in a query.
+type Request struct {
+	Table      catalog.Table
+	Partitions []catalog.Partition // unused if the table's partitions are projected
+	Lake       *lake.View
+	Session    *duckdb.Session
+	Conjuncts  []duckdb.Conjunct // conditions that every needed row satisfies
+	Columns    []string          // from duckdb.Query; other columns may be NULL
+	Lenient    bool              // see NeedsLenient
+	// Scanned, if set, gets the size of the objects before any is downloaded or read. Its error ends Open.
+	Scanned func(bytes int64) error
+}
+
+// Relation has the table's columns, its partition keys, and the hidden columns that the query mentions.
+type Relation struct {
+	duckdb.Relation
+
+	Bytes int64 // the size of the objects that remain after pruning
+}
+
+const lenientProperty = "runnel.lenient"
+
+// LenientHint is the remedy for an error that NeedsLenient reports, if it is too late to run the query again.
+const LenientHint = "set the table property '" + lenientProperty + "' to 'true' to use the slower reader that accepts irregular records, " +
+	"or 'ignore.malformed.json' if some records are not JSON"
+
+// NeedsLenient reports whether a query failed on data that it may be able to read with Request.Lenient.
+func NeedsLenient(err error) bool {
+	e, ok := errors.AsType[*duckdb.Error](err)
+	return ok && slices.ContainsFunc([]string{"JSON transform error", "Malformed JSON", "CSV Error", "CSV Parser", "Parallel CSV Reader"}, func(mark string) bool {
+		return strings.Contains(e.Message, mark)
+	})
+}
+
+// DuckDBType returns DuckDB's name for a Hive type.
+func DuckDBType(hiveType string) (string, error) {
+	t, err := hive.Parse(hiveType)
+	if err != nil {
+		return "", invalid("%v", err)
+	}
+	return serde.TypeSQL(t), nil
+}
+
+// Check returns an error if a table has a type, format or property that queries do not support.
+func Check(t *catalog.TableInput) error {
+	_, err := parseTable(t)
+	return about("table "+t.Name, err)
+}
+
+// Open finds the files that a query needs of a table, and returns the relation that reads them.
+func Open(ctx context.Context, r Request) (Relation, error) {
+	rel, err := open(ctx, r)
+	return rel, about("table "+r.Table.DatabaseName+"."+r.Table.Name, err)
+}
+
+func open(ctx context.Context, r Request) (Relation, error) {
+	t, err := parseTable(&r.Table.TableInput)
+	if err != nil {
+		return Relation{}, err
+	}
+	s := &scanner{Request: r, table: t}
+	folders, err := s.folders(ctx)
+	if err != nil {
+		return Relation{}, err
+	}
+	files, err := s.list(ctx, folders)
+	if err != nil {
+		return Relation{}, err
+	}
+	if files, err = s.pruneFiles(ctx, files); err != nil {
+		return Relation{}, err
+	}
+	if err := s.admit(files); err != nil {
+		return Relation{}, err
+	}
+	if err := s.prepare(ctx, files); err != nil {
+		return Relation{}, err
+	}
+	return s.relation(ctx, files)
+}
+
+func (s *scanner) admit(files []*file) error {
+	if s.Scanned == nil {
+		return nil
+	}
+	return s.Scanned(totalSize(files))
+}
+
+func totalSize(files []*file) (bytes int64) {
+	for _, f := range files {
+		bytes += f.Size
+	}
+	return bytes
+}
+
+type scanner struct {
+	Request
+	*table
+
+	rewritten atomic.Int64 // bytes
+}
+
+// table is a table's definition, parsed.
+type table struct {
+	fields     []hive.Field // in the files
+	names      []string     // of the fields, in lower case
+	keys       []partition.Key
+	format     *serde.Format
+	projection *partition.Projection // nil if the partitions are in the catalog
+}
+
+func parseTable(in *catalog.TableInput) (*table, error) {
+	if len(in.Columns()) == 0 {
+		return nil, invalid("it has no columns")
+	}
+	format, err := serde.ParseFormat(in, in.StorageDescriptor)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	t := &table{format: format}
+	if t.fields, err = serde.ParseColumns(in.Columns()); err != nil {
+		return nil, invalid("%v", err)
+	}
+	if _, err := format.Select(t.fields, serde.Source{Layout: serde.Layout{Kind: format.Kind}, FoldsKeys: true}); err != nil {
+		return nil, invalid("%v", err)
+	}
+	for _, f := range t.fields {
+		t.names = append(t.names, strings.ToLower(f.Name))
+	}
+	keys, err := serde.ParseColumns(in.PartitionKeys)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	for _, key := range keys {
+		if serde.Nested(key.Type) {
+			return nil, invalid("the partition key %s cannot be an array, a map or a struct", key.Name)
+		}
+		t.keys = append(t.keys, partition.Key{Name: strings.ToLower(key.Name), Type: serde.TypeSQL(key.Type)})
+	}
+	if partition.Projected(in) {
+		t.projection, err = partition.NewProjection(in, t.keys, time.Now())
+	}
+	return t, err
+}
+
+func invalid(format string, args ...any) error {
+	return stream.Errorf(stream.CodeInvalidArgument, format, args...)
+}
+
+// about names the subject of an error, and keeps its code.
+func about(subject string, err error) error {
+	if e, ok := err.(*stream.Error); ok {
+		return stream.Errorf(e.Code, "%s: %v", subject, e)
+	}
+	return err
+}
+
+func typed(value string, key partition.Key) string {
+	return fmt.Sprintf("CAST(%s AS %s) AS %s", value, key.Type, duckdb.Identifier(key.Name))
+}

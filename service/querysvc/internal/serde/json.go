@@ -1,0 +1,189 @@
+package serde
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+)
+
+func (b *builder) json(columns []hive.Field) string {
+	format := "unstructured" // records with or without line breaks between them
+	if b.from.Array {
+		format = "array"
+	} else if b.from.Lines && !b.from.Lenient {
+		format = "newline_delimited" // faster, and several threads can share a file
+	}
+	arguments := b.textArguments() + ", format = '" + format + "'"
+	if b.from.Lenient || !b.matchesNatively(columns, true) {
+		return b.lenientJSON(columns, arguments)
+	}
+	var types []string
+	list := b.selectList(columns, func(_ int, c hive.Field) string {
+		key := duckdb.Identifier(b.keys(c, true)[0])
+		stored, value := b.native(c.Type, key)
+		types = append(types, key+": "+duckdb.Literal(stored))
+		return value
+	})
+	if !b.caseSensitive {
+		arguments += ", case_insensitive_keys = true"
+	}
+	return list + fmt.Sprintf("%s FROM read_json(%s, records = true, columns = {%s})", fileNumber, arguments, strings.Join(types, ", "))
+}
+
+// keys returns the JSON keys that a field reads, best first. OpenX applies a mapping at every
+// depth. A nested field may share the mapped name by chance, so it reads its own name too.
+func (b *builder) keys(f hive.Field, top bool) []string {
+	mapped, ok := b.mappings[strings.ToLower(f.Name)]
+	switch {
+	case !ok:
+		return []string{hive.Spelling(f)}
+	case top:
+		return []string{mapped}
+	}
+	return []string{b.spend(mapped), hive.Spelling(f)}
+}
+
+// matchesNatively reports whether read_json can find the keys of these fields. It folds only ASCII
+// letters, and needs one key for each field that collides with no other name.
+func (b *builder) matchesNatively(fields []hive.Field, top bool) bool {
+	if b.dotsInKeys || !b.caseSensitive && !b.from.FoldsKeys {
+		return false
+	}
+	taken := map[string]bool{"": true, "file_index": top}
+	for _, f := range fields {
+		keys := b.keys(f, top)
+		key := strings.ToLower(keys[0])
+		if len(keys) > 1 || taken[key] || key[0] == '$' || strings.ContainsFunc(key, func(r rune) bool {
+			return r > unicode.MaxASCII && unicode.SimpleFold(r) != r
+		}) {
+			return false
+		}
+		taken[key] = true
+	}
+	return true
+}
+
+// native returns the type in which read_json should read a value, and the expression that converts
+// v from that type.
+func (b *builder) native(t *hive.Type, v string) (stored, value string) {
+	element := func(e string) (converted string) {
+		stored, converted = b.native(t.Element, e)
+		return converted
+	}
+	switch {
+	case t.Element != nil && b.lambdas >= maxLambdas:
+		return "JSON", b.tooDeep(t, v)
+	case t.Kind == hive.Array:
+		value = b.each(v, element)
+		stored += "[]"
+	case t.Kind == hive.Map:
+		value = fmt.Sprintf("map(%s, %s)", b.mapKeys(t, "map_keys("+v+")"), b.each("map_values("+v+")", element))
+		stored = "MAP(VARCHAR, " + stored + ")"
+	case t.Kind != hive.Struct:
+		return b.nativeScalar(t, v)
+	case b.matchesNatively(t.Fields, false):
+		var types []string
+		value = "CASE WHEN " + v + " IS NOT NULL THEN " + packStruct(t.Fields, func(_ int, f hive.Field) string {
+			key := b.keys(f, false)[0]
+			stored, value := b.native(f.Type, b.spend(v+"["+duckdb.Literal(key)+"]"))
+			types = append(types, duckdb.Identifier(key)+" "+stored)
+			return value
+		}) + " END"
+		stored = "STRUCT(" + strings.Join(types, ", ") + ")"
+	default:
+		return "JSON", b.fromJSON(t, v)
+	}
+	return stored, value
+}
+
+func (b *builder) mapKeys(t *hive.Type, keys string) string {
+	return b.each(keys, func(key string) string { return b.fromText(t.Key, key) })
+}
+
+func (b *builder) lenientJSON(columns []hive.Field, arguments string) string {
+	list := b.selectList(columns, func(i int, c hive.Field) string { return b.fromJSON(c.Type, fmt.Sprintf("c%d", i)) })
+	members := join(columns, func(i int, c hive.Field) string {
+		return fmt.Sprintf("%s AS c%d", unwrap(c.Type, b.member("names", "items", b.keys(c, true))), i)
+	})
+	const isRecord = `CASE WHEN prefix(json, '{') OR prefix(json, 'null') THEN true` +
+		` ELSE error('a record in ' || ` + fileName + ` || ' is not a JSON object: ' || left(json, 100)) END`
+	records := fmt.Sprintf("SELECT %s AS names, %s AS items, %s, %s FROM read_json_objects(%s) WHERE %s",
+		b.names("json"), items("json"), fileName, fileNumber, arguments, isRecord)
+	return list + fmt.Sprintf("%[1]s FROM (SELECT %[2]s, %[3]s, %[1]s FROM (%[4]s))", FileNumber, members, fileName, records)
+}
+
+// names returns the list of an object's keys, last first, in the form in which they are compared.
+func (b *builder) names(object string) string { return b.each("json_keys("+object+")[:-:-1]", b.fold) }
+
+// items returns the list of an object's values, in the order in which they are written.
+func items(object string) string { return "json_extract(" + object + ", '$.*')" }
+
+func (b *builder) fold(key string) string {
+	if b.dotsInKeys {
+		key = "replace(" + key + ", '.', '_')"
+	}
+	if !b.caseSensitive {
+		key = "lower(" + key + ")"
+	}
+	return key
+}
+
+// member returns the value of the first of the keys that an object has. If the object has that key
+// twice, the later value wins.
+func (b *builder) member(names, items string, keys []string) string {
+	return items + "[-coalesce(" + join(slices.Compact(keys), func(_ int, key string) string {
+		return "list_position(" + names + ", " + b.fold(duckdb.Literal(key)) + ")"
+	}) + ")]"
+}
+
+// unwrap returns the text of a JSON value for a scalar type, and the value itself for a nested one.
+func unwrap(t *hive.Type, v string) string {
+	if Nested(t) {
+		return v
+	}
+	return "json_extract_string(" + v + ", '$')"
+}
+
+// fromJSON converts v, a result of unwrap, with the coercions of OpenX: a single value fills an array,
+// an array fills a struct by position, and "" is NULL. v is used several times, so it must be cheap.
+func (b *builder) fromJSON(t *hive.Type, v string) string {
+	if !Nested(t) {
+		return b.fromText(t, v)
+	}
+	if b.lambdas >= maxLambdas {
+		return b.tooDeep(t, v)
+	}
+	convert := func(list string) string {
+		list = b.each(list, func(e string) string { return unwrap(t.Element, e) })
+		return b.each(list, func(e string) string { return b.fromJSON(t.Element, e) })
+	}
+	isObject, isArray, elements := "prefix("+v+", '{')", "prefix("+v+", '[')", "json_extract("+v+", '$[*]')"
+	sql := fmt.Sprintf(`CASE WHEN coalesce(CAST(%s AS VARCHAR), 'null') IN ('null', '""') THEN NULL `, v)
+	switch t.Kind {
+	case hive.Array:
+		return sql + "ELSE " + convert(fmt.Sprintf("CASE WHEN %s THEN %s ELSE [%s] END", isArray, elements, v)) + " END"
+	case hive.Map:
+		return sql + fmt.Sprintf("WHEN %s THEN map(%s, %s) ELSE %s END", isObject, b.mapKeys(t, "json_keys("+v+")"), convert(items(v)), b.reject(v, "map"))
+	}
+	parts := fmt.Sprintf("{names: %s, items: CASE WHEN %s THEN %s ELSE %s END}", b.names(v), isArray, elements, items(v))
+	members := b.let(parts, func(p string) string {
+		names, items := p+"['names']", p+"['items']"
+		return packStruct(t.Fields, func(i int, f hive.Field) string {
+			return unwrap(f.Type, fmt.Sprintf("CASE WHEN len(%s) = 0 THEN %s[%d] ELSE %s END", names, items, i+1, b.member(names, items, b.keys(f, false))))
+		})
+	})
+	fields := b.let(members, func(m string) string {
+		return packStruct(t.Fields, func(_ int, f hive.Field) string { return b.fromJSON(f.Type, m+"["+duckdb.Literal(f.Name)+"]") })
+	})
+	return sql + fmt.Sprintf("WHEN %s OR %s THEN %s ELSE %s END", isObject, isArray, fields, b.reject(v, "struct"))
+}
+
+// tooDeep returns an expression that fails only if the query uses the column and v has a value.
+func (b *builder) tooDeep(t *hive.Type, v string) string {
+	message := fmt.Sprintf("column %s is nested deeper than %d levels; declare the inner part as string and use JSON functions", b.column, maxLambdas)
+	return b.spend(fmt.Sprintf("CAST(CASE WHEN CAST(%s AS VARCHAR) <> 'null' THEN error(%s) END AS %s)", v, duckdb.Literal(message), TypeSQL(t)))
+}

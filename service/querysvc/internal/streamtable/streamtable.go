@@ -1,0 +1,113 @@
+// Package streamtable presents a time range of a stream as a table. It copies the records to a
+// scratch file, and infers the columns from all of them, so every value fits its column.
+package streamtable
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// sampleRecords is how many of the newest records give an empty range its columns.
+const sampleRecords = 100
+
+// Request selects the records that arrived in [From, To). A zero time leaves that end open.
+type Request struct {
+	Broker   *broker.Broker
+	Session  *duckdb.Session
+	Stream   string // the full name; the caller has been authorized
+	From, To time.Time
+	Columns  []string                // the names that the query mentions, in lower case
+	Scanned  func(bytes int64) error // is called for each stored record, and may end the scan
+}
+
+// Open reads the records that are stored when it begins. It uses none of the shards' read quota.
+func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
+	if !req.To.IsZero() && req.To.Before(req.From) {
+		return duckdb.Relation{}, stream.Errorf(stream.CodeInvalidArgument, "the time range ends before it begins")
+	}
+	cluster := req.Broker.Cluster()
+	if err := cluster.ReadBarrier(ctx); err != nil {
+		return duckdb.Relation{}, err
+	}
+	meta, ok := cluster.Metadata().Stream(req.Stream)
+	if !ok {
+		return duckdb.Relation{}, stream.Errorf(stream.CodeNotFound, "stream %s not found", req.Stream)
+	}
+	start := shardscan.Cursor{Stream: meta.ID, Shard: shardscan.AllShards}
+	snapshot, err := shardscan.Take(ctx, req.Broker, start)
+	if err != nil {
+		return duckdb.Relation{}, err
+	}
+	file, err := os.CreateTemp(req.Session.Dir(), "records")
+	if err != nil {
+		return duckdb.Relation{}, stream.Wrap(stream.CodeInternal, err, "create a scratch file")
+	}
+	defer file.Close()
+	req.Session.Alias(file.Name(), "stream "+req.Stream)
+	out := bufio.NewWriterSize(scratchFile{file, req.Session}, 1<<20)
+	rows := newEncoder(out, req.Columns)
+	start.SinceMs = max(0, req.From.UnixMilli())
+	if err := req.copy(ctx, snapshot.Scan(start), rows); err != nil {
+		return duckdb.Relation{}, err
+	}
+	if rows.count == 0 {
+		if err := sample(ctx, snapshot.Scan(snapshot.End().Reversed()), rows); err != nil {
+			return duckdb.Relation{}, err
+		}
+	}
+	return duckdb.Relation{SQL: rows.query(file.Name()), Files: []string{file.Name()}}, out.Flush()
+}
+
+func (req *Request) copy(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {
+	for {
+		r, err := records.Next(ctx)
+		if r == nil || !req.To.IsZero() && r.ArrivedMs >= req.To.UnixMilli() {
+			return err
+		}
+		if err := req.Scanned(int64(len(r.Data))); err != nil {
+			return err
+		}
+		if err := rows.add(ctx, r); err != nil {
+			return err
+		}
+	}
+}
+
+// sample infers columns without adding rows, so that a query of a quiet period is still valid.
+func sample(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {
+	for rows.out = io.Discard; rows.count < sampleRecords; {
+		r, err := records.Next(ctx)
+		if r == nil {
+			return err
+		}
+		if err := rows.add(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scratchFile fails when a session's scratch space is used up.
+type scratchFile struct {
+	file    *os.File
+	session *duckdb.Session
+}
+
+func (f scratchFile) Write(data []byte) (int, error) {
+	if err := f.session.CheckScratch(); err != nil {
+		return 0, err
+	}
+	n, err := f.file.Write(data)
+	if err != nil {
+		return n, stream.Wrap(stream.CodeInternal, err, "write a scratch file")
+	}
+	return n, nil
+}

@@ -1,0 +1,176 @@
+package feed
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/planted"
+)
+
+const (
+	pollWait  = 10 * time.Second
+	pollRetry = 100 * time.Millisecond
+	// pollDelay is how long a poll is put off for reads in progress, whose shards it could then include.
+	pollDelay = 3 * time.Millisecond
+)
+
+// group is the shards of one Raft group. A single call to its leader watches all that are caught up.
+type group struct {
+	id       uint32
+	shards   []*shard
+	hungry   []*shard // waiting for a read
+	reads    int
+	retrying bool // one of the reads is of a failing shard
+
+	polled    bool               // a poll has returned
+	interrupt context.CancelFunc // ends the current poll, so that the next includes more shards
+	quiet     chan struct{}      // signalled when the last read ends
+}
+
+func (s *shard) watched() bool { return !s.behind && !s.ended && !s.ahead.active }
+
+func (g *group) readEnded(s *shard) {
+	if s.watched() {
+		g.interrupt()
+	}
+	if g.reads == 0 {
+		select {
+		case g.quiet <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (f *Feed) followShardMap(meta *metadata.Stream) {
+	for {
+		select {
+		case <-meta.Superseded():
+		case <-f.ctx.Done():
+			return
+		}
+		var err error
+		if meta, err = f.source.Metadata(); err != nil {
+			return // the stream is gone, and so is the queue
+		}
+		f.update(func() { f.setShards(meta) })
+	}
+}
+
+// setShards adds new shards and removes expired ones. Queues promise no order, so children do not
+// wait for their parents.
+func (f *Feed) setShards(meta *metadata.Stream) {
+	f.meta = meta
+	for _, sh := range meta.Shards() {
+		if planted.On(planted.QueueSkipsClosed) && sh.Phase == metadata.Closed && f.cursors[sh.ID.Index] == 0 {
+			continue
+		}
+		if index := sh.ID.Index; sh.Phase != metadata.Planned && f.shards[index] == nil {
+			g := f.group(sh.Group)
+			s := &shard{index: index, group: g, next: f.source.position(sh, f.cursors)}
+			f.shards[index], g.shards = s, append(g.shards, s)
+			g.interrupt()
+		}
+	}
+	f.discard(func(c *Chunk) bool { return Removed(meta, c.shard) })
+	for _, g := range f.groups {
+		g.hungry = slices.DeleteFunc(g.hungry, func(s *shard) bool { return Removed(meta, s.index) })
+		g.shards = slices.DeleteFunc(g.shards, func(s *shard) bool {
+			if !Removed(meta, s.index) {
+				return false
+			}
+			s.ended = true
+			delete(f.shards, s.index)
+			return true
+		})
+	}
+}
+
+func (f *Feed) group(id uint32) *group {
+	if i := slices.IndexFunc(f.groups, func(g *group) bool { return g.id == id }); i >= 0 {
+		return f.groups[i]
+	}
+	g := &group{id: id, interrupt: func() {}, quiet: make(chan struct{}, 1)}
+	if f.groups = append(f.groups, g); f.started {
+		f.spawn(func() { f.watch(g) })
+	}
+	return g
+}
+
+// watch polls a group until the feed closes.
+func (f *Feed) watch(g *group) {
+	for f.ctx.Err() == nil {
+		if pause := f.poll(g); pause > 0 {
+			select {
+			case <-g.quiet:
+			case <-time.After(pause):
+			case <-f.ctx.Done():
+			}
+		}
+	}
+}
+
+// poll waits until shards that were caught up have new records, and returns how long to pause then.
+func (f *Feed) poll(g *group) (pause time.Duration) {
+	ctx, cancel := context.WithTimeout(f.ctx, 2*pollWait)
+	defer cancel()
+	req, watched := f.beginPoll(g, cancel)
+	if len(watched) == 0 && req.WaitMs > 0 {
+		<-ctx.Done()
+		return 0
+	}
+	results, err := f.source.poll(ctx, req)
+	if ctx.Err() != nil && len(results) == 0 {
+		return 0
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	g.polled = true
+	f.wake()
+	if err != nil || f.ctx.Err() != nil {
+		return pollRetry
+	}
+	for _, r := range results {
+		s := watched[r.place]
+		if r.chunk != nil && s.watched() && s.next == r.chunk.from && f.keepsUp() {
+			f.store(s, r.chunk)
+		} else {
+			s.behind = true
+		}
+		f.enqueue(s)
+	}
+	if f.schedule(); g.reads == 0 {
+		return 0
+	}
+	select {
+	case <-g.quiet: // from earlier reads
+	default:
+	}
+	return pollDelay
+}
+
+// keepsUp reports whether so little is buffered that a poll may bring records along.
+func (f *Feed) keepsUp() bool {
+	return !f.paused && f.aheadBytes < 2*pollBytes && f.budget.Used() < f.budget.Limit
+}
+
+func (f *Feed) beginPoll(g *group, interrupt context.CancelFunc) (req pollRequest, watched []*shard) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	req.Group, g.interrupt = g.id, interrupt
+	if g.polled {
+		req.WaitMs = pollWait.Milliseconds()
+		if f.keepsUp() {
+			req.maxBytes = pollBytes
+		}
+	}
+	for _, s := range g.shards {
+		if s.watched() {
+			watched = append(watched, s)
+			req.Places = append(req.Places, broker.Place{Shard: f.source.shardID(s.index), Next: s.next})
+		}
+	}
+	return req, watched
+}

@@ -1,0 +1,59 @@
+// Package queuesvc serves queues, which deliver a stream's records to competing receivers and track
+// each record until it is acknowledged. See docs/queues.md.
+package queuesvc
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/api/awsapi/kinesis"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
+	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
+	"github.com/runnel-io/runnel/service/queuesvc/internal/kinesisapi"
+	"github.com/runnel-io/runnel/service/queuesvc/internal/rpc"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Service is the queue service of one node.
+type Service struct {
+	env    *service.Env
+	queues *control.Manager
+}
+
+// New returns the queue service, which holds at most about readAheadBytes of payloads.
+func New(env *service.Env, readAheadBytes int64) *Service {
+	return &Service{env: env, queues: control.New(dispatch.Config{
+		Broker: env.Broker, KV: env.KV, Stopping: env.Stopping, ReadAheadBytes: readAheadBytes, Logger: env.Logger.With("part", "queue"),
+	})}
+}
+
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) error {
+	r.AWS(kinesisapi.Service(s.queues, s.env.Broker, s.env.Home))
+	server := &rpc.Server{Queues: s.queues, Home: s.env.Home, Stopping: s.env.Stopping}
+	runnelv1.RegisterQueueServiceServer(r.GRPC(server.Rules()), server)
+	return r.Metrics().Register(s.queues.Records.Collector())
+}
+
+// Run implements service.Service.
+func (s *Service) Run(ctx context.Context) error { return s.queues.Run(ctx) }
+
+// Labels returns the tags and policy of a queue, for the Kinesis operations that take any resource.
+func (s *Service) Labels(realm stream.Realm, name string) kinesis.ResourceLabels {
+	return s.queues.Labels(control.Ref{Realm: realm, Name: name})
+}
+
+// Policy returns the resource policy for an ARN from this node's metadata, or "" if there is no
+// such queue or it has no policy.
+func (s *Service) Policy(arn string) string {
+	ref, err := control.ParseARN(arn)
+	if err != nil {
+		return ""
+	}
+	q, err := s.queues.Local(ref)
+	if err != nil {
+		return ""
+	}
+	return q.Policy
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package values
+
+func readNoWait(uintptr, []byte, int64) (done, supported bool) { return false, false }
