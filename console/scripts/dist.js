@@ -8,6 +8,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 const { check } = parseArgs({ options: { check: { type: "boolean" } } }).values;
 const dist = "../api/console/assets/dist";
 const budgetBytes = 300_000;
+const editorPages = /^src\/pages\/(sql|query)\//;
 
 const list = (directory) =>
   readdirSync(directory, { recursive: true }).filter((name) => statSync(`${directory}/${name}`).isFile());
@@ -18,11 +19,13 @@ function compress(file) {
   return compressed;
 }
 
-/** Returns the compressed size of all scripts except the editor's, which count too if a page besides SQL imports them. */
+/** Returns the compressed size of all scripts except the editor's, which count too if a page without an editor imports them. */
 function scriptBytes() {
   const { outputs } = JSON.parse(readFileSync("build/meta.json", "utf8"));
   const scripts = Object.keys(outputs).filter((file) => file.endsWith(".js"));
-  const counted = new Set(scripts.filter((file) => outputs[file].entryPoint?.startsWith("src/pages/sql/") === false));
+  const counted = new Set(
+    scripts.filter((file) => outputs[file].entryPoint && !editorPages.test(outputs[file].entryPoint)),
+  );
   for (const file of counted) {
     for (const { kind, path } of outputs[file].imports) if (kind === "import-statement") counted.add(path);
   }

@@ -66,6 +66,9 @@ test("every section fits a narrow screen", async ({ page }) => {
     "Delivery",
     "Buckets",
     "Tables",
+    "Query",
+    "Dashboard",
+    "Crawlers",
     "Cluster",
   ]) {
     await page.getByRole("button", { name: "Menu" }).click();

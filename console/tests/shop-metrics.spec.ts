@@ -126,4 +126,22 @@ test("shop metrics go from a stream through SQL to a bucket", async ({ page, sta
     }
     expect(delivered.sort((a, b) => a.time.localeCompare(b.time))).toEqual(reports);
   });
+
+  await test.step("crawl the bucket and chart the reports", async () => {
+    await openSection(page, "Buckets");
+    await follow(page, "metrics-lake");
+    await follow(page, "Crawl this folder");
+    await field(page, "Name").fill("metrics");
+    await submit(page, "Create");
+    await press(page, "Run");
+    await follow(page, "Query tables");
+    await press(page, "Preview metrics_lake");
+    await expect(page.getByText(/^3 rows/)).toBeVisible();
+    await press(page, "Line");
+    await press(page, "Save to dashboard");
+    await field(page, "Title").fill("Shop");
+    await submit(page, "Save");
+    await expect(page.getByRole("img", { name: /^Shop: requests, .* by time/ })).toBeVisible();
+    await screenshots(page, "shop-metrics-chart");
+  });
 });

@@ -27,6 +27,8 @@ const services = {
   firehose: ["Firehose_20150804", "1.1"],
   kinesisanalytics: ["KinesisAnalytics_20150814", "1.1"],
   dynamodb: ["DynamoDB_20120810", "1.0"],
+  athena: ["AmazonAthena", "1.1"],
+  glue: ["AWSGlue", "1.1"],
   monitoring: ["GraniteServiceVersion20100801", "1.0"],
 } as const;
 
@@ -54,4 +56,22 @@ export async function aws<T = unknown>(
     throw error;
   }
   return JSON.parse((await response.text()) || "{}") as T;
+}
+
+/** Calls a paginated AWS operation until it has no NextToken, and joins the lists in one field of its responses. */
+export async function awsList<T>(
+  service: keyof typeof services,
+  operation: string,
+  field: string,
+  body: object,
+  signal?: AbortSignal,
+) {
+  const items: T[] = [];
+  let NextToken: unknown;
+  do {
+    const page = await aws<Record<string, unknown>>(service, operation, { ...body, NextToken }, signal);
+    items.push(...((page[field] ?? []) as T[]));
+    NextToken = page.NextToken;
+  } while (NextToken);
+  return items;
 }

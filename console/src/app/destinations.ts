@@ -1,6 +1,8 @@
 import { client, isDenied, plainName, region } from "../api";
 import { BucketService } from "../gen/runnel/v1/bucket_pb";
 import { DeliveryService } from "../gen/runnel/v1/delivery_pb";
+import { FunctionService } from "../gen/runnel/v1/function_pb";
+import { QueueService } from "../gen/runnel/v1/queue_pb";
 import { SqlService } from "../gen/runnel/v1/sql_pb";
 import { StreamService } from "../gen/runnel/v1/stream_pb";
 import { TableService } from "../gen/runnel/v1/table_pb";
@@ -38,6 +40,13 @@ export async function listDestinations(signal: AbortSignal) {
     list("Stream", "streams", links.stream, async () => ({
       items: (await client(StreamService).listStreams({ limit: maxPerKind }, { signal })).streams,
     })),
+    list("Queue", "queues", links.queue, async () => ({
+      items: (await client(QueueService).listQueues({ region: region() }, { signal })).queues,
+    })),
+    list("Function", "functions", links.function, async (after) => {
+      const { functions, next } = await client(FunctionService).listFunctions({ region: region(), after }, { signal });
+      return { items: functions, next };
+    }),
     list("SQL application", "sql", links.application, async (after) => {
       const { applications, next } = await client(SqlService).listApplications({ after }, { signal });
       return { items: applications, next };

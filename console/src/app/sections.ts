@@ -15,10 +15,15 @@ export const sections: Section[] = [
   { id: "streams", label: "Streams", icon: "streams", heading: "Ingest" },
   { id: "records", label: "Records", icon: "records" },
   { id: "consumers", label: "Consumers", icon: "consumers" },
+  { id: "queues", label: "Queues", icon: "queues" },
   { id: "sql", label: "SQL", icon: "sql", heading: "Process" },
+  { id: "functions", label: "Functions", icon: "functions" },
   { id: "delivery", label: "Delivery", icon: "delivery" },
   { id: "buckets", label: "Buckets", icon: "buckets", heading: "Store" },
   { id: "tables", label: "Tables", icon: "tables" },
+  { id: "query", label: "Query", icon: "terminal", heading: "Analyze" },
+  { id: "dashboard", label: "Dashboard", icon: "chart" },
+  { id: "crawlers", label: "Crawlers", icon: "crawlers" },
   { id: "cluster", label: "Cluster", icon: "cluster", heading: "Operate" },
 ];
 

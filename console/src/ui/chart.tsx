@@ -26,7 +26,7 @@ const seriesColour = ({ tone }: Series, i: number) =>
   `var(--${tone === "neutral" ? "muted" : (tone ?? `series-${(i % 6) + 1}`)})`;
 
 /** Resolves a CSS colour for the canvas, which knows no variables. */
-function resolve(element: HTMLElement, colour: string) {
+export function resolve(element: HTMLElement, colour: string) {
   element.style.color = colour;
   return getComputedStyle(element).color;
 }
@@ -38,7 +38,7 @@ function timeTick(ms: number, step: number) {
 }
 
 /** Returns the indexes of the values that no line reaches, which are drawn as dots. */
-function isolatedPoints({ data }: uPlot, series: number) {
+export function isolatedPoints({ data }: uPlot, series: number) {
   const points = Array.from(data[series]!, (value, index) => ({ value, index })).filter(
     ({ value }) => value !== undefined,
   );

@@ -20,7 +20,7 @@ export function Badge({
 
 const statusTones: [RegExp, Tone][] = [
   [/fail|error|down/, "bad"],
-  [/^(active|running|open|live|healthy|up|enabled)$/, "ok"],
+  [/^(active|running|open|live|healthy|up|enabled|succeeded)$/, "ok"],
   [/deleting|paused|reconnecting/, "warn"],
   [/ing$/, "info"],
 ];

@@ -19,6 +19,7 @@ const targets = {
   firehose: "Firehose_20150804",
   dynamodb: "DynamoDB_20120810",
   kinesisanalytics: "KinesisAnalytics_20150814",
+  athena: "AmazonAthena",
   glue: "AWSGlue",
 };
 

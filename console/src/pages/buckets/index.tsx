@@ -1,5 +1,5 @@
 import { region, useQuery } from "../../api";
-import { Link, links, type Route, type RouteProps, useParam } from "../../app/router";
+import { Link, links, path, type Route, type RouteProps, useParam } from "../../app/router";
 import { Button, Card, Checkbox, CopyButton, Empty, fmt, Loaded, Page, SearchInput, Table } from "../../ui";
 import { buckets, folderOf } from "./api";
 import { ObjectList } from "./ObjectList";
@@ -69,6 +69,7 @@ function BucketPage({ params: { name = "" } }: RouteProps) {
   const [start, setStart] = useParam("q");
   const folder = folderOf(prefix);
   const crumbs = crumbsTo(name, folder);
+  const uri = `s3://${name}/${folder}`;
   function search(text: string) {
     setPrefix(folder);
     setStart(text);
@@ -77,7 +78,14 @@ function BucketPage({ params: { name = "" } }: RouteProps) {
     <Page
       title={crumbs.at(-1)!.label}
       crumbs={crumbs.slice(0, -1)}
-      actions={<CopyButton text={`s3://${name}/${folder}`}>Copy S3 URI</CopyButton>}
+      actions={
+        <>
+          <CopyButton text={uri}>Copy S3 URI</CopyButton>
+          <Button icon="crawlers" to={path(["crawlers"], { create: uri })}>
+            Crawl this folder
+          </Button>
+        </>
+      }
     >
       <div class="toolbar">
         <SearchInput label="Name starts with" value={prefix.slice(folder.length) + start} onValue={search} />

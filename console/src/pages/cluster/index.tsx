@@ -10,7 +10,7 @@ import { Replicas } from "./Replicas";
 import "./cluster.css";
 
 function Summary({ cluster }: { cluster: DiagnoseResponse }) {
-  const { nodes, groups, standalone } = cluster;
+  const { nodes, groups, standalone, tier } = cluster;
   const ready = nodes.filter((node) => node.reached && !node.notReady).length;
   const zones = new Set(nodes.map(({ zone }) => zone).filter(Boolean)).size;
   const led = groups.filter(({ leader }) => leader).length;
@@ -38,6 +38,14 @@ function Summary({ cluster }: { cluster: DiagnoseResponse }) {
         hint={standalone ? "Clusters start with runnel server" : "Copies of each record"}
       />
       <Stat label="Format version" value={cluster.formatVersion} hint="Of stored data" />
+      {tier && (
+        <Stat
+          label="Tiered storage"
+          value={fmt.bytes(Number(tier.remoteBytes))}
+          tone={tier.failing ? "bad" : undefined}
+          hint={`${fmt.bytes(Number(tier.localBytes))} local, ${fmt.bytes(Number(tier.pendingBytes))} to upload`}
+        />
+      )}
     </Stats>
   );
 }

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { fullName, isNotFound, useQuery } from "../../api";
 import { Link, links, navigate, type RouteProps } from "../../app/router";
 import { Button, Card, confirm, Empty, fmt, Loaded, Notice, Page, Table, toast } from "../../ui";
-import { deliveryOf, groups, leasesOf } from "./groups";
+import { deliveryOf, groups, isTriggerGroup, leasesOf } from "./groups";
 import { LeaseView } from "./LeaseView";
 import { ResetDialog } from "./ResetDialog";
 
@@ -43,7 +43,7 @@ export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
         query.data &&
         !gone && (
           <>
-            {!delivery && (
+            {!delivery && !isTriggerGroup(group) && (
               <Button variant="danger" onClick={remove}>
                 Delete group
               </Button>
@@ -59,6 +59,11 @@ export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
         <Notice tone="info" title="A delivery stream reads through this group">
           Its lag includes the records that <Link to={links.delivery(delivery)}>{delivery}</Link> is buffering. A reset
           makes it deliver records twice or skip them.
+        </Notice>
+      )}
+      {isTriggerGroup(group) && !gone && (
+        <Notice tone="info" title="A function's trigger reads through this group">
+          A reset makes the function process records twice or skip them.
         </Notice>
       )}
       {gone ? (

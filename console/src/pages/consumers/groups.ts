@@ -22,6 +22,8 @@ export async function listGroups(stream: string, signal: AbortSignal): Promise<G
 /** Returns the name of the delivery stream that reads through a group, if one does. */
 export const deliveryOf = (group: string) => /^delivery\.(.+)\.\d+$/.exec(group)?.[1];
 
+export const isTriggerGroup = (group: string) => /^lambda\.[0-9a-f-]{36}$/.test(group);
+
 function stateOf(shard: GroupShard): Lease["state"] {
   if (shard.finished) return "Finished";
   if (shard.waiting) return "Waiting";

@@ -15,6 +15,8 @@ const ICONS = {
   bucket: "buckets",
   table: "tables",
   group: "consumers",
+  queue: "queues",
+  function: "functions",
   external: "globe",
 } as const;
 

@@ -100,7 +100,13 @@ export function Summary({ data, issues }: Props) {
 }
 
 export function Attention({ data, issues }: Props) {
-  const lists = [data.streams.data?.streams, data.deliveries.data, data.groups.data, data.tables.data];
+  const lists = [
+    data.streams.data?.streams,
+    data.deliveries.data,
+    data.groups.data,
+    data.queues.data,
+    data.tables.data,
+  ];
   const capped = lists.some((list) => list && list.length > DETAIL_LIMIT);
   const limited = Object.values(data).some((part) => part.denied);
   return (

@@ -84,6 +84,8 @@ export function announceSending() {
 const OPENABLE = [
   { value: "stream", label: "Stream" },
   { value: "records", label: "Records of a stream" },
+  { value: "queue", label: "Queue" },
+  { value: "function", label: "Function" },
   { value: "delivery", label: "Delivery stream" },
   { value: "application", label: "SQL application" },
   { value: "bucket", label: "Bucket" },

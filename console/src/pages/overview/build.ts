@@ -1,12 +1,23 @@
-import { plainName } from "../../api";
+import { fullName, plainName } from "../../api";
 import { links, path } from "../../app/router";
 import type { Delivery } from "../../gen/runnel/v1/delivery_pb";
+import type { Trigger } from "../../gen/runnel/v1/function_pb";
 import type { Application, SqlResource } from "../../gen/runnel/v1/sql_pb";
 import { fmt } from "../../ui";
 import { sentence } from "../cluster/diagnosis";
+import { functionName, streamName } from "../functions/api";
+import type { QueueState } from "../queues/api";
 import type { DeliveryState, Lag, OverviewData } from "./data";
 import type { FlowEdge, FlowNode, Graph, Kind } from "./graph";
-import { applicationProblems, captureProblems, deliveryProblems, groupProblems, trafficProblems } from "./problems";
+import {
+  applicationProblems,
+  captureProblems,
+  deliveryProblems,
+  groupProblems,
+  queueProblems,
+  trafficProblems,
+  triggerProblems,
+} from "./problems";
 
 const KINDS: Record<Kind, { caption: string; link?: (name: string) => string }> = {
   producers: { caption: "Source" },
@@ -16,6 +27,8 @@ const KINDS: Record<Kind, { caption: string; link?: (name: string) => string }> 
   bucket: { caption: "Bucket", link: links.bucket },
   table: { caption: "Table", link: links.table },
   group: { caption: "Consumer group" },
+  queue: { caption: "Queue", link: links.queue },
+  function: { caption: "Function", link: links.function },
   external: { caption: "Destination" },
 };
 
@@ -31,7 +44,7 @@ function destinationType({ destination }: Delivery): string {
   return DESTINATIONS[type] ?? type;
 }
 
-function backlog(lag: Lag | undefined): string {
+function backlog(lag: Pick<Lag, "records"> | undefined): string {
   if (!lag) return "";
   return lag.records ? `${fmt.compact(lag.records)} waiting` : "Up to date";
 }
@@ -59,8 +72,7 @@ class Builder {
   resource({ kind }: SqlResource): FlowNode {
     if (kind.case === "stream") return this.node("stream", kind.value);
     if (kind.case === "deliveryStream") return this.node("delivery", kind.value);
-    const name = (kind.value ?? "").replace(/^arn:.*:function:/, "");
-    return this.node("external", `function:${name}`, { caption: "Function", name });
+    return this.node("function", functionName(kind.value ?? ""));
   }
 
   application(application: Application) {
@@ -92,6 +104,22 @@ class Builder {
     this.connect(node, target, undefined, Boolean(rate) && !failure);
   }
 
+  queue({ queue, stats }: QueueState) {
+    const detail = backlog(stats && { records: Number(stats.backlog) });
+    const node = this.node("queue", queue.name, { detail, problems: stats ? queueProblems(stats) : [] });
+    this.connect(this.node("stream", fullName(plainName(queue.streamArn))), node, undefined, Boolean(stats?.inFlight));
+  }
+
+  trigger(trigger: Trigger, all: Trigger[]) {
+    const enabled = all.filter((t) => t.functionArn === trigger.functionArn && t.settings?.enabled);
+    const records = enabled.reduce((sum, t) => sum + Number(t.progress?.lagRecords ?? 0), 0);
+    const detail = enabled.length ? backlog(trigger.progress && { records }) : "Trigger disabled";
+    const node = this.node("function", functionName(trigger.functionArn), { detail });
+    const source = this.node("stream", fullName(streamName(trigger)));
+    node.problems.push(...triggerProblems(trigger, source.name));
+    this.connect(source, node, undefined, enabled.includes(trigger) && Boolean(this.incoming.get(source.id)));
+  }
+
   /** Whatever no other resource writes to is written by clients. */
   producers() {
     const fed = new Set([...this.edges.values()].map((edge) => edge.to));
@@ -107,7 +135,8 @@ class Builder {
 }
 
 /** Connects the region's resources, from whichever parts have loaded. */
-export function buildGraph({ streams, applications, deliveries, groups, tables, traffic }: OverviewData): Graph {
+export function buildGraph(data: OverviewData): Graph {
+  const { streams, applications, deliveries, groups, queues, triggers, tables, traffic } = data;
   const builder = new Builder();
   const byStream = new Map(traffic.data?.streams.map((entry) => [entry.name, entry]));
   for (const { name, rates } of byStream.values()) builder.incoming.set(`stream:${name}`, rates?.inRecords ?? 0);
@@ -143,6 +172,8 @@ export function buildGraph({ streams, applications, deliveries, groups, tables, 
     });
     builder.connect(source, group, undefined, members > 0 && Boolean(builder.incoming.get(source.id)));
   }
+  for (const queue of queues.data ?? []) builder.queue(queue);
+  triggers.data?.forEach((trigger, _, all) => builder.trigger(trigger, all));
   builder.producers();
   const edges = [...builder.edges.values()];
   // Rates that can no longer be refreshed must not look live.

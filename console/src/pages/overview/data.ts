@@ -7,6 +7,8 @@ import { StreamService, StreamStatus } from "../../gen/runnel/v1/stream_pb";
 import { TableService } from "../../gen/runnel/v1/table_pb";
 import { TrafficService } from "../../gen/runnel/v1/traffic_pb";
 import { useDiagnosis, usePermitted } from "../cluster/diagnosis";
+import { listTriggers } from "../functions/api";
+import { listQueues } from "../queues/api";
 
 /** How many resources of each kind are examined with a call of their own. */
 export const DETAIL_LIMIT = 25;
@@ -80,8 +82,8 @@ async function loadDeliveries(signal: AbortSignal): Promise<DeliveryState[]> {
   return deliveries.map((delivery) => ({ delivery, ...details.get(delivery) }));
 }
 
-/** Delivery streams and SQL applications read through groups of their own, and are shown already. */
-const isInternalGroup = (name: string) => /^(delivery\..+\.\d+|sql-[a-z2-7]{26})$/.test(name);
+/** Delivery streams, SQL applications and triggers read through groups of their own, and are shown already. */
+const isInternalGroup = (name: string) => /^(delivery\..+\.\d+|sql-[a-z2-7]{26}|lambda\.[0-9a-f-]{36})$/.test(name);
 
 async function loadGroups(streams: string[], signal: AbortSignal) {
   const api = client(GroupService);
@@ -112,6 +114,8 @@ export function useOverview() {
     applications: usePermitted(loadApplications, 4000),
     deliveries: usePermitted(loadDeliveries, 8000),
     groups: usePermitted((signal) => loadGroups(names, signal), 15_000, [names.join()]),
+    queues: usePermitted((signal) => listQueues("", DETAIL_LIMIT, signal), 15_000),
+    triggers: usePermitted((signal) => listTriggers("", signal), 15_000),
     tables: usePermitted(loadTables, 30_000),
     traffic: usePermitted((signal) => client(TrafficService).listTraffic({}, { signal }), 2000),
     diagnosis: useDiagnosis(5000),

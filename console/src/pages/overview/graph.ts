@@ -1,4 +1,14 @@
-export type Kind = "producers" | "stream" | "application" | "delivery" | "bucket" | "table" | "group" | "external";
+export type Kind =
+  | "producers"
+  | "stream"
+  | "application"
+  | "delivery"
+  | "bucket"
+  | "table"
+  | "group"
+  | "queue"
+  | "function"
+  | "external";
 
 export interface Problem {
   tone: "warn" | "bad";

@@ -1,8 +1,11 @@
 // The rules for what needs attention.
+import type { Trigger } from "../../gen/runnel/v1/function_pb";
+import type { GetQueueStatsResponse } from "../../gen/runnel/v1/queue_pb";
 import type { Application } from "../../gen/runnel/v1/sql_pb";
 import type { StreamTraffic } from "../../gen/runnel/v1/traffic_pb";
 import { fmt } from "../../ui";
 import { sentence } from "../cluster/diagnosis";
+import { problemOf } from "../functions/api";
 import type { DeliveryState, Lag } from "./data";
 import type { Problem } from "./graph";
 
@@ -59,6 +62,21 @@ export function groupProblems(members: number, lag: Lag | undefined): Problem[] 
   if (!lag || lag.ms <= BEHIND_MS) return [];
   const remedy = members ? "Add members, or look for one that is stuck." : "It has no members. Start a consumer.";
   return [warn(behind(lag.ms), remedy)];
+}
+
+export function queueProblems({ problem, deadLetters }: GetQueueStatsResponse): Problem[] {
+  if (problem) return [bad("cannot read a shard", problem)];
+  if (!deadLetters) return [];
+  return [warn(`has ${fmt.plural(deadLetters, "dead letter")}`, "Fix the worker and restore them, or discard them.")];
+}
+
+export function triggerProblems(trigger: Trigger, stream: string): Problem[] {
+  if (!trigger.settings?.enabled) return [];
+  const problem = problemOf(trigger);
+  if (problem) return [bad(`cannot process ${stream}`, problem)];
+  const lag = Number(trigger.progress?.lagMs ?? 0);
+  if (lag <= 1000 * (trigger.settings.batchWindowSeconds ?? 0) + BEHIND_MS) return [];
+  return [warn(`${behind(lag)} ${stream}`, "Raise the trigger's batch size or its concurrent batches.")];
 }
 
 export function captureProblems(problems: string): Problem[] {

@@ -1,10 +1,11 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { errorMessage, useQuery } from "../../api";
 import { useParam } from "../../app/router";
 import { SqlStream_Kind, type SqlDefinition, type ValidateSqlResponse } from "../../gen/runnel/v1/sql_pb";
 import { Button, Card, Checkbox, Icon, Notice, Select } from "../../ui";
 import { useDebounced, type Change } from "./draft";
-import { Editor, type EditorHandle } from "./Editor";
+import { Editor, type EditorHandle } from "../../ui/editor";
+import { complete, dialectOf } from "./completion";
 import { Inputs } from "./Inputs";
 import { Outputs } from "./Outputs";
 import { Results } from "./Results";
@@ -45,6 +46,7 @@ export function Workbench({ definition, onChange, saved, live }: Props) {
   const { input, reference, code } = definition;
   const editor = useRef<EditorHandle>(null);
   const vocabulary = useQuery((signal) => sql.getSqlVocabulary({}, { signal }), []);
+  const dialect = useMemo(() => dialectOf(vocabulary.data), [vocabulary.data]);
   const check = useCheck(definition);
   const error = code.trim() ? check.result?.errors[0] : undefined;
   const [choosing, setChoosing] = useState(false);
@@ -107,8 +109,10 @@ export function Workbench({ definition, onChange, saved, live }: Props) {
               <Editor
                 code={code}
                 error={error}
-                relations={relations}
-                vocabulary={vocabulary.data}
+                class="sql-editor-view"
+                placeholder="Write a SELECT STREAM query, or start from a template."
+                dialect={dialect}
+                complete={(context) => complete(context, relations, vocabulary.data)}
                 handle={editor}
                 onChange={(code) => onChange({ code })}
                 onRun={run}

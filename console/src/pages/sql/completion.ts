@@ -1,4 +1,5 @@
 import type { Completion, CompletionContext, CompletionResult } from "@codemirror/autocomplete";
+import { SQLDialect } from "@codemirror/lang-sql";
 import { syntaxTree } from "@codemirror/language";
 import type { GetSqlVocabularyResponse, SqlColumn } from "../../gen/runnel/v1/sql_pb";
 import { quote } from "./templates";
@@ -7,6 +8,16 @@ import { quote } from "./templates";
 export interface Relation {
   name: string;
   columns: SqlColumn[];
+}
+
+export function dialectOf(vocabulary?: GetSqlVocabularyResponse) {
+  const words = (list?: string[]) => list?.join(" ").toLowerCase();
+  return SQLDialect.define({
+    keywords: words(vocabulary?.keywords),
+    types: words(vocabulary?.types),
+    builtin: words(vocabulary?.functions),
+    slashComments: true,
+  });
 }
 
 /** Completes the word at the cursor. Names are inserted in quotes, without which they would be upper case. */

@@ -2,6 +2,7 @@ import type { TabProps } from ".";
 import { aws, useQuery } from "../../api";
 import { Card, CopyButton, fmt, Loaded, StatusBadge, Table } from "../../ui";
 import { ApplicationList, GroupList } from "../consumers/lists";
+import { QueueList } from "../queues/QueueList";
 
 interface Consumer {
   ConsumerName: string;
@@ -20,6 +21,7 @@ export function ConsumersTab({ stream }: TabProps) {
     <>
       <GroupList streams={[stream.name]} />
       <ApplicationList stream={stream.name} />
+      <QueueList stream={stream.arn} title="Queues" empty="No queues. A queue lets workers acknowledge each record." />
       <Card flush title="Enhanced fan-out">
         <Loaded query={registered}>
           {({ Consumers }) => (

@@ -1,0 +1,54 @@
+import { awsList, client, region } from "../../api";
+import { recheckSession } from "../../api/session";
+import { QueryService, type Chart } from "../../gen/runnel/v1/query_pb";
+import type { Result, Row } from "./result";
+
+export const queries = client(QueryService);
+
+const maxRows = 10_000n;
+const maxCharacters = 16 << 20;
+
+export const listCharts = async (signal: AbortSignal) =>
+  (await queries.listCharts({ region: region() }, { signal })).charts;
+
+export const listDatabases = async (signal: AbortSignal) =>
+  (await awsList<{ Name: string }>("glue", "GetDatabases", "DatabaseList", {}, signal)).map(({ Name }) => Name);
+
+/** Runs a chart's statement and collects the start of its result. Aborting the signal stops the query. */
+export async function runQuery(
+  { sql, database, workgroup, stream: name, streamSeconds }: Chart,
+  { saved }: { saved: boolean },
+  signal: AbortSignal,
+): Promise<Result> {
+  const stream = name
+    ? { name, fromMs: BigInt(streamSeconds && Math.max(0, Date.now() - streamSeconds * 1000)) }
+    : undefined;
+  // Someone else may have written a saved chart. It must not write with this user's rights, and its
+  // errors, which can quote data, must not reach the history that its author can read.
+  const request = { region: region(), sql, database, workgroup, stream, maxRows, readOnly: saved, skipHistory: saved };
+  const result: Result = { columns: [], rows: [], truncated: false };
+  const finished = new AbortController();
+  let characters = 0;
+  try {
+    for await (const { columns, rows, summary } of queries.runQuery(request, {
+      signal: AbortSignal.any([signal, finished.signal]),
+    })) {
+      if (columns.length) result.columns = columns;
+      for (const { values, nulls } of rows) {
+        if (characters > maxCharacters) return { ...result, truncated: true };
+        // Empty values take memory too.
+        for (const value of values) characters += value.length + 8;
+        const row: Row = values;
+        for (const i of nulls) row[i] = null;
+        result.rows.push(row);
+      }
+      if (summary) Object.assign(result, { summary, truncated: summary.truncated });
+    }
+    return result;
+  } catch (error) {
+    recheckSession(error);
+    throw error;
+  } finally {
+    finished.abort();
+  }
+}

@@ -1,0 +1,56 @@
+// How a query's rows become the points of a chart. These tests need no browser.
+import { expect, test } from "@playwright/test";
+import { ChartType } from "../src/gen/runnel/v1/query_pb";
+import { type Drawing, toPoints } from "../src/pages/query/points";
+
+/** Takes columns as "name type, …" and each row as "value,…". */
+function draw(header: string, lines: string[], chart: Partial<Drawing> = {}) {
+  const columns = header.split(", ").map((text) => ({ name: text.split(" ")[0]!, type: text.split(" ")[1]! }));
+  const rows = lines.map((line) => line.split(",").map((text) => text || null));
+  return toPoints({ columns, rows }, { type: ChartType.LINE, x: "", y: [], series: "", ...chart });
+}
+
+test("times in text are sorted, whatever their zone", () => {
+  const rows = [
+    "1970-01-01 00:00:03.000 UTC,3",
+    "1970-01-01T05:30:02.000123+05:30,2",
+    "1970-01-01,0",
+    "1970-01-01 00:00:01,1",
+    ",9",
+  ];
+  expect(draw("at varchar, n bigint", rows)).toMatchObject({
+    scale: "time",
+    positions: [0, 1000, 2000, 3000],
+    series: [{ label: "n", values: [0, 1, 2, 3] }],
+    notes: ["Rows without a value of at are not drawn: 1."],
+  });
+});
+
+test("rows at one position are all kept, and NULL is not zero", () => {
+  expect(
+    draw("s varchar, x integer, y double", ["b,1,5", "a,1,6", "a,1,7", "a,2,", "b,2,NaN"], { series: "s" }),
+  ).toMatchObject({
+    positions: [1, 1, 2],
+    series: [
+      { label: "a", values: [6, 7, null] },
+      { label: "b", values: [5, undefined, null] },
+    ],
+  });
+});
+
+test("bars keep the query's order", () => {
+  expect(draw("year integer, n decimal", ["2026,1.5", ",2", "2024,-3"], { type: ChartType.BAR })).toMatchObject({
+    labels: ["2026", "NULL", "2024"],
+    series: [{ values: [1.5, 2, -3] }],
+  });
+});
+
+test("a chart says what it cannot draw", () => {
+  const [header, rows] = ["x integer, y integer, s varchar", Array.from({ length: 300 }, (_, i) => `${i},1,s${i}`)];
+  expect(draw(header, rows, { series: "s" })).toMatchObject({ notes: ["The first 12 of 300 series are drawn."] });
+  expect(draw(header, rows, { type: ChartType.BAR })).toMatchObject({
+    notes: ["The first 200 of 300 categories are drawn."],
+  });
+  expect(draw(header, rows, { y: ["gone"] })).toBe("The result has no column named gone.");
+  expect(draw(header, rows, { y: ["s"] })).toContain("a number in s");
+});

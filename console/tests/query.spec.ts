@@ -1,0 +1,156 @@
+import type { Locator, Page } from "@playwright/test";
+import { text } from "node:stream/consumers";
+import { expect, expectAccessible, hostile, screenshots, signIn, test, unique } from "./fixtures";
+
+const press = (within: Page | Locator, name: string) => within.getByRole("button", { name, exact: true }).click();
+const editor = (page: Page) => page.getByRole("textbox", { name: "SQL" });
+const literal = (value: string) => `'${value.replaceAll("'", "''")}'`;
+
+async function run(page: Page, sql: string) {
+  await editor(page).press("Control+a");
+  await page.keyboard.insertText(sql);
+  await press(page, "Run");
+}
+
+async function saveAs(page: Page, title: string) {
+  await press(page, "Save to dashboard");
+  await page.getByLabel("Title").fill(title);
+  await press(page, "Save");
+}
+
+test("a folder becomes a table, a chart and a dashboard that refreshes", async ({ page, node }) => {
+  const bucket = unique("weather");
+  const readings = (day: string) =>
+    Array.from({ length: 72 }, (_, i) =>
+      JSON.stringify({
+        taken: new Date(Date.parse(day) + i * 1_200_000),
+        room: ["attic", "cellar", "kitchen"][i % 3],
+        celsius: Math.round(180 + 25 * (i % 3) + 20 * Math.sin(i / 11.5 + (i % 3))) / 10,
+      }),
+    ).join("\n");
+  await node.s3("PUT", bucket);
+  for (const day of ["2026-03-01", "2026-03-02"])
+    await node.s3("PUT", `${bucket}/readings/day=${day}/1`, readings(day));
+
+  await test.step("crawl", async () => {
+    await page.goto(`buckets/${bucket}?prefix=readings/`);
+    await page.getByRole("link", { name: "Crawl this folder" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("Name").fill(bucket);
+    await dialog.getByLabel("Database").fill("weather");
+    await screenshots(page, "crawler-form");
+    await press(page, "Create");
+    await press(page, "Run");
+    await expect(page.getByText("1 created")).toBeVisible();
+    await press(page, "Edit");
+    await dialog.getByLabel("Schedule").selectOption("Daily at 00:00 UTC");
+    await press(page, "Save");
+    await expect(page.getByRole("region", { name: "Settings" })).toContainText("Daily at 00:00 UTC");
+    await screenshots(page, "crawler");
+    await page.getByRole("link", { name: "Query tables" }).click();
+  });
+
+  await test.step("query", async () => {
+    await expect(page.getByRole("button", { name: "day string, partition" })).toBeVisible();
+    await press(page, "Preview readings");
+    await expect(page.getByText(/^100 rows/)).toBeVisible();
+    await screenshots(page, "query");
+    await run(page, "SELECT taken, room, celsius FROM readings WHERE day = '2026-03-02'");
+    await expect(page.getByText(/^72 rows · .* in 1 file/)).toBeVisible();
+    await press(page, "Line");
+    await page.getByLabel("Split by").selectOption("room");
+    await expect(page.locator(".chart-legend > span")).toHaveText(["attic", "cellar", "kitchen"]);
+    await expectAccessible(page);
+    await screenshots(page, "query-line");
+    await saveAs(page, "Temperature");
+    await expect(page.getByRole("img", { name: "Temperature: celsius by taken (UTC)" })).toBeVisible();
+  });
+
+  await test.step("refresh", async () => {
+    for (const [name, type, sql, ...flags] of [
+      ["Range", "bar", "SELECT room, min(celsius) AS low, max(celsius) AS high FROM readings GROUP BY 1 ORDER BY 1"],
+      ["By hour", "scatter", "SELECT hour(taken::timestamp) AS h, celsius, room FROM readings", "--series=room"],
+      ["Count", "table", "SELECT count(*) AS n FROM readings"],
+    ] as const) {
+      await node.cli(["chart", "save", name, sql, "--type", type, "--database", "weather", ...flags]);
+    }
+    await page.clock.install();
+    await page.reload();
+    await expect(page.getByRole("heading", { level: 2 })).toHaveText(["Temperature", "Range", "By hour", "Count"]);
+    await expect(page.getByRole("definition")).toHaveText("144");
+    await expect(async () => {
+      await page.getByRole("img", { name: "Range" }).hover();
+      await expect(page.getByRole("tooltip")).toHaveText(/cellar.*low.*18\.5.*high.*22\.5/, { timeout: 1000 });
+    }).toPass();
+    await expectAccessible(page);
+    await screenshots(page, "dashboard");
+    await node.s3("PUT", `${bucket}/readings/day=2026-03-02/2`, readings("2026-03-02"));
+    await page.clock.fastForward(30_000);
+    await expect(page.getByRole("definition")).toHaveText("216");
+    expect((await node.aws("athena", "ListQueryExecutions")).QueryExecutionIds).toHaveLength(2);
+  });
+
+  await page.goto("crawlers");
+  await page.getByRole("link", { name: bucket }).click();
+  await press(page, "Delete");
+  await press(page, "Delete crawler");
+  await expect(page.getByText("No crawlers in")).toBeVisible();
+});
+
+test("results, errors and history show text as text, and a query can be stopped", async ({ page }) => {
+  await page.goto(`query?region=${unique("text")}`);
+  const values = [hostile.html, hostile.formula, ""];
+  await run(page, `SELECT ${values.map(literal).join()}, NULL AS n, 9007199254740993 AS big`);
+  await expect(page.getByRole("cell")).toHaveText([...values, "NULL", "9007199254740993"]);
+  const [file] = await Promise.all([page.waitForEvent("download"), press(page, "CSV")]);
+  expect(await text(await file.createReadStream())).toContain(`"'=SUM(`);
+
+  await run(page, "SELECT * FROM range(20000)");
+  await expect(page.getByText("Only the first 10,000 rows were loaded")).toBeVisible();
+  const failing = `SELECT CAST(${literal(hostile.script)} AS integer)`;
+  await run(page, failing);
+  await expect(page.getByRole("alert")).toContainText(hostile.script);
+  await screenshots(page, "query-error");
+
+  await run(page, "SELECT max(hash(range)) FROM range(1000000000000000)");
+  await press(page, "History");
+  const states = page.getByRole("table", { name: "History" }).locator(".badge");
+  await expect(states).toHaveCount(4);
+  await press(page, "Stop");
+  await expect(states).toHaveText(["Cancelled", "Failed", "Succeeded", "Succeeded"]);
+  await screenshots(page, "query-history");
+  await states.getByText("Failed").click();
+  await press(page, "Open in editor");
+  await expect(editor(page)).toHaveText(failing);
+  await page.reload();
+  await expect(editor(page)).toHaveText(failing);
+});
+
+test("a chart of a stream runs with its viewer's rights, and never writes", async ({ page, strictNode: node }) => {
+  const [name, title] = [unique("orders"), `${hostile.html}/${hostile.path}`];
+  const key = await node.createKey();
+  await node.cli(["stream", "create", name], { key });
+  await node.cli(["put", name, "--random-key"], { key, input: '{"total":40}\n{"total":2}\n' });
+  await page.goto(`${node.url}/_console/query`);
+  await signIn(page, key);
+  await page.getByLabel("Stream", { exact: true }).selectOption(name);
+  await run(page, `SELECT sum(total) AS revenue FROM "${name}"`);
+  await saveAs(page, title);
+  const tile = page.getByRole("region", { name: title });
+  await expect(tile.getByRole("definition")).toHaveText("42");
+  await tile.getByRole("link", { name: "Edit" }).click();
+  await expect(page.getByRole("table", { name: "Result" }).getByRole("cell")).toHaveText("42");
+  await run(page, "CREATE DATABASE sneaky");
+  await expect(page.getByRole("alert")).toContainText(/read.only|only read/);
+  await press(page, "History");
+  await expect(page.getByRole("table", { name: "History" }).locator(".badge")).toHaveText(["Succeeded"]);
+  await page.goBack();
+
+  await press(page, "Sign out");
+  const policy = { Statement: { Effect: "Allow", Action: ["athena:*", "runnel:*Chart*"], Resource: "*" } };
+  await signIn(page, await node.createKey({ user: "viewer", policy }));
+  await expect(tile.getByRole("alert")).toContainText(/Access denied.*kinesis:/);
+  await press(tile, "Delete");
+  await press(page, "Delete chart");
+  await expect(page.getByText("No charts in")).toBeVisible();
+});
