@@ -14,6 +14,8 @@ replication: 3
 # without access to the cluster (Argo CD, helm template), which skip that check.
 updateStrategy: RollingUpdate
 
+# Queries need the image of deploy/duckdb: see docs/query/limits.md.
+# Python and Node.js functions need the image of deploy/functions: see docs/functions/runtimes.md.
 image:
   repository: runnel
   tag: "" # default: the chart's appVersion
@@ -53,6 +55,13 @@ deliveryTo: ""
 deliveryCredentials: ""
 # Alternative to deliveryTo: name of a ReadWriteMany PersistentVolumeClaim. Each bucket is a directory on it.
 deliveryClaim: ""
+
+# Tiered storage for older records: s3://BUCKET/PREFIX?region=NAME&endpoint=URL, gs://BUCKET/PREFIX or
+# azblob://CONTAINER/PREFIX?account=NAME. tier-local-age and tier-local-size go under settings. See docs/operations/tiering.md.
+tierTo: ""
+# Name of a Secret with the credentials for tierTo, in the form of deliveryCredentials. A node has one identity in each cloud, so
+# if deliveryTo is in the same cloud, the two cannot name different Secrets.
+tierCredentials: ""
 
 # Scheduled backups. Setting backup.to creates a CronJob, and requires tls.operator. See docs/backup.md.
 backup:

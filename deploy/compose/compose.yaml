@@ -25,6 +25,7 @@ x-settings: &settings
   RUNNEL_GRPC_TLS_CLIENT_CA: /etc/runnel/certs/ca.crt
   RUNNEL_TLS_CA: /etc/runnel/certs/ca.crt # for commands run inside the container
   RUNNEL_DELIVERY_TO: /var/lib/delivery # buckets of delivery streams; shared, because any node may deliver
+  # RUNNEL_TIER_TO: s3://BUCKET/PREFIX?region=NAME # moves older records there; see docs/operations/tiering.md
 
 services:
   # Each of these jobs creates one node's missing certificates in that node's volume. Only these jobs can read the

@@ -53,6 +53,27 @@ var cluster = board{"runnel-cluster", "Runnel: cluster", []row{
 			[]line{{`runnel_store_spare_bytes`, "{{instance}}"}},
 		},
 	}},
+	{"Tiered storage", []graph{
+		{
+			"Where records are", units.BytesIEC, "Counts one replica of each group. If the bytes to upload keep growing, the object store is down or slower than the puts.",
+			[]line{
+				{`sum(max by (group) (runnel_tier_local_bytes))`, "local"},
+				{`sum(max by (group) (runnel_tier_pending_bytes))`, "to upload"},
+				{`sum(max by (group) (runnel_tier_remote_bytes))`, "uploaded"},
+			},
+		},
+		{
+			"Object store traffic", units.BytesPerSecondSI, "Every upload is read back once. If consumers cause far more downloads than that, raise --tier-local-age or --tier-local-size.",
+			[]line{
+				{`sum(rate(runnel_tier_written_bytes_total[1m]))`, "uploads"},
+				{`sum(rate(runnel_tier_read_bytes_total[1m]))`, "downloads"},
+			},
+		},
+		{
+			"Object store failures", units.RequestsPerSecond, "Failed operations are retried. If they persist, `runnel cluster status` shows the error. Puts continue until the disk is full.",
+			[]line{{`sum by (operation) (rate(runnel_tier_request_failures_total[1m]))`, "{{operation}}"}},
+		},
+	}},
 	{"Process", []graph{
 		{
 			"Time to certificate expiry", units.Seconds, "Below 14 days, renew with `runnel cert cluster`. Nodes reload the files without a restart. New connections fail once a certificate has expired.",

@@ -43,12 +43,19 @@ func TestEveryGraphHasData(t *testing.T) {
 	if err := os.WriteFile(failing, []byte(refused), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	handler := filepath.Join(dir, "audit.py")
+	if err := os.WriteFile(handler, []byte("def handler(event, context):\n    pass\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, args := range [][]string{
 		{"stream", "create", "orders", "--shards", "2"},
 		{"delivery", "create", "archive", "--from", "orders", "--to", "lake/orders/", "--buffer-for", "1s"},
 		{"delivery", "create", "clicks", "--to", "lake/clicks/", "--buffer-for", "1s"},
 		{"delivery", "create", "refused", "--from", "orders", "--destination", failing},
 		{"app", "create", "filter", "--source", "orders", "--column", "n INTEGER", "--sql", "SELECT STREAM n FROM orders", "--start"},
+		{"function", "deploy", "audit", handler, "--stream", "orders"},
+		{"stream", "create", "jobs", "--mode", "on-demand"},
+		{"queue", "create", "billing", "--stream", "jobs"},
 	} {
 		args = append(args, "--endpoint", nodes[0].grpc, "--config", os.DevNull)
 		if out, err := exec.CommandContext(t.Context(), runnel, args...).CombinedOutput(); err != nil {
@@ -93,7 +100,7 @@ var nodeLine = regexp.MustCompile(`(http://\S+) +(\S+) +http://(\S+)`)
 // threeNodes runs three nodes until the test ends.
 func threeNodes(t *testing.T, runnel, data string) (nodes []addresses) {
 	t.Helper()
-	out := start(t, exec.Command(runnel, "dev", "--nodes", "3", "--data-dir", data, "--config", os.DevNull,
+	out := start(t, exec.Command(runnel, "dev", "--nodes", "3", "--data-dir", data, "--config", os.DevNull, "--function-uploads",
 		"--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--log-level", "error"))
 	lines := bufio.NewScanner(out)
 	for lines.Scan() && !strings.HasPrefix(lines.Text(), "ready") {
@@ -107,14 +114,14 @@ func threeNodes(t *testing.T, runnel, data string) (nodes []addresses) {
 	return nodes
 }
 
-// certified runs a node of its own that has a certificate, and tells its admin address.
+// certified runs a node of its own that has a certificate and tiered storage, and tells its admin address.
 func certified(t *testing.T, runnel, dir string) string {
 	t.Helper()
 	certs := filepath.Join(dir, "certs")
 	if out, err := exec.CommandContext(t.Context(), runnel, "cert", "cluster", "one", "--cert-dir", certs, "--config", os.DevNull).CombinedOutput(); err != nil {
 		t.Fatalf("make certificates: %v\n%s", err, out)
 	}
-	out := start(t, exec.Command(runnel, "dev", "--data-dir", filepath.Join(dir, "certified"), "--config", os.DevNull,
+	out := start(t, exec.Command(runnel, "dev", "--data-dir", filepath.Join(dir, "certified"), "--config", os.DevNull, "--tier-to", filepath.Join(dir, "tier"),
 		"--http-tls-cert", filepath.Join(certs, "server-one.crt"), "--http-tls-key", filepath.Join(certs, "server-one.key"),
 		"--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--log-level", "error"))
 	for lines := bufio.NewScanner(out); lines.Scan(); {

@@ -15,6 +15,7 @@ if [ "${1-}" != --inside ]; then
 	need systemctl systemd
 	need man man-db
 	need pgrep procps
+	need /usr/bin/python3 python3
 	exec unshare --mount "$0" --inside "$1" # the mounts end with this script
 fi
 
@@ -54,6 +55,9 @@ mount --rbind /dev "$root/dev"
 mkdir -p "$root/run/systemd/system"
 echo '[Unit]' >"$root/run/systemd/system/nothing.target"
 cp "$2" "$root/run/runnel.deb"
+python3 -m venv "$dir/over/python"
+"$dir/over/python/bin/pip" install -q --disable-pip-version-check --only-binary :all: --target "$dir/over/wheel" duckdb-cli==2.0.1
+install "$dir/over/wheel/duckdb_cli/duckdb" "$root/usr/local/bin/duckdb"
 rm -f "$root/var/lib/man-db/auto-update" # else all manual pages are indexed anew
 
 # The kernel's settings can only be read there: they are this machine's, too.
@@ -73,12 +77,19 @@ outer=$!
 until_done on systemctl is-active nothing.target
 on dpkg --path-include='/usr/share/man/*' --path-include='/usr/share/doc/*' --install /run/runnel.deb # images of containers leave them out
 on systemd-analyze verify /lib/systemd/system/runnel.service /lib/systemd/system/runnel-backup.service /lib/systemd/system/runnel-backup.timer
+on sh -c 'echo function-uploads = on >>/etc/runnel/runnel.conf'
 on systemctl enable --now runnel
 until_done on runnel health
 on runnel stream create orders
 seq 1000 | on runnel put orders --random-key
 on runnel tail orders --from horizon --no-follow | sort -n | cmp - <(seq 1000)
 [ "$(on ps -o user= -C runnel)" = runnel ]
+# The unit's restrictions must let the node confine DuckDB, and lower its priority after half a second.
+on runnel query --stream orders --output csv 'SELECT count(*) FROM orders WHERE (SELECT max(hash(range)) FROM range(400000000)) > 0' | grep -w 1000
+# They must also let it confine a function, and recognize the function's connections.
+echo 'def handler(event, context): return event + 1' | on tee /run/increment.py >/dev/null
+on runnel function deploy increment /run/increment.py --timeout 60s
+on runnel function invoke increment 41 | grep -x 42
 
 on install -d -o runnel /srv/backups
 on sed -i 's|^#BACKUP_TO=.*|BACKUP_TO=/srv/backups|' /etc/runnel/backup.conf

@@ -78,6 +78,33 @@ groups:
         annotations:
           summary: "The last successful backup was {{ $value | humanizeDuration }} ago."
 
+      - alert: RunnelTierFailing
+        expr: runnel_tier_failing_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot move records to tiered storage. Puts continue until the disk is full."
+
+      - alert: RunnelTierReadsFailing
+        expr: rate(runnel_tier_request_failures_total{operation="get"}[5m]) / rate(runnel_tier_requests_total[5m]) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most downloads from tiered storage fail on {{ $labels.instance }}. Consumers cannot read evicted records."
+
+      - alert: RunnelTierBehind
+        expr: sum(max by (group) (runnel_tier_pending_bytes)) > 4 * 2^30
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize1024 }}B wait to be uploaded to tiered storage, and cannot leave the local disks."
+
+      - alert: RunnelTierObjectDamaged
+        expr: increase(runnel_tier_damaged_reads_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} found a missing or corrupt object in tiered storage. Consumers stop at its records."
+
       - alert: RunnelReaderBehind
         expr: max by (stream) (runnel_shard_iterator_age_seconds) > 3600
         for: 15m

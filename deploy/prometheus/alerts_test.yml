@@ -216,3 +216,45 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, application: sick}
             exp_annotations: {summary: "SQL application sick uses 90% of its state limit, at which it stops."}
+
+  - interval: 1m
+    input_series: # tiered storage fails for 40 minutes on a, and briefly on b
+      - {series: 'runnel_tier_failing_seconds{instance="a"}', values: "0+60x40 0x60"}
+      - {series: 'runnel_tier_failing_seconds{instance="b"}', values: "0x32 10 70 130 0x60"}
+      - {series: 'runnel_tier_requests_total{instance="a", operation="get"}', values: "0+10x100"}
+      - {series: 'runnel_tier_request_failures_total{instance="a", operation="get"}', values: "0+10x40 400x60"}
+      - {series: 'runnel_tier_requests_total{instance="b", operation="get"}', values: "0+10x100"}
+      - {series: 'runnel_tier_request_failures_total{instance="b", operation="get"}', values: "0+1x100"}
+      - {series: 'runnel_tier_pending_bytes{instance="a", group="1"}', values: "5368709120x40 0x60"}
+      - {series: 'runnel_tier_pending_bytes{instance="b", group="1"}', values: "5368709120x40 0x60"}
+      - {series: 'runnel_tier_damaged_reads_total{instance="a"}', values: "0x10 1x90"}
+      - {series: 'runnel_tier_damaged_reads_total{instance="b"}', values: "0x100"}
+    alert_rule_test:
+      - {alertname: RunnelTierFailing, eval_time: 3m}
+      - alertname: RunnelTierFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a cannot move records to tiered storage. Puts continue until the disk is full."}
+      - {alertname: RunnelTierFailing, eval_time: 80m}
+      - {alertname: RunnelTierReadsFailing, eval_time: 3m}
+      - alertname: RunnelTierReadsFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, operation: get}
+            exp_annotations: {summary: "Most downloads from tiered storage fail on a. Consumers cannot read evicted records."}
+      - {alertname: RunnelTierReadsFailing, eval_time: 80m}
+      - {alertname: RunnelTierBehind, eval_time: 3m}
+      - alertname: RunnelTierBehind
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "5GiB wait to be uploaded to tiered storage, and cannot leave the local disks."}
+      - {alertname: RunnelTierBehind, eval_time: 80m}
+      - {alertname: RunnelTierObjectDamaged, eval_time: 3m}
+      - alertname: RunnelTierObjectDamaged
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a found a missing or corrupt object in tiered storage. Consumers stop at its records."}
+      - {alertname: RunnelTierObjectDamaged, eval_time: 80m}

@@ -127,6 +127,25 @@ spec:
             - {name: {{ eq $cloud "gs" | ternary "GOOGLE_APPLICATION_CREDENTIALS" "AWS_SHARED_CREDENTIALS_FILE" }}, value: /etc/runnel/cloud/credentials}
             {{- end }}
             {{- end }}
+            {{- with .Values.tierTo }}
+            - {name: RUNNEL_TIER_TO, value: {{ quote . }}}
+            {{- end }}
+            {{- $tierCloud := first (splitList "://" (.Values.tierTo | default "")) }}
+            {{- $tierSecret := .Values.tierCredentials }}
+            {{- if and $tierSecret (not $tierCloud) }}{{ fail "tierCredentials requires tierTo" }}{{ end }}
+            {{- if and $tierSecret .Values.deliveryCredentials (eq $tierCloud ($cloud | default "s3")) }}
+            {{- if ne $tierSecret .Values.deliveryCredentials }}
+            {{- fail "tierCredentials and deliveryCredentials must name the same Secret, because a node has one identity in each cloud" }}
+            {{- end }}
+            {{- $tierSecret = "" }}
+            {{- end }}
+            {{- with $tierSecret }}
+            {{- if eq $tierCloud "azblob" }}
+            - {name: AZURE_STORAGE_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: credentials}}}
+            {{- else }}
+            - {name: {{ eq $tierCloud "gs" | ternary "GOOGLE_APPLICATION_CREDENTIALS" "AWS_SHARED_CREDENTIALS_FILE" }}, value: /etc/runnel/tier-cloud/credentials}
+            {{- end }}
+            {{- end }}
             {{- range $setting, $value := .Values.settings }}
             - {name: RUNNEL_{{ $setting | upper | replace "-" "_" }}, value: {{ include "runnel.string" $value | quote }}}
             {{- end }}
@@ -155,6 +174,9 @@ spec:
             {{- if and .Values.deliveryCredentials (ne $cloud "azblob") }}
             - {name: cloud, mountPath: /etc/runnel/cloud, readOnly: true}
             {{- end }}
+            {{- if and $tierSecret (ne $tierCloud "azblob") }}
+            - {name: tier-cloud, mountPath: /etc/runnel/tier-cloud, readOnly: true}
+            {{- end }}
             {{- if .Values.deliveryClaim }}
             - {name: delivery, mountPath: /var/lib/delivery}
             {{- end }}
@@ -170,6 +192,9 @@ spec:
         {{- end }}
         {{- if and .Values.deliveryCredentials (ne $cloud "azblob") }}
         - {name: cloud, secret: {secretName: {{ quote .Values.deliveryCredentials }}, defaultMode: 0440}}
+        {{- end }}
+        {{- if and $tierSecret (ne $tierCloud "azblob") }}
+        - {name: tier-cloud, secret: {secretName: {{ quote $tierSecret }}, defaultMode: 0440}}
         {{- end }}
         {{- with .Values.deliveryClaim }}
         - {name: delivery, persistentVolumeClaim: {claimName: {{ quote . }}}}

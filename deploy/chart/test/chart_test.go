@@ -345,6 +345,29 @@ func TestDelivery(t *testing.T) {
 	}
 }
 
+func TestTiering(t *testing.T) {
+	const aws, google, azure = "AWS_SHARED_CREDENTIALS_FILE", "GOOGLE_APPLICATION_CREDENTIALS", "AZURE_STORAGE_KEY"
+	for _, c := range []struct {
+		set         values
+		credentials map[string]string
+	}{
+		{values{"tierTo": "s3://b/p?region=r"}, nil},
+		{values{"tierTo": "s3://b", "tierCredentials": "old"}, map[string]string{aws: "old/credentials"}},
+		{values{"tierTo": "azblob://b?account=a", "tierCredentials": "old"}, map[string]string{azure: "old/credentials"}},
+		{values{"tierTo": "s3://b", "tierCredentials": "lake", "deliveryTo": "s3://", "deliveryCredentials": "lake"}, map[string]string{aws: "lake/credentials"}},
+		{
+			values{"tierTo": "gs://b", "tierCredentials": "old", "deliveryTo": "s3://", "deliveryCredentials": "lake"},
+			map[string]string{google: "old/credentials", aws: "lake/credentials"},
+		},
+	} {
+		pod := running(t, c.set).set.Spec.Template.Spec
+		to, got := environment(pod.Containers[0])["RUNNEL_TIER_TO"], credentials(pod, pod.Containers[0])
+		if to != c.set["tierTo"] || !maps.Equal(got, c.credentials) {
+			t.Errorf("%v: to %q, credentials %q", c.set, to, got)
+		}
+	}
+}
+
 // TestVolumesStay when the set is scaled: kubectl scale, helm rollback and others drain nothing before.
 func TestVolumesStay(t *testing.T) {
 	kept := running(t, nil).set.Spec.PersistentVolumeClaimRetentionPolicy
@@ -356,6 +379,9 @@ func TestVolumesStay(t *testing.T) {
 func TestWrongValues(t *testing.T) {
 	for _, wrong := range []values{
 		{"replicas": 0},
+		{"tierTo": "s3://?region=r"},
+		{"tierCredentials": "old"},
+		{"tierTo": "s3://b", "tierCredentials": "old", "deliveryTo": "s3://", "deliveryCredentials": "lake"},
 		{"replication": 2},
 		{"replica": 3},
 		{"storage": values{"size": "much"}},
