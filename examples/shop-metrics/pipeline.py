@@ -9,7 +9,7 @@ import random
 import sys
 import time
 from collections.abc import Callable, Iterator
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +20,7 @@ STREAM = "metrics_stream"
 NAME = "shop-metrics"  # of the application, the delivery stream and the bucket
 ROLE = "arn:aws:iam::000000000000:role/any"  # the APIs require a role, which Runnel does not use
 COUNTS = "requests_newUsers_newOrders_churnUsers"
+PERIOD_SECONDS = 3  # between reports
 
 Json = dict[str, Any]
 
@@ -48,9 +49,9 @@ class Pipeline:
         self.kinesis.get_waiter("stream_exists").wait(StreamName=STREAM, WaiterConfig={"Delay": 1, "MaxAttempts": 120})
         return str(self.kinesis.describe_stream(StreamName=STREAM)["StreamDescription"]["StreamARN"])
 
-    def report(self) -> Json:
+    def report(self, age_seconds: int = 0) -> Json:
         """Put one report, and return the row that the application should make of it."""
-        now = datetime.now(UTC)
+        now = datetime.now(UTC) - timedelta(seconds=age_seconds)
         counts = {
             "requests": random.randint(100, 200),
             "new_users": random.randint(0, 20),
@@ -129,13 +130,19 @@ class Pipeline:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("endpoint", nargs="?", default="http://127.0.0.1:4567")
-    pipeline = Pipeline(parser.parse_args().endpoint)
+    parser.add_argument("--feed", action="store_true", help="keep putting reports into the existing pipeline")
+    args = parser.parse_args()
+    pipeline = Pipeline(args.endpoint)
+    while args.feed:
+        pipeline.report()
+        time.sleep(PERIOD_SECONDS)
 
     stream_arn = pipeline.create_stream()
-    expected = [pipeline.report() for _ in range(5)]  # discovery needs samples
+    ages = range(20 * PERIOD_SECONDS, 0, -PERIOD_SECONDS)  # the reports of the last minute
+    expected = [pipeline.report(age) for age in ages[:5]]  # discovery needs samples
     schema = pipeline.discover_schema(stream_arn)
     pipeline.start_application(stream_arn, schema, pipeline.create_delivery_stream())
-    expected += [pipeline.report() for _ in range(15)]
+    expected += [pipeline.report(age) for age in ages[5:]]
 
     wait_until("all rows are in the bucket", lambda: len(list(pipeline.delivered_rows())) >= len(expected))
     rows = sorted(map(json.dumps, pipeline.delivered_rows()))

@@ -1,0 +1,89 @@
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""Reading on an executor: from a range of a shard to Arrow batches."""
+
+import logging
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import pyarrow as pa
+
+from . import packing
+from .stream import Json, Shard, Stream, position_of
+
+SCHEMA = pa.schema([
+    ("data", pa.binary()),
+    ("partitionKey", pa.string()),
+    ("streamName", pa.string()),
+    ("shardId", pa.string()),
+    ("sequenceNumber", pa.string()),
+    ("subSequenceNumber", pa.int32()),
+    ("approximateArrivalTimestamp", pa.timestamp("us", "UTC")),
+])
+_PAGE_RECORDS = 10_000
+_BATCH_BYTES = 16 << 20
+
+
+class DataLossError(RuntimeError):
+    """Records that a query has not read may no longer exist."""
+
+
+def report_loss(stream: Stream, shard: str, fail: bool) -> None:
+    message = f"unread records in {shard} of stream {stream.name} may have expired, or been lost in a restore"
+    if fail:
+        raise DataLossError(f"{message}; set the option failOnDataLoss to false to continue without them")
+    logging.getLogger(__name__).warning(message)
+
+
+@dataclass(frozen=True)
+class ShardRange:
+    """The positions from start up to but not including stop. A retried task reads the same records."""
+
+    shard: Shard
+    start: int
+    stop: int
+    fail_on_loss: bool
+
+
+def records(stream: Stream, work: ShardRange) -> Iterator[Json]:
+    position, iterator, backoff = work.start, None, stream.backoff()
+    while position < work.stop:
+        page = stream.get(work.shard, position, min(_PAGE_RECORDS, work.stop - position), iterator)
+        iterator = page.get("NextShardIterator")
+        for record in page["Records"]:
+            position = position_of(record) + 1
+            if position > work.stop:
+                return
+            yield record
+        if page["Records"]:
+            backoff = stream.backoff()
+            continue
+        # The shard had a record at stop - 1 or later when the range was planned. An empty page means that
+        # this record is gone, or that the replica is behind. Only the shard's leader can say which.
+        end = stream.locate(work.shard, "latest").position
+        if end <= max(position, stream.locate(work.shard, "earliest").position):
+            report_loss(stream, work.shard.id, work.fail_on_loss)
+            return
+        if not backoff.wait():
+            raise TimeoutError(f"{work.shard.id} of stream {stream.name} has records after position {position} but returns none")
+
+
+def batches(stream: Stream, work: ShardRange, unpack: bool) -> Iterator[pa.RecordBatch]:
+    """Yields batches of bounded size, however much the records expand."""
+    rows: list[tuple[Any, ...]] = []
+    size = 0
+    for record in records(stream, work):
+        stored = (record.get("PartitionKey"), record["Data"])
+        sequence, arrived = record["SequenceNumber"], record["ApproximateArrivalTimestamp"]
+        for index, (key, data) in enumerate(packing.unpack(*stored) if unpack else [stored]):
+            rows.append((data, key, stream.name, work.shard.id, sequence, index, arrived))
+            size += len(data)
+            if len(rows) == _PAGE_RECORDS or size >= _BATCH_BYTES:
+                yield _batch(rows)
+                rows, size = [], 0
+    if rows:
+        yield _batch(rows)
+
+
+def _batch(rows: list[tuple[Any, ...]]) -> pa.RecordBatch:
+    return pa.record_batch(list(zip(*rows, strict=True)), schema=SCHEMA)

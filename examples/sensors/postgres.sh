@@ -1,0 +1,39 @@
+# shellcheck shell=bash disable=SC2154
+# Runs a temporary PostgreSQL. Source ../common.sh first.
+
+# postgres_programs prints the folder of the server's programs, which Debian and Homebrew keep off the PATH.
+postgres_programs() {
+	local initdb
+	for initdb in "$(command -v initdb)" /usr/lib/postgresql/*/bin/initdb {/opt/homebrew,/usr/local}/opt/postgresql*/bin/initdb; do
+		[ -x "$initdb" ] && dirname "$(realpath "$initdb")" && return
+	done
+	die "this example needs PostgreSQL: apt-get install postgresql, or brew install postgresql"
+}
+
+# start_postgres starts the server on a free port, points psql at it, and creates the schema.
+start_postgres() {
+	local programs data=$work/postgres as=(env)
+	programs=$(postgres_programs)
+	PATH=$PATH:$programs
+	PGPORT=$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
+	PGPASSWORD=$(python3 -c 'import secrets; print(secrets.token_hex(16))')
+	export PGHOST=127.0.0.1 PGPORT PGUSER=sensors PGPASSWORD PGDATABASE=postgres
+	mkdir -m 700 "$data"
+	echo "$PGPASSWORD" >"$data/password"
+	if [ "$(id -u)" = 0 ]; then # PostgreSQL refuses to run as root
+		chmod 711 "$work"
+		chown -R nobody "$data"
+		as=(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups env -C /)
+	fi
+	"${as[@]}" "$programs/initdb" -D "$data/db" -U "$PGUSER" --pwfile "$data/password" -A scram-sha-256 -E UTF8 --locale C --no-sync >/dev/null
+	# After TERM, the server would wait for open psql sessions.
+	stop_signal=INT background "${as[@]}" LC_ALL=C "$programs/postgres" -D "$data/db" -h "$PGHOST" -k '' \
+		-c track_commit_timestamp=on >"$work/postgres.log" 2>&1
+	wait_until "PostgreSQL is ready" logged $! "$work/postgres.log" 'ready to accept connections'
+	sql -f schema.sql
+}
+
+sql() { psql --no-psqlrc --quiet -v ON_ERROR_STOP=1 -P pager=off -P footer=off "$@"; }
+
+# loaded COUNT reports whether the table has exactly so many rows.
+loaded() { [ "$(sql -Atc 'SELECT count(*) FROM sensor.message')" = "$1" ]; }
