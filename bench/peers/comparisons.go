@@ -13,18 +13,13 @@ type contender struct {
 	compiles time.Duration // how long it has to run more than others until it is as fast as it gets
 }
 
-// goal is how many times as fast as a peer Runnel with three nodes has to be.
-type goal struct {
-	load, peer string
-	least, aim float64
-}
-
 const (
 	runnelThree = "Runnel, 3 nodes"
 	runnelOnce  = "Runnel, 3 nodes, producer" // each record once, as Kafka's idempotent producer
 	runnelOne   = "Runnel, 1 node"
 	bareLoop    = "bare loop, 3 files" // no contender: it follows Runnel and writes entries as large
 	jetStreams  = "JetStream, 3 nodes"
+	jetKeeping  = "JetStream, limits retention"
 	kafkas      = "Kafka, 3 brokers"
 	mock        = "kinesis-local"
 	kinesalite  = "kinesalite"
@@ -47,24 +42,32 @@ var (
 		name: "rows", what: "delivery of 1 KiB JSON records to Parquet files, batches of 500, 8 callers",
 		callers: 8, batch: 500, size: 1 << 10, files: true,
 	}
+	replay = load{
+		name: "replay", what: "reading 1 KiB records from the start of 8 shards, partitions or streams, cold page cache",
+		callers: 16, batch: 500, size: 1 << 10, partitions: shards,
+	}
+	// JetStream is left out: 1,000 streams would be 1,000 Raft groups, which is not how it is used.
+	replayWide = load{
+		name: "replay-1000", what: "reading 1 KiB records from the start of 1,000 shards or partitions, cold page cache",
+		callers: 16, batch: 500, size: 1 << 10, partitions: 1000,
+	}
+	queue10 = load{
+		name: "queue-10", what: "receiving and acknowledging a backlog of 1 KiB records, batches of 10, 32 receivers",
+		callers: 8, batch: 500, size: 1 << 10, receivers: 32, receiveBatch: 10,
+	}
+	queue100 = load{
+		name: "queue-100", what: "receiving and acknowledging a backlog of 1 KiB records, batches of 100, 32 receivers",
+		callers: 8, batch: 500, size: 1 << 10, receivers: 32, receiveBatch: 100,
+	}
+	queueLatency = load{
+		name: "queue-latency", what: "from a scheduled put to a waiting receiver at half load, 1 KiB records, batches of 10, 32 receivers",
+		callers: 32, batch: 10, size: 1 << 10, receivers: 32, receiveBatch: 10, paced: true,
+	}
 	getRecords = load{name: "get-records", what: "GetRecords from the start, a reader on each of 8 shards, AWS protocol", size: 1 << 10}
 
 	replicated = []load{single, batch, large} // and synced
-	tabled     = append(replicated[:3:3], putRecords, getRecords, toFiles, rows)
+	tabled     = append(replicated[:3:3], replay, replayWide, queue10, queue100, queueLatency, putRecords, getRecords, toFiles, rows)
 )
-
-var goals = []goal{
-	{single.name, jetStreams, 1.5, 1.5},
-	{single.name, bareLoop, 0.4, 0.4},
-	{batch.name, jetStreams, 2.5, 4},
-	{batch.name, bareLoop, 0.4, 0.4},
-	{large.name, jetStreams, 0.65, 1},
-	{large.name, bareLoop, 0.4, 0.4},
-	{putRecords.name, mock, 10, 10},
-	{putRecords.name, kinesalite, 10, 10},
-	{getRecords.name, mock, 10, 10},
-	{getRecords.name, kinesalite, 10, 10},
-}
 
 // contenders are in the order in which they run. program is Runnel's; the others are
 // below dir, where install.sh has put them. JetStream is given many records in the way of nats.
@@ -72,10 +75,11 @@ func contenders(program, dir string, nats natsWay) []contender {
 	modules := filepath.Join(dir, "npm", "node_modules")
 	emulated := []load{putRecords}
 	return []contender{
-		{runnelThree, &runnel{program: program, nodes: replicas}, append(replicated[:3:3], putRecords), 0},
+		{runnelThree, &runnel{program: program, nodes: replicas}, append(replicated[:3:3], putRecords, replay, replayWide, queue10, queue100, queueLatency), 0},
 		{runnelOnce, &runnel{program: program, nodes: replicas, produces: true}, []load{batch}, 0},
-		{jetStreams, &jetStream{program: filepath.Join(dir, "nats-server"), way: nats}, replicated, 0},
-		{kafkas, &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}, replicated, 10 * time.Second},
+		{jetStreams, &jetStream{program: filepath.Join(dir, "nats-server"), way: nats}, append(replicated[:3:3], replay, queue10, queue100), 0},
+		{jetKeeping, &jetStream{program: filepath.Join(dir, "nats-server"), way: nats, keeps: true}, []load{queue10, queue100}, 0},
+		{kafkas, &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}, append(replicated[:3:3], replay, replayWide), 10 * time.Second},
 		{runnelOne, &runnel{program: program, nodes: 1}, []load{putRecords, toFiles, rows}, 0},
 		{connect, &benthos{program: filepath.Join(dir, "benthos")}, []load{toFiles}, 0},
 		{mock, &emulator{name: "kinesis-local 0.6.2", modules: modules, script: "kinesis-local/main.js", env: mockPort, args: none}, emulated, 5 * time.Second},

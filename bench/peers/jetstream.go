@@ -24,6 +24,7 @@ const (
 type jetStream struct {
 	program string
 	way     natsWay // of putting many records
+	keeps   bool    // a queue keeps acknowledged messages, as Runnel does, and saves the cost of deleting them
 
 	urls map[string]string // by the server's name
 }
@@ -77,9 +78,24 @@ func (j *jetStream) ready(ctx context.Context) error {
 	return t.drop(ctx)
 }
 
-// open makes one stream: three or eight, with a leader on each server, take more
-// processor time for the same records.
+// open makes one stream for puts: three or eight, with a leader on each server, take more
+// processor time for the same records. A replay gets a stream for each partition.
 func (j *jetStream) open(ctx context.Context, name string, l load) (topic, error) {
+	if l.queues() {
+		return j.openQueue(ctx, name, l)
+	}
+	var streams partitioned
+	for i := range max(l.partitions, 1) {
+		s, err := j.openStream(ctx, fmt.Sprint(name, "-", i), l)
+		if err != nil {
+			return nil, errors.Join(err, streams.drop(ctx))
+		}
+		streams = append(streams, s)
+	}
+	return streams, nil
+}
+
+func (j *jetStream) openStream(ctx context.Context, name string, l load) (*natsTopic, error) {
 	way := j.way
 	if l.waits() {
 		way = oneByOne
@@ -89,15 +105,19 @@ func (j *jetStream) open(ctx context.Context, name string, l load) (topic, error
 		return nil, err
 	}
 	defer conn.Close()
+	retention := jetstream.LimitsPolicy
+	if l.queues() && !j.keeps {
+		retention = jetstream.WorkQueuePolicy
+	}
 	made, err := js.CreateStream(ctx, jetstream.StreamConfig{
-		Name: name, Subjects: []string{name}, Storage: jetstream.FileStorage, Replicas: replicas,
+		Name: name, Subjects: []string{name}, Storage: jetstream.FileStorage, Replicas: replicas, Retention: retention,
 		AllowAtomicPublish: way == atomically, AllowBatchPublish: way == fastIngest,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
 	leader := made.CachedInfo().Cluster.Leader
-	t := &natsTopic{name: name, way: way}
+	t := &natsTopic{name: name, way: way, urls: j.urls}
 	if t.conn, t.leader, err = connectNATS(j.urls[leader]); err != nil {
 		return nil, fmt.Errorf("connect to the leader %q: %w", leader, err)
 	}
@@ -105,6 +125,9 @@ func (j *jetStream) open(ctx context.Context, name string, l load) (topic, error
 }
 
 func connectNATS(url string) (*nats.Conn, jetstream.JetStream, error) {
+	if url == "" { // the library would try its default address
+		return nil, nil, errors.New("JetStream named none of its servers as the leader")
+	}
 	conn, err := nats.Connect(url, nats.Timeout(time.Minute))
 	if err != nil {
 		return nil, nil, err
@@ -117,6 +140,7 @@ func connectNATS(url string) (*nats.Conn, jetstream.JetStream, error) {
 type natsTopic struct {
 	name   string
 	way    natsWay
+	urls   map[string]string // of all servers, by name
 	conn   *nats.Conn
 	leader jetstream.JetStream
 }
@@ -126,29 +150,42 @@ func (t *natsTopic) drop(ctx context.Context) error {
 	return t.leader.DeleteStream(ctx, t.name)
 }
 
+// natsPrefetch is how many bytes a consumer asks for ahead, as many as a subscriber of Runnel.
+const natsPrefetch = 4 << 20
+
+// readAll uses the cheapest kind of consumer: in memory, unreplicated, without acknowledgements,
+// and read at the server that runs it.
 func (t *natsTopic) readAll(ctx context.Context) (read tally, err error) {
 	made, err := t.leader.Stream(ctx, t.name)
-	if err != nil || made.CachedInfo().State.Msgs == 0 {
-		return read, err
-	}
-	c, err := made.OrderedConsumer(ctx, jetstream.OrderedConsumerConfig{})
 	if err != nil {
 		return read, err
 	}
-	messages, err := c.Messages()
+	c, err := made.CreateConsumer(ctx, jetstream.ConsumerConfig{
+		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Minute,
+	})
+	if err != nil {
+		return read, err
+	}
+	conn, local, err := connectNATS(t.urls[c.CachedInfo().Cluster.Leader])
+	if err != nil {
+		return read, err
+	}
+	defer conn.Close()
+	if c, err = local.Consumer(ctx, t.name, c.CachedInfo().Name); err != nil {
+		return read, err
+	}
+	state := made.CachedInfo().State
+	messages, err := c.Messages(jetstream.PullMaxMessages(max(1, natsPrefetch*state.Msgs/max(state.Bytes, 1))))
 	if err != nil {
 		return read, err
 	}
 	defer messages.Stop()
-	for {
+	for range state.Msgs {
 		m, err := messages.Next(jetstream.NextContext(ctx))
 		if err != nil {
 			return read, err
 		}
 		read.count(m.Data())
-		meta, err := m.Metadata()
-		if err != nil || meta.NumPending == 0 {
-			return read, err
-		}
 	}
+	return read, nil
 }

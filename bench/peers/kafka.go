@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func (k *kafka) start(ctx context.Context, dir string) (*servers, error) {
 		if err := errors.Join(os.MkdirAll(own, 0o700), os.WriteFile(filepath.Join(own, "kafka.properties"), []byte(config), 0o600)); err != nil {
 			return nil, errors.Join(err, s.stop())
 		}
-		format := exec.CommandContext(ctx, "java", class("kafka.tools.StorageTool", "format", "-t", kafkaCluster, "-c", "kafka.properties")...)
+		format := exec.CommandContext(ctx, "java", class("-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", "-t", kafkaCluster, "-c", "kafka.properties")...)
 		format.Dir = own
 		if out, err := format.CombinedOutput(); err != nil {
 			return nil, errors.Join(fmt.Errorf("format the storage of a broker: %w\n%s", err, out), s.stop())
@@ -116,7 +117,11 @@ func (k *kafka) open(ctx context.Context, name string, l load) (topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(k.partitions), replicas, nil, name); err != nil {
+	var config map[string]*string
+	if l.replays() { // the puts are not measured, and a sync for each partition would take minutes
+		config = map[string]*string{"flush.messages": kadm.StringPtr("1000000000")}
+	}
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(cmp.Or(l.partitions, k.partitions)), replicas, config, name); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}

@@ -28,19 +28,25 @@ func main() {
 type options struct {
 	runnel, peers, dir string
 	loads, systems     string
-	rounds             int
+	rounds, fill       int
+	quick              bool
 	warm, length       time.Duration
 	results, markdown  string
 	nats               string
 }
 
-func run(ctx context.Context, args []string) error {
-	var o options
+// quickDefaults are the flags that -quick stands for.
+var quickDefaults = []string{
+	"-only=single,batch,large,replay", "-systems=" + runnelThree + ";" + jetStreams + ";" + kafkas,
+	"-rounds=3", "-warm=1s", "-length=3s", "-fill=300",
+}
+
+func parseOptions(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.StringVar(&o.runnel, "runnel", "bin/runnel", "`PATH` of the runnel binary to measure")
 	flags.StringVar(&o.peers, "peers", "bin/peers", "`DIR` where install.sh installed the other systems")
 	flags.StringVar(&o.dir, "dir", "bin", "`DIR` for temporary data, on the disk to measure")
-	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): single, batch, large, put-records (includes get-records), files, rows")
+	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): single, batch, large, replay, replay-1000, queue-10, queue-100, queue-latency, put-records (includes get-records), files, rows")
 	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run, as printed in the tables (default all)")
 	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, each of which runs every system once; 0 only prints the samples in -results")
 	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement")
@@ -48,7 +54,20 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")
 	flags.StringVar(&o.markdown, "markdown", "", "also write the results to `FILE` as Markdown")
 	flags.StringVar(&o.nats, "nats", string(atomically), "JetStream batch publishing `MODE`: async, fast or atomic")
-	if err := flags.Parse(args); err != nil {
+	flags.IntVar(&o.fill, "fill", 1000, "`MEGABYTES` of records that a replay reads, and the largest backlog of a queue")
+	flags.BoolVar(&o.quick, "quick", false, fmt.Sprintf("compare only puts and replay with JetStream and Kafka; sets the defaults %q", quickDefaults))
+	if err = flags.Parse(args); err == nil && o.quick {
+		err = flags.Parse(slices.Concat(quickDefaults, args))
+	}
+	if err == nil && o.fill < 1 {
+		err = fmt.Errorf("-fill must be at least 1, not %d", o.fill)
+	}
+	return o, err
+}
+
+func run(ctx context.Context, args []string) error {
+	o, err := parseOptions(args)
+	if err != nil {
 		return err
 	}
 	r, err := readResults(o.results)
@@ -79,7 +98,7 @@ func (o options) measure(ctx context.Context, r *results) (err error) {
 			first = max(first, r.nextRound(l.name))
 		}
 	}
-	turns := &rounds{systems: chosen, dir: o.dir, warm: o.warm, length: o.length, sayf: sayf}
+	turns := &rounds{systems: chosen, dir: o.dir, warm: o.warm, length: o.length, fill: int64(o.fill) * 1e6, sayf: sayf}
 	samples, err := turns.run(ctx, first, o.rounds)
 	r.Samples = append(r.Samples, samples...)
 	return err

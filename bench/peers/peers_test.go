@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -36,7 +37,7 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 		{Load: "single", System: jetStreams, Round: 3, Bytes: 9 << 20, Records: 9 << 10, Seconds: 1},
 		{Load: "batch", System: jetStreams, Round: 1, Bytes: 1, Records: 1, Seconds: 1},
 	}}
-	got := ratiosOf(samplesOf(r.Samples, "single", runnelThree), samplesOf(r.Samples, "single", jetStreams))
+	got := ratiosOf(samplesOf(r.Samples, "single", runnelThree), samplesOf(r.Samples, "single", jetStreams), sample.rate)
 	if want := (spread{3, 3, 3}); got != want {
 		t.Errorf("ratios %v, not %v", got, want)
 	}
@@ -51,7 +52,7 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 	}
 	for _, want := range []string{
 		"| JetStream, 3 nodes | 1,024 (128 to 9,216) | 1.0 | 3.00 (3.00 to 3.00) |",
-		"| single | JetStream, 3 nodes | ≥ 1.50 | 1.50 | 3.00 (3.00 to 3.00) | yes |",
+		"| single | throughput / JetStream, 3 nodes | ≥ 1.50 | 3.00 (3.00 to 3.00) | yes |",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
@@ -109,5 +110,92 @@ func TestRecordsAreNotOverwritten(t *testing.T) {
 	again := src.take(3)
 	if string(first[2].data) != data || first[2].number() != 2 || again[0].number() != 3 || again[0].key != "key-3" {
 		t.Errorf("%v, %v", first, again)
+	}
+}
+
+func TestUpperBounds(t *testing.T) {
+	r := results{Samples: []sample{
+		{Load: "batch", System: runnelThree, Round: 1, Bytes: 100, Written: 330, Seconds: 1},
+		{Load: "large", System: runnelThree, Round: 1, Bytes: 100, Seconds: 1, P99: 0.2},
+		{Load: "large", System: jetStreams, Round: 1, Bytes: 100, Seconds: 1, P99: 0.1},
+	}}
+	want := [][]string{
+		{"batch", "disk bytes per byte put, per replica", "≤ 1.25", "1.10 (1.10 to 1.10)", "yes"},
+		{"large", "throughput / JetStream, 3 nodes", "≥ 1.50", "1.00 (1.00 to 1.00)", "no"},
+		{"large", "p99 latency / JetStream, 3 nodes", "≤ 1.00", "2.00 (2.00 to 2.00)", "no"},
+	}
+	if got := r.targets().rows; !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestReplayFillsPartitionsEvenlyAndNoticesLoss(t *testing.T) {
+	for _, loses := range []bool{false, true} {
+		first := &memory{}
+		both := partitioned{first, &memory{loses: loses}}
+		put, err := load{callers: 4, batch: 10, size: 100}.fill(t.Context(), both, 19_000)
+		if err != nil || put.bytes != 20_000 || first.kept.bytes != 10_000 {
+			t.Fatalf("put %+v, of which the first partition has %+v: %v", put, first.kept, err)
+		}
+		if _, err := readBack(t.Context(), both, put); (err != nil) != loses {
+			t.Errorf("lost %v: %v", loses, err)
+		}
+	}
+}
+
+func TestFlagsOverrideQuick(t *testing.T) {
+	o, err := parseOptions([]string{"-rounds", "1", "-quick"})
+	if chosen := choose(contenders("", "", atomically), o.loads, o.systems); err != nil || o.rounds != 1 || len(chosen) != 3 {
+		t.Errorf("%+v selects %d systems: %v", o, len(chosen), err)
+	}
+}
+
+// channelQueue is a work queue in memory. It can deliver the wrong record.
+type channelQueue struct {
+	memory
+	records chan []byte
+	repeats bool
+}
+
+func (q *channelQueue) writer(context.Context, int) (writer, error) { return q, nil }
+
+func (q *channelQueue) receiver() (receiver, error) { return q, nil }
+
+func (q *channelQueue) unacknowledged(context.Context) (uint64, error) {
+	return uint64(len(q.records)), nil
+}
+
+func (q *channelQueue) put(_ context.Context, records []record) error {
+	if time.Sleep(time.Millisecond); q.repeats {
+		records = append([]record{records[1]}, records[1:]...)
+	}
+	for _, r := range records {
+		q.records <- r.data
+	}
+	return nil
+}
+
+func (q *channelQueue) receive(_ context.Context, _ int, take func([]byte)) error {
+	take(<-q.records)
+	return nil
+}
+
+func (q *channelQueue) acknowledge(ctx context.Context) error { return pause(ctx, time.Millisecond) }
+
+func TestQueueLoadsNoticeAWrongRecord(t *testing.T) {
+	for _, repeats := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			q := &channelQueue{records: make(chan []byte, 10_000), repeats: repeats}
+			run, _ := newQueueRun(load{callers: 2, batch: 5, size: 16, receivers: 3, receiveBatch: 4}, q)
+			for _, prepare := range []func(context.Context, *rounds) (func() (outcome, error), error){run.prepareBacklog, run.prepareHalfLoad} {
+				measure, err := prepare(t.Context(), &rounds{warm: 50 * time.Millisecond, length: 100 * time.Millisecond, fill: 100_000})
+				if err == nil {
+					_, err = measure()
+				}
+				if (err != nil) != repeats || len(q.records) > 0 {
+					t.Errorf("repeats %v: error %v, and %d records are left", repeats, err, len(q.records))
+				}
+			}
+		})
 	}
 }

@@ -24,7 +24,7 @@ const (
 	readyPatience = 90 * time.Second
 	askPatience   = 3 * time.Second
 	readyEvery    = 100 * time.Millisecond
-	stopPatience  = 20 * time.Second
+	stopPatience  = time.Second // Kafka's brokers wait in vain for their controllers, which stop with them
 )
 
 // launch starts a program with its working directory in dir, which is made.

@@ -47,11 +47,11 @@ func spreadIn(samples map[int]sample, value func(sample) float64) spread {
 
 // ratiosOf compares two systems round by round, so that what changed on the machine
 // between rounds does not count.
-func ratiosOf(one, other map[int]sample) spread {
+func ratiosOf(one, other map[int]sample, value func(sample) float64) spread {
 	var values []float64
 	for round, s := range one {
-		if o, ok := other[round]; ok && o.rate() > 0 {
-			values = append(values, s.rate()/o.rate())
+		if o, ok := other[round]; ok && value(o) > 0 {
+			values = append(values, value(s)/value(o))
 		}
 	}
 	return spreadOf(values)

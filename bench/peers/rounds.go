@@ -17,7 +17,7 @@ type sample struct {
 	Records int64   `json:"records"`
 	Bytes   int64   `json:"bytes"` // of data
 	Seconds float64 `json:"seconds"`
-	P50     float64 `json:"p50Seconds,omitempty"` // from put to acknowledgement
+	P50     float64 `json:"p50Seconds,omitempty"` // from put to acknowledgement, or to a queue's receiver
 	P99     float64 `json:"p99Seconds,omitempty"`
 	CPU     float64 `json:"serverCpuSeconds"` // until nothing was left to write
 	LoadCPU float64 `json:"loadCpuSeconds"`
@@ -25,12 +25,16 @@ type sample struct {
 	Entry   int     `json:"entryBytes,omitempty"` // what a log entry holds: Runnel's, which the bare loop writes as well
 }
 
+// leastJITWarmUp keeps a short -warm fair to systems that compile each load's code as it runs.
+const leastJITWarmUp = 3 * time.Second
+
 // rounds lets systems take turns. Only one runs at a time.
 type rounds struct {
 	systems []contender
 	dir     string
 	warm    time.Duration // before each measurement, which is length long
 	length  time.Duration
+	fill    int64 // bytes that a replay reads, and the largest backlog of a queue
 	sayf    func(string, ...any)
 }
 
@@ -62,16 +66,28 @@ func (r *rounds) turn(ctx context.Context, c contender, round int) (samples []sa
 	if err != nil {
 		return nil, fmt.Errorf("start: %w", err)
 	}
-	t := &turn{contender: c, servers: s, round: round}
+	r.sayf("round %d: %s: started", round, c.name)
+	t := &turn{contender: c, servers: s, round: round, dir: dir}
 	for i, l := range c.loads {
 		warm := r.warm
 		if i == 0 {
 			warm += c.compiles
+		} else if c.compiles > 0 {
+			warm = max(warm, leastJITWarmUp)
 		}
-		taken, err := t.take(ctx, l, warm, r.length)
+		var taken []sample
+		switch {
+		case l.queues():
+			taken, err = t.work(ctx, l, r)
+		case l.replays():
+			taken, err = t.replay(ctx, l, r.fill)
+		default:
+			taken, err = t.take(ctx, l, warm, r.length)
+		}
 		if err != nil {
 			return samples, errors.Join(fmt.Errorf("%s: %w", l.name, err), s.stop())
 		}
+		r.report(taken)
 		samples = append(samples, taken...)
 	}
 	if err := s.stop(); err != nil {
@@ -79,15 +95,16 @@ func (r *rounds) turn(ctx context.Context, c contender, round int) (samples []sa
 	}
 	if c.name == runnelThree {
 		bare, err := r.limits(ctx, dir, samples)
-		samples = append(samples, bare...)
-		if err != nil {
-			return samples, err
-		}
+		r.report(bare)
+		return append(samples, bare...), err
 	}
+	return samples, nil
+}
+
+func (r *rounds) report(samples []sample) {
 	for _, s := range samples {
 		r.sayf("round %d: %s: %s: %.1f MB/s", s.Round, s.System, s.Load, s.rate()/1e6)
 	}
-	return samples, nil
 }
 
 func (r *rounds) limits(ctx context.Context, dir string, ours []sample) (samples []sample, err error) {
@@ -113,6 +130,7 @@ type turn struct {
 	contender
 	servers *servers
 	round   int
+	dir     string // holds the servers' data
 }
 
 // take measures a load, and then reading back what it put, each time with a new topic.
@@ -154,12 +172,12 @@ func (t *turn) measure(ctx context.Context, l load, to topic, src *source, lengt
 	if err != nil {
 		return nil, err
 	}
-	read, err := t.account(ctx, getRecords, func() (outcome, error) {
-		begun := time.Now()
-		all, err := to.readAll(ctx)
-		return outcome{put: all, took: time.Since(begun)}, errors.Join(err, put.same(all))
-	})
-	if err != nil || !l.aws {
+	if !l.aws {
+		_, err := readBack(ctx, to, put)
+		return []sample{stored}, err
+	}
+	read, err := t.account(ctx, getRecords, func() (outcome, error) { return readBack(ctx, to, put) })
+	if err != nil {
 		return []sample{stored}, err
 	}
 	return []sample{stored, read}, nil

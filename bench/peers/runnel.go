@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/freeport"
@@ -172,13 +171,16 @@ func (r *runnel) open(ctx context.Context, name string, l load) (topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.CreateStream(ctx, name, client.StreamSpec{Shards: shards}); err != nil {
+	if err := c.CreateStream(ctx, name, client.StreamSpec{Shards: cmp.Or(l.partitions, shards)}); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	if _, err := c.WaitActive(ctx, name); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	s := &runnelStream{c, name}
+	if l.queues() {
+		return openRunnelQueue(ctx, s)
+	}
 	if r.produces {
 		return newProducerStream(s)
 	}
@@ -217,19 +219,7 @@ func (s *runnelStream) readAll(ctx context.Context) (all tally, err error) {
 	if err != nil {
 		return all, err
 	}
-	parts := make([]tally, len(list))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, shard := range list {
-		group.Go(func() (err error) {
-			parts[i], err = s.readShard(ctx, shard.ID)
-			return err
-		})
-	}
-	err = group.Wait()
-	for _, p := range parts {
-		all.add(p)
-	}
-	return all, err
+	return readEach(ctx, len(list), func(ctx context.Context, i int) (tally, error) { return s.readShard(ctx, list[i].ID) })
 }
 
 func (s *runnelStream) readShard(ctx context.Context, shard string) (read tally, err error) {

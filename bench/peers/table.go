@@ -45,22 +45,12 @@ func (r *results) tables() []table {
 	return found
 }
 
-// targets compares the ratios with the project's goals. It is printed on the terminal
-// only, because the Markdown is meant for the manual.
-func (r *results) targets() table {
-	t := table{title: "Targets: throughput of three Runnel nodes / peer", header: []string{"Load", "Peer", "Minimum", "Target", "Result", "Met"}}
-	for _, l := range tabled {
-		t.rows = append(t.rows, r.verdicts(l)...)
-	}
-	return t
-}
-
 func (r *results) table(l load) table {
 	t := table{title: l.name + ": " + l.what, header: []string{
 		"System", "Records/s, median (range)", "MB/s", reference(l) + " / this system", "Latency, p50 / p99", "CPU s per million records, servers / load generator", "Disk bytes per byte put",
 	}}
 	ours := samplesOf(r.Samples, l.name, reference(l))
-	for _, name := range []string{runnelThree, runnelOnce, bareLoop, jetStreams, kafkas, mock, kinesalite, connect, runnelOne} {
+	for _, name := range []string{runnelThree, runnelOnce, bareLoop, jetStreams, jetKeeping, kafkas, mock, kinesalite, connect, runnelOne} {
 		own := samplesOf(r.Samples, l.name, name)
 		if len(own) == 0 {
 			continue
@@ -68,7 +58,7 @@ func (r *results) table(l load) table {
 		rate := spreadIn(own, func(s sample) float64 { return s.rate() / float64(l.size) })
 		row := []string{
 			name, fmt.Sprintf("%s (%s to %s)", grouped(rate.median), grouped(rate.least), grouped(rate.most)),
-			fmt.Sprintf("%.1f", rate.median*float64(l.size)/1e6), ratiosOf(ours, own).String(), "", "", "",
+			fmt.Sprintf("%.1f", rate.median*float64(l.size)/1e6), ratiosOf(ours, own, sample.rate).String(), "", "", "",
 		}
 		if name != bareLoop {
 			row[4], row[5], row[6] = waits(own), costs(own), writes(own)
@@ -108,22 +98,6 @@ func costs(samples map[int]sample) string {
 
 func writes(samples map[int]sample) string {
 	return fmt.Sprintf("%.2f", spreadIn(samples, func(s sample) float64 { return float64(s.Written) / float64(s.Bytes) }).median)
-}
-
-func (r *results) verdicts(l load) (rows [][]string) {
-	ours := samplesOf(r.Samples, l.name, runnelThree)
-	for _, g := range goals {
-		ratio := ratiosOf(ours, samplesOf(r.Samples, l.name, g.peer))
-		if g.load != l.name || ratio.median == 0 {
-			continue
-		}
-		met := "no"
-		if ratio.median >= g.least {
-			met = "yes"
-		}
-		rows = append(rows, []string{l.name, g.peer, fmt.Sprintf("≥ %.2f", g.least), fmt.Sprintf("%.2f", g.aim), ratio.String(), met})
-	}
-	return rows
 }
 
 // grouped prints a whole number with commas.
