@@ -15,7 +15,10 @@ MINUTES    ?= 15
 
 SIM_PARTITIONS ?= 2000
 SIM_POWER_CUTS ?= 1000
-SIM_PACKAGE    ?= broker kv
+SIM_TIER_WORLDS ?= 20
+SIM_QUEUE_WORLDS ?= 100
+SIM_PACKAGE    ?= broker kv service/queuesvc/internal/simulation
+SIM_TIMEOUT    ?= 60m
 
 FUSE_CUTS  ?= 100
 FLIPS      ?= 300
@@ -31,10 +34,10 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
-faults cluster delivery sql-kills delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+faults cluster tier delivery sql-kills queue-kills trigger-kills query-kills bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
-.PHONY: build run demo test test-integration test-all test-full test-real test-release race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster delivery sql-kills delivery-java torture ci tools clean planted \
-	bench-sql image dist test-package test-deploy test-chart test-alerts boards console console-tools lint-console test-console bench-console
+.PHONY: build run demo test test-integration test-all test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
+	bench-sql bench-queue queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -67,6 +70,9 @@ bench-console: build console-tools ## the console's first load, and what ten ope
 image: ## the container image "runnel"; GO_IMAGE=NAME builds it with another than golang
 	docker build --build-arg VERSION=$(VERSION) $(if $(GO_IMAGE),--build-arg GO_IMAGE=$(GO_IMAGE)) -t runnel .
 
+image-duckdb: image ## the image "runnel:duckdb", which can run queries
+	docker build -t runnel:duckdb deploy/duckdb
+
 dist: ## what a release has, in bin/dist: archives, Debian packages, SBOMs, checksums; PLATFORMS=linux/amd64 for one
 	deploy/package/dist.sh $(VERSION) $(PLATFORMS)
 
@@ -77,15 +83,20 @@ test-integration: ## the same, plus slow tests and those that need real servers,
 	$(GO) test -tags integration -timeout 30m ./...
 
 test-all: test-full simulation cluster test-deploy test-real test-clients-all ## what CI runs at a smaller size, or not at all
-	RUNNEL_FULL=1 $(MAKE) delivery
+	RUNNEL_FULL=1 $(MAKE) delivery tier queue-kills trigger-kills
 	GOFLAGS="$(GOFLAGS) -tags=integration" $(MAKE) race
+	$(MAKE) test-drift
+
+test-drift: ## print what the newest botocore has and Runnel lacks
+	test/drift/run.sh
 
 test-full: ## the quick and integration tests at full size
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
 
-test-real: build ## tests against Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Dynoxide, Flink, Random Cut Forest, Terraform and Helm; installs them into bin/
+test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Powertools, Dynoxide, Flink, Random Cut Forest, Terraform and Helm; installs them into bin/
 	for install in test/real/*/install.sh; do $$install || exit 1; done
 	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
+	test/real/pytest.sh trino spark superset triggers
 
 test-release: build ## compatibility with the released commit: Go API, protobuf, flags, data, mixed clusters
 	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
@@ -97,7 +108,7 @@ test-clients: build ## SDKs and the AWS CLI against one node and three; Terrafor
 	test/clients/run.sh bin/runnel
 
 test-clients-all: build ## all of them against one node and three, with every version of the Kinesis Client Library and its failover test
-	test/clients/run.sh bin/runnel all
+	RUNNEL_FULL=1 test/clients/run.sh bin/runnel all
 
 test-deploy: ## the image and the compose cluster in a Docker engine of its own, with nodes killed and replaced; root on Debian
 	deploy/test.sh
@@ -126,8 +137,20 @@ cluster: build ## processes in network namespaces: kill -9, partitions, hung and
 delivery: build ## delivery while nodes are killed; RUNNEL_DELIVERY_KILLS=200 for more kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery
 
+tier: build ## tiered storage on a real S3 server; RUNNEL_FULL=1 adds data, kills and a full disk (needs root)
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/tier
+
 sql-kills: build ## a SQL application while nodes are killed; RUNNEL_FULL=1 for 100 kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/sql
+
+queue-kills: build ## a queue while nodes are killed and frozen; RUNNEL_FULL=1 for 40 faults
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/queue
+
+trigger-kills: build ## a function trigger while nodes are killed; RUNNEL_FULL=1 for 18 kills
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/function
+
+query-kills: build ## that a stopped query or a killed node leaves no process; needs DuckDB
+	$(GO) test -tags grpcnotrace,faults -count=1 -v ./test/query
 
 delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
 	test/delivery/java/install.sh
@@ -135,8 +158,8 @@ delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Ap
 
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
 	$(GO) run ./internal/seeded/overlay bin/seeded
-	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) \
-		$(GO) test -tags grpcnotrace,integration,seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout 60m -v -run '^TestSimulation$$' $(addprefix ./,$(SIM_PACKAGE))
+	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) RUNNEL_SIM_TIER_WORLDS=$(SIM_TIER_WORLDS) RUNNEL_SIM_QUEUE_WORLDS=$(SIM_QUEUE_WORLDS) \
+		$(GO) test -tags grpcnotrace,integration,seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout $(SIM_TIMEOUT) -v -run '^TestSimulation(WithTier)?$$' $(addprefix ./,$(SIM_PACKAGE))
 
 torture: build ## the same at full size
 	RUNNEL_KILLS=$(KILLS) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) RUNNEL_FLIPS=$(FLIPS) RUNNEL_FULL_DISKS=$(FULL_DISKS) \
@@ -145,7 +168,7 @@ torture: build ## the same at full size
 	$(GO) test -tags grpcnotrace,faults -count=$(RUNNEL_ROUNDS) -timeout 6h -v -skip '$(SIZED)' ./test/cluster
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./node
 	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -tags integration -count=1 -timeout 60m -v -run PowerCut ./node/...
-	$(MAKE) simulation SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS)))
+	$(MAKE) simulation SIM_TIMEOUT=6h SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS))) SIM_TIER_WORLDS=$$((10 * $(SIM_TIER_WORLDS))) SIM_QUEUE_WORLDS=$$((10 * $(SIM_QUEUE_WORLDS)))
 	$(MAKE) simulation SIM_PACKAGE=raftlog
 
 planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a third
@@ -162,9 +185,17 @@ bench-peers: build ## Runnel beside JetStream, Kafka and emulators of Kinesis; f
 	$(GO) -C bench/peers build -trimpath -o $(CURDIR)/bin/peers/peers .
 	bin/peers/peers -results bin/peers/results.json -markdown bin/peers/table.md
 
+bench-queue: build ## queues beside a JetStream work queue, and their latency at half load
+	GO="$(GO)" bench/peers/install.sh nats-server
+	$(GO) -C bench/peers build -trimpath -o $(CURDIR)/bin/peers/peers .
+	bin/peers/peers -only queue-10,queue-100,queue-latency -rounds 3 -warm 1s -length 3s
+
 bench-sql: build ## streaming SQL beside embedded Flink
 	test/real/flink/install.sh
 	$(GO) test -tags grpcnotrace,real -run '^$$' -bench Flink ./service/sqlsvc/internal/compare
+
+bench-query: build ## queries beside DuckDB alone, and puts beside queries
+	$(GO) test -tags grpcnotrace,faults -run '^$$' -bench . -benchtime 1x ./test/query
 
 fuzz: ## every fuzz target for FUZZTIME
 	GO="$(GO)" FUZZTIME=$(FUZZTIME) .ci/fuzz

@@ -5,12 +5,12 @@
 # The suites are listed below. Without an argument it runs those of CI: the SDKs on one node and on three, and
 # the libraries and tools built on them only on three. Named suites run on both, and so does `all`, which adds the slow ones.
 # Needs Go and micromamba; install.sh fetches the rest.
-# The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run.
+# The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run. Queries need `duckdb` there.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=test/clients
 
-default=(terraform kcl3 python go js java go-consumers async-kinesis iceberg groups flink)
+default=(terraform kcl3 python queues athena go js java go-consumers async-kinesis iceberg groups flink)
 slow=(kcl1 kcl2 kcl-python kcl-failover)
 suites=("${@:2}") library_nodes=(1 3)
 case "${suites[*]}" in
@@ -77,10 +77,17 @@ run_suite() {
 	local nodes catalog maven=(mvn -q -B -ntp test -f)
 	case $1 in
 	python)
-		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here/kcl"
+		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,kcl,queues}
 		# The ignored files start their own nodes, so a second run would only repeat the first.
-		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here/kcl" --nodes 3 \
-			--ignore="$here"/test_{analytics,analytics_cluster,analytics_strict,buckets,docs,functions,quotas,restart,rolling,strict,wire}.py
+		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here"/{athena,kcl,queues} --nodes 3 \
+			--ignore="$here"/test_{analytics,analytics_cluster,analytics_strict,athena,buckets,crawlers,docs,examples,functions,lambda,mappings,quotas,restart,rolling,strict,warehouse,wire}.py
+		;;
+	queues) # These tests start their own nodes.
+		step "queues with boto3" bin/clients/queues/bin/python -m pytest -q -p no:cacheprovider "$here/queues" test/drift
+		;;
+	athena) # These tests start their own nodes.
+		step "Athena in REST-JSON, PyAthena, SQLAlchemy and awswrangler" env RUNNEL_ATHENA_PROTOCOL=rest-json \
+			bin/clients/athena/bin/python -m pytest -q -p no:cacheprovider "$here/test_athena.py" "$here/athena"
 		;;
 	go)
 		for nodes in 1 3; do

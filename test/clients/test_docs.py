@@ -3,7 +3,6 @@
 The Java and Terraform examples run with the other tests of those clients."""
 
 import gzip
-import json
 import os
 import pathlib
 import re
@@ -17,8 +16,9 @@ import pytest
 from conftest import until
 from iceberg.server import postgres
 from nodes import running
+from queries import needs_duckdb
 from seaweedfs import seaweedfs
-from walkthrough import ROOT, blocks, follow, script
+from walkthrough import ROOT, blocks, command, follow, script
 
 STARTED = "docs/getting-started.md"
 MIGRATING = "docs/migrating.md"
@@ -122,15 +122,9 @@ def test_function(tmp_path, monkeypatch):
         until(lambda: shown(node, show) == "ONE\n")
 
 
-def test_heart_rates(tmp_path):
-    example = "examples/heart-rates"
-    text = script(f"{example}/README.md")
-    [install] = [line for line in text.splitlines() if line.endswith("pip install awslambdaric")]
-    text = text.replace(install, f"ln -s {sys.prefix} {example}/.venv")  # which has it, pinned
-    shutil.copytree(ROOT / example, tmp_path / example, ignore=shutil.ignore_patterns(".venv", "lake"))
-    follow(f"mv ../examples .\nPATH={PROGRAMS}/bin:$PATH\n{text}", tmp_path)
-
-    objects = [f for f in (tmp_path / "checkout" / example / "lake").rglob("*") if f.is_file()]
-    changes = [json.loads(line) for f in objects for line in f.read_text().splitlines()]
-    assert [(c["awsRegion"], c["tableName"], c["eventName"]) for c in changes] == [("us-west-2", "heart-rates", "INSERT")] * 3
-    assert sorted(c["dynamodb"]["NewImage"]["sensor"]["N"] for c in changes) == ["1", "2", "3"]
+@needs_duckdb
+def test_queries(tmp_path):
+    text = "\n".join(map(command, block("docs/query/overview.md", "aws athena").splitlines()))
+    assert "prints 'total 7' " in text
+    start = block("README.md", "go build").splitlines()[0] + "\n" + command("bin/runnel dev")
+    follow(f"{start}\nPATH={PROGRAMS}/bin:$PATH\n{text}\n", tmp_path)

@@ -82,7 +82,7 @@ def test_partitions(glue, database):
     late = pages(glue, "get_partitions", "Partitions", Expression="year = '2026' AND month >= '11'", **about)
     assert [p["Values"][1] for p in late] == ["11", "12"]
     with refused("InvalidInputException"):
-        glue.get_partitions(Expression="year = '2026' OR year = '2027'", **about)
+        glue.get_partitions(Expression="year = '2026' XOR year = '2027'", **about)
     glue.delete_partition(PartitionValues=["2026", "01"], **about)
     errors = glue.batch_delete_partition(PartitionsToDelete=[{"Values": ["2026", "01"]}, {"Values": ["2026", "02"]}], **about)["Errors"]
     assert [(e["PartitionValues"], e["ErrorDetail"]["ErrorCode"]) for e in errors] == [(["2026", "01"], "EntityNotFoundException")]

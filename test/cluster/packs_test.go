@@ -16,12 +16,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// TestManyShards puts batches all over a stream of so many shards that their blocks go into
-// packs, while nodes are killed, one and all. Each node then serves everything.
+// TestManyShards puts batches all over a stream of many shards,
+// while nodes are killed, one and all. Each node then serves everything.
 func TestManyShards(t *testing.T) {
 	const many = 300
-	soon := []string{"--pack-from", "50"}
-	c := foundWith(t, nil, map[int][]string{1: soon, 2: soon, 3: soon})
+	c := foundWith(t, nil, nil)
 	c.create(many)
 	cl := c.connect(anyNode)
 	all, err := cl.ListShards(c.bounded(), streamName, client.ShardFilter{})
@@ -33,7 +32,7 @@ func TestManyShards(t *testing.T) {
 	t.Cleanup(l.end)
 	l.all.Go(func() { l.spread(ctx, cl) })
 	l.all.Go(func() { l.follow(ctx, cl) })
-	stored := func() { // so many that a new leader begins to pack
+	stored := func() {
 		before := l.checker.Counts().Acked
 		eventually(t, time.Minute, "batches are stored", func() bool { return l.checker.Counts().Acked > before+15*stream.MaxPutRecords })
 	}
@@ -48,8 +47,8 @@ func TestManyShards(t *testing.T) {
 	l.verify(1, 2, 3)
 	c.stop()
 	out, err := exec.Command(c.program(1), "inspect", "--output", "json", c.dirs[1]).Output()
-	if err != nil || !regexp.MustCompile(`"class": ?4\b`).Match(out) {
-		t.Errorf("nothing was packed: %v", err)
+	if err != nil || !regexp.MustCompile(`"class": ?7\b`).Match(out) {
+		t.Errorf("no segment has the indexed layout: %v", err)
 	}
 }
 

@@ -3,6 +3,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"encoding/base64"
@@ -82,6 +83,7 @@ func TestKillOnS3(t *testing.T) {
 // write objects, send requests, store checkpoints, and while they start. Some buckets have no
 // buffer, so that there is always an object on its way; those of "large" are sent in parts.
 func kill(t *testing.T, total int, buckets string, in place) {
+	table := newWarehouse(t)
 	credentials := []string{"AWS_ACCESS_KEY_ID=" + deliverytest.BucketKey, "AWS_SECRET_ACCESS_KEY=" + deliverytest.BucketSecret}
 	c := processes.Start(t, 3, credentials, "--delivery-to", buckets, "--delivery-local=on")
 	to, err := client.New(c.Addresses(), client.WithTimeout(20*time.Second))
@@ -91,14 +93,15 @@ func kill(t *testing.T, total int, buckets string, in place) {
 	defer to.Close()
 	e := newEndpoint(t)
 	w := &writer{client: to, accepted: map[string]map[string]bool{}}
-	w.create(t, e.server.URL)
+	w.create(t, e.server.URL, table.configuration())
+	w.putOne(t, "warehouse")
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	seen := newObjects(in)
 	var all sync.WaitGroup
 	defer all.Wait()
-	for _, name := range []string{"plain", "plain", "rows", "http", "large"} {
+	for _, name := range []string{"plain", "plain", "rows", "http", "large", "warehouse"} {
 		all.Go(func() { w.write(ctx, name) })
 	}
 	watched := make(chan error, 1)
@@ -128,7 +131,7 @@ func kill(t *testing.T, total int, buckets string, in place) {
 		if err := seen.look(); err != nil {
 			t.Fatal(err)
 		}
-		if missing = w.missing(seen, e); missing == "" {
+		if missing = cmp.Or(w.missing(seen, e), table.missing(t, w.accepted["warehouse"], seen)); missing == "" {
 			break
 		}
 		if time.Since(begun) > 2*time.Minute {
@@ -155,7 +158,7 @@ type writer struct {
 	accepted map[string]map[string]bool // by delivery stream
 }
 
-func (w *writer) create(t *testing.T, endpoint string) {
+func (w *writer) create(t *testing.T, endpoint, toWarehouse string) {
 	t.Helper()
 	ctx := t.Context()
 	if err := w.client.CreateStream(ctx, "orders", client.StreamSpec{Shards: 4}); err != nil {
@@ -173,13 +176,13 @@ func (w *writer) create(t *testing.T, endpoint string) {
 			t.Fatal(err)
 		}
 	}
-	for name, where := range map[string]string{"rows": toParquet, "large": toLarge, "http": `{"HttpEndpointDestinationConfiguration": {
+	for name, where := range map[string]string{"rows": toParquet, "large": toLarge, "warehouse": toWarehouse, "http": `{"HttpEndpointDestinationConfiguration": {
 		"EndpointConfiguration": {"Url": "` + endpoint + `"}, "BufferingHints": {"SizeInMBs": 1, "IntervalInSeconds": 1}, "S3Configuration": ` + aside + `}}`} {
 		if err := w.client.CreateDeliveryTo(ctx, name, "", where); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"plain", "rows", "http", "large"} {
+	for _, name := range []string{"plain", "rows", "http", "large", "warehouse"} {
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 			d, err := w.client.DescribeDelivery(ctx, name)
 			if err == nil && d.Status == "ACTIVE" {
@@ -235,6 +238,18 @@ func (w *writer) write(ctx context.Context, name string) {
 	}
 }
 
+// putOne puts records until one is accepted, so that there is something to check however the kills fall.
+func (w *writer) putOne(t *testing.T, name string) {
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		id, data := w.record(name)
+		if ok := w.put(t.Context(), name, [][]byte{data}); len(ok) == 1 && ok[0] {
+			w.accept(name, id)
+			return
+		}
+	}
+	t.Fatalf("%s accepts no records", name)
+}
+
 func (w *writer) put(ctx context.Context, name string, records [][]byte) (ok []bool) {
 	var results []client.PutResult
 	var err error
@@ -285,6 +300,6 @@ func (w *writer) missing(o *objects, e *endpoint) string {
 }
 
 func (w *writer) String() string {
-	return fmt.Sprintf("%d records of plain, %d of rows, %d of http, %d of large",
-		len(w.accepted["plain"]), len(w.accepted["rows"]), len(w.accepted["http"]), len(w.accepted["large"]))
+	return fmt.Sprintf("%d records of plain, %d of rows, %d of http, %d of large, %d of warehouse",
+		len(w.accepted["plain"]), len(w.accepted["rows"]), len(w.accepted["http"]), len(w.accepted["large"]), len(w.accepted["warehouse"]))
 }

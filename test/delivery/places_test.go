@@ -94,10 +94,11 @@ type objects struct {
 	byName map[string][32]byte        // what they held when they were seen first
 	places map[string]map[string]bool // the objects that have a record, by its id
 	failed map[string]bool            // records that are set aside
+	listed map[string]bool            // objects that a manifest names
 }
 
 func newObjects(in place) *objects {
-	return &objects{in: in, byName: map[string][32]byte{}, places: map[string]map[string]bool{}, failed: map[string]bool{}}
+	return &objects{in: in, byName: map[string][32]byte{}, places: map[string]map[string]bool{}, failed: map[string]bool{}, listed: map[string]bool{}}
 }
 
 // watch reads every object as soon as it is there: it must be whole.
@@ -152,6 +153,9 @@ type row struct {
 }
 
 func (o *objects) read(name string, content []byte) error {
+	if strings.HasPrefix(name, manifests) {
+		return o.readManifest(content)
+	}
 	if strings.Contains(name, "-failed/") {
 		for r, err := range setaside.Read(bytes.NewReader(content)) {
 			if err != nil {

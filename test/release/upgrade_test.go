@@ -4,6 +4,7 @@ package release
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,9 +25,12 @@ func TestRollingUpgrade(t *testing.T) {
 	releasedFormat := u.status().Version
 	u.load = u.startLoad()
 	u.store("released", 0, 1)
+	wide := &dataset{name: "packed", records: map[string][]record{}}
+	wide.createWideStreams(u.connect(0))
 
 	u.replace(0, current)
 	u.exerciseMixed("minority", 0, 1)
+	wide.putWide(u.connect(0))
 	u.replace(1, current)
 	if releasedFormat < metadata.ProgramVersion {
 		u.checkFinalizeIsRejected(0, 2)
@@ -63,10 +67,12 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Fatalf("the format version is %d after finalize, want %d", got, metadata.ProgramVersion)
 	}
 	u.store("finalized", 1, 2)
+	wide.putWide(u.connect(1))
 	if releasedFormat < metadata.ProgramVersion {
 		u.checkSQLRuns(1)
-		u.nodes[2].stop()
-		u.checkReleaseIsRejected(2, "upgrade the node") // The other nodes reject it.
+		u.nodes[2].waitForJournal()
+		u.nodes[2].kill() // Its newest records are only in the journal.
+		u.checkReleaseIsRejected(2)
 		u.nodes[2].start(current)
 		u.load.waitForProgress(0, 1, 2)
 	}
@@ -79,6 +85,9 @@ func TestRollingUpgrade(t *testing.T) {
 	check(t, u.load.checker.Check().Err())
 	t.Logf("puts: %+v", u.load.checker.Counts())
 	u.checkDatasets(2)
+	for name := range wide.records {
+		wide.checkRecords(u.connect(2), name)
+	}
 	for _, data := range flushed {
 		data.waitAllDelivered(u.connect(0))
 	}
@@ -86,7 +95,7 @@ func TestRollingUpgrade(t *testing.T) {
 		n.stop()
 	}
 	if releasedFormat < metadata.ProgramVersion {
-		u.checkReleaseIsRejected(0, "run a newer one") // With no other node running, its own data does.
+		u.checkReleaseIsRejected(0)
 	}
 	for _, n := range u.nodes {
 		mustRun(t, current, "inspect", n.dir)
@@ -196,14 +205,18 @@ func (u *upgrade) checkFinalizeIsRejected(upgraded, old int) {
 }
 
 // checkReleaseIsRejected starts the released binary on a stopped node of a finalized
-// cluster. It must exit with an error that names the format version and the remedy.
-func (u *upgrade) checkReleaseIsRejected(node int, remedy string) {
+// cluster. It must reject the store, whose journal it would ignore, and change no file.
+func (u *upgrade) checkReleaseIsRejected(node int) {
 	u.t.Helper()
 	u.step("start the release on node %d", node)
 	n := u.nodes[node]
+	before := n.fileHashes()
 	n.launch(releasedBinary(u.t))
 	code := n.wait()
-	if log := n.log(); code == 0 || !strings.Contains(log, fmt.Sprint("version ", metadata.ProgramVersion)) || !strings.Contains(log, remedy) {
-		u.t.Fatalf("the release must fail and say %q; it exited with code %d:\n%s", remedy, code, log)
+	if log := n.log(); code == 0 || !strings.Contains(log, "a newer program has written the store: run a newer one") {
+		u.t.Fatalf("the release must reject the store; it exited with code %d:\n%s", code, log)
+	}
+	if !maps.Equal(before, n.fileHashes()) {
+		u.t.Fatal("the release changed the data directory")
 	}
 }

@@ -30,7 +30,7 @@ settle shards=2 retention=24 'metrics=[]' encryption=NONE team=a record_kib=1024
 settle shards=4 retention=48 'metrics=["IncomingBytes","OutgoingRecords"]' encryption=KMS team=b record_kib=2048
 tofu destroy -no-color -auto-approve >destroy.log 2>&1 || { cat destroy.log; exit 1; }
 
-rm analytics.tf delivery.tf storage.tf
+rm analytics.tf delivery.tf queries.tf storage.tf
 # shellcheck disable=SC2016 # the backticks are Markdown's
 sed -n '/^```terraform$/,/^```$/{/^```/!p;}' "$here/../../../docs/migrating.md" | sed "s|http://127.0.0.1:4567|$TF_VAR_endpoint|" >main.tf
 grep -qF "$TF_VAR_endpoint" main.tf || { echo "terraform: docs/migrating.md has no snippet with the address of a node" >&2; exit 1; }

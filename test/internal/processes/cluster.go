@@ -23,7 +23,8 @@ type Cluster []*Node
 
 // Node is a data directory and its addresses. It is not safe for concurrent use.
 type Node struct {
-	GRPC, Admin string
+	GRPC, HTTP, Admin, Peer string
+	Dir                     string // the data directory
 
 	t            testing.TB
 	command, env []string
@@ -39,6 +40,25 @@ func Start(t testing.TB, size int, env []string, flags ...string) Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var c Cluster
+	var peers []string
+	for range size {
+		n := New(t, program, env, flags...)
+		c, peers = append(c, n), append(peers, n.Peer)
+	}
+	for _, n := range c {
+		n.command = append(n.command, "--join", strings.Join(peers, ","), "--bootstrap-expect", fmt.Sprint(size))
+		n.Start()
+	}
+	for _, n := range c {
+		n.WaitReady()
+	}
+	return c
+}
+
+// New returns a node that has not started. Its flags must include --join or --bootstrap-expect.
+func New(t testing.TB, program string, env []string, flags ...string) *Node {
+	t.Helper()
 	free := func() string {
 		addr, err := freeport.Addr()
 		if err != nil {
@@ -46,33 +66,29 @@ func Start(t testing.TB, size int, env []string, flags ...string) Cluster {
 		}
 		return addr
 	}
-	var peers []string
-	for range size {
-		peers = append(peers, free())
+	dir := t.TempDir()
+	n := &Node{
+		GRPC: free(), HTTP: free(), Admin: free(), Peer: free(), Dir: filepath.Join(dir, "data"),
+		t: t, env: env, log: filepath.Join(dir, "log"),
 	}
-	var c Cluster
-	for _, peer := range peers {
-		dir := t.TempDir()
-		n := &Node{GRPC: free(), Admin: free(), t: t, env: env, log: filepath.Join(dir, "log")}
-		n.command = slices.Concat([]string{
-			program, "server", "--data-dir", filepath.Join(dir, "data"), "--quotas", "off", "--config", "/dev/null",
-			"--grpc", n.GRPC, "--http", free(), "--admin", n.Admin, "--peer", peer,
-			"--join", strings.Join(peers, ","), "--bootstrap-expect", fmt.Sprint(size),
-		}, flags)
-		n.Start()
-		t.Cleanup(func() {
-			if n.Kill(); t.Failed() {
-				text, _ := os.ReadFile(n.log)
-				t.Logf("the log of %s ends with:\n%s", n.GRPC, text[max(0, len(text)-4000):])
-			}
-		})
-		c = append(c, n)
-	}
-	for _, n := range c {
-		n.WaitReady()
-	}
-	return c
+	n.command = slices.Concat([]string{
+		program, "server", "--data-dir", n.Dir, "--quotas", "off", "--config", "/dev/null",
+		"--grpc", n.GRPC, "--http", n.HTTP, "--admin", n.Admin, "--peer", n.Peer,
+	}, flags)
+	t.Cleanup(func() {
+		if n.process == nil {
+			return
+		}
+		if n.Kill(); t.Failed() {
+			text, _ := os.ReadFile(n.log)
+			t.Logf("the log of %s ends with:\n%s", n.GRPC, text[max(0, len(text)-4000):])
+		}
+	})
+	return n
 }
+
+// PID returns the ID of the node's process.
+func (n *Node) PID() int { return n.process.Pid }
 
 // Addresses returns the gRPC addresses as client.New takes them.
 func (c Cluster) Addresses() string {

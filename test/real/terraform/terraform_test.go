@@ -21,21 +21,41 @@ import (
 const steps = 3
 
 func TestEveryPlanAfterAnApplyIsEmpty(t *testing.T) {
+	work := t.TempDir()
+	if err := os.CopyFS(work, os.DirFS("testdata")); err != nil {
+		t.Fatal(err)
+	}
+	endpoint := applyEveryStep(t, work)
+	for target, member := range map[string]string{
+		"Firehose_20150804.ListDeliveryStreams": "DeliveryStreamNames", "AWSGlue.GetDatabases": "DatabaseList", "AWSGlue.ListRegistries": "Registries",
+	} {
+		if left := list(t, endpoint, target)[member]; string(left) != "[]" {
+			t.Errorf("after destroy, %s is %s", member, left)
+		}
+	}
+}
+
+// applyEveryStep starts a node, applies each step of the configuration in work, checks that the next
+// plan is empty, and destroys everything. It returns the URL of the node's AWS API.
+func applyEveryStep(t *testing.T, work string, flags ...string) string {
 	bin, err := filepath.Abs("../../../bin")
 	if err != nil {
 		t.Fatal(err)
 	}
-	endpoint, work := startNode(t, filepath.Join(bin, "runnel")), t.TempDir()
-	if err := os.CopyFS(work, os.DirFS("testdata")); err != nil {
-		t.Fatal(err)
-	}
+	endpoint := startNode(t, filepath.Join(bin, "runnel"), flags)
+	// Requests to loopback bypass a proxy, so this one sees only those that would leave the machine.
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("the provider called %s instead of the node", r.Host)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer proxy.Close()
 	step := 1
 	tofu := func(args ...string) error {
 		cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "real/terraform/bin/tofu"), append(args, "-no-color")...)
 		cmd.Dir = work
 		cmd.Env = []string{ // nothing of the machine's AWS configuration
 			"HOME=" + work, "TF_CLI_CONFIG_FILE=/dev/null", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
-			"AWS_ENDPOINT_URL=" + endpoint, fmt.Sprint("TF_VAR_step=", step),
+			"AWS_ENDPOINT_URL=" + endpoint, fmt.Sprint("TF_VAR_step=", step), "TF_VAR_endpoint=" + endpoint, "HTTP_PROXY=" + proxy.URL, "HTTPS_PROXY=" + proxy.URL,
 		}
 		var report strings.Builder
 		if cmd.Stderr = &report; args[0] == "plan" { // the output of apply buries its errors
@@ -61,23 +81,18 @@ func TestEveryPlanAfterAnApplyIsEmpty(t *testing.T) {
 	}
 	step = steps
 	must("destroy", "-auto-approve", "-parallelism=40", "-concise")
-	for target, member := range map[string]string{
-		"Firehose_20150804.ListDeliveryStreams": "DeliveryStreamNames", "AWSGlue.GetDatabases": "DatabaseList", "AWSGlue.ListRegistries": "Registries",
-	} {
-		if left := list(t, endpoint, target)[member]; string(left) != "[]" {
-			t.Errorf("after destroy, %s is %s", member, left)
-		}
-	}
+	return endpoint
 }
 
 // startNode runs a node until the test ends, and returns the URL of its AWS API.
-func startNode(t *testing.T, program string) string {
+func startNode(t *testing.T, program string, flags []string) string {
 	t.Helper()
 	unused := httptest.NewServer(http.NotFoundHandler()) // no record is put, so neither a catalog nor a function is called
 	t.Cleanup(unused.Close)
 	cmd := exec.CommandContext(t.Context(), program, "dev", "--data-dir", t.TempDir(), "--delivery-secrets", t.TempDir(),
 		"--iceberg-catalog", unused.URL, "--lambda-endpoint", unused.URL,
 		"--quotas", "off", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
+	cmd.Args = append(cmd.Args, flags...)
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()

@@ -96,3 +96,41 @@ resource "aws_glue_schema" "json" {
   schema_definition = jsonencode({ type = "object", maxProperties = var.step })
   tags              = { step = var.step }
 }
+
+resource "aws_glue_partition" "day" {
+  database_name    = aws_glue_catalog_database.shop.name
+  table_name       = aws_glue_catalog_table.orders.name
+  partition_values = ["2026-01-01"]
+  parameters       = { step = var.step }
+  storage_descriptor {
+    location     = "s3://lake/shop/orders/${var.step}/"
+    input_format = "org.apache.hadoop.mapred.TextInputFormat"
+  }
+}
+
+resource "aws_glue_crawler" "orders" {
+  name          = "orders"
+  role          = "arn:aws:iam::000000000000:role/any"
+  database_name = aws_glue_catalog_database.shop.name
+  description   = [null, "finds orders", "finds all orders"][var.step - 1] # the provider cannot remove it
+  schedule      = local.full ? "cron(0 1 * * ? 2199)" : null
+  table_prefix  = local.full ? "raw_" : null
+  configuration = local.full ? jsonencode({ Version = 1, Grouping = { TableGroupingPolicy = "CombineCompatibleSchemas" } }) : null
+  tags          = { step = var.step }
+  s3_target {
+    path        = "s3://lake/shop/orders"
+    exclusions  = local.full ? ["**.tmp"] : null
+    sample_size = local.full ? 10 : null
+  }
+  dynamic "schema_change_policy" {
+    for_each = local.from2
+    content {
+      delete_behavior = local.full ? "LOG" : null
+      update_behavior = local.full ? "LOG" : null
+    }
+  }
+  dynamic "recrawl_policy" {
+    for_each = local.from2
+    content { recrawl_behavior = local.full ? "CRAWL_NEW_FOLDERS_ONLY" : null }
+  }
+}

@@ -1,0 +1,2 @@
+// Package query tests and measures queries on a node that runs as a process. It needs the faults tag and DuckDB.
+package query

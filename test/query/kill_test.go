@@ -1,0 +1,57 @@
+//go:build faults
+
+package query
+
+import (
+	"os"
+	"syscall"
+	"testing"
+
+	"github.com/prometheus/procfs"
+)
+
+// busyChild waits until a child of the node has used half a second of CPU time and has a low priority.
+func (n node) busyChild(t *testing.T) (child procfs.Proc) {
+	waitFor(t, "a busy DuckDB with a low priority", func() bool {
+		all, err := procfs.AllProcs()
+		must(t, err)
+		for _, child = range all {
+			if stat, err := child.Stat(); err == nil && stat.PPID == n.PID() && stat.Nice >= 10 && stat.CPUTime() >= 0.5 {
+				return true
+			}
+		}
+		return false
+	})
+	return child
+}
+
+func TestNoProcessOrFileIsLeft(t *testing.T) {
+	n := start(t)
+	for _, victim := range []string{"query", "DuckDB", "node"} {
+		query, state := n.begin(t, endless), "FAILED"
+		n.await(t, query, "RUNNING")
+		child := n.busyChild(t)
+		scratch, err := child.Cwd()
+		must(t, err)
+		switch victim {
+		case "query":
+			n.athena(t, "StopQueryExecution", query)
+			state = "CANCELLED"
+		case "DuckDB":
+			must(t, syscall.Kill(child.PID, syscall.SIGKILL))
+		case "node":
+			n.Kill()
+		}
+		waitFor(t, "the process to end with the "+victim, func() bool {
+			stat, err := child.Stat()
+			return err != nil || victim == "node" && stat.State == "Z" // init reaps an orphan
+		})
+		if victim == "node" {
+			n.Start()
+			n.WaitReady()
+		}
+		n.await(t, query, state)
+		waitFor(t, "the removal of "+scratch, func() bool { _, err := os.Stat(scratch); return os.IsNotExist(err) })
+	}
+	n.run(t, "SELECT 1")
+}
