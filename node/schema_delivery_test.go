@@ -85,19 +85,35 @@ func TestRowsOfATable(t *testing.T) {
 	if !strings.HasPrefix(rows, "[map[id:7 page:home]") || !strings.Contains(failed, "format-conversion-failed/") {
 		t.Errorf("rows %s, errors %s", rows, failed)
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+http11.Addr().String(), strings.NewReader(`{"DatabaseName": "web", "TableName": "clicks"}`))
+	// Delivery registers a partition only after its first object is stored.
+	want := fmt.Sprintf(`"Location":"s3://lake/clicks/year=%d/"`, time.Now().UTC().Year())
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		partitions := clickPartitions(t, http11.Addr().String())
+		if strings.Contains(partitions, want) {
+			return
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("GetPartitions returned %s, want %s", partitions, want)
+		}
+	}
+}
+
+func clickPartitions(t *testing.T, address string) string {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address, strings.NewReader(`{"DatabaseName": "web", "TableName": "clicks"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", "application/x-amz-json-1.1")
 	r.Header.Set("X-Amz-Target", "AWSGlue.GetPartitions")
-	answer, err := http.DefaultClient.Do(r)
+	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	partitions, err := io.ReadAll(answer.Body)
-	if want := fmt.Sprintf(`"Location":"s3://lake/clicks/year=%d/"`, time.Now().UTC().Year()); err != nil || !strings.Contains(string(partitions), want) {
-		t.Errorf("the catalogue answers %d %s, %v: %s is not there", answer.StatusCode, partitions, err, want)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("GetPartitions returned %d %s, %v", response.StatusCode, body, err)
 	}
+	return string(body)
 }
