@@ -36,7 +36,10 @@ test("creates a queue, and restores and discards its dead letters, in a second r
   // A receive can come back empty on a busy node.
   const show = (count: number) =>
     expect(async () => {
-      await button("Show dead letters").or(button("Refresh")).click();
+      const load = button("Show dead letters").or(button("Refresh"));
+      await load.click();
+      // Until the button is enabled again, the page may show letters that it is about to release.
+      await expect(load).toBeEnabled();
       await expect(page.getByText(`Showing ${count} of ${count}`)).toBeVisible({ timeout: 5000 });
     }).toPass();
   await show(4);
