@@ -10,12 +10,22 @@ postgres_programs() {
 	die "this example needs PostgreSQL: apt-get install postgresql, or brew install postgresql"
 }
 
+# free_port prints a free port below the ephemeral range, so that the kernel cannot give it to another process.
+free_port() {
+	python3 -c '
+import contextlib, random, socket, sys
+for port in random.sample(range(12000, 32000), 100):
+    with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+        print(port)
+        sys.exit()
+sys.exit("found no free port for PostgreSQL")'
+}
+
 # start_postgres starts the server on a free port, points psql at it, and creates the schema.
 start_postgres() {
 	local programs data=$work/postgres as=(env)
 	programs=$(postgres_programs)
 	PATH=$PATH:$programs
-	PGPORT=$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
 	PGPASSWORD=$(python3 -c 'import secrets; print(secrets.token_hex(16))')
 	export PGHOST=127.0.0.1 PGPORT PGUSER=sensors PGPASSWORD PGDATABASE=postgres
 	mkdir -m 700 "$data"
@@ -26,6 +36,7 @@ start_postgres() {
 		as=(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups env -C /)
 	fi
 	"${as[@]}" "$programs/initdb" -D "$data/db" -U "$PGUSER" --pwfile "$data/password" -A scram-sha-256 -E UTF8 --locale C --no-sync >/dev/null
+	PGPORT=$(free_port)
 	# After TERM, the server would wait for open psql sessions.
 	stop_signal=INT background "${as[@]}" LC_ALL=C "$programs/postgres" -D "$data/db" -h "$PGHOST" -k '' \
 		-c track_commit_timestamp=on >"$work/postgres.log" 2>&1
