@@ -66,14 +66,13 @@ type tombstone struct {
 // view is what was published.
 type view struct {
 	index atomic.Uint64
-	sys   atomic.Pointer[system]
+	sys   atomic.Pointer[systemView]
 	loads atomic.Pointer[[]int]
 
-	topology atomic.Pointer[Topology]
-	freeze   atomic.Pointer[freeze]
-	open     atomic.Int64
-	byName   sync.Map // string -> *Stream
-	byID     sync.Map // stream.StreamID -> *Stream
+	freeze atomic.Pointer[freeze]
+	open   atomic.Int64
+	byName sync.Map // string -> *Stream
+	byID   sync.Map // stream.StreamID -> *Stream
 
 	commitment atomic.Pointer[Commitment]
 	onDemand   atomic.Int64
@@ -87,13 +86,19 @@ type view struct {
 	names []string // sorted
 }
 
+// systemView is published in one step, because each part describes the other's groups: a reader that
+// sees a group bootstrapped must also see its maker.
+type systemView struct {
+	system
+	topology *Topology
+}
+
 // New makes a Machine; Restore fills it.
 func New(cfg Config) *Machine {
 	m := &Machine{cfg: cfg}
 	m.reset()
-	m.view.sys.Store(&system{})
+	m.view.sys.Store(&systemView{topology: m.topology})
 	m.view.loads.Store(&[]int{})
-	m.view.topology.Store(m.topology)
 	m.view.freeze.Store(&freeze{})
 	m.view.commitment.Store(&Commitment{})
 	m.view.deliveries.Store(&Deliveries{superseded: make(chan struct{})})
@@ -317,10 +322,9 @@ func (m *Machine) Published(index uint64) {
 }
 
 func (m *Machine) publish() {
-	sys, frozen := m.sys, m.freeze
-	m.view.sys.Store(&sys)
+	frozen := m.freeze
 	m.view.freeze.Store(&frozen)
-	if old := m.view.topology.Swap(m.topology); old != m.topology {
+	if old := m.view.sys.Swap(&systemView{m.sys, m.topology}).topology; old != m.topology {
 		close(old.superseded)
 	}
 	loads := append([]int(nil), m.loads...)

@@ -127,7 +127,7 @@ func (t *Topology) Enough() int {
 }
 
 // Topology is the published one.
-func (m *Machine) Topology() *Topology { return m.view.topology.Load() }
+func (m *Machine) Topology() *Topology { return m.view.sys.Load().topology }
 
 func (t *Topology) clone() *Topology {
 	c := *t

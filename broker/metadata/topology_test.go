@@ -229,3 +229,23 @@ func TestNewerFormatsAreNotRestored(t *testing.T) {
 		}
 	}
 }
+
+// A home that saw its group bootstrapped, but not yet by whom, would erase the only copy. A node that
+// saw the topology before the number of groups would miss a new group.
+func TestGroupsAndTopologyArePublishedTogether(t *testing.T) {
+	const last = 200_000 // so that the publisher is also interrupted on a single core
+	m := New(Config{})
+	go func() {
+		for n := uint32(1); n <= last && t.Context().Err() == nil; n++ {
+			m.topology = m.topology.clone()
+			m.sys.groups, m.topology.Expect = n, n
+			m.Published(uint64(n))
+		}
+	}()
+	for m.Index() < last {
+		before, topology, after := m.Founded(), m.Topology().Expect, m.Founded()
+		if topology < before || topology > after {
+			t.Fatalf("read topology %d between system states %d and %d", topology, before, after)
+		}
+	}
+}
