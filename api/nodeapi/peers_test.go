@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -32,6 +33,10 @@ func (d deaf) Call(ctx context.Context, _ *nodev1.CallRequest) (*nodev1.CallResp
 // TestLostAnswer wants a call that was sent, and whose answer is lost, to be told
 // from one that was never sent.
 func TestLostAnswer(t *testing.T) {
+	synctest.Test(t, testLostAnswer) // so that no deadline passes before its call has arrived
+}
+
+func testLostAnswer(t *testing.T) {
 	l := bufconn.Listen(1 << 20)
 	d := deaf{called: make(chan struct{}, 9)}
 	s := grpc.NewServer(grpc.ForceServerCodecV2(wire.Codec()))

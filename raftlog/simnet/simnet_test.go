@@ -172,6 +172,7 @@ func TestLivesOfNodes(t *testing.T) {
 		if _, err := ask(from, "b", 1); err == nil {
 			t.Errorf("a group that has closed: %v", err)
 		}
+		synctest.Wait() // the call fails before Close has returned
 		serve(open(t, b, 1), func(*raft.AppendEntriesRequest) {})
 		if _, err := ask(from, "b", 1); err != nil {
 			t.Errorf("a group that was opened again: %v", err)
