@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // signedBy is an SDK's client of a node. It does not try again.
@@ -25,7 +26,7 @@ func signedBy(n *Node, k client.NewKey) *kinesis.Client {
 	return kinesis.New(kinesis.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://" + n.Addr().HTTP), Retryer: aws.NopRetryer{},
 		Credentials: credentials.NewStaticCredentialsProvider(k.ID, k.Secret, k.SessionToken),
-	})
+	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }
 
 func codeOf(err error) string {

@@ -21,6 +21,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -80,7 +81,7 @@ func subscribe(t *testing.T, addr string, transport http.RoundTripper, shard str
 	t.Helper()
 	client := kinesis.New(kinesis.Options{
 		BaseEndpoint: aws.String("http://" + addr), Region: "us-east-1", Credentials: credentials.NewStaticCredentialsProvider("A", "S", ""),
-		HTTPClient: &http.Client{Transport: transport}, RetryMaxAttempts: 1,
+		HTTPClient: testenv.SDKClient{Client: &http.Client{Transport: transport}}, RetryMaxAttempts: 1,
 	})
 	out, err := client.SubscribeToShard(context.Background(), &kinesis.SubscribeToShardInput{
 		ConsumerARN: aws.String("arn:aws:kinesis:us-east-1:000000000000:stream/s/consumer/c:1"), ShardId: &shard,
@@ -175,6 +176,26 @@ func TestEventsReachTheSDK(t *testing.T) {
 				t.Error("bytes were not given back")
 			}
 		})
+	}
+}
+
+// Users of the SDK have no testenv.SDKClient, so they depend on the pause.
+func TestStreamPausesOverHTTP1(t *testing.T) {
+	paused := make(chan time.Duration, 1)
+	h := New(Config{Logger: slog.New(slog.DiscardHandler), Services: []Service{subscribing(func(context.Context, *Request) (Events, error) {
+		accepted := time.Now()
+		return func(context.Context, func(Event) error) error {
+			paused <- time.Since(accepted)
+			return nil
+		}, nil
+	})}})
+	events, err := subscribe(t, listen(t, h), speaking(t, clearText["HTTP/1.1"]), "any")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer events.Close()
+	if got := <-paused; got < sentPause {
+		t.Errorf("the stream began after %v, want at least %v", got, sentPause)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/consumer"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // refused is a destination that nobody serves.
@@ -36,7 +37,7 @@ var anybody = aws.Credentials{AccessKeyID: "any", SecretAccessKey: "any"}
 func work(t *testing.T, node addresses) {
 	api := kinesis.New(kinesis.Options{
 		BaseEndpoint: &node.aws, Region: "us-east-1", Credentials: credentials.StaticCredentialsProvider{Value: anybody},
-	})
+	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 	if err := atOnce(t.Context(), api); err != nil {
 		t.Fatal(err)
 	}

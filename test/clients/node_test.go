@@ -21,6 +21,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 	"github.com/aws/smithy-go"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // startNode runs a node for one test, or as many as RUNNEL_NODES says, and returns where the first serves the AWS API.
@@ -112,7 +114,7 @@ func newClient(endpoint string) *kinesis.Client {
 		BaseEndpoint: aws.String(endpoint),
 		Credentials:  credentials.NewStaticCredentialsProvider("AKIAEXAMPLE", "any", ""),
 		Retryer:      aws.NopRetryer{},
-	})
+	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }
 
 // wantError checks that err is of type E, and says message.

@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // sdk is an AWS client as everybody has it, retries included. Its connections go
@@ -33,7 +35,7 @@ func (c *cluster) sdk() *kinesis.Client {
 	}}
 	c.t.Cleanup(transport.CloseIdleConnections)
 	return kinesis.New(kinesis.Options{
-		BaseEndpoint: aws.String("http://any-node.test"), Region: "us-east-1", HTTPClient: &http.Client{Transport: transport},
+		BaseEndpoint: aws.String("http://any-node.test"), Region: "us-east-1", HTTPClient: testenv.SDKClient{Client: &http.Client{Transport: transport}},
 		Credentials: credentials.NewStaticCredentialsProvider("any", "any", ""),
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
 	"github.com/runnel-io/runnel/bench/checker"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -23,7 +24,7 @@ func newSDK(t *testing.T, n *node) *kinesis.Client {
 	return kinesis.New(kinesis.Options{
 		BaseEndpoint: aws.String(n.aws), Region: "us-east-1", Retryer: aws.NopRetryer{},
 		Credentials: credentials.NewStaticCredentialsProvider("any", "any", ""),
-	})
+	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }
 
 // putSDK puts a batch over the AWS protocol.

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/test/internal/processes"
 )
 
@@ -136,7 +137,7 @@ func (c *cluster) kinesis(region string) *kinesis.Client {
 	return kinesis.New(kinesis.Options{
 		Region: region, BaseEndpoint: new("http://" + c.nodes[0].HTTP), Retryer: aws.NopRetryer{},
 		Credentials: credentials.NewStaticCredentialsProvider(c.keyID, c.secret, ""),
-	})
+	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }
 
 // metric returns the sum of a metric's series on the nodes.
