@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/storage"
@@ -31,6 +32,10 @@ func wantCode(t *testing.T, err error, code stream.Code, text string) {
 }
 
 func TestStreamLife(t *testing.T) {
+	synctest.Test(t, testStreamLife) // so that the lifecycle delay cannot pass between two calls
+}
+
+func testStreamLife(t *testing.T) {
 	n := startNode(t, storage.NewCrashableMem(), Config{Account: "123456789012", Region: "eu-west-1", LifecycleDelay: 50 * time.Millisecond})
 	ctx := testContext(t)
 	if err := n.CreateStream(ctx, StreamSpec{Name: "orders", Shards: 3, RetentionHours: 48}); err != nil {
@@ -236,6 +241,10 @@ func TestTooManyStreamsCreating(t *testing.T) {
 }
 
 func TestRetentionHoldsWhenTheCallReturns(t *testing.T) {
+	synctest.Test(t, testRetentionHoldsWhenTheCallReturns) // so that the lifecycle delay cannot pass between two calls
+}
+
+func testRetentionHoldsWhenTheCallReturns(t *testing.T) {
 	n := startNode(t, storage.NewCrashableMem(), Config{LifecycleDelay: 30 * time.Millisecond})
 	n.create("s", 2)
 	ctx := testContext(t)
