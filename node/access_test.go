@@ -107,7 +107,7 @@ func TestStrictCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	// How soon a node hears of it, TestLockedOutKeysAreKnownInTime in broker says. From then on the key is good for nothing.
-	if _, err := c.nodes[2].Broker().Latest(ctx, "orders"); err != nil {
+	if _, err := RetryStaleMetadata(func() (broker.StreamInfo, error) { return c.nodes[2].Broker().Latest(ctx, "orders") }); err != nil {
 		t.Fatal(err)
 	}
 	if got := list(ann); got != auth.CodeUnrecognized {

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
-// health is what a node says to who asks whether it is ready.
+// health returns the result of a node's readiness check. It waits through an election of the metadata
+// group, but not for the minute after which a starting node gives up on a data group.
 func health(ctx context.Context, n *Node) error {
-	ctx, cancel := context.WithTimeout(ctx, 800*time.Millisecond)
+	ctx, cancel := context.WithTimeout(ctx, testenv.LeaderTimeout)
 	defer cancel()
 	return n.healthy(ctx)
 }

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	kernel "github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
@@ -116,6 +118,19 @@ func until(ctx context.Context, t *testing.T, what string, holds func() bool) {
 	}
 }
 
+// RetryStaleMetadata repeats a call while it fails with cluster.ErrStaleMetadata, as clients do. A node
+// waits only a second for its metadata to catch up, regardless of LeaderTimeout. The function is
+// exported for package node_test.
+func RetryStaleMetadata[T any](call func() (T, error)) (T, error) {
+	for deadline := time.Now().Add(clusterPatience); ; time.Sleep(10 * time.Millisecond) {
+		result, err := call()
+		// errors.Is would match every error with CodeUnavailable.
+		if err == nil || !strings.Contains(err.Error(), kernel.ErrStaleMetadata.Error()) || time.Now().After(deadline) {
+			return result, err
+		}
+	}
+}
+
 func (c *trio) stop() {
 	for i, n := range c.nodes {
 		if n != nil {
@@ -127,9 +142,20 @@ func (c *trio) stop() {
 func (c *trio) create(ctx context.Context, name string, shards int) {
 	c.t.Helper()
 	b := c.nodes[0].Broker()
-	if err := b.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: shards}); err != nil {
-		c.t.Fatal(err)
-	}
+	mayExist := false
+	until(ctx, c.t, "the stream is created", func() bool {
+		err := b.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: shards})
+		switch code := stream.CodeOf(err); {
+		case err == nil, code == stream.CodeInUse && mayExist:
+			return true
+		case code == stream.CodeUnknownOutcome: // the metadata leader changed during the call
+			mayExist = true
+		case code != stream.CodeUnavailable:
+			c.t.Fatal(err)
+		}
+		c.t.Logf("create stream %s: %v", name, err)
+		return false
+	})
 	for {
 		info, err := b.DescribeStream(ctx, name)
 		if err != nil {
@@ -158,7 +184,9 @@ func (c *trio) read(ctx context.Context, i int, name string) map[string]int {
 	cancel()
 	got := map[string]int{}
 	for _, sh := range shards {
-		sub, err := b.Subscribe(ctx, name, sh.ID.Name(), broker.From{Kind: broker.TrimHorizon})
+		sub, err := RetryStaleMetadata(func() (*broker.Subscription, error) {
+			return b.Subscribe(ctx, name, sh.ID.Name(), broker.From{Kind: broker.TrimHorizon})
+		})
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -196,7 +224,7 @@ func TestAnyNodeServesAnyCall(t *testing.T) {
 				records = append(records, broker.PutRecord{PartitionKey: fmt.Sprint("key", want), Data: fmt.Append(nil, want)})
 				want++
 			}
-			results, err := n.Broker().Put(ctx, "s", records)
+			results, err := RetryStaleMetadata(func() ([]broker.PutResult, error) { return n.Broker().Put(ctx, "s", records) })
 			if err != nil {
 				t.Fatalf("node %d: %v", i, err)
 			}
@@ -246,9 +274,8 @@ func TestNodesThatHaveEndedAreKnown(t *testing.T) {
 	}
 	c.close(0)
 	c.close(1)
-	if !last.refuses(t.Context(), first) {
-		t.Error("a node that has ended is offered the lead")
-	}
+	// A check that takes longer than goneWait reports false.
+	until(testTime(t), t, "the node is known to have ended", func() bool { return last.refuses(t.Context(), first) })
 }
 
 // The check whether a peer has exited goes through Config.Dial, like every other connection to it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -30,10 +31,12 @@ func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
 		}
 	}
 	// A new cluster is still spreading its leaders, so any put may meet a change of leader, which
-	// clients retry. Every other error fails the test at once.
+	// clients retry. Any other error, except stale metadata, fails the test at once.
 	stored := func(put func(context.Context, string, []broker.PutRecord) ([]broker.PutResult, error), name string) error {
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-			results, err := put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+			results, err := node.RetryStaleMetadata(func() ([]broker.PutResult, error) {
+				return put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+			})
 			if err == nil {
 				err = results[0].Err
 			}
@@ -64,24 +67,28 @@ func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
 		reader := broker.Resource{Stream: "s", Consumer: "reader"}
 		_, err = b.RegisterConsumer(ctx, "s", reader.Consumer, nil)
 		must("register", err)
-		sub, err := other.SubscribeConsumer(ctx, reader, stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
+		sub, err := node.RetryStaleMetadata(func() (*broker.Subscription, error) {
+			return other.SubscribeConsumer(ctx, reader, stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
+		})
 		must("subscribe after register", err)
 		sub.Close()
 		must("deregister", b.DeregisterConsumer(ctx, reader))
-		if info, err := other.DescribeConsumer(ctx, reader); stream.CodeOf(err) != stream.CodeNotFound {
+		describeConsumer := func() (broker.ConsumerInfo, error) { return other.DescribeConsumer(ctx, reader) }
+		if info, err := node.RetryStaleMetadata(describeConsumer); stream.CodeOf(err) != stream.CodeNotFound {
 			t.Fatalf("after deregister: %+v, %v", info, err)
 		}
 
 		for name, source := range map[string]string{"direct": "", "sourced": "s", "000000000000/channel-us-east-1/channel": "s"} {
+			describe := func() (broker.Delivery, error) { return other.DescribeDelivery(ctx, name) }
 			must("create "+name, b.CreateDelivery(ctx, broker.DeliverySpec{Name: name, Source: source, Definition: []byte("{}")}))
 			if source == "" {
 				must("put into "+name, stored(other.PutDelivery, name))
 			}
-			if d, err := other.DescribeDelivery(ctx, name); err != nil || d.Status != metadata.DeliveryActive {
+			if d, err := node.RetryStaleMetadata(describe); err != nil || d.Status != metadata.DeliveryActive {
 				t.Fatalf("after creating %s: %v, %v", name, d.Status, err)
 			}
 			must("delete "+name, b.DeleteDelivery(ctx, name))
-			if d, err := other.DescribeDelivery(ctx, name); stream.CodeOf(err) != stream.CodeNotFound {
+			if d, err := node.RetryStaleMetadata(describe); stream.CodeOf(err) != stream.CodeNotFound {
 				t.Fatalf("after deleting %s: %v, %v", name, d.Status, err)
 			}
 		}

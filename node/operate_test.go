@@ -88,7 +88,9 @@ func TestNewStreamIsReadEverywhere(t *testing.T) {
 		name := fmt.Sprintf("s%d", i)
 		c.create(ctx, name, 1)
 		for _, n := range c.nodes {
-			if _, err := n.Broker().Iterator(ctx, name, "shardId-000000000000", broker.From{Kind: broker.TrimHorizon}); err != nil {
+			if _, err := RetryStaleMetadata(func() (string, error) {
+				return n.Broker().Iterator(ctx, name, "shardId-000000000000", broker.From{Kind: broker.TrimHorizon})
+			}); err != nil {
 				t.Fatalf("stream %d: %v", i, err)
 			}
 		}
@@ -180,7 +182,7 @@ func TestDrainedNodeLeaves(t *testing.T) {
 	}
 	fourth, err := Start(ctx, Config{
 		DataDir: "data", FS: storage.NewCrashableMem(), Peer: l, Join: c.addrs[:1],
-		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}},
+		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}, LeaderTimeout: testenv.LeaderTimeout},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -100,6 +100,11 @@ func TestOldDirectoryIsRefused(t *testing.T) {
 	c := startTrio(t, nil)
 	old := c.copyOf(1)
 	c.restart(1)
+	// A node can be ready before it has announced its start.
+	until(testTime(t), t, "the cluster knows of the restart", func() bool {
+		known, _ := c.nodes[0].nodeOf(c.nodes[1].ID())
+		return known.Start == c.nodes[1].start
+	})
 	c.close(1)
 	if err := c.startCopy(old, c.addrs[0]); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "stale copy") {
 		t.Errorf("the old directory: %v", err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -72,15 +73,17 @@ func (f *followed) follow(ctx context.Context, t *testing.T, c *client.Client, o
 // restarted and a shard is split.
 func TestSubscriptionsGoOn(t *testing.T) {
 	t.Parallel()
-	addrs := [3]string{"127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"}
+	addrs, err := freeport.Addrs(3) // the ports must stay free while their nodes restart
+	if err != nil {
+		t.Fatal(err)
+	}
 	c := startTrio(t, func(i int, cfg *Config) {
 		l, err := net.Listen("tcp", addrs[i])
 		if err != nil {
 			t.Error(err)
 			return
 		}
-		addrs[i], cfg.GRPC = l.Addr().String(), l
-		cfg.Broker.Advertised.GRPC = addrs[i]
+		cfg.GRPC, cfg.Broker.Advertised.GRPC = l, addrs[i]
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -191,9 +191,7 @@ func survivors(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []
 		t.Fatal(err)
 	}
 	b := nodes[0].Broker()
-	if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); err != nil {
-		t.Fatal(err)
-	}
+	createStream(ctx, t, b)
 	put(ctx, t, b)
 	if err := nodes[2].Close(ctx); err != nil {
 		t.Fatal(err)
@@ -319,6 +317,17 @@ func start(ctx context.Context, disk storage.FS, dir string, l net.Listener, joi
 		return nil, err
 	}
 	return n, n.Ready(ctx)
+}
+
+// createStream creates the stream "s", retrying through elections.
+func createStream(ctx context.Context, t *testing.T, b *broker.Broker) {
+	t.Helper()
+	insist(ctx, t, func() error {
+		if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); stream.CodeOf(err) != stream.CodeInUse {
+			return err
+		}
+		return nil
+	})
 }
 
 // put stores a record, perhaps more than once.

@@ -42,12 +42,7 @@ func TestRecoveredClusterInheritsEvictedObjects(t *testing.T) {
 		})
 	}
 	withTieredNodes(ctx, t, disk, remote, 3, func(b *broker.Broker) {
-		insist(ctx, t, func() error {
-			if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); stream.CodeOf(err) != stream.CodeInUse {
-				return err
-			}
-			return nil
-		})
+		createStream(ctx, t, b)
 		evictOne(b, 1)
 	})
 	recoverOn(t, disk)
