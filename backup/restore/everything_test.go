@@ -266,9 +266,8 @@ func populate(t *testing.T, c *cluster) {
 		c.create(t, "deleted", 1)
 		check(t, c.client.DeleteStream(ctx, "deleted"))
 		check(t, c.client.WaitDeleted(ctx, "deleted"))
-		first := c.nodes[0].Broker().Cluster()
-		check(t, first.ReadBarrier(ctx))
-		_, row, err := first.Store().Get(key.MetaName("deleted"))
+		awaitMetadata(t, c.nodes[0])
+		_, row, err := c.nodes[0].Broker().Cluster().Store().Get(key.MetaName("deleted"))
 		return err == nil && row.Close() == nil
 	})
 	eventually(t, "the start of delivery", func() bool {
@@ -327,6 +326,15 @@ func describe(t *testing.T, c *cluster) map[string]string {
 	check(t, err)
 	all["the key-value store"] = fmt.Sprintf("%+v, %d events of %d bytes", item, backlog.Events, backlog.Bytes)
 	return all
+}
+
+// awaitMetadata waits until the nodes have applied all committed metadata. A single read barrier gives
+// up after a second.
+func awaitMetadata(t *testing.T, nodes ...*node.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		eventually(t, "the metadata of node "+n.ID(), func() bool { return n.Broker().Cluster().ReadBarrier(t.Context()) == nil })
+	}
 }
 
 // awaitApplied waits until the first node has applied all that any node has. The end of the log is no

@@ -300,11 +300,12 @@ func TestBackupFailsOnACorruptKVRow(t *testing.T) {
 	c, place := start(t, 3, ""), backup.Dir(t.TempDir())
 	c.increment(t)
 	group := c.nodes[0].Broker().Cluster().Groups(kv.Kind.ID)[0]
+	row := key.KVItem(group, "p", []byte("k"))
 	corruptLeader := func(pinning uint32) {
 		for _, n := range c.nodes {
 			if kernel := n.Broker().Cluster(); pinning == group && kernel.Raft(group) != nil && kernel.Raft(group).LeaderID() == n.ID() {
 				batch := kernel.Store().NewBatch()
-				batch.Set(key.KVItem(group, "p", []byte("k")), []byte("corrupt"))
+				batch.Set(row, []byte("corrupt"))
 				check(t, batch.Commit(true))
 				batch.Close()
 			}
@@ -321,7 +322,17 @@ func TestBackupFailsOnACorruptKVRow(t *testing.T) {
 		if err == nil {
 			t.Fatal("the backup succeeded")
 		}
-		return strings.Contains(err.Error(), "is corrupt") // otherwise a leader has changed
+		if strings.Contains(err.Error(), "is corrupt") {
+			return true
+		}
+		// A leader has changed. Remove the row, or the next attempt could leave a majority corrupt.
+		for _, n := range c.nodes {
+			batch := n.Broker().Cluster().Store().NewBatch()
+			batch.Delete(row)
+			check(t, batch.Commit(true))
+			batch.Close()
+		}
+		return false
 	})
 	eventually(t, "a backup from an intact replica", func() bool {
 		m, err := c.hookedBackup(t, place, func(uint32) {})

@@ -76,6 +76,7 @@ func TestRestorePausesDelivery(t *testing.T) {
 			return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.LagRecords > 0 })
 		})
 		check(t, original.client.PauseDelivery(t.Context(), name))
+		awaitMetadata(t, original.nodes...) // a node that is unaware of the pause would take the released shards
 		eventually(t, "all nodes to give up their shards", func() bool {
 			d, err := original.client.DescribeDelivery(t.Context(), name)
 			return err == nil && d.Paused != "" && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node != "" })
