@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -104,36 +105,38 @@ func TestUnknownOutcomes(t *testing.T) {
 		}},
 	} {
 		t.Run(lost.name, func(t *testing.T) {
-			var calls atomic.Int32
-			s := &scripted{putStream: func(g putStreamServer) error {
-				for {
-					req, err := g.Recv()
-					if err != nil {
-						return nil
-					}
-					if calls.Add(1)%2 == 1 {
-						err = lost.put(g, req)
-						if err != nil || lost.name == "the stream ends" {
+			synctest.Test(t, func(t *testing.T) {
+				var calls atomic.Int32
+				s := &scripted{putStream: func(g putStreamServer) error {
+					for {
+						req, err := g.Recv()
+						if err != nil {
+							return nil
+						}
+						if calls.Add(1)%2 == 1 {
+							err = lost.put(g, req)
+							if err != nil || lost.name == "the stream ends" {
+								return err
+							}
+							continue
+						}
+						if err := g.Send(stored(req, 9)); err != nil {
 							return err
 						}
-						continue
 					}
-					if err := g.Send(stored(req, 9)); err != nil {
-						return err
-					}
+				}}
+				l := s.run(t)
+				short := WithAttemptTimeout(100 * time.Millisecond)
+				c := clientOf(t, l, short)
+				_, err := c.Put(limited(t), "s", record)
+				wantCode(t, err, stream.CodeUnknownOutcome)
+				if seq, err := c.Put(limited(t), "s", record); err != nil || seq.Position != 9 {
+					t.Fatalf("the put after it: %v, %v", seq, err)
 				}
-			}}
-			l := s.run(t)
-			short := WithAttemptTimeout(100 * time.Millisecond)
-			c := clientOf(t, l, short)
-			_, err := c.Put(limited(t), "s", record)
-			wantCode(t, err, stream.CodeUnknownOutcome)
-			if seq, err := c.Put(limited(t), "s", record); err != nil || seq.Position != 9 {
-				t.Fatalf("the put after it: %v, %v", seq, err)
-			}
-			if seq, err := clientOf(t, l, short, WithRetryUnknown()).Put(limited(t), "s", record); err != nil || seq.Position != 9 {
-				t.Fatalf("a put that is to be retried: %v, %v", seq, err)
-			}
+				if seq, err := clientOf(t, l, short, WithRetryUnknown()).Put(limited(t), "s", record); err != nil || seq.Position != 9 {
+					t.Fatalf("a put that is to be retried: %v, %v", seq, err)
+				}
+			})
 		})
 	}
 }
@@ -237,34 +240,34 @@ func TestPutManyEndsWithRecordsToPutAgain(t *testing.T) {
 // A put that can not even be sent, since the connection takes no more streams, does
 // not wait for ever.
 func TestPutsEndThoughNoStreamOpens(t *testing.T) {
-	l := newShardLog()
-	s := answering(func(req *runnelv1.PutStreamRequest) *runnelv1.PutStreamResponse { return stored(req, 1) })
-	s.subscribe = l.subscribe
-	c := clientOf(t, s.run(t, grpc.MaxConcurrentStreams(1)), WithAttemptTimeout(50*time.Millisecond))
-	sub, err := c.Subscribe(t.Context(), "s", someShard, Horizon())
-	if err != nil {
-		t.Fatal(err)
-	}
-	failed := make(chan error, 1)
-	go func() {
-		_, err := c.Put(t.Context(), "s", record)
-		failed <- err
-	}()
-	select {
-	case err := <-failed:
-		if !stream.CodeOf(err).Retryable() {
+	synctest.Test(t, func(t *testing.T) {
+		l := newShardLog()
+		s := answering(func(req *runnelv1.PutStreamRequest) *runnelv1.PutStreamResponse { return stored(req, 1) })
+		s.subscribe = l.subscribe
+		c := clientOf(t, s.run(t, grpc.MaxConcurrentStreams(1)), WithAttemptTimeout(50*time.Millisecond))
+		sub, err := c.Subscribe(t.Context(), "s", someShard, Horizon())
+		if err != nil {
 			t.Fatal(err)
 		}
-	case <-time.After(20 * time.Second):
-		t.Fatal("the put waits for ever")
-	}
-	sub.Close()
-	// The server notes that the stream is gone a little later.
-	for _, err := c.Put(t.Context(), "s", record); err != nil; _, err = c.Put(t.Context(), "s", record) {
-		if limited(t).Err() != nil {
+		failed := make(chan error, 1)
+		go func() {
+			_, err := c.Put(t.Context(), "s", record)
+			failed <- err
+		}()
+		select {
+		case err := <-failed:
+			if !stream.CodeOf(err).Retryable() {
+				t.Fatal(err)
+			}
+		case <-time.After(20 * time.Second):
+			t.Fatal("the put waits for ever")
+		}
+		sub.Close()
+		synctest.Wait() // until the subscription's stream is gone
+		if _, err := c.Put(limited(t), "s", record); err != nil {
 			t.Fatal(err)
 		}
-	}
+	})
 }
 
 // The budget lets single calls be retried, and not all calls of an outage.

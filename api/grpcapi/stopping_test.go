@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -70,62 +71,68 @@ func TestIdlePutStreamsEndWithTheNode(t *testing.T) {
 
 // What is under way when the node stops is answered first.
 func TestPutsUnderWayAreAnsweredWhenTheNodeStops(t *testing.T) {
-	stopping, under, finish := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	b := putFuncBroker{put: func(_ context.Context, _ string, r []broker.PutRecord) ([]broker.PutResult, error) {
-		close(under)
-		<-finish
-		return make([]broker.PutResult, len(r)), nil
-	}}
-	puts, err := runnelv1.NewRecordServiceClient(serve(t, b, Config{Stopping: stopping})).PutStream(limited(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := puts.SendMsg(batch(7, "k")); err != nil {
-		t.Fatal(err)
-	}
-	<-under
-	close(stopping)
-	time.AfterFunc(10*time.Millisecond, func() { close(finish) })
-	var a wire.PutAnswer
-	if err := puts.RecvMsg(&a); err != nil || a.ID != 7 || len(a.Results) != 1 || a.Results[0].Err != nil {
-		t.Fatalf("answer %+v, %v", a, err)
-	}
-	wantStopping(t, puts.RecvMsg(&a))
+	synctest.Test(t, func(t *testing.T) {
+		stopping, under, finish := make(chan struct{}), make(chan struct{}), make(chan struct{})
+		b := putFuncBroker{put: func(_ context.Context, _ string, r []broker.PutRecord) ([]broker.PutResult, error) {
+			close(under)
+			<-finish
+			return make([]broker.PutResult, len(r)), nil
+		}}
+		puts, err := runnelv1.NewRecordServiceClient(serve(t, b, Config{Stopping: stopping})).PutStream(limited(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := puts.SendMsg(batch(7, "k")); err != nil {
+			t.Fatal(err)
+		}
+		<-under
+		close(stopping)
+		synctest.Wait() // until the handler has stopped reading
+		close(finish)
+		var a wire.PutAnswer
+		if err := puts.RecvMsg(&a); err != nil || a.ID != 7 || len(a.Results) != 1 || a.Results[0].Err != nil {
+			t.Fatalf("answer %+v, %v", a, err)
+		}
+		wantStopping(t, puts.RecvMsg(&a))
+	})
 }
 
 // What the node has not read when it stops, it says, and the client puts it
 // elsewhere.
 func TestTheEndOfAPutStreamTellsWhatWasRead(t *testing.T) {
-	stopping, finish := make(chan struct{}), make(chan struct{})
-	var under sync.WaitGroup
-	under.Add(putsInFlight)
-	b := putFuncBroker{put: func(_ context.Context, _ string, r []broker.PutRecord) ([]broker.PutResult, error) {
-		under.Done()
-		<-finish
-		return make([]broker.PutResult, len(r)), nil
-	}}
-	puts, err := runnelv1.NewRecordServiceClient(serve(t, b, Config{Stopping: stopping})).PutStream(limited(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range putsInFlight + 5 {
-		if err := puts.SendMsg(batch(uint64(i), "k")); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		stopping, finish := make(chan struct{}), make(chan struct{})
+		var under sync.WaitGroup
+		under.Add(putsInFlight)
+		b := putFuncBroker{put: func(_ context.Context, _ string, r []broker.PutRecord) ([]broker.PutResult, error) {
+			under.Done()
+			<-finish
+			return make([]broker.PutResult, len(r)), nil
+		}}
+		puts, err := runnelv1.NewRecordServiceClient(serve(t, b, Config{Stopping: stopping})).PutStream(limited(t))
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	under.Wait()
-	close(stopping)
-	time.AfterFunc(10*time.Millisecond, func() { close(finish) })
-	var a wire.PutAnswer
-	for range putsInFlight {
-		if err := puts.RecvMsg(&a); err != nil {
-			t.Fatal(err)
+		for i := range putsInFlight + 5 {
+			if err := puts.SendMsg(batch(uint64(i), "k")); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	wantStopping(t, puts.RecvMsg(&a))
-	if read := puts.Trailer().Get(wire.PutsRead); len(read) != 1 || read[0] != strconv.Itoa(putsInFlight) {
-		t.Errorf("of %d batches the node says to have read %v", putsInFlight+5, read)
-	}
+		under.Wait()
+		close(stopping)
+		synctest.Wait() // until the handler has stopped reading
+		close(finish)
+		var a wire.PutAnswer
+		for range putsInFlight {
+			if err := puts.RecvMsg(&a); err != nil {
+				t.Fatal(err)
+			}
+		}
+		wantStopping(t, puts.RecvMsg(&a))
+		if read := puts.Trailer().Get(wire.PutsRead); len(read) != 1 || read[0] != strconv.Itoa(putsInFlight) {
+			t.Errorf("of %d batches the node says to have read %v", putsInFlight+5, read)
+		}
+	})
 }
 
 // A subscription that never says what it wants ends with the node too.

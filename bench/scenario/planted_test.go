@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/load"
@@ -91,7 +92,8 @@ func (l *liar) Subscriber(context.Context, string, int) (load.Reader, func(conte
 }
 
 func (l *liar) Read(ctx context.Context, _ string, _ load.From, take func(*load.Chunk) error) error {
-	for at := 0; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+	for at := 0; ctx.Err() == nil; {
+		time.Sleep(time.Millisecond) // a read that took no time would stop the clock of synctest
 		l.mu.Lock()
 		all := slices.Clone(l.records[at:])
 		l.mu.Unlock()
@@ -119,27 +121,29 @@ func config(t *testing.T, s Service) Config {
 func TestVerifyCatches(t *testing.T) {
 	for _, sin := range []string{"none", "lost", "duplicated", "reordered", "changed"} {
 		t.Run(sin, func(t *testing.T) {
-			service := &liar{sin: sin}
-			run, err := New("verify", config(t, service))
-			if err != nil {
-				t.Fatal(err)
-			}
-			r, err := run.Do(t.Context())
-			if r == nil || r.Checked == nil || r.Checked.Acknowledged < 50 {
-				t.Fatalf("%v, %+v", err, r)
-			}
-			if sin == "none" {
-				if err != nil || len(r.Checked.Broken) > 0 || !service.deleted {
-					t.Errorf("an honest service: %v, %v, deleted: %v", err, r.Checked.Broken, service.deleted)
+			synctest.Test(t, func(t *testing.T) {
+				service := &liar{sin: sin}
+				run, err := New("verify", config(t, service))
+				if err != nil {
+					t.Fatal(err)
 				}
-				return
-			}
-			if !errors.Is(err, ErrBroken) || r.Checked.Broken[sin] == 0 || service.deleted {
-				t.Errorf("%v, %v, deleted: %v", err, r.Checked.Broken, service.deleted)
-			}
-			if !strings.Contains(err.Error(), "was kept for inspection") {
-				t.Errorf("nobody is told where to look: %v", err)
-			}
+				r, err := run.Do(t.Context())
+				if r == nil || r.Checked == nil || r.Checked.Acknowledged < 50 {
+					t.Fatalf("%v, %+v", err, r)
+				}
+				if sin == "none" {
+					if err != nil || len(r.Checked.Broken) > 0 || !service.deleted {
+						t.Errorf("an honest service: %v, %v, deleted: %v", err, r.Checked.Broken, service.deleted)
+					}
+					return
+				}
+				if !errors.Is(err, ErrBroken) || r.Checked.Broken[sin] == 0 || service.deleted {
+					t.Errorf("%v, %v, deleted: %v", err, r.Checked.Broken, service.deleted)
+				}
+				if !strings.Contains(err.Error(), "was kept for inspection") {
+					t.Errorf("nobody is told where to look: %v", err)
+				}
+			})
 		})
 	}
 }
@@ -154,19 +158,21 @@ func TestFilling(t *testing.T) {
 		"no leave": {size: 100, refuse: stream.Errorf(stream.CodeAccessDenied, "no")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			service := &liar{refuse: c.refuse}
-			cfg := config(t, service)
-			cfg.Sizes = load.Fixed(c.size)
-			run, err := New("consume", cfg)
-			if err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-			defer cancel()
-			r, err := run.Do(ctx)
-			if c.refuse == nil && (err != nil || r.Read.Records == 0) || c.refuse != nil && !errors.Is(err, c.refuse) || ctx.Err() != nil {
-				t.Errorf("%v, %v", err, ctx.Err())
-			}
+			synctest.Test(t, func(t *testing.T) {
+				service := &liar{refuse: c.refuse}
+				cfg := config(t, service)
+				cfg.Sizes = load.Fixed(c.size)
+				run, err := New("consume", cfg)
+				if err != nil {
+					t.Fatal(err)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				defer cancel()
+				r, err := run.Do(ctx)
+				if c.refuse == nil && (err != nil || r.Read.Records == 0) || c.refuse != nil && !errors.Is(err, c.refuse) || ctx.Err() != nil {
+					t.Errorf("%v, %v", err, ctx.Err())
+				}
+			})
 		})
 	}
 }

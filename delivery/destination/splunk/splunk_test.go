@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/definition"
@@ -86,6 +87,17 @@ func (c *collector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		c.take(w, channel, body)
 	}
+}
+
+// RoundTrip serves a request without a socket, for tests that use synctest.
+func (c *collector) RoundTrip(r *http.Request) (*http.Response, error) {
+	defer r.Body.Close()
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+	w := httptest.NewRecorder()
+	c.ServeHTTP(w, r)
+	return w.Result(), nil
 }
 
 func refuse(w http.ResponseWriter, status int, text string) {
@@ -312,13 +324,16 @@ func TestFaults(t *testing.T) {
 // Records that are not indexed in time come again; those of other requests do not.
 func TestNoAcknowledgement(t *testing.T) {
 	d, c := open(t, false)
-	d.to.AckSec, c.never = 1, map[int]bool{0: true}
-	d.lastAnswer = 100 * time.Millisecond
-	texts := deliverytest.Records(0, maxRecords+5)
-	failed, err := d.Deliver(t.Context(), deliverytest.Batch(texts))
-	if err != nil || len(failed) != maxRecords || !failed[0].Again || failed[0].Code != codeAckTimeout || failed[0].Record.Sequence.Position != 1 {
-		t.Errorf("%v, %d failed, %+v", err, len(failed), failed[:min(len(failed), 1)])
-	}
+	d.client = &http.Client{Transport: c}
+	synctest.Test(t, func(t *testing.T) {
+		d.to.AckSec, c.never = 1, map[int]bool{0: true}
+		d.lastAnswer = 100 * time.Millisecond
+		texts := deliverytest.Records(0, maxRecords+5)
+		failed, err := d.Deliver(t.Context(), deliverytest.Batch(texts))
+		if err != nil || len(failed) != maxRecords || !failed[0].Again || failed[0].Code != codeAckTimeout || failed[0].Record.Sequence.Position != 1 {
+			t.Errorf("%v, %d failed, %+v", err, len(failed), failed[:min(len(failed), 1)])
+		}
+	})
 }
 
 // A server that comes back knows what it was asked.
