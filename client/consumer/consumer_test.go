@@ -168,9 +168,13 @@ func TestFencing(t *testing.T) {
 	g := start(t, 1)
 	g.put(t, 1, 1, 3)
 	fenced, done := make(chan error, 1), make(chan error, 1)
-	zombie := run(t, g.member(t, WithCheckpoints(0)), func(ctx context.Context, r Record) error {
+	var forgotten atomic.Bool
+	zombie := run(t, g.member(t, WithCheckpoints(0), quick(0)), func(ctx context.Context, r Record) error {
 		if string(r.Data) != "2" {
 			return nil
+		}
+		if forgotten.Swap(true) {
+			return errBad // the member has a new lease, but must leave the record to the next member
 		}
 		g.forget()
 		<-ctx.Done()

@@ -177,6 +177,7 @@ func TestProcessesEnd(t *testing.T) {
 	if _, err := d.Invoke(t.Context(), theFunction, []byte("hang")); codeOfError(err) != processing.CodeTimedOut {
 		t.Fatal(err)
 	}
+	d.cfg.Timeout = time.Minute // the next call includes the start of a process
 	if _, err := d.Invoke(t.Context(), theFunction, []byte("{}")); err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@ package peer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"strings"
@@ -75,7 +76,8 @@ func start(t *testing.T, id string, s setup) *node {
 			t.Error(err)
 		}
 		srv.Stop()
-		if err := <-done; err != nil {
+		// A server that was never called may be stopped before Serve has begun.
+		if err := <-done; err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			t.Error(err)
 		}
 	})
