@@ -6,9 +6,30 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
 )
+
+// benchUntilBusy runs a short load, saves its report in file and returns its output. On a busy machine
+// the load can end before its first put; it then runs for longer.
+func benchUntilBusy(t *testing.T, file, scenario string, flags ...string) string {
+	t.Helper()
+	for duration := 300 * time.Millisecond; ; duration *= 4 {
+		out := must(t, "", append([]string{"bench", scenario, "--duration", duration.String(), "--json", file}, flags...)...)
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r figures.Report
+		if err := json.Unmarshal(text, &r); err != nil {
+			t.Fatal(err)
+		}
+		if r.Put.Records > 0 || duration > 5*time.Second {
+			return out
+		}
+	}
+}
 
 // A short load of a node writes its reports, which are merged and compared, and leaves no stream.
 func TestBench(t *testing.T) {
@@ -16,7 +37,7 @@ func TestBench(t *testing.T) {
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off")
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
-	out := must(t, "", "bench", "produce", "--duration", "300ms", "--rate", "500", "--json", path("a.json"), "--csv", path("a.csv"), "--html", path("a.html"))
+	out := benchUntilBusy(t, path("a.json"), "produce", "--rate", "500", "--csv", path("a.csv"), "--html", path("a.html"))
 	if !strings.Contains(out, "produce for") || !strings.Contains(out, "p99") {
 		t.Errorf("the report:\n%s", out)
 	}
@@ -26,7 +47,7 @@ func TestBench(t *testing.T) {
 		}
 	}
 	var r figures.Report
-	text := must(t, "", "bench", "verify", "--duration", "300ms", "--keys", "hot", "--batch", "3", "--output", "json")
+	text := benchUntilBusy(t, path("verify.json"), "verify", "--keys", "hot", "--batch", "3", "--output", "json")
 	if err := json.Unmarshal([]byte(text), &r); err != nil || r.Checked == nil || r.Checked.Acknowledged == 0 || len(r.Checked.Broken) != 0 {
 		t.Errorf("%v, verify found %+v", err, r.Checked)
 	}

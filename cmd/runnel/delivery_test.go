@@ -26,14 +26,26 @@ func written(t *testing.T, dir string) (content string, names []string) {
 	return content, names
 }
 
+// awaitDeliveryStatus waits until the status of a delivery stream contains text.
+func awaitDeliveryStatus(t *testing.T, name, text string) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		status := must(t, "", "delivery", "status", name)
+		if strings.Contains(status, text) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the status lacks %q:\n%s", text, status)
+		}
+	}
+}
+
 func TestDeliveryCommands(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off", "--delivery-to", to)
 	must(t, "", "delivery", "create", "clicks", "--to", "lake/c/", "--buffer-for", "0s")
-	if out := must(t, "", "delivery", "status", "clicks"); !strings.Contains(out, "no deliveries so far") {
-		t.Errorf("status before the first record:\n%s", out)
-	}
+	awaitDeliveryStatus(t, "clicks", "no deliveries so far")
 	text, _ := lines(100)
 	if out := must(t, text, "delivery", "put", "clicks"); out != "100 lines stored\n" {
 		t.Errorf("put says %q", out)
@@ -86,14 +98,7 @@ func TestDeliveryCommands(t *testing.T) {
 	must(t, "", "delivery", "delete", "clicks")
 	must(t, "", "delivery", "create", "slow", "--to", "lake/slow/")
 	must(t, "x\n", "delivery", "put", "slow")
-	status := ""
-	for !strings.Contains(status, "records are being buffered: each shard delivers after 5m0s or at 5.0 MiB") {
-		if time.Now().After(deadline) {
-			t.Fatalf("status with a buffered record:\n%s", status)
-		}
-		time.Sleep(20 * time.Millisecond)
-		status = must(t, "", "delivery", "status", "slow")
-	}
+	awaitDeliveryStatus(t, "slow", "records are being buffered: each shard delivers after 5m0s or at 5.0 MiB")
 	for _, c := range []struct {
 		args []string
 		hint string

@@ -95,6 +95,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 	if o := call(t, "", "cluster", "recover", "--data-dir", left.dir); o.code != exitLocked {
 		t.Errorf("recover of a running node: %+v", o)
 	}
+	awaitCaughtUp(t, peers[2]) // the other two nodes may have acknowledged the records
 	left.stop()
 	must(t, "lost 1\nlost 2\nlost 3\n", "put", "s", "--random-key")
 	lost, _ := sequences(t, "s")
@@ -235,6 +236,23 @@ func even(v *clusterView) bool {
 		}
 		return !n.Reached || len(n.Replicas) == len(v.Groups) || slices.ContainsFunc(n.Replicas, lacks) || leads[n.ID] != (len(v.Groups)-1)/len(v.Nodes)
 	})
+}
+
+// awaitCaughtUp waits until the node with the given peer address has the whole log of every group.
+func awaitCaughtUp(t *testing.T, peer string) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		v := clusterNow(t)
+		behind := func(r replicaView) bool { return v.Groups[r.Group].Leader == "" || r.Last < v.Groups[r.Group].Last }
+		for _, n := range v.Nodes {
+			if n.Peer == peer && len(n.Replicas) == len(v.Groups) && !slices.ContainsFunc(n.Replicas, behind) {
+				return
+			}
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the node at %s does not catch up: %+v", peer, v)
+		}
+	}
 }
 
 // A cluster is backed up to a server of S3 that nobody here wrote, twice, and restored from there.
