@@ -321,7 +321,7 @@ func (s *Subscription) connect() error {
 
 	late := time.AfterFunc(s.client.cfg.attemptTimeout, cancel)
 	push, err := s.start(ctx)
-	if !late.Stop() && err == nil {
+	if !late.Stop() && (err == nil || errors.Is(err, context.Canceled) && s.ctx.Err() == nil) {
 		err = stream.Errorf(stream.CodeUnavailable, "the subscription did not start within %v", s.client.cfg.attemptTimeout)
 	}
 	if err != nil {
