@@ -96,7 +96,7 @@ func TestHangingWrite(t *testing.T) {
 	told := make(chan error, 9)
 	n := startNode(t, nodeConfig{dir: "store", fs: fs, edit: func(c *raftlog.Config) {
 		c.OnFatal = func(err error) { told <- err }
-		c.WriteTimeout = 50 * time.Millisecond
+		c.WriteTimeout = time.Second // the healthy writes at the start must not reach it
 	}})
 	g, _ := n.ready(7)
 	hanging.Store(true)

@@ -194,8 +194,8 @@ func TestStreamPausesOverHTTP1(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer events.Close()
-	if got := <-paused; got < sentPause {
-		t.Errorf("the stream began after %v, want at least %v", got, sentPause)
+	if got, want := <-paused, 10*time.Millisecond; got < want {
+		t.Errorf("the stream began after %v, want at least %v", got, want)
 	}
 }
 

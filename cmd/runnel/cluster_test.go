@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/testenv"
@@ -29,6 +30,26 @@ func freeAddr(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return addr
+}
+
+// rebuildReplica rebuilds the leader or a follower of group 1. The controller moves leaders at any time,
+// so an outcome counts only if the leader has stayed the same.
+func rebuildReplica(t *testing.T, leader bool) outcome {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) {
+		v := clusterNow(t)
+		before := v.Groups[1]
+		if before.Leader == "" {
+			continue
+		}
+		node := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return (n.ID == before.Leader) == leader })]
+		o := call(t, "", "cluster", "rebuild", "1", node.ID)
+		if clusterNow(t).Groups[1].Leader == before.Leader {
+			return o
+		}
+	}
+	t.Fatal("group 1 has no stable leader")
+	return outcome{}
 }
 
 func TestClusterCommands(t *testing.T) {
@@ -65,7 +86,9 @@ func TestClusterCommands(t *testing.T) {
 	refused(exitInUse, "join a new node to the cluster", "replace", other, "--wait=off")
 	refused(exitInUse, "join a new node to the cluster", "replace", other, "--timeout", "1s")
 	refused(exitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
-	refused(exitInUse, "is the leader of group 1; transfer leadership first", "rebuild", "1", leader)
+	if o := rebuildReplica(t, true); o.code != exitInUse || !strings.Contains(o.err, "is the leader of group 1; transfer leadership first") {
+		t.Errorf("rebuild of the leader: %+v", o)
+	}
 	refused(exitNotFound, "node zz not found", "drain", "zz")
 	refused(exitNotFound, "group 9 not found", "transfer", "9", other)
 	refused(exitUnavailable, "is not responding", "add", freeAddr(t))
@@ -73,9 +96,8 @@ func TestClusterCommands(t *testing.T) {
 	if out := must(t, "", "cluster", "transfer", "1", other[:6]); !strings.Contains(out, "leads group 1") {
 		t.Errorf("transfer says %q", out)
 	}
-	follower := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.ID != clusterNow(t).Groups[1].Leader })].ID
-	if out := must(t, "", "cluster", "rebuild", "1", follower); !strings.Contains(out, "has a complete replica of group 1") {
-		t.Errorf("rebuild says %q", out)
+	if o := rebuildReplica(t, false); o.code != exitOK || !strings.Contains(o.out, "has a complete replica of group 1") {
+		t.Errorf("rebuild of a follower: %+v", o)
 	}
 	must(t, "", "cluster", "finalize")
 	if got := strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n"); got != len(all) {

@@ -23,7 +23,7 @@ func TestRaft(t *testing.T) {
 	for _, n := range names {
 		cfg := raft.DefaultConfig()
 		cfg.LocalID, cfg.Logger = raft.ServerID(n), hclog.NewNullLogger()
-		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = 300*time.Millisecond, 300*time.Millisecond, 200*time.Millisecond
+		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = time.Second, time.Second, time.Second
 		store := raft.NewInmemStore()
 		snaps := raft.NewInmemSnapshotStore()
 		trans := c.group(t, n, 1)

@@ -100,6 +100,7 @@ func TestUploadedFunctionPrecedesTheRemoteOne(t *testing.T) {
 		if took := time.Since(began); err != remote || took < 5*time.Second || took > 8*time.Second {
 			t.Errorf("after %v: %v", took, err)
 		}
+		synctest.Wait() // the deletion is visible before its call returns
 		if len(v.known) > 0 || v.metrics.invocations.DeleteLabelValues("f", "throttled") {
 			t.Error("the deleted function is still cached or has metrics")
 		}
