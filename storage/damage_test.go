@@ -61,12 +61,17 @@ func testFlippedBits(t *testing.T, open opener) {
 		t.Run(fmt.Sprintf("clean=%v", clean), func(t *testing.T) {
 			t.Parallel()
 			fs := written(t, open, clean)
-			names := storeFiles(t, fs)
+			names, live := storeFiles(t, fs), liveTables(t, fs)
 			flips, found := 0, 0
 			rng := rand.New(rand.NewPCG(3, 4))
 			for _, name := range names {
 				size := fileSize(t, fs, "data/"+name)
-				for range min(size, each) {
+				// Timing decides how many files are obsolete, so the live tables get a fixed share of the flips.
+				count := each
+				if live[name] {
+					count = each * int64(len(names)) / int64(len(live))
+				}
+				for range min(size, count) {
 					at, bit := rng.Int64N(size), byte(1)<<rng.IntN(8)
 					damaged := keepAll(fs)
 					if err := faultfs.Flip(damaged, "data/"+name, at, bit); err != nil {
