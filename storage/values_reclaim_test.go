@@ -176,6 +176,7 @@ func TestReclaimSyncsTheDeletionsThatItSaw(t *testing.T) {
 		rows := v.fill(4, 4)
 		v.must(v.retireJournalFile())
 		v.remove(rows, groupSpan(1, 2))
+		synctest.Wait() // a compaction that ends later would sync the journal and hide a missing sync
 		armed.Store(true)
 		v.drain()
 		rows.remove(groupSpan(3, 3))
