@@ -31,7 +31,7 @@ func newAnswers(bytes int64) *answers { return &answers{semaphore.NewWeighted(by
 
 var errBusy = stream.Errorf(stream.CodeOverloaded, "too many records are being read at once; retry later")
 
-// tailFinder is implemented by brokers that can tell a reader near the tail from a replay.
+// tailFinder is implemented by brokers that can distinguish a reader near the tail from a replay.
 type tailFinder interface {
 	NearTail(ctx context.Context, token string) bool
 }

@@ -96,7 +96,7 @@ func (c *Call) Open(store storage.Reader, region Region, segmentBytes uint64) (*
 // Close releases the reader. Its blocks remain valid.
 func (r *Reader) Close() error { return r.it.Close() }
 
-// Block reads one block, without read-ahead. Errors are those of Append.
+// Block reads one block, without read-ahead. It returns the same errors as Append.
 func (r *Reader) Block(at Location) (stream.Block, error) {
 	var block [1]stream.Block
 	_, err := r.fill(block[:], []Location{at}, int(at.Size))

@@ -34,7 +34,7 @@ func Gone(r storage.Reader, group uint32, packed func(class uint8) bool, kept []
 	return c.gone, nil
 }
 
-// comparison walks the segment-shard rows of a state in step with those of a later one.
+// comparison walks the segment-shard rows of a state and of a later state together.
 type comparison struct {
 	r                 storage.Reader
 	kept              []storage.Span
@@ -128,7 +128,7 @@ func (c *comparison) drop(blocks storage.Span) {
 	c.gone, c.extends = append(c.gone, blocks), true
 }
 
-// hasRows tells whether a segment-shard row stands for rows of the segment: the blocks of a shard
+// hasRows reports whether a segment-shard row stands for rows of the segment: the blocks of a shard
 // that are in packs have none of their own.
 func (c *comparison) hasRows(k []byte) bool {
 	_, class, _, shard, _ := key.ParseSegmentShard(k)

@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 )
 
-// evictCall tells a group's leader which segments exceed a follower's budget.
+// evictCall reports to a group's leader which segments exceed a follower's budget.
 type evictCall struct {
 	Group  uint32         `json:"Group"`
 	Demand offload.Demand `json:"Demand"`
