@@ -21,6 +21,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -68,7 +69,7 @@ func (n *Node) Client(opts ...client.Option) *client.Client {
 // Create creates a stream and waits until it is active.
 func (n *Node) Create(name string, shards int) {
 	n.t.Helper()
-	c, err := client.New(n.Addr())
+	c, err := client.New(n.Addr(), client.WithDialOptions(testnet.DialOption(n.t)))
 	if err != nil {
 		n.t.Fatal(err)
 	}

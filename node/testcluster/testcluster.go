@@ -6,15 +6,14 @@ package testcluster
 import (
 	"context"
 	"errors"
-	"net"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
@@ -36,7 +35,7 @@ type Node struct {
 // Start starts a node, which ends with the test. change may set what else it is to have.
 func Start(t testing.TB, cfg broker.Config, change ...func(*node.Config)) *Node {
 	t.Helper()
-	n := &Node{t: t, addr: free(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Broker: cfg}}
+	n := &Node{t: t, addr: testnet.Addr(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Broker: cfg}}
 	n.Restart(change...)
 	t.Cleanup(n.Stop)
 	return n
@@ -48,9 +47,9 @@ func StartCluster(t testing.TB, count int, change ...func(*node.Config)) []*Node
 	t.Helper()
 	nodes, join := make([]*Node, count), make([]string, count)
 	for i := range nodes {
-		n := &Node{t: t, addr: free(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Expect: count}}
+		n := &Node{t: t, addr: testnet.Addr(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Expect: count}}
 		n.cfg.Broker.DataGroups, n.cfg.Broker.LeaderTimeout = count, testenv.LeaderTimeout
-		join[i] = free(t)
+		join[i] = testnet.Addr(t)
 		n.cfg.Broker.Advertised.Peer = join[i]
 		nodes[i] = n
 	}
@@ -95,7 +94,7 @@ func (n *Node) configure(change []func(*node.Config)) {
 func (n *Node) start() error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	l, err := net.Listen("tcp", n.addr)
+	l, err := testnet.ListenAt(n.t, n.addr)
 	if err != nil {
 		return err
 	}
@@ -103,7 +102,10 @@ func (n *Node) start() error {
 	cfg.FS, cfg.GRPC = n.files, l
 	if at := cfg.Broker.Advertised.Peer; at != "" {
 		cfg.Broker.Advertised.GRPC = n.addr
-		if cfg.Peer, err = net.Listen("tcp", at); err != nil {
+		if cfg.Dial == nil {
+			cfg.Dial = testnet.Dialer(n.t)
+		}
+		if cfg.Peer, err = testnet.ListenAt(n.t, at); err != nil {
 			return errors.Join(err, l.Close())
 		}
 	}
@@ -113,16 +115,6 @@ func (n *Node) start() error {
 	}
 	n.node = started
 	return started.Ready(ctx)
-}
-
-// free is an address that stays the node's own while it is down.
-func free(t testing.TB) string {
-	t.Helper()
-	addr, err := freeport.Addr()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return addr
 }
 
 // Stop stops the node in good order. It may be called again.
@@ -154,7 +146,7 @@ func (n *Node) KV() *kv.Store { return n.node.KV() }
 // Client makes a client, which ends with the test.
 func (n *Node) Client(t testing.TB, opts ...client.Option) *client.Client {
 	t.Helper()
-	c, err := client.New(n.addr, opts...)
+	c, err := client.New(n.addr, append([]client.Option{client.WithDialOptions(testnet.DialOption(n.t))}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
