@@ -52,6 +52,16 @@ func networkOf(t testing.TB) *network {
 	return nil
 }
 
+// Elapsed returns the clock of elapsed time that a broker needs in a simulated test, or nil in any other
+// test. Pass it to broker.Config.WithClock: the broker's default asks the kernel, whose time is real.
+func Elapsed(t testing.TB) func() time.Duration {
+	if networkOf(t) == nil {
+		return nil
+	}
+	boot := time.Now().Add(-time.Hour) // an elapsed time of 0 means "never"
+	return func() time.Duration { return time.Since(boot) }
+}
+
 // Addr returns a loopback address at which nothing listens, and which stays reserved for this process.
 // The real port is reserved for a simulated test too, so that code which bypasses the test's network
 // is refused and cannot reach another program.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -35,6 +34,9 @@ type Node struct {
 // Start starts a node, which ends with the test. change may set what else it is to have.
 func Start(t testing.TB, cfg broker.Config, change ...func(*node.Config)) *Node {
 	t.Helper()
+	if elapsed := testnet.Elapsed(t); elapsed != nil && cfg.Now == nil {
+		cfg = cfg.WithClock(nil, elapsed)
+	}
 	n := &Node{t: t, addr: testnet.Addr(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Broker: cfg}}
 	n.Restart(change...)
 	t.Cleanup(n.Stop)
@@ -48,7 +50,7 @@ func StartCluster(t testing.TB, count int, change ...func(*node.Config)) []*Node
 	nodes, join := make([]*Node, count), make([]string, count)
 	for i := range nodes {
 		n := &Node{t: t, addr: testnet.Addr(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Expect: count}}
-		n.cfg.Broker.DataGroups, n.cfg.Broker.LeaderTimeout = count, testenv.LeaderTimeout
+		n.cfg.Broker = broker.Config{DataGroups: count}.WithClock(nil, testnet.Elapsed(t))
 		join[i] = testnet.Addr(t)
 		n.cfg.Broker.Advertised.Peer = join[i]
 		nodes[i] = n
