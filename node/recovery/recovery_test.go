@@ -5,7 +5,6 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -14,8 +13,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/logstore"
@@ -30,9 +29,7 @@ import (
 // The node lacks the records, or can not read them; they come from a survivor.
 func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	before, given := survivors(ctx, t)
+	before, given := survivors(t)
 	for want, harm := range map[error]func(*Config, *storage.Store, uint32) error{
 		ErrIncomplete: erase,
 		storage.ErrCorrupt: func(_ *Config, store *storage.Store, group uint32) error {
@@ -44,14 +41,12 @@ func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 		if _, _, err := Run(Config{Dir: "0", FS: disk}); !errors.Is(err, want) {
 			t.Fatalf("without a survivor: %v", err)
 		}
-		interrupt(ctx, t, disk, given)
+		interrupt(t, disk, given)
 	}
 }
 
-func interrupt(ctx context.Context, t *testing.T, disk *storage.MemFS, given []stream.Position) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
+func interrupt(t *testing.T, disk *storage.MemFS, given []stream.Position) {
+	rng := testenv.Rand(t)
 
 	var mu sync.Mutex
 	var cuts []*storage.MemFS
@@ -64,23 +59,16 @@ func interrupt(ctx context.Context, t *testing.T, disk *storage.MemFS, given []s
 	if len(cuts) < 20 {
 		t.Fatalf("a recovery of %d operations", len(cuts))
 	}
-	places := make(chan struct{}, 8) // most of it waits for elections
-	var all sync.WaitGroup
 	for i, left := range cuts {
 		if i%testenv.Size(6, 1) != 0 {
 			continue
 		}
-		all.Go(func() {
-			places <- struct{}{}
-			defer func() { <-places }()
-			t.Run(fmt.Sprint(i), func(t *testing.T) {
-				soundIsWhole(t, left)
-				recoverOn(t, left)
-				goesOn(ctx, t, left, given)
-			})
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			soundIsWhole(t, left)
+			recoverOn(t, left)
+			goesOn(t, left, given)
 		})
 	}
-	all.Wait()
 }
 
 // soundIsWhole fails if node 0 has a replica that passes for sound, and has shards but no records.
@@ -109,9 +97,7 @@ func soundIsWhole(t *testing.T, disk storage.FS) {
 // The node's own replica gives way to a survivor's that is better, whatever was done before.
 func TestBetterReplicaIsTaken(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	before, given := survivors(ctx, t)
+	before, given := survivors(t)
 	write := func(store *storage.Store, do func(*storage.Batch)) error {
 		b := store.NewBatch()
 		defer b.Close()
@@ -158,7 +144,7 @@ func TestBetterReplicaIsTaken(t *testing.T) {
 				t.Errorf("passed over are %q: %v", plan.PassedOver, err)
 			}
 			recoverOn(t, disk)
-			goesOn(ctx, t, disk, given)
+			goesOn(t, disk, given)
 		})
 	}
 }
@@ -172,59 +158,63 @@ func recoverOn(t *testing.T, disk storage.FS) {
 
 // survivors is a disk with the directories of three nodes. 0 has the newest metadata, 1 the records of a stream of one shard, and 2
 // at most the first.
-func survivors(ctx context.Context, t *testing.T) (disk *storage.MemFS, given []stream.Position) {
-	disk = storage.NewCrashableMem()
-	var listeners [3]net.Listener
-	var nodes [3]*node.Node
-	var errs [3]error
-	var join []string
-	for i := range listeners {
-		listeners[i] = listen(t)
-		join = append(join, listeners[i].Addr().String())
-	}
-	var all sync.WaitGroup
-	for i := range nodes {
-		all.Go(func() { nodes[i], errs[i] = start(ctx, disk, fmt.Sprint(i), listeners[i], join) })
-	}
-	all.Wait()
-	if err := errors.Join(errs[:]...); err != nil {
-		t.Fatal(err)
-	}
-	b := nodes[0].Broker()
-	createStream(ctx, t, b)
-	put(ctx, t, b)
-	if err := nodes[2].Close(ctx); err != nil {
-		t.Fatal(err)
-	}
-	for range 5 {
-		put(ctx, t, b)
-	}
-	given = positions(ctx, t, b)
-	insist(ctx, t, func() error {
-		if b.MetadataLeader() == nodes[0].ID() {
-			return nil
+func survivors(t *testing.T) (disk *storage.MemFS, given []stream.Position) {
+	testnet.Simulate(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		disk = storage.NewCrashableMem()
+		var listeners [3]net.Listener
+		var nodes [3]*node.Node
+		var errs [3]error
+		var join []string
+		for i := range listeners {
+			listeners[i] = testnet.Listen(t)
+			join = append(join, listeners[i].Addr().String())
 		}
-		return errors.Join(errors.New("another leads the metadata"), b.Change(ctx, broker.Change{Op: broker.ChangeTransfer, Node: nodes[0].ID()}))
-	})
-	// Planning reads unapplied entries, so corruption in one would be found before any copy.
-	insist(ctx, t, func() error {
-		status, err := b.ClusterStatus(ctx)
-		applied := map[string][]uint64{}
-		for _, n := range status.Nodes {
-			for _, g := range n.Status.Groups {
-				applied[n.ID] = append(applied[n.ID], g.Applied)
-			}
+		var all sync.WaitGroup
+		for i := range nodes {
+			all.Go(func() { nodes[i], errs[i] = start(ctx, t, disk, fmt.Sprint(i), listeners[i], join) })
 		}
-		if first := applied[nodes[0].ID()]; err == nil && (first == nil || !slices.Equal(first, applied[nodes[1].ID()])) {
-			return fmt.Errorf("the survivors have applied different entries: %v", applied)
-		}
-		return err
-	})
-	for _, n := range slices.Backward(nodes[:2]) {
-		if err := n.Close(ctx); err != nil {
+		all.Wait()
+		if err := errors.Join(errs[:]...); err != nil {
 			t.Fatal(err)
 		}
-	}
+		b := nodes[0].Broker()
+		createStream(ctx, t, b)
+		put(ctx, t, b)
+		if err := nodes[2].Close(ctx); err != nil {
+			t.Fatal(err)
+		}
+		for range 5 {
+			put(ctx, t, b)
+		}
+		given = positions(ctx, t, b)
+		testenv.EventuallyNoError(t, "node 0 leads the metadata", func() error {
+			if b.MetadataLeader() == nodes[0].ID() {
+				return nil
+			}
+			return errors.Join(errors.New("another leads the metadata"), b.Change(ctx, broker.Change{Op: broker.ChangeTransfer, Node: nodes[0].ID()}))
+		})
+		// Planning reads unapplied entries, so corruption in one would be found before any copy.
+		testenv.EventuallyNoError(t, "the survivors agree", func() error {
+			status, err := b.ClusterStatus(ctx)
+			applied := map[string][]uint64{}
+			for _, n := range status.Nodes {
+				for _, g := range n.Status.Groups {
+					applied[n.ID] = append(applied[n.ID], g.Applied)
+				}
+			}
+			if first := applied[nodes[0].ID()]; err == nil && (first == nil || !slices.Equal(first, applied[nodes[1].ID()])) {
+				return fmt.Errorf("the survivors have applied different entries: %v", applied)
+			}
+			return err
+		})
+		for _, n := range slices.Backward(nodes[:2]) {
+			if err := n.Close(ctx); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 	return disk, given
 }
 
@@ -258,32 +248,37 @@ func erase(cfg *Config, store *storage.Store, group uint32) error {
 }
 
 // goesOn starts a node that was recovered. It has the records, and gives no position that the lost ones may have given.
-func goesOn(ctx context.Context, t *testing.T, disk storage.FS, given []stream.Position) {
-	l := listen(t)
-	n, err := start(ctx, disk, "0", l, []string{l.Addr().String()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := n.Close(ctx); err != nil {
-			t.Error(err)
+func goesOn(t *testing.T, disk storage.FS, given []stream.Position) {
+	testnet.Simulate(t, func(t *testing.T) {
+		time.Sleep(time.Hour) // each simulation begins at the same time, but the clock must not go back
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		l := testnet.Listen(t)
+		n, err := start(ctx, t, disk, "0", l, []string{l.Addr().String()})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}()
-	b := n.Broker()
-	next := put(ctx, t, b)
-	if next < 1<<50 {
-		t.Errorf("it goes on at position %d", next)
-	}
-	if got, want := positions(ctx, t, b), append(slices.Clone(given), next); !slices.Equal(got, want) {
-		t.Errorf("it has %v, want %v", got, want)
-	}
+		defer func() {
+			if err := n.Close(ctx); err != nil {
+				t.Error(err)
+			}
+		}()
+		b := n.Broker()
+		next := put(ctx, t, b)
+		if next < 1<<50 {
+			t.Errorf("it goes on at position %d", next)
+		}
+		if got, want := positions(ctx, t, b), append(slices.Clone(given), next); !slices.Equal(got, want) {
+			t.Errorf("it has %v, want %v", got, want)
+		}
+	})
 }
 
 // positions are those of all records, as a leader tells them.
 func positions(ctx context.Context, t *testing.T, b *broker.Broker) (all []stream.Position) {
 	t.Helper()
 	var read broker.ReadResult
-	insist(ctx, t, func() error {
+	testenv.EventuallyNoError(t, "a leader serves the records", func() error {
 		token, err := b.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
 		if err == nil {
 			read, err = b.Read(ctx, token, 100)
@@ -299,19 +294,10 @@ func positions(ctx context.Context, t *testing.T, b *broker.Broker) (all []strea
 	return all
 }
 
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := freeport.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
-func start(ctx context.Context, disk storage.FS, dir string, l net.Listener, join []string) (*node.Node, error) {
+func start(ctx context.Context, t *testing.T, disk storage.FS, dir string, l net.Listener, join []string) (*node.Node, error) {
 	n, err := node.Start(ctx, node.Config{
-		DataDir: dir, FS: disk, Peer: l, Join: join, Expect: 3,
-		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}, DataGroups: 3},
+		DataDir: dir, FS: disk, Peer: l, Join: join, Expect: 3, Dial: testnet.Dialer(t),
+		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}, DataGroups: 3}.WithClock(nil, testnet.Elapsed(t)),
 	})
 	if err != nil {
 		return nil, err
@@ -319,37 +305,19 @@ func start(ctx context.Context, disk storage.FS, dir string, l net.Listener, joi
 	return n, n.Ready(ctx)
 }
 
-// createStream creates the stream "s", retrying through elections.
+// createStream creates the stream "s".
 func createStream(ctx context.Context, t *testing.T, b *broker.Broker) {
 	t.Helper()
-	insist(ctx, t, func() error {
-		if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); stream.CodeOf(err) != stream.CodeInUse {
-			return err
-		}
-		return nil
-	})
-}
-
-// put stores a record, perhaps more than once.
-func put(ctx context.Context, t *testing.T, b *broker.Broker) (at stream.Position) {
-	t.Helper()
-	insist(ctx, t, func() error {
-		r, err := b.Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: []byte("data")}})
-		if err != nil {
-			return err
-		}
-		at = r[0].Sequence.Position
-		return r[0].Err
-	})
-	return at
-}
-
-func insist(ctx context.Context, t *testing.T, do func() error) {
-	t.Helper()
-	for err := do(); err != nil; err = do() {
-		if ctx.Err() != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
+	if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); err != nil {
+		t.Fatal(err)
 	}
+}
+
+func put(ctx context.Context, t *testing.T, b *broker.Broker) stream.Position {
+	t.Helper()
+	r, err := b.Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: []byte("data")}})
+	if err != nil || r[0].Err != nil {
+		t.Fatal(r, err)
+	}
+	return r[0].Sequence.Position
 }

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"context"
 	crand "crypto/rand"
 	"errors"
 	"path/filepath"
@@ -16,9 +15,7 @@ import (
 
 func TestCorruptValueOfASurvivorIsNotCopied(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	disk, given := survivors(ctx, t)
+	disk, given := survivors(t)
 	change(t, disk, erase)
 	dir := filepath.Join(node.StoreDir("1"), "journal")
 	if _, err := faultfs.FlipText(disk, dir, "kdata"); err != nil { // the key and data of each record
@@ -33,5 +30,5 @@ func TestCorruptValueOfASurvivorIsNotCopied(t *testing.T) {
 		t.Fatal(err)
 	}
 	recoverOn(t, disk)
-	goesOn(ctx, t, disk, given)
+	goesOn(t, disk, given)
 }
