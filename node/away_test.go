@@ -9,6 +9,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -53,43 +55,45 @@ func (c *trio) shrinkSegments(ctx context.Context) bool {
 // A node that was away for longer than logs reach keeps its closed segments.
 func TestAwayNodeIsSentWhatItLacks(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, func(_ int, cfg *Config) {
-		shortLogs(cfg)
-		cfg.Broker.DataGroups = 1
-	})
-	ctx := testTime(t)
-	until(ctx, t, "segments are small", func() bool { return c.shrinkSegments(ctx) })
-	c.create(ctx, "s", 1)
-	put := func(size int) bool {
-		r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, size)}})
-		return err == nil && r[0].Err == nil
-	}
-	for range 6 {
-		until(ctx, t, "a record is taken", func() bool { return put(1<<20 - 1) })
-	}
-	level := func() bool {
-		last := c.report(2)
-		return last.Applied > 0 && last.Applied >= max(c.report(0).Last, c.report(1).Last)
-	}
-	until(ctx, t, "the last node has all", level)
-	c.close(2)
-	had := max(c.report(0).Last, c.report(1).Last)
-	until(ctx, t, "the logs are cut", func() bool {
-		put(1)
-		return min(c.report(0).First, c.report(1).First) > had+100
-	})
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, func(_ int, cfg *Config) {
+			shortLogs(cfg)
+			cfg.Broker.DataGroups = 1
+		})
+		ctx := testTime(t)
+		testenv.Eventually(t, "segments are small", func() bool { return c.shrinkSegments(ctx) })
+		c.create(ctx, "s", 1)
+		put := func(size int) bool {
+			r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, size)}})
+			return err == nil && r[0].Err == nil
+		}
+		for range 6 {
+			testenv.Eventually(t, "a record is taken", func() bool { return put(1<<20 - 1) })
+		}
+		level := func() bool {
+			last := c.report(2)
+			return last.Applied > 0 && last.Applied >= max(c.report(0).Last, c.report(1).Last)
+		}
+		testenv.Eventually(t, "the last node has all", level)
+		c.close(2)
+		had := max(c.report(0).Last, c.report(1).Last)
+		testenv.Eventually(t, "the logs are cut", func() bool {
+			put(1)
+			return min(c.report(0).First, c.report(1).First) > had+100
+		})
 
-	var came partials
-	before := c.edit
-	c.edit = func(i int, cfg *Config) {
-		before(i, cfg)
-		cfg.Logger = slog.New(slog.NewTextHandler(&came, nil))
-	}
-	if err := c.start(2, c.listen(2)); err != nil {
-		t.Fatal(err)
-	}
-	until(ctx, t, "it has caught up", level)
-	if came.Load() == 0 {
-		t.Error("no snapshot has left anything out")
-	}
+		var came partials
+		before := c.edit
+		c.edit = func(i int, cfg *Config) {
+			before(i, cfg)
+			cfg.Logger = slog.New(slog.NewTextHandler(&came, nil))
+		}
+		if err := c.start(2, c.listen(2)); err != nil {
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, "it has caught up", level)
+		if came.Load() == 0 {
+			t.Error("no snapshot has left anything out")
+		}
+	})
 }

@@ -5,16 +5,15 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	kernel "github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -34,11 +33,8 @@ func startTrio(t *testing.T, edit func(i int, cfg *Config)) *trio {
 	var listeners [3]net.Listener
 	for i := range c.nodes {
 		c.disks[i] = storage.NewCrashableMem()
-		l, err := freeport.Listen()
-		if err != nil {
-			t.Fatal(err)
-		}
-		listeners[i], c.addrs[i] = l, l.Addr().String()
+		listeners[i] = testnet.Listen(t)
+		c.addrs[i] = listeners[i].Addr().String()
 	}
 	errs := make(chan error, 3)
 	for i := range c.nodes {
@@ -53,18 +49,21 @@ func startTrio(t *testing.T, edit func(i int, cfg *Config)) *trio {
 	return c
 }
 
-// defaultLeaderTimeout is for tests of what calls return while there is no leader.
-func defaultLeaderTimeout(_ int, cfg *Config) { cfg.Broker.LeaderTimeout = 0 }
-
 const clusterPatience = 30 * time.Second
+
+// peerConfig configures a node that serves its peers at l, and uses the test's network and clock.
+func peerConfig(t *testing.T, disk storage.FS, l net.Listener, join ...string) Config {
+	return Config{
+		DataDir: "data", FS: disk, Peer: l, Join: slices.Clone(join), Dial: testnet.Dialer(t),
+		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}}.WithClock(nil, testnet.Elapsed(t)),
+	}
+}
 
 func (c *trio) start(i int, l net.Listener) error {
 	ctx, cancel := context.WithTimeout(context.Background(), clusterPatience)
 	defer cancel()
-	cfg := Config{
-		DataDir: "data", FS: c.disks[i], Peer: l, Join: slices.Clone(c.addrs[:]), Expect: 3,
-		Broker: broker.Config{Advertised: broker.Addresses{Peer: c.addrs[i]}, DataGroups: 3, LeaderTimeout: testenv.LeaderTimeout},
-	}
+	cfg := peerConfig(c.t, c.disks[i], l, c.addrs[:]...)
+	cfg.Expect, cfg.Broker.DataGroups = 3, 3
 	if c.edit != nil {
 		c.edit(i, &cfg)
 	}
@@ -99,36 +98,11 @@ func (c *trio) restart(i int) {
 
 func (c *trio) listen(i int) net.Listener {
 	c.t.Helper()
-	l, err := net.Listen("tcp", c.addrs[i])
+	l, err := testnet.ListenAt(c.t, c.addrs[i])
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	return l
-}
-
-// until waits until something holds.
-func until(ctx context.Context, t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for !holds() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
-// RetryStaleMetadata repeats a call while it fails with cluster.ErrStaleMetadata, as clients do. A node
-// waits only a second for its metadata to catch up, regardless of LeaderTimeout. The function is
-// exported for package node_test.
-func RetryStaleMetadata[T any](call func() (T, error)) (T, error) {
-	for deadline := time.Now().Add(clusterPatience); ; time.Sleep(10 * time.Millisecond) {
-		result, err := call()
-		// errors.Is would match every error with CodeUnavailable.
-		if err == nil || !strings.Contains(err.Error(), kernel.ErrStaleMetadata.Error()) || time.Now().After(deadline) {
-			return result, err
-		}
-	}
 }
 
 func (c *trio) stop() {
@@ -142,34 +116,23 @@ func (c *trio) stop() {
 func (c *trio) create(ctx context.Context, name string, shards int) {
 	c.t.Helper()
 	b := c.nodes[0].Broker()
-	mayExist := false
-	until(ctx, c.t, "the stream is created", func() bool {
-		err := b.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: shards})
-		switch code := stream.CodeOf(err); {
-		case err == nil, code == stream.CodeInUse && mayExist:
-			return true
-		case code == stream.CodeUnknownOutcome: // the metadata leader changed during the call
-			mayExist = true
-		case code != stream.CodeUnavailable:
-			c.t.Fatal(err)
-		}
-		c.t.Logf("create stream %s: %v", name, err)
-		return false
-	})
-	for {
-		info, err := b.DescribeStream(ctx, name)
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		if info.Status == broker.StatusActive {
-			return
-		}
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-			c.t.Fatal(ctx.Err())
-		}
+	if err := b.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: shards}); err != nil {
+		c.t.Fatal(err)
 	}
+	if info, err := b.DescribeStream(ctx, name); err != nil || info.Status != broker.StatusActive {
+		c.t.Fatalf("the new stream is %v: %v", info.Status, err)
+	}
+}
+
+// client returns a client of the nodes at addrs, which is closed when the test ends.
+func (c *trio) client(addrs string, opts ...client.Option) *client.Client {
+	c.t.Helper()
+	cl, err := client.New(addrs, append(opts, client.WithDialOptions(testnet.DialOption(c.t)))...)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { _ = cl.Close() })
+	return cl
 }
 
 // read counts what a node gives of a stream without waiting.
@@ -184,9 +147,7 @@ func (c *trio) read(ctx context.Context, i int, name string) map[string]int {
 	cancel()
 	got := map[string]int{}
 	for _, sh := range shards {
-		sub, err := RetryStaleMetadata(func() (*broker.Subscription, error) {
-			return b.Subscribe(ctx, name, sh.ID.Name(), broker.From{Kind: broker.TrimHorizon})
-		})
+		sub, err := b.Subscribe(ctx, name, sh.ID.Name(), broker.From{Kind: broker.TrimHorizon})
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -211,179 +172,191 @@ func (c *trio) read(ctx context.Context, i int, name string) map[string]int {
 // reshard and through the restart of each.
 func TestAnyNodeServesAnyCall(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	c.create(ctx, "s", 6)
-	want := 0
-	put := func() {
-		t.Helper()
-		for i, n := range c.nodes {
-			var records []broker.PutRecord
-			for range 40 {
-				records = append(records, broker.PutRecord{PartitionKey: fmt.Sprint("key", want), Data: fmt.Append(nil, want)})
-				want++
-			}
-			results, err := RetryStaleMetadata(func() ([]broker.PutResult, error) { return n.Broker().Put(ctx, "s", records) })
-			if err != nil {
-				t.Fatalf("node %d: %v", i, err)
-			}
-			for _, r := range results {
-				if r.Err != nil {
-					t.Fatalf("node %d: %v", i, r.Err)
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		c.create(ctx, "s", 6)
+		want := 0
+		put := func() {
+			t.Helper()
+			for i, n := range c.nodes {
+				var records []broker.PutRecord
+				for range 40 {
+					records = append(records, broker.PutRecord{PartitionKey: fmt.Sprint("key", want), Data: fmt.Append(nil, want)})
+					want++
+				}
+				results, err := n.Broker().Put(ctx, "s", records)
+				if err != nil {
+					t.Fatalf("node %d: %v", i, err)
+				}
+				for _, r := range results {
+					if r.Err != nil {
+						t.Fatalf("node %d: %v", i, r.Err)
+					}
 				}
 			}
 		}
-	}
-	check := func() {
-		t.Helper()
-		for i := range c.nodes {
-			got := c.read(ctx, i, "s")
-			if len(got) != want {
-				t.Fatalf("node %d gives %d records of %d", i, len(got), want)
-			}
-			for data, times := range got {
-				if times != 1 {
-					t.Fatalf("node %d gives record %s %d times", i, data, times)
+		check := func() {
+			t.Helper()
+			for i := range c.nodes {
+				got := c.read(ctx, i, "s")
+				if len(got) != want {
+					t.Fatalf("node %d gives %d records of %d", i, len(got), want)
+				}
+				for data, times := range got {
+					if times != 1 {
+						t.Fatalf("node %d gives record %s %d times", i, data, times)
+					}
 				}
 			}
 		}
-	}
-	put()
-	check()
-	if err := c.nodes[2].Broker().SplitShard(ctx, "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 60}); err != nil {
-		t.Fatal(err)
-	}
-	put()
-	check()
-	for i := range c.nodes {
-		c.restart(i)
 		put()
-	}
-	check()
+		check()
+		if err := c.nodes[2].Broker().SplitShard(ctx, "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 60}); err != nil {
+			t.Fatal(err)
+		}
+		put()
+		check()
+		for i := range c.nodes {
+			c.restart(i)
+			put()
+		}
+		check()
+	})
 }
 
 // Who stops hands over to nodes that are there, and does not try those that have
 // ended.
 func TestNodesThatHaveEndedAreKnown(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	first, last := c.nodes[0].ID(), c.nodes[2]
-	if last.refuses(t.Context(), first) {
-		t.Error("a node that runs is taken for one that has ended")
-	}
-	c.close(0)
-	c.close(1)
-	// A check that takes longer than goneWait reports false.
-	until(testTime(t), t, "the node is known to have ended", func() bool { return last.refuses(t.Context(), first) })
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		first, last := c.nodes[0].ID(), c.nodes[2]
+		if last.refuses(t.Context(), first) {
+			t.Error("a node that runs is taken for one that has ended")
+		}
+		c.close(0)
+		c.close(1)
+		if !last.refuses(t.Context(), first) {
+			t.Error("a node that has ended is taken for one that runs")
+		}
+	})
 }
 
 // The check whether a peer has exited goes through Config.Dial, like every other connection to it.
 func TestExitCheckUsesConfiguredDial(t *testing.T) {
 	t.Parallel()
-	var refuse atomic.Bool
-	c := startTrio(t, func(_ int, cfg *Config) {
-		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			if refuse.Load() {
-				return nil, syscall.ECONNREFUSED
+	testnet.Simulate(t, func(t *testing.T) {
+		var refuse atomic.Bool
+		c := startTrio(t, func(_ int, cfg *Config) {
+			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if refuse.Load() {
+					return nil, syscall.ECONNREFUSED
+				}
+				return testnet.Dialer(t)(ctx, addr)
 			}
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		})
+		refuse.Store(true)
+		defer refuse.Store(false)
+		if !c.nodes[2].refuses(t.Context(), c.nodes[0].ID()) {
+			t.Error("the check connected to the peer without Config.Dial")
 		}
 	})
-	refuse.Store(true)
-	defer refuse.Store(false)
-	if !c.nodes[2].refuses(t.Context(), c.nodes[0].ID()) {
-		t.Error("the check connected to the peer without Config.Dial")
-	}
 }
 
 // Records without a key go to the shards of all nodes, from any of them.
 func TestScatteredRecordsAreForwarded(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	ctx := testTime(t)
-	b := c.nodes[1].Broker()
-	if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 3, OnDemand: true, ScatterKeys: true}); err != nil {
-		t.Fatal(err)
-	}
-	got := map[uint32]int{}
-	until(ctx, t, "every shard has records", func() bool {
-		results, err := b.Put(ctx, "s", []broker.PutRecord{{Data: []byte("1")}, {Data: []byte("2")}})
-		if err == nil && results[0].Err == nil {
-			if results[1].Shard != results[0].Shard {
-				t.Errorf("a batch is in shards %d and %d", results[0].Shard, results[1].Shard)
-			}
-			got[results[0].Shard]++
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		ctx := testTime(t)
+		b := c.nodes[1].Broker()
+		if err := b.CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 3, OnDemand: true, ScatterKeys: true}); err != nil {
+			t.Fatal(err)
 		}
-		return len(got) == 3
+		got := map[uint32]int{}
+		testenv.Eventually(t, "every shard has records", func() bool {
+			results, err := b.Put(ctx, "s", []broker.PutRecord{{Data: []byte("1")}, {Data: []byte("2")}})
+			if err == nil && results[0].Err == nil {
+				if results[1].Shard != results[0].Shard {
+					t.Errorf("a batch is in shards %d and %d", results[0].Shard, results[1].Shard)
+				}
+				got[results[0].Shard]++
+			}
+			return len(got) == 3
+		})
 	})
 }
 
 // A node that has not heard of a change yet does not refuse what it allows.
 func TestWhatIsAllowedIsAllowedEverywhere(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	ctx := testTime(t)
-	c.create(ctx, "s", 1)
-	for kib := 2048; kib <= testenv.Size(3072, 6144); kib += 1024 {
-		until(ctx, t, "the size is set", func() bool { return c.nodes[0].Broker().SetMaxRecordSize(ctx, "s", kib) == nil })
-		record := broker.PutRecord{PartitionKey: "k", Data: make([]byte, kib<<10-1)}
-		for i, n := range c.nodes {
-			_, err := n.Broker().Put(ctx, "s", []broker.PutRecord{record})
-			if stream.CodeOf(err) == stream.CodeValidation && err != nil {
-				t.Fatalf("node %d, %d KiB: %v", i, kib, err)
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		ctx := testTime(t)
+		c.create(ctx, "s", 1)
+		for kib := 2048; kib <= testenv.Size(3072, 6144); kib += 1024 {
+			testenv.Eventually(t, "the size is set", func() bool { return c.nodes[0].Broker().SetMaxRecordSize(ctx, "s", kib) == nil })
+			record := broker.PutRecord{PartitionKey: "k", Data: make([]byte, kib<<10-1)}
+			for i, n := range c.nodes {
+				_, err := n.Broker().Put(ctx, "s", []broker.PutRecord{record})
+				if stream.CodeOf(err) == stream.CodeValidation && err != nil {
+					t.Fatalf("node %d, %d KiB: %v", i, kib, err)
+				}
 			}
 		}
-	}
+	})
 }
 
 // What one node gives an iterator for, others read, though they have not heard yet that the
 // stream is active.
 func TestIteratorsAreGoodEverywhere(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	ctx := testTime(t)
-	c.create(ctx, "first", 1)
-	for i := range testenv.Size(6, 20) {
-		name := fmt.Sprint("s", i)
-		made := c.nodes[i%3].Broker()
-		if err := made.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: 1}); err != nil {
-			t.Fatal(err)
-		}
-		var token string
-		for err := error(stream.Errorf(stream.CodeNotFound, "")); err != nil; {
-			token, err = made.Iterator(ctx, name, "0", broker.From{Kind: broker.TrimHorizon})
-			if ctx.Err() != nil {
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		ctx := testTime(t)
+		c.create(ctx, "first", 1)
+		for i := range testenv.Size(6, 20) {
+			name := fmt.Sprint("s", i)
+			made := c.nodes[i%3].Broker()
+			if err := made.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: 1}); err != nil {
 				t.Fatal(err)
 			}
-		}
-		for _, n := range c.nodes {
-			if _, err := n.Broker().Read(ctx, token, 1); stream.CodeOf(err) == stream.CodeNotFound {
-				t.Fatalf("%s: %v", name, err)
+			token, err := made.Iterator(ctx, name, "0", broker.From{Kind: broker.TrimHorizon})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, n := range c.nodes {
+				if _, err := n.Broker().Read(ctx, token, 1); stream.CodeOf(err) == stream.CodeNotFound {
+					t.Fatalf("%s: %v", name, err)
+				}
 			}
 		}
-	}
+	})
 }
 
 // TestNodesKnowWhatWasDoneThroughThem changes a stream through each node, which then has
 // to know of the change, whoever leads.
 func TestNodesKnowWhatWasDoneThroughThem(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
-	defer cancel()
-	c.create(ctx, "s", 1)
-	for round := range testenv.Size(4, 10) {
-		enable := round%2 == 0
-		for i, n := range c.nodes {
-			metric := []string{"IncomingBytes", "OutgoingBytes", "IncomingRecords"}[i]
-			if _, _, err := n.Broker().SetMonitoring(ctx, "s", enable, []string{metric}); err != nil {
-				t.Fatal(err)
-			}
-			info, err := n.Broker().Lookup("s")
-			if err != nil || slices.Contains(info.Monitored, metric) != enable {
-				t.Fatalf("round %d, node %d: %v is not %v in %v, %v", round, i, metric, enable, info.Monitored, err)
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
+		defer cancel()
+		c.create(ctx, "s", 1)
+		for round := range testenv.Size(4, 10) {
+			enable := round%2 == 0
+			for i, n := range c.nodes {
+				metric := []string{"IncomingBytes", "OutgoingBytes", "IncomingRecords"}[i]
+				if _, _, err := n.Broker().SetMonitoring(ctx, "s", enable, []string{metric}); err != nil {
+					t.Fatal(err)
+				}
+				info, err := n.Broker().Lookup("s")
+				if err != nil || slices.Contains(info.Monitored, metric) != enable {
+					t.Fatalf("round %d, node %d: %v is not %v in %v, %v", round, i, metric, enable, info.Monitored, err)
+				}
 			}
 		}
-	}
+	})
 }

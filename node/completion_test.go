@@ -3,13 +3,11 @@ package node_test
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -17,8 +15,12 @@ import (
 // Without a lifecycle delay a change is complete when its call returns, whichever node is asked next.
 func TestChangesAreCompleteOnReturn(t *testing.T) {
 	t.Parallel()
-	t.Run("one node", func(t *testing.T) { changeEverything(t, testcluster.Start(t, broker.Config{})) })
-	t.Run("three nodes", func(t *testing.T) { changeEverything(t, testcluster.StartCluster(t, 3)...) })
+	t.Run("one node", func(t *testing.T) {
+		testnet.Simulate(t, func(t *testing.T) { changeEverything(t, testcluster.Start(t, broker.Config{})) })
+	})
+	t.Run("three nodes", func(t *testing.T) {
+		testnet.Simulate(t, func(t *testing.T) { changeEverything(t, testcluster.StartCluster(t, 3)...) })
+	})
 }
 
 func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
@@ -30,20 +32,12 @@ func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	// A new cluster is still spreading its leaders, so any put may meet a change of leader, which
-	// clients retry. Any other error, except stale metadata, fails the test at once.
 	stored := func(put func(context.Context, string, []broker.PutRecord) ([]broker.PutResult, error), name string) error {
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-			results, err := node.RetryStaleMetadata(func() ([]broker.PutResult, error) {
-				return put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
-			})
-			if err == nil {
-				err = results[0].Err
-			}
-			if stream.CodeOf(err) != stream.CodeUnavailable || !strings.Contains(err.Error(), "leader") || time.Now().After(deadline) {
-				return err
-			}
+		results, err := put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+		if err != nil {
+			return err
 		}
+		return results[0].Err
 	}
 	for i, n := range nodes { // each round reuses the names that the one before it deleted
 		b, other := n.Broker(), nodes[(i+1)%len(nodes)].Broker()
@@ -67,28 +61,24 @@ func changeEverything(t *testing.T, nodes ...*testcluster.Node) {
 		reader := broker.Resource{Stream: "s", Consumer: "reader"}
 		_, err = b.RegisterConsumer(ctx, "s", reader.Consumer, nil)
 		must("register", err)
-		sub, err := node.RetryStaleMetadata(func() (*broker.Subscription, error) {
-			return other.SubscribeConsumer(ctx, reader, stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
-		})
+		sub, err := other.SubscribeConsumer(ctx, reader, stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
 		must("subscribe after register", err)
 		sub.Close()
 		must("deregister", b.DeregisterConsumer(ctx, reader))
-		describeConsumer := func() (broker.ConsumerInfo, error) { return other.DescribeConsumer(ctx, reader) }
-		if info, err := node.RetryStaleMetadata(describeConsumer); stream.CodeOf(err) != stream.CodeNotFound {
+		if info, err := other.DescribeConsumer(ctx, reader); stream.CodeOf(err) != stream.CodeNotFound {
 			t.Fatalf("after deregister: %+v, %v", info, err)
 		}
 
 		for name, source := range map[string]string{"direct": "", "sourced": "s", "000000000000/channel-us-east-1/channel": "s"} {
-			describe := func() (broker.Delivery, error) { return other.DescribeDelivery(ctx, name) }
 			must("create "+name, b.CreateDelivery(ctx, broker.DeliverySpec{Name: name, Source: source, Definition: []byte("{}")}))
 			if source == "" {
 				must("put into "+name, stored(other.PutDelivery, name))
 			}
-			if d, err := node.RetryStaleMetadata(describe); err != nil || d.Status != metadata.DeliveryActive {
+			if d, err := other.DescribeDelivery(ctx, name); err != nil || d.Status != metadata.DeliveryActive {
 				t.Fatalf("after creating %s: %v, %v", name, d.Status, err)
 			}
 			must("delete "+name, b.DeleteDelivery(ctx, name))
-			if d, err := node.RetryStaleMetadata(describe); stream.CodeOf(err) != stream.CodeNotFound {
+			if d, err := other.DescribeDelivery(ctx, name); stream.CodeOf(err) != stream.CodeNotFound {
 				t.Fatalf("after deleting %s: %v, %v", name, d.Status, err)
 			}
 		}

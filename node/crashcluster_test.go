@@ -18,6 +18,8 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
@@ -99,9 +101,7 @@ func newCrashCluster(t *testing.T, config func(*Config)) *crashCluster {
 }
 
 func newWires(t *testing.T, config func(*Config)) *crashCluster {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	c := &crashCluster{t: t, rng: rand.New(rand.NewPCG(seed, 0)), ledger: newLedger(), config: config, lines: map[*line]bool{}}
+	c := &crashCluster{t: t, rng: testenv.Rand(t), ledger: newLedger(), config: config, lines: map[*line]bool{}}
 	c.ctx, c.stop = context.WithTimeout(t.Context(), 10*time.Minute)
 	t.Cleanup(c.close)
 	return c
@@ -123,7 +123,7 @@ func (c *crashCluster) beginArmed(n *crashNode, t *trap) *crashLife {
 	v.cancel = cancel
 	cfg := Config{
 		DataDir: "data", FS: faultfs.LinkUnder(n.disk, &n.links), Peer: v.entry, Expect: 3, Dial: v.dial, Fault: v.pass,
-		Broker: broker.Config{Replication: 3, DataGroups: 3, Advertised: broker.Addresses{Peer: n.addr}},
+		Broker: broker.Config{Replication: 3, DataGroups: 3, Advertised: broker.Addresses{Peer: n.addr}}.WithClock(nil, testnet.Elapsed(c.t)),
 	}
 	for _, other := range c.nodes {
 		cfg.Join = append(cfg.Join, other.addr)
@@ -345,7 +345,7 @@ func (c *crashCluster) loadOn() {
 func (c *crashCluster) create(name string, shards int) {
 	c.t.Helper()
 	b := c.nodes[0].life.node.Broker()
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		err := b.CreateStream(c.ctx, broker.StreamSpec{Name: name, Shards: shards, RetentionHours: 24})
 		return err == nil || stream.CodeOf(err) == stream.CodeInUse, nil
 	})
@@ -376,18 +376,6 @@ func (c *crashCluster) work(running context.Context, worker string, rng *rand.Ra
 			name = fmt.Sprintf("%s.%d", worker, i)
 		}
 		c.pause(time.Duration(rng.IntN(int(120 * time.Millisecond))))
-	}
-}
-
-// poll calls done until it returns true or an error. Most calls ask every node, so they are spaced out.
-func (c *crashCluster) poll(done func() (bool, error)) error {
-	for {
-		if ok, err := done(); ok || err != nil {
-			return err
-		}
-		if c.pause(20 * time.Millisecond); c.ctx.Err() != nil {
-			return c.ctx.Err()
-		}
 	}
 }
 
@@ -423,7 +411,7 @@ func (c *crashCluster) anyLife(rng *rand.Rand) *crashLife {
 // leader waits for the node that leads a group, and tells the others, too.
 func (c *crashCluster) leader(group uint32) (leads *crashNode, others []*crashNode) {
 	c.t.Helper()
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		v := c.anyLife(rand.New(rand.NewPCG(1, 1)))
 		if v == nil {
 			return false, nil
@@ -464,7 +452,7 @@ func (v *crashLife) id() string {
 func (c *crashCluster) verify(n *crashNode) {
 	c.t.Helper()
 	var last error
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		ctx, cancel := context.WithTimeout(c.ctx, 10*time.Second)
 		defer cancel()
 		last = c.ledger.check(ctx, n.life.node.Broker(), crashStream)
@@ -485,7 +473,7 @@ func (c *crashCluster) same() {
 	c.endLoad()
 	c.load.Wait()
 	var last error
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		c.pause(250 * time.Millisecond) // a comparison reads everything
 		last = nil
 		for group := uint32(0); group <= 3; group++ {

@@ -164,7 +164,7 @@ func crashInTransfers(t *testing.T, otherRole bool) {
 func (c *crashCluster) beyond(n *crashNode, group uint32) {
 	c.t.Helper()
 	var has uint64
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		v := c.anyLife(rand.New(rand.NewPCG(1, 1)))
 		s, err := v.node.Broker().ClusterStatus(c.ctx)
 		if err != nil || s.Stale {
@@ -281,7 +281,7 @@ func crashInDrains(t *testing.T, otherRole bool) {
 // voter is a node that votes both for the metadata and in group 1, other than one.
 func (c *crashCluster) voter(not *crashNode) (voter *crashNode) {
 	c.t.Helper()
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		s, err := not.life.node.Broker().ClusterStatus(c.ctx)
 		if err != nil || s.Stale {
 			return false, nil
@@ -303,7 +303,7 @@ func (c *crashCluster) voter(not *crashNode) (voter *crashNode) {
 // whenEmpty waits until a node holds no replica of a data group.
 func (c *crashCluster) whenEmpty(n *crashNode) {
 	c.t.Helper()
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		v := c.anyLife(c.rng)
 		if v == nil {
 			return false, nil
@@ -425,7 +425,7 @@ func crashInOperations(t *testing.T, otherRole bool) {
 func (c *crashCluster) quiet(name string) {
 	c.t.Helper()
 	var last error
-	err := c.poll(func() (bool, error) {
+	err := poll(c.ctx, func() (bool, error) {
 		v := c.anyLife(c.rng)
 		if v == nil {
 			return false, nil

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // points are those at which nodes have been crashed.
@@ -154,7 +154,7 @@ func TestFaultPoints(t *testing.T) {
 func onClock(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	if testenv.Size(true, false) {
-		synctest.Test(t, test)
+		testnet.Simulate(t, test)
 	} else {
 		test(t)
 	}

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -17,30 +17,34 @@ import (
 // member.
 func TestAddressOfMemberIsItsOwn(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	member := c.nodes[1].ID()
-	if _, err := (lobby{n: c.nodes[0]}).Hello(t.Context(), &nodev1.HelloRequest{From: &nodev1.Greeting{Node: member, Start: c.nodes[1].start, Address: "elsewhere:1"}}); err != nil {
-		t.Fatal(err)
-	}
-	if at := c.nodes[0].peers.Known()[member]; at == "elsewhere:1" {
-		t.Error("a stranger has taken the place of a member")
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		member := c.nodes[1].ID()
+		if _, err := (lobby{n: c.nodes[0]}).Hello(t.Context(), &nodev1.HelloRequest{From: &nodev1.Greeting{Node: member, Start: c.nodes[1].start, Address: "elsewhere:1"}}); err != nil {
+			t.Fatal(err)
+		}
+		if at := c.nodes[0].peers.Known()[member]; at == "elsewhere:1" {
+			t.Error("a stranger has taken the place of a member")
+		}
+	})
 }
 
 // A node that only joins neither counts for the founding nor stands in its way.
 func TestWhoJoinsDoesNotFound(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, func(i int, cfg *Config) {
-		cfg.Expect = 2
-		if i == 1 {
-			cfg.Expect = 0
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, func(i int, cfg *Config) {
+			cfg.Expect = 2
+			if i == 1 {
+				cfg.Expect = 0
+			}
+		})
+		for i, n := range c.nodes {
+			if m := n.known(); m.cluster == "" || m.cluster != c.nodes[0].known().cluster || i == 1 && m.founder {
+				t.Errorf("node %d: %+v", i, m)
+			}
 		}
 	})
-	for i, n := range c.nodes {
-		if m := n.known(); m.cluster == "" || m.cluster != c.nodes[0].known().cluster || i == 1 && m.founder {
-			t.Errorf("node %d: %+v", i, m)
-		}
-	}
 }
 
 // A node that is told of two clusters joins neither.
@@ -60,71 +64,67 @@ func TestTwoClustersAreAMistake(t *testing.T) {
 // member that it asks. Nothing has changed then on either side: it joins later as if new.
 func TestNodeThatJoinsWithoutAMajorityWaits(t *testing.T) {
 	t.Parallel()
-	var member, newcomer lines
-	c := startTrio(t, func(i int, cfg *Config) {
-		defaultLeaderTimeout(i, cfg)
-		if i == 0 {
-			cfg.Logger = slog.New(slog.NewTextHandler(&member, nil))
+	testnet.Simulate(t, func(t *testing.T) {
+		var member, newcomer lines
+		c := startTrio(t, func(i int, cfg *Config) {
+			if i == 0 {
+				cfg.Logger = slog.New(slog.NewTextHandler(&member, nil))
+			}
+		})
+		ctx := testTime(t)
+		var others sync.WaitGroup
+		for _, i := range []int{1, 2} {
+			others.Go(func() { c.close(i) })
 		}
-	})
-	ctx := testTime(t)
-	var others sync.WaitGroup
-	for _, i := range []int{1, 2} {
-		others.Go(func() { c.close(i) })
-	}
-	others.Wait()
-	until(ctx, t, "the member misses the majority", func() bool { return c.nodes[0].Broker().MetadataLeader() == "" })
+		others.Wait()
+		testenv.Eventually(t, "the member misses the majority", func() bool { return c.nodes[0].Broker().MetadataLeader() == "" })
 
-	disk := storage.NewCrashableMem()
-	begin := func(ctx context.Context) (*Node, error) {
-		l, err := freeport.Listen()
+		disk := storage.NewCrashableMem()
+		begin := func(ctx context.Context) (*Node, error) {
+			cfg := peerConfig(t, disk, testnet.Listen(t), c.addrs[0])
+			cfg.Logger = slog.New(slog.NewTextHandler(&newcomer, nil))
+			return Start(ctx, cfg)
+		}
+		waiting, giveUp := context.WithCancel(ctx)
+		ended := make(chan error, 1)
+		go func() {
+			_, err := begin(waiting)
+			ended <- err
+		}()
+		testenv.Eventually(t, "both say why", func() bool {
+			const why = "a majority of its nodes must be running"
+			return newcomer.have("is not responding yet") && newcomer.have(why) && member.have("a node could not join") && member.have(why)
+		})
+		giveUp()
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Errorf("the start ended with %v", err)
+		}
+		if n := len(c.nodes[0].Broker().Topology().Nodes); n != 3 {
+			t.Errorf("the cluster has %d nodes", n)
+		}
+		store, err := storage.Open(storage.Config{Dir: StoreDir("data"), FS: disk})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return Start(ctx, Config{
-			DataDir: "data", FS: disk, Peer: l, Join: c.addrs[:1], Logger: slog.New(slog.NewTextHandler(&newcomer, nil)),
-			Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}},
-		})
-	}
-	waiting, giveUp := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	go func() {
-		_, err := begin(waiting)
-		ended <- err
-	}()
-	until(ctx, t, "both say why", func() bool {
-		const why = "a majority of its nodes must be running"
-		return newcomer.have("is not responding yet") && newcomer.have(why) && member.have("a node could not join") && member.have(why)
-	})
-	giveUp()
-	if err := <-ended; !errors.Is(err, context.Canceled) {
-		t.Errorf("the start ended with %v", err)
-	}
-	if n := len(c.nodes[0].Broker().Topology().Nodes); n != 3 {
-		t.Errorf("the cluster has %d nodes", n)
-	}
-	store, err := storage.Open(storage.Config{Dir: StoreDir("data"), FS: disk})
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, cluster, err := Known(store)
-	if err := errors.Join(err, store.Close()); err != nil || cluster != "" {
-		t.Errorf("the node takes itself for a member of cluster %q, %v", cluster, err)
-	}
+		_, cluster, err := Known(store)
+		if err := errors.Join(err, store.Close()); err != nil || cluster != "" {
+			t.Errorf("the node takes itself for a member of cluster %q, %v", cluster, err)
+		}
 
-	back := make(chan error, 2)
-	for _, i := range []int{1, 2} {
-		l := c.listen(i)
-		go func() { back <- c.start(i, l) }()
-	}
-	if err := errors.Join(<-back, <-back); err != nil {
-		t.Fatal(err)
-	}
-	n, err := begin(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(n.Ready(ctx), n.Close(ctx)); err != nil {
-		t.Error(err)
-	}
+		back := make(chan error, 2)
+		for _, i := range []int{1, 2} {
+			l := c.listen(i)
+			go func() { back <- c.start(i, l) }()
+		}
+		if err := errors.Join(<-back, <-back); err != nil {
+			t.Fatal(err)
+		}
+		n, err := begin(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(n.Ready(ctx), n.Close(ctx)); err != nil {
+			t.Error(err)
+		}
+	})
 }

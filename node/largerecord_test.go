@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,56 +22,52 @@ import (
 func TestLargestRecords(t *testing.T) {
 	testenv.IntegrationOnly(t)
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("under the race detector three nodes copy ten megabytes for longer than a leader may be silent")
-	}
-	c := startTrio(t, func(_ int, cfg *Config) { cfg.GRPC, cfg.HTTP = local(t), local(t) })
-	ctx := testTime(t)
-	const shards = 3 // one in each group
-	err := c.nodes[0].Broker().CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: shards, MaxRecordKiB: stream.MaxRecordBytes >> 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	until(ctx, t, "the stream is active", func() bool {
-		info, err := c.nodes[0].Broker().DescribeStream(ctx, "s")
-		return err == nil && info.Status == broker.StatusActive
-	})
-	clients := make([]*client.Client, len(c.nodes))
-	for i, n := range c.nodes {
-		if clients[i], err = client.New(n.Addr().GRPC, client.WithRetryUnknown(), client.WithTimeout(0)); err != nil {
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, func(_ int, cfg *Config) { cfg.GRPC, cfg.HTTP = testnet.Listen(t), testnet.Listen(t) })
+		ctx := testTime(t)
+		const shards = 3 // one in each group
+		err := c.nodes[0].Broker().CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: shards, MaxRecordKiB: stream.MaxRecordBytes >> 10})
+		if err != nil {
 			t.Fatal(err)
 		}
-		defer func() { _ = clients[i].Close() }()
-	}
-	data := make([]byte, stream.MaxRecordBytes-1)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
-	for i, hash := range stream.EvenRanges(shards) {
-		r := client.Record{PartitionKey: "k", ExplicitHashKey: &hash.Start, Data: data}
-		if _, err := clients[i%2].Put(ctx, "s", r); err != nil {
-			t.Fatal(err)
-		}
-		until(ctx, t, "the AWS protocol stores it", func() bool {
-			code, answer := putJSON(t, c.nodes[i%2], hash.Start, data)
-			if code == http.StatusBadRequest {
-				t.Fatal(answer)
-			}
-			return code == http.StatusOK
+		testenv.Eventually(t, "the stream is active", func() bool {
+			info, err := c.nodes[0].Broker().DescribeStream(ctx, "s")
+			return err == nil && info.Status == broker.StatusActive
 		})
-	}
-	larger := client.Record{PartitionKey: "kk", Data: data}
-	if _, err := clients[0].PutMany(ctx, "s", []client.Record{larger}); stream.CodeOf(err) != stream.CodeValidation {
-		t.Errorf("one byte more: %v", err)
-	}
-	code, answer := putJSON(t, c.nodes[0], stream.HashKey{}, append(data, 0))
-	const want = "Value 'java.nio.HeapByteBuffer[pos=0 lim=10485760 cap=10485760]' at 'data' failed to satisfy constraint: " +
-		"Member must have length less than or equal to 10485760"
-	if code != http.StatusBadRequest || !strings.Contains(answer, want) {
-		t.Errorf("one byte more: %d %s", code, answer)
-	}
-	for i := range shards {
-		wantAll(t, clients[i], stream.ShardName(uint32(i)), data)
-	}
-	c.restart(2)
+		clients := make([]*client.Client, len(c.nodes))
+		for i, n := range c.nodes {
+			clients[i] = c.client(n.Addr().GRPC, client.WithRetryUnknown(), client.WithTimeout(0))
+		}
+		data := make([]byte, stream.MaxRecordBytes-1)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+		for i, hash := range stream.EvenRanges(shards) {
+			r := client.Record{PartitionKey: "k", ExplicitHashKey: &hash.Start, Data: data}
+			if _, err := clients[i%2].Put(ctx, "s", r); err != nil {
+				t.Fatal(err)
+			}
+			testenv.Eventually(t, "the AWS protocol stores it", func() bool {
+				code, answer := putJSON(t, c.nodes[i%2], hash.Start, data)
+				if code == http.StatusBadRequest {
+					t.Fatal(answer)
+				}
+				return code == http.StatusOK
+			})
+		}
+		larger := client.Record{PartitionKey: "kk", Data: data}
+		if _, err := clients[0].PutMany(ctx, "s", []client.Record{larger}); stream.CodeOf(err) != stream.CodeValidation {
+			t.Errorf("one byte more: %v", err)
+		}
+		code, answer := putJSON(t, c.nodes[0], stream.HashKey{}, append(data, 0))
+		const want = "Value 'java.nio.HeapByteBuffer[pos=0 lim=10485760 cap=10485760]' at 'data' failed to satisfy constraint: " +
+			"Member must have length less than or equal to 10485760"
+		if code != http.StatusBadRequest || !strings.Contains(answer, want) {
+			t.Errorf("one byte more: %d %s", code, answer)
+		}
+		for i := range shards {
+			wantAll(t, clients[i], stream.ShardName(uint32(i)), data)
+		}
+		c.restart(2)
+	})
 }
 
 // wantAll reads a shard, and subscribes to it with less credit than a record takes. The
@@ -120,7 +116,7 @@ func putJSON(t *testing.T, n *Node, hash stream.HashKey, data []byte) (code int,
 	req.Header.Set("X-Amz-Target", "Kinesis_20131202.PutRecord")
 	req.Header.Set("X-Amz-Date", "20260101T000000Z")
 	req.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=key/20260101/us-east-1/kinesis/aws4_request, SignedHeaders=host;x-amz-date, Signature=0")
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := testnet.HTTPClient(t).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,13 +126,4 @@ func putJSON(t *testing.T, n *Node, hash stream.HashKey, data []byte) (code int,
 		t.Fatal(err)
 	}
 	return resp.StatusCode, string(text)
-}
-
-func local(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -64,70 +64,69 @@ func (s *forgetfulStream) Trailer() metadata.MD {
 // producer puts records: each is there once, and those of a key are in order.
 func TestProducerStoresOnce(t *testing.T) {
 	t.Parallel()
-	const keys = 20
-	records := testenv.Size(1600, 4000)
-	var addrs []string
-	c := newWires(t, func(cfg *Config) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+	testnet.Simulate(t, func(t *testing.T) {
+		const keys = 20
+		records := testenv.Size(1600, 4000)
+		var addrs []string
+		c := newWires(t, func(cfg *Config) {
+			l := testnet.Listen(t)
+			addrs = append(addrs, l.Addr().String())
+			cfg.GRPC, cfg.Broker.Advertised.GRPC = l, l.Addr().String()
+		})
+		for range 3 {
+			c.add()
+		}
+		for _, n := range c.nodes {
+			c.begin(n)
+		}
+		c.settle()
+		c.create("s", 2)
+		f := &forgetful{every: 10}
+		cl, err := client.New(strings.Join(addrs, ","), client.WithDialOptions(testnet.DialOption(t), grpc.WithStreamInterceptor(f.open)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		addrs = append(addrs, l.Addr().String())
-		cfg.GRPC, cfg.Broker.Advertised.GRPC = l, l.Addr().String()
-	})
-	for range 3 {
-		c.add()
-	}
-	for _, n := range c.nodes {
-		c.begin(n)
-	}
-	c.settle()
-	c.create("s", 2)
-	f := &forgetful{every: 10}
-	cl, err := client.New(strings.Join(addrs, ","), client.WithDialOptions(grpc.WithStreamInterceptor(f.open)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cl.Close() }()
-	p, err := producer.New(cl, "s", producer.Config{BufferRecords: 50})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = p.Close(c.ctx) }()
-	for i := range records {
-		switch i {
-		case records / 8:
-			c.reshard(func(b *broker.Broker) error {
-				return b.SplitShard(c.ctx, "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 62})
-			})
-		case records / 4:
-			leads, _ := c.leader(1)
-			c.mu.Lock()
-			c.crash(leads.life)
-			c.mu.Unlock()
-			c.again(leads)
-		case records / 2:
-			c.settle()
-			c.reshard(func(b *broker.Broker) error {
-				return b.MergeShards(c.ctx, "s", stream.ShardName(2), stream.ShardName(3))
-			})
-		}
-		r := client.Record{PartitionKey: fmt.Sprint("key", i%keys), Data: fmt.Appendf(nil, "%d %d", i%keys, i)}
-		if err := p.Put(c.ctx, r, func(res producer.Result) {
-			if res.Err != nil {
-				t.Errorf("record %d: %v", i, res.Err)
-			}
-		}); err != nil {
+		defer func() { _ = cl.Close() }()
+		p, err := producer.New(cl, "s", producer.Config{BufferRecords: 50})
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := p.Flush(c.ctx); err != nil {
-		t.Fatal(err)
-	}
-	if f.lost.Load() == 0 || p.Summary().Retries == 0 {
-		t.Errorf("%d answers were lost, %+v", f.lost.Load(), p.Summary())
-	}
-	checkOnce(t, c, cl, keys, records)
+		defer func() { _ = p.Close(c.ctx) }()
+		for i := range records {
+			switch i {
+			case records / 8:
+				c.reshard(func(b *broker.Broker) error {
+					return b.SplitShard(c.ctx, "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 62})
+				})
+			case records / 4:
+				leads, _ := c.leader(1)
+				c.mu.Lock()
+				c.crash(leads.life)
+				c.mu.Unlock()
+				c.again(leads)
+			case records / 2:
+				c.settle()
+				c.reshard(func(b *broker.Broker) error {
+					return b.MergeShards(c.ctx, "s", stream.ShardName(2), stream.ShardName(3))
+				})
+			}
+			r := client.Record{PartitionKey: fmt.Sprint("key", i%keys), Data: fmt.Appendf(nil, "%d %d", i%keys, i)}
+			if err := p.Put(c.ctx, r, func(res producer.Result) {
+				if res.Err != nil {
+					t.Errorf("record %d: %v", i, res.Err)
+				}
+			}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := p.Flush(c.ctx); err != nil {
+			t.Fatal(err)
+		}
+		if f.lost.Load() == 0 || p.Summary().Retries == 0 {
+			t.Errorf("%d answers were lost, %+v", f.lost.Load(), p.Summary())
+		}
+		checkOnce(t, c, cl, keys, records)
+	})
 }
 
 // reshard has something done, however often it takes, while the producer goes on.

@@ -40,15 +40,7 @@ func cuts(t *testing.T) int {
 // each cut everything acknowledged is there, at its number, in order, whole.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	if text := os.Getenv("RUNNEL_SEED"); text != "" {
-		var err error
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("RUNNEL_SEED=%d", seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
+	rng := testenv.Rand(t)
 	for total := cuts(t); total > 0; total -= lifeCuts {
 		aLife(t, rng, min(total, lifeCuts))
 	}
@@ -197,20 +189,17 @@ func whenActive(ctx context.Context, b *broker.Broker) error {
 	})
 }
 
-// poll asks until the answer is yes.
+// poll calls ask until it returns true or an error.
 func poll(ctx context.Context, ask func() (bool, error)) error {
-	t := time.NewTicker(2 * time.Millisecond)
-	defer t.Stop()
-	for {
-		if ok, err := ask(); ok || err != nil {
-			return err
+	var failure error
+	err := testenv.Poll(ctx, func() error {
+		var done bool
+		if done, failure = ask(); done || failure != nil {
+			return nil
 		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		return errors.New("the condition is false")
+	})
+	return errors.Join(failure, err)
 }
 
 const (

@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
@@ -22,79 +23,82 @@ import (
 // A replica that meets a flipped bit serves none of it and leaves its work to the others. One command
 // mends it, and its node is ready again.
 func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
-	testenv.IntegrationOnly(t)
 	t.Parallel()
-	c, l := startTrio(t, nil), newLedger()
-	ctx := testTime(t)
-	c.create(ctx, "s", 1)
-	c.putNoted(ctx, l, 300, strings.Repeat("-", 4<<10))
-	c.restart(2) // it has caught up then
-	c.restart(2) // and written its log to tables
-	c.close(2)
-	flipData(t, c.disks[2])
-	if err := c.start(2, c.listen(2)); err != nil {
-		t.Fatal(err)
-	}
-	victim, group := c.nodes[2], c.groupWithShards(ctx)
-	read := func(n *Node) bool {
-		err := l.check(ctx, n.Broker(), "s")
-		if isViolation(err) {
+	testnet.Simulate(t, func(t *testing.T) {
+		c, l := startTrio(t, nil), newLedger()
+		ctx := testTime(t)
+		c.create(ctx, "s", 1)
+		c.putNoted(ctx, l, 300, strings.Repeat("-", 4<<10))
+		c.restart(2) // it has caught up then
+		c.restart(2) // and written its log to tables
+		c.close(2)
+		flipData(t, c.disks[2])
+		if err := c.start(2, c.listen(2)); err != nil {
 			t.Fatal(err)
 		}
-		return err == nil
-	}
-	until(ctx, t, "it is out of service", func() bool {
-		if c.leads(ctx, victim, group) {
-			read(victim)
+		victim, group := c.nodes[2], c.groupWithShards(ctx)
+		read := func(n *Node) bool {
+			err := l.check(ctx, n.Broker(), "s")
+			if isViolation(err) {
+				t.Fatal(err)
+			}
+			return err == nil
 		}
-		return c.replica(ctx, victim, group).Quarantined != ""
-	})
-	until(ctx, t, "another leads", func() bool {
-		return slices.ContainsFunc(c.nodes[:2], func(n *Node) bool { return c.replica(ctx, n, group).State == "leader" })
-	})
-	if err := health(ctx, victim); !errors.Is(err, storage.ErrCorrupt) {
-		t.Errorf("the node says of itself: %v", err)
-	}
-	for _, n := range c.nodes {
-		until(ctx, t, "the others serve everything", func() bool { return read(n) })
-	}
-	c.putNoted(ctx, l, 10, "")
+		testenv.Eventually(t, "it is out of service", func() bool {
+			if c.leads(ctx, victim, group) {
+				read(victim)
+			}
+			return c.replica(ctx, victim, group).Quarantined != ""
+		})
+		testenv.Eventually(t, "another leads", func() bool {
+			return slices.ContainsFunc(c.nodes[:2], func(n *Node) bool { return c.replica(ctx, n, group).State == "leader" })
+		})
+		if err := health(ctx, victim); !errors.Is(err, storage.ErrCorrupt) {
+			t.Errorf("the node says of itself: %v", err)
+		}
+		for _, n := range c.nodes {
+			testenv.Eventually(t, "the others serve everything", func() bool { return read(n) })
+		}
+		c.putNoted(ctx, l, 10, "")
 
-	c.rebuild(ctx, victim, group)
-	if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
-		t.Fatal(err)
-	}
-	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && read(victim) })
-	if err := victim.healthy(ctx); err != nil {
-		t.Errorf("after the rebuild the node says of itself: %v", err)
-	}
+		c.rebuild(ctx, victim, group)
+		if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && read(victim) })
+		if err := victim.healthy(ctx); err != nil {
+			t.Errorf("after the rebuild the node says of itself: %v", err)
+		}
+	})
 }
 
 // The same command mends a log, although it can not read where that ended.
 func TestFlippedLogIsQuarantinedAndRebuilt(t *testing.T) {
 	t.Parallel()
-	c, l := startTrio(t, nil), newLedger()
-	ctx := testTime(t)
-	c.create(ctx, "s", 1)
-	c.putNoted(ctx, l, 20, "")
-	group := c.groupWithShards(ctx)
-	c.restart(2) // it has caught up then
-	c.close(2)
-	flipLog(t, c.disks[2], group)
-	if err := c.start(2, c.listen(2)); !errors.Is(err, storage.ErrCorrupt) || c.nodes[2] == nil {
-		t.Fatalf("it is to run, and not be ready: %v", err)
-	}
-	victim := c.nodes[2]
-	until(ctx, t, "it is out of service", func() bool { return c.replica(ctx, victim, group).Quarantined != "" })
-	c.putNoted(ctx, l, 10, "")
-	c.rebuild(ctx, victim, group)
-	if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
-		t.Fatal(err)
-	}
-	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
-	if err := victim.healthy(ctx); err != nil {
-		t.Errorf("after the rebuild the node says of itself: %v", err)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		c, l := startTrio(t, nil), newLedger()
+		ctx := testTime(t)
+		c.create(ctx, "s", 1)
+		c.putNoted(ctx, l, 20, "")
+		group := c.groupWithShards(ctx)
+		c.restart(2) // it has caught up then
+		c.close(2)
+		flipLog(t, c.disks[2], group)
+		if err := c.start(2, c.listen(2)); !errors.Is(err, storage.ErrCorrupt) || c.nodes[2] == nil {
+			t.Fatalf("it is to run, and not be ready: %v", err)
+		}
+		victim := c.nodes[2]
+		testenv.Eventually(t, "it is out of service", func() bool { return c.replica(ctx, victim, group).Quarantined != "" })
+		c.putNoted(ctx, l, 10, "")
+		c.rebuild(ctx, victim, group)
+		if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
+		if err := victim.healthy(ctx); err != nil {
+			t.Errorf("after the rebuild the node says of itself: %v", err)
+		}
+	})
 }
 
 // flipLog flips a bit in the table that has the end of a group's log, on the disk of a node that does not run.
@@ -143,58 +147,62 @@ func flipLog(t *testing.T, disk storage.FS, group uint32) {
 func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
 	testenv.IntegrationOnly(t) // replicas are compared only every 10,000 entries
 	t.Parallel()
-	c, l := startTrio(t, nil), newLedger()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	c.create(ctx, "s", 1)
-	c.putNoted(ctx, l, 10, "")
-	group := c.groupWithShards(ctx)
-	c.restart(2) // it has caught up then
-	c.close(2)
-	forgeHash(t, c.disks[2], group)
-	if err := c.start(2, c.listen(2)); err != nil {
-		t.Fatal(err)
-	}
-	c.putNoted(ctx, l, 10_000, "")
-	victim := c.nodes[2]
-	until(ctx, t, "it is out of service", func() bool { return strings.Contains(c.replica(ctx, victim, group).Quarantined, "differs") })
-	for _, n := range c.nodes[:2] {
-		if why := c.replica(ctx, n, group).Quarantined; why != "" {
-			t.Errorf("a sound replica is out of service: %s", why)
+	testnet.Simulate(t, func(t *testing.T) {
+		c, l := startTrio(t, nil), newLedger()
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		c.create(ctx, "s", 1)
+		c.putNoted(ctx, l, 10, "")
+		group := c.groupWithShards(ctx)
+		c.restart(2) // it has caught up then
+		c.close(2)
+		forgeHash(t, c.disks[2], group)
+		if err := c.start(2, c.listen(2)); err != nil {
+			t.Fatal(err)
 		}
-	}
-	c.rebuild(ctx, victim, group)
-	until(ctx, t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
+		c.putNoted(ctx, l, 10_000, "")
+		victim := c.nodes[2]
+		testenv.Eventually(t, "it is out of service", func() bool { return strings.Contains(c.replica(ctx, victim, group).Quarantined, "differs") })
+		for _, n := range c.nodes[:2] {
+			if why := c.replica(ctx, n, group).Quarantined; why != "" {
+				t.Errorf("a sound replica is out of service: %s", why)
+			}
+		}
+		c.rebuild(ctx, victim, group)
+		testenv.Eventually(t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
+	})
 }
 
 // A replica that is out of service hears of no leader. Once the group had had none for a while, its node
 // refused readers and asked nobody, however many elections there were.
 func TestQuarantinedReplicaLooksForTheLeaderAgain(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, defaultLeaderTimeout)
-	ctx := testTime(t)
-	c.create(ctx, "s", 1)
-	c.putNoted(ctx, newLedger(), 1, "")
-	group, b := c.groupWithShards(ctx), c.nodes[2].Broker()
-	var token string
-	until(ctx, t, "there is an iterator", func() bool {
-		var err error
-		token, err = b.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
-		return err == nil
-	})
-	reads := func(stale bool) func() bool {
-		return func() bool {
-			read, err := b.Read(ctx, token, 1)
-			return err == nil && read.Stale == stale
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		ctx := testTime(t)
+		c.create(ctx, "s", 1)
+		c.putNoted(ctx, newLedger(), 1, "")
+		group, b := c.groupWithShards(ctx), c.nodes[2].Broker()
+		var token string
+		testenv.Eventually(t, "there is an iterator", func() bool {
+			var err error
+			token, err = b.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
+			return err == nil
+		})
+		reads := func(stale bool) func() bool {
+			return func() bool {
+				read, err := b.Read(ctx, token, 1)
+				return err == nil && read.Stale == stale
+			}
 		}
-	}
-	b.Quarantine(group, errors.New("a block fails its checksum"))
-	c.close(1)
-	until(ctx, t, "another replica serves what it has", reads(true))
-	if err := c.start(1, c.listen(1)); err != nil {
-		t.Fatal(err)
-	}
-	until(ctx, t, "the leader serves", reads(false))
+		b.Quarantine(group, errors.New("a block fails its checksum"))
+		c.close(1)
+		testenv.Eventually(t, "another replica serves what it has", reads(true))
+		if err := c.start(1, c.listen(1)); err != nil {
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, "the leader serves", reads(false))
+	})
 }
 
 // forgeHash changes the running hash of a group (docs/format/shardlog.md) on the disk of a node that does not run.
@@ -228,7 +236,7 @@ func forgeHash(t *testing.T, disk storage.FS, group uint32) {
 func (c *trio) putNoted(ctx context.Context, l *ledger, records int, data string) {
 	c.t.Helper()
 	for range records {
-		until(ctx, c.t, "a record is stored", func() bool {
+		testenv.Eventually(c.t, "a record is stored", func() bool {
 			name := fmt.Sprint("w", len(l.sent)) // none follows another: it may be of unknown outcome
 			text := l.note(name, data)
 			r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: name, Data: []byte(text)}})
@@ -243,7 +251,7 @@ func (c *trio) putNoted(ctx context.Context, l *ledger, records int, data string
 
 func (c *trio) status(ctx context.Context) (s broker.ClusterStatus) {
 	c.t.Helper()
-	until(ctx, c.t, "the status is told", func() bool {
+	testenv.Eventually(c.t, "the status is told", func() bool {
 		var err error
 		s, err = c.nodes[0].Broker().ClusterStatus(ctx)
 		return err == nil && !s.Stale
@@ -275,8 +283,8 @@ func (c *trio) leads(ctx context.Context, n *Node, group uint32) bool {
 func (c *trio) rebuild(ctx context.Context, n *Node, group uint32) {
 	c.t.Helper()
 	change := broker.Change{Op: broker.ChangeRebuild, Group: group, Node: n.ID()}
-	until(ctx, c.t, "it is being rebuilt", func() bool { return c.nodes[1].Broker().Change(ctx, change) == nil })
-	until(ctx, c.t, "it follows again", func() bool {
+	testenv.Eventually(c.t, "it is being rebuilt", func() bool { return c.nodes[1].Broker().Change(ctx, change) == nil })
+	testenv.Eventually(c.t, "it follows again", func() bool {
 		g := c.replica(ctx, n, group)
 		return g.Quarantined == "" && g.Applied > 0 && (g.State == "follower" || g.State == "leader")
 	})

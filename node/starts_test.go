@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -14,7 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -44,16 +44,9 @@ func (c *trio) copyOf(i int) storage.FS {
 // startCopy starts a node on a disk at an address of its own. It must be refused.
 func (c *trio) startCopy(disk storage.FS, join ...string) error {
 	c.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		c.t.Fatal(err)
-	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), clusterPatience)
 	defer cancel()
-	n, err := Start(ctx, Config{
-		DataDir: "data", FS: disk, Peer: l, Join: join,
-		Broker: broker.Config{Advertised: broker.Addresses{Peer: l.Addr().String()}},
-	})
+	n, err := Start(ctx, peerConfig(c.t, disk, testnet.Listen(c.t), join...))
 	if err == nil {
 		if err := n.Close(ctx); err != nil {
 			c.t.Error(err)
@@ -70,90 +63,93 @@ func (c *trio) startCopy(disk storage.FS, join ...string) error {
 // it is told of nobody: both would vote and store as one.
 func TestCopyOfRunningNodeIsRefused(t *testing.T) {
 	t.Parallel()
-	var logs [3]lines
-	c := startTrio(t, func(i int, cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&logs[i], nil)) })
-	id := c.nodes[1].ID()
-	for name, join := range map[string][]string{"told of the node itself": {c.addrs[1]}, "told of another": {c.addrs[0]}, "told of nobody": nil} {
-		t.Run(name, func(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		var logs [3]lines
+		c := startTrio(t, func(i int, cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&logs[i], nil)) })
+		id := c.nodes[1].ID()
+		for name, join := range map[string][]string{"told of the node itself": {c.addrs[1]}, "told of another": {c.addrs[0]}, "told of nobody": nil} {
 			err := c.startCopy(c.copyOf(1), join...)
 			if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "duplicate identity") || !strings.Contains(err.Error(), id) {
-				t.Errorf("the copy: %v", err)
+				t.Errorf("the copy that is %s: %v", name, err)
 			}
-		})
-	}
-	if !logs[0].have("duplicate identity") || !logs[1].have("duplicate identity") {
-		t.Error("the cluster's logs do not tell")
-	}
-	for _, n := range c.nodes {
-		if n.Err() != nil {
-			t.Errorf("node %s: %v", n.ID(), n.Err())
 		}
-		if at, ok := n.peers.Known()[id]; ok && at != c.addrs[1] {
-			t.Errorf("node %s looks for the copied node at %s", n.ID(), at)
+		if !logs[0].have("duplicate identity") || !logs[1].have("duplicate identity") {
+			t.Error("the cluster's logs do not tell")
 		}
-	}
+		for _, n := range c.nodes {
+			if n.Err() != nil {
+				t.Errorf("node %s: %v", n.ID(), n.Err())
+			}
+			if at, ok := n.peers.Known()[id]; ok && at != c.addrs[1] {
+				t.Errorf("node %s looks for the copied node at %s", n.ID(), at)
+			}
+		}
+	})
 }
 
 // What a node had before its last start lacks what it has acknowledged since.
 func TestOldDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	old := c.copyOf(1)
-	c.restart(1)
-	// A node can be ready before it has announced its start.
-	until(testTime(t), t, "the cluster knows of the restart", func() bool {
-		known, _ := c.nodes[0].nodeOf(c.nodes[1].ID())
-		return known.Start == c.nodes[1].start
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		old := c.copyOf(1)
+		c.restart(1)
+		// A node can be ready before it has announced its start.
+		testenv.Eventually(t, "the cluster knows of the restart", func() bool {
+			known, _ := c.nodes[0].nodeOf(c.nodes[1].ID())
+			return known.Start == c.nodes[1].start
+		})
+		c.close(1)
+		if err := c.startCopy(old, c.addrs[0]); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "stale copy") {
+			t.Errorf("the old directory: %v", err)
+		}
+		if err := c.start(1, c.listen(1)); err != nil {
+			t.Errorf("the node itself: %v", err)
+		}
 	})
-	c.close(1)
-	if err := c.startCopy(old, c.addrs[0]); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "stale copy") {
-		t.Errorf("the old directory: %v", err)
-	}
-	if err := c.start(1, c.listen(1)); err != nil {
-		t.Errorf("the node itself: %v", err)
-	}
 }
 
 // A node that was cut off while a copy of it has taken its place finds out and ends.
 func TestReplacedByCopyEnds(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	old := c.nodes[1]
-	next := old.cfg.Broker
-	next.Advertised.Peer = "127.0.0.1:1"
-	me := old.asMember()
-	me.Start += 1 << 32
-	if _, err := c.nodes[0].Broker().Join(testTime(t), me); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case <-old.Failed():
-		if !errors.Is(old.Err(), ErrUnfit) {
-			t.Error(old.Err())
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		old := c.nodes[1]
+		next := old.cfg.Broker
+		next.Advertised.Peer = "127.0.0.1:1"
+		me := old.asMember()
+		me.Start += 1 << 32
+		if _, err := c.nodes[0].Broker().Join(testTime(t), me); err != nil {
+			t.Fatal(err)
 		}
-	case <-testTime(t).Done():
-		t.Error("the node goes on")
-	}
+		select {
+		case <-old.Failed():
+			if !errors.Is(old.Err(), ErrUnfit) {
+				t.Error(old.Err())
+			}
+		case <-testTime(t).Done():
+			t.Error("the node goes on")
+		}
+	})
 }
 
 // The address of a node may have become that of something else, which refuses
 // everybody: that says nothing about who asks.
 func TestRefusalIsOfNode(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t, nil)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := grpc.NewServer(grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return status.Error(codes.PermissionDenied, "no") }))
-	served := make(chan error, 1)
-	go func() { served <- other.Serve(l) }()
-	_, errs := c.nodes[0].greet(testTime(t), []string{l.Addr().String()})
-	if len(errs) != 1 || refusal(errs, true) != nil {
-		t.Errorf("%v: %v", errs, refusal(errs, true))
-	}
-	other.Stop()
-	if err := <-served; err != nil {
-		t.Error(err)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		l := testnet.Listen(t)
+		other := grpc.NewServer(grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return status.Error(codes.PermissionDenied, "no") }))
+		served := make(chan error, 1)
+		go func() { served <- other.Serve(l) }()
+		_, errs := c.nodes[0].greet(testTime(t), []string{l.Addr().String()})
+		if len(errs) != 1 || refusal(errs, true) != nil {
+			t.Errorf("%v: %v", errs, refusal(errs, true))
+		}
+		other.Stop()
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -3,14 +3,14 @@ package node
 import (
 	"context"
 	"fmt"
-	"net"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -73,68 +73,63 @@ func (f *followed) follow(ctx context.Context, t *testing.T, c *client.Client, o
 // restarted and a shard is split.
 func TestSubscriptionsGoOn(t *testing.T) {
 	t.Parallel()
-	addrs, err := freeport.Addrs(3) // the ports must stay free while their nodes restart
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := startTrio(t, func(i int, cfg *Config) {
-		l, err := net.Listen("tcp", addrs[i])
-		if err != nil {
-			t.Error(err)
-			return
+	testnet.Simulate(t, func(t *testing.T) {
+		addrs := []string{testnet.Addr(t), testnet.Addr(t), testnet.Addr(t)}
+		c := startTrio(t, func(i int, cfg *Config) {
+			l, err := testnet.ListenAt(t, addrs[i])
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			cfg.GRPC, cfg.Broker.Advertised.GRPC = l, addrs[i]
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		c.create(ctx, "s", 2)
+		if _, err := c.nodes[1].Broker().RegisterConsumer(ctx, "s", "reader", nil); err != nil {
+			t.Fatal(err)
 		}
-		cfg.GRPC, cfg.Broker.Advertised.GRPC = l, addrs[i]
+		cl := c.client(addrs[0]+","+addrs[1]+","+addrs[2], client.WithTimeout(time.Minute))
+		kinds := map[string][]client.SubscribeOption{
+			"anybody": nil, "a consumer": {client.AsConsumer("reader")}, "of replicas": {client.FromReplicas(10 * time.Second)},
+		}
+		all := map[string]*followed{}
+		for name, opts := range kinds {
+			all[name] = &followed{}
+			defer all[name].follow(ctx, t, cl, opts...)()
+		}
+		var want []int
+		next := 0
+		put := func() {
+			t.Helper()
+			for stored := 0; stored < 50 && ctx.Err() == nil; next++ { // one whose outcome is unknown is another record
+				if _, err := cl.Put(ctx, "s", client.Record{PartitionKey: fmt.Sprint(next % 7), Data: strconv.AppendInt(nil, int64(next), 10)}); err == nil {
+					want = append(want, next)
+					stored++
+				}
+			}
+		}
+		put()
+		c.restart(0)
+		put()
+		if err := c.nodes[2].Broker().SplitShard(ctx, "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 60}); err != nil {
+			t.Fatal(err)
+		}
+		put()
+		c.restart(1)
+		put()
+		for name, f := range all {
+			testenv.Eventually(t, name+" has everything", func() bool { return f.has(want) })
+			f.mu.Lock()
+			for n, times := range f.times {
+				if times != 1 {
+					t.Errorf("%s got record %d %d times", name, n, times)
+				}
+			}
+			if f.wrong != nil {
+				t.Errorf("%s: %v", name, f.wrong)
+			}
+			f.mu.Unlock()
+		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	c.create(ctx, "s", 2)
-	if _, err := c.nodes[1].Broker().RegisterConsumer(ctx, "s", "reader", nil); err != nil {
-		t.Fatal(err)
-	}
-	cl, err := client.New(addrs[0]+","+addrs[1]+","+addrs[2], client.WithTimeout(time.Minute))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cl.Close() }()
-	kinds := map[string][]client.SubscribeOption{
-		"anybody": nil, "a consumer": {client.AsConsumer("reader")}, "of replicas": {client.FromReplicas(10 * time.Second)},
-	}
-	all := map[string]*followed{}
-	for name, opts := range kinds {
-		all[name] = &followed{}
-		defer all[name].follow(ctx, t, cl, opts...)()
-	}
-	var want []int
-	next := 0
-	put := func() {
-		t.Helper()
-		for stored := 0; stored < 50 && ctx.Err() == nil; next++ { // one whose outcome is unknown is another record
-			if _, err := cl.Put(ctx, "s", client.Record{PartitionKey: fmt.Sprint(next % 7), Data: strconv.AppendInt(nil, int64(next), 10)}); err == nil {
-				want = append(want, next)
-				stored++
-			}
-		}
-	}
-	put()
-	c.restart(0)
-	put()
-	if err := c.nodes[2].Broker().SplitShard(ctx, "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 60}); err != nil {
-		t.Fatal(err)
-	}
-	put()
-	c.restart(1)
-	put()
-	for name, f := range all {
-		until(ctx, t, name+" has everything", func() bool { return f.has(want) })
-		f.mu.Lock()
-		for n, times := range f.times {
-			if times != 1 {
-				t.Errorf("%s got record %d %d times", name, n, times)
-			}
-		}
-		if f.wrong != nil {
-			t.Errorf("%s: %v", name, f.wrong)
-		}
-		f.mu.Unlock()
-	}
 }

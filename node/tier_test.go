@@ -1,5 +1,3 @@
-//go:build integration
-
 package node_test
 
 import (
@@ -12,6 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
@@ -19,15 +19,6 @@ import (
 
 func tieringTo(dir string) func(*node.Config) {
 	return func(c *node.Config) { c.TierTo, c.Broker.TierLocalAge = dir, time.Millisecond }
-}
-
-func awaitTiering(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for begun := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(begun) > 2*time.Minute {
-			t.Fatalf("never: %s", what)
-		}
-	}
 }
 
 func anyTierStats(holds func(broker.TierStats) bool, nodes ...*testcluster.Node) func() bool {
@@ -47,14 +38,14 @@ func hasEvicted(s broker.TierStats) bool { return s.EvictedBytes > 0 }
 
 func putHistory(t *testing.T, c *client.Client) {
 	testcluster.Create(t, c, "history", 1)
-	awaitTiering(t, "a put succeeds", func() bool {
+	testenv.Eventually(t, "a put succeeds", func() bool {
 		_, err := c.Put(t.Context(), "history", client.Record{PartitionKey: "k", Data: []byte("old")})
 		return err == nil
 	})
 }
 
 func readHistory(t *testing.T, c *client.Client) {
-	awaitTiering(t, "the evicted record is read", func() bool {
+	testenv.Eventually(t, "the evicted record is read", func() bool {
 		for r, err := range c.ReadShard(t.Context(), "history", "shardId-000000000000", client.Horizon()) {
 			if err == nil && string(r.Data) == "old" {
 				return true
@@ -66,42 +57,46 @@ func readHistory(t *testing.T, c *client.Client) {
 
 func TestTierLocationIsCheckedAtStart(t *testing.T) {
 	t.Parallel()
-	data, first, moved := t.TempDir(), filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "moved")
-	n := testcluster.Start(t, broker.Config{}, tieringTo(first), func(c *node.Config) { c.DataDir = data })
-	putHistory(t, n.Client(t))
-	awaitTiering(t, "an eviction", anyTierStats(hasEvicted, n))
-	n.Stop()
-	for _, wrong := range []string{"", t.TempDir()} {
-		started, err := node.Start(t.Context(), node.Config{DataDir: data, TierTo: wrong})
-		if err == nil {
-			t.Fatalf("the node started with %q (and closed with %v)", wrong, started.Close(context.Background()))
+	testnet.Simulate(t, func(t *testing.T) {
+		data, first, moved := t.TempDir(), filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "moved")
+		n := testcluster.Start(t, broker.Config{}, tieringTo(first), func(c *node.Config) { c.DataDir = data })
+		putHistory(t, n.Client(t))
+		testenv.Eventually(t, "an eviction", anyTierStats(hasEvicted, n))
+		n.Stop()
+		for _, wrong := range []string{"", t.TempDir()} {
+			started, err := node.Start(t.Context(), node.Config{DataDir: data, TierTo: wrong})
+			if err == nil {
+				t.Fatalf("the node started with %q (and closed with %v)", wrong, started.Close(context.Background()))
+			}
+			if stream.CodeOf(err) != stream.CodeInvalidArgument || !strings.Contains(err.Error(), first) {
+				t.Errorf("%q: %v", wrong, err)
+			}
 		}
-		if stream.CodeOf(err) != stream.CodeInvalidArgument || !strings.Contains(err.Error(), first) {
-			t.Errorf("%q: %v", wrong, err)
+		if err := os.Rename(first, moved); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := os.Rename(first, moved); err != nil {
-		t.Fatal(err)
-	}
-	n.Restart(tieringTo(moved))
-	readHistory(t, n.Client(t))
+		n.Restart(tieringTo(moved))
+		readHistory(t, n.Client(t))
+	})
 }
 
 func TestNothingIsTieredUntilNodesShareTheLocation(t *testing.T) {
 	t.Parallel()
-	shared := t.TempDir()
-	nodes := testcluster.StartCluster(t, 3, func(c *node.Config) { tieringTo(t.TempDir())(c) })
-	putHistory(t, nodes[0].Client(t))
-	awaitTiering(t, "the mismatch is reported", anyTierStats(func(s broker.TierStats) bool {
-		if s.RemoteObjects > 0 {
-			t.Fatal("a node has uploaded to a directory of its own")
+	testnet.Simulate(t, func(t *testing.T) {
+		shared := t.TempDir()
+		nodes := testcluster.StartCluster(t, 3, func(c *node.Config) { tieringTo(t.TempDir())(c) })
+		putHistory(t, nodes[0].Client(t))
+		testenv.Eventually(t, "the mismatch is reported", anyTierStats(func(s broker.TierStats) bool {
+			if s.RemoteObjects > 0 {
+				t.Fatal("a node has uploaded to a directory of its own")
+			}
+			return s.Err != nil && strings.Contains(s.Err.Error(), "does not see the objects")
+		}, nodes...))
+		for _, n := range nodes {
+			n.Stop()
+			n.Restart(tieringTo(shared))
 		}
-		return s.Err != nil && strings.Contains(s.Err.Error(), "does not see the objects")
-	}, nodes...))
-	for _, n := range nodes {
-		n.Stop()
-		n.Restart(tieringTo(shared))
-	}
-	awaitTiering(t, "an eviction", anyTierStats(hasEvicted, nodes...))
-	readHistory(t, nodes[0].Client(t))
+		testenv.Eventually(t, "an eviction", anyTierStats(hasEvicted, nodes...))
+		readHistory(t, nodes[0].Client(t))
+	})
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -16,6 +15,8 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -41,12 +42,7 @@ func tracedTrio(t *testing.T) (c *trio, spans [3]*tracetest.InMemoryExporter) {
 		cfg.Trace = tracing.New(p, nil)
 		cfg.Auth = auth.Off
 		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
-		for _, l := range []*net.Listener{&cfg.GRPC, &cfg.HTTP} {
-			var err error
-			if *l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-				t.Error(err)
-			}
-		}
+		cfg.HTTP, cfg.GRPC = testnet.Listen(t), testnet.Listen(t)
 	}), spans
 }
 
@@ -66,74 +62,67 @@ func count(name string, of ...*tracetest.InMemoryExporter) (n int) {
 // the call to the subscriber and to the bucket.
 func TestTraceFollowsRecords(t *testing.T) {
 	t.Parallel()
-	c, spans := tracedTrio(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c.create(ctx, "s", 3)
-	cl, err := client.New(c.nodes[0].Addr().GRPC, client.WithGivenNodes())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	for shard := range uint32(3) {
-		sub, err := cl.Subscribe(ctx, "s", stream.ShardName(shard), client.Horizon())
-		if err != nil {
+	testnet.Simulate(t, func(t *testing.T) {
+		c, spans := tracedTrio(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c.create(ctx, "s", 3)
+		cl := c.client(c.nodes[0].Addr().GRPC, client.WithGivenNodes())
+		for shard := range uint32(3) {
+			sub, err := cl.Subscribe(ctx, "s", stream.ShardName(shard), client.Horizon())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer sub.Close()
+		}
+		if err := cl.CreateDelivery(ctx, "archive", "s", client.Bucket{Name: "b", BufferMiB: 1}); err != nil {
 			t.Fatal(err)
 		}
-		defer sub.Close()
-	}
-	if err := cl.CreateDelivery(ctx, "archive", "s", client.Bucket{Name: "b", BufferMiB: 1}); err != nil {
-		t.Fatal(err)
-	}
-	every := spans[:]
+		every := spans[:]
 
-	traced := metadata.AppendToOutgoingContext(ctx, "traceparent", traceparent)
-	var records []client.Record
-	for shard := range uint64(3) {
-		records = append(records, client.Record{PartitionKey: "k", ExplicitHashKey: &stream.HashKey{Hi: 1 + shard*(1<<64/3)}, Data: []byte("hello")})
-	}
-	for _, n := range c.nodes { // at most one leads everything: the others forward
-		through, err := client.New(n.Addr().GRPC, client.WithGivenNodes())
-		if err != nil {
-			t.Fatal(err)
+		traced := metadata.AppendToOutgoingContext(ctx, "traceparent", traceparent)
+		var records []client.Record
+		for shard := range uint64(3) {
+			records = append(records, client.Record{PartitionKey: "k", ExplicitHashKey: &stream.HashKey{Hi: 1 + shard*(1<<64/3)}, Data: []byte("hello")})
 		}
-		defer through.Close()
-		if _, err := through.PutMany(traced, "s", records); err != nil {
-			t.Fatal(err)
-		}
-	}
-	const puts = "/runnel.v1.RecordService/PutStream"
-	until(ctx, t, "three calls, and two that were forwarded", func() bool { return count(puts, every...) >= 5 })
-	until(ctx, t, "three pushes", func() bool { return count("push", spans[0]) >= 3 })
-	until(ctx, t, "a delivery", func() bool { return count("deliver", every...) > 0 })
-
-	for _, e := range every {
-		e.Reset()
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.nodes[0].Addr().HTTP, strings.NewReader(`{"StreamName":"s","PartitionKey":"k","Data":"aGVsbG8="}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	req.Header.Set("X-Amz-Target", "Kinesis_20131202.PutRecord")
-	req.Header.Set("Traceparent", traceparent)
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = res.Body.Close()
-	http.DefaultClient.CloseIdleConnections()
-	if res.StatusCode != http.StatusOK {
-		t.Fatal(res.Status)
-	}
-	until(ctx, t, "the call over HTTP, its commit and its push", func() bool {
-		return count("kinesis:PutRecord", spans[0]) == 1 && count("commit", every...) > 0 && count("push", spans[0]) > 0
-	})
-	for _, e := range every {
-		for _, s := range e.GetSpans() {
-			if s.SpanContext.TraceID().String() != aTrace {
-				t.Errorf("span %s is of another trace: nobody has asked for one", s.Name)
+		for _, n := range c.nodes { // at most one leads everything: the others forward
+			through := c.client(n.Addr().GRPC, client.WithGivenNodes())
+			if _, err := through.PutMany(traced, "s", records); err != nil {
+				t.Fatal(err)
 			}
 		}
-	}
+		const puts = "/runnel.v1.RecordService/PutStream"
+		testenv.Eventually(t, "three calls, and two that were forwarded", func() bool { return count(puts, every...) >= 5 })
+		testenv.Eventually(t, "three pushes", func() bool { return count("push", spans[0]) >= 3 })
+		testenv.Eventually(t, "a delivery", func() bool { return count("deliver", every...) > 0 })
+
+		for _, e := range every {
+			e.Reset()
+		}
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.nodes[0].Addr().HTTP, strings.NewReader(`{"StreamName":"s","PartitionKey":"k","Data":"aGVsbG8="}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
+		req.Header.Set("X-Amz-Target", "Kinesis_20131202.PutRecord")
+		req.Header.Set("Traceparent", traceparent)
+		res, err := testnet.HTTPClient(t).Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = res.Body.Close()
+		if res.StatusCode != http.StatusOK {
+			t.Fatal(res.Status)
+		}
+		testenv.Eventually(t, "the call over HTTP, its commit and its push", func() bool {
+			return count("kinesis:PutRecord", spans[0]) == 1 && count("commit", every...) > 0 && count("push", spans[0]) > 0
+		})
+		for _, e := range every {
+			for _, s := range e.GetSpans() {
+				if s.SpanContext.TraceID().String() != aTrace {
+					t.Errorf("span %s is of another trace: nobody has asked for one", s.Name)
+				}
+			}
+		}
+	})
 }

@@ -10,62 +10,64 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
 // All groups share the journal's files, but a corrupt value concerns one of them.
 func TestCorruptValueQuarantinesOnlyItsGroup(t *testing.T) {
-	testenv.IntegrationOnly(t)
 	t.Parallel()
-	c, l := startTrio(t, nil), newLedger()
-	ctx := testTime(t)
-	c.create(ctx, "s", 1)
-	group := c.groupWithShards(ctx)
-	c.create(ctx, "neighbor", 8)
-	for _, data := range []string{"first", "the record to corrupt", "last"} {
-		c.putNoted(ctx, l, 1, data)
-		c.putToEveryShard(ctx, "neighbor")
-	}
-	until(ctx, t, "the node has every record", func() bool {
-		return c.leads(ctx, c.nodes[2], group) && l.check(ctx, c.nodes[2].Broker(), "s") == nil
-	})
-	c.close(2)
-	if _, err := faultfs.FlipText(c.disks[2], filepath.Join(StoreDir("data"), "journal"), "the record to corrupt"); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.start(2, c.listen(2)); c.nodes[2] == nil {
-		t.Fatal(err)
-	}
-	victim := c.nodes[2]
-	serves := func() bool {
-		if !c.leads(ctx, victim, group) {
-			return false
+	testnet.Simulate(t, func(t *testing.T) {
+		c, l := startTrio(t, nil), newLedger()
+		ctx := testTime(t)
+		c.create(ctx, "s", 1)
+		group := c.groupWithShards(ctx)
+		c.create(ctx, "neighbor", 8)
+		for _, data := range []string{"first", "the record to corrupt", "last"} {
+			c.putNoted(ctx, l, 1, data)
+			c.putToEveryShard(ctx, "neighbor")
 		}
-		err := l.check(ctx, victim.Broker(), "s")
-		if isViolation(err) {
+		testenv.Eventually(t, "the node has every record", func() bool {
+			return c.leads(ctx, c.nodes[2], group) && l.check(ctx, c.nodes[2].Broker(), "s") == nil
+		})
+		c.close(2)
+		if _, err := faultfs.FlipText(c.disks[2], filepath.Join(StoreDir("data"), "journal"), "the record to corrupt"); err != nil {
 			t.Fatal(err)
 		}
-		return err == nil
-	}
-	var reason string
-	until(ctx, t, "the replica is quarantined", func() bool {
-		serves()
-		reason = c.replica(ctx, victim, group).Quarantined
-		return reason != ""
-	})
-	if !strings.Contains(reason, "journal/0000") || !strings.Contains(reason, "at offset") {
-		t.Errorf("the reason names no file and offset: %s", reason)
-	}
-	for _, g := range c.status(ctx).Groups {
-		if reason := c.replica(ctx, victim, g.ID).Quarantined; g.ID != group && reason != "" {
-			t.Errorf("group %d is quarantined too: %s", g.ID, reason)
+		if err := c.start(2, c.listen(2)); c.nodes[2] == nil {
+			t.Fatal(err)
 		}
-	}
-	c.rebuild(ctx, victim, group)
-	until(ctx, t, "the replica serves every record", serves)
-	if err := victim.store.Verify(ctx, nil, nil); err != nil {
-		t.Errorf("after the rebuild: %v", err)
-	}
+		victim := c.nodes[2]
+		serves := func() bool {
+			if !c.leads(ctx, victim, group) {
+				return false
+			}
+			err := l.check(ctx, victim.Broker(), "s")
+			if isViolation(err) {
+				t.Fatal(err)
+			}
+			return err == nil
+		}
+		var reason string
+		testenv.Eventually(t, "the replica is quarantined", func() bool {
+			serves()
+			reason = c.replica(ctx, victim, group).Quarantined
+			return reason != ""
+		})
+		if !strings.Contains(reason, "journal/0000") || !strings.Contains(reason, "at offset") {
+			t.Errorf("the reason names no file and offset: %s", reason)
+		}
+		for _, g := range c.status(ctx).Groups {
+			if reason := c.replica(ctx, victim, g.ID).Quarantined; g.ID != group && reason != "" {
+				t.Errorf("group %d is quarantined too: %s", g.ID, reason)
+			}
+		}
+		c.rebuild(ctx, victim, group)
+		testenv.Eventually(t, "the replica serves every record", serves)
+		if err := victim.store.Verify(ctx, nil, nil); err != nil {
+			t.Errorf("after the rebuild: %v", err)
+		}
+	})
 }
 
 func (c *trio) putToEveryShard(ctx context.Context, name string) {
@@ -73,7 +75,7 @@ func (c *trio) putToEveryShard(ctx context.Context, name string) {
 	for i := range records {
 		records[i] = broker.PutRecord{PartitionKey: fmt.Sprint(i), Data: []byte("intact")}
 	}
-	until(ctx, c.t, "the records are stored", func() bool {
+	testenv.Eventually(c.t, "the records are stored", func() bool {
 		results, err := c.nodes[0].Broker().Put(ctx, name, records)
 		return err == nil && !slices.ContainsFunc(results, func(r broker.PutResult) bool { return r.Err != nil })
 	})
