@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -40,17 +41,17 @@ func start(t *testing.T, n int, dir string, edit ...func(*node.Config)) *cluster
 	c := &cluster{nodes: make([]*node.Node, n)}
 	peers, join := make([]net.Listener, n), make([]string, n)
 	for i := range n {
-		peers[i] = listen(t)
+		peers[i] = testnet.Listen(t)
 		join[i] = peers[i].Addr().String()
 	}
 	errs := make(chan error, n)
 	for i := range n {
-		cfg := node.Config{DataDir: "data", FS: storage.NewCrashableMem(), GRPC: listen(t), Peer: peers[i], Join: join, Expect: n}
+		cfg := node.Config{DataDir: "data", FS: storage.NewCrashableMem(), GRPC: testnet.Listen(t), Peer: peers[i], Join: join, Expect: n}
 		if i == 0 && dir != "" {
 			cfg.DataDir, cfg.FS = dir, nil
 		}
 		cfg.Broker = broker.Config{DataGroups: 2, Replication: min(n, 3), Advertised: broker.Addresses{Peer: join[i]}}
-		cfg.Broker.LeaderTimeout = testenv.LeaderTimeout
+		cfg.Broker, cfg.Dial = cfg.Broker.WithClock(nil, testnet.Elapsed(t)), testnet.Dialer(t)
 		for _, f := range edit {
 			f(&cfg)
 		}
@@ -68,20 +69,11 @@ func start(t *testing.T, n int, dir string, edit ...func(*node.Config)) *cluster
 		}
 	}
 	var err error
-	if c.client, err = client.New(c.nodes[n-1].Addr().GRPC); err != nil {
+	if c.client, err = client.New(c.nodes[n-1].Addr().GRPC, client.WithDialOptions(testnet.DialOption(t))); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.stop(t) })
 	return c
-}
-
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }
 
 func (c *cluster) stop(t *testing.T) {
@@ -191,10 +183,16 @@ func (c *cluster) read(t *testing.T, name string) map[place]uint64 {
 	return all
 }
 
+// tick is how long a step of a backup or of a load takes. Simulated time passes only while all goroutines
+// wait, so without it a load would stop the clock, or would not overlap with the backup.
+const tick = 2 * time.Millisecond
+
 func (c *cluster) backup(t *testing.T, to backup.Place) *backup.Manifest {
 	t.Helper()
-	m, err := backup.Take(t.Context(), backup.Cluster{Calls: c.client.Backups()}, to, backup.Options{
+	from := hookedSource{backup.Cluster{Calls: c.client.Backups()}, func(uint32) { time.Sleep(tick) }}
+	m, err := backup.Take(t.Context(), from, to, backup.Options{
 		Random: rand.Reader, Now: time.Now, Program: "test",
+		Pace: func(context.Context, int) error { time.Sleep(tick); return nil },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -226,6 +224,7 @@ func (c *cluster) load(t *testing.T, l *ledger, name string) (stop func()) {
 		all.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
 				fail(c.put(ctx, l, name, fmt.Sprintf("load-%d-%d", w, i), 20, 100))
+				time.Sleep(tick)
 			}
 		})
 	}
@@ -236,6 +235,7 @@ func (c *cluster) load(t *testing.T, l *ledger, name string) (stop func()) {
 				_, err = c.client.WaitActive(ctx, name)
 			}
 			fail(err)
+			time.Sleep(tick)
 		}
 	})
 	return func() {
@@ -252,101 +252,107 @@ func (c *cluster) load(t *testing.T, l *ledger, name string) (stop func()) {
 func TestRestoredClusterGoesOn(t *testing.T) {
 	testenv.IntegrationOnly(t)
 	t.Parallel()
-	old, l, to := start(t, 3, ""), newLedger(), backup.Dir(t.TempDir())
-	old.create(t, "load", 2)
-	old.create(t, "bulk", 2)
-	if err := old.put(t.Context(), l, "bulk", "bulk", 450, 64<<10); err != nil {
-		t.Fatal(err)
-	}
-	stop := old.load(t, l, "load")
-	if err := old.put(t.Context(), l, "load", "early", 100, 100); err != nil {
-		t.Fatal(err)
-	}
-	before := l.copy()
-	m := old.backup(t, to)
-	late := newLedger()
-	if err := old.put(t.Context(), late, "bulk", "late", 100, 100); err != nil {
-		t.Fatal(err)
-	}
-	stop()
-	maps.Copy(l.seen, late.seen)
-	old.create(t, "later", 1)
-	if err := old.put(t.Context(), l, "later", "later", 20, 100); err != nil {
-		t.Fatal(err)
-	}
-	if m2 := old.backup(t, to); m2.Written > m.Written/2 {
-		t.Errorf("the first backup wrote %d bytes, and the second %d", m.Written, m2.Written)
-	}
-	old.stop(t)
+	testnet.Simulate(t, func(t *testing.T) {
+		old, l, to := start(t, 3, ""), newLedger(), backup.Dir(t.TempDir())
+		old.create(t, "load", 2)
+		old.create(t, "bulk", 2)
+		if err := old.put(t.Context(), l, "bulk", "bulk", 450, 64<<10); err != nil {
+			t.Fatal(err)
+		}
+		stop := old.load(t, l, "load")
+		if err := old.put(t.Context(), l, "load", "early", 100, 100); err != nil {
+			t.Fatal(err)
+		}
+		before := l.copy()
+		m := old.backup(t, to)
+		late := newLedger()
+		if err := old.put(t.Context(), late, "bulk", "late", 100, 100); err != nil {
+			t.Fatal(err)
+		}
+		stop()
+		maps.Copy(l.seen, late.seen)
+		old.create(t, "later", 1)
+		if err := old.put(t.Context(), l, "later", "later", 20, 100); err != nil {
+			t.Fatal(err)
+		}
+		if m2 := old.backup(t, to); m2.Written > m.Written/2 {
+			t.Errorf("the first backup wrote %d bytes, and the second %d", m.Written, m2.Written)
+		}
+		old.stop(t)
 
-	if err := backup.Verify(t.Context(), to, m, nil); err != nil {
-		t.Fatal(err)
-	}
-	dir, res := restored(t, to, m)
-	if res.Streams != 2 || res.Records < uint64(len(before)) || res.Cluster == m.Cluster {
-		t.Errorf("restored: %+v", res)
-	}
-	after := start(t, 1, dir)
-	got := after.read(t, "load")
-	maps.Copy(got, after.read(t, "bulk"))
-	for at, sum := range before {
-		if got[at] != sum {
-			t.Fatalf("the record at %v, acknowledged before the backup began, is not there", at)
+		if err := backup.Verify(t.Context(), to, m, nil); err != nil {
+			t.Fatal(err)
 		}
-	}
-	served := l.copy()
-	for at, sum := range got {
-		if s, ok := served[at]; ok && s != sum {
-			t.Fatalf("number %v stands for other bytes", at)
+		dir, res := restored(t, to, m)
+		if res.Streams != 2 || res.Records < uint64(len(before)) || res.Cluster == m.Cluster {
+			t.Errorf("restored: %+v", res)
 		}
-		served[at] = sum
-	}
-	after.goesOn(t, served)
-	after.readsOn(t, late.seen)
+		after := start(t, 1, dir)
+		got := after.read(t, "load")
+		maps.Copy(got, after.read(t, "bulk"))
+		for at, sum := range before {
+			if got[at] != sum {
+				t.Fatalf("the record at %v, acknowledged before the backup began, is not there", at)
+			}
+		}
+		served := l.copy()
+		for at, sum := range got {
+			if s, ok := served[at]; ok && s != sum {
+				t.Fatalf("number %v stands for other bytes", at)
+			}
+			served[at] = sum
+		}
+		after.goesOn(t, served)
+		after.readsOn(t, late.seen)
+	})
 }
 
 // TestUnusedGroupIsRaisedToo restores a data group that had nothing when the backup was made:
 // later the old cluster may have given numbers in it.
 func TestUnusedGroupIsRaisedToo(t *testing.T) {
 	t.Parallel()
-	old, to := start(t, 1, ""), backup.Dir(t.TempDir())
-	old.create(t, "one", 1)
-	m := old.backup(t, to)
-	old.stop(t)
-	dir, _ := restored(t, to, m)
-	after, l := start(t, 1, dir), newLedger()
-	after.create(t, "all", 4)
-	if err := after.put(t.Context(), l, "all", "fresh", 100, 100); err != nil {
-		t.Fatal(err)
-	}
-	for at := range l.seen {
-		if seq, err := stream.ParseSequence(at.sequence); err != nil || seq.Position < 1<<40 {
-			t.Fatalf("number %v could have been given by the old cluster: %v", at, err)
+	testnet.Simulate(t, func(t *testing.T) {
+		old, to := start(t, 1, ""), backup.Dir(t.TempDir())
+		old.create(t, "one", 1)
+		m := old.backup(t, to)
+		old.stop(t)
+		dir, _ := restored(t, to, m)
+		after, l := start(t, 1, dir), newLedger()
+		after.create(t, "all", 4)
+		if err := after.put(t.Context(), l, "all", "fresh", 100, 100); err != nil {
+			t.Fatal(err)
 		}
-	}
+		for at := range l.seen {
+			if seq, err := stream.ParseSequence(at.sequence); err != nil || seq.Position < 1<<40 {
+				t.Fatalf("number %v could have been given by the old cluster: %v", at, err)
+			}
+		}
+	})
 }
 
 // TestEachRestoreGoesOnBehindTheOthers restores one backup three times. What the cluster was given
 // each time is lost with it, and its consumers remember its numbers.
 func TestEachRestoreGoesOnBehindTheOthers(t *testing.T) {
 	t.Parallel()
-	old, served, to := start(t, 1, ""), map[place]uint64{}, backup.Dir(t.TempDir())
-	old.create(t, "load", 1)
-	old.create(t, "bulk", 2)
-	m := old.backup(t, to)
-	late := newLedger()
-	if err := old.put(t.Context(), late, "bulk", "late", 100, 100); err != nil {
-		t.Fatal(err)
-	}
-	old.stop(t)
-	for range 3 {
-		maps.Copy(served, late.seen)
-		dir, _ := restored(t, to, m)
-		after := start(t, 1, dir)
-		late = after.goesOn(t, served)
-		after.readsOn(t, served)
-		after.stop(t)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		old, served, to := start(t, 1, ""), map[place]uint64{}, backup.Dir(t.TempDir())
+		old.create(t, "load", 1)
+		old.create(t, "bulk", 2)
+		m := old.backup(t, to)
+		late := newLedger()
+		if err := old.put(t.Context(), late, "bulk", "late", 100, 100); err != nil {
+			t.Fatal(err)
+		}
+		old.stop(t)
+		for range 3 {
+			maps.Copy(served, late.seen)
+			dir, _ := restored(t, to, m)
+			after := start(t, 1, dir)
+			late = after.goesOn(t, served)
+			after.readsOn(t, served)
+			after.stop(t)
+		}
+	})
 }
 
 // readsOn reads behind numbers that only an old cluster has given, as a consumer

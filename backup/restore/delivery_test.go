@@ -4,61 +4,59 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // TestBackupsHaveNoSecrets backs up a delivery stream that has a password, now and in the
 // versions before. The restored one must say that it lacks it.
 func TestBackupsHaveNoSecrets(t *testing.T) {
 	t.Parallel()
-	c := start(t, 1, "")
-	b := c.nodes[0].Broker()
-	d := definition.Definition{Redshift: &definition.Redshift{
-		URL: "jdbc:postgresql://db:5432/x", Table: "t", Options: "csv", User: "ann", Password: "hidden-password",
-		Bucket: &definition.S3{Bucket: "b", BufferMiB: 1, Compression: "UNCOMPRESSED"},
-	}}
-	encoded, err := d.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := b.CreateDelivery(t.Context(), broker.DeliverySpec{Name: "orders", Definition: encoded}); err != nil {
-		t.Fatal(err)
-	}
-	for deadline := time.Now().Add(patience); b.UpdateDelivery(t.Context(), "orders", 1, encoded) != nil; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the delivery stream does not become ACTIVE")
+	testnet.Simulate(t, func(t *testing.T) {
+		c := start(t, 1, "")
+		b := c.nodes[0].Broker()
+		d := definition.Definition{Redshift: &definition.Redshift{
+			URL: "jdbc:postgresql://db:5432/x", Table: "t", Options: "csv", User: "ann", Password: "hidden-password",
+			Bucket: &definition.S3{Bucket: "b", BufferMiB: 1, Compression: "UNCOMPRESSED"},
+		}}
+		encoded, err := d.Encode()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := b.UpdateDelivery(t.Context(), "orders", 2, encoded); err != nil {
-		t.Fatal(err)
-	}
-	source, token := backup.Cluster{Calls: c.client.Backups()}, backup.Token{1}
-	p, err := source.Pin(t.Context(), token, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows, _, err := source.Rows(t.Context(), token, p, backup.Segment{}, []byte{})
-	if err != nil || !bytes.Contains(rows, []byte("jdbc:postgresql")) || bytes.Contains(rows, []byte("hidden")) {
-		t.Fatalf("%v: a backup gets %q", err, rows)
-	}
-	if err := source.Release(t.Context(), token, p); err != nil {
-		t.Fatal(err)
-	}
-	from := backup.Dir(t.TempDir())
-	dir, _ := restored(t, from, c.backup(t, from))
-	again, err := start(t, 1, dir).nodes[0].Broker().LookupDelivery("orders")
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := definition.Decode(again.Definition)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := got.Whole(); err == nil || !strings.Contains(err.Error(), "Password") {
-		t.Errorf("restored: %v", err)
-	}
+		if err := b.CreateDelivery(t.Context(), broker.DeliverySpec{Name: "orders", Definition: encoded}); err != nil {
+			t.Fatal(err)
+		}
+		check(t, b.UpdateDelivery(t.Context(), "orders", 1, encoded))
+		if err := b.UpdateDelivery(t.Context(), "orders", 2, encoded); err != nil {
+			t.Fatal(err)
+		}
+		source, token := backup.Cluster{Calls: c.client.Backups()}, backup.Token{1}
+		p, err := source.Pin(t.Context(), token, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows, _, err := source.Rows(t.Context(), token, p, backup.Segment{}, []byte{})
+		if err != nil || !bytes.Contains(rows, []byte("jdbc:postgresql")) || bytes.Contains(rows, []byte("hidden")) {
+			t.Fatalf("%v: a backup gets %q", err, rows)
+		}
+		if err := source.Release(t.Context(), token, p); err != nil {
+			t.Fatal(err)
+		}
+		from := backup.Dir(t.TempDir())
+		dir, _ := restored(t, from, c.backup(t, from))
+		again, err := start(t, 1, dir).nodes[0].Broker().LookupDelivery("orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := definition.Decode(again.Definition)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := got.Whole(); err == nil || !strings.Contains(err.Error(), "Password") {
+			t.Errorf("restored: %v", err)
+		}
+	})
 }

@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +21,8 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -40,81 +40,75 @@ import (
 // cover a new kind, create it in populate, read it in describe and list it in fates.
 func TestEveryKindOfStateSurvives(t *testing.T) {
 	t.Parallel()
-	ring := &keyring.Ring{}
-	now := time.Now()
-	if _, err := ring.Create(keyring.DefaultAlias, now); err != nil {
-		t.Fatal(err)
-	}
-	configure := func(cfg *node.Config) {
-		cfg.HTTP, cfg.Keys = listen(t), ring
-		cfg.Broker.Packing = coalesce.Packing{Many: 4, Enough: 4}
-		cfg.Broker.Now = func() time.Time { return now }
-	}
-	dir, place := t.TempDir(), backup.Dir(t.TempDir())
-	original := startUpgraded(t, dir, configure, bucketsInDataDir(t, dir))
-	objects, savedObjects := filepath.Join(dir, "delivery"), filepath.Join(t.TempDir(), "objects")
-	populateTablesAndMetrics(t, original, now)
-	acknowledged := populateQueues(t, original)
-	populate(t, original)
-	populateBuckets(t, original, objects)
-	awaitBackgroundWork(t, original)
-	want := describe(t, original)
-	describeServices(t, original, now, want)
-	var m *backup.Manifest
-	eventually(t, "a backup", func() bool { // it fails if a key-value group changes its leader
-		var err error
-		m, err = backup.Take(t.Context(), backup.Cluster{Calls: original.client.Backups()}, place, backup.Options{Random: rand.Reader, Now: time.Now, Program: "test"})
+	testnet.Simulate(t, func(t *testing.T) {
+		ring := &keyring.Ring{}
+		now := time.Now()
+		if _, err := ring.Create(keyring.DefaultAlias, now); err != nil {
+			t.Fatal(err)
+		}
+		configure := func(cfg *node.Config) {
+			cfg.HTTP, cfg.Keys = testnet.Listen(t), ring
+			cfg.Broker.Packing = coalesce.Packing{Many: 4, Enough: 4}
+			cfg.Broker.Now = func() time.Time { return now }
+		}
+		dir, place := t.TempDir(), backup.Dir(t.TempDir())
+		original := startUpgraded(t, dir, configure, bucketsInDataDir(t, dir))
+		objects, savedObjects := filepath.Join(dir, "delivery"), filepath.Join(t.TempDir(), "objects")
+		populateTablesAndMetrics(t, original, now)
+		acknowledged := populateQueues(t, original)
+		populate(t, original)
+		populateBuckets(t, original, objects)
+		awaitBackgroundWork(t, original)
+		want := describe(t, original)
+		describeServices(t, original, now, want)
+		m := original.backup(t, place)
+		copyObjects(t, objects, savedObjects)
+		check(t, os.Remove(filepath.Join(savedObjects, "empty"))) // the backup alone must bring this bucket back
+		// A backup in progress has a row too.
+		if _, err := (backup.Cluster{Calls: original.client.Backups()}).Freeze(t.Context(), backup.Token{1}, time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		awaitApplied(t, original)
+		original.stop(t)
+
+		report, err := inspect.Run(t.Context(), inspect.Config{Dir: dir})
+		if err != nil || len(report.Findings) > 0 {
+			t.Fatalf("inspect of a healthy node: %v, %+v", err, report)
+		}
+		verified, err := verify(t, place, m)
 		if err != nil {
-			t.Log(err)
+			t.Fatal(err)
 		}
-		return err == nil
-	})
-	copyObjects(t, objects, savedObjects)
-	check(t, os.Remove(filepath.Join(savedObjects, "empty"))) // the backup alone must bring this bucket back
-	// A backup in progress has a row too.
-	if _, err := (backup.Cluster{Calls: original.client.Backups()}).Freeze(t.Context(), backup.Token{1}, time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	awaitApplied(t, original)
-	original.stop(t)
+		restoredDir, res := restored(t, place, m)
+		if verified.Streams != res.Streams || verified.Records != res.Records {
+			t.Errorf("verify counted %+v, restore %+v", verified, res)
+		}
+		compareRows(t, rowsIn(t, dir), rowsIn(t, restoredDir))
+		copyObjects(t, savedObjects, filepath.Join(restoredDir, "delivery"))
 
-	report, err := inspect.Run(t.Context(), inspect.Config{Dir: dir})
-	if err != nil || len(report.Findings) > 0 {
-		t.Fatalf("inspect of a healthy node: %v, %+v", err, report)
-	}
-	verified, err := verify(t, place, m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	restoredDir, res := restored(t, place, m)
-	if verified.Streams != res.Streams || verified.Records != res.Records {
-		t.Errorf("verify counted %+v, restore %+v", verified, res)
-	}
-	compareRows(t, rowsIn(t, dir), rowsIn(t, restoredDir))
-	copyObjects(t, savedObjects, filepath.Join(restoredDir, "delivery"))
-
-	if _, _, err := recovery.Run(recovery.Config{Dir: dir, Random: rand.Reader, Now: time.Now}); err != nil {
-		t.Fatal(err)
-	}
-	for _, after := range []struct {
-		name, dir  string
-		accessKeys int
-	}{{"restore", restoredDir, 0}, {"recover", dir, 1}} {
-		c := start(t, 1, after.dir, configure, bucketsInDataDir(t, after.dir))
-		got := describe(t, c)
-		describeServices(t, c, now, got)
-		for _, call := range slices.Sorted(maps.Keys(want)) {
-			if got[call] != want[call] {
-				t.Errorf("after %s, %s returns\n%s\nwant\n%s", after.name, call, got[call], want[call])
+		if _, _, err := recovery.Run(recovery.Config{Dir: dir, Random: rand.Reader, Now: time.Now}); err != nil {
+			t.Fatal(err)
+		}
+		for _, after := range []struct {
+			name, dir  string
+			accessKeys int
+		}{{"restore", restoredDir, 0}, {"recover", dir, 1}} {
+			c := start(t, 1, after.dir, configure, bucketsInDataDir(t, after.dir))
+			got := describe(t, c)
+			describeServices(t, c, now, got)
+			for _, call := range slices.Sorted(maps.Keys(want)) {
+				if got[call] != want[call] {
+					t.Errorf("after %s, %s returns\n%s\nwant\n%s", after.name, call, got[call], want[call])
+				}
 			}
+			if keys, err := c.client.Keys(t.Context()); err != nil || len(keys) != after.accessKeys {
+				t.Errorf("after %s there are %d access keys, want %d: %v", after.name, len(keys), after.accessKeys, err)
+			}
+			checkTableWorks(t, c, now)
+			checkQueuesWork(t, c, acknowledged)
+			c.stop(t)
 		}
-		if keys, err := c.client.Keys(t.Context()); err != nil || len(keys) != after.accessKeys {
-			t.Errorf("after %s there are %d access keys, want %d: %v", after.name, len(keys), after.accessKeys, err)
-		}
-		checkTableWorks(t, c, now)
-		checkQueuesWork(t, c, acknowledged)
-		c.stop(t)
-	}
+	})
 }
 
 const (
@@ -149,29 +143,7 @@ type httpCall struct {
 	header                                  http.Header
 }
 
-// send retries server errors, which a change of leader causes. An attempt that failed so may have
-// taken effect, so a later one may find that its change has already been made.
 func (h httpCall) send(t *testing.T, c *cluster) (body string, header http.Header) {
-	t.Helper()
-	what, retried := fmt.Sprintln(h.method, h.path, h.header.Get("X-Amz-Target")), false
-	eventually(t, what, func() bool {
-		var status int
-		switch status, body, header = h.attempt(t, c); {
-		case status >= http.StatusInternalServerError:
-			t.Logf("%s%d %s", what, status, body)
-			retried = true
-			return false
-		case status >= http.StatusMultipleChoices && !(retried && alreadyDone.MatchString(body)):
-			t.Fatalf("%s%d %s", what, status, body)
-		}
-		return true
-	})
-	return body, header
-}
-
-var alreadyDone = regexp.MustCompile(`(?i)already|ResourceInUse|not in a valid state`)
-
-func (h httpCall) attempt(t *testing.T, c *cluster) (status int, body string, header http.Header) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), h.method, "http://"+c.nodes[0].Addr().HTTP+h.path, strings.NewReader(h.body))
 	check(t, err)
@@ -181,12 +153,15 @@ func (h httpCall) attempt(t *testing.T, c *cluster) (status int, body string, he
 	req.Header.Set("X-Amz-Content-Sha256", hash)
 	dummy := aws.Credentials{AccessKeyID: "dummy", SecretAccessKey: "dummy"}
 	check(t, v4.NewSigner().SignHTTP(t.Context(), dummy, req, hash, h.signingName, h.region, time.Now()))
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := testnet.HTTPClient(t).Do(req)
 	check(t, err)
 	defer func() { check(t, resp.Body.Close()) }()
 	data, err := io.ReadAll(resp.Body)
 	check(t, err)
-	return resp.StatusCode, string(data), resp.Header
+	if resp.StatusCode >= http.StatusMultipleChoices {
+		t.Fatalf("%s %s %s: %s %s", h.method, h.path, h.header.Get("X-Amz-Target"), resp.Status, data)
+	}
+	return string(data), resp.Header
 }
 
 func check(t *testing.T, err error) {
@@ -237,14 +212,11 @@ func populate(t *testing.T, c *cluster) {
 		If: []kv.Condition{{Key: []byte("k")}}, Put: []kv.Put{{Key: []byte("k"), Value: []byte("v")}},
 		Emit: []kv.Event{{Stream: "missing", PartitionKey: "k", Data: []byte("undelivered")}},
 	}
-	eventually(t, "a key-value item", func() bool {
-		_, err := c.nodes[0].KV().Commit(ctx, "p", txn)
-		_, exists := errors.AsType[*kv.ConditionError](err)
-		return err == nil || exists
-	})
+	_, err = c.nodes[0].KV().Commit(ctx, "p", txn)
+	check(t, err)
 
 	var leases client.Leases
-	eventually(t, "a lease", func() bool {
+	testenv.Eventually(t, "a lease", func() bool {
 		leases, err = c.client.Heartbeat(ctx, "orders", client.Heartbeat{Group: "billing", Member: "one", Start: client.Horizon()})
 		return err == nil && len(leases.Leases) == 1
 	})
@@ -262,21 +234,21 @@ func populate(t *testing.T, c *cluster) {
 	_, err = c.client.CreateKey(ctx, client.KeySpec{User: "ann"})
 	check(t, err)
 	// A name keeps a row only if its stream is created and deleted within the same second.
-	eventually(t, "the row of a deleted stream's name", func() bool {
+	testenv.Eventually(t, "the row of a deleted stream's name", func() bool {
 		c.create(t, "deleted", 1)
 		check(t, c.client.DeleteStream(ctx, "deleted"))
 		check(t, c.client.WaitDeleted(ctx, "deleted"))
-		awaitMetadata(t, c.nodes[0])
+		check(t, c.nodes[0].Broker().Cluster().ReadBarrier(ctx))
 		_, row, err := c.nodes[0].Broker().Cluster().Store().Get(key.MetaName("deleted"))
 		return err == nil && row.Close() == nil
 	})
-	eventually(t, "the start of delivery", func() bool {
+	testenv.Eventually(t, "the start of delivery", func() bool {
 		d, err := c.client.DescribeDelivery(ctx, "lake")
 		return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node == "" })
 	})
 	check(t, c.client.PauseDelivery(ctx, "lake"))
 	awsCall{home, firehose, "PutRecord", `{"DeliveryStreamName":"lake","Record":{"Data":"dW5kZWxpdmVyZWQ="}}`}.send(t, c)
-	eventually(t, "the end of all changes", func() bool {
+	testenv.Eventually(t, "the end of all changes", func() bool {
 		return !strings.Contains(fmt.Sprint(describe(t, c)), "CREATING")
 	})
 }
@@ -328,20 +300,11 @@ func describe(t *testing.T, c *cluster) map[string]string {
 	return all
 }
 
-// awaitMetadata waits until the nodes have applied all committed metadata. A single read barrier gives
-// up after a second.
-func awaitMetadata(t *testing.T, nodes ...*node.Node) {
-	t.Helper()
-	for _, n := range nodes {
-		eventually(t, "the metadata of node "+n.ID(), func() bool { return n.Broker().Cluster().ReadBarrier(t.Context()) == nil })
-	}
-}
-
 // awaitApplied waits until the first node has applied all that any node has. The end of the log is no
 // measure of that, because the entries that begin a leader's term are never applied.
 func awaitApplied(t *testing.T, c *cluster) {
 	t.Helper()
-	eventually(t, "the first node to catch up", func() bool {
+	testenv.Eventually(t, "the first node to catch up", func() bool {
 		s, err := c.client.ClusterStatus(t.Context())
 		n, _ := s.Node(c.nodes[0].ID())
 		return err == nil && !slices.ContainsFunc(s.Groups, func(g client.GroupStatus) bool {
@@ -353,13 +316,4 @@ func awaitApplied(t *testing.T, c *cluster) {
 			})
 		})
 	})
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }

@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -32,60 +35,60 @@ func count(ctx context.Context, store *kv.Store) (uint64, error) {
 // After each restore, both streams must count exactly as far as the restored counter.
 func TestKVIsRestoredWithItsPendingEvents(t *testing.T) {
 	t.Parallel()
-	old, place := start(t, 1, ""), backup.Dir(t.TempDir())
-	old.create(t, "live", 1)
-	before, err := count(t.Context(), old.nodes[0].KV())
-	check(t, err)
-	counting, stop := context.WithCancel(t.Context())
-	highest := make(chan uint64)
-	go func() {
-		var last uint64
-		for counting.Err() == nil {
-			revision, _ := count(counting, old.nodes[0].KV())
-			last = max(last, revision)
-		}
-		highest <- last
-	}()
-	m := old.backup(t, place)
-	stop()
-	issued := <-highest
-	old.stop(t)
-	_, err = verify(t, place, m)
-	check(t, err)
-
-	for range 2 { // the second restore must not repeat the revisions of the first
-		dir, _ := restored(t, place, m)
-		c := start(t, 1, dir)
-		store := c.nodes[0].KV()
-		var item kv.Item
-		eventually(t, "the counter", func() bool {
-			item, err = store.Get(t.Context(), "p", []byte("counter"))
-			return err == nil
-		})
-		revision, err := count(t.Context(), store)
-		if err != nil || item.Revision < before || revision <= issued {
-			t.Fatalf("the counter had revision %d and got %d (%v), but %d were issued before", item.Revision, revision, err, issued)
-		}
-		issued = revision
-		last, err := strconv.Atoi(string(item.Value))
+	testnet.Simulate(t, func(t *testing.T) {
+		old, place := start(t, 1, ""), backup.Dir(t.TempDir())
+		old.create(t, "live", 1)
+		before, err := count(t.Context(), old.nodes[0].KV())
 		check(t, err)
-		var want []string
-		for n := range last + 1 {
-			want = append(want, strconv.Itoa(n+1))
-		}
-		c.create(t, "missing", 1)
-		for _, name := range []string{"live", "missing"} {
-			if got := deliveredEvents(t, c, name); !slices.Equal(got, want) {
-				t.Errorf("stream %s has %v, want 1 to %d", name, got, len(want))
+		counting, stop := context.WithCancel(t.Context())
+		highest := make(chan uint64)
+		go func() {
+			var last uint64
+			for counting.Err() == nil {
+				revision, _ := count(counting, old.nodes[0].KV())
+				last = max(last, revision)
+				time.Sleep(tick)
 			}
+			highest <- last
+		}()
+		m := old.backup(t, place)
+		stop()
+		issued := <-highest
+		old.stop(t)
+		_, err = verify(t, place, m)
+		check(t, err)
+
+		for range 2 { // the second restore must not repeat the revisions of the first
+			dir, _ := restored(t, place, m)
+			c := start(t, 1, dir)
+			store := c.nodes[0].KV()
+			item, err := store.Get(t.Context(), "p", []byte("counter"))
+			check(t, err)
+			revision, err := count(t.Context(), store)
+			if err != nil || item.Revision < before || revision <= issued {
+				t.Fatalf("the counter had revision %d and got %d (%v), but %d were issued before", item.Revision, revision, err, issued)
+			}
+			issued = revision
+			last, err := strconv.Atoi(string(item.Value))
+			check(t, err)
+			var want []string
+			for n := range last + 1 {
+				want = append(want, strconv.Itoa(n+1))
+			}
+			c.create(t, "missing", 1)
+			for _, name := range []string{"live", "missing"} {
+				if got := deliveredEvents(t, c, name); !slices.Equal(got, want) {
+					t.Errorf("stream %s has %v, want 1 to %d", name, got, len(want))
+				}
+			}
+			c.stop(t)
 		}
-		c.stop(t)
-	}
+	})
 }
 
 func deliveredEvents(t *testing.T, c *cluster, name string) (data []string) {
 	t.Helper()
-	eventually(t, "the delivery to "+name, func() bool {
+	testenv.Eventually(t, "the delivery to "+name, func() bool {
 		backlog, err := c.nodes[0].KV().Backlog(t.Context(), "p", name)
 		return err == nil && backlog.Events == 0
 	})

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // This file is the part of TestEveryKindOfStateSurvives that covers queues. Their visibility timeout
@@ -45,20 +47,20 @@ func populateQueues(t *testing.T, c *cluster) (acknowledged string) {
 			`"QueueAttributes":{"VisibilityTimeoutSeconds":0,"DeadLetterConfiguration":%s}}`, name, deadLetters)}.send(t, c)
 	}
 	awsCall{abroad, kinesis, "CreateStream", `{"StreamName":"jobs","StreamModeDetails":{"StreamMode":"ON_DEMAND"}}`}.send(t, c)
-	eventually(t, "the stream of the queues", func() bool {
+	testenv.Eventually(t, "the stream of the queues", func() bool {
 		return strings.Contains(awsCall{abroad, kinesis, "DescribeStreamSummary", `{"StreamName":"jobs"}`}.send(t, c), `"ACTIVE"`)
 	})
 	create("retrying", `{"TargetType":"NONE"}`)
 	putJob(t, c, "acknowledged")
 	create("failing", `{"TargetType":"BUILT_IN","MaxReceiveCount":1}`)
 	putJob(t, c, "received")
-	eventually(t, "an acknowledgement", func() bool {
+	testenv.Eventually(t, "an acknowledgement", func() bool {
 		j, ok := receiveJobs(t, c, "ReceiveQueueRecords", "retrying")["acknowledged"]
 		acknowledged = j.RecordID
 		ack := queueCall("AcknowledgeQueueRecords", "retrying", fmt.Sprintf(`,"Entries":[{"ReceiptHandle":%q}]`, j.ReceiptHandle))
 		return ok && strings.Contains(ack.send(t, c), `"Failed":[]`)
 	})
-	eventually(t, "a dead letter", func() bool {
+	testenv.Eventually(t, "a dead letter", func() bool {
 		receiveJobs(t, c, "ReceiveQueueRecords", "failing")
 		return hasDeadLetter(t, c)
 	})
@@ -76,7 +78,7 @@ func checkQueuesWork(t *testing.T, c *cluster, acknowledged string) {
 	t.Helper()
 	putJob(t, c, "after-backup")
 	missing := map[string]bool{"received": true, "waiting": true, "after-backup": true}
-	eventually(t, "the unacknowledged records", func() bool {
+	testenv.Eventually(t, "the unacknowledged records", func() bool {
 		for key, j := range receiveJobs(t, c, "ReceiveQueueRecords", "retrying") {
 			if delete(missing, key); j.RecordID == acknowledged {
 				t.Fatal("an acknowledged record was delivered again")
@@ -85,5 +87,5 @@ func checkQueuesWork(t *testing.T, c *cluster, acknowledged string) {
 		}
 		return len(missing) == 0
 	})
-	eventually(t, "the dead letter", func() bool { return hasDeadLetter(t, c) })
+	testenv.Eventually(t, "the dead letter", func() bool { return hasDeadLetter(t, c) })
 }

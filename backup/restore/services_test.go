@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"
@@ -79,11 +80,11 @@ func populateTablesAndMetrics(t *testing.T, c *cluster, now time.Time) {
 func awaitBackgroundWork(t *testing.T, c *cluster) {
 	t.Helper()
 	ctx, store := t.Context(), c.nodes[0].KV()
-	eventually(t, "the metric to be saved", func() bool {
+	testenv.Eventually(t, "the metric to be saved", func() bool {
 		page, err := store.Scan(ctx, "cloudwatch", kv.Query{})
 		return err == nil && len(page.Items) > 0
 	})
-	eventually(t, "the backfill of the time to live", func() bool {
+	testenv.Eventually(t, "the backfill of the time to live", func() bool {
 		page, err := store.Scan(ctx, "tables/home", kv.Query{})
 		return err == nil && !slices.ContainsFunc(page.Items, func(row kv.Item) bool { return bytes.Contains(row.Value, []byte(`"backfilling"`)) })
 	})
@@ -92,7 +93,7 @@ func awaitBackgroundWork(t *testing.T, c *cluster) {
 
 func awaitChanges(t *testing.T, c *cluster) {
 	t.Helper()
-	eventually(t, "the table's changes to reach the stream", func() bool {
+	testenv.Eventually(t, "the table's changes to reach the stream", func() bool {
 		backlog, err := c.nodes[0].KV().Backlog(t.Context(), "tables/home", "changes")
 		return err == nil && backlog.Events == 0
 	})
@@ -161,7 +162,7 @@ func checkTableWorks(t *testing.T, c *cluster, now time.Time) {
 	t.Helper()
 	putCart("after-backup", now.Add(time.Hour)).send(t, c)
 	putCart("overdue", now.Add(-time.Hour)).send(t, c)
-	eventually(t, "the index to have the new item but not the expired one", func() bool {
+	testenv.Eventually(t, "the index to have the new item but not the expired one", func() bool {
 		items := queryCartsByOwner.send(t, c)
 		return strings.Contains(items, "after-backup") && !strings.Contains(items, "overdue")
 	})

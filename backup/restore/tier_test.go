@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
@@ -34,48 +35,41 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func waitUntil(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * patience); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 // TestOpenSegmentGrowsByIncrements takes more backups than a segment may have increments.
 func TestOpenSegmentGrowsByIncrements(t *testing.T) {
 	t.Parallel()
-	c, l, to := start(t, 1, ""), newLedger(), backup.Dir(t.TempDir())
-	streams := []string{"a", "b"} // so that new rows sort between old ones
-	for _, name := range streams {
-		c.create(t, name, 2)
-		noError(t, c.put(t.Context(), l, name, "base", 100, 10<<10))
-	}
-	first := c.backup(t, to)
-	last := first
-	for i := range 20 {
+	testnet.Simulate(t, func(t *testing.T) {
+		c, l, to := start(t, 1, ""), newLedger(), backup.Dir(t.TempDir())
+		streams := []string{"a", "b"} // so that new rows sort between old ones
 		for _, name := range streams {
-			noError(t, c.put(t.Context(), l, name, fmt.Sprint(i), 10, 100))
+			c.create(t, name, 2)
+			noError(t, c.put(t.Context(), l, name, "base", 100, 10<<10))
 		}
-		if last = c.backup(t, to); last.Written > first.Written/10 {
-			t.Fatalf("backup %d wrote %d bytes, and the first %d", i, last.Written, first.Written)
+		first := c.backup(t, to)
+		last := first
+		for i := range 20 {
+			for _, name := range streams {
+				noError(t, c.put(t.Context(), l, name, fmt.Sprint(i), 10, 100))
+			}
+			if last = c.backup(t, to); last.Written > first.Written/10 {
+				t.Fatalf("backup %d wrote %d bytes, and the first %d", i, last.Written, first.Written)
+			}
 		}
-	}
-	if n := len(last.Groups[1].Segments[0].Increments()); n < 2 || n > 16 || first.Version != 1 || last.Version != 2 {
-		t.Errorf("%d increments, and manifest versions %d and %d", n, first.Version, last.Version)
-	}
-	_, err := backup.Prune(t.Context(), to, backup.PruneOptions{Keep: 1, Random: rand.Reader, Now: time.Now})
-	noError(t, err)
-	verified, err := restore.Verify(t.Context(), restore.Config{From: to, Manifest: last, Random: rand.Reader, Now: time.Now})
-	noError(t, err)
-	dir, _ := restored(t, to, last)
-	after := start(t, 1, dir)
-	got := after.read(t, "a")
-	maps.Copy(got, after.read(t, "b"))
-	if !maps.Equal(got, l.seen) || int(verified.Records) != len(got) {
-		t.Errorf("of %d records, %d were verified and %d restored", len(l.seen), verified.Records, len(got))
-	}
+		if n := len(last.Groups[1].Segments[0].Increments()); n < 2 || n > 16 || first.Version != 1 || last.Version != 2 {
+			t.Errorf("%d increments, and manifest versions %d and %d", n, first.Version, last.Version)
+		}
+		_, err := backup.Prune(t.Context(), to, backup.PruneOptions{Keep: 1, Random: rand.Reader, Now: time.Now})
+		noError(t, err)
+		verified, err := restore.Verify(t.Context(), restore.Config{From: to, Manifest: last, Random: rand.Reader, Now: time.Now})
+		noError(t, err)
+		dir, _ := restored(t, to, last)
+		after := start(t, 1, dir)
+		got := after.read(t, "a")
+		maps.Copy(got, after.read(t, "b"))
+		if !maps.Equal(got, l.seen) || int(verified.Records) != len(got) {
+			t.Errorf("of %d records, %d were verified and %d restored", len(l.seen), verified.Records, len(got))
+		}
+	})
 }
 
 // tiered is a node that keeps records for an hour on its disk, and whose clock the test moves.
@@ -89,8 +83,6 @@ type tiered struct {
 }
 
 func startTiered(t *testing.T) *tiered {
-	testenv.IntegrationOnly(t)
-	t.Parallel()
 	c := &tiered{dir: t.TempDir(), written: newLedger()}
 	folder, err := objectstore.OpenFolder(t.Context(), objectstore.Config{Location: c.dir})
 	noError(t, err)
@@ -121,7 +113,7 @@ func (c *tiered) putMiB(t *testing.T, n int) {
 
 func (c *tiered) evict(t *testing.T) {
 	c.ahead.Add(int64(2 * time.Hour))
-	waitUntil(t, "all records are evicted", func() bool {
+	testenv.Eventually(t, "all records are evicted", func() bool {
 		return c.evictedBytes() >= int64(len(c.written.seen))*64<<10
 	})
 }
@@ -143,7 +135,7 @@ func (c *tiered) checkRestores(t *testing.T, cfg restore.Config) {
 	res, err := restore.Run(t.Context(), cfg)
 	noError(t, err)
 	for _, wrong := range []string{"", t.TempDir()} {
-		started, err := node.Start(t.Context(), node.Config{DataDir: cfg.Dir, TierTo: wrong, Peer: listen(t), Expect: 1})
+		started, err := node.Start(t.Context(), node.Config{DataDir: cfg.Dir, TierTo: wrong, Peer: testnet.Listen(t), Expect: 1})
 		if err == nil {
 			err = started.Close(t.Context())
 		}
@@ -163,7 +155,7 @@ func (c *tiered) checkRestores(t *testing.T, cfg restore.Config) {
 			evicted += o.Bytes
 		}
 	}
-	waitUntil(t, "the restored totals match the objects", func() bool { return after.evictedBytes() == evicted })
+	testenv.Eventually(t, "the restored totals match the objects", func() bool { return after.evictedBytes() == evicted })
 	got := after.read(t, "s")
 	if !maps.Equal(got, c.written.seen) || int(res.Records) != len(got) || verified.Records != res.Records || res.Objects == 0 {
 		t.Errorf("read %d of %d records; verified %+v, restored %+v", len(got), len(c.written.seen), verified, res)
@@ -171,25 +163,29 @@ func (c *tiered) checkRestores(t *testing.T, cfg restore.Config) {
 }
 
 func TestEvictionAndRetentionDuringBackup(t *testing.T) {
-	c, to := startTiered(t), backup.Dir(t.TempDir())
-	c.putMiB(t, 9) // an object of two pieces
-	c.evict(t)
-	c.putMiB(t, 1)
-	var once sync.Once
-	afterPinning := func() {
+	testenv.IntegrationOnly(t)
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		c, to := startTiered(t), backup.Dir(t.TempDir())
+		c.putMiB(t, 9) // an object of two pieces
 		c.evict(t)
-		c.ahead.Add(int64(48 * time.Hour))
-		noError(t, c.client.SetRetention(t.Context(), "s", 25)) // makes the leader look now
-		waitUntil(t, "the objects expire", func() bool {
-			return c.evictedBytes() == 0
+		c.putMiB(t, 1)
+		var once sync.Once
+		afterPinning := func() {
+			c.evict(t)
+			c.ahead.Add(int64(48 * time.Hour))
+			noError(t, c.client.SetRetention(t.Context(), "s", 25)) // makes the leader look now
+			testenv.Eventually(t, "the objects expire", func() bool {
+				return c.evictedBytes() == 0
+			})
+		}
+		m, err := backup.Take(t.Context(), backup.Cluster{Calls: c.client.Backups()}, to, backup.Options{
+			Random: rand.Reader, Now: time.Now, Pace: func(context.Context, int) error { once.Do(afterPinning); return nil },
 		})
-	}
-	m, err := backup.Take(t.Context(), backup.Cluster{Calls: c.client.Backups()}, to, backup.Options{
-		Random: rand.Reader, Now: time.Now, Pace: func(context.Context, int) error { once.Do(afterPinning); return nil },
+		noError(t, err)
+		testenv.Eventually(t, "the expired objects are deleted", func() bool { return len(c.objects(t)) == 0 })
+		c.checkRestores(t, c.config(t, to, m))
 	})
-	noError(t, err)
-	waitUntil(t, "the expired objects are deleted", func() bool { return len(c.objects(t)) == 0 })
-	c.checkRestores(t, c.config(t, to, m))
 }
 
 // failingStore stores one object, and then fails.
@@ -211,48 +207,51 @@ func (s *failingStore) Put(ctx context.Context, name string, write func(io.Write
 func (*failingStore) Remove(context.Context, string) error { return errStoreDown }
 
 func TestBackupWithObjects(t *testing.T) {
-	c, dir := startTiered(t), t.TempDir()
-	for range 2 {
-		c.putMiB(t, 1)
-		c.evict(t)
-	}
-	to := backup.Dir(dir)
-	c.backup(t, to)
-	for _, name := range c.objects(t) { // neither a later backup nor a restore needs them
-		noError(t, os.Remove(name))
-	}
-	m := c.backup(t, to)
-	g := &m.Groups[slices.IndexFunc(m.Groups, func(g backup.Group) bool { return len(g.Objects) > 0 })]
-	cfg := c.config(t, to, m)
-	rejected := func(t *testing.T, text string) {
-		t.Helper()
-		for _, f := range []func(context.Context, restore.Config) (restore.Result, error){restore.Verify, restore.Run} {
-			if _, err := f(t.Context(), cfg); !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), text) || len(c.objects(t)) > 0 {
-				t.Errorf("got %v, and left %v", err, c.objects(t))
+	testenv.IntegrationOnly(t)
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		c, dir := startTiered(t), t.TempDir()
+		for range 2 {
+			c.putMiB(t, 1)
+			c.evict(t)
+		}
+		to := backup.Dir(dir)
+		c.backup(t, to)
+		for _, name := range c.objects(t) { // neither a later backup nor a restore needs them
+			noError(t, os.Remove(name))
+		}
+		m := c.backup(t, to)
+		g := &m.Groups[slices.IndexFunc(m.Groups, func(g backup.Group) bool { return len(g.Objects) > 0 })]
+		cfg := c.config(t, to, m)
+		rejected := func(text string) {
+			t.Helper()
+			for _, f := range []func(context.Context, restore.Config) (restore.Result, error){restore.Verify, restore.Run} {
+				if _, err := f(t.Context(), cfg); !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), text) || len(c.objects(t)) > 0 {
+					t.Errorf("got %v, and left %v", err, c.objects(t))
+				}
 			}
 		}
-	}
 
-	t.Run("old client", func(t *testing.T) {
+		// An old client cannot pin the group.
 		_, err := c.client.Backups().PinGroup(t.Context(), &runnelv1.PinGroupRequest{Token: make([]byte, 16), Group: g.Group})
 		if err == nil || stream.CodeOf(err) != stream.CodeInvalidArgument {
-			t.Errorf("got %v", err)
+			t.Errorf("an old client got %v", err)
 		}
-	})
-	t.Run("object not listed", func(t *testing.T) {
+
+		// The manifest omits an object.
 		all := g.Objects
 		g.Objects = all[1:]
-		rejected(t, "has no copy")
+		rejected("has no copy")
 		g.Objects = all
-	})
-	t.Run("missing piece", func(t *testing.T) {
+
+		// A piece is missing.
 		hash := g.Objects[1].Pieces[0].SHA256
 		file := filepath.Join(dir, "data", hash[:2], hash)
 		noError(t, os.Rename(file, file+".away"))
-		rejected(t, hash)
+		rejected(hash)
 		noError(t, os.Rename(file+".away", file))
-	})
-	t.Run("interrupted restore", func(t *testing.T) {
+
+		// A restore is interrupted and repeated.
 		failing := cfg
 		failing.Tier = &failingStore{Store: c.store}
 		if _, err := restore.Run(t.Context(), failing); !errors.Is(err, errStoreDown) || len(c.objects(t)) != 1 {

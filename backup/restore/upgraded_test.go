@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -24,11 +25,11 @@ func startUpgraded(t *testing.T, dir string, edit ...func(*node.Config)) *cluste
 	}
 	old.stop(t)
 	c := start(t, 3, dir, append(edit, func(cfg *node.Config) { cfg.FS, disks = disks[0], disks[1:] })...)
-	eventually(t, "finalize", func() bool {
+	testenv.Eventually(t, "finalize", func() bool {
 		return c.nodes[0].Broker().Change(t.Context(), broker.Change{Op: broker.ChangeFinalize, Version: metadata.ProgramVersion}) == nil
 	})
 	for _, n := range c.nodes {
-		eventually(t, "the new version", func() bool { return n.Broker().Topology().Version == metadata.ProgramVersion })
+		testenv.Eventually(t, "the new version", func() bool { return n.Broker().Topology().Version == metadata.ProgramVersion })
 	}
 	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/restore"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -37,63 +38,67 @@ func piece(t *testing.T, to backup.Place, k, v []byte) backup.Piece {
 // restore can find the fault.
 func TestVerifyRejectsWhatRestoreRejects(t *testing.T) {
 	t.Parallel()
-	_, l, dir, good := small(t)
-	from := backup.Dir(dir)
-	if res, err := verify(t, from, good); err != nil || res.Streams != 1 || res.Records != uint64(len(l.seen)) {
-		t.Fatalf("an intact backup: %+v, %v", res, err)
-	}
-	full := slices.IndexFunc(good.Groups, func(g backup.Group) bool { return len(g.Segments) > 0 })
-	appendMetadata := func(k []byte) func(*backup.Manifest) {
-		return func(m *backup.Manifest) {
-			m.Groups[0].State = append(m.Groups[0].State, piece(t, from, k, []byte("?")))
+	testnet.Simulate(t, func(t *testing.T) {
+		_, l, dir, good := small(t)
+		from := backup.Dir(dir)
+		if res, err := verify(t, from, good); err != nil || res.Streams != 1 || res.Records != uint64(len(l.seen)) {
+			t.Fatalf("an intact backup: %+v, %v", res, err)
 		}
-	}
-	for _, c := range []struct {
-		want   string
-		change func(*backup.Manifest)
-	}{
-		{"bad-row", appendMetadata([]byte("\x09z"))},
-		{"bad-state", appendMetadata(key.MetaStream(1 << 40))},
-		{"does not belong to the group", appendMetadata(key.Log(1, 1))},
-		{"missing-records", func(m *backup.Manifest) { m.Groups[full].Segments = nil }},
-		{"out of order", func(m *backup.Manifest) {
-			m.Groups[full].Segments = slices.Repeat(m.Groups[full].Segments, 2)
-		}},
-		{"lists group 1 where group 0 is expected", func(m *backup.Manifest) { m.Groups = m.Groups[1:] }},
-	} {
-		m, err := backup.Load(t.Context(), from, good.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.change(m)
-		if err := backup.Verify(t.Context(), from, m, nil); err != nil {
-			t.Fatalf("%s: a checksum fails: %v", c.want, err)
-		}
-		_, verifyErr := verify(t, from, m)
-		for name, err := range map[string]error{"verify": verifyErr, "restore": run(t.Context(), from, m, t.TempDir())} {
-			if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%s returned %v, want %q", name, err, c.want)
+		full := slices.IndexFunc(good.Groups, func(g backup.Group) bool { return len(g.Segments) > 0 })
+		appendMetadata := func(k []byte) func(*backup.Manifest) {
+			return func(m *backup.Manifest) {
+				m.Groups[0].State = append(m.Groups[0].State, piece(t, from, k, []byte("?")))
 			}
 		}
-	}
+		for _, c := range []struct {
+			want   string
+			change func(*backup.Manifest)
+		}{
+			{"bad-row", appendMetadata([]byte("\x09z"))},
+			{"bad-state", appendMetadata(key.MetaStream(1 << 40))},
+			{"does not belong to the group", appendMetadata(key.Log(1, 1))},
+			{"missing-records", func(m *backup.Manifest) { m.Groups[full].Segments = nil }},
+			{"out of order", func(m *backup.Manifest) {
+				m.Groups[full].Segments = slices.Repeat(m.Groups[full].Segments, 2)
+			}},
+			{"lists group 1 where group 0 is expected", func(m *backup.Manifest) { m.Groups = m.Groups[1:] }},
+		} {
+			m, err := backup.Load(t.Context(), from, good.ID)
+			if err != nil {
+				t.Fatal(err)
+			}
+			c.change(m)
+			if err := backup.Verify(t.Context(), from, m, nil); err != nil {
+				t.Fatalf("%s: a checksum fails: %v", c.want, err)
+			}
+			_, verifyErr := verify(t, from, m)
+			for name, err := range map[string]error{"verify": verifyErr, "restore": run(t.Context(), from, m, t.TempDir())} {
+				if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), c.want) {
+					t.Errorf("%s returned %v, want %q", name, err, c.want)
+				}
+			}
+		}
+	})
 }
 
 func TestVerifyNamesEveryCorruptFile(t *testing.T) {
 	t.Parallel()
-	_, _, dir, m := small(t)
-	files, err := filepath.Glob(filepath.Join(dir, "data/*/*"))
-	if err != nil || len(files) < 2 {
-		t.Fatalf("%v, %v", files, err)
-	}
-	for _, file := range files {
-		if err := os.WriteFile(file, []byte("corrupt"), 0o600); err != nil {
-			t.Fatal(err)
+	testnet.Simulate(t, func(t *testing.T) {
+		_, _, dir, m := small(t)
+		files, err := filepath.Glob(filepath.Join(dir, "data/*/*"))
+		if err != nil || len(files) < 2 {
+			t.Fatalf("%v, %v", files, err)
 		}
-	}
-	_, err = verify(t, backup.Dir(dir), m)
-	for _, file := range files {
-		if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(file)) {
-			t.Errorf("%s is not named in %v", file, err)
+		for _, file := range files {
+			if err := os.WriteFile(file, []byte("corrupt"), 0o600); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
+		_, err = verify(t, backup.Dir(dir), m)
+		for _, file := range files {
+			if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(file)) {
+				t.Errorf("%s is not named in %v", file, err)
+			}
+		}
+	})
 }

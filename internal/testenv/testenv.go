@@ -17,14 +17,9 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-	"time"
 )
 
 const module = "github.com/runnel-io/runnel"
-
-// LeaderTimeout is the broker's LeaderTimeout for test clusters that run in real time. A busy machine
-// can cause an election at any moment. Clients retry then, but tests call the broker directly.
-const LeaderTimeout = 15 * time.Second
 
 // Size returns full if RUNNEL_FULL is set, and small otherwise.
 func Size[T any](small, full T) T {
