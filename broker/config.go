@@ -58,13 +58,13 @@ type Config struct {
 	// Supports is the newest format version that this node can use;
 	// metadata.ProgramVersion.
 	Supports uint32
-	// LeaderTimeout is how long a call waits for its group to have a leader. The default of 2 s covers
-	// a leadership transfer but not an election, after which callers retry.
+	// LeaderTimeout is how long a call waits for its group to have a leader. The default of 8 s
+	// outlasts an election. Once a group has been leaderless for this long, calls wait for at most 2 s.
 	LeaderTimeout time.Duration
 
 	TailCacheBytes int64 // recent blocks of all groups; 64 MiB
 	InFlightBytes  int64 // records on their way to a group's log; 64 MiB
-	ParkedBytes    int64 // records that wait for a reshard; 16 MiB
+	ParkedBytes    int64 // records that wait for a reshard, and as many that wait for an election; 16 MiB
 
 	// Packing is when blocks of several shards share rows of the store; coalesce.DefaultPacking.
 	Packing coalesce.Packing

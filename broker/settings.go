@@ -32,7 +32,9 @@ func (b *Broker) SetWarmThroughput(ctx context.Context, name string, mibps int) 
 	if _, err := b.control.ProposeSetting(ctx, &metadata.SetWarmThroughput{Name: name, MiBps: uint32(max(mibps, 0))}); err != nil {
 		return StreamInfo{}, err
 	}
-	return b.Lookup(name)
+	info, err := b.Lookup(name)
+	info.WarmMiBps = max(mibps, 0) // this node may not have applied the change yet
+	return info, err
 }
 
 // SetDistribution sets whether an on-demand stream routes records by partition key or, with scatter,

@@ -111,6 +111,15 @@ func AtLeader[Req, Resp any](ctx context.Context, c *Cluster, group uint32, call
 	return resp, err
 }
 
+// AtLeaderUntilStale is AtLeader with the retries of WithLeaderUntilStale.
+func AtLeaderUntilStale[Req, Resp any](ctx context.Context, c *Cluster, group uint32, call Call[Req, Resp], req Req) (resp Resp, err error) {
+	err = c.WithLeaderUntilStale(ctx, group, func(ctx context.Context, node string) (err error) {
+		resp, err = AtNode(ctx, c, node, call, req)
+		return err
+	})
+	return resp, err
+}
+
 // AtNode runs a call on a node, once. If node is empty or this node's ID, the handler is called
 // directly and nothing is encoded.
 func AtNode[Req, Resp any](ctx context.Context, c *Cluster, node string, call Call[Req, Resp], req Req) (resp Resp, err error) {

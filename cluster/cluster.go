@@ -27,7 +27,7 @@ type Config struct {
 	Expect       int           // nodes to wait for before the cluster forms, or ExpectUnknown; 1
 	ReplaceAfter time.Duration // a node that is unreachable for longer is replaced; never
 
-	// LeaderTimeout is how long a call waits for its group to have a leader; 2 s.
+	// LeaderTimeout is how long a call waits for its group to have a leader; 8 s. See Retry.
 	LeaderTimeout time.Duration
 	// Now is the wall clock; time.Now.
 	Now func() time.Time
@@ -72,6 +72,7 @@ type Cluster struct {
 	metaReplica metadataReplica
 	metaTenure  tenureTracker
 	metaAge     metadataAge
+	indexRounds indexRounds
 	clock       monotonicClock
 
 	replicas    atomic.Pointer[map[uint32]*Replica] // copied on write
@@ -79,8 +80,10 @@ type Cluster struct {
 	hostingWake chan struct{}
 	caughtUp    atomic.Bool
 
-	leaders leaderCache
-	remote  remoteTenures
+	leaders         leaderCache
+	remote          remoteTenures
+	electionWaiters atomic.Int32
+	steppedDown     atomic.Pointer[time.Time] // when StepDown was last called
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc

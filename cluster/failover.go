@@ -77,11 +77,13 @@ func (c *Cluster) LeaderGone(ctx context.Context, node string) {
 }
 
 // StepDown transfers the leadership of every group that this node leads, in preparation for shutdown.
-// It retries until ctx ends or no other voter is left.
+// It retries until ctx ends or no other voter is left. Calls stop waiting for elections, which would
+// delay the shutdown.
 func (c *Cluster) StepDown(ctx context.Context) error {
 	if c.Standalone() {
 		return nil
 	}
+	c.steppedDown.Store(new(time.Now()))
 	groups := c.raftGroups()
 	errs := make([]error, len(groups))
 	var all sync.WaitGroup

@@ -43,7 +43,9 @@ const announceAfter = time.Second
 func (c *Cluster) announce(ctx context.Context) {
 	for ctx.Err() == nil {
 		if c.Bootstrapped() {
-			fresh := c.ReadBarrier(ctx) == nil // fails if the others use an old address
+			brief, cancel := context.WithTimeout(ctx, QueryTimeout)
+			fresh := c.ReadBarrier(brief) == nil // fails if the others use an old address
+			cancel()
 			me := c.Self()
 			if known, ok := c.meta.Topology().Node(me.ID); ok && known.State != metadata.NodeRemoved {
 				me.State, me.JoinedMs = known.State, known.JoinedMs

@@ -11,14 +11,9 @@ import (
 )
 
 const (
-	// defaultLeaderTimeout is how long a call waits for a group to have a leader that accepts it. That
-	// covers a leadership transfer. An election takes seconds, so callers then retry.
-	defaultLeaderTimeout = 2 * time.Second
-	// RetryInterval is the pause between attempts to reach a leader.
-	RetryInterval = 15 * time.Millisecond
 	// longCallFactor identifies a call that reached its leader: one that ran for this many leader
 	// timeouts. If it then fails, the timeout starts again.
-	longCallFactor = 3
+	longCallFactor = 2
 	// QueryTimeout bounds a quick query to another node, such as who leads a group.
 	QueryTimeout = time.Second
 	// staleAfter is how long a group must be leaderless before its replicas serve stale reads.
@@ -151,11 +146,25 @@ func (c *Cluster) ForgetLeader(group uint32, node string) {
 	}
 }
 
-// MayBeStale reports whether a group has been leaderless for long enough to allow stale reads. Call it
-// only after failing to reach a leader, because the first call starts the clock.
-func (c *Cluster) MayBeStale(group uint32) bool {
-	return c.leaders.missing(group, time.Now()) >= staleAfter
+// leaderlessFor returns how long a group has been without a leader. For a group of which this node is
+// not a member, the first call after a failure to find the leader starts the clock.
+func (c *Cluster) leaderlessFor(group uint32) time.Duration {
+	if group == raftlog.MetadataGroup {
+		return c.metaTenure.vacantFor()
+	}
+	if r := c.Replica(group); r != nil && c.isMember(group) {
+		return r.tenure.vacantFor()
+	}
+	return c.leaders.missing(group, time.Now())
 }
+
+// MayBeStale reports whether a group has been leaderless for long enough to allow stale reads. Call it
+// only after failing to reach a leader, because the first call may start the clock.
+func (c *Cluster) MayBeStale(group uint32) bool { return c.leaderlessFor(group) >= staleAfter }
+
+// Outage reports whether a group has been leaderless for longer than an election takes, so that waiting
+// for one is pointless. Like MayBeStale, call it only after failing to reach a leader.
+func (c *Cluster) Outage(group uint32) bool { return c.leaderlessFor(group) >= c.cfg.LeaderTimeout }
 
 // LongLeaderless is like MayBeStale, but can be called before trying the leader. It is false unless
 // the local replica is a member, because no other replica would learn of a new leader.
@@ -163,50 +172,31 @@ func (c *Cluster) LongLeaderless(group uint32) bool {
 	return !c.Standalone() && c.KnownLeader(group) == "" && c.isMember(group) && c.MayBeStale(group)
 }
 
-// Retry paces the attempts of an operation that failed for lack of a leader, for up to LeaderTimeout.
-type Retry struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	c      *Cluster
-}
-
-// NewRetry starts the timeout of a Retry. The caller must call Stop.
-func (c *Cluster) NewRetry(ctx context.Context) Retry {
-	p := Retry{c: c}
-	p.ctx, p.cancel = context.WithTimeout(ctx, c.cfg.LeaderTimeout)
-	return p
-}
-
-// Wait pauses briefly and reports whether to try again.
-func (p Retry) Wait() bool {
-	wait := time.NewTimer(RetryInterval)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-		return true
-	case <-p.ctx.Done():
-		return false
-	case <-p.c.ctx.Done():
-		return false
-	}
-}
-
-// WithLeader calls f with the ID of the group's leader, or with "" if that is this node. It retries
-// for up to LeaderTimeout while there is no leader or f fails with CodeUnavailable.
+// WithLeader calls f with the ID of the group's leader, or with "" if that is this node. While there is
+// no leader or f fails with CodeUnavailable, it retries for as long as a Retry allows.
 func (c *Cluster) WithLeader(ctx context.Context, group uint32, f func(ctx context.Context, node string) error) error {
+	return c.withLeader(ctx, group, false, f)
+}
+
+// WithLeaderUntilStale is WithLeader for a caller that can fall back on a replica. It stops retrying as
+// soon as MayBeStale is true.
+func (c *Cluster) WithLeaderUntilStale(ctx context.Context, group uint32, f func(ctx context.Context, node string) error) error {
+	return c.withLeader(ctx, group, true, f)
+}
+
+func (c *Cluster) withLeader(ctx context.Context, group uint32, untilStale bool, f func(ctx context.Context, node string) error) error {
 	if c.Standalone() {
 		return f(ctx, "")
 	}
-	p := c.NewRetry(ctx)
-	defer func() { p.cancel() }()
+	var retry Retry // starts at the first failure, which a read that waits for records may meet late
+	defer func() { retry.Stop() }()
 	err := error(ErrNoLeader)
 	if group == raftlog.MetadataGroup {
 		err = errNoMetadataLeader
 	}
 	for {
-		node := c.Leader(ctx, group)
-		if node != "" {
-			begun := time.Now()
+		begun := time.Now()
+		if node := c.Leader(ctx, group); node != "" {
 			if node == c.NodeID() {
 				node = ""
 			}
@@ -215,12 +205,13 @@ func (c *Cluster) WithLeader(ctx context.Context, group uint32, f func(ctx conte
 				return err
 			}
 			c.ForgetLeader(group, node)
-			if time.Since(begun) > longCallFactor*c.cfg.LeaderTimeout { // a long call, such as a read that waited
-				p.cancel()
-				p = c.NewRetry(ctx)
-			}
 		}
-		if !p.Wait() {
+		if retry.state == nil || time.Since(begun) > longCallFactor*max(c.cfg.LeaderTimeout, QueryTimeout) {
+			retry.Stop()
+			retry = c.NewRetry(ctx)
+		}
+		leaderless := c.leaderlessFor(group)
+		if untilStale && leaderless >= staleAfter || !retry.WaitIf(func() bool { return leaderless < c.cfg.LeaderTimeout }) {
 			return err
 		}
 	}
@@ -242,6 +233,3 @@ func (c *Cluster) handleLeader(_ context.Context, group uint32) (string, error) 
 
 // RememberLeader records a hint about who leads a group of which this node has no replica.
 func (c *Cluster) RememberLeader(group uint32, node string) { c.leaders.set(group, node) }
-
-// Stop releases the timer of a Retry.
-func (p Retry) Stop() { p.cancel() }

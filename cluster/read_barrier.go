@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/raftlog"
@@ -13,23 +14,97 @@ import (
 var ErrStaleMetadata = stream.Errorf(stream.CodeUnavailable, "this node cannot check right now whether the stream or shard exists")
 
 // ReadBarrier waits until this node has applied all metadata that was committed before the call. If it
-// fails, something missing from the local metadata may still exist.
+// fails, something missing from the local metadata may still exist. It waits through an election, so a
+// caller that can do without it, or that holds up others, should set a deadline.
 func (c *Cluster) ReadBarrier(ctx context.Context) error {
 	if c.Standalone() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
+	limit := c.cfg.LeaderTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, max(QueryTimeout, time.Until(deadline)-deadlineMargin))
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	asked := c.cfg.Elapsed()
-	index, err := AtLeader(ctx, c, raftlog.MetadataGroup, callIndex, Empty{})
-	if err != nil {
-		return ErrStaleMetadata
+	retry := c.newRetry(ctx, QueryTimeout)
+	defer retry.Stop()
+	for {
+		round := c.indexRounds.join(c.Go, c.askIndex)
+		select {
+		case <-round.done:
+		case <-limited.Done():
+			return ErrStaleMetadata
+		}
+		if round.err == nil {
+			err := c.WaitApplied(limited, round.index)
+			if err == nil {
+				c.metaAge.confirm(asked)
+			}
+			return err
+		}
+		if !retry.WaitIf(func() bool { return !c.Outage(raftlog.MetadataGroup) }) {
+			return ErrStaleMetadata
+		}
 	}
-	if err := c.WaitApplied(ctx, index); err != nil {
-		return err
+}
+
+// indexRoundTimeout ends a round whose request or response was lost, because all barriers wait behind it.
+const indexRoundTimeout = 2 * time.Second
+
+// askIndex asks the metadata leader for its read index, once.
+func (c *Cluster) askIndex() (uint64, error) {
+	leader := c.MetadataLeader()
+	if leader == "" {
+		return 0, errNoMetadataLeader
 	}
-	c.metaAge.confirm(asked)
-	return nil
+	ctx, cancel := context.WithTimeout(c.ctx, indexRoundTimeout)
+	defer cancel()
+	ctx, release := c.WhileLeader(ctx, raftlog.MetadataGroup, leader)
+	defer release()
+	return AtNode(ctx, c, leader, callIndex, Empty{})
+}
+
+// indexRounds lets concurrent read barriers share a request for the read index. One round runs at a
+// time. A caller never joins that one, whose index may predate a change that the caller knows of.
+type indexRounds struct {
+	mu      sync.Mutex
+	next    *indexRound // has not begun; nil if nobody waits for it
+	running bool
+}
+
+type indexRound struct {
+	done  chan struct{} // closed when index and err are set
+	index uint64
+	err   error
+}
+
+// join returns a round that begins after the call. If none is running, it starts a goroutine with spawn.
+func (r *indexRounds) join(spawn func(func()), ask func() (uint64, error)) *indexRound {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.next == nil {
+		r.next = &indexRound{done: make(chan struct{})}
+	}
+	if !r.running {
+		r.running = true
+		spawn(func() {
+			for round := r.take(); round != nil; round = r.take() {
+				round.index, round.err = ask()
+				close(round.done)
+			}
+		})
+	}
+	return r.next
+}
+
+// take closes the next round to further callers and returns it, or nil if there is none.
+func (r *indexRounds) take() *indexRound {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	round := r.next
+	r.next, r.running = nil, round != nil
+	return round
 }
 
 // appliedPollInterval is how often a wait for the metadata checks the applied index.
@@ -43,14 +118,17 @@ func (c *Cluster) ReadIndex(ctx context.Context) (uint64, error) {
 	return c.metaGroup().Applied(), nil
 }
 
-// WaitApplied waits up to QueryTimeout for this node to apply the metadata up to index.
+// WaitApplied waits for this node to apply the metadata up to index. That can take an election, if the
+// leader failed before this node learned of the commit.
 func (c *Cluster) WaitApplied(ctx context.Context, index uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
-	defer cancel()
+	if c.metaGroup().Applied() >= index {
+		return nil
+	}
+	retry := c.newRetry(ctx, QueryTimeout)
+	defer retry.Stop()
+	retry.state.interval = appliedPollInterval
 	for c.metaGroup().Applied() < index {
-		select {
-		case <-time.After(appliedPollInterval):
-		case <-ctx.Done():
+		if !retry.Wait() {
 			return ErrStaleMetadata
 		}
 	}

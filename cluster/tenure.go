@@ -26,7 +26,18 @@ type tenure struct {
 // tenureTracker follows the leader of a group that has a local replica. A leader that is frozen,
 // partitioned or blocked on its disk never responds to forwarded calls, and its connection can look
 // healthy for a long time. The local replica learns of its successor much sooner.
-type tenureTracker struct{ current atomic.Pointer[tenure] }
+type tenureTracker struct {
+	current     atomic.Pointer[tenure]
+	vacantSince atomic.Pointer[time.Time] // nil while the group has a leader
+}
+
+// vacantFor returns how long the group has been leaderless.
+func (r *tenureTracker) vacantFor() time.Duration {
+	if since := r.vacantSince.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
+}
 
 // leaderSource is the part of a Raft group that tenureTracker uses.
 type leaderSource interface {
@@ -40,23 +51,22 @@ var _ leaderSource = (*raftlog.Group)(nil)
 // follow tracks the group's leader until ctx ends.
 func (r *tenureTracker) follow(ctx context.Context, g leaderSource) {
 	current := newTenure(ctx, "")
-	var vacant time.Time // when the group became leaderless
 	for {
 		changed := g.Changed()
 		leader := g.LeaderID()
+		if leader != "" {
+			r.vacantSince.Store(nil)
+		} else {
+			r.vacantSince.CompareAndSwap(nil, new(time.Now())) // candidates may come and go
+		}
 		var late <-chan time.Time
 		var timer *time.Timer
-		switch {
-		case leader == current.node:
-			vacant = time.Time{}
-		case leader == "":
-			if vacant.IsZero() { // candidates may come and go
-				vacant = time.Now()
-			}
-			timer = time.NewTimer(leaderlessTimeout - time.Since(vacant))
+		switch leader {
+		case current.node:
+		case "":
+			timer = time.NewTimer(leaderlessTimeout - r.vacantFor())
 			late = timer.C
 		default:
-			vacant = time.Time{}
 			time.AfterFunc(deposedTimeout, current.end)
 			current = newTenure(ctx, leader)
 			r.current.Store(current)

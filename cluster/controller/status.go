@@ -64,7 +64,7 @@ type PlacementStatus struct {
 // Status returns the cluster's status as seen by the metadata leader or, if there is none, by this
 // node.
 func (ctl *Controller) Status(ctx context.Context) (ClusterStatus, error) {
-	s, err := cluster.AtLeader(ctx, ctl.cluster, raftlog.MetadataGroup, callCluster, cluster.Empty{})
+	s, err := cluster.AtLeaderUntilStale(ctx, ctl.cluster, raftlog.MetadataGroup, callCluster, cluster.Empty{})
 	if stream.CodeOf(err) == stream.CodeUnavailable {
 		s, err = ctl.handleStatus(ctx, cluster.Empty{})
 		s.Stale = true

@@ -126,8 +126,8 @@ func (r *reader) createdMs(m series.Metric) int64 {
 		}
 		switch name := r.env.Home.Full(m.Realm, d.Value); d.Name {
 		case usage.StreamName:
-			if info, err := r.env.Broker.Lookup(name); err == nil {
-				return info.CreatedMs
+			if s, ok := r.local.cluster.Metadata().Stream(name); ok { // Lookup could wait for an election in every query
+				return s.CreatedMs
 			}
 		case usage.DeliveryStreamName:
 			if info, err := r.env.Broker.LookupDelivery(name); err == nil {

@@ -50,7 +50,7 @@ func (s service) create() awsapi.Operation {
 			return rights
 		},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			spec, err := s.specOf(r)
+			spec, err := s.specOf(ctx, r)
 			if err == nil {
 				err = s.broker.CreateDelivery(ctx, spec)
 			}
@@ -62,10 +62,10 @@ func (s service) create() awsapi.Operation {
 	}
 }
 
-func (s service) specOf(r *awsapi.Request) (spec broker.DeliverySpec, err error) {
+func (s service) specOf(ctx context.Context, r *awsapi.Request) (spec broker.DeliverySpec, err error) {
 	d := &definition.Definition{}
 	spec.Name = s.name(r)
-	if spec.Source, err = s.sourceOf(r, &d.Source); err != nil {
+	if spec.Source, err = s.sourceOf(ctx, r, &d.Source); err != nil {
 		return spec, err
 	}
 	if err := create(d, r); err != nil {
@@ -84,7 +84,7 @@ func (s service) specOf(r *awsapi.Request) (spec broker.DeliverySpec, err error)
 }
 
 // sourceOf finds the stream that records come from, "" if they are put.
-func (s service) sourceOf(r *awsapi.Request, to *definition.Source) (full string, err error) {
+func (s service) sourceOf(ctx context.Context, r *awsapi.Request, to *definition.Source) (full string, err error) {
 	kind := r.Text("DeliveryStreamType")
 	switch {
 	case kind != "" && kind != directPut && kind != fromKinesis:
@@ -107,12 +107,25 @@ func (s service) sourceOf(r *awsapi.Request, to *definition.Source) (full string
 	if of != r.Caller.Realm {
 		return "", awsapi.InvalidArgument(fmt.Sprintf("Kinesis stream %s belongs to another account or region.", to.StreamARN))
 	}
-	info, err := s.broker.Lookup(full)
+	info, err := s.latest(ctx, full)
+	if err != nil && stream.CodeOf(err).Retryable() {
+		return "", err
+	}
 	if err != nil {
 		return "", awsapi.InvalidArgument("KinesisStreamARN: " + awsapi.ErrorOf(err).Message)
 	}
 	to.CreatedMs = info.CreatedMs
 	return full, nil
+}
+
+// latest describes a stream from up-to-date metadata, if the broker can.
+func (s service) latest(ctx context.Context, name string) (broker.StreamInfo, error) {
+	if b, ok := s.broker.(interface {
+		Latest(context.Context, string) (broker.StreamInfo, error)
+	}); ok {
+		return b.Latest(ctx, name)
+	}
+	return s.broker.Lookup(name)
 }
 
 // streamOf is the stream of an ARN that fits its shape, by its full name. In which partition it is

@@ -47,7 +47,7 @@ func (s service) createChannel() awsapi.Operation {
 			return read
 		},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			spec, err := s.channelSpec(r)
+			spec, err := s.channelSpec(ctx, r)
 			if err == nil {
 				err = s.makeChannel(ctx, spec)
 			}
@@ -74,7 +74,7 @@ func (s service) changedChannel(ctx context.Context, r *awsapi.Request, name, st
 	return s.channelDescription(r, c), nil
 }
 
-func (s service) channelSpec(r *awsapi.Request) (spec broker.DeliverySpec, err error) {
+func (s service) channelSpec(ctx context.Context, r *awsapi.Request) (spec broker.DeliverySpec, err error) {
 	name := r.Text("ChannelName")
 	spec.Name = s.channelNamed(r, name)
 	if err := checkDestination(r); err != nil {
@@ -87,7 +87,7 @@ func (s service) channelSpec(r *awsapi.Request) (spec broker.DeliverySpec, err e
 	}
 	d := &definition.Definition{Channel: &definition.Channel{ID: s.channelID(), Role: r.Text("ServiceExecutionRoleARN")}}
 	for _, source := range r.List("StreamConfigurationList") { // there is one
-		info, err := s.channelSource(r, source.Text("StreamARN"))
+		info, err := s.channelSource(ctx, r, source.Text("StreamARN"))
 		if err != nil {
 			return spec, err
 		}
@@ -155,7 +155,7 @@ func bucketOf(r shape.Struct) string {
 }
 
 // channelSource finds the stream that a channel is to deliver.
-func (s service) channelSource(r *awsapi.Request, arn string) (broker.StreamInfo, error) {
+func (s service) channelSource(ctx context.Context, r *awsapi.Request, arn string) (broker.StreamInfo, error) {
 	name, err := s.streamOfARN(r, arn)
 	if err != nil {
 		return broker.StreamInfo{}, err
@@ -163,7 +163,7 @@ func (s service) channelSource(r *awsapi.Request, arn string) (broker.StreamInfo
 	if s.account(name) != r.Caller.Account {
 		return broker.StreamInfo{}, awsapi.InvalidArgument(fmt.Sprintf("StreamARN %s belongs to another account.", arn))
 	}
-	info, err := s.broker.Lookup(name)
+	info, err := s.broker.Latest(ctx, name)
 	if err == nil && info.Mode != broker.ModeOnDemand {
 		err = onDemandOnly("CreateChannel", s.plain(name))
 	}

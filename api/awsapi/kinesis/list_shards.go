@@ -99,7 +99,7 @@ func (s service) shardsPage(ctx context.Context, r *awsapi.Request) (listing, er
 	if err != nil {
 		return listing{}, err
 	}
-	if err := s.checkCreation(name, r); err != nil {
+	if err := s.checkCreation(ctx, name, r); err != nil {
 		return listing{}, err
 	}
 	filter, err := shardFilter(r)
@@ -134,18 +134,16 @@ func beside(r *awsapi.Request) string {
 
 // checkCreation tells a stream from another one that had its name. Clients know
 // the time of its creation to the second.
-func (s service) checkCreation(name string, r *awsapi.Request) error {
+func (s service) checkCreation(ctx context.Context, name string, r *awsapi.Request) error {
 	if !r.Has("StreamCreationTimestamp") {
 		return nil
 	}
-	info, err := s.broker.Lookup(name)
-	if err != nil {
-		return err
-	}
-	if asked := r.Int("StreamCreationTimestamp", 0); asked/1000 != info.CreatedMs/1000 {
-		return awsapi.InvalidArgument(fmt.Sprintf("Stream %s was not created at the StreamCreationTimestamp that was provided.", s.plain(name)))
-	}
-	return nil
+	return s.checkStream(ctx, name, func(info broker.StreamInfo) error {
+		if asked := r.Int("StreamCreationTimestamp", 0); asked/1000 != info.CreatedMs/1000 {
+			return awsapi.InvalidArgument(fmt.Sprintf("Stream %s was not created at the StreamCreationTimestamp that was provided.", s.plain(name)))
+		}
+		return nil
+	})
 }
 
 func shardFilter(r *awsapi.Request) (broker.ShardFilter, error) {

@@ -29,7 +29,7 @@ func (s service) listConsumers() awsapi.Operation {
 		},
 		Resource: s.aboutStreamARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, after, err := s.consumersAfter(r)
+			name, after, err := s.consumersAfter(ctx, r)
 			if err != nil {
 				return nil, err
 			}
@@ -56,12 +56,12 @@ func (s service) listConsumers() awsapi.Operation {
 }
 
 // consumersAfter is the stream and the consumer after which to begin.
-func (s service) consumersAfter(r *awsapi.Request) (name, after string, err error) {
+func (s service) consumersAfter(ctx context.Context, r *awsapi.Request) (name, after string, err error) {
 	if name, err = s.streamOfARN(r, r.Text("StreamARN")); err != nil {
 		return "", "", err
 	}
 	if !r.Has("NextToken") {
-		return name, "", s.checkCreation(name, r)
+		return name, "", s.checkCreation(ctx, name, r)
 	}
 	if r.Has("StreamCreationTimestamp") {
 		return "", "", awsapi.InvalidArgument("NextToken and StreamCreationTimestamp cannot be provided together.")

@@ -2,6 +2,7 @@ package kinesis
 
 import (
 	"context"
+	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
@@ -55,6 +56,19 @@ func (s service) put(ctx context.Context, r *awsapi.Request, name string, record
 	return results, nil
 }
 
+// checkStream returns the result of check for a stream. This node's metadata may lag, so a rejection is
+// confirmed with the latest. A request that passes waits for no other node.
+func (s service) checkStream(ctx context.Context, name string, check func(broker.StreamInfo) error) error {
+	info, err := s.broker.Lookup(name)
+	if err != nil || check(info) == nil {
+		return err
+	}
+	if info, err = s.broker.Latest(ctx, name); err != nil {
+		return err
+	}
+	return check(info)
+}
+
 // rejected is the error of a request to put which is wrong in itself: unless the
 // stream is not there, for that comes first.
 func (s service) rejected(name string, wrong error) error {
@@ -66,26 +80,21 @@ func (s service) rejected(name string, wrong error) error {
 
 // checkSize refuses records that are too large for their stream. path names the data of
 // record i in the error.
-func (s service) checkSize(name string, records []broker.PutRecord, path func(i int) string) error {
-	limit := 0 // until a record is so large that it matters
-	for i := range records {
-		size := len(records[i].Data) + len(records[i].PartitionKey)
-		if size <= stream.DefaultMaxRecordBytes {
-			continue
-		}
-		if limit == 0 {
-			info, err := s.broker.Lookup(name)
-			if err != nil {
-				return err
-			}
-			limit = info.MaxRecordBytes
-		}
-		if size > limit {
-			return awsapi.Validation(shape.Detected(1, shape.Violation("'"+shape.BlobText(len(records[i].Data))+"'", path(i),
-				shape.TooLong(int64(limit)))))
-		}
+func (s service) checkSize(ctx context.Context, name string, records []broker.PutRecord, path func(i int) string) error {
+	firstOver := func(limit int) int {
+		return slices.IndexFunc(records, func(r broker.PutRecord) bool { return len(r.Data)+len(r.PartitionKey) > limit })
 	}
-	return nil
+	if firstOver(stream.DefaultMaxRecordBytes) < 0 {
+		return nil
+	}
+	return s.checkStream(ctx, name, func(info broker.StreamInfo) error {
+		i := firstOver(max(info.MaxRecordBytes, stream.DefaultMaxRecordBytes))
+		if i < 0 {
+			return nil
+		}
+		return awsapi.Validation(shape.Detected(1, shape.Violation("'"+shape.BlobText(len(records[i].Data))+"'", path(i),
+			shape.TooLong(int64(info.MaxRecordBytes)))))
+	})
 }
 
 // checkKeys refuses records without a partition key, whose paths are keyless, unless the
@@ -94,19 +103,17 @@ func (s service) checkKeys(ctx context.Context, name string, keyless []string) e
 	if len(keyless) == 0 {
 		return nil
 	}
-	info, err := s.broker.Lookup(name)
-	if err == nil && !info.ScatterKeys {
-		info, err = s.broker.Latest(ctx, name)
-	}
-	if err != nil || info.ScatterKeys {
-		return err
-	}
-	const listed = 10
-	var violations []string
-	for _, path := range keyless[:min(len(keyless), listed)] {
-		violations = append(violations, shape.Violation("null", path, "Member must not be null"))
-	}
-	return awsapi.Validation(shape.Detected(len(keyless), violations...))
+	return s.checkStream(ctx, name, func(info broker.StreamInfo) error {
+		if info.ScatterKeys {
+			return nil
+		}
+		const listed = 10
+		var violations []string
+		for _, path := range keyless[:min(len(keyless), listed)] {
+			violations = append(violations, shape.Violation("null", path, "Member must not be null"))
+		}
+		return awsapi.Validation(shape.Detected(len(keyless), violations...))
+	})
 }
 
 // dryRun is the answer to a request that would be done if it were meant.

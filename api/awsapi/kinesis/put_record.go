@@ -48,11 +48,11 @@ func (s service) doPutRecord(ctx context.Context, r *awsapi.Request, u *Usage) (
 	if err != nil {
 		return nil, s.rejected(name, err)
 	}
-	if err := s.checkOrdering(name, r); err != nil {
+	if err := s.checkOrdering(ctx, name, r); err != nil {
 		return nil, err
 	}
 	records := []broker.PutRecord{rec}
-	if err := s.checkSize(name, records, func(int) string { return "data" }); err != nil {
+	if err := s.checkSize(ctx, name, records, func(int) string { return "data" }); err != nil {
 		return nil, err
 	}
 	if r.Bool("DryRun") {
@@ -74,16 +74,18 @@ func (s service) doPutRecord(ctx context.Context, r *awsapi.Request, u *Usage) (
 	}, nil
 }
 
-func (s service) checkOrdering(name string, r *awsapi.Request) error {
+func (s service) checkOrdering(ctx context.Context, name string, r *awsapi.Request) error {
 	if !r.Has("SequenceNumberForOrdering") {
 		return nil
 	}
-	info, err := s.broker.Lookup(name)
+	err := s.checkStream(ctx, name, func(info broker.StreamInfo) error {
+		if info.ScatterKeys {
+			return awsapi.InvalidArgument("Stream has SERVICE_DEFINED PartitionKey enabled. SequenceNumberForOrdering must not be provided.")
+		}
+		return nil
+	})
 	if err != nil {
 		return err
-	}
-	if info.ScatterKeys {
-		return awsapi.InvalidArgument("Stream has SERVICE_DEFINED PartitionKey enabled. SequenceNumberForOrdering must not be provided.")
 	}
 	text := r.Text("SequenceNumberForOrdering")
 	soon := time.Now().Add(time.Minute).Unix() // the arrival of the newest record may be a little ahead

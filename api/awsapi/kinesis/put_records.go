@@ -49,7 +49,7 @@ func (s service) doPutRecords(ctx context.Context, r *awsapi.Request, u *Usage) 
 	if err != nil {
 		return nil, s.rejected(name, err)
 	}
-	err = s.checkSize(name, records, func(i int) string { return fmt.Sprintf("records.%d.member.data", i+1) })
+	err = s.checkSize(ctx, name, records, func(i int) string { return fmt.Sprintf("records.%d.member.data", i+1) })
 	if err != nil {
 		return nil, err
 	}

@@ -133,7 +133,7 @@ func (svc *Service) SetRetention(ctx context.Context, name string, hours int, di
 
 // DescribeStream implements broker.Broker.DescribeStream, which documents it.
 func (svc *Service) DescribeStream(ctx context.Context, name string) (stream.StreamInfo, error) {
-	info, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callDescribe, name)
+	info, err := cluster.AtLeaderUntilStale(ctx, svc.cluster, raftlog.MetadataGroup, callDescribe, name)
 	if svc.leaderless(err) {
 		return svc.staleStream(name)
 	}
@@ -142,7 +142,7 @@ func (svc *Service) DescribeStream(ctx context.Context, name string) (stream.Str
 
 // DescribeStreamSummary is DescribeStream with its own rate limit and the number of channels.
 func (svc *Service) DescribeStreamSummary(ctx context.Context, name string) (stream.StreamInfo, error) {
-	info, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callSummary, name)
+	info, err := cluster.AtLeaderUntilStale(ctx, svc.cluster, raftlog.MetadataGroup, callSummary, name)
 	if svc.leaderless(err) {
 		info, err = svc.staleStream(name)
 	}
@@ -158,7 +158,7 @@ func (svc *Service) ListStreams(ctx context.Context, realm stream.Realm, after s
 
 // ListShards implements broker.Broker.ListShards, which documents it.
 func (svc *Service) ListShards(ctx context.Context, name string, f stream.ShardFilter, after int64, limit int) (shards []stream.ShardInfo, more bool, err error) {
-	a, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callShards, shardsCall{name, f, after, limit})
+	a, err := cluster.AtLeaderUntilStale(ctx, svc.cluster, raftlog.MetadataGroup, callShards, shardsCall{name, f, after, limit})
 	if svc.leaderless(err) {
 		return svc.staleShards(name, f, after, limit)
 	}
@@ -190,17 +190,23 @@ func (svc *Service) staleShards(name string, f stream.ShardFilter, after int64, 
 	return shards, more, err
 }
 
-// leaderless reports whether a call failed because the metadata group has had no leader for a while.
+// leaderless reports whether a call failed because the metadata group has had no leader for a while, so
+// that this node's copy may be served. A copy that lacks a change made through this node never is.
 func (svc *Service) leaderless(err error) bool {
-	return stream.CodeOf(err) == stream.CodeUnavailable && !svc.cluster.Standalone() && svc.cluster.MetadataLeader() == "" && svc.cluster.MayBeStale(0)
+	c := svc.cluster
+	if stream.CodeOf(err) != stream.CodeUnavailable || c.Standalone() || c.MetadataLeader() != "" || !c.MayBeStale(raftlog.MetadataGroup) {
+		return false
+	}
+	missed := svc.missedChange.Load()
+	return missed == nil || c.MetadataAge() <= c.Elapsed()-*missed
 }
 
 // changeMetadata runs a change on the metadata leader and then tries to apply it locally, so that the
 // client's next request to this node sees it.
 func changeMetadata[Q, A any](ctx context.Context, svc *Service, call cluster.Call[Q, A], q Q) (A, error) {
 	answer, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, call, q)
-	if err == nil && !svc.cluster.LeadsMetadata() {
-		_ = svc.cluster.ReadBarrier(ctx) // the change is committed even if this fails
+	if err == nil && !svc.cluster.LeadsMetadata() && svc.cluster.ReadBarrier(ctx) != nil {
+		svc.missedChange.Store(new(svc.cluster.Elapsed())) // not an error: the change is committed
 	}
 	if err == nil {
 		svc.awaitChange(ctx, q)

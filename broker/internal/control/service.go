@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/encryption"
@@ -42,6 +43,9 @@ type Service struct {
 	reconciler *reconciler
 	rates      *controlRates
 	dryRuns    *dryRuns
+
+	// missedChange is when this node last acknowledged a change that it had not applied, by Cluster.Elapsed.
+	missedChange atomic.Pointer[time.Duration]
 }
 
 var (

@@ -155,13 +155,9 @@ type readCall struct {
 	Name string `json:"Name"`
 }
 
-// ChargeRead charges a metadata read to its rate limit, and is also a read barrier. If the metadata
-// has been leaderless for a while, it lets the caller use this node's copy.
+// ChargeRead charges a metadata read to its rate limit, and is also a read barrier.
 func (svc *Service) ChargeRead(ctx context.Context, op Op, name string) error {
 	index, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callRead, readCall{op, name})
-	if svc.leaderless(err) {
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -119,6 +119,14 @@ func atCoordinator[A any](ctx context.Context, svc *Service, call cluster.Call[g
 	}
 	c.Of, c.Stream = shardlog.ConsumerGroup{Stream: s.ID, Name: group}, name
 	answer, err = cluster.AtLeader(ctx, svc.cluster, coordinatedBy(c.Of, svc.meta.Founding()), call, c)
+	if stream.CodeOf(err) == stream.CodeNotFound && err.Error() == svc.account.NoStream(name).Error() { // not a missing group
+		switch recreated, unsure := svc.groups.Recreated(ctx, s); {
+		case unsure != nil:
+			return answer, unsure
+		case recreated:
+			return atCoordinator(ctx, svc, call, name, group, c)
+		}
+	}
 	return answer, asRetryable(err)
 }
 

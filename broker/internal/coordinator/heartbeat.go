@@ -177,7 +177,9 @@ func (svc *Service) handleDescribe(ctx context.Context, c groupCall) (ConsumerGr
 	// A node that has just restarted may lack the newest shards, and would report a group as done that has
 	// not started them. Without a metadata leader it responds from its own copy, unless a shard is closed
 	// whose children it lacks.
-	stale := svc.cluster.ReadBarrier(ctx)
+	brief, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
+	stale := svc.cluster.ReadBarrier(brief)
+	cancel()
 	t, err := svc.coordinate(ctx, c, nil)
 	if err != nil {
 		return ConsumerGroupState{}, err

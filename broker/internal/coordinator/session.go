@@ -64,7 +64,7 @@ func (svc *Service) coordinate(ctx context.Context, c groupCall, begin *stream.F
 // consumable finds the stream of a consumer group.
 func (svc *Service) consumable(ctx context.Context, c groupCall) (*metadata.Stream, error) {
 	s, ok := svc.meta.StreamByID(c.Of.Stream)
-	if !ok && !svc.cluster.Standalone() {
+	if (!ok || s.Status == metadata.Creating) && !svc.cluster.Standalone() {
 		if err := svc.cluster.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
@@ -200,6 +200,9 @@ func (t *session) refresh(ctx context.Context) error {
 	if t.svc.cluster.Standalone() {
 		return nil
 	}
+	// The session is locked, so heartbeats wait too. The caller's node retries through an election.
+	ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
+	defer cancel()
 	if err := t.svc.cluster.ReadBarrier(ctx); err != nil {
 		return err
 	}

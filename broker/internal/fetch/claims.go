@@ -185,11 +185,11 @@ func (svc *Service) activeConsumer(ctx context.Context, of metadata.Resource) (*
 		return nil, err
 	}
 	c, ok := s.Consumer(of.Consumer, of.CreatedSec, svc.cluster.MetadataTimeMs())
-	if !ok && !svc.cluster.Standalone() {
+	if (!ok || c.StatusAt(svc.cluster.MetadataTimeMs()) == metadata.ConsumerDeleting) && !svc.cluster.Standalone() { // it may have been registered again
 		if err := svc.cluster.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
-		if s, ok = svc.meta.StreamByID(s.ID); ok {
+		if s, ok = svc.meta.Stream(of.Stream); ok {
 			c, ok = s.Consumer(of.Consumer, of.CreatedSec, svc.cluster.MetadataTimeMs())
 		}
 	}
@@ -204,7 +204,11 @@ func (svc *Service) activeConsumer(ctx context.Context, of metadata.Resource) (*
 
 // ask sends the claim to the leader of the shard's group.
 func (h *heldClaim) ask(ctx context.Context) error {
-	became, err := cluster.AtLeader(ctx, h.svc.cluster, h.group, callClaim, h.call)
+	atLeader := cluster.AtLeader[claimCall, claimResult]
+	if !h.asked.IsZero() { // a subscription that has begun continues with stale reads
+		atLeader = cluster.AtLeaderUntilStale[claimCall, claimResult]
+	}
+	became, err := atLeader(ctx, h.svc.cluster, h.group, callClaim, h.call)
 	switch {
 	case err != nil:
 		return err

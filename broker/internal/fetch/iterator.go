@@ -32,7 +32,7 @@ func (svc *Service) readable(ctx context.Context, name, shard string) (shardgrou
 		return shardgroup.ShardRef{}, unsure
 	}
 	var ok bool
-	if s, ok = svc.meta.StreamByID(s.ID); !ok {
+	if s, ok = svc.meta.Stream(name); !ok {
 		return shardgroup.ShardRef{}, err
 	}
 	return svc.groups.ShardOf(s, index)
@@ -64,10 +64,24 @@ func (svc *Service) Iterator(ctx context.Context, name, shard string, from strea
 		}
 	}
 	p, err := svc.locate(ctx, r, locateCall{From: from, Caller: "GetShardIterator", Charge: true})
-	if err != nil {
+	if again, err := svc.recreated(ctx, r, err); err != nil {
 		return "", err
+	} else if again {
+		return svc.Iterator(ctx, name, shard, from)
 	}
 	return svc.iteratorToken(r, p), nil
+}
+
+// recreated reports whether a call on r failed with err only because a newer stream has taken the name,
+// so that the call must be repeated. Otherwise it returns the call's error.
+func (svc *Service) recreated(ctx context.Context, r shardgroup.ShardRef, err error) (bool, error) {
+	if err == nil || stream.CodeOf(err) != stream.CodeNotFound {
+		return false, err
+	}
+	if again, unsure := svc.groups.Recreated(ctx, r.Stream); again || unsure != nil {
+		return again, unsure
+	}
+	return false, err
 }
 
 // locateCall asks for the position at which a reader begins.
@@ -81,12 +95,14 @@ type locateCall struct {
 // locate resolves a starting position on the leader of the shard's group.
 func (svc *Service) locate(ctx context.Context, r shardgroup.ShardRef, c locateCall) (p stream.Position, err error) {
 	c.Shard = r.Shard.ID
-	byPosition := c.From.Kind != stream.Latest && c.From.Kind != stream.AtTimestamp
-	if byPosition && svc.cluster.LongLeaderless(r.Shard.Group) {
+	if c.From.Kind == stream.Latest || c.From.Kind == stream.AtTimestamp { // only the leader knows these
+		return cluster.AtLeader(ctx, svc.cluster, r.Shard.Group, callLocate, c)
+	}
+	if svc.cluster.LongLeaderless(r.Shard.Group) {
 		return svc.position(ctx, r, nil, c)
 	}
-	p, err = cluster.AtLeader(ctx, svc.cluster, r.Shard.Group, callLocate, c)
-	if stream.CodeOf(err) == stream.CodeUnavailable && !svc.cluster.Standalone() && byPosition && svc.cluster.MayBeStale(r.Shard.Group) {
+	p, err = cluster.AtLeaderUntilStale(ctx, svc.cluster, r.Shard.Group, callLocate, c)
+	if stream.CodeOf(err) == stream.CodeUnavailable && !svc.cluster.Standalone() && svc.cluster.MayBeStale(r.Shard.Group) {
 		return svc.position(ctx, r, nil, c)
 	}
 	return p, err

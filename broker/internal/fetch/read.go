@@ -113,7 +113,7 @@ func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadReq
 	if svc.cluster.LongLeaderless(r.Shard.Group) {
 		return svc.readStale(ctx, r, req, cluster.ErrNoLeader)
 	}
-	err = svc.cluster.WithLeader(ctx, r.Shard.Group, func(ctx context.Context, node string) (err error) {
+	err = svc.cluster.WithLeaderUntilStale(ctx, r.Shard.Group, func(ctx context.Context, node string) (err error) {
 		if node == "" {
 			p, err = svc.ReadLocal(ctx, req)
 		} else {

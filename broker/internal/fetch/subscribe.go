@@ -57,8 +57,10 @@ func (svc *Service) Subscribe(ctx context.Context, name, shard string, from stre
 		return nil, err
 	}
 	next, err := svc.locate(ctx, r, locateCall{From: from, Caller: "SubscribeToShard"})
-	if err != nil {
+	if again, err := svc.recreated(ctx, r, err); err != nil {
 		return nil, err
+	} else if again {
+		return svc.Subscribe(ctx, name, shard, from)
 	}
 	return &Subscription{svc: svc, r: r, shard: shardgroup.ShardInfo(r.Shard), next: next, behind: from.Kind != stream.Latest}, nil
 }

@@ -36,7 +36,18 @@ func (svc *Service) put(ctx context.Context, name string, once *stream.Once, rec
 	if err != nil {
 		return nil, err
 	}
-	return svc.PutInto(ctx, s, once, records, local)
+	results, err := svc.PutInto(ctx, s, once, records, local)
+	streamExists := func(r stream.PutResult) bool { return r.Err == nil || stream.CodeOf(r.Err) != stream.CodeNotFound }
+	if err != nil || once != nil || slices.ContainsFunc(results, streamExists) { // an idempotent batch belongs to one stream
+		return results, err
+	}
+	switch recreated, err := svc.groups.Recreated(ctx, s); {
+	case err != nil:
+		return nil, err
+	case recreated:
+		return svc.put(ctx, name, nil, records, local)
+	}
+	return results, nil
 }
 
 // PutInto stores records that have been checked against s, which may be an outdated state of the
@@ -65,6 +76,9 @@ func (svc *Service) PutInto(ctx context.Context, s *metadata.Stream, once *strea
 	return results, nil
 }
 
+// loosestSettings accept every put that the settings of any stream accept.
+var loosestSettings = metadata.Settings{MaxRecordKiB: stream.MaxRecordBytes >> 10, ScatterKeys: true}
+
 // accept finds the stream and validates the records against its settings. Before rejecting them it
 // refreshes the metadata, since the settings may have just changed.
 func (svc *Service) accept(ctx context.Context, name string, records []stream.PutRecord) (*metadata.Stream, error) {
@@ -73,8 +87,11 @@ func (svc *Service) accept(ctx context.Context, name string, records []stream.Pu
 		return nil, err
 	}
 	err = checkPut(records, s.Settings())
-	if err == nil || svc.cluster.Standalone() || svc.cluster.ReadBarrier(ctx) != nil {
+	if err == nil || svc.cluster.Standalone() || checkPut(records, &loosestSettings) != nil {
 		return s, err
+	}
+	if err := svc.cluster.ReadBarrier(ctx); err != nil {
+		return nil, err
 	}
 	now, ok := svc.meta.StreamByID(s.ID)
 	if !ok || now == s {
@@ -85,17 +102,11 @@ func (svc *Service) accept(ctx context.Context, name string, records []stream.Pu
 
 // writable finds a stream that takes records.
 func (svc *Service) writable(ctx context.Context, name string) (*metadata.Stream, error) {
-	s, ok := svc.meta.Stream(name)
-	if !svc.cluster.Standalone() && (!ok || s.Status == metadata.Creating || s.Status == metadata.Deleting) { // it may have been created, or created again
-		if err := svc.cluster.ReadBarrier(ctx); err != nil {
-			return nil, err
-		}
-		s, ok = svc.meta.Stream(name)
-	}
-	if !ok || s.Status == metadata.Creating {
+	s, err := svc.groups.StreamNamed(ctx, name)
+	if err == nil && s.Status == metadata.Creating {
 		return nil, svc.account.NoStream(name)
 	}
-	return s, nil
+	return s, err
 }
 
 func checkPut(records []stream.PutRecord, set *metadata.Settings) error {
@@ -133,6 +144,7 @@ type put struct {
 	seal      *stream.Seal    // of the stream, nil if it is not encrypted
 	once      *stream.Once    // set for an idempotent batch
 	onceTo    *metadata.Shard // its shard, which may be newer than the call's stream state
+	awaiting  int64           // bytes charged to Service.awaiting
 
 	scattered bool // records go to any shard
 	unsealed  bool // records were rejected because the encryption changed
@@ -223,6 +235,8 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 		w.end()
 		if retry != nil {
 			retry.Stop()
+			p.svc.awaiting.release(p.awaiting)
+			p.awaiting = 0
 		}
 	}()
 	for first := true; ; first = false {
@@ -270,7 +284,7 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 
 // wait pauses before records are sent again, and refreshes their encryption key if necessary.
 func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry) *metadata.Stream {
-	if !retry.Wait() {
+	if !retry.WaitIf(p.mayAwaitElection) {
 		p.again = p.again[:0] // their errors are already set
 		return s
 	}
@@ -283,6 +297,30 @@ func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry)
 		p.again = p.again[:0]
 	}
 	return next
+}
+
+// mayAwaitElection reports whether the records that found no leader should wait for an election. The
+// whole request stays in memory meanwhile, so it is charged to a budget: otherwise the puts for one
+// leaderless group could take the memory that the APIs have for all puts.
+func (p *put) mayAwaitElection() bool {
+	electing := func(b shardBatch) bool {
+		return len(b.which) > 0 && slices.Contains(p.again, b.which[len(b.which)-1]) && !p.svc.cluster.Outage(b.groupID)
+	}
+	if !slices.ContainsFunc(p.batches, electing) {
+		return false
+	}
+	if p.awaiting > 0 {
+		return true
+	}
+	var bytes int64
+	for i := range p.records {
+		bytes += int64(len(p.records[i].Data)+len(p.records[i].PartitionKey)) + recordCost
+	}
+	if !p.svc.awaiting.take(bytes) {
+		return false
+	}
+	p.awaiting = bytes
+	return true
 }
 
 // next selects the records to send again: those that met a closed shard or found no leader. If an

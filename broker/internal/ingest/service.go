@@ -46,6 +46,7 @@ type Service struct {
 	inFlight  *writeSemaphore // for puts that clients sent to this node
 	forwarded *writeSemaphore // for puts that other nodes forwarded
 	parked    budget          // for puts that wait for a resharding
+	awaiting  budget          // for puts that wait for an election
 	puts      sync.Pool       // *put
 	nextShard atomic.Uint64   // round-robin position for streams that ignore partition keys
 }
@@ -62,5 +63,6 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 		inFlight:  newWriteSemaphore(cfg.InFlightBytes, share),
 		forwarded: newWriteSemaphore(cfg.InFlightBytes, cfg.InFlightBytes),
 		parked:    budget{limit: cfg.ParkedBytes},
+		awaiting:  budget{limit: cfg.ParkedBytes},
 	}
 }

@@ -11,11 +11,11 @@ import (
 // ExpiryMargin is how long a shard is kept after it has expired.
 const ExpiryMargin = 10 * time.Minute
 
-// StreamNamed finds a stream by name. If it is missing, the metadata is refreshed first, since it may
-// have just been created.
+// StreamNamed finds a stream by name. If it is missing, being created or being deleted, the metadata is
+// refreshed first, since it may have just been created or created again.
 func (svc *Service) StreamNamed(ctx context.Context, name string) (*metadata.Stream, error) {
 	s, ok := svc.meta.Stream(name)
-	if !ok && !svc.cluster.Standalone() {
+	if !svc.cluster.Standalone() && (!ok || s.Status == metadata.Creating || s.Status == metadata.Deleting) {
 		if err := svc.cluster.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
@@ -25,6 +25,16 @@ func (svc *Service) StreamNamed(ctx context.Context, name string) (*metadata.Str
 		return nil, svc.account.NoStream(name)
 	}
 	return s, nil
+}
+
+// Recreated reports whether the name of s now belongs to a newer stream. Call it when a data group does
+// not know s, before reporting that no stream has that name: this node's metadata may lag.
+func (svc *Service) Recreated(ctx context.Context, s *metadata.Stream) (bool, error) {
+	if err := svc.cluster.ReadBarrier(ctx); err != nil {
+		return false, err
+	}
+	now, ok := svc.meta.Stream(s.Name)
+	return ok && now.ID != s.ID, nil
 }
 
 // FutureTimestamp returns the API's error for a timestamp that is later than now.
