@@ -1,24 +1,22 @@
 package main
 
 import (
-	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 
@@ -34,11 +32,9 @@ func TestEveryGraphHasData(t *testing.T) {
 		testenv.Missing(t, "Prometheus", "apt-get install prometheus")
 	}
 	dir := t.TempDir()
-	runnel, err := testenv.Binary(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	nodes := threeNodes(t, runnel, filepath.Join(dir, "data"))
+	runnel := processes.Runnel(t)
+	dev := processes.StartDev(t, runnel, "--nodes", "3", "--quotas", "on", "--function-uploads", "--log-level", "error")
+	nodes := dev.Announced()
 	failing := filepath.Join(dir, "refused.json")
 	if err := os.WriteFile(failing, []byte(refused), 0o600); err != nil {
 		t.Fatal(err)
@@ -57,98 +53,40 @@ func TestEveryGraphHasData(t *testing.T) {
 		{"stream", "create", "jobs", "--mode", "on-demand"},
 		{"queue", "create", "billing", "--stream", "jobs"},
 	} {
-		args = append(args, "--endpoint", nodes[0].grpc, "--config", os.DevNull)
-		if out, err := exec.CommandContext(t.Context(), runnel, args...).CombinedOutput(); err != nil {
-			t.Fatalf("runnel %v: %v\n%s", args, err, out)
-		}
+		dev.CLI().MustRun(t, args...)
 	}
-	admins := []string{nodes[0].admin, nodes[1].admin, nodes[2].admin, certified(t, runnel, dir)}
+	admins := []string{nodes[0].Admin, nodes[1].Admin, nodes[2].Admin, certified(t, runnel, dir)}
 	source := watch(t, prometheus, dir, admins)
 	work(t, nodes[1])
 
 	// Each record is put by a call of its own, and is on three nodes.
 	const once = `(` + recordsPut + ` and on (stream) runnel_shard_leads{stream="orders"}) / ignoring (stream) sum by () (rate(runnel_aws_requests_total{operation="PutRecord"}[1m])) < 1.5 > 0.5`
-	deadline := time.Now().Add(patience)
-	for err := source.shows(once); err != nil; err = source.shows(once) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the records of a stream are not counted once: %v", err)
-		}
-		time.Sleep(200 * time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := testenv.Poll(ctx, func() error { return source.shows(once) }); err != nil {
+		t.Fatalf("the records of a stream are not counted once: %v", err)
 	}
 	for _, b := range boards {
 		for _, r := range b.rows {
 			for _, g := range r.graphs {
 				for _, l := range g.lines {
-					for err := source.shows(l.expr); err != nil; err = source.shows(l.expr) {
-						if time.Now().After(deadline) {
-							t.Errorf("%s, %s, %s: %v: %s", b.title, r.title, g.title, err, l.expr)
-							break
-						}
-						time.Sleep(200 * time.Millisecond)
+					if err := testenv.Poll(ctx, func() error { return source.shows(l.expr) }); err != nil {
+						t.Errorf("%s, %s, %s: %v: %s", b.title, r.title, g.title, err, l.expr)
 					}
 				}
 			}
 		}
 	}
-	documented(t, admins, deadline)
-}
-
-type addresses struct{ aws, grpc, admin string }
-
-var nodeLine = regexp.MustCompile(`(http://\S+) +(\S+) +http://(\S+)`)
-
-// threeNodes runs three nodes until the test ends.
-func threeNodes(t *testing.T, runnel, data string) (nodes []addresses) {
-	t.Helper()
-	out := start(t, exec.Command(runnel, "dev", "--nodes", "3", "--data-dir", data, "--config", os.DevNull, "--function-uploads",
-		"--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--log-level", "error"))
-	lines := bufio.NewScanner(out)
-	for lines.Scan() && !strings.HasPrefix(lines.Text(), "ready") {
-		if f := nodeLine.FindStringSubmatch(lines.Text()); f != nil {
-			nodes = append(nodes, addresses{f[1], f[2], f[3]})
-		}
-	}
-	if len(nodes) != 3 {
-		t.Fatalf("there are %d nodes", len(nodes))
-	}
-	return nodes
+	documented(ctx, t, admins)
 }
 
 // certified runs a node of its own that has a certificate and tiered storage, and tells its admin address.
-func certified(t *testing.T, runnel, dir string) string {
+func certified(t *testing.T, runnel processes.Program, dir string) string {
 	t.Helper()
 	certs := filepath.Join(dir, "certs")
-	if out, err := exec.CommandContext(t.Context(), runnel, "cert", "cluster", "one", "--cert-dir", certs, "--config", os.DevNull).CombinedOutput(); err != nil {
-		t.Fatalf("make certificates: %v\n%s", err, out)
-	}
-	out := start(t, exec.Command(runnel, "dev", "--data-dir", filepath.Join(dir, "certified"), "--config", os.DevNull, "--tier-to", filepath.Join(dir, "tier"),
-		"--http-tls-cert", filepath.Join(certs, "server-one.crt"), "--http-tls-key", filepath.Join(certs, "server-one.key"),
-		"--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--log-level", "error"))
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if f := strings.Fields(lines.Text()); len(f) > 1 && f[0] == "admin" {
-			return strings.TrimPrefix(f[1], "http://")
-		}
-	}
-	t.Fatal("a node with a certificate does not start")
-	return ""
-}
-
-// start runs a process until the test ends. Its standard output is the reader.
-func start(t *testing.T, cmd *exec.Cmd) io.Reader {
-	t.Helper()
-	cmd.Stderr = t.Output()
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
-		_ = cmd.Wait()
-	})
-	return out
+	runnel.MustRun(t, "cert", "cluster", "one", "--cert-dir", certs)
+	return processes.StartDev(t, runnel, "--tier-to", filepath.Join(dir, "tier"), "--quotas", "on", "--log-level", "error",
+		"--http-tls-cert", filepath.Join(certs, "server-one.crt"), "--http-tls-key", filepath.Join(certs, "server-one.key")).Admin
 }
 
 // server is the address of a Prometheus.
@@ -166,8 +104,8 @@ func watch(t *testing.T, prometheus, dir string, admins []string) server {
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	start(t, exec.Command(prometheus, "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "series"),
-		"--web.listen-address", addr, "--log.level", "error"))
+	processes.Program{Binary: prometheus}.Spawn(t, "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "series"),
+		"--web.listen-address", addr, "--log.level", "error")
 	return server(addr)
 }
 

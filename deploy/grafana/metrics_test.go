@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -9,7 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 var (
@@ -19,7 +22,7 @@ var (
 )
 
 // documented holds the table of docs/metrics.md to what nodes serve that do all there is to do.
-func documented(t *testing.T, admins []string, deadline time.Time) {
+func documented(ctx context.Context, t *testing.T, admins []string) {
 	text, err := os.ReadFile("../../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +37,7 @@ func documented(t *testing.T, admins []string, deadline time.Time) {
 	usual, _, _ := strings.Cut(string(text), "\nThe following metrics appear only")
 	always := maps.Clone(told)
 	maps.DeleteFunc(always, func(name string, _ bool) bool { return !strings.Contains(usual, "\n| `"+name+"`") })
-	for {
+	err = testenv.Poll(ctx, func() error {
 		absent := maps.Clone(always)
 		for _, admin := range admins {
 			for _, name := range served(t, admin) {
@@ -44,13 +47,13 @@ func documented(t *testing.T, admins []string, deadline time.Time) {
 				delete(absent, name)
 			}
 		}
-		if len(absent) == 0 {
-			return
+		if len(absent) > 0 {
+			return fmt.Errorf("docs/metrics.md tells of what no node has: %v", slices.Sorted(maps.Keys(absent)))
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("docs/metrics.md tells of what no node has: %v", slices.Sorted(maps.Keys(absent)))
-		}
-		time.Sleep(200 * time.Millisecond)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

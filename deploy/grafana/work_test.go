@@ -21,6 +21,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/consumer"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 
@@ -34,9 +35,10 @@ const refused = `{"HttpEndpointDestinationConfiguration": {
 var anybody = aws.Credentials{AccessKeyID: "any", SecretAccessKey: "any"}
 
 // work has a node do all that the dashboards show, until the test ends.
-func work(t *testing.T, node addresses) {
+func work(t *testing.T, node processes.Addresses) {
+	endpoint, random := "http://"+node.HTTP, testenv.Rand(t)
 	api := kinesis.New(kinesis.Options{
-		BaseEndpoint: &node.aws, Region: "us-east-1", Credentials: credentials.StaticCredentialsProvider{Value: anybody},
+		BaseEndpoint: &endpoint, Region: "us-east-1", Credentials: credentials.StaticCredentialsProvider{Value: anybody},
 	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 	if err := atOnce(t.Context(), api); err != nil {
 		t.Fatal(err)
@@ -50,9 +52,9 @@ func work(t *testing.T, node addresses) {
 		}
 	})
 	for _, again := range []func(context.Context) error{
-		func(ctx context.Context) error { return putAndRead(ctx, api) },
-		func(ctx context.Context) error { return putIntoDelivery(ctx, node.aws) },
-		func(ctx context.Context) error { return captureTable(ctx, node.aws) },
+		func(ctx context.Context) error { return putAndRead(ctx, api, strconv.Itoa(random.Int())) },
+		func(ctx context.Context) error { return putIntoDelivery(ctx, endpoint) },
+		func(ctx context.Context) error { return captureTable(ctx, endpoint) },
 	} {
 		all.Go(func() error {
 			for ; ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
@@ -64,7 +66,7 @@ func work(t *testing.T, node addresses) {
 		})
 	}
 	for _, reader := range []func(context.Context) error{
-		func(ctx context.Context) error { return consume(ctx, node.grpc) },
+		func(ctx context.Context) error { return consume(ctx, node.GRPC) },
 		func(ctx context.Context) error { return subscribe(ctx, api) },
 	} {
 		all.Go(func() error {
@@ -89,8 +91,7 @@ func atOnce(ctx context.Context, c *kinesis.Client) error {
 }
 
 // putAndRead also makes a call that fails.
-func putAndRead(ctx context.Context, c *kinesis.Client) error {
-	key := strconv.FormatInt(time.Now().UnixNano(), 10)
+func putAndRead(ctx context.Context, c *kinesis.Client, key string) error {
 	if _, err := c.PutRecord(ctx, &kinesis.PutRecordInput{StreamName: orders, PartitionKey: &key, Data: make([]byte, 1000)}); err != nil {
 		return err
 	}

@@ -56,3 +56,11 @@ func (c Cluster) Endpoint() string {
 
 // CLI returns the first node's program, set up to send its commands to the cluster.
 func (c Cluster) CLI() Program { return c[0].With("RUNNEL_ENDPOINT=" + c.Endpoint()) }
+
+// URLs returns the endpoints of the nodes' AWS APIs.
+func (c Cluster) URLs() (urls []string) {
+	for _, n := range c {
+		urls = append(urls, n.URL())
+	}
+	return urls
+}

@@ -17,6 +17,8 @@ import (
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 
+const anyPort = "127.0.0.1:0"
+
 // Addresses are the listeners of a node, each as host:port.
 type Addresses struct{ HTTP, GRPC, Admin string }
 
@@ -44,9 +46,13 @@ func NewNode(t testing.TB, p Program, args ...string) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return newNode(t, p, free, args)
+}
+
+func newNode(t testing.TB, p Program, addrs, args []string) *Node {
 	home := t.TempDir()
 	n := &Node{
-		Program: p, Addresses: Addresses{HTTP: free[0], GRPC: free[1], Admin: free[2]}, Peer: free[3],
+		Program: p, Addresses: Addresses{HTTP: addrs[0], GRPC: addrs[1], Admin: addrs[2]}, Peer: addrs[3],
 		Dir: filepath.Join(home, "data"), Args: args, t: t, home: home,
 	}
 	t.Cleanup(func() {
@@ -57,17 +63,17 @@ func NewNode(t testing.TB, p Program, args ...string) *Node {
 	return n
 }
 
-// StartDev starts "runnel dev" and waits until it serves. The system chooses the ports, so flags may
-// include --nodes. The node's addresses are then those of the first node.
+// NewDev returns a "runnel dev" node that has not started. The system chooses its ports, so flags may
+// include --nodes. Its addresses are unknown until WaitAnnounced, which sets those of the first node.
+func NewDev(t testing.TB, p Program, flags ...string) *Node {
+	return newNode(t, p, []string{anyPort, anyPort, anyPort, anyPort}, append([]string{"dev"}, flags...))
+}
+
+// StartDev starts a node of NewDev and waits until it serves.
 func StartDev(t testing.TB, p Program, flags ...string) *Node {
 	t.Helper()
-	n := NewNode(t, p, append([]string{"dev"}, flags...)...)
-	n.Addresses = Addresses{HTTP: "127.0.0.1:0", GRPC: "127.0.0.1:0", Admin: "127.0.0.1:0"}
-	n.Launch()
-	if !n.WaitAnnounced() {
-		t.Fatalf("%s exited with code %d before it was ready", n.cmd, n.Wait())
-	}
-	n.Addresses = n.Announced()[0]
+	n := NewDev(t, p, flags...)
+	n.Start()
 	return n
 }
 
@@ -94,6 +100,9 @@ func (n *Node) Start() {
 // WaitReady waits until Ready returns nil, and fails the test if the process exits first.
 func (n *Node) WaitReady() {
 	n.t.Helper()
+	if n.GRPC == anyPort {
+		n.WaitAnnounced()
+	}
 	testenv.Within(n.t, timeout, "the node at "+n.GRPC+" is ready", func() error {
 		if !n.Running() {
 			n.t.Fatalf("the node at %s exited with code %d before it was ready", n.GRPC, n.Wait())
@@ -120,6 +129,9 @@ func (n *Node) WaitAnnounced() (announced bool) {
 		}
 		return nil
 	})
+	if announced && n.GRPC == anyPort {
+		n.Addresses = n.Announced()[0]
+	}
 	return announced
 }
 

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ type Process struct {
 	cmd            *exec.Cmd
 	stdout, stderr string // file names
 	exited         chan struct{}
+	killed         atomic.Bool // by the test
 }
 
 // Spawn starts a server other than a node, such as a competitor in a benchmark. It runs until the
@@ -54,9 +56,11 @@ func (p Program) spawn(t testing.TB, home string, args []string) *Process {
 	return process
 }
 
+// cleanUp omits the output of a process that the test has killed, because a test may kill hundreds.
 func (p *Process) cleanUp() {
+	killed := p.killed.Load()
 	p.Kill()
-	if p.t.Failed() {
+	if p.t.Failed() && !killed {
 		p.t.Logf("the output of %s ends with:\n%s", p.cmd, p.LogTail())
 	}
 }
@@ -90,7 +94,9 @@ func (p *Process) Wait() int {
 
 // Kill sends SIGKILL, unless the process has exited, and waits until it is gone.
 func (p *Process) Kill() {
-	_ = p.cmd.Process.Kill() // It fails only if the process has exited.
+	if p.cmd.Process.Kill() == nil { // It fails only if the process has exited.
+		p.killed.Store(true)
+	}
 	<-p.exited
 }
 

@@ -22,6 +22,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -33,6 +35,23 @@ const (
 	benchRounds      = 3
 	benchRound       = 3 * time.Second
 )
+
+// process is a server in its own process, which ends with the benchmark.
+type process struct {
+	caller
+	node *processes.Node // nil for another server than Runnel
+}
+
+func startRunnel(b *testing.B, runnel processes.Program) *process {
+	n := processes.StartDev(b, runnel)
+	return &process{caller{t: b, url: n.URL()}, n}
+}
+
+// ensureTable creates a table once the server is up, whatever the outcome of earlier attempts.
+func (p *process) ensureTable(name string, keys ...string) {
+	p.await("CreateTable", newTable(name, keys...), "ResourceInUseException")
+	p.await("DescribeTable", on(name), `"TableStatus":"ACTIVE"`)
+}
 
 // connection is a minimal HTTP client. net/http would take as much CPU as the server under test.
 type connection struct {
@@ -152,10 +171,12 @@ func BenchmarkAgainstDynalite(b *testing.B) {
 	if err != nil {
 		testenv.Missing(b, "dynalite", "npm install --global dynalite@4")
 	}
-	addr := freeAddr(b)
+	addr, err := freeport.Addr()
+	check(b, err)
 	host, port, _ := net.SplitHostPort(addr)
-	theirs := leaseHolders(b, startProcess(b, addr, dynalite, "--host", host, "--port", port, "--path", b.TempDir()))
-	ours := leaseHolders(b, startRunnel(b, runnelBinary(b), "dev"))
+	processes.Program{Binary: dynalite}.Spawn(b, "--host", host, "--port", port, "--path", b.TempDir())
+	theirs := leaseHolders(b, &process{caller: caller{t: b, url: "http://" + addr}})
+	ours := leaseHolders(b, startRunnel(b, processes.Runnel(b)))
 	compare := func(call func(*connection) error) func(*testing.B) {
 		return func(b *testing.B) {
 			runnel, peer, ratio := alternate(
@@ -172,8 +193,8 @@ func BenchmarkAgainstDynalite(b *testing.B) {
 // The latency runs from the moment an update is due to be sent until a subscriber has its record, at half
 // the highest rate of captured updates. write-p99-ms ends at the update's response, so it excludes the relay.
 func BenchmarkChangeLatency(b *testing.B) {
-	p := startRunnel(b, runnelBinary(b), "dev")
-	writers, streams := leaseHolders(b, p), p.client()
+	p := startRunnel(b, processes.Runnel(b))
+	writers, streams := leaseHolders(b, p), connectTo(b, p.node)
 	testcluster.Create(b, streams, "changes", 1)
 	p.do("EnableKinesisStreamingDestination", destination("leases", "changes"))
 	sub, err := streams.Subscribe(b.Context(), "changes", "shardId-000000000000", client.Horizon())
@@ -243,8 +264,9 @@ const itemsPerHashKey = 500
 // disk per page, background work included.
 func BenchmarkLargeTable(b *testing.B) {
 	const few = 1000
-	many, binary := testenv.Size(1_000_000, 10_000_000), runnelBinary(b)
-	small, large := startRunnel(b, binary, "dev"), startRunnel(b, binary, "dev")
+	random := testenv.Rand(b)
+	many, runnel := testenv.Size(1_000_000, 10_000_000), processes.Runnel(b)
+	small, large := startRunnel(b, runnel), startRunnel(b, runnel)
 	load(b, small, few)
 	began := time.Now()
 	load(b, large, many)
@@ -257,7 +279,7 @@ func BenchmarkLargeTable(b *testing.B) {
 			return func() float64 {
 				return 1e6 / rate(b, one, time.Second, func(c *connection) error {
 					pages[p]++
-					return c.readPage(operation, items)
+					return c.readPage(random, operation, items)
 				})
 			}
 		}
@@ -279,7 +301,7 @@ func BenchmarkLargeTable(b *testing.B) {
 
 // procValue returns a number from one of the process's files in /proc, on systems that have it.
 func (p *process) procValue(file, name string) (float64, bool) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.cmd.Process.Pid, file))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.node.PID(), file))
 	match := regexp.MustCompile(name + `:\s*(\d+)`).FindSubmatch(text)
 	if err != nil || match == nil {
 		return 0, false
@@ -288,10 +310,10 @@ func (p *process) procValue(file, name string) (float64, bool) {
 	return value, err == nil
 }
 
-func (c *connection) readPage(operation string, items int) error {
+func (c *connection) readPage(random *rand.Rand, operation string, items int) error {
 	const limit = 100
-	id := fmt.Sprintf(`{"S":"sensor-%d"}`, rand.IntN(items/itemsPerHashKey))
-	body := fmt.Sprintf(`{"TableName":"readings","Limit":%d,"ExclusiveStartKey":{"id":%s,"n":{"N":"%d"}}`, limit, id, rand.IntN(itemsPerHashKey-limit))
+	id := fmt.Sprintf(`{"S":"sensor-%d"}`, random.IntN(items/itemsPerHashKey))
+	body := fmt.Sprintf(`{"TableName":"readings","Limit":%d,"ExclusiveStartKey":{"id":%s,"n":{"N":"%d"}}`, limit, id, random.IntN(itemsPerHashKey-limit))
 	if operation == "Query" {
 		body += `,"KeyConditionExpression":"id = :id","ExpressionAttributeValues":{":id":` + id + "}"
 	}

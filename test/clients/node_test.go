@@ -3,16 +3,10 @@
 package clients
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"errors"
-	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -22,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 	"github.com/aws/smithy-go"
 
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 
@@ -32,79 +27,10 @@ func startNode(t *testing.T, flags ...string) (endpoint string) {
 	if binary == "" {
 		t.Fatal("RUNNEL must name the runnel binary: test/clients/run.sh does it")
 	}
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	args := append([]string{
-		"dev", "--data-dir", t.TempDir(), "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0",
-	}, flags...)
-	if nodes := os.Getenv("RUNNEL_NODES"); nodes != "" {
-		args = append(args, "--nodes", nodes)
-	}
-	node := exec.Command(binary, args...)
-	node.Stderr = log
-	out, err := node.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := node.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	t.Cleanup(func() { stopNode(t, node, ended, log) })
-	return awaitReady(t, node, out, ended, log)
-}
-
-func stopNode(t *testing.T, node *exec.Cmd, ended <-chan error, log *os.File) {
-	t.Helper()
-	if err := node.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		t.Error(err)
-	}
-	select {
-	case err := <-ended:
-		if err != nil {
-			text, _ := os.ReadFile(log.Name())
-			t.Errorf("node: %v\n%s", err, text)
-		}
-	case <-time.After(2 * time.Minute):
-		t.Error("the node did not stop")
-		_ = node.Process.Kill()
-		<-ended
-	}
-	_ = log.Close()
-}
-
-// awaitReady reads what the node says until it serves, and then on, so that it is never
-// blocked.
-func awaitReady(t *testing.T, node *exec.Cmd, out io.Reader, ended chan<- error, log *os.File) (endpoint string) {
-	t.Helper()
-	address := regexp.MustCompile(`http://[0-9.:]+`)
-	ready := make(chan string, 1)
-	go func() {
-		var first string
-		lines := bufio.NewScanner(out)
-		for lines.Scan() {
-			if found := address.FindString(lines.Text()); found != "" && first == "" {
-				first = found // AWS comes before admin
-			}
-			if strings.HasPrefix(lines.Text(), "ready") {
-				ready <- first
-			}
-		}
-		close(ready)
-		ended <- node.Wait()
-	}()
-	select {
-	case endpoint, ok := <-ready:
-		if ok {
-			return endpoint
-		}
-	case <-time.After(time.Minute):
-	}
-	text, _ := os.ReadFile(log.Name())
-	t.Fatalf("the node is not ready:\n%s", text)
-	return ""
+	flags = append([]string{"--quotas", "on", "--nodes", cmp.Or(os.Getenv("RUNNEL_NODES"), "1")}, flags...)
+	n := processes.StartDev(t, processes.Program{Binary: binary}, flags...)
+	t.Cleanup(n.Stop)
+	return n.URL()
 }
 
 // newClient returns a client that tries once, so that each error is seen.

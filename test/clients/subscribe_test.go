@@ -5,11 +5,12 @@ package clients
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // TestSubscribeToShard has records pushed, goes on by a continuation number, and hears of the
@@ -49,12 +50,11 @@ func (s session) register(name *string, consumer string) (arn *string) {
 	s.t.Helper()
 	of := must(s.DescribeStreamSummary(s.ctx, &kinesis.DescribeStreamSummaryInput{StreamName: name}))(s.t).StreamDescriptionSummary.StreamARN
 	arn = must(s.RegisterStreamConsumer(s.ctx, &kinesis.RegisterStreamConsumerInput{StreamARN: of, ConsumerName: &consumer}))(s.t).Consumer.ConsumerARN
-	for again := time.Tick(50 * time.Millisecond); ; <-again {
+	testenv.Eventually(s.t, "the consumer is active", func() bool {
 		told := must(s.DescribeStreamConsumer(s.ctx, &kinesis.DescribeStreamConsumerInput{ConsumerARN: arn}))(s.t)
-		if told.ConsumerDescription.ConsumerStatus == types.ConsumerStatusActive {
-			return arn
-		}
-	}
+		return told.ConsumerDescription.ConsumerStatus == types.ConsumerStatusActive
+	})
+	return arn
 }
 
 // pushed wants exactly these records next, and then the end of the shard or not. It returns the last event.

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 const (
@@ -28,10 +32,11 @@ const (
 
 // cluster is the nodes that found one, and those that join.
 type cluster struct {
-	t     *testing.T
-	net   *network
-	dirs  map[int]string
-	nodes map[int]*process
+	t      *testing.T
+	net    *network
+	random *rand.Rand
+	dirs   map[int]string
+	nodes  map[int]*processes.Node
 	// programs are of nodes that do not run the one that ships.
 	programs map[int]string
 	// settings are more arguments of nodes.
@@ -49,7 +54,10 @@ func found(t *testing.T, dirs map[int]string) *cluster {
 func foundWith(t *testing.T, dirs map[int]string, settings map[int][]string) *cluster {
 	t.Helper()
 	program(t)
-	c := &cluster{t: t, net: newNetwork(t), dirs: map[int]string{}, nodes: map[int]*process{}, programs: map[int]string{}, settings: settings}
+	c := &cluster{
+		t: t, net: newNetwork(t), random: testenv.Rand(t), dirs: map[int]string{},
+		nodes: map[int]*processes.Node{}, programs: map[int]string{}, settings: settings,
+	}
 	for n := 1; n <= founders; n++ {
 		if c.dirs[n] = dirs[n]; c.dirs[n] == "" {
 			c.dirs[n] = filepath.Join(t.TempDir(), fmt.Sprintf("node-%d", n))
@@ -64,12 +72,17 @@ func foundWith(t *testing.T, dirs map[int]string, settings map[int][]string) *cl
 // launch starts a node, or starts it again.
 func (c *cluster) launch(n int) {
 	c.t.Helper()
-	args := []string{"--join", strings.Join([]string{addr(1, peerPort), addr(2, peerPort), addr(3, peerPort)}, ",")}
+	args := []string{"server", "--log-level", "debug", "--join", strings.Join([]string{addr(1, peerPort), addr(2, peerPort), addr(3, peerPort)}, ",")}
 	if n <= founders {
 		args = append(args, "--bootstrap-expect", fmt.Sprint(founders))
 	}
-	args = append(args, c.settings[n]...)
-	c.nodes[n] = launch(c.t, c.net, c.program(n), n, c.dirs[n], args...)
+	if c.nodes[n] == nil {
+		c.nodes[n] = processes.NewNode(c.t, processes.Program{})
+	}
+	node := c.nodes[n]
+	node.Program, node.Dir, node.Args = c.net.inside(n, c.program(n)), c.dirs[n], append(args, c.settings[n]...)
+	node.HTTP, node.GRPC, node.Admin, node.Peer = addr(n, awsPort), addr(n, grpcPort), addr(n, adminPort), addr(n, peerPort)
+	node.Launch()
 }
 
 // program is what a node runs.
@@ -85,16 +98,7 @@ func (c *cluster) program(n int) string {
 func (c *cluster) ready(nodes ...int) {
 	c.t.Helper()
 	for _, n := range nodes {
-		deadline := time.Now().Add(startPatience)
-		for !c.nodes[n].ready() {
-			if !c.nodes[n].runs() {
-				c.t.Fatalf("node %d ended with code %d\n%s", n, c.nodes[n].code, c.nodes[n].log.tail())
-			}
-			if time.Now().After(deadline) {
-				c.t.Fatalf("node %d is not ready after %v\n%s", n, startPatience, c.nodes[n].log.tail())
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
+		c.nodes[n].WaitReady()
 	}
 }
 
@@ -110,7 +114,7 @@ func (c *cluster) start(nodes ...int) {
 // running are the nodes whose processes run, frozen ones too.
 func (c *cluster) running() (nodes []int) {
 	for n := 1; n <= len(c.nodes); n++ {
-		if p := c.nodes[n]; p != nil && p.runs() {
+		if p := c.nodes[n]; p != nil && p.Running() {
 			nodes = append(nodes, n)
 		}
 	}
@@ -136,7 +140,7 @@ func (c *cluster) leader(group int) int {
 	c.t.Helper()
 	leader, term := 0, uint64(0)
 	for _, n := range c.running() {
-		if at := c.nodes[n].log.term(group); at > term {
+		if at := lastTerm(c.nodes[n], group); at > term {
 			leader, term = n, at
 		}
 	}
@@ -146,10 +150,22 @@ func (c *cluster) leader(group int) int {
 	return leader
 }
 
+var electionWon = regexp.MustCompile(`msg="election won".* group=(\d+) .*term=(\d+)`)
+
+// lastTerm returns the last term in which a node's process led a group, or 0.
+func lastTerm(n *processes.Node, group int) (term uint64) {
+	for _, m := range electionWon.FindAllStringSubmatch(n.Log(), -1) {
+		if m[1] == strconv.Itoa(group) {
+			term, _ = strconv.ParseUint(m[2], 10, 64)
+		}
+	}
+	return term
+}
+
 // leads is a node that leads a data group.
 func (c *cluster) leads() int {
 	c.t.Helper()
-	return c.leader(1 + rand.IntN(founders))
+	return c.leader(1 + c.random.IntN(founders))
 }
 
 // anyNode stands for a client that finds the leaders by itself.
@@ -159,19 +175,14 @@ const anyNode = 0
 // tries again: each put has one outcome.
 func (c *cluster) connect(n int, opts ...client.Option) *client.Client {
 	c.t.Helper()
-	opts = append(opts, client.WithRetry(client.RetryPolicy{Attempts: 1, Base: time.Millisecond, Max: time.Millisecond}))
+	opts = append(opts, workload.NoRetries())
 	addrs := addr(n, grpcPort)
 	if n == anyNode {
 		addrs = addr(1, grpcPort) + "," + addr(2, grpcPort) + "," + addr(3, grpcPort)
 	} else {
 		opts = append(opts, client.WithGivenNodes())
 	}
-	cl, err := client.New(addrs, opts...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { _ = cl.Close() })
-	return cl
+	return workload.Connect(c.t, addrs, opts...)
 }
 
 // operate makes a client on the machine of a node: only there clusters are run.
@@ -206,11 +217,16 @@ func (c *cluster) create(shards int) {
 func (c *cluster) stop() {
 	c.t.Helper()
 	for _, n := range c.running() {
-		c.nodes[n].stop(c.t)
+		c.nodes[n].Stop()
 	}
 	for n, dir := range c.dirs {
-		if out, err := exec.Command(c.program(n), "inspect", dir).CombinedOutput(); err != nil {
-			c.t.Errorf("what node %d left: %v\n%s", n, err, out)
+		if err := (processes.Program{Binary: c.program(n)}).Run(c.t, "inspect", dir).Err(); err != nil {
+			c.t.Errorf("what node %d left: %v", n, err)
 		}
 	}
+}
+
+// upTo returns a random duration below d.
+func upTo(random *rand.Rand, d time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(d)))
 }

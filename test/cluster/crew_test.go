@@ -23,6 +23,7 @@ type crew struct {
 	addrs   string
 	members []*hand
 	hired   int
+	random  *rand.Rand
 
 	file    *os.File
 	lines   *bufio.Reader
@@ -51,7 +52,7 @@ func (c *cluster) crew(name string, members int) *crew {
 		c.t.Fatal(err)
 	}
 	w := &crew{
-		t: c.t, name: name, addrs: strings.Join([]string{addr(1, grpcPort), addr(2, grpcPort), addr(3, grpcPort)}, ","),
+		t: c.t, random: c.random, name: name, addrs: strings.Join([]string{addr(1, grpcPort), addr(2, grpcPort), addr(3, grpcPort)}, ","),
 		file: file, lines: bufio.NewReader(file), last: map[string]int{}, by: map[string]string{}, suspect: map[string]bool{},
 	}
 	c.t.Cleanup(func() {
@@ -82,7 +83,7 @@ func (w *crew) hire() {
 
 // pick takes a member out of the list.
 func (w *crew) pick() *hand {
-	i := rand.IntN(len(w.members))
+	i := w.random.IntN(len(w.members))
 	m := w.members[i]
 	w.members = append(w.members[:i], w.members[i+1:]...)
 	return m
@@ -122,7 +123,7 @@ func (w *crew) freeze() {
 			return
 		}
 	}
-	m := w.members[rand.IntN(len(w.members))]
+	m := w.members[w.random.IntN(len(w.members))]
 	m.frozen, w.suspect[m.name] = true, true
 	w.signal(m, syscall.SIGSTOP)
 }

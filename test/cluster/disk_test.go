@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -17,6 +18,9 @@ import (
 
 // Of docs/cli.md.
 const exitDiskFull = 5
+
+// stopTimeout is twice the time that a node gives itself to stop.
+const stopTimeout = 20 * time.Second
 
 // smallDisk is a file system of its own, of so many MiB.
 func smallDisk(t *testing.T, size string) string {
@@ -109,12 +113,12 @@ func TestFullDisk(t *testing.T) {
 
 	c.lead(1)
 	l.outage("the disk of a leader is full to the last byte", []int{2, 3}, func() { exhaust(t, filler) })
-	if p := c.nodes[1]; !p.runs() {
-		if p.code != exitDiskFull {
-			t.Errorf("the node with the full disk ended with code %d\n%s", p.code, p.log.tail())
+	if p := c.nodes[1]; !p.Running() {
+		if p.Wait() != exitDiskFull {
+			t.Errorf("the node with the full disk ended with code %d\n%s", p.Wait(), p.LogTail())
 		}
 	} else {
-		p.kill()
+		p.Kill()
 	}
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
@@ -148,20 +152,16 @@ func TestHungDisk(t *testing.T) {
 	l.outage("the disk of a leader hangs", []int{2, 3}, disk.Hang)
 
 	const gone = "no further writes are possible"
-	eventually(t, 40*time.Second, "a node whose disk hangs ends", func() bool { return victim.log.contains(gone) || !victim.runs() })
+	eventually(t, 40*time.Second, "a node whose disk hangs ends", func() bool { return strings.Contains(victim.Log(), gone) || !victim.Running() })
 	after := time.Since(begun)
 	t.Logf("MEASURED a node whose disk hangs gave up after %v", after.Round(time.Millisecond))
 	if after > 30*time.Second {
 		t.Errorf("a node whose disk hangs gave up after %v", after)
 	}
 	disk.Resume() // until then the kernel keeps the process
-	select {
-	case <-victim.exited:
-		if victim.code == 0 {
-			t.Errorf("a node whose disk hung ended with code 0")
-		}
-	case <-time.After(stopPatience):
-		t.Fatalf("a node whose disk hung did not end\n%s", victim.log.tail())
+	eventually(t, stopTimeout, "a node whose disk hung ends", func() bool { return !victim.Running() })
+	if victim.Wait() == 0 {
+		t.Errorf("a node whose disk hung ended with code 0")
 	}
 	c.start(1)
 	l.back(1, 2, 3)

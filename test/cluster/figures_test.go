@@ -5,18 +5,18 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // TestLeaderKills kills the leader of a data group again and again, and tells how
@@ -29,7 +29,7 @@ func TestLeaderKills(t *testing.T) {
 	var times []time.Duration
 	for range kills {
 		victim := c.leads()
-		c.nodes[victim].kill()
+		c.nodes[victim].Kill()
 		times = append(times, l.back(c.but(victim)...))
 		c.start(victim)
 		l.back(1, 2, 3)
@@ -53,8 +53,8 @@ func TestCatchUp(t *testing.T) {
 	c := found(t, nil)
 	c.create(shards)
 	l := c.load(pace, 1, 2, 3)
-	away := 1 + rand.IntN(founders)
-	c.nodes[away].kill()
+	away := 1 + c.random.IntN(founders)
+	c.nodes[away].Kill()
 	left := c.but(away)
 	l.back(left...)
 	begun := time.Now()
@@ -92,17 +92,13 @@ func (c *cluster) bulk(nodes []int, megabytes int) {
 	left.Store(int64(megabytes) << 20 / batch)
 	var writers sync.WaitGroup
 	for _, n := range nodes {
-		cl, err := client.New(addr(n, grpcPort), client.WithRetryUnknown())
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		c.t.Cleanup(func() { _ = cl.Close() })
+		cl := workload.Connect(c.t, addr(n, grpcPort), client.WithRetryUnknown())
 		for range 2 {
 			writers.Go(func() {
 				for left.Add(-1) >= 0 {
 					records := make([]client.Record, batch/len(data))
 					for i := range records {
-						records[i] = client.Record{PartitionKey: strconv.Itoa(rand.IntN(1 << 20)), Data: data}
+						records[i] = client.Record{PartitionKey: strconv.Itoa(c.random.IntN(1 << 20)), Data: data}
 					}
 					if _, err := cl.PutMany(context.WithoutCancel(c.t.Context()), otherStream, records); err != nil {
 						c.t.Errorf("write a lot: %v", err)
@@ -124,12 +120,12 @@ func TestIdle(t *testing.T) {
 	begun := time.Now()
 	before := map[int]time.Duration{}
 	for _, n := range c.running() {
-		before[n] = c.nodes[n].cpu(t)
+		before[n] = cpu(t, c.nodes[n])
 	}
 	time.Sleep(time.Duration(size(t, "RUNNEL_IDLE_SECONDS", 15)) * time.Second)
 	for _, n := range c.running() {
-		share := float64(c.nodes[n].cpu(t)-before[n]) / float64(time.Since(begun))
-		mib := c.nodes[n].resident(t)
+		share := float64(cpu(t, c.nodes[n])-before[n]) / float64(time.Since(begun))
+		mib := stat(t, c.nodes[n]).ResidentMemory() >> 20
 		t.Logf("MEASURED idle: node %d takes %.1f %% of a core and %d MiB", n, 100*share, mib)
 		if share > mostCPU || mib > mostMiB {
 			t.Errorf("node %d idles with %.1f %% of a core and %d MiB", n, 100*share, mib)
@@ -139,34 +135,18 @@ func TestIdle(t *testing.T) {
 }
 
 // cpu is what the process has used so far.
-func (p *process) cpu(t *testing.T) time.Duration {
-	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+2:]))
-	var ticks time.Duration
-	for _, f := range fields[11:13] { // user and system time
-		n, err := strconv.Atoi(f)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ticks += time.Duration(n)
-	}
-	return ticks * 10 * time.Millisecond
+func cpu(t *testing.T, n *processes.Node) time.Duration {
+	return time.Duration(stat(t, n).CPUTime() * float64(time.Second))
 }
 
-// resident is the memory of the process in MiB.
-func (p *process) resident(t *testing.T) int {
+func stat(t *testing.T, n *processes.Node) (s procfs.ProcStat) {
 	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
+	p, err := procfs.NewProc(n.PID())
+	if err == nil {
+		s, err = p.Stat()
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, err := strconv.Atoi(strings.Fields(string(text))[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pages * os.Getpagesize() >> 20
+	return s
 }

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"syscall"
 	"testing"
 	"time"
 )
@@ -16,9 +15,9 @@ func TestFreeze(t *testing.T) {
 	l := c.load(pace, 1, 2, 3)
 	victim := c.leads()
 	begun := time.Now()
-	l.outage("SIGSTOP of the leader of a data group", c.but(victim), func() { c.nodes[victim].signal(t, syscall.SIGSTOP) })
+	l.outage("SIGSTOP of the leader of a data group", c.but(victim), c.nodes[victim].Freeze)
 	time.Sleep(time.Until(begun.Add(10 * time.Second)))
-	l.outage("SIGCONT ten seconds later", []int{1, 2, 3}, func() { c.nodes[victim].signal(t, syscall.SIGCONT) })
+	l.outage("SIGCONT ten seconds later", []int{1, 2, 3}, c.nodes[victim].Thaw)
 	l.verify(1, 2, 3)
 	c.stop()
 }

@@ -13,23 +13,21 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // counter puts the numbers from 1 on with each of some keys, one after the other, each until
 // it is stored.
 type counter struct {
+	random *rand.Rand
 	mu     sync.Mutex
 	stored map[string]int
 }
 
 func (c *cluster) count(ctx context.Context, keys int) (*counter, *sync.WaitGroup) {
 	c.t.Helper()
-	n := &counter{stored: map[string]int{}}
-	cl, err := client.New(addr(1, grpcPort)+","+addr(2, grpcPort)+","+addr(3, grpcPort), client.WithRetryUnknown())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { _ = cl.Close() })
+	n := &counter{random: c.random, stored: map[string]int{}}
+	cl := workload.Connect(c.t, addr(1, grpcPort)+","+addr(2, grpcPort)+","+addr(3, grpcPort), client.WithRetryUnknown())
 	var all sync.WaitGroup
 	for k := range keys {
 		all.Go(func() { n.put(ctx, cl, fmt.Sprint("key-", k)) })
@@ -46,7 +44,7 @@ func (n *counter) put(ctx context.Context, cl *client.Client, key string) {
 			i++
 		}
 		select {
-		case <-time.After(rand.N(100 * time.Millisecond)): // the load's pace
+		case <-time.After(upTo(n.random, 100*time.Millisecond)): // the load's pace
 		case <-ctx.Done():
 		}
 	}
@@ -83,7 +81,7 @@ func TestGroups(t *testing.T) {
 		killed := 0
 		if i%5 == 3 {
 			killed = c.leads()
-			c.nodes[killed].kill()
+			c.nodes[killed].Kill()
 			nodes++
 		}
 		if i%12 == 6 {

@@ -4,11 +4,11 @@ package cluster
 
 import (
 	"errors"
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 const (
@@ -31,10 +31,10 @@ func TestKillOne(t *testing.T) {
 	}{
 		{"kill -9 of the leader of a data group", c.leads},
 		{"kill -9 of the leader of the metadata", func() int { return c.leader(metadata) }},
-		{"kill -9 of any node", func() int { return 1 + rand.IntN(founders) }},
+		{"kill -9 of any node", func() int { return 1 + c.random.IntN(founders) }},
 	} {
 		victim := f.choose()
-		l.outage(f.name, c.but(victim), c.nodes[victim].kill)
+		l.outage(f.name, c.but(victim), c.nodes[victim].Kill)
 		c.start(victim)
 		l.back(1, 2, 3)
 	}
@@ -52,13 +52,13 @@ func TestKillMost(t *testing.T) {
 
 	left := c.leads()
 	first, second := left%founders+1, (left+1)%founders+1
-	c.nodes[first].kill()
-	c.nodes[second].kill()
+	c.nodes[first].Kill()
+	c.nodes[second].Kill()
 	refusing := time.Now().Add(settle)
 	time.Sleep(settle + 4*time.Second)
 	l.refusedSince(refusing, left)
 	for _, s := range l.shards {
-		if err := l.read(c.bounded(), c.connect(left), s); !errors.Is(err, errMaybeMore) {
+		if err := l.Read(c.bounded(), c.connect(left), s); !errors.Is(err, workload.ErrMaybeMore) {
 			t.Errorf("without a majority, the reading of %s ended with %v", s.ID, err)
 		}
 	}
@@ -68,7 +68,7 @@ func TestKillMost(t *testing.T) {
 
 	l.outage("all nodes killed at once, and started again at once", []int{1, 2, 3}, func() {
 		for n := range founders {
-			c.nodes[n+1].kill()
+			c.nodes[n+1].Kill()
 		}
 		for n := range founders {
 			c.launch(n + 1)
@@ -111,8 +111,8 @@ func TestEachReplica(t *testing.T) {
 	c.create(shards)
 	l := c.load(pace, 1, 2, 3)
 	for range 2 { // some of it comes by catching up
-		victim := 1 + rand.IntN(founders)
-		c.nodes[victim].kill()
+		victim := 1 + c.random.IntN(founders)
+		c.nodes[victim].Kill()
 		time.Sleep(time.Second)
 		c.start(victim)
 		l.back(1, 2, 3)
@@ -122,12 +122,12 @@ func TestEachReplica(t *testing.T) {
 	for n := range founders {
 		others := c.but(n + 1)
 		for _, o := range others {
-			c.nodes[o].kill()
+			c.nodes[o].Kill()
 		}
 		cl := c.connect(n + 1)
 		for _, s := range l.shards {
 			eventually(t, 30*time.Second, "a replica serves what it has", func() bool {
-				return l.readLone(c.bounded(), cl, s) == nil
+				return l.ReadLone(c.bounded(), cl, s) == nil
 			})
 		}
 		c.start(others...)
@@ -135,7 +135,7 @@ func TestEachReplica(t *testing.T) {
 		// would serve less, as of an earlier time.
 		first := c.connect(1)
 		for _, s := range l.shards {
-			eventually(t, 30*time.Second, "all are led again", func() bool { return l.read(c.bounded(), first, s) == nil })
+			eventually(t, 30*time.Second, "all are led again", func() bool { return l.Read(c.bounded(), first, s) == nil })
 		}
 		time.Sleep(2 * settle)
 	}

@@ -4,17 +4,14 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/runnel-io/runnel/bench/checker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // way is one way to a shard: through a node.
@@ -37,11 +34,10 @@ type refused struct {
 // one call after the other and never the same record twice, and follows the stream through
 // every node meanwhile. A writer whose put fails goes on with the next.
 type load struct {
-	c       *cluster
-	checker *checker.Checker
-	shards  []client.ShardInfo
-	pause   time.Duration // the longest between two calls of a writer
-	seen    atomic.Int64  // records, by followers
+	*workload.Ledger
+	c      *cluster
+	shards []client.ShardInfo
+	pause  time.Duration // the longest between two calls of a writer
 
 	cancel context.CancelFunc
 	all    sync.WaitGroup
@@ -50,7 +46,6 @@ type load struct {
 	mu      sync.Mutex
 	acks    map[way][]ack
 	refused []refused
-	wrong   []error // what no put may be answered with
 }
 
 // begin starts the load through nodes.
@@ -60,14 +55,14 @@ func (c *cluster) load(pause time.Duration, nodes ...int) *load {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	l := &load{c: c, checker: checker.New(rand.Uint64()), shards: shards, pause: pause, acks: map[way][]ack{}}
+	l := &load{Ledger: workload.NewLedger(streamName, c.random), c: c, shards: shards, pause: pause, acks: map[way][]ack{}}
 	ctx, cancel := context.WithCancel(c.t.Context())
 	l.cancel = cancel
 	c.t.Cleanup(l.end)
 	for _, n := range append([]int{anyNode}, nodes...) {
 		cl := c.connect(n)
 		for _, s := range shards {
-			l.all.Go(func() { l.write(ctx, cl, way{s.Index, n}, s.Range.Start) })
+			l.all.Go(func() { l.write(ctx, cl, n, s) })
 		}
 		l.all.Go(func() { l.follow(ctx, cl) })
 	}
@@ -83,100 +78,33 @@ func (l *load) end() {
 	})
 }
 
-func (l *load) write(ctx context.Context, cl *client.Client, w way, hash stream.HashKey) {
-	key := fmt.Sprintf("node-%d-shard-%d", w.node, w.shard)
+func (l *load) write(ctx context.Context, cl *client.Client, node int, shard client.ShardInfo) {
+	w, key := way{shard.Index, node}, fmt.Sprintf("node-%d-shard-%d", node, shard.Index)
 	for ctx.Err() == nil {
-		n := 1
-		if rand.IntN(4) == 0 {
-			n += rand.IntN(20)
+		begun := time.Now()
+		err := l.Put(ctx, cl, key, shard)
+		l.mu.Lock()
+		if err == nil {
+			l.acks[w] = append(l.acks[w], ack{begun, time.Now()})
+		} else if ctx.Err() == nil {
+			l.refused = append(l.refused, refused{w, begun, time.Since(begun), err})
 		}
-		l.put(ctx, cl, w, key, hash, n)
+		l.mu.Unlock()
 		select {
-		case <-time.After(rand.N(l.pause)): // the load's pace
+		case <-time.After(upTo(l.Random, l.pause)): // the load's pace
 		case <-ctx.Done():
 		}
 	}
-}
-
-func (l *load) put(ctx context.Context, cl *client.Client, w way, key string, hash stream.HashKey, n int) {
-	puts, records := make([]checker.Put, n), make([]client.Record, n)
-	begun := time.Now()
-	for i := range puts {
-		puts[i] = l.checker.Begin(streamName, key, 100+rand.IntN(900))
-		records[i] = client.Record{PartitionKey: key, Data: puts[i].Data, ExplicitHashKey: &hash}
-	}
-	results, err := cl.PutBatch(ctx, streamName, records)
-	if results == nil { // nothing was sent: only the load's end is a reason for that
-		if ctx.Err() == nil {
-			l.fail(err)
-		}
-		for _, p := range puts {
-			p.Refused()
-		}
-		return
-	}
-	for i, r := range results {
-		switch code := stream.CodeOf(r.Err); {
-		case r.Err == nil:
-			puts[i].Acked(r.Sequence)
-		case code == stream.CodeUnavailable || code == stream.CodeOverloaded || code == stream.CodeDiskFull:
-			puts[i].Refused()
-			err = r.Err
-		case code == stream.CodeUnknownOutcome:
-			err = r.Err
-		default:
-			l.fail(r.Err)
-			return
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err == nil {
-		l.acks[w] = append(l.acks[w], ack{begun, time.Now()})
-	} else if ctx.Err() == nil {
-		l.refused = append(l.refused, refused{w, begun, time.Since(begun), err})
-	}
-}
-
-func (l *load) fail(err error) {
-	l.mu.Lock()
-	l.wrong = append(l.wrong, err)
-	l.mu.Unlock()
 }
 
 // follow reads what is put until ctx ends: what it was served must be there ever
 // after, acknowledged or not.
 func (l *load) follow(ctx context.Context, cl *client.Client) {
 	for from := client.Horizon(); ctx.Err() == nil; from = client.Latest() {
-		if f, err := cl.Follow(ctx, streamName, from); err == nil {
-			l.pass(ctx, f)
-			f.Close()
-		}
+		l.Follow(ctx, cl, from)
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-		}
-	}
-}
-
-func (l *load) pass(ctx context.Context, f *client.Follower) {
-	passes := map[string]*checker.Reader{}
-	for {
-		b, err := f.Next(ctx)
-		if err != nil {
-			return
-		}
-		if passes[b.Shard] == nil {
-			index, err := stream.ParseShardName(b.Shard)
-			if err != nil {
-				l.fail(err)
-				return
-			}
-			passes[b.Shard] = l.checker.Reader(streamName, index)
-		}
-		for rec := range b.Records() {
-			passes[b.Shard].Served(rec.Sequence, rec.ArrivedMs, rec.PartitionKey, rec.Data)
-			l.seen.Add(1)
 		}
 	}
 }
@@ -190,17 +118,13 @@ func (l *load) back(nodes ...int) time.Duration {
 
 func (l *load) backSince(since time.Time, nodes ...int) time.Duration {
 	l.c.t.Helper()
-	const patience = 60 * time.Second
-	for {
-		late := l.late(since, nodes)
-		if len(late) == 0 {
-			return time.Since(since)
+	testenv.Within(l.c.t, time.Minute-time.Since(since), "puts are stored again", func() error {
+		if late := l.late(since, nodes); len(late) > 0 {
+			return fmt.Errorf("none was through %v; the last refusals: %v", late, l.last(5))
 		}
-		if time.Since(since) > patience {
-			l.c.t.Fatalf("no put was stored for %v through %v; the last refusals: %v\n%s", patience, late, l.last(5), l.c.tails())
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
+		return nil
+	})
+	return time.Since(since)
 }
 
 // late are the ways that have stored nothing that was begun since.
@@ -251,13 +175,6 @@ func (l *load) last(n int) []error {
 	return errs
 }
 
-func (c *cluster) tails() (text string) {
-	for n := 1; n <= len(c.nodes); n++ {
-		text += fmt.Sprintf("node %d:\n%s\n", n, c.nodes[n].log.tail())
-	}
-	return text
-}
-
 // verify ends the load, reads everything back through each of the nodes, and
 // compares it with what was put and with what each other node and the followers were
 // served.
@@ -268,66 +185,20 @@ func (l *load) verify(nodes ...int) {
 	for _, n := range nodes {
 		cl := l.c.connect(n)
 		for _, s := range l.shards {
-			if err := l.read(l.c.bounded(), cl, s); err != nil {
-				t.Fatalf("read %s through node %d: %v\n%s", s.ID, n, err, l.c.tails())
+			if err := l.Read(l.c.bounded(), cl, s); err != nil {
+				t.Fatalf("read %s through node %d: %v", s.ID, n, err)
 			}
 		}
 	}
-	if err := l.checker.Check().Err(); err != nil {
-		t.Errorf("%v\n%s", err, l.c.tails())
+	if err := l.Err(); err != nil {
+		t.Error(err)
 	}
-	if err := errors.Join(l.wrong...); err != nil {
-		t.Errorf("puts were answered with what no writer should be told: %.2000v", err)
-	}
-	counts := l.checker.Counts()
+	counts := l.Checker.Counts()
 	t.Logf("puts: %d acknowledged, %d refused, %d of unknown outcome; %d records were served to followers",
-		counts.Acked, counts.Refused, counts.Unknown, l.seen.Load())
-	if counts.Acked == 0 || l.seen.Load() == 0 {
+		counts.Acked, counts.Refused, counts.Unknown, l.Followed.Load())
+	if counts.Acked == 0 || l.Followed.Load() == 0 {
 		t.Error("the load did not load")
 	}
-}
-
-func (l *load) read(ctx context.Context, cl *client.Client, s client.ShardInfo) error {
-	return l.readUntil(ctx, cl, s, false)
-}
-
-// errMaybeMore is how read ends when a node gave all that it has and no leader says
-// that this is all.
-var errMaybeMore = errors.New("there may be more")
-
-// readLone is read of a node that has no majority and is to have everything
-// nevertheless: that there may be more, as it says, is not so.
-func (l *load) readLone(ctx context.Context, cl *client.Client, s client.ShardInfo) error {
-	return l.readUntil(ctx, cl, s, true)
-}
-
-func (l *load) readUntil(ctx context.Context, cl *client.Client, s client.ShardInfo, lone bool) error {
-	r := l.checker.Reader(streamName, s.Index)
-	iterator, err := cl.Iterator(ctx, streamName, s.ID, client.Horizon())
-	for err == nil && iterator != "" {
-		var b *client.Batch
-		var next string
-		if b, next, err = cl.Read(ctx, iterator, stream.MaxReadRecords); err != nil {
-			break
-		}
-		for rec := range b.Records() {
-			r.Served(rec.Sequence, rec.ArrivedMs, rec.PartitionKey, rec.Data)
-		}
-		if b.MillisBehind == 0 {
-			break
-		}
-		if b.Stale && b.Len() == 0 {
-			if !lone {
-				err = errMaybeMore
-			}
-			break
-		}
-		iterator = next
-	}
-	if err == nil {
-		r.Complete()
-	}
-	return err
 }
 
 // outage does something and measures for how long it takes away writes through

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 // network joins the namespaces of nodes: each is one wire away from the test,
@@ -34,6 +36,13 @@ func newNetwork(t *testing.T) *network {
 	t.Cleanup(w.mend)
 	return w
 }
+
+const (
+	grpcPort  = 7070
+	adminPort = 7071
+	peerPort  = 7072
+	awsPort   = 4567
+)
 
 func addr(node, port int) string { return fmt.Sprintf("10.77.%d.2:%d", node, port) }
 
@@ -58,16 +67,16 @@ func (w *network) plug(node int) {
 		"link set lo up", fmt.Sprintf("addr add 10.77.%d.2/24 dev eth0", node), "link set eth0 up",
 		fmt.Sprintf("route add default via 10.77.%d.1", node),
 	} {
-		w.run(w.inside(node, "ip", strings.Fields(args)...))
+		w.inside(node, "ip").MustRun(w.t, strings.Fields(args)...)
 	}
 }
 
 func port(node int) string { return fmt.Sprintf("node%d", node) }
 
-// inside is a command in the namespace of a node.
-func (w *network) inside(node int, name string, args ...string) *exec.Cmd {
+// inside is a program that runs in the namespace of a node.
+func (w *network) inside(node int, binary string) processes.Program {
 	space := fmt.Sprintf("--net=/proc/%d/ns/net", w.hosts[node].Process.Pid)
-	return exec.Command("nsenter", append([]string{space, "--", name}, args...)...)
+	return processes.Program{Binary: binary, Wrapper: []string{"nsenter", space, "--"}}
 }
 
 // dial connects as a program does that runs on the machine of a node. The thread comes back:
@@ -98,13 +107,8 @@ func (w *network) dial(ctx context.Context, node int, addr string) (conn net.Con
 
 func (w *network) ip(args ...string) {
 	w.t.Helper()
-	w.run(exec.Command("ip", args...))
-}
-
-func (w *network) run(cmd *exec.Cmd) {
-	w.t.Helper()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		w.t.Errorf("%s: %v\n%s", strings.Join(cmd.Args, " "), err, out)
+	if err := (processes.Program{Binary: "ip"}).Run(w.t, args...).Err(); err != nil {
+		w.t.Error(err)
 	}
 }
 

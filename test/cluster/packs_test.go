@@ -5,8 +5,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"os/exec"
 	"regexp"
 	"testing"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/bench/checker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // TestManyShards puts batches all over a stream of many shards,
@@ -28,27 +27,27 @@ func TestManyShards(t *testing.T) {
 		t.Fatalf("%d shards: %v", len(all), err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	l := &load{c: c, checker: checker.New(rand.Uint64()), shards: all, cancel: cancel}
+	l := &load{Ledger: workload.NewLedger(streamName, c.random), c: c, shards: all, cancel: cancel}
 	t.Cleanup(l.end)
 	l.all.Go(func() { l.spread(ctx, cl) })
 	l.all.Go(func() { l.follow(ctx, cl) })
 	stored := func() {
-		before := l.checker.Counts().Acked
-		eventually(t, time.Minute, "batches are stored", func() bool { return l.checker.Counts().Acked > before+15*stream.MaxPutRecords })
+		before := l.Checker.Counts().Acked
+		eventually(t, time.Minute, "batches are stored", func() bool { return l.Checker.Counts().Acked > before+15*stream.MaxPutRecords })
 	}
-	for _, victims := range [][]int{{c.leads()}, {1, 2, 3}, {1 + rand.IntN(founders)}} {
+	for _, victims := range [][]int{{c.leads()}, {1, 2, 3}, {1 + c.random.IntN(founders)}} {
 		stored()
 		for _, n := range victims {
-			c.nodes[n].kill()
+			c.nodes[n].Kill()
 		}
 		c.start(victims...)
 	}
 	stored()
 	l.verify(1, 2, 3)
 	c.stop()
-	out, err := exec.Command(c.program(1), "inspect", "--output", "json", c.dirs[1]).Output()
-	if err != nil || !regexp.MustCompile(`"class": ?7\b`).Match(out) {
-		t.Errorf("no segment has the indexed layout: %v", err)
+	out := c.nodes[1].MustRun(t, "inspect", "--output", "json", c.dirs[1])
+	if !regexp.MustCompile(`"class": ?7\b`).MatchString(out) {
+		t.Error("no segment has the indexed layout")
 	}
 }
 
@@ -58,7 +57,7 @@ func (l *load) spread(ctx context.Context, cl *client.Client) {
 		puts, records := make([]checker.Put, stream.MaxPutRecords), make([]client.Record, stream.MaxPutRecords)
 		for i := range puts {
 			key := fmt.Sprint(batch, "-", i)
-			puts[i] = l.checker.Begin(streamName, key, 100+rand.IntN(100))
+			puts[i] = l.Checker.Begin(streamName, key, 100+l.Random.IntN(100))
 			records[i] = client.Record{PartitionKey: key, Data: puts[i].Data}
 		}
 		results, _ := cl.PutBatch(ctx, streamName, records) // the outcome of all that is not acknowledged stays unknown
@@ -68,7 +67,7 @@ func (l *load) spread(ctx context.Context, cl *client.Client) {
 			}
 		}
 		select {
-		case <-time.After(rand.N(5 * pace)):
+		case <-time.After(upTo(l.Random, 5*pace)):
 		case <-ctx.Done():
 		}
 	}

@@ -5,13 +5,13 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 	"github.com/runnel-io/runnel/test/faults/lossyfs"
 )
@@ -21,9 +21,7 @@ import (
 // file with the log of the metadata, which no disk in memory has.
 func TestPowerCuts(t *testing.T) {
 	program(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rng, disks, dirs := rand.New(rand.NewPCG(seed, 0)), map[int]*lossyfs.Disk{}, map[int]string{}
+	rng, disks, dirs := testenv.Rand(t), map[int]*lossyfs.Disk{}, map[int]string{}
 	for n := 1; n <= founders; n++ {
 		disks[n] = lossyDisk(t)
 		dirs[n] = filepath.Join(disks[n].Mountpoint(), "data")
@@ -33,7 +31,7 @@ func TestPowerCuts(t *testing.T) {
 	l, made := c.load(pace, 1, 2, 3), 0
 	cut := func(victims []int) {
 		for _, n := range victims {
-			c.nodes[n].kill()
+			c.nodes[n].Kill()
 		}
 		for _, n := range victims {
 			if err := disks[n].Cut(rng); err != nil {
@@ -116,7 +114,7 @@ func (c *cluster) hasStreams(from, to int) {
 			return stream.CodeOf(err) != stream.CodeUnavailable
 		})
 		if err != nil {
-			c.t.Fatalf("stream %s, which was acknowledged: %v\n%s", madeName(n), err, c.tails())
+			c.t.Fatalf("stream %s, which was acknowledged: %v", madeName(n), err)
 		}
 	}
 }

@@ -107,12 +107,14 @@ func size(t *testing.T, variable string, def int) int {
 	return n
 }
 
-// eventually waits until something is true. Processes have no channel to wait at.
-func eventually(t *testing.T, patience time.Duration, what string, done func() bool) {
+// eventually is testenv.Within for a condition that has no error to report. The timeouts of these
+// tests are assertions.
+func eventually(t *testing.T, timeout time.Duration, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
+	testenv.Within(t, timeout, what, func() error {
+		if !holds() {
+			return errors.New("the condition is false")
 		}
-	}
+		return nil
+	})
 }

@@ -47,7 +47,7 @@ func TestReplace(t *testing.T) {
 	lostID := c.id(lost)
 	left := c.but(lost)
 	l.outage("kill -9 of a leader whose disk is lost", left, func() {
-		c.nodes[lost].kill()
+		c.nodes[lost].Kill()
 		if err := os.RemoveAll(c.dirs[lost]); err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +65,7 @@ func TestReplace(t *testing.T) {
 	id := c.id(fresh)
 	defer func() {
 		if t.Failed() {
-			t.Logf("%+v\n%s", c.status(left[0]), c.tails())
+			t.Logf("%+v", c.status(left[0]))
 		}
 	}()
 	eventually(t, 60*time.Second, "the new node has every group", func() bool {

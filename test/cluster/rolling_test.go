@@ -5,7 +5,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync"
@@ -26,7 +25,7 @@ import (
 func (c *cluster) sdk() *kinesis.Client {
 	var dialer net.Dialer
 	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
-		for _, n := range rand.Perm(founders) {
+		for _, n := range c.random.Perm(founders) {
 			if conn, err = dialer.DialContext(ctx, "tcp", addr(n+1, awsPort)); err == nil {
 				return conn, nil
 			}
@@ -63,7 +62,7 @@ func (c *cluster) callers() *callers {
 				}
 				all.calls.Add(1)
 				all.again.Add(int64(refused))
-				time.Sleep(rand.N(pace))
+				time.Sleep(upTo(c.random, pace))
 			}
 		})
 	}
@@ -88,7 +87,7 @@ func TestRollingRestart(t *testing.T) {
 	sdk := c.callers()
 	begun := time.Now()
 	for n := 1; n <= founders; n++ {
-		c.nodes[n].stop(t)
+		c.nodes[n].Stop()
 		l.back(c.but(n)...)
 		c.start(n)
 		l.back(1, 2, 3)

@@ -26,7 +26,7 @@ func nextProgram(t *testing.T) string {
 // replace restarts a node with another program, as an upgrade does.
 func (c *cluster) replace(l *load, n int, program string) {
 	c.t.Helper()
-	c.nodes[n].stop(c.t)
+	c.nodes[n].Stop()
 	l.back(c.but(n)...)
 	c.programs[n] = program
 	c.start(n)
@@ -35,8 +35,8 @@ func (c *cluster) replace(l *load, n int, program string) {
 
 // finalize asks for the newest formats, unless flags name a version.
 func (c *cluster) finalize(flags ...string) (told string, err error) {
-	out, err := c.net.inside(1, program(c.t), append([]string{"cluster", "finalize", "--endpoint", addr(1, grpcPort)}, flags...)...).CombinedOutput()
-	return string(out), err
+	r := c.net.inside(1, program(c.t)).Run(c.t, append([]string{"cluster", "finalize", "--endpoint", addr(1, grpcPort)}, flags...)...)
+	return r.Stdout + r.Stderr, r.Err()
 }
 
 // TestOldAndNewPrograms upgrades a cluster under load, one node after the other, goes back
@@ -71,19 +71,15 @@ func TestOldAndNewPrograms(t *testing.T) {
 		_, err := c.finalize()
 		return err == nil
 	})
-	eventually(t, 30*time.Second, "the store has the new format", func() bool { return c.nodes[2].log.contains("upgraded the storage format") })
-	c.nodes[2].stop(t)
+	eventually(t, 30*time.Second, "the store has the new format", func() bool { return strings.Contains(c.nodes[2].Log(), "upgraded the storage format") })
+	c.nodes[2].Stop()
 	l.back(1, 3)
 	c.programs[2] = older
 	c.launch(2)
-	select {
-	case <-c.nodes[2].exited:
-		if c.nodes[2].code == 0 || !c.nodes[2].log.contains("the store was written by a newer version of Runnel; upgrade this binary") {
-			t.Errorf("the old program ended with code %d\n%s", c.nodes[2].code, c.nodes[2].log.tail())
-		}
-	case <-time.After(stopPatience):
-		t.Errorf("the old program runs on\n%s", c.nodes[2].log.tail())
-		c.nodes[2].kill()
+	old := c.nodes[2]
+	eventually(t, stopTimeout, "the old program ends", func() bool { return !old.Running() })
+	if old.Wait() == 0 || !strings.Contains(old.Log(), "the store was written by a newer version of Runnel; upgrade this binary") {
+		t.Errorf("the old program ended with code %d\n%s", old.Wait(), old.LogTail())
 	}
 	c.programs[2] = newer
 	c.start(2)

@@ -27,7 +27,7 @@ func TestSpare(t *testing.T) {
 	l := c.load(pace, 1, 2, 3)
 	defer func() {
 		if t.Failed() {
-			t.Logf("%+v\n%s", c.status(2), c.tails())
+			t.Logf("%+v", c.status(2))
 		}
 	}()
 	lostID, spareID := c.id(lost), c.id(spare)
@@ -36,7 +36,7 @@ func TestSpare(t *testing.T) {
 		return spread(t, s) && len(held(s, lostID)) > 0 && len(held(s, spareID)) > 0
 	})
 
-	l.outage("kill -9 for good, with a spare", []int{2, 3}, c.nodes[lost].kill)
+	l.outage("kill -9 for good, with a spare", []int{2, 3}, c.nodes[lost].Kill)
 	killed := time.Now()
 	eventually(t, 60*time.Second, "the spare has the replicas of the node that is lost", func() bool {
 		s := c.status(2)

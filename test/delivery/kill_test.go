@@ -5,12 +5,14 @@ package delivery
 import (
 	"cmp"
 	"context"
-	crand "crypto/rand"
 	"encoding/base64"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -20,9 +22,9 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/stream"
-	"github.com/runnel-io/runnel/test/internal/processes"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // aside is the configuration of a bucket below which records are set aside.
@@ -66,15 +68,10 @@ func TestKillOnS3(t *testing.T) {
 	url := deliverytest.SeaweedFS(t)
 	at := server{deliverytest.ClientOf(url)}
 	for _, name := range bucketNames {
-		for begun := time.Now(); ; time.Sleep(100 * time.Millisecond) { // it serves S3 before it can store
+		testenv.EventuallyNoError(t, "a bucket is created", func() error { // it serves S3 before it can store
 			_, err := at.client.CreateBucket(t.Context(), &awss3.CreateBucketInput{Bucket: &name})
-			if err == nil {
-				break
-			}
-			if time.Since(begun) > time.Minute {
-				t.Fatal(err)
-			}
-		}
+			return err
+		})
 	}
 	kill(t, (kills(t)+3)/4, "s3://?region=us-east-1&endpoint="+url, at)
 }
@@ -85,14 +82,10 @@ func TestKillOnS3(t *testing.T) {
 func kill(t *testing.T, total int, buckets string, in place) {
 	table := newWarehouse(t)
 	credentials := []string{"AWS_ACCESS_KEY_ID=" + deliverytest.BucketKey, "AWS_SECRET_ACCESS_KEY=" + deliverytest.BucketSecret}
-	c := processes.Start(t, 3, credentials, "--delivery-to", buckets, "--delivery-local=on")
-	to, err := client.New(c.Addresses(), client.WithTimeout(20*time.Second))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer to.Close()
+	c := processes.StartCluster(t, processes.Runnel(t, credentials...), 3, "--delivery-to", buckets, "--delivery-local=on")
+	to, random := workload.Connect(t, c.Endpoint(), client.WithTimeout(20*time.Second)), testenv.Rand(t)
 	e := newEndpoint(t)
-	w := &writer{client: to, accepted: map[string]map[string]bool{}}
+	w := &writer{client: to, random: random, accepted: map[string]map[string]bool{}}
 	w.create(t, e.server.URL, table.configuration())
 	w.putOne(t, "warehouse")
 
@@ -109,35 +102,37 @@ func kill(t *testing.T, total int, buckets string, in place) {
 	defer unwatch()
 	go func() { watched <- seen.watch(watching) }()
 
+	sleepUpTo := func(d time.Duration) { time.Sleep(time.Duration(random.Int64N(int64(d)))) }
 	for i := range total {
-		time.Sleep(rand.N(2 * time.Second)) // the clock, because nothing that a node does may choose the moment
-		n := c[rand.IntN(len(c))]
+		sleepUpTo(2 * time.Second) // the clock, because nothing that a node does may choose the moment
+		n := c[random.IntN(len(c))]
 		n.Kill()
 		if i%4 == 3 { // others take its shards, if it stays away
-			time.Sleep(rand.N(time.Second))
+			sleepUpTo(time.Second)
 		}
-		n.Start()
+		n.Launch()
 		if i%5 == 4 {
-			time.Sleep(rand.N(300 * time.Millisecond))
+			sleepUpTo(300 * time.Millisecond)
 			n.Kill()
-			n.Start()
+			n.Launch()
 		}
 		n.WaitReady()
 	}
 	stop()
 	all.Wait()
-	missing := ""
-	for begun := time.Now(); ; time.Sleep(200 * time.Millisecond) {
+	delivering, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	err := testenv.Poll(delivering, func() error {
 		if err := seen.look(); err != nil {
 			t.Fatal(err)
 		}
-		if missing = cmp.Or(w.missing(seen, e), table.missing(t, w.accepted["warehouse"], seen)); missing == "" {
-			break
+		if missing := cmp.Or(w.missing(seen, e), table.missing(t, w.accepted["warehouse"], seen)); missing != "" {
+			return errors.New(missing)
 		}
-		if time.Since(begun) > 2*time.Minute {
-			t.Errorf("not delivered: %s", missing)
-			break
-		}
+		return nil
+	})
+	if err != nil {
+		t.Errorf("not delivered: %v", err)
 	}
 	unwatch()
 	if err := <-watched; err != nil {
@@ -152,6 +147,7 @@ func kill(t *testing.T, total int, buckets string, in place) {
 // writer puts records, and knows which were accepted.
 type writer struct {
 	client *client.Client
+	random *rand.Rand
 
 	mu       sync.Mutex
 	made     int
@@ -167,15 +163,9 @@ func (w *writer) create(t *testing.T, endpoint, toWarehouse string) {
 	if _, err := w.client.PutSchema(ctx, client.Schema{Database: "test", Table: "rows", Columns: []client.Column{{Name: "id", Type: "string"}}}); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		err := w.client.CreateDelivery(ctx, "plain", "orders", client.Bucket{Name: "plain", BufferMiB: 1, Compression: "GZIP"})
-		if err == nil || stream.CodeOf(err) == stream.CodeInUse {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	workload.Create(t, "the delivery stream plain", func() error {
+		return w.client.CreateDelivery(ctx, "plain", "orders", client.Bucket{Name: "plain", BufferMiB: 1, Compression: "GZIP"})
+	})
 	for name, where := range map[string]string{"rows": toParquet, "large": toLarge, "warehouse": toWarehouse, "http": `{"HttpEndpointDestinationConfiguration": {
 		"EndpointConfiguration": {"Url": "` + endpoint + `"}, "BufferingHints": {"SizeInMBs": 1, "IntervalInSeconds": 1}, "S3Configuration": ` + aside + `}}`} {
 		if err := w.client.CreateDeliveryTo(ctx, name, "", where); err != nil {
@@ -183,15 +173,7 @@ func (w *writer) create(t *testing.T, endpoint, toWarehouse string) {
 		}
 	}
 	for _, name := range []string{"plain", "rows", "http", "large", "warehouse"} {
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-			d, err := w.client.DescribeDelivery(ctx, name)
-			if err == nil && d.Status == "ACTIVE" {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s is %s: %v", name, d.Status, err)
-			}
-		}
+		workload.AwaitDelivery(t, w.client, name)
 	}
 }
 
@@ -207,7 +189,9 @@ func (w *writer) record(name string) (id string, data []byte) {
 	}
 	if name == "large" {
 		fill := make([]byte, 300_000)
-		_, _ = crand.Read(fill) // it never fails
+		for i := 0; i < len(fill); i += 8 {
+			binary.LittleEndian.PutUint64(fill[i:], w.random.Uint64())
+		}
 		return id, fmt.Appendf(nil, "{\"id\":%q,\"fill\":%q}\n", id, base64.StdEncoding.EncodeToString(fill))
 	}
 	return id, fmt.Appendf(nil, "{\"id\":%q}\n", id)
@@ -222,7 +206,7 @@ func (w *writer) write(ctx context.Context, name string) {
 		if name == "large" {
 			pause = time.Second
 		}
-		for range 1 + rand.IntN(20) {
+		for range 1 + w.random.IntN(20) {
 			id, data := w.record(name)
 			ids, records = append(ids, id), append(records, data)
 		}
@@ -232,7 +216,7 @@ func (w *writer) write(ctx context.Context, name string) {
 			}
 		}
 		select {
-		case <-time.After(rand.N(pause)):
+		case <-time.After(time.Duration(w.random.Int64N(int64(pause)))):
 		case <-ctx.Done():
 		}
 	}
@@ -240,14 +224,14 @@ func (w *writer) write(ctx context.Context, name string) {
 
 // putOne puts records until one is accepted, so that there is something to check however the kills fall.
 func (w *writer) putOne(t *testing.T, name string) {
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	testenv.Eventually(t, name+" accepts a record", func() bool {
 		id, data := w.record(name)
-		if ok := w.put(t.Context(), name, [][]byte{data}); len(ok) == 1 && ok[0] {
+		ok := slices.Contains(w.put(t.Context(), name, [][]byte{data}), true)
+		if ok {
 			w.accept(name, id)
-			return
 		}
-	}
-	t.Fatalf("%s accepts no records", name)
+		return ok
+	})
 }
 
 func (w *writer) put(ctx context.Context, name string, records [][]byte) (ok []bool) {
@@ -256,7 +240,7 @@ func (w *writer) put(ctx context.Context, name string, records [][]byte) (ok []b
 	if name == "plain" {
 		put := make([]client.Record, len(records))
 		for i := range records {
-			put[i] = client.Record{PartitionKey: strconv.Itoa(rand.Int()), Data: records[i]}
+			put[i] = client.Record{PartitionKey: strconv.Itoa(w.random.Int()), Data: records[i]}
 		}
 		results, err = w.client.PutMany(ctx, "orders", put)
 	} else {

@@ -28,6 +28,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination/s3"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // place is where buckets are.
@@ -231,6 +232,7 @@ func (o *objects) repeated() (all []string) {
 // endpoint takes what Firehose sends, and is busy now and then.
 type endpoint struct {
 	server   *httptest.Server
+	random   *rand.Rand
 	requests atomic.Int64
 
 	mu  sync.Mutex
@@ -238,7 +240,7 @@ type endpoint struct {
 }
 
 func newEndpoint(t *testing.T) *endpoint {
-	e := &endpoint{got: map[string]bool{}}
+	e := &endpoint{random: testenv.Rand(t), got: map[string]bool{}}
 	e.server = httptest.NewServer(e)
 	t.Cleanup(e.server.Close)
 	return e
@@ -263,7 +265,7 @@ func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	e.requests.Add(1)
-	if rand.IntN(20) == 0 {
+	if e.random.IntN(20) == 0 {
 		http.Error(w, "busy", http.StatusServiceUnavailable)
 		return
 	}

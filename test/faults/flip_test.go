@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/bench/checker"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // TestFlippedBits flips one bit somewhere in the data directory of a killed node,
@@ -23,19 +24,17 @@ import (
 // by every run.
 func TestFlippedBits(t *testing.T) {
 	bin, dir := program(t, asItShips), t.TempDir()
-	l := newLedger()
+	l := newLedger(t)
 	n := start(t, bin, dir)
 	create(t, n, 2)
 	ld := l.load(t, n, 6)
 	ld.reach(t, n, 6000)
 	ld.stop()
-	if code := n.stop(t); code != 0 { // so that there are tables
-		t.Fatalf("the node stopped with code %d\n%s", code, n.log)
-	}
+	n.Stop() // so that there are tables
 	n = start(t, bin, dir)
 	ld = l.load(t, n, 6)
 	ld.reach(t, n, 3000) // and a log that is not yet in tables
-	n.kill()
+	n.Kill()
 	ld.wait()
 	// The key ring is no data of the node's; nothing is encrypted, and it makes another.
 	if err := os.Remove(filepath.Join(dir, "keyring.json")); err != nil {
@@ -43,7 +42,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 
 	found := map[verdict]int{}
-	files := filesOf(t, dir)
+	files := filesOf(t, l.Random, dir)
 	for i := range size(t, "RUNNEL_FLIPS", len(files)) {
 		rel := files[i%len(files)]
 		at, v, detail := l.flip(t, bin, dir, rel)
@@ -53,7 +52,7 @@ func TestFlippedBits(t *testing.T) {
 			t.Errorf("%s, %s: %s", rel, at, detail)
 		}
 	}
-	t.Logf("%d acknowledged records; flips by result: %v", l.checker.Counts().Acked, found)
+	t.Logf("%d acknowledged records; flips by result: %v", l.Checker.Counts().Acked, found)
 	if found[refused]+found[named] == 0 {
 		t.Error("no flip was detected: none can have hit anything that is used")
 	}
@@ -75,7 +74,7 @@ func (l *ledger) flip(t *testing.T, bin, from, rel string) (at string, v verdict
 	if err := os.CopyFS(dir, os.DirFS(from)); err != nil {
 		t.Fatal(err)
 	}
-	at = flipBit(t, filepath.Join(dir, rel))
+	at = flipBit(t, l.Random, filepath.Join(dir, rel))
 	v, detail = l.tryCopy(t, bin, dir)
 	return at, v, detail
 }
@@ -86,9 +85,9 @@ func (l *ledger) tryCopy(t *testing.T, bin, dir string) (verdict, string) {
 	if !ready {
 		return ended(n)
 	}
-	defer n.kill()
-	c := checker.Copy(l.checker)
-	again := &ledger{checker: c}
+	defer n.Kill()
+	c := checker.Copy(l.Checker)
+	again := &ledger{Ledger: &workload.Ledger{Checker: c, Stream: streamName, Random: l.Random}}
 	err := again.read(t, n)
 	report := c.Check()
 	for kind, count := range report.Violations {
@@ -101,10 +100,10 @@ func (l *ledger) tryCopy(t *testing.T, bin, dir string) (verdict, string) {
 		return again.goOn(t, bin, dir, n)
 	case err == nil:
 		return broken, fmt.Sprintf("every read succeeds, but %v", report.Err())
-	case !namesDamage(err.Error() + n.log.String()):
-		return broken, fmt.Sprintf("%v, and no word of damage in\n%s", err, n.log)
-	case n.isReady(t):
-		return broken, fmt.Sprintf("%v, but the node calls itself ready\n%s", err, n.log)
+	case !namesDamage(err.Error() + n.Log()):
+		return broken, fmt.Sprintf("%v, and no word of damage in\n%s", err, n.Log())
+	case n.Ready() == nil:
+		return broken, fmt.Sprintf("%v, but the node calls itself ready\n%s", err, n.Log())
 	}
 	return named, ""
 }
@@ -116,31 +115,31 @@ func (l *ledger) goOn(t *testing.T, bin, dir string, n *node) (verdict, string) 
 	t.Helper()
 	ld := l.load(t, n, 3)
 	failed := !ld.until(t, 200)
-	n.kill()
+	n.Kill()
 	ld.wait()
-	if failed && !namesDamage(n.log.String()) {
-		return broken, fmt.Sprintf("puts fail, and no word of damage in\n%s", n.log)
+	if failed && !namesDamage(n.Log()) {
+		return broken, fmt.Sprintf("puts fail, and no word of damage in\n%s", n.Log())
 	}
 	again, ready := run(t, bin, dir)
 	if !ready {
 		return ended(again)
 	}
-	defer again.kill()
+	defer again.Kill()
 	switch err := l.check(t, again); {
 	case err == nil && failed:
 		return named, ""
 	case err == nil:
 		return harmless, ""
-	case !namesDamage(err.Error() + again.log.String()):
-		return broken, fmt.Sprintf("after more puts and another start: %v\n%s", err, again.log)
+	case !namesDamage(err.Error() + again.Log()):
+		return broken, fmt.Sprintf("after more puts and another start: %v\n%s", err, again.Log())
 	}
 	return named, ""
 }
 
 // ended judges a node that did not start.
 func ended(n *node) (verdict, string) {
-	if n.code != exitCorrupt {
-		return broken, fmt.Sprintf("the node ended with code %d\n%s", n.code, n.log)
+	if n.Wait() != exitCorrupt {
+		return broken, fmt.Sprintf("the node ended with code %d\n%s", n.Wait(), n.Log())
 	}
 	return refused, ""
 }
@@ -149,18 +148,18 @@ func namesDamage(text string) bool { return strings.Contains(strings.ToLower(tex
 
 // flipBit flips a random bit of a byte that is not zero, because most of the others
 // are not used. Where it was is returned.
-func flipBit(t *testing.T, path string) string {
+func flipBit(t *testing.T, random *rand.Rand, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, bit := rand.IntN(len(b)), rand.IntN(8)
+	at, bit := random.IntN(len(b)), random.IntN(8)
 	for range 1000 {
 		if b[at] != 0 {
 			break
 		}
-		at = rand.IntN(len(b))
+		at = random.IntN(len(b))
 	}
 	b[at] ^= 1 << bit
 	if err := os.WriteFile(path, b, 0o600); err != nil {
@@ -170,7 +169,7 @@ func flipBit(t *testing.T, path string) string {
 }
 
 // filesOf lists the files that are not empty, relative to dir, in random order.
-func filesOf(t *testing.T, dir string) []string {
+func filesOf(t *testing.T, random *rand.Rand, dir string) []string {
 	t.Helper()
 	var files []string
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -187,6 +186,6 @@ func filesOf(t *testing.T, dir string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rand.Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
+	random.Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
 	return files
 }

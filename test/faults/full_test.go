@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/smithy-go"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -89,17 +90,7 @@ func refusal(ctx context.Context, put func() error) error {
 // accepted puts until a put is stored.
 func accepted(t *testing.T, put func() error) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for {
-		err := put()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("half a minute after there was space again: %v", err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	testenv.Within(t, 30*time.Second, "a put is stored", put)
 }
 
 // lessThanReserve is less than a node keeps free, and enough for it to start: the
@@ -112,7 +103,7 @@ const lessThanReserve = 160 << 20
 func TestFullDisk(t *testing.T) {
 	bin, disk := program(t, asItShips), smallDisk(t, 512)
 	dir, filler := filepath.Join(disk, "data"), filepath.Join(disk, "filler")
-	l := newLedger()
+	l := newLedger(t)
 	n := start(t, bin, dir)
 	create(t, n, 2)
 	ld := l.load(t, n, 6)
@@ -125,7 +116,7 @@ func TestFullDisk(t *testing.T) {
 		err := refusal(bounded(t), func() error { return l.putMany(t.Context(), c, "full") })
 		var e *stream.Error
 		if !errors.As(err, &e) || e.Code != stream.CodeDiskFull || !e.Retryable() {
-			t.Fatalf("a put on a full disk: %v\n%s", err, n.log)
+			t.Fatalf("a put on a full disk: %v\n%s", err, n.Log())
 		}
 		_, err = sdk.PutRecord(t.Context(), &kinesis.PutRecordInput{StreamName: aws.String(streamName), PartitionKey: aws.String("k"), Data: []byte("x")})
 		var api smithy.APIError
@@ -150,13 +141,11 @@ func TestFullDisk(t *testing.T) {
 
 	fill(t, filler, lessThanReserve)
 	full(n)
-	n.kill()
+	n.Kill()
 	n = start(t, bin, dir) // without reserve
 	full(n)
 	again(n)
-	if code := n.stop(t); code != 0 {
-		t.Errorf("the node stopped with code %d\n%s", code, n.log)
-	}
+	n.Stop()
 }
 
 // TestSuddenlyFullDisk: something else takes the reserve and the very last byte
@@ -165,7 +154,7 @@ func TestFullDisk(t *testing.T) {
 func TestSuddenlyFullDisk(t *testing.T) {
 	bin, disk := program(t, asItShips), smallDisk(t, 512)
 	dir, filler := filepath.Join(disk, "data"), filepath.Join(disk, "filler")
-	l := newLedger()
+	l := newLedger(t)
 	n := start(t, bin, dir)
 	create(t, n, 2)
 	times := size(t, "RUNNEL_FULL_DISKS", 2)
@@ -174,12 +163,12 @@ func TestSuddenlyFullDisk(t *testing.T) {
 		ld.reach(t, n, 1000)
 		exhaust(t, filler)
 		ld.wait() // every writer is refused, by a node that runs or by none
-		n.endedForSpace(t)
+		endedForSpace(t, n)
 		if again, ready := run(t, bin, dir); ready {
 			l.verify(t, again)
-			again.endedForSpace(t)
-		} else if again.code != exitDiskFull {
-			t.Fatalf("a node that started on a full disk ended with code %d\n%s", again.code, again.log)
+			endedForSpace(t, again)
+		} else if again.Wait() != exitDiskFull {
+			t.Fatalf("a node that started on a full disk ended with code %d\n%s", again.Wait(), again.Log())
 		}
 		if err := os.Remove(filler); err != nil {
 			t.Fatal(err)
@@ -190,21 +179,16 @@ func TestSuddenlyFullDisk(t *testing.T) {
 		accepted(t, func() error { return l.putOne(t.Context(), c, "again") })
 	}
 	l.report(t, "the disk was full %d times", times)
-	if code := n.stop(t); code != 0 {
-		t.Errorf("the node stopped with code %d\n%s", code, n.log)
-	}
+	n.Stop()
 }
 
 // endedForSpace kills the node unless it has ended by itself, and looks at why.
-func (n *node) endedForSpace(t *testing.T) {
+func endedForSpace(t *testing.T, n *node) {
 	t.Helper()
-	select {
-	case <-n.exited:
-		if n.code != exitDiskFull {
-			t.Fatalf("a full disk ended the node with code %d\n%s", n.code, n.log)
-		}
-	default:
-		n.kill()
+	if n.Running() {
+		n.Kill()
+	} else if code := n.Wait(); code != exitDiskFull {
+		t.Fatalf("a full disk ended the node with code %d\n%s", code, n.Log())
 	}
 }
 

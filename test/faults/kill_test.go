@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -16,30 +15,28 @@ import (
 // starts again. Each time everything is read back.
 func TestKill(t *testing.T) {
 	bin, dir := program(t, asItShips), t.TempDir()
-	l := newLedger()
+	l := newLedger(t)
 	l.large = 50 // so that kills meet memtables and segments that are full
 	n := start(t, bin, dir)
 	create(t, n, 3)
 	kills := size(t, "RUNNEL_KILLS", 6)
 	for i := range kills {
 		ld := l.load(t, n, 9)
-		ld.reach(t, n, 1+rand.Int64N(2000))
+		ld.reach(t, n, 1+l.Random.Int64N(2000))
 		if i%3 == 2 {
-			reshard(t, n, 1+rand.IntN(6))
+			reshard(t, n, 1+l.Random.IntN(6))
 		}
-		time.Sleep(rand.N(50 * time.Millisecond)) // the load's own rhythm must not choose the moment
-		n.kill()
+		time.Sleep(time.Duration(l.Random.IntN(50_000)) * time.Microsecond) // the load's own rhythm must not choose the moment
+		n.Kill()
 		ld.wait()
 		if i%3 == 1 {
-			killStart(t, bin, dir)
+			killStart(t, l.Random, bin, dir)
 		}
 		n = start(t, bin, dir)
 		l.verify(t, n)
 	}
 	l.report(t, "%d kills", kills)
-	if code := n.stop(t); code != 0 {
-		t.Errorf("the node stopped with code %d\n%s", code, n.log)
-	}
+	n.Stop()
 }
 
 // reshard asks for another number of shards and does not wait.
@@ -61,14 +58,12 @@ func reshard(t *testing.T, n *node, shards int) {
 // it took less than the ten seconds that it gives itself.
 func TestTerm(t *testing.T) {
 	bin, dir := program(t, asItShips), t.TempDir()
-	l := newLedger()
+	l := newLedger(t)
 	n := start(t, bin, dir)
 	create(t, n, 3)
 	ld := l.load(t, n, 9)
 	ld.reach(t, n, 2000)
-	if code := n.stop(t); code != 0 {
-		t.Errorf("the node stopped with code %d\n%s", code, n.log)
-	}
+	n.Stop()
 	ld.wait()
 	n = start(t, bin, dir)
 	l.verify(t, n)
@@ -78,20 +73,20 @@ func TestTerm(t *testing.T) {
 // TestSecondProcess: a data directory has one process.
 func TestSecondProcess(t *testing.T) {
 	bin, dir := program(t, asItShips), t.TempDir()
-	l := newLedger()
+	l := newLedger(t)
 	n := start(t, bin, dir)
 	create(t, n, 1)
 	ld := l.load(t, n, 3)
 	for range 3 {
 		ld.reach(t, n, 100)
 		second, ready := run(t, bin, dir)
-		if ready || second.code != exitLocked || !strings.Contains(second.log.String(), "is in use by another process") {
-			t.Fatalf("a second process: ready %v, code %d\n%s", ready, second.code, second.log)
+		if ready || second.Wait() != exitLocked || !strings.Contains(second.Log(), "is in use by another process") {
+			t.Fatalf("a second process: ready %v, code %d\n%s", ready, second.Wait(), second.Log())
 		}
 	}
 	ld.stop()
 	l.verify(t, n)
-	n.kill()
+	n.Kill()
 	l.verify(t, start(t, bin, dir)) // the lock of a killed process is gone with it
 }
 

@@ -5,7 +5,6 @@ package faults
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,40 +12,37 @@ import (
 
 	"github.com/runnel-io/runnel/bench/checker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 const streamName = "ledger"
 
 // ledger is one stream, what was put into it, and what came back.
 type ledger struct {
-	checker *checker.Checker
-	acked   atomic.Int64
-	seen    atomic.Int64 // records, by readers during the load
-	runs    atomic.Int64 // for keys that no two loads share
-	large   int          // one of so many records is large; 0: none
+	*workload.Ledger
+	acked atomic.Int64
+	runs  atomic.Int64 // for keys that no two loads share
+	large int          // one of so many records is large; 0: none
 }
 
 // payload is the size of the next record.
 func (l *ledger) payload() int {
-	if l.large > 0 && rand.IntN(l.large) == 0 {
-		return rand.IntN(256 << 10)
+	if l.large > 0 && l.Random.IntN(l.large) == 0 {
+		return l.Random.IntN(256 << 10)
 	}
-	return 100 + rand.IntN(900)
+	return 100 + l.Random.IntN(900)
 }
 
-func newLedger() *ledger { return &ledger{checker: checker.New(rand.Uint64())} }
+func newLedger(t *testing.T) *ledger {
+	return &ledger{Ledger: workload.NewLedger(streamName, testenv.Rand(t))}
+}
 
 // connect makes a client that never tries again: each put has one outcome.
 func connect(t *testing.T, n *node) *client.Client {
 	t.Helper()
-	once := client.RetryPolicy{Attempts: 1, Base: time.Millisecond, Max: time.Millisecond}
-	c, err := client.New(n.grpc, client.WithConnections(2), client.WithRetry(once))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	return c
+	return workload.Connect(t, n.GRPC, client.WithConnections(2), workload.NoRetries())
 }
 
 func bounded(t *testing.T) context.Context {
@@ -104,7 +100,7 @@ func (l *ledger) load(t *testing.T, n *node, writers int) *load {
 		close(ld.ended)
 	}()
 	for _, from := range []client.From{client.Horizon(), client.Latest()} {
-		ld.readers.Go(func() { l.follow(ctx, c, from) })
+		ld.readers.Go(func() { l.Follow(ctx, c, from) })
 	}
 	return ld
 }
@@ -126,59 +122,28 @@ func (ld *load) stop() {
 // ended before.
 func (ld *load) until(t *testing.T, more int64) bool {
 	t.Helper()
-	end, deadline := ld.ledger.acked.Load()+more, time.After(time.Minute)
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for ld.ledger.acked.Load() < end {
+	end := ld.ledger.acked.Load() + more
+	testenv.Eventually(t, fmt.Sprint(more, " more puts are acknowledged"), func() bool {
 		select {
-		case <-tick.C:
 		case <-ld.ended:
-			return false
-		case <-deadline:
-			t.Fatalf("%d of %d puts were acknowledged within a minute", more-(end-ld.ledger.acked.Load()), more)
+			return true
+		default:
+			return ld.ledger.acked.Load() >= end
 		}
-	}
-	return true
+	})
+	return ld.ledger.acked.Load() >= end
 }
 
 // reach is until for a load that must not end before.
 func (ld *load) reach(t *testing.T, n *node, more int64) {
 	t.Helper()
 	if !ld.until(t, more) {
-		t.Fatalf("all writers gave up\n%s", n.log)
-	}
-}
-
-// follow reads what is put until ctx ends: what it was served must be there ever
-// after, acknowledged or not.
-func (l *ledger) follow(ctx context.Context, c *client.Client, from client.From) {
-	f, err := c.Follow(ctx, streamName, from)
-	if err != nil {
-		return // the node is gone already
-	}
-	defer f.Close()
-	passes := map[string]*checker.Reader{}
-	for {
-		b, err := f.Next(ctx)
-		if err != nil {
-			return
-		}
-		if passes[b.Shard] == nil {
-			index, err := stream.ParseShardName(b.Shard)
-			if err != nil {
-				return
-			}
-			passes[b.Shard] = l.checker.Reader(streamName, index)
-		}
-		for rec := range b.Records() {
-			passes[b.Shard].Served(rec.Sequence, rec.ArrivedMs, rec.PartitionKey, rec.Data)
-			l.seen.Add(1)
-		}
+		t.Fatalf("all writers gave up\n%s", n.Log())
 	}
 }
 
 func (l *ledger) putOne(ctx context.Context, c *client.Client, key string) error {
-	p := l.checker.Begin(streamName, key, l.payload())
+	p := l.Checker.Begin(streamName, key, l.payload())
 	seq, err := c.Put(ctx, streamName, client.Record{PartitionKey: key, Data: p.Data})
 	if err != nil {
 		return err // it may be stored or not
@@ -189,10 +154,10 @@ func (l *ledger) putOne(ctx context.Context, c *client.Client, key string) error
 }
 
 func (l *ledger) putMany(ctx context.Context, c *client.Client, key string) error {
-	puts := make([]checker.Put, 1+rand.IntN(50))
+	puts := make([]checker.Put, 1+l.Random.IntN(50))
 	records := make([]client.Record, len(puts))
 	for i := range puts {
-		puts[i] = l.checker.Begin(streamName, key, l.payload())
+		puts[i] = l.Checker.Begin(streamName, key, l.payload())
 		records[i] = client.Record{PartitionKey: key, Data: puts[i].Data}
 	}
 	results, err := c.PutMany(ctx, streamName, records)
@@ -218,34 +183,11 @@ func (l *ledger) read(t *testing.T, n *node) error {
 		return err
 	}
 	for _, s := range shards {
-		if err := l.readShard(ctx, c, s); err != nil {
+		if err := l.Read(ctx, c, s); err != nil {
 			return fmt.Errorf("read %s: %w", s.ID, err)
 		}
 	}
 	return nil
-}
-
-func (l *ledger) readShard(ctx context.Context, c *client.Client, s client.ShardInfo) error {
-	r := l.checker.Reader(streamName, s.Index)
-	iterator, err := c.Iterator(ctx, streamName, s.ID, client.Horizon())
-	for err == nil && iterator != "" {
-		var b *client.Batch
-		var next string
-		if b, next, err = c.Read(ctx, iterator, stream.MaxReadRecords); err != nil {
-			break
-		}
-		for rec := range b.Records() {
-			r.Served(rec.Sequence, rec.ArrivedMs, rec.PartitionKey, rec.Data)
-		}
-		if b.MillisBehind == 0 {
-			break
-		}
-		iterator = next
-	}
-	if err == nil {
-		r.Complete()
-	}
-	return err
 }
 
 // tiled tells whether the open shards share all hash keys out.
@@ -275,14 +217,14 @@ func (l *ledger) check(t *testing.T, n *node) error {
 	if err := l.read(t, n); err != nil {
 		return err
 	}
-	return l.checker.Check().Err()
+	return l.Err()
 }
 
 // verify is check for what must be as it was put.
 func (l *ledger) verify(t *testing.T, n *node) {
 	t.Helper()
 	if err := l.check(t, n); err != nil {
-		t.Fatalf("%v\n%s", err, n.log)
+		t.Fatalf("%v\n%s", err, n.Log())
 	}
 }
 
@@ -290,10 +232,10 @@ func (l *ledger) verify(t *testing.T, n *node) {
 // nothing.
 func (l *ledger) report(t *testing.T, format string, a ...any) {
 	t.Helper()
-	c := l.checker.Counts()
+	c := l.Checker.Counts()
 	t.Logf("%s; puts: %d acknowledged, %d of unknown outcome; %d records were served to readers meanwhile",
-		fmt.Sprintf(format, a...), c.Acked, c.Unknown, l.seen.Load())
-	if c.Acked == 0 || l.seen.Load() == 0 {
+		fmt.Sprintf(format, a...), c.Acked, c.Unknown, l.Followed.Load())
+	if c.Acked == 0 || l.Followed.Load() == 0 {
 		t.Error("the load did not load")
 	}
 }

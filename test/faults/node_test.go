@@ -3,179 +3,49 @@
 package faults
 
 import (
-	"bufio"
-	"bytes"
-	"errors"
-	"io"
 	"math/rand/v2"
-	"net/http"
-	"os/exec"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
-// node is a `runnel dev` process.
-type node struct {
-	cmd              *exec.Cmd
-	aws, grpc, admin string
-	serving, exited  chan struct{}
-	code             int // after exited
-	log              *logText
-}
+// node is one run of "runnel dev".
+type node = processes.Node
 
-const (
-	startPatience = 90 * time.Second
-	stopPatience  = 20 * time.Second // a node gives itself ten, and then ends with another code than 0
-)
-
-// launch starts a node and does not wait until it serves.
-func launch(t *testing.T, program, dir string, args ...string) *node {
+func launch(t *testing.T, program, dir string) *node {
 	t.Helper()
-	args = append([]string{
-		"dev", "--data-dir", dir, "--quotas", "off", "--config", "/dev/null",
-		"--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0",
-	}, args...)
-	n := &node{
-		cmd: exec.Command(program, args...), serving: make(chan struct{}), exited: make(chan struct{}), log: &logText{},
-	}
-	n.cmd.Stderr = n.log
-	out, err := n.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := n.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(n.kill)
-	read := make(chan struct{})
-	go func() {
-		defer close(read)
-		n.listen(out)
-	}()
-	go func() {
-		<-read // Wait closes the pipe
-		var exit *exec.ExitError
-		if err := n.cmd.Wait(); errors.As(err, &exit) {
-			n.code = exit.ExitCode()
-		}
-		close(n.exited)
-	}()
+	n := processes.NewDev(t, processes.Program{Binary: program})
+	n.Dir = dir
+	n.Launch()
 	return n
 }
 
 // run starts a node and waits until it serves or ends; ready tells which.
-func run(t *testing.T, program, dir string, args ...string) (n *node, ready bool) {
+func run(t *testing.T, program, dir string) (n *node, ready bool) {
 	t.Helper()
-	n = launch(t, program, dir, args...)
-	select {
-	case <-n.serving:
-		return n, true
-	case <-n.exited:
-		return n, false
-	case <-time.After(startPatience):
-		t.Fatalf("the node was neither ready nor gone after %v\n%s", startPatience, n.log)
-		return nil, false
-	}
+	n = launch(t, program, dir)
+	return n, n.WaitAnnounced()
 }
 
 // start is run for a node that must get ready.
-func start(t *testing.T, program, dir string, args ...string) *node {
+func start(t *testing.T, program, dir string) *node {
 	t.Helper()
-	n, ready := run(t, program, dir, args...)
+	n, ready := run(t, program, dir)
 	if !ready {
-		t.Fatalf("the node ended with code %d\n%s", n.code, n.log)
+		t.Fatalf("the node ended with code %d", n.Wait())
 	}
 	return n
 }
 
-// listen reads the addresses and the line that begins with "ready".
-func (n *node) listen(out io.Reader) {
-	lines := bufio.NewScanner(out)
-	for lines.Scan() {
-		fields := strings.Fields(lines.Text())
-		switch {
-		case len(fields) == 0:
-		case fields[0] == "ready":
-			close(n.serving)
-		case len(fields) < 2:
-		case fields[0] == "AWS":
-			n.aws = fields[1]
-		case fields[0] == "gRPC":
-			n.grpc = fields[1]
-		case fields[0] == "admin":
-			n.admin = fields[1]
-		}
-	}
-}
-
-// kill ends the node at once: what it had in memory is gone.
-func (n *node) kill() {
-	_ = n.cmd.Process.Kill() // it may have ended
-	<-n.exited
-}
-
-// killStart kills nodes at random moments of their start.
-func killStart(t *testing.T, program, dir string) {
+// killStart kills a node at a random moment of its start.
+func killStart(t *testing.T, random *rand.Rand, program, dir string) {
 	t.Helper()
+	const usualStartMs = 100
 	n := launch(t, program, dir)
-	select {
-	case <-n.serving:
-	case <-time.After(rand.N(usualStart)): // the clock, because nothing the node says may choose the moment
-	}
-	n.kill()
-}
-
-// usualStart is about how long a start takes.
-const usualStart = 100 * time.Millisecond
-
-// stop ends the node as an operator does and returns its exit code.
-func (n *node) stop(t *testing.T) int {
-	t.Helper()
-	if err := n.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case <-n.exited:
-	case <-time.After(stopPatience):
-		t.Fatalf("the node did not stop within %v\n%s", stopPatience, n.log)
-	}
-	return n.code
-}
-
-// logText is what a node logs.
-type logText struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *logText) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *logText) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
-// isReady asks the node whether it is. One that is gone is not.
-func (n *node) isReady(t *testing.T) bool {
-	t.Helper()
-	req, err := http.NewRequestWithContext(bounded(t), http.MethodGet, n.admin+"/readyz", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	time.Sleep(time.Duration(random.IntN(usualStartMs)) * time.Millisecond) // nothing the node says may choose the moment
+	n.Kill()
 }
 
 // lastLine is the end of a log that tells why a node ended.

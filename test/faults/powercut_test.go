@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
-	"strconv"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 	"github.com/runnel-io/runnel/test/faults/lossyfs"
 )
@@ -23,7 +22,7 @@ func TestPowerCuts(t *testing.T) {
 	h.begin(t, program(t, asItShips))
 	for i := range size(t, "RUNNEL_FUSE_CUTS", 8) {
 		if err := h.cycle(t, program(t, asItShips), i); err != nil {
-			t.Fatalf("round %d: %v\n%s", i, err, h.node.log)
+			t.Fatalf("round %d: %v\n%s", i, err, h.node.Log())
 		}
 	}
 	h.ledger.report(t, "%d power cuts", h.cuts)
@@ -36,7 +35,7 @@ func TestPowerCutsCatchMissingSync(t *testing.T) {
 	h := newHouse(t)
 	h.begin(t, program(t, asItShips))
 	if err := h.cycle(t, program(t, asItShips), 0); err != nil {
-		t.Fatalf("%v\n%s", err, h.node.log)
+		t.Fatalf("%v\n%s", err, h.node.Log())
 	}
 	const enough = 8
 	for i := range enough {
@@ -47,7 +46,7 @@ func TestPowerCutsCatchMissingSync(t *testing.T) {
 			t.Logf("caught by cut %d: %.400v", h.cuts, err)
 			return
 		case err != nil:
-			t.Fatalf("cut %d: not a broken promise, but %v\n%s", i, err, h.node.log)
+			t.Fatalf("cut %d: not a broken promise, but %v\n%s", i, err, h.node.Log())
 		}
 	}
 	t.Fatalf("a build that does not sync lost nothing in %d power cuts", enough)
@@ -69,14 +68,6 @@ type brokenPromise struct{ error }
 func newHouse(t *testing.T) *house {
 	t.Helper()
 	needsMount(t)
-	seed := rand.Uint64()
-	if text := os.Getenv("RUNNEL_SEED"); text != "" {
-		var err error
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("RUNNEL_SEED=%d", seed)
 	disk, err := lossyfs.Mount(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -86,10 +77,10 @@ func newHouse(t *testing.T) *house {
 			t.Error(err)
 		}
 	})
-	l := newLedger()
+	l := newLedger(t)
 	l.large = 50
 	return &house{
-		disk: disk, rng: rand.New(rand.NewPCG(seed, 0)), dir: filepath.Join(disk.Mountpoint(), "data"), ledger: l,
+		disk: disk, rng: testenv.Rand(t), dir: filepath.Join(disk.Mountpoint(), "data"), ledger: l,
 	}
 }
 
@@ -110,15 +101,13 @@ func (h *house) cycle(t *testing.T, bin string, i int) error {
 		reshard(t, h.node, 1+h.rng.IntN(6))
 	}
 	if i%4 == 3 {
-		if code := h.node.stop(t); code != 0 {
-			t.Errorf("the node stopped with code %d\n%s", code, h.node.log)
-		}
+		h.node.Stop()
 	}
-	h.node.kill()
+	h.node.Kill()
 	ld.wait()
 	h.cut(t)
 	if i%2 == 1 {
-		killStart(t, bin, h.dir)
+		killStart(t, h.rng, bin, h.dir)
 		h.cut(t)
 	}
 	return h.restart(t, bin)
@@ -138,8 +127,8 @@ func (h *house) restart(t *testing.T, bin string) error {
 	t.Helper()
 	var ready bool
 	if h.node, ready = run(t, bin, h.dir); !ready {
-		err := fmt.Errorf("the node ended with code %d: %s", h.node.code, lastLine(h.node.log.String()))
-		if h.node.code == exitCorrupt {
+		err := fmt.Errorf("the node ended with code %d: %s", h.node.Wait(), lastLine(h.node.Log()))
+		if h.node.Wait() == exitCorrupt {
 			err = &brokenPromise{err}
 		}
 		return err
@@ -150,7 +139,7 @@ func (h *house) restart(t *testing.T, bin string) error {
 		}
 		return err
 	}
-	if err := h.ledger.checker.Check().Err(); err != nil {
+	if err := h.ledger.Err(); err != nil {
 		return &brokenPromise{err}
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -22,17 +21,17 @@ import (
 func newSDK(t *testing.T, n *node) *kinesis.Client {
 	t.Helper()
 	return kinesis.New(kinesis.Options{
-		BaseEndpoint: aws.String(n.aws), Region: "us-east-1", Retryer: aws.NopRetryer{},
+		BaseEndpoint: aws.String(n.URL()), Region: "us-east-1", Retryer: aws.NopRetryer{},
 		Credentials: credentials.NewStaticCredentialsProvider("any", "any", ""),
 	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }
 
 // putSDK puts a batch over the AWS protocol.
 func (l *ledger) putSDK(ctx context.Context, c *kinesis.Client, key string) error {
-	puts := make([]checker.Put, 1+rand.IntN(20))
+	puts := make([]checker.Put, 1+l.Random.IntN(20))
 	in := &kinesis.PutRecordsInput{StreamName: aws.String(streamName)}
 	for i := range puts {
-		puts[i] = l.checker.Begin(streamName, key, l.payload())
+		puts[i] = l.Checker.Begin(streamName, key, l.payload())
 		in.Records = append(in.Records, types.PutRecordsRequestEntry{PartitionKey: aws.String(key), Data: puts[i].Data})
 	}
 	out, err := c.PutRecords(ctx, in)

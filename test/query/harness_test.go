@@ -9,9 +9,9 @@ import (
 	"io"
 	"net/http"
 	"testing"
-	"time"
 
-	"github.com/runnel-io/runnel/test/internal/processes"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // endless keeps a core busy and writes no output, so a closed pipe does not end it.
@@ -24,22 +24,13 @@ type node struct {
 
 func start(t testing.TB, flags ...string) node {
 	buckets := t.TempDir()
-	return node{processes.Start(t, 1, nil, append(flags, "--delivery-to", buckets)...)[0], buckets}
+	return node{processes.StartCluster(t, processes.Runnel(t), 1, append(flags, "--delivery-to", buckets)...)[0], buckets}
 }
 
 func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func waitFor(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for began := time.Now(); !done(); time.Sleep(5*time.Millisecond + time.Since(began)/100) {
-		if time.Since(began) > 3*time.Minute {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 
@@ -61,8 +52,8 @@ func (n node) athena(t testing.TB, operation string, input map[string]string) (o
 	t.Helper()
 	body, err := json.Marshal(input)
 	must(t, err)
-	waitFor(t, operation, func() bool {
-		req, err := http.NewRequest(http.MethodPost, "http://"+n.HTTP, bytes.NewReader(body))
+	testenv.Eventually(t, operation+" succeeds", func() bool {
+		req, err := http.NewRequest(http.MethodPost, n.URL(), bytes.NewReader(body))
 		must(t, err)
 		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
 		req.Header.Set("X-Amz-Target", "AmazonAthena."+operation)
@@ -88,7 +79,7 @@ func (n node) begin(t testing.TB, sql string) map[string]string {
 
 func (n node) await(t testing.TB, query map[string]string, state string) {
 	t.Helper()
-	waitFor(t, state, func() bool {
+	testenv.Eventually(t, "the query is "+state, func() bool {
 		status := n.athena(t, "GetQueryExecution", query).QueryExecution.Status
 		if status.State != state && status.State != "QUEUED" && status.State != "RUNNING" {
 			t.Fatalf("the query is %v, want %s", status, state)

@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/prometheus/procfs"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // busyChild waits until a child of the node has used half a second of CPU time and has a low priority.
 func (n node) busyChild(t *testing.T) (child procfs.Proc) {
-	waitFor(t, "a busy DuckDB with a low priority", func() bool {
+	testenv.Eventually(t, "DuckDB is busy at a low priority", func() bool {
 		all, err := procfs.AllProcs()
 		must(t, err)
 		for _, child = range all {
@@ -42,16 +44,15 @@ func TestNoProcessOrFileIsLeft(t *testing.T) {
 		case "node":
 			n.Kill()
 		}
-		waitFor(t, "the process to end with the "+victim, func() bool {
+		testenv.Eventually(t, "the process ends with the "+victim, func() bool {
 			stat, err := child.Stat()
 			return err != nil || victim == "node" && stat.State == "Z" // init reaps an orphan
 		})
 		if victim == "node" {
 			n.Start()
-			n.WaitReady()
 		}
 		n.await(t, query, state)
-		waitFor(t, "the removal of "+scratch, func() bool { _, err := os.Stat(scratch); return os.IsNotExist(err) })
+		testenv.Eventually(t, scratch+" is removed", func() bool { _, err := os.Stat(scratch); return os.IsNotExist(err) })
 	}
 	n.run(t, "SELECT 1")
 }

@@ -3,14 +3,9 @@
 package queue
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
-	"net/http"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -20,99 +15,45 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/queuetest"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
-	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/stream"
-	"github.com/runnel-io/runnel/test/internal/processes"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
-const (
-	name        = "jobs" // of the stream and its queue
-	maxReceives = 3
-	timeout     = 3 * time.Minute
-)
+const timeout = 3 * time.Minute
 
 type world struct {
-	grpcClient
-	t       *testing.T
-	nodes   processes.Cluster
-	history *queuetest.Queue
+	*client.Client
+	t     *testing.T
+	nodes processes.Cluster
 }
 
 // TestKills kills, freezes and restarts the node that dispatches a queue, kills all nodes at once,
 // and splits the stream's shards. Package queuetest has the clients and the checks.
 func TestKills(t *testing.T) {
-	w := start(t)
-	records := &queuetest.Stream{Now: time.Now, Retention: 24 * time.Hour, Pause: 60 * time.Millisecond}
-	w.history = records.Queue(maxReceives)
-	ctx, stop := context.WithCancel(t.Context())
-	var load sync.WaitGroup
-	defer load.Wait()
-	defer stop()
-	random := func() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), 0)) }
-	for range 2 {
-		load.Go(func() { records.Produce(ctx, random(), w.put) })
-	}
-	for range 8 {
-		load.Go(func() { w.history.Consume(ctx, random(), w) })
-	}
+	nodes := processes.StartCluster(t, processes.Runnel(t), 3)
+	w := &world{Client: workload.Connect(t, nodes.Endpoint()), t: t, nodes: nodes}
+	queue := workload.StartQueue(t, nodes, 8, 150)
 	faults := testenv.Size(4, 40)
 	for i := range faults {
-		w.waitForProgress()
+		workload.Must(t, timeout, queue.AwaitProgress) // so that the fault hits a queue that is working
 		if i%10 == 1 {
 			w.split(4 + i/5)
 		}
 		w.inject(i)
 	}
-	w.waitForProgress()
-	stop()
-	load.Wait()
-
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
-	defer cancel()
-	counts := map[string]int{}
-	if err := errors.Join(w.history.Drain(ctx, w), w.history.Check(counts)); err != nil {
-		t.Error(err)
-	}
-	t.Logf("%d faults; records: %v", faults, counts)
-}
-
-func start(t *testing.T) *world {
-	w := &world{t: t, nodes: processes.Start(t, 3, nil)}
-	// A retried put could be stored twice.
-	c, err := client.New(w.nodes.Addresses(), client.WithRetry(client.RetryPolicy{Attempts: 1, Base: time.Millisecond, Max: time.Millisecond}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	w.Client = c
-	w.retry("create the stream", func() error {
-		err := c.CreateStream(t.Context(), name, client.StreamSpec{Mode: client.OnDemand})
-		if stream.CodeOf(err) == stream.CodeInUse {
-			return nil
-		}
-		return err
-	})
-	w.retry("create the queue", func() error {
-		_, created := c.Queues().CreateQueue(t.Context(), &runnelv1.CreateQueueRequest{
-			Name: name, Stream: name, Settings: &runnelv1.QueueSettings{MaxReceiveCount: new(uint32(maxReceives))},
-		})
-		if _, err := w.Unsettled(t.Context()); err != nil {
-			return errors.Join(created, err)
-		}
-		return nil
-	})
-	return w
+	workload.Must(t, timeout, queue.AwaitProgress)
+	workload.Must(t, timeout, func(ctx context.Context) error { return errors.Join(queue.Drain(ctx), queue.Check(ctx)) })
+	t.Logf("%d faults; records: %v", faults, queue)
 }
 
 func (w *world) inject(fault int) {
 	victim := w.dispatcher(nil)
 	switch fault % 4 {
 	case 0: // the node wakes up after it has been replaced, and must be fenced
-		victim.Signal(syscall.SIGSTOP)
+		victim.Freeze()
 		w.dispatcher(victim)
-		victim.Signal(syscall.SIGCONT)
+		victim.Thaw()
 	case 1:
 		restart(victim)
 	case 2: // the node hands over its leaderships while it still has requests
@@ -125,75 +66,42 @@ func (w *world) inject(fault int) {
 }
 
 func restart(nodes ...*processes.Node) {
-	for _, step := range []func(*processes.Node){(*processes.Node).Kill, (*processes.Node).Start, (*processes.Node).WaitReady} {
-		for _, n := range nodes {
-			step(n)
-		}
-	}
-}
-
-// retry repeats f until it succeeds, because any call can meet an election.
-func (w *world) retry(what string, f func() error) {
-	w.t.Helper()
-	deadline := time.Now().Add(timeout)
-	for err := f(); err != nil; err = f() {
-		if time.Now().After(deadline) {
-			w.t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
-}
-
-// waitForProgress makes sure that the next fault hits a queue that is working.
-func (w *world) waitForProgress() {
-	want := w.history.Acknowledged() + 150
-	w.retry("wait for progress", func() error {
-		if got := w.history.Acknowledged(); got < want {
-			return fmt.Errorf("%d records are acknowledged, want %d", got, want)
-		}
-		return nil
-	})
+	processes.Cluster(nodes).Kill()
+	processes.Cluster(nodes).Start()
 }
 
 // split raises the warm throughput until the stream has more than so many open shards.
 func (w *world) split(shards int) {
 	sdk := kinesis.New(kinesis.Options{
-		BaseEndpoint: new("http://" + w.nodes[0].HTTP), Region: "us-east-1", Credentials: credentials.NewStaticCredentialsProvider("any", "any", ""),
+		BaseEndpoint: new(w.nodes[0].URL()), Region: "us-east-1", Credentials: credentials.NewStaticCredentialsProvider("any", "any", ""),
 	})
-	w.retry("allow warm throughput", func() error {
+	testenv.Within(w.t, timeout, "warm throughput is allowed", func() error {
 		_, err := sdk.UpdateAccountSettings(w.t.Context(), &kinesis.UpdateAccountSettingsInput{
 			MinimumThroughputBillingCommitment: &types.MinimumThroughputBillingCommitmentInput{Status: "ENABLED"},
 		})
 		return err
 	})
-	w.retry("split shards", func() error {
-		info, err := w.WaitActive(w.t.Context(), name)
+	testenv.Within(w.t, timeout, "the shards are split", func() error {
+		info, err := w.WaitActive(w.t.Context(), workload.QueueName)
 		if err != nil || info.OpenShards > shards {
 			return err
 		}
-		return errors.Join(fmt.Errorf("%d shards are open", info.OpenShards), w.SetWarmThroughput(w.t.Context(), name, shards+2))
+		return errors.Join(fmt.Errorf("%d shards are open", info.OpenShards), w.SetWarmThroughput(w.t.Context(), workload.QueueName, shards+2))
 	})
 }
 
 // dispatcher waits until a node reports the queue's metrics.
 func (w *world) dispatcher(except *processes.Node) (found *processes.Node) {
-	w.retry("find the dispatcher", func() error {
+	testenv.Within(w.t, timeout, "a node dispatches the queue", func() error {
 		for _, found = range w.nodes {
-			if found != except && dispatches(found) {
+			if found == except {
+				continue
+			}
+			if _, err := found.Metric("runnel_queue_backlog_records", fmt.Sprintf("queue=%q", workload.QueueName)); err == nil {
 				return nil
 			}
 		}
 		return errors.New("no node has the queue's metrics")
 	})
 	return found
-}
-
-func dispatches(n *processes.Node) bool {
-	resp, err := (&http.Client{Timeout: 10 * time.Second}).Get("http://" + n.Admin + "/metrics")
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	page, _ := io.ReadAll(resp.Body)
-	return bytes.Contains(page, fmt.Appendf(nil, "queue=%q", name))
 }

@@ -5,6 +5,7 @@ package sql
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,7 +14,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // slidingSum has state, and writes a row for every row that it reads.
@@ -22,6 +26,27 @@ const slidingSum = `CREATE STREAM o (id BIGINT, total BIGINT); CREATE PUMP p AS 
 
 const tumblingSum = `CREATE STREAM o (k BIGINT, total BIGINT); CREATE PUMP p AS INSERT INTO o
   SELECT STREAM k, SUM(v) FROM s_001 s GROUP BY k, STEP(s.ROWTIME BY INTERVAL '1' SECOND)`
+
+type world struct {
+	*client.Client
+	t     testing.TB
+	ctx   context.Context
+	nodes processes.Cluster
+}
+
+func start(t testing.TB, size int) *world {
+	nodes := processes.StartCluster(t, processes.Runnel(t), size, "--delivery-to", t.TempDir())
+	return &world{Client: workload.Connect(t, nodes.Endpoint()), t: t, ctx: t.Context(), nodes: nodes}
+}
+
+func (w *world) createStream(name string, shards int) {
+	workload.CreateStream(w.t, w.Client, name, client.StreamSpec{Shards: shards})
+}
+
+// run starts an application that writes to the stream "out".
+func (w *world) run(name, from, code string, rowtime runnelv1.SqlRowtime) {
+	workload.RunApplication(w.t, w.Client, name, workload.DefineApplication(from, code, rowtime, workload.StreamResource("out")))
+}
 
 // BenchmarkLatency measures the time from a put until a subscriber has its result, at half of the
 // rate that the same path sustains. It reports the median of three rounds.
@@ -32,7 +57,7 @@ func BenchmarkLatency(b *testing.B) {
 				w := start(b, nodes)
 				w.createStream("in", 4)
 				w.createStream("out", 4)
-				w.run("a", define("in", slidingSum, runnelv1.SqlRowtime_SQL_ROWTIME_PROCESSING+runnelv1.SqlRowtime(i), streamNamed("out")))
+				w.run("a", "in", slidingSum, runnelv1.SqlRowtime_SQL_ROWTIME_PROCESSING+runnelv1.SqlRowtime(i))
 				results, err := w.Follow(w.ctx, "out", client.Horizon())
 				if err != nil {
 					b.Fatal(err)
@@ -82,7 +107,7 @@ func (w *world) load(results *client.Follower, rows int, rate float64) (achieved
 			puts.Go(func() {
 				records := make([]client.Record, perPut)
 				for i := range records {
-					records[i] = record(int64(due), int64((first+i)%1000), 1)
+					records[i] = workload.Row(int64(due), int64((first+i)%1000), 1)
 				}
 				if _, err := w.PutBatch(w.ctx, "in", records); err != nil {
 					w.t.Error(err)
@@ -114,24 +139,30 @@ func (w *world) load(results *client.Follower, rows int, rate float64) (achieved
 func BenchmarkIdle(b *testing.B) {
 	const applications, period = 500, 10 * time.Second
 	w := start(b, 1)
-	n := w.nodes[0]
+	metric := func(name string) float64 {
+		sum, _ := w.nodes[0].Metric(name) // A node without applications has no series for them.
+		return sum
+	}
 	w.createStream("out", 1)
 	for i := range applications {
 		w.createStream(fmt.Sprint("in-", i), 1)
-		w.retry("put", func() error { _, err := w.Put(w.ctx, fmt.Sprint("in-", i), record(1, 1, 1)); return err })
+		testenv.EventuallyNoError(b, "a put succeeds", func() error { _, err := w.Put(w.ctx, fmt.Sprint("in-", i), workload.Row(1, 1, 1)); return err })
 	}
 	measure := func() (mib, cpuPercent, commits float64) {
 		time.Sleep(period + period/2)
-		commits, cpu := metric(n, "runnel_sql_checkpoints_total"), metric(n, "process_cpu_seconds_total")
+		commits, cpu := metric("runnel_sql_checkpoints_total"), metric("process_cpu_seconds_total")
 		time.Sleep(period)
-		cpu = metric(n, "process_cpu_seconds_total") - cpu
-		return metric(n, "process_resident_memory_bytes") / (1 << 20), 100 * cpu / period.Seconds(), metric(n, "runnel_sql_checkpoints_total") - commits
+		cpu = metric("process_cpu_seconds_total") - cpu
+		return metric("process_resident_memory_bytes") / (1 << 20), 100 * cpu / period.Seconds(), metric("runnel_sql_checkpoints_total") - commits
 	}
 	baseMiB, baseCPU, _ := measure()
 	for i := range applications {
-		w.run(fmt.Sprint("a-", i), define(fmt.Sprint("in-", i), tumblingSum, runnelv1.SqlRowtime_SQL_ROWTIME_PROCESSING, streamNamed("out")))
+		w.run(fmt.Sprint("a-", i), fmt.Sprint("in-", i), tumblingSum, runnelv1.SqlRowtime_SQL_ROWTIME_PROCESSING)
 	}
-	w.retry("wait for the results", func() error { return equal("out", w.lines("out"), slices.Repeat([]string{"1,1\n"}, applications)) })
+	testenv.Within(b, timeout, "every application has a result", func() error {
+		results, err := workload.Records(w.ctx, w.Client, "out")
+		return errors.Join(err, workload.Equal("out", results, slices.Repeat([]string{"1,1\n"}, applications)))
+	})
 	mib, cpu, commits := measure()
 	b.ReportMetric(baseMiB, "base-MiB")
 	b.ReportMetric(mib-baseMiB, "added-MiB")

@@ -3,16 +3,10 @@
 package tier
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
-	"os/exec"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,36 +17,21 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/test/internal/processes"
 )
 
 const timeout = 2 * time.Minute
 
 // nodeEnv gives a process the bucket's key, and the heap of a 256 MiB container.
 var nodeEnv = []string{
-	"AWS_ACCESS_KEY_ID=" + deliverytest.BucketKey, "AWS_SECRET_ACCESS_KEY=" + deliverytest.BucketSecret, "AWS_SESSION_TOKEN=",
-	"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "GOMEMLIMIT=204MiB",
+	"AWS_ACCESS_KEY_ID=" + deliverytest.BucketKey, "AWS_SECRET_ACCESS_KEY=" + deliverytest.BucketSecret, "GOMEMLIMIT=204MiB",
 }
 
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually repeats f until it succeeds. Any call can fail while leaders change.
-func eventually(t *testing.T, what string, f func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(100 * time.Millisecond) {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
 	}
 }
 
@@ -65,14 +44,14 @@ func expect(ok bool, format string, args ...any) error {
 
 // cluster is a set of nodes with strict authentication, and an operator's key.
 type cluster struct {
-	program, id   string
+	id            string
 	nodes         processes.Cluster
 	keyID, secret string
 	toEvict       float64 // a lower bound for runnel_tier_evicted_bytes once all puts so far are evicted
 }
 
-func connect(t *testing.T, program string, nodes processes.Cluster) *cluster {
-	c := &cluster{program: program, nodes: nodes}
+func connect(t *testing.T, nodes processes.Cluster) *cluster {
+	c := &cluster{nodes: nodes}
 	env := c.must(t, "key", "create", "--operator", "--output", "env")
 	value := func(name string) string { return regexp.MustCompile(name + `='?([^'\s]+)`).FindStringSubmatch(env)[1] }
 	c.keyID, c.secret = value("AWS_ACCESS_KEY_ID"), value("AWS_SECRET_ACCESS_KEY")
@@ -80,28 +59,17 @@ func connect(t *testing.T, program string, nodes processes.Cluster) *cluster {
 	return c
 }
 
-// run runs a command, and returns its standard output. The error includes standard error.
-func run(program string, env []string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
-	var stderr bytes.Buffer
-	cmd.Env, cmd.Stderr = slices.Concat(env, []string{"RUNNEL_CONFIG=" + os.DevNull}), &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("runnel %s: %w: %s", strings.Join(args, " "), err, &stderr)
-	}
-	return string(out), err
-}
-
-func (c *cluster) run(args ...string) (string, error) {
-	return run(c.program, []string{"RUNNEL_ENDPOINT=" + c.nodes.Addresses(), "AWS_ACCESS_KEY_ID=" + c.keyID, "AWS_SECRET_ACCESS_KEY=" + c.secret}, args...)
+// run runs a command as the operator, and returns its standard output.
+func (c *cluster) run(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	r := c.nodes.CLI().With("AWS_ACCESS_KEY_ID="+c.keyID, "AWS_SECRET_ACCESS_KEY="+c.secret).Run(t, args...)
+	return r.Stdout, r.Err()
 }
 
 func (c *cluster) must(t *testing.T, args ...string) (out string) {
 	t.Helper()
-	eventually(t, "the command succeeds", func() (err error) {
-		out, err = c.run(args...)
+	testenv.Within(t, timeout, "the command succeeds", func() (err error) {
+		out, err = c.run(t, args...)
 		return err
 	})
 	return out
@@ -110,8 +78,8 @@ func (c *cluster) must(t *testing.T, args ...string) (out string) {
 // change repeats a command until it succeeds, or its error says that an earlier attempt did.
 func (c *cluster) change(t *testing.T, done string, args ...string) {
 	t.Helper()
-	eventually(t, "the change succeeds", func() error {
-		if _, err := c.run(args...); err != nil && !strings.Contains(err.Error(), done) {
+	testenv.Within(t, timeout, "the change succeeds", func() error {
+		if _, err := c.run(t, args...); err != nil && !strings.Contains(err.Error(), done) {
 			return err
 		}
 		return nil
@@ -135,7 +103,7 @@ func (c *cluster) status(t *testing.T) (s status) {
 
 func (c *cluster) kinesis(region string) *kinesis.Client {
 	return kinesis.New(kinesis.Options{
-		Region: region, BaseEndpoint: new("http://" + c.nodes[0].HTTP), Retryer: aws.NopRetryer{},
+		Region: region, BaseEndpoint: new(c.nodes[0].URL()), Retryer: aws.NopRetryer{},
 		Credentials: credentials.NewStaticCredentialsProvider(c.keyID, c.secret, ""),
 	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }
@@ -143,22 +111,10 @@ func (c *cluster) kinesis(region string) *kinesis.Client {
 // metric returns the sum of a metric's series on the nodes.
 func metric(t *testing.T, name string, nodes ...*processes.Node) (sum float64) {
 	t.Helper()
-	series := regexp.MustCompile(`(?m)^` + name + `(?:\{.*\})? (\S+)$`)
 	for _, n := range nodes {
-		resp, err := http.Get("http://" + n.Admin + "/metrics")
+		value, err := n.Metric(name)
 		check(t, err)
-		text, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		check(t, err)
-		found := series.FindAllSubmatch(text, -1)
-		if len(found) == 0 {
-			t.Fatalf("node %s has no metric %s", n.Admin, name)
-		}
-		for _, m := range found {
-			v, err := strconv.ParseFloat(string(m[1]), 64)
-			check(t, err)
-			sum += v
-		}
+		sum += value
 	}
 	return sum
 }
@@ -166,7 +122,7 @@ func metric(t *testing.T, name string, nodes ...*processes.Node) (sum float64) {
 // waitEvicted waits until no replica has a record on its disk.
 func (c *cluster) waitEvicted(t *testing.T) {
 	t.Helper()
-	eventually(t, "all records are evicted", func() error {
+	testenv.Within(t, timeout, "all records are evicted", func() error {
 		// The metrics lag, so no local bytes could also mean that the last put is not counted yet.
 		evicted, local := metric(t, "runnel_tier_evicted_bytes", c.nodes...), metric(t, "runnel_tier_local_bytes", c.nodes...)
 		c.toEvict = max(c.toEvict, evicted)

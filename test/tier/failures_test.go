@@ -5,21 +5,20 @@ package tier
 import (
 	"bytes"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/test/internal/processes"
 )
 
 // failsWith repeats f until its error contains text. f must never succeed.
 func failsWith(t *testing.T, what, text string, f func() error) {
 	t.Helper()
-	eventually(t, what+" reports "+text, func() error {
+	testenv.Within(t, timeout, what+" reports "+text, func() error {
 		err := f()
 		if err == nil {
 			t.Fatalf("%s succeeded", what)
@@ -34,8 +33,8 @@ func failsWith(t *testing.T, what, text string, f func() error) {
 
 func (s *scenario) waitDoctor(t *testing.T, text string) {
 	t.Helper()
-	eventually(t, "doctor reports "+text, func() error {
-		out, err := s.run("doctor", "--look", "cluster")
+	testenv.Within(t, timeout, "doctor reports "+text, func() error {
+		out, err := s.run(t, "doctor", "--look", "cluster")
 		return expect(strings.Contains(out, text), "%v\n%s", err, out)
 	})
 }
@@ -60,7 +59,7 @@ func (s *scenario) damage(t *testing.T) {
 			return err
 		})
 		failsWith(t, "a backup", name, func() error {
-			_, err := s.run("backup", backups)
+			_, err := s.run(t, "backup", backups)
 			check(t, expect(err == nil || !strings.Contains(err.Error(), "Stop the node"), "the hint blames the node: %v", err))
 			return err
 		})
@@ -78,7 +77,7 @@ func (s *scenario) outage(t *testing.T) {
 	defer s.store.down.Store(false)
 	before := len(s.unread.acked)
 	s.put(t, s.unread, 2)
-	eventually(t, "the condition of RunnelTierFailing holds", func() error {
+	testenv.Within(t, timeout, "the condition of RunnelTierFailing holds", func() error {
 		return expect(metric(t, "runnel_tier_failing_seconds", s.nodes...) > 0, "no node reports a failure")
 	})
 	s.waitDoctor(t, "cannot use tiered storage")
@@ -96,7 +95,7 @@ func (s *scenario) outage(t *testing.T) {
 	s.store.down.Store(false)
 	s.waitEvicted(t)
 	s.verify(t, s.unread)
-	eventually(t, "the alert ends", func() error {
+	testenv.Within(t, timeout, "the alert ends", func() error {
 		return expect(metric(t, "runnel_tier_failing_seconds", s.nodes...) == 0, "a node still reports a failure")
 	})
 }
@@ -106,21 +105,14 @@ func (s *scenario) kills(t *testing.T) {
 		// The store has the object, and its leader has not heard so.
 		stored, release := s.store.holdUploads(t)
 		s.put(t, s.orders, 2)
-		eventually(t, "an upload arrives", func() error { return expect(stored(), "none has") })
+		testenv.Within(t, timeout, "an upload arrives", func() error { return expect(stored(), "none has") })
 		victims := s.nodes
 		if round%2 == 1 {
 			victims = s.nodes[round%3:][:1]
 		}
-		for _, n := range victims {
-			n.Kill()
-		}
+		victims.Kill()
 		release()
-		for _, n := range victims {
-			n.Start()
-		}
-		for _, n := range victims {
-			n.WaitReady()
-		}
+		victims.Start()
 	}
 	s.waitEvicted(t)
 	s.verify(t, s.orders)
@@ -140,17 +132,14 @@ func (s *scenario) restore(t *testing.T) {
 	s.waitEvicted(t)
 	original := s.store.objects(t, s.id)
 
-	n := processes.New(t, s.program, nodeEnv, slices.Concat(s.flags, []string{"--bootstrap-expect", "1"})...)
+	n := processes.NewNode(t, s.runnel, append([]string{"server", "--bootstrap-expect", "1"}, s.flags...)...)
 	failsWith(t, "a restore without a store", "--tier-to", func() error {
-		_, err := run(s.program, nodeEnv, "restore", backups, "--data-dir", n.Dir)
-		return err
+		return s.runnel.Run(t, "restore", backups, "--data-dir", n.Dir).Err()
 	})
-	_, err := run(s.program, nodeEnv, "restore", backups, "--data-dir", n.Dir, "--tier-to", s.store.location)
-	check(t, err)
+	s.runnel.MustRun(t, "restore", backups, "--data-dir", n.Dir, "--tier-to", s.store.location)
 	s.checkMostlyRemote(t, n)
 	n.Start()
-	n.WaitReady()
-	restored := connect(t, s.program, processes.Cluster{n})
+	restored := connect(t, processes.Cluster{n})
 	restored.verify(t, s.orders)
 	restored.verify(t, s.secrets)
 	restored.delete(t, s.orders, s.secrets, s.fragile, s.unread)
@@ -165,7 +154,7 @@ func (s *scenario) restore(t *testing.T) {
 func (s *scenario) checkMostlyRemote(t *testing.T, n *processes.Node) {
 	t.Helper()
 	var files []byte
-	eventually(t, "the data directory is read", func() (err error) {
+	testenv.Within(t, timeout, "the data directory is read", func() (err error) {
 		files, err = readTree(n.Dir)
 		return err
 	})
@@ -176,7 +165,6 @@ func (s *scenario) checkMostlyRemote(t *testing.T, n *processes.Node) {
 
 func (s *scenario) newReplica(t *testing.T) {
 	s.spare.Start()
-	s.spare.WaitReady()
 	ids := map[string]string{}
 	st := s.status(t)
 	for _, n := range st.Nodes {

@@ -9,18 +9,17 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
-	"github.com/runnel-io/runnel/test/internal/processes"
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 // fullDisk lets an outage last until a node's disk is full. It mounts a tmpfs, so it needs root.
 func (s *scenario) fullDisk(t *testing.T) {
-	n := processes.New(t, s.program, nodeEnv, "--auth", "strict", "--bootstrap-expect", "1", "--tier-to", s.store.location, "--tier-local-size", "32MiB")
+	n := processes.NewNode(t, s.runnel, "server", "--auth", "strict", "--bootstrap-expect", "1", "--tier-to", s.store.location, "--tier-local-size", "32MiB")
 	check(t, os.Mkdir(n.Dir, 0o700))
 	check(t, syscall.Mount("tmpfs", n.Dir, "tmpfs", 0, "size=512m"))
 	t.Cleanup(func() { check(t, syscall.Unmount(n.Dir, syscall.MNT_DETACH)) })
 	n.Start()
-	n.WaitReady()
-	c := connect(t, s.program, processes.Cluster{n})
+	c := connect(t, processes.Cluster{n})
 	h := c.create(t, "filling", "us-east-1", 2)
 
 	s.store.down.Store(true)

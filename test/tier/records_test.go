@@ -16,6 +16,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const recordBytes = 4 << 10
@@ -50,7 +52,7 @@ func (c *cluster) put(t *testing.T, h *history, batches int) {
 			in.Records = append(in.Records, types.PutRecordsRequestEntry{PartitionKey: new(strconv.Itoa(n)), Data: h.payload(n)})
 			c.toEvict += float64(len(c.nodes) * len(in.Records[n-first].Data))
 		}
-		eventually(t, "a put succeeds", func() error {
+		testenv.Within(t, timeout, "a put succeeds", func() error {
 			out, err := api.PutRecords(t.Context(), in)
 			if err != nil || *out.FailedRecordCount > 0 {
 				return fmt.Errorf("records failed: %w", err)
@@ -102,7 +104,7 @@ func (c *cluster) tryRead(ctx context.Context, h *history, shard int, from types
 
 func (c *cluster) read(t *testing.T, h *history, shard int, from types.StartingPosition) (all []types.Record) {
 	t.Helper()
-	eventually(t, "a read succeeds", func() (err error) {
+	testenv.Within(t, timeout, "a read succeeds", func() (err error) {
 		all, err = c.tryRead(t.Context(), h, shard, from)
 		return err
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const bucket, prefix = "history", "runnel/"
@@ -40,7 +41,7 @@ type store struct {
 func startStore(t *testing.T) *store {
 	endpoint := deliverytest.SeaweedFS(t)
 	s := &store{direct: deliverytest.ClientOf(endpoint)}
-	eventually(t, "SeaweedFS stores objects", func() error {
+	testenv.Within(t, timeout, "SeaweedFS stores objects", func() error {
 		_, _ = s.direct.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(bucket)}) // an earlier attempt may have
 		_, err := s.direct.PutObject(t.Context(), &s3.PutObjectInput{Bucket: new(bucket), Key: new("ready"), Body: strings.NewReader("x")})
 		return err

@@ -18,8 +18,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/test/internal/processes"
 )
 
 // scenario is three nodes with strict authentication and a small heap, which evict every record
@@ -27,6 +27,7 @@ import (
 type scenario struct {
 	*cluster
 
+	runnel    processes.Program
 	store     *store
 	flags     []string
 	delivered string
@@ -37,15 +38,12 @@ type scenario struct {
 }
 
 func TestTieredStorage(t *testing.T) {
-	program, err := testenv.Binary(t.TempDir())
-	check(t, err)
-	keyring := filepath.Join(t.TempDir(), "keyring.json")
-	_, err = run(program, nil, "keyring", "create", "--keyring", keyring, "--alias", "secrets")
-	check(t, err)
-	s := &scenario{store: startStore(t), delivered: t.TempDir()}
+	runnel, keyring := processes.Runnel(t, nodeEnv...), filepath.Join(t.TempDir(), "keyring.json")
+	runnel.MustRun(t, "keyring", "create", "--keyring", keyring, "--alias", "secrets")
+	s := &scenario{runnel: runnel, store: startStore(t), delivered: t.TempDir()}
 	s.flags = []string{"--auth", "strict", "--keyring", keyring, "--delivery-to", s.delivered, "--tier-to", s.store.location, "--tier-local-age", "1s"}
-	s.cluster = connect(t, program, processes.Start(t, 3, nodeEnv, s.flags...))
-	s.spare = processes.New(t, program, nodeEnv, slices.Concat(s.flags, []string{"--join", s.nodes[0].Peer})...)
+	s.cluster = connect(t, processes.StartCluster(t, runnel, 3, s.flags...))
+	s.spare = processes.NewNode(t, runnel, append([]string{"server", "--join", s.nodes[0].Peer}, s.flags...)...)
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
@@ -75,7 +73,7 @@ func (s *scenario) upload(t *testing.T) {
 	s.orders, s.secrets = s.create(t, "orders", "us-east-1", 6), s.create(t, "secrets", "eu-west-1", 2)
 	s.fragile, s.unread = s.create(t, "fragile", "us-east-1", 1), s.create(t, "unread", "us-east-1", 1)
 	api := s.kinesis(s.secrets.region)
-	eventually(t, "the stream is encrypted", func() error {
+	testenv.Within(t, timeout, "the stream is encrypted", func() error {
 		out, err := api.DescribeStreamSummary(t.Context(), &kinesis.DescribeStreamSummaryInput{StreamName: &s.secrets.name})
 		if err != nil {
 			return err
@@ -97,7 +95,7 @@ func (s *scenario) upload(t *testing.T) {
 	}
 	s.verify(t, s.secrets)
 	records := s.verify(t, s.orders)
-	eventually(t, "the bucket holds each record once", func() error { // a deposed leader's upload is removed later
+	testenv.Within(t, timeout, "the bucket holds each record once", func() error { // a deposed leader's upload is removed later
 		stored := 0
 		for name := range s.store.objects(t, s.id) {
 			data := s.store.get(t, name)
@@ -106,7 +104,7 @@ func (s *scenario) upload(t *testing.T) {
 		}
 		return expect(stored == records, "%d copies of %d records", stored, records)
 	})
-	eventually(t, "the status counts each evicted byte once", func() error {
+	testenv.Within(t, timeout, "the status counts each evicted byte once", func() error {
 		got := int(s.status(t).Tier.EvictedBytes)
 		return expect(got > records*recordBytes && got < 2*records*recordBytes, "%d bytes for %d records", got, records)
 	})
@@ -136,14 +134,14 @@ func (s *scenario) positions(t *testing.T) {
 	// A LATEST iterator reaches records that were put and evicted after it was issued.
 	before := len(s.read(t, s.secrets, 0, horizon))
 	var latest *string
-	eventually(t, "an iterator is issued", func() (err error) {
+	testenv.Within(t, timeout, "an iterator is issued", func() (err error) {
 		latest, err = s.iterator(t.Context(), s.secrets, 0, types.StartingPosition{Type: types.ShardIteratorTypeLatest})
 		return err
 	})
 	s.put(t, s.secrets, 1)
 	want := s.read(t, s.secrets, 0, horizon)[before:]
 	s.waitEvicted(t)
-	eventually(t, "the iterator is read", func() error {
+	testenv.Within(t, timeout, "the iterator is read", func() error {
 		got, err := s.drain(t.Context(), s.secrets, latest)
 		if err == nil {
 			sameRecords(t, "LATEST", got, want)
@@ -155,7 +153,7 @@ func (s *scenario) positions(t *testing.T) {
 // subscribe reads count records with enhanced fan-out.
 func (s *scenario) subscribe(t *testing.T, h *history, shard int, from types.StartingPosition, count int) (got []types.Record) {
 	api, name := s.kinesis(h.region), new(string(from.Type))
-	eventually(t, "a subscription delivers", func() error {
+	testenv.Within(t, timeout, "a subscription delivers", func() error {
 		summary, err := api.DescribeStreamSummary(t.Context(), &kinesis.DescribeStreamSummaryInput{StreamName: &h.name})
 		if err != nil {
 			return err
@@ -195,7 +193,7 @@ func (s *scenario) delivery(t *testing.T) {
 	s.waitEvicted(t)
 	s.must(t, "delivery", "resume", "archive", "--region", h.region)
 	want := s.verify(t, h) - before
-	eventually(t, "every record is delivered once", func() error {
+	testenv.Within(t, timeout, "every record is delivered once", func() error {
 		all, err := readTree(filepath.Join(s.delivered, "lake", "out"))
 		got := bytes.Count(all, h.marker())
 		if err != nil || got != want {
@@ -243,7 +241,7 @@ func (c *cluster) delete(t *testing.T, streams ...*history) {
 
 func (s *scenario) waitEmpty(t *testing.T, cluster string) {
 	t.Helper()
-	eventually(t, "the cluster's objects are removed", func() error {
+	testenv.Within(t, timeout, "the cluster's objects are removed", func() error {
 		left := s.store.objects(t, cluster)
 		return expect(len(left) == 0, "left: %v; the original cluster counts %.0f objects and %.0f to delete", slices.Sorted(maps.Keys(left)),
 			metric(t, "runnel_tier_objects", s.nodes...), metric(t, "runnel_tier_garbage_objects", s.nodes...))

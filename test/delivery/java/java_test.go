@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // patience is for what takes seconds on a machine that has nothing else to do.
@@ -55,14 +56,9 @@ func run(t *testing.T, args []string) {
 // eventually asks until there is no error.
 func eventually(t *testing.T, ask func(ctx context.Context) error) {
 	t.Helper()
-	ctx, again := patient(t), time.NewTicker(50*time.Millisecond)
-	defer again.Stop()
-	for err := ask(ctx); err != nil; err = ask(ctx) {
-		select {
-		case <-again.C:
-		case <-ctx.Done():
-			t.Fatal(err)
-		}
+	ctx := patient(t)
+	if err := testenv.Poll(ctx, func() error { return ask(ctx) }); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -8,7 +8,7 @@ connection = socket.create_connection(("127.0.0.1", int(os.environ["PORT"]))).ma
 
 
 def handler(event, context):
-    connection.write(b" ".join(base64.b64decode(r["kinesis"]["data"]) for r in event["Records"]) + b"\n")
+    connection.write(b" ".join(base64.b64decode(r["kinesis"]["data"]).strip() for r in event["Records"]) + b"\n")
     connection.flush()
     if connection.readline() != b"true\n":
         raise RuntimeError("the test rejected the batch")

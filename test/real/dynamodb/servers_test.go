@@ -6,14 +6,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 
@@ -23,53 +23,29 @@ type object = map[string]any
 type server string
 
 func startRunnel(t *testing.T) server {
-	program, err := testenv.Binary(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := freePort(t)
-	return start(t, port, program, "dev", "--data-dir", t.TempDir(),
-		"--http", "127.0.0.1:"+port, "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
+	return server(processes.StartDev(t, processes.Runnel(t), "--quotas", "on").HTTP)
 }
 
 func startDynoxide(t *testing.T) server {
-	port := freePort(t)
-	return start(t, port, "../../../bin/real/dynoxide/bin/dynoxide", "serve", "--host", "127.0.0.1", "--port", port)
-}
-
-func freePort(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	addr, err := freeport.Addr()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
-	return fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
-}
-
-// start runs a server until the test ends.
-func start(t *testing.T, port, program string, args ...string) server {
-	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Env = []string{"HOME=" + t.TempDir()}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
-	s := server("127.0.0.1:" + port)
+	host, port, _ := strings.Cut(addr, ":")
+	processes.Program{Binary: "../../../bin/real/dynoxide/bin/dynoxide"}.Spawn(t, "serve", "--host", host, "--port", port)
+	s := server(addr)
 	s.await(t, "ListTables", object{}, "TableNames")
 	return s
 }
 
 // await repeats a call until its response contains a text.
 func (s server) await(t *testing.T, operation string, input object, want string) {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		output, err := s.call(operation, input)
-		if strings.Contains(text(output), want) {
-			return
+	testenv.EventuallyNoError(t, operation+" returns "+want, func() error {
+		if output, err := s.call(operation, input); !strings.Contains(text(output), want) {
+			return fmt.Errorf("%s returns %v, %w", s, output, err)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s at %s: %v, %v", operation, s, output, err)
-		}
-	}
+		return nil
+	})
 }
 
 // call returns the body of the response, which may describe a client error.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // cluster is a Kubernetes control plane on loopback. It has no nodes and runs no
@@ -40,7 +42,10 @@ current-context: test
 	c.start(t, "kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port", api,
 		"--endpoint-reconciler-type=none", "--cert-dir=.", "--token-auth-file=tokens", "--service-cluster-ip-range=10.0.0.0/24",
 		"--service-account-issuer=test", "--service-account-key-file=apiserver.key", "--service-account-signing-key-file=apiserver.key")
-	eventually(t, "the API server", func() bool { _, err := c.try(t, "kubectl", "get", "--raw", "/readyz"); return err == nil })
+	testenv.Within(t, 2*time.Minute, "the API server is ready", func() error {
+		_, err := c.try(t, "kubectl", "get", "--raw", "/readyz")
+		return err
+	})
 	c.start(t, "kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false", "--controllers=statefulset,serviceaccount")
 	return c
 }
@@ -86,15 +91,6 @@ func freePort(t *testing.T) string {
 	check(t, err)
 	defer func() { check(t, l.Close()) }()
 	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 func check(t *testing.T, err error) {

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // released is the commit of chart 0.1.0.
@@ -46,7 +48,7 @@ func (r release) setReady(t *testing.T, n int, status string) {
 // await waits until the controller has seen the newest StatefulSet, and the pods run these image tags.
 func (r release) await(t *testing.T, tags string) {
 	t.Helper()
-	eventually(t, "pods with "+tags, func() bool {
+	testenv.Eventually(t, "the pods have "+tags, func() bool {
 		seen := strings.Fields(r.run(t, "kubectl", "get", "statefulset", r.name, "-o", "jsonpath={.metadata.generation} {.status.observedGeneration}"))
 		images := r.run(t, "kubectl", "get", "pods", "-l", "app.kubernetes.io/instance="+r.name, "-o", "jsonpath={.items[*].spec.containers[0].image}")
 		return len(seen) == 2 && seen[0] == seen[1] && strings.ReplaceAll(images, "runnel:", "") == tags

@@ -3,16 +3,13 @@
 package lambda
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +17,8 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -71,9 +70,7 @@ func TestFunctionOnAWSLambdaGo(t *testing.T) {
 				"ExtendedS3DestinationUpdate": object{"Prefix": "retried/" + region + "/", "ProcessingConfiguration": object{"Enabled": false}},
 			})
 			name := stream.Realm{Account: account, Region: regions[0]}.Full(stream.Realm{Account: account, Region: region}, "direct")
-			if out, err := exec.CommandContext(t.Context(), filepath.Join(bin, "runnel"), "delivery", "retry", name, "--endpoint", n.grpc).CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
+			n.CLI().MustRun(t, "delivery", "retry", name)
 			retried, left := in.read("retried/"+region), bytes.Count(in.read("failed/*"), []byte("\n"))
 			if string(retried) != "fail" || left != len(regions)-1-i {
 				t.Errorf("the retry delivered %q and left %d records in the error output", retried, left)
@@ -94,30 +91,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-type node struct{ url, grpc, buckets string }
+type node struct {
+	*processes.Node
+	buckets string
+}
 
 func startNode(t *testing.T) node {
 	t.Helper()
-	buckets := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "runnel"), "dev", "--data-dir", t.TempDir(), "--delivery-to", buckets,
-		"--functions", filepath.Join(bin, "real/lambda"), "--quotas", "off", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
-	cmd.Stderr = t.Output()
-	out, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
-	var banner string
-	for lines := bufio.NewScanner(out); lines.Scan(); banner += lines.Text() + "\n" {
-		if strings.HasPrefix(lines.Text(), "ready") {
-			go func() { _, _ = io.Copy(io.Discard, out) }()
-			address := func(label string) string {
-				return regexp.MustCompile(label + `.*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(banner)[1]
-			}
-			return node{"http://" + address("AWS"), address("gRPC"), buckets}
-		}
-	}
-	t.Fatalf("the node did not start:\n%s", banner)
-	return node{}
+	runnel, buckets := processes.Program{Binary: filepath.Join(bin, "runnel")}, t.TempDir()
+	return node{processes.StartDev(t, runnel, "--delivery-to", buckets, "--functions", filepath.Join(bin, "real/lambda")), buckets}
 }
 
 // api is the AWS API of a node in one region.
@@ -135,7 +117,7 @@ func (a api) call(service, operation string, input object) []byte {
 	a.Helper()
 	body, err := json.Marshal(input)
 	must(a.T, err)
-	r, err := http.NewRequestWithContext(a.Context(), http.MethodPost, a.url, bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(a.Context(), http.MethodPost, a.URL(), bytes.NewReader(body))
 	must(a.T, err)
 	r.Header.Set("Content-Type", "application/x-amz-json-1.1")
 	r.Header.Set("X-Amz-Target", map[string]string{"kinesis": "Kinesis_20131202.", "firehose": "Firehose_20150804."}[service]+operation)
@@ -152,16 +134,17 @@ func (a api) call(service, operation string, input object) []byte {
 
 func (a api) await(what string, done func() bool) {
 	a.Helper()
-	for begun := time.Now(); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begun) > time.Minute {
-			a.Fatalf("timed out waiting for %s; the error output has %s", what, a.read("failed/*"))
+	testenv.EventuallyNoError(a.T, what, func() error {
+		if !done() {
+			return fmt.Errorf("the error output has %s", a.read("failed/*"))
 		}
-	}
+		return nil
+	})
 }
 
 func (a api) awaitActive(service, describe string, input object) {
 	a.Helper()
-	a.await("ACTIVE", func() bool { return bytes.Contains(a.call(service, describe, input), []byte(`"ACTIVE"`)) })
+	a.await("the resource is active", func() bool { return bytes.Contains(a.call(service, describe, input), []byte(`"ACTIVE"`)) })
 }
 
 func (a api) create(name string, request object) {
@@ -195,7 +178,7 @@ func (a api) read(prefix string) (all []byte) {
 func (a api) expect(name string, want ...seen) {
 	a.Helper()
 	prefix := a.region + "/" + name
-	a.await("records", func() bool { return bytes.Count(a.read(prefix), []byte("\n")) >= len(want) })
+	a.await("the records are delivered", func() bool { return bytes.Count(a.read(prefix), []byte("\n")) >= len(want) })
 	var got []seen
 	for line := range bytes.Lines(a.read(prefix)) {
 		var s seen

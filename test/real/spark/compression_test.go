@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // Hadoop selects a codec by the object's name, so this tests the extensions too.
@@ -36,7 +38,7 @@ func (l *lake) testCompression(t *testing.T) {
 			for _, content := range contents {
 				before := l.objects(name)
 				l.put(t, name, content)
-				eventually(t, "the object is delivered", func() bool { return len(l.objects(name)) > len(before) })
+				testenv.Eventually(t, "the object is delivered", func() bool { return len(l.objects(name)) > len(before) })
 				path := slices.DeleteFunc(l.objects(name), func(p string) bool { return slices.Contains(before, p) })[0]
 				if stored, err := os.ReadFile(path); err != nil || !strings.HasSuffix(path, c.suffix) || !strings.HasPrefix(string(stored), c.header) {
 					t.Fatalf("%s begins with %.10q: %v", path, stored, err)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // Spark skips row groups and stripes by their statistics, so filters test those too.
@@ -38,7 +40,7 @@ func (l *lake) testConversion(t *testing.T) {
 			}})
 			for i, records := range batches(columns) {
 				l.put(t, c.name, strings.Join(records, "\n")) // one record, so one object
-				eventually(t, "the object is delivered", func() bool { return len(l.objects(c.name)) > i })
+				testenv.Eventually(t, "the object is delivered", func() bool { return len(l.objects(c.name)) > i })
 			}
 			l.sql(t, "CREATE TEMPORARY VIEW %s USING %s OPTIONS (path '%s/%[1]s', recursiveFileLookup 'true')", c.name, c.format, l.dir)
 			l.same(t, "SELECT * FROM %s", c.name, "sent")

@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // Spark creates each table and a twin. The node appends to the table, and Spark inserts the same
@@ -121,7 +124,12 @@ func (l *lake) appendTo(t *testing.T, name string, records ...string) {
 	}
 	want := total() + len(records)
 	l.put(t, name, records...)
-	eventually(t, "the table has the records", func() bool { return total() == want })
+	testenv.Within(t, 3*time.Minute, "the table has the records", func() error {
+		if got := total(); got != want {
+			return fmt.Errorf("it has %v of %v", got, want)
+		}
+		return nil
+	})
 }
 
 // checkMaintenance alternates Spark's changes to a table with appends by the node.

@@ -3,10 +3,8 @@
 package spark
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -25,7 +23,8 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const role = "arn:aws:iam::000000000000:role/any"
@@ -112,23 +111,8 @@ func (l *lake) startNode(t *testing.T, catalog, program string) {
 	if err := os.WriteFile(password, []byte(deliverytest.PostgresPassword), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args := []string{
-		"dev", "--config", os.DevNull, "--data-dir", t.TempDir(), "--delivery-to", l.dir, "--quotas", "off",
-		"--iceberg-catalog", "postgresql://" + deliverytest.PostgresUser + "@" + catalog + "/postgres", "--iceberg-token", password,
-	}
-	for _, flag := range []string{"--grpc", "--admin", "--http"} {
-		address, err := freeport.Addr()
-		if err != nil {
-			t.Fatal(err)
-		}
-		args, l.endpoint = append(args, flag, address), "http://"+address // the last is --http
-	}
-	for lines := bufio.NewScanner(start(t, exec.Command(program, args...))); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "ready") {
-			return
-		}
-	}
-	t.Fatal("the node did not start")
+	l.endpoint = processes.StartDev(t, processes.Program{Binary: program}, "--delivery-to", l.dir,
+		"--iceberg-catalog", "postgresql://"+deliverytest.PostgresUser+"@"+catalog+"/postgres", "--iceberg-token", password).URL()
 }
 
 // result is a response of Reader.java.
@@ -205,7 +189,7 @@ func (l *lake) create(t *testing.T, name, kind string, destination object) {
 	t.Helper()
 	destination["RoleARN"], destination["BufferingHints"] = role, object{"SizeInMBs": 64, "IntervalInSeconds": 0}
 	l.call(t, "Firehose_20150804.CreateDeliveryStream", object{"DeliveryStreamName": name, kind + "DestinationConfiguration": destination})
-	eventually(t, name+" is active", func() bool {
+	testenv.Eventually(t, name+" is active", func() bool {
 		return strings.Contains(l.call(t, "Firehose_20150804.DescribeDeliveryStream", object{"DeliveryStreamName": name}), `"ACTIVE"`)
 	})
 }
@@ -230,17 +214,4 @@ func (l *lake) objects(bucket string) (paths []string) {
 		return nil
 	})
 	return paths
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	for tick := time.Tick(100 * time.Millisecond); !done(); {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			t.Fatalf("timeout while waiting until %s", what)
-		}
-	}
 }

@@ -3,18 +3,17 @@
 package terraform
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 // steps is the number of configurations that testdata has, by its variable step.
@@ -89,27 +88,8 @@ func startNode(t *testing.T, program string, flags []string) string {
 	t.Helper()
 	unused := httptest.NewServer(http.NotFoundHandler()) // no record is put, so neither a catalog nor a function is called
 	t.Cleanup(unused.Close)
-	cmd := exec.CommandContext(t.Context(), program, "dev", "--data-dir", t.TempDir(), "--delivery-secrets", t.TempDir(),
-		"--iceberg-catalog", unused.URL, "--lambda-endpoint", unused.URL,
-		"--quotas", "off", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
-	cmd.Args = append(cmd.Args, flags...)
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
-	var banner string
-	for lines := bufio.NewScanner(out); lines.Scan(); banner += lines.Text() + "\n" {
-		if strings.HasPrefix(lines.Text(), "ready") {
-			go func() { _, _ = io.Copy(io.Discard, out) }()
-			return regexp.MustCompile(`AWS.*?(http://127\.0\.0\.1:\d+)`).FindStringSubmatch(banner)[1]
-		}
-	}
-	t.Fatalf("the node did not start:\n%s", banner)
-	return ""
+	flags = append([]string{"--delivery-secrets", t.TempDir(), "--iceberg-catalog", unused.URL, "--lambda-endpoint", unused.URL}, flags...)
+	return processes.StartDev(t, processes.Program{Binary: program}, flags...).URL()
 }
 
 // list calls an operation that takes no input, and returns the members of its response.

@@ -108,7 +108,7 @@ func tunedFlinkCommand(t testing.TB, w workload) *exec.Cmd {
 // A process runs until its test ends.
 type process struct {
 	t   testing.TB
-	cmd *exec.Cmd
+	pid int
 }
 
 func start(t testing.TB, cmd *exec.Cmd) process {
@@ -123,11 +123,11 @@ func start(t testing.TB, cmd *exec.Cmd) process {
 			fmt.Fprintf(os.Stderr, "%s:\n%.6000s\n", cmd.Path, log.Bytes()) // benchmarks cut their logs short
 		}
 	})
-	return process{t, cmd}
+	return process{t, cmd.Process.Pid}
 }
 
 func (p process) stat() procfs.ProcStat {
-	proc, err := procfs.NewProc(p.cmd.Process.Pid)
+	proc, err := procfs.NewProc(p.pid)
 	must(p.t, err)
 	stat, err := proc.Stat()
 	must(p.t, err)
@@ -149,6 +149,7 @@ func (d *digest) add(line []byte) {
 // A filter is a process that turns input lines into output lines.
 type filter struct {
 	process
+	cmd    *exec.Cmd
 	input  io.WriteCloser
 	output chan digest
 }
@@ -158,7 +159,7 @@ func startFilter(t testing.TB, cmd *exec.Cmd) filter {
 	must(t, err)
 	output, err := cmd.StdoutPipe()
 	must(t, err)
-	f := filter{start(t, cmd), input, make(chan digest, 1)}
+	f := filter{start(t, cmd), cmd, input, make(chan digest, 1)}
 	go func() {
 		var d digest
 		for lines := bufio.NewScanner(bufio.NewReaderSize(output, bufferBytes)); lines.Scan(); {

@@ -3,7 +3,6 @@
 package compare
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -11,10 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,8 +18,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/freeport"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 // A node is a runnel process with a client.
@@ -35,25 +30,10 @@ type node struct {
 
 // startNode starts a node that has the given streams, with one shard each.
 func startNode(t testing.TB, streams ...string) node {
-	binary, err := testenv.Binary(t.TempDir())
+	dev := processes.StartDev(t, processes.Runnel(t))
+	c, err := client.New(dev.GRPC)
 	must(t, err)
-	var addresses [3]string
-	for i := range addresses {
-		addresses[i], err = freeport.Addr()
-		must(t, err)
-	}
-	cmd := exec.Command(binary, "dev", "--config", os.DevNull, "--data-dir", t.TempDir(), "--quotas", "off",
-		"--grpc", addresses[0], "--http", addresses[1], "--admin", addresses[2])
-	output, err := cmd.StdoutPipe()
-	must(t, err)
-	n := node{process: start(t, cmd), endpoint: "http://" + addresses[1]}
-	for lines := bufio.NewScanner(output); !strings.HasPrefix(lines.Text(), "ready"); {
-		if !lines.Scan() {
-			t.Fatal("the node did not start")
-		}
-	}
-	n.Client, err = client.New(addresses[0])
-	must(t, err)
+	n := node{process{t, dev.PID()}, c, dev.URL()}
 	t.Cleanup(func() { _ = n.Close() })
 	for _, name := range streams {
 		must(t, n.CreateStream(t.Context(), name, client.StreamSpec{}))

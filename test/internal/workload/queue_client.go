@@ -1,6 +1,4 @@
-//go:build faults
-
-package queue
+package workload
 
 import (
 	"context"
@@ -11,24 +9,24 @@ import (
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
-// grpcClient implements queuetest.Client.
-type grpcClient struct{ *client.Client }
+// queueClient implements queuetest.Client.
+type queueClient struct{ *client.Client }
 
-func (c grpcClient) put(ctx context.Context, records []queuetest.Record) (errs []error, err error) {
+func (c queueClient) put(ctx context.Context, records []queuetest.Record) (errs []error, err error) {
 	var batch []client.Record
 	for _, r := range records {
 		batch = append(batch, client.Record{PartitionKey: r.Key, Data: r.Data})
 	}
-	results, err := c.PutBatch(ctx, name, batch)
+	results, err := c.PutBatch(ctx, QueueName, batch)
 	for _, r := range results {
 		errs = append(errs, r.Err)
 	}
 	return errs, err
 }
 
-func (c grpcClient) Receive(ctx context.Context, r queuetest.Receive) (all []queuetest.Delivery, err error) {
+func (c queueClient) Receive(ctx context.Context, r queuetest.Receive) (all []queuetest.Delivery, err error) {
 	resp, err := c.Queues().ReceiveQueueRecords(ctx, &runnelv1.ReceiveQueueRecordsRequest{
-		Queue: name, DeadLetters: r.Dead, Limit: uint32(r.Limit), WaitMs: uint32(r.Wait.Milliseconds()),
+		Queue: QueueName, DeadLetters: r.Dead, Limit: uint32(r.Limit), WaitMs: uint32(r.Wait.Milliseconds()),
 		VisibilityTimeoutSeconds: new(uint32(r.Visibility.Seconds())),
 	})
 	for _, r := range resp.GetRecords() {
@@ -39,15 +37,15 @@ func (c grpcClient) Receive(ctx context.Context, r queuetest.Receive) (all []que
 	return all, err
 }
 
-var actions = map[queuetest.Action]runnelv1.QueueSettlement_Action{
+var queueActions = map[queuetest.Action]runnelv1.QueueSettlement_Action{
 	queuetest.Acknowledge:      runnelv1.QueueSettlement_ACTION_ACKNOWLEDGE,
 	queuetest.ChangeVisibility: runnelv1.QueueSettlement_ACTION_SET_VISIBILITY,
 	queuetest.Restore:          runnelv1.QueueSettlement_ACTION_RESTORE,
 }
 
-func (c grpcClient) Settle(ctx context.Context, s queuetest.Settlement) ([]error, error) {
-	resp, err := c.Queues().SettleQueueRecords(ctx, &runnelv1.SettleQueueRecordsRequest{Queue: name, Settlement: &runnelv1.QueueSettlement{
-		Action: actions[s.Action], ReceiptHandles: s.Handles, DeadLetters: s.Dead, VisibilityTimeoutSeconds: uint32(s.Visibility.Seconds()),
+func (c queueClient) Settle(ctx context.Context, s queuetest.Settlement) ([]error, error) {
+	resp, err := c.Queues().SettleQueueRecords(ctx, &runnelv1.SettleQueueRecordsRequest{Queue: QueueName, Settlement: &runnelv1.QueueSettlement{
+		Action: queueActions[s.Action], ReceiptHandles: s.Handles, DeadLetters: s.Dead, VisibilityTimeoutSeconds: uint32(s.Visibility.Seconds()),
 	}})
 	results := make([]error, len(s.Handles))
 	for _, f := range resp.GetFailures() {
@@ -56,7 +54,7 @@ func (c grpcClient) Settle(ctx context.Context, s queuetest.Settlement) ([]error
 	return results, err
 }
 
-func (c grpcClient) Unsettled(ctx context.Context) (uint64, error) {
-	s, err := c.Queues().GetQueueStats(ctx, &runnelv1.GetQueueStatsRequest{Queue: name})
+func (c queueClient) Unsettled(ctx context.Context) (uint64, error) {
+	s, err := c.Queues().GetQueueStats(ctx, &runnelv1.GetQueueStatsRequest{Queue: QueueName})
 	return s.GetBacklog() + s.GetInFlight() + s.GetDeadLetters(), err
 }
