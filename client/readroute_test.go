@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -87,20 +89,13 @@ func (c *cluster) leader(ctx context.Context) (*testcluster.Node, uint32) {
 // handOver has a node lead the shard.
 func (c *cluster) handOver(ctx context.Context, to *testcluster.Node) {
 	c.t.Helper()
-	for {
+	testenv.Eventually(c.t, "node "+to.ID()+" leads", func() bool {
 		now, group := c.leader(ctx)
-		if now == to {
-			return
-		}
-		if now != nil {
+		if now != nil && now != to {
 			_ = c.admin.Transfer(ctx, group, to.ID()) // asked again until it is done
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			c.t.Fatalf("node %s never leads", to.ID())
-		}
-	}
+		return now == to
+	})
 }
 
 // with tells whether the last call of a method went to who leads.
@@ -185,7 +180,8 @@ func (w *writer) put(ctx context.Context, t *testing.T) {
 // until puts some records and waits until they have come, again and again, until something holds.
 func (w *writer) until(ctx context.Context, t *testing.T, what string, h *heard, holds func() bool) {
 	t.Helper()
-	for all := true; ; {
+	all := true
+	testenv.Eventually(t, what, func() bool {
 		if all {
 			w.put(ctx, t)
 		}
@@ -193,113 +189,113 @@ func (w *writer) until(ctx context.Context, t *testing.T, what string, h *heard,
 		if all, err = h.exactly(w.stored); err != nil {
 			t.Fatal(err)
 		}
-		if all && holds() {
-			return
-		}
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("never: %s; all records are there: %v", what, all)
-		}
-	}
+		return all && holds()
+	})
 }
 
 // Subscriptions and reads go to who leads their shard, and after him when he hands over;
 // each record comes once, and in order.
 func TestReadersFollowTheLeader(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	trio := startCluster(t)
-	first := trio.nodes[0]
-	if _, err := first.Broker().RegisterConsumer(ctx, "s", "reader", nil); err != nil {
-		t.Fatal(err)
-	}
-	var calls, consumers, replicas asked
-	c := first.Client(t, calls.option())
-	anybody, stop := follow(ctx, t, c)
-	defer stop()
-	consumer, stop := follow(ctx, t, first.Client(t, consumers.option()), client.AsConsumer("reader"))
-	defer stop()
-	replica, stop := follow(ctx, t, first.Client(t, replicas.option()), client.FromReplicas(time.Minute))
-	defer stop()
+	testnet.Simulate(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		trio := startCluster(t)
+		first := trio.nodes[0]
+		if _, err := first.Broker().RegisterConsumer(ctx, "s", "reader", nil); err != nil {
+			t.Fatal(err)
+		}
+		var calls, consumers, replicas asked
+		c := first.Client(t, calls.option())
+		anybody, stop := follow(ctx, t, c)
+		defer stop()
+		consumer, stop := follow(ctx, t, first.Client(t, consumers.option()), client.AsConsumer("reader"))
+		defer stop()
+		replica, stop := follow(ctx, t, first.Client(t, replicas.option()), client.FromReplicas(time.Minute))
+		defer stop()
 
-	for _, i := range []int{2, 0, 1} {
-		trio.handOver(ctx, trio.nodes[i])
-		trio.until(ctx, t, "the subscription is with the leader", anybody, func() bool { return trio.with(ctx, &calls, subscribeMethod) })
-		trio.until(ctx, t, "the consumer is with the leader", consumer, func() bool { return trio.with(ctx, &consumers, subscribeMethod) })
-		trio.until(ctx, t, "a replica serves", replica, func() bool { return true })
-		trio.until(ctx, t, "reads go to the leader", anybody, func() bool {
-			read := 0
-			for _, err := range c.ReadShard(ctx, "s", stream.ShardName(0), client.Horizon()) {
-				if err != nil {
-					t.Fatal(err)
+		for _, i := range []int{2, 0, 1} {
+			trio.handOver(ctx, trio.nodes[i])
+			trio.until(ctx, t, "the subscription is with the leader", anybody, func() bool { return trio.with(ctx, &calls, subscribeMethod) })
+			trio.until(ctx, t, "the consumer is with the leader", consumer, func() bool { return trio.with(ctx, &consumers, subscribeMethod) })
+			trio.until(ctx, t, "a replica serves", replica, func() bool { return true })
+			trio.until(ctx, t, "reads go to the leader", anybody, func() bool {
+				read := 0
+				for _, err := range c.ReadShard(ctx, "s", stream.ShardName(0), client.Horizon()) {
+					if err != nil {
+						t.Fatal(err)
+					}
+					read++
 				}
-				read++
-			}
-			return read >= len(trio.stored) && trio.with(ctx, &calls, readMethod)
-		})
-	}
-	if n := len(replicas.last(subscribeMethod, 100)); n != 1 {
-		t.Errorf("who reads replicas has subscribed %d times", n)
-	}
+				return read >= len(trio.stored) && trio.with(ctx, &calls, readMethod)
+			})
+		}
+		if n := len(replicas.last(subscribeMethod, 100)); n != 1 {
+			t.Errorf("who reads replicas has subscribed %d times", n)
+		}
+	})
 }
 
 // Who can reach one node only has everything from there, whoever leads.
 func TestReadersWithOneNode(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	trio := startCluster(t)
-	var calls asked
-	only := trio.nodes[0].Addr()
-	c := trio.nodes[0].Client(t, calls.option(), client.WithDialOptions(grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-		if addr != only {
-			return nil, errors.New("no way there")
+	testnet.Simulate(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		trio := startCluster(t)
+		var calls asked
+		only := trio.nodes[0].Addr()
+		c := trio.nodes[0].Client(t, calls.option(), client.WithDialOptions(grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr != only {
+				return nil, errors.New("no way there")
+			}
+			return testnet.Dialer(t)(ctx, addr)
+		})))
+		h, stop := follow(ctx, t, c)
+		defer stop()
+		for _, i := range []int{1, 0, 2} {
+			trio.handOver(ctx, trio.nodes[i])
+			trio.until(ctx, t, "everything comes", h, func() bool { return true })
 		}
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
-	})))
-	h, stop := follow(ctx, t, c)
-	defer stop()
-	for _, i := range []int{1, 0, 2} {
-		trio.handOver(ctx, trio.nodes[i])
-		trio.until(ctx, t, "everything comes", h, func() bool { return true })
-	}
-	for _, addr := range calls.last(subscribeMethod, 100) {
-		if addr != only {
-			t.Errorf("it subscribed at %s", addr)
+		for _, addr := range calls.last(subscribeMethod, 100) {
+			if addr != only {
+				t.Errorf("it subscribed at %s", addr)
+			}
 		}
-	}
+	})
 }
 
 // A subscriber who takes what is stale is served by the follower that he asks, and is told how stale.
 func TestFollowerServesAndTellsHowStale(t *testing.T) {
 	t.Parallel()
-	const maxStale = time.Minute
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	c := startCluster(t)
-	sub, err := c.nodes[2].Client(t).Subscribe(ctx, "s", stream.ShardName(0), client.Horizon(), client.FromReplicas(maxStale))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer sub.Close()
-	h := &heard{times: map[string]int{}, last: map[string]stream.Position{}}
-	for stale := int64(0); stale == 0; { // at first it does not know how far the leader is, and reads there
-		c.handOver(ctx, c.nodes[0])
-		c.put(ctx, t)
-		for all := false; !all; {
-			b, err := sub.Next(ctx)
-			if err != nil {
-				t.Fatalf("no batch has said how stale it is: %v", err)
-			}
-			h.take(b)
-			if stale = max(stale, b.MillisStale); stale > maxStale.Milliseconds() {
-				t.Fatalf("a batch is %d ms stale", stale)
-			}
-			if all, err = h.exactly(c.stored); err != nil {
-				t.Fatal(err)
+	testnet.Simulate(t, func(t *testing.T) {
+		const maxStale = time.Minute
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		c := startCluster(t)
+		sub, err := c.nodes[2].Client(t).Subscribe(ctx, "s", stream.ShardName(0), client.Horizon(), client.FromReplicas(maxStale))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer sub.Close()
+		h := &heard{times: map[string]int{}, last: map[string]stream.Position{}}
+		for stale := int64(0); stale == 0; { // at first it does not know how far the leader is, and reads there
+			time.Sleep(10 * time.Millisecond) // staleness is measured in time
+			c.handOver(ctx, c.nodes[0])
+			c.put(ctx, t)
+			for all := false; !all; {
+				b, err := sub.Next(ctx)
+				if err != nil {
+					t.Fatalf("no batch has said how stale it is: %v", err)
+				}
+				h.take(b)
+				if stale = max(stale, b.MillisStale); stale > maxStale.Milliseconds() {
+					t.Fatalf("a batch is %d ms stale", stale)
+				}
+				if all, err = h.exactly(c.stored); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-	}
+	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 func fixed(key aws.Credentials) aws.CredentialsProvider {
@@ -227,7 +228,7 @@ func TestResponseEndsWithItsKey(t *testing.T) {
 	key := n.openKey()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	response, err := http.DefaultClient.Do(n.signed(n.request("GET", n.url+"/_mini/endless", "").WithContext(ctx), key, "runnel", ""))
+	response, err := testnet.HTTPClient(n.t).Do(n.signed(n.request("GET", n.url+"/_mini/endless", "").WithContext(ctx), key, "runnel", ""))
 	if err != nil || response.StatusCode != http.StatusOK {
 		t.Fatal(response, err)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
@@ -47,13 +47,7 @@ func upgraded(t *testing.T, old *testcluster.Node) *testNode {
 
 func retry(t *testing.T, f func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for err := f(ctx); err != nil; err = f(ctx) {
-		if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
-			t.Fatal(err)
-		}
-	}
+	testenv.EventuallyNoError(t, "the call succeeds", func() error { return f(t.Context()) })
 }
 
 func (n *testNode) putSample() {
@@ -62,13 +56,10 @@ func (n *testNode) putSample() {
 
 // putRecord has one put into the stream "s" acknowledged.
 func (n *testNode) putRecord() {
-	retry(n.t, func(ctx context.Context) error {
-		results, err := n.Broker().Put(ctx, "s", oneRecord)
-		if err != nil {
-			return err
-		}
-		return results[0].Err
-	})
+	n.t.Helper()
+	if results, err := n.Broker().Put(n.t.Context(), "s", oneRecord); err != nil || results[0].Err != nil {
+		n.t.Fatal(results, err)
+	}
 }
 
 // awaitSum waits until a metric has a sum, and is partial for a reason that begins with gap or else complete.
@@ -77,7 +68,7 @@ func (n *testNode) awaitSum(metric string, sum float64, gap string) {
 	at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
 	url := n.url + cloudWatchAction + "GetMetricStatistics&Statistics.member.1=Sum&Period=86400&StartTime=" + at(-time.Hour) + "&EndTime=" + at(time.Hour) + "&" + metric
 	retry(n.t, func(context.Context) error {
-		response, err := http.DefaultClient.Do(n.request("GET", url, ""))
+		response, err := testnet.HTTPClient(n.t).Do(n.request("GET", url, ""))
 		if err != nil {
 			return err
 		}
@@ -96,73 +87,71 @@ func (n *testNode) awaitSum(metric string, sum float64, gap string) {
 
 func TestStreamMetricsLeaveTheFormatAlone(t *testing.T) {
 	t.Parallel()
-	n := upgraded(t, testcluster.Start(t, broker.Config{}, supports(releasedFormat)))
-	testcluster.Create(t, n.Client(t), "s", 1)
-	n.putRecord()
-	n.awaitSum(incomingRecords, 1, "")
-	n.expect(n.request("GET", n.url+cloudWatchAction+"ListMetrics", ""), 200, "IncomingBytes")
-	n.Stop()
-	n.Restart(n.serveAWS)
-	if version := n.Broker().Topology().Version; version != releasedFormat {
-		t.Errorf("the format version is %d", version)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		n := upgraded(t, testcluster.Start(t, broker.Config{}, supports(releasedFormat)))
+		testcluster.Create(t, n.Client(t), "s", 1)
+		n.putRecord()
+		n.awaitSum(incomingRecords, 1, "")
+		n.expect(n.request("GET", n.url+cloudWatchAction+"ListMetrics", ""), 200, "IncomingBytes")
+		n.Stop()
+		n.Restart(n.serveAWS)
+		if version := n.Broker().Topology().Version; version != releasedFormat {
+			t.Errorf("the format version is %d", version)
+		}
+	})
 }
 
 func TestMetricsOnThreeNodes(t *testing.T) {
-	testenv.IntegrationOnly(t)
 	t.Parallel()
-	var nodes []*testNode
-	for _, old := range testcluster.StartCluster(t, 3, supports(releasedFormat)) {
-		nodes = append(nodes, upgraded(t, old))
-	}
-	first, last := nodes[0], nodes[2]
-	retry(t, func(ctx context.Context) error {
-		if err := first.Broker().CreateStream(ctx, broker.StreamSpec{Name: "s", Shards: 1}); stream.CodeOf(err) != stream.CodeInUse {
-			return err
+	testnet.Simulate(t, func(t *testing.T) {
+		var nodes []*testNode
+		for _, old := range testcluster.StartCluster(t, 3, supports(releasedFormat)) {
+			nodes = append(nodes, upgraded(t, old))
 		}
-		return nil
-	})
-	for _, n := range nodes {
-		n.putRecord() // two of the three are forwarded
-		n.putSample() // before the cluster is finalized
-	}
-	for _, n := range nodes {
-		n.awaitSum(incomingRecords, 3, "")
-		n.awaitSum(customMetric, 3, "")
-	}
+		first, last := nodes[0], nodes[2]
+		testcluster.Create(t, first.Client(t), "s", 1)
+		for _, n := range nodes {
+			n.putRecord() // two of the three are forwarded
+			n.putSample() // before the cluster is finalized
+		}
+		for _, n := range nodes {
+			n.awaitSum(incomingRecords, 3, "")
+			n.awaitSum(customMetric, 3, "")
+		}
 
-	retry(t, func(ctx context.Context) error {
-		return first.Broker().Change(ctx, broker.Change{Op: broker.ChangeFinalize, Version: metadata.VersionKinds})
-	})
-	retry(t, func(ctx context.Context) error {
-		page, err := first.KV().Scan(ctx, "cloudwatch", kv.Query{Range: kv.Prefix([]byte("c"))})
-		if err == nil && len(page.Items) != len(nodes) {
-			err = fmt.Errorf("%d chunks are saved", len(page.Items))
-		}
-		return err
-	})
-	first.awaitSum(customMetric, 3, "")    // each sample is now both in memory and in the store
-	retry(t, func(context.Context) error { // the store must keep its quorum when a node stops
-		c := first.Broker().Cluster()
-		if len(c.Replicas()) < int(c.Metadata().Founded()) {
-			return errors.New("the first node lacks a replica")
-		}
-		for _, r := range c.Replicas() {
-			if members := r.Raft.Members(); len(members) < 3 || slices.ContainsFunc(members, func(m raftlog.Member) bool { return !m.Voter }) {
-				return fmt.Errorf("group %d has the members %v", r.ID, members)
+		retry(t, func(ctx context.Context) error {
+			return first.Broker().Change(ctx, broker.Change{Op: broker.ChangeFinalize, Version: metadata.VersionKinds})
+		})
+		retry(t, func(ctx context.Context) error {
+			page, err := first.KV().Scan(ctx, "cloudwatch", kv.Query{Range: kv.Prefix([]byte("c"))})
+			if err == nil && len(page.Items) != len(nodes) {
+				err = fmt.Errorf("%d chunks are saved", len(page.Items))
 			}
-		}
-		return nil
-	})
+			return err
+		})
+		first.awaitSum(customMetric, 3, "")    // each sample is now both in memory and in the store
+		retry(t, func(context.Context) error { // the store must keep its quorum when a node stops
+			c := first.Broker().Cluster()
+			if len(c.Replicas()) < int(c.Metadata().Founded()) {
+				return errors.New("the first node lacks a replica")
+			}
+			for _, r := range c.Replicas() {
+				if members := r.Raft.Members(); len(members) < 3 || slices.ContainsFunc(members, func(m raftlog.Member) bool { return !m.Voter }) {
+					return fmt.Errorf("group %d has the members %v", r.ID, members)
+				}
+			}
+			return nil
+		})
 
-	silent := "node " + last.ID() + " did not respond"
-	last.Stop()
-	first.awaitSum(incomingRecords, 2, silent)
-	first.awaitSum(customMetric, 3, silent)
-	last.Restart(last.serveAWS)
-	last.putSample()
-	last.awaitSum(incomingRecords, 2, "not every node has its samples")
-	first.awaitSum(customMetric, 4, "")
+		silent := "node " + last.ID() + " did not respond"
+		last.Stop()
+		first.awaitSum(incomingRecords, 2, silent)
+		first.awaitSum(customMetric, 3, silent)
+		last.Restart(last.serveAWS)
+		last.putSample()
+		last.awaitSum(incomingRecords, 2, "not every node has its samples")
+		first.awaitSum(customMetric, 4, "")
+	})
 }
 
 // BenchmarkMeterOnPuts reports the rate of puts that pass a second meter, relative to those that pass only

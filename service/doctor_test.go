@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -45,21 +45,24 @@ func (n *testNode) awaitDiagnosis(result, seen string, disks int) *runnelv1.Diag
 
 func TestDiagnoseStandaloneNode(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, auth.Form, func(cfg *node.Config) { cfg.Version = "v9" })
-	resp := n.awaitDiagnosis("ok", "standalone node", 1)
-	if m := resp.GetNodes()[0]; !resp.GetStandalone() || m.GetId() != n.ID() || m.GetVersion() != "v9" {
-		t.Errorf("got %v", resp)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		n := startNode(t, auth.Form, func(cfg *node.Config) { cfg.Version = "v9" })
+		resp := n.awaitDiagnosis("ok", "standalone node", 1)
+		if m := resp.GetNodes()[0]; !resp.GetStandalone() || m.GetId() != n.ID() || m.GetVersion() != "v9" {
+			t.Errorf("got %v", resp)
+		}
+	})
 }
 
 func TestDiagnoseFindsALostNode(t *testing.T) {
-	testenv.IntegrationOnly(t)
 	t.Parallel()
-	nodes := testcluster.StartCluster(t, 3)
-	first, lost := &testNode{t: t, Node: nodes[0]}, nodes[2].ID()
-	if resp := first.awaitDiagnosis("ok", "fully replicated", 3); len(resp.GetGroups()[0].GetReplicas()) != 3 {
-		t.Errorf("got %v", resp)
-	}
-	nodes[2].Stop()
-	first.awaitDiagnosis("fail", "node "+lost+" does not respond", 2)
+	testnet.Simulate(t, func(t *testing.T) {
+		nodes := testcluster.StartCluster(t, 3)
+		first, lost := &testNode{t: t, Node: nodes[0]}, nodes[2].ID()
+		if resp := first.awaitDiagnosis("ok", "fully replicated", 3); len(resp.GetGroups()[0].GetReplicas()) != 3 {
+			t.Errorf("got %v", resp)
+		}
+		nodes[2].Stop()
+		first.awaitDiagnosis("fail", "node "+lost+" does not respond", 2)
+	})
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 type message = wrapperspb.StringValue
@@ -75,7 +76,7 @@ func echoRules() grpcapi.Rules {
 // call starts a call, which is unsigned if key is the zero value.
 func (n *testNode) call(key aws.Credentials, method string) grpc.ClientStream {
 	n.t.Helper()
-	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(n.Addr(), testnet.DialOption(n.t), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package service_test
 import (
 	"bytes"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/service"
@@ -47,18 +47,9 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
 func startNode(t *testing.T, mode auth.Mode, change ...func(*node.Config)) *testNode {
 	t.Helper()
-	l, admin := listen(t), listen(t)
+	l, admin := testnet.Listen(t), testnet.Listen(t)
 	n := &testNode{t: t, url: "http://" + l.Addr().String(), admin: "http://" + admin.Addr().String(), strict: mode == auth.Strict}
 	n.Node = testcluster.Start(t, broker.Config{}, append(change, func(cfg *node.Config) {
 		cfg.Auth, cfg.HTTP, cfg.Admin, cfg.Audit = mode, l, admin, auth.NewAudit(&n.audit, func(err error) { t.Error(err) })
@@ -110,7 +101,7 @@ func (n *testNode) request(method, url, body string) *http.Request {
 func (n *testNode) expect(r *http.Request, status int, part string) {
 	n.t.Helper()
 	r.Close = true
-	response, err := http.DefaultClient.Do(r)
+	response, err := testnet.HTTPClient(n.t).Do(r)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -123,6 +114,6 @@ func (n *testNode) expect(r *http.Request, status int, part string) {
 
 // serveAWS gives a node without miniature a new AWS listener, which it needs for each start.
 func (n *testNode) serveAWS(cfg *node.Config) {
-	cfg.HTTP, cfg.Auth = listen(n.t), auth.Off
+	cfg.HTTP, cfg.Auth = testnet.Listen(n.t), auth.Off
 	n.url = "http://" + cfg.HTTP.Addr().String()
 }

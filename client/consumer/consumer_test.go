@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -136,180 +137,194 @@ func (r *running) wait(t *testing.T) error {
 
 // Members come and go and the stream is resharded: everything is handled once, in order.
 func TestHandOver(t *testing.T) {
-	g := start(t, 3)
-	const keys, rounds, each = 20, 5, 20
-	s := expect(t, keys*rounds*each)
-	members := []*running{run(t, g.member(t), s.handle)}
-	for i := range rounds {
-		if i == 2 {
-			if _, err := g.client.UpdateShardCount(limited(t), name, 5); err != nil {
-				t.Fatal(err)
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 3)
+		const keys, rounds, each = 20, 5, 20
+		s := expect(t, keys*rounds*each)
+		members := []*running{run(t, g.member(t), s.handle)}
+		for i := range rounds {
+			if i == 2 {
+				if _, err := g.client.UpdateShardCount(limited(t), name, 5); err != nil {
+					t.Fatal(err)
+				}
+			}
+			g.put(t, keys, 1+i*each, (i+1)*each)
+			members = append(members, run(t, g.member(t), s.handle))
+			if i%2 == 1 {
+				members[0].stop(t)
+				members = members[1:]
 			}
 		}
-		g.put(t, keys, 1+i*each, (i+1)*each)
-		members = append(members, run(t, g.member(t), s.handle))
-		if i%2 == 1 {
-			members[0].stop(t)
-			members = members[1:]
+		s.wait()
+		for _, m := range members {
+			m.stop(t)
 		}
-	}
-	s.wait()
-	for _, m := range members {
-		m.stop(t)
-	}
-	if s.double != 0 {
-		t.Errorf("%d records were handled twice though nobody died", s.double)
-	}
+		if s.double != 0 {
+			t.Errorf("%d records were handled twice though nobody died", s.double)
+		}
+	})
 }
 
 // A member that was taken for dead stores nothing, and the next one goes on where the last
 // checkpoint was.
 func TestFencing(t *testing.T) {
-	g := start(t, 1)
-	g.put(t, 1, 1, 3)
-	fenced, done := make(chan error, 1), make(chan error, 1)
-	var forgotten atomic.Bool
-	zombie := run(t, g.member(t, WithCheckpoints(0), quick(0)), func(ctx context.Context, r Record) error {
-		if string(r.Data) != "2" {
-			return nil
-		}
-		if forgotten.Swap(true) {
-			return errBad // the member has a new lease, but must leave the record to the next member
-		}
-		g.forget()
-		<-ctx.Done()
-		fenced <- context.Cause(ctx)
-		done <- r.Checkpoint(context.Background())
-		return ctx.Err()
-	})
-	s := expect(t, 2)
-	s.last["key-0"] = 1 // was checkpointed
-	for _, c := range []<-chan error{fenced, done} {
-		select {
-		case err := <-c:
-			if stream.CodeOf(err) != stream.CodeFenced {
-				t.Errorf("a member without a lease is told %v", err)
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		g.put(t, 1, 1, 3)
+		fenced, done := make(chan error, 1), make(chan error, 1)
+		var forgotten atomic.Bool
+		zombie := run(t, g.member(t, WithCheckpoints(0), quick(0)), func(ctx context.Context, r Record) error {
+			if string(r.Data) != "2" {
+				return nil
 			}
-		case <-limited(t).Done():
-			t.Fatal("the handler goes on")
+			if forgotten.Swap(true) {
+				return errBad // the member has a new lease, but must leave the record to the next member
+			}
+			g.forget()
+			<-ctx.Done()
+			fenced <- context.Cause(ctx)
+			done <- r.Checkpoint(context.Background())
+			return ctx.Err()
+		})
+		s := expect(t, 2)
+		s.last["key-0"] = 1 // was checkpointed
+		for _, c := range []<-chan error{fenced, done} {
+			select {
+			case err := <-c:
+				if stream.CodeOf(err) != stream.CodeFenced {
+					t.Errorf("a member without a lease is told %v", err)
+				}
+			case <-limited(t).Done():
+				t.Fatal("the handler goes on")
+			}
 		}
-	}
-	zombie.stop(t)
-	next := run(t, g.member(t), s.handle)
-	s.wait()
-	next.stop(t)
-	if s.double != 0 {
-		t.Errorf("%d records before the checkpoint were handled again", s.double)
-	}
+		zombie.stop(t)
+		next := run(t, g.member(t), s.handle)
+		s.wait()
+		next.stop(t)
+		if s.double != 0 {
+			t.Errorf("%d records before the checkpoint were handled again", s.double)
+		}
+	})
 }
 
 // An outage of the cluster ends nothing.
 func TestOutage(t *testing.T) {
-	g := start(t, 2)
-	g.put(t, 5, 1, 10)
-	s := expect(t, 100)
-	m := run(t, g.member(t, WithCheckpoints(0)), s.handle)
-	g.change(func() { g.refuse = stream.Errorf(stream.CodeUnavailable, "away") })
-	g.put(t, 5, 11, 20)
-	g.change(func() { g.refuse = nil })
-	s.wait()
-	m.stop(t)
-	if s.double != 0 {
-		t.Errorf("%d records were handled twice", s.double)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 2)
+		g.put(t, 5, 1, 10)
+		s := expect(t, 100)
+		m := run(t, g.member(t, WithCheckpoints(0)), s.handle)
+		g.change(func() { g.refuse = stream.Errorf(stream.CodeUnavailable, "away") })
+		g.put(t, 5, 11, 20)
+		g.change(func() { g.refuse = nil })
+		s.wait()
+		m.stop(t)
+		if s.double != 0 {
+			t.Errorf("%d records were handled twice", s.double)
+		}
+	})
 }
 
 // There is no use in waiting for a place in a group, and nobody would know of it.
 func TestAFullGroupEndsTheMember(t *testing.T) {
-	g := start(t, 1)
-	full := stream.Errorf(stream.CodeLimitExceeded, "full")
-	g.change(func() { g.refuse = full })
-	if err := run(t, g.member(t), expect(t, 1).handle).wait(t); !errors.Is(err, full) {
-		t.Errorf("the member ended with %v", err)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		full := stream.Errorf(stream.CodeLimitExceeded, "full")
+		g.change(func() { g.refuse = full })
+		if err := run(t, g.member(t), expect(t, 1).handle).wait(t); !errors.Is(err, full) {
+			t.Errorf("the member ended with %v", err)
+		}
+	})
 }
 
 func TestDeletedStreamEndsTheMember(t *testing.T) {
-	c := testcluster.Start(t, broker.Config{LifecycleDelay: time.Second}).Client(t) // it is DELETING for a while
-	testcluster.Create(t, c, name, 1)
-	g := newFakeGroup(c)
-	g.put(t, 1, 1, 1)
-	s := expect(t, 1)
-	m := run(t, g.member(t), s.handle)
-	s.wait()
-	if err := g.client.DeleteStream(limited(t), name); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.wait(t); stream.CodeOf(err) != stream.CodeNotFound {
-		t.Errorf("the member ended with %v", err)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		c := testcluster.Start(t, broker.Config{LifecycleDelay: time.Second}).Client(t) // it is DELETING for a while
+		testcluster.Create(t, c, name, 1)
+		g := newFakeGroup(c)
+		g.put(t, 1, 1, 1)
+		s := expect(t, 1)
+		m := run(t, g.member(t), s.handle)
+		s.wait()
+		if err := g.client.DeleteStream(limited(t), name); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.wait(t); stream.CodeOf(err) != stream.CodeNotFound {
+			t.Errorf("the member ended with %v", err)
+		}
+	})
 }
 
 func TestManualCheckpoints(t *testing.T) {
-	g := start(t, 1)
-	g.put(t, 1, 1, 5)
-	records := make(chan Record, 10)
-	begin := func() *running {
-		return run(t, g.member(t, WithManualCheckpoints()), func(_ context.Context, r Record) error {
-			records <- r
-			return nil
-		})
-	}
-	m := begin()
-	for n := range 5 {
-		r := <-records
-		if n == 2 {
-			if err := r.Checkpoint(limited(t)); err != nil {
-				t.Fatal(err)
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		g.put(t, 1, 1, 5)
+		records := make(chan Record, 10)
+		begin := func() *running {
+			return run(t, g.member(t, WithManualCheckpoints()), func(_ context.Context, r Record) error {
+				records <- r
+				return nil
+			})
+		}
+		m := begin()
+		for n := range 5 {
+			r := <-records
+			if n == 2 {
+				if err := r.Checkpoint(limited(t)); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-	}
-	m.stop(t)
-	m = begin()
-	if r := <-records; string(r.Data) != "4" {
-		t.Errorf("the next member begins with record %s, want 4", r.Data)
-	}
-	if _, err := g.client.UpdateShardCount(limited(t), name, 2); err != nil {
-		t.Fatal(err)
-	}
-	g.put(t, 1, 6, 6)
-	last := <-records // 5: its shard has ended, but is not finished
-	if string(last.Data) != "5" {
-		t.Fatalf("record %s, want 5", last.Data)
-	}
-	if err := last.Checkpoint(limited(t)); err != nil {
-		t.Fatal(err)
-	}
-	if r := <-records; string(r.Data) != "6" {
-		t.Errorf("record %s of the child, want 6", r.Data)
-	}
-	m.stop(t)
+		m.stop(t)
+		m = begin()
+		if r := <-records; string(r.Data) != "4" {
+			t.Errorf("the next member begins with record %s, want 4", r.Data)
+		}
+		if _, err := g.client.UpdateShardCount(limited(t), name, 2); err != nil {
+			t.Fatal(err)
+		}
+		g.put(t, 1, 6, 6)
+		last := <-records // 5: its shard has ended, but is not finished
+		if string(last.Data) != "5" {
+			t.Fatalf("record %s, want 5", last.Data)
+		}
+		if err := last.Checkpoint(limited(t)); err != nil {
+			t.Fatal(err)
+		}
+		if r := <-records; string(r.Data) != "6" {
+			t.Errorf("record %s of the child, want 6", r.Data)
+		}
+		m.stop(t)
+	})
 }
 
 func TestPauseAndProgress(t *testing.T) {
-	g := start(t, 1)
-	var handled atomic.Int32
-	g.put(t, 1, 1, 1)
-	first, paused := make(chan struct{}), make(chan struct{})
-	s := expect(t, 10)
-	m := run(t, g.member(t), func(ctx context.Context, r Record) error {
-		if handled.Add(1) == 1 {
-			close(first)
-			<-paused
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		var handled atomic.Int32
+		g.put(t, 1, 1, 1)
+		first, paused := make(chan struct{}), make(chan struct{})
+		s := expect(t, 10)
+		m := run(t, g.member(t), func(ctx context.Context, r Record) error {
+			if handled.Add(1) == 1 {
+				close(first)
+				<-paused
+			}
+			return s.handle(ctx, r)
+		})
+		<-first
+		m.Pause()
+		close(paused)
+		g.put(t, 1, 2, 10)
+		shard := stream.ShardName(0)
+		if p := m.Progress(); len(p) != 1 || !p[0].Paused || p[0].Shard != shard {
+			t.Errorf("progress %+v", p)
 		}
-		return s.handle(ctx, r)
+		m.Resume()
+		s.wait()
+		m.stop(t)
 	})
-	<-first
-	m.Pause()
-	close(paused)
-	g.put(t, 1, 2, 10)
-	shard := stream.ShardName(0)
-	if p := m.Progress(); len(p) != 1 || !p[0].Paused || p[0].Shard != shard {
-		t.Errorf("progress %+v", p)
-	}
-	m.Resume()
-	s.wait()
-	m.stop(t)
 }
 
 func TestGate(t *testing.T) {
@@ -343,29 +358,31 @@ func TestGate(t *testing.T) {
 }
 
 func TestBatches(t *testing.T) {
-	g := start(t, 1)
-	g.put(t, 1, 1, 95)
-	s, largest := expect(t, 95), 0
-	ctx, end := context.WithCancel(limited(t))
-	defer end()
-	failed := false
-	err := g.member(t).RunBatches(ctx, 10, func(ctx context.Context, records []Record) error {
-		largest = max(largest, len(records))
-		if !failed {
-			failed = true
-			return errors.New("a batch that fails comes again")
-		}
-		for _, r := range records {
-			if err := s.handle(ctx, r); err != nil {
-				return err
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		g.put(t, 1, 1, 95)
+		s, largest := expect(t, 95), 0
+		ctx, end := context.WithCancel(limited(t))
+		defer end()
+		failed := false
+		err := g.member(t).RunBatches(ctx, 10, func(ctx context.Context, records []Record) error {
+			largest = max(largest, len(records))
+			if !failed {
+				failed = true
+				return errors.New("a batch that fails comes again")
 			}
+			for _, r := range records {
+				if err := s.handle(ctx, r); err != nil {
+					return err
+				}
+			}
+			if string(records[len(records)-1].Data) == "95" {
+				end()
+			}
+			return nil
+		})
+		if err != nil || largest != 10 || s.count != 95 || s.double != 0 {
+			t.Errorf("%v; the largest batch had %d records, %d were handled, %d again", err, largest, s.count, s.double)
 		}
-		if string(records[len(records)-1].Data) == "95" {
-			end()
-		}
-		return nil
 	})
-	if err != nil || largest != 10 || s.count != 95 || s.double != 0 {
-		t.Errorf("%v; the largest batch had %d records, %d were handled, %d again", err, largest, s.count, s.double)
-	}
 }

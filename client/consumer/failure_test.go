@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
 
@@ -59,33 +60,35 @@ func TestAnErrorEndsTheMember(t *testing.T) {
 // A record that failed is held up like any other: while its shard is paused, and while others
 // may have the shard.
 func TestAttemptsArePaused(t *testing.T) {
-	g := start(t, 1)
-	g.put(t, 1, 1, 1)
-	s := expect(t, 1)
-	c := g.member(t, quick(0))
-	failed := make(chan struct{})
-	var attempts atomic.Int32
-	m := run(t, c, func(ctx context.Context, r Record) error {
-		if c.gate.paused(r.Shard) {
-			t.Error("a record is handled though its shard is paused")
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		g.put(t, 1, 1, 1)
+		s := expect(t, 1)
+		c := g.member(t, quick(0))
+		failed := make(chan struct{})
+		var attempts atomic.Int32
+		m := run(t, c, func(ctx context.Context, r Record) error {
+			if c.gate.paused(r.Shard) {
+				t.Error("a record is handled though its shard is paused")
+			}
+			if attempts.Add(1) == 1 {
+				c.Pause()
+				close(failed)
+				return errBad
+			}
+			return s.handle(ctx, r)
+		})
+		<-failed
+		for attempts.Load() == 1 && !waitingAtGate() {
+			time.Sleep(time.Millisecond)
 		}
-		if attempts.Add(1) == 1 {
-			c.Pause()
-			close(failed)
-			return errBad
+		if n := attempts.Load(); n != 1 {
+			t.Errorf("%d attempts before Resume, want 1", n)
 		}
-		return s.handle(ctx, r)
+		c.Resume()
+		s.wait()
+		m.stop(t)
 	})
-	<-failed
-	for attempts.Load() == 1 && !waitingAtGate() {
-		time.Sleep(time.Millisecond)
-	}
-	if n := attempts.Load(); n != 1 {
-		t.Errorf("%d attempts before Resume, want 1", n)
-	}
-	c.Resume()
-	s.wait()
-	m.stop(t)
 }
 
 // waitingAtGate reports whether a reader is blocked in gate.pass between two attempts.
@@ -114,87 +117,91 @@ func (l *letters) OnDeadLetter(records []Record, why error) {
 }
 
 func TestDeadLetters(t *testing.T) {
-	g := start(t, 1)
-	const dead = "dead"
-	testcluster.Create(t, g.client, dead, 1)
-	g.put(t, 1, 1, 5)
-	var told letters
-	s := expect(t, 4)
-	m := run(t, g.member(t, quick(2), WithDeadLetters(dead), WithHooks(&told)), func(ctx context.Context, r Record) error {
-		if string(r.Data) != "3" {
-			return s.handle(ctx, r)
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		const dead = "dead"
+		testcluster.Create(t, g.client, dead, 1)
+		g.put(t, 1, 1, 5)
+		var told letters
+		s := expect(t, 4)
+		m := run(t, g.member(t, quick(2), WithDeadLetters(dead), WithHooks(&told)), func(ctx context.Context, r Record) error {
+			if string(r.Data) != "3" {
+				return s.handle(ctx, r)
+			}
+			s.mu.Lock()
+			s.last[r.PartitionKey] = 3
+			s.mu.Unlock()
+			return errBad
+		})
+		s.wait()
+		m.stop(t)
+		n := 0
+		for r, err := range g.client.ReadShard(limited(t), dead, "shardId-000000000000", client.Horizon()) {
+			if err != nil || r.PartitionKey != "key-0" || string(r.Data) != "3" {
+				t.Errorf("a dead letter %q of %q, %v", r.Data, r.PartitionKey, err)
+			}
+			n++
 		}
-		s.mu.Lock()
-		s.last[r.PartitionKey] = 3
-		s.mu.Unlock()
-		return errBad
+		if n != 1 || len(told.data) != 1 || told.data[0] != "3" {
+			t.Errorf("%d dead letters; the hook was told of %q", n, told.data)
+		}
 	})
-	s.wait()
-	m.stop(t)
-	n := 0
-	for r, err := range g.client.ReadShard(limited(t), dead, "shardId-000000000000", client.Horizon()) {
-		if err != nil || r.PartitionKey != "key-0" || string(r.Data) != "3" {
-			t.Errorf("a dead letter %q of %q, %v", r.Data, r.PartitionKey, err)
-		}
-		n++
-	}
-	if n != 1 || len(told.data) != 1 || told.data[0] != "3" {
-		t.Errorf("%d dead letters; the hook was told of %q", n, told.data)
-	}
 }
 
 // A record that was given up is done as soon as all before it is, though nobody says so: it
 // neither comes again nor holds up the shard's children.
 func TestDeadLettersWithManualCheckpoints(t *testing.T) {
-	g := start(t, 1)
-	const dead = "dead"
-	testcluster.Create(t, g.client, dead, 1)
-	g.put(t, 1, 1, 5)
-	var told letters
-	good := make(chan Record, 10)
-	begin := func() *running {
-		return run(t, g.member(t, quick(1), WithDeadLetters(dead), WithHooks(&told), WithManualCheckpoints()), func(_ context.Context, r Record) error {
-			if n := string(r.Data); n == "2" || n == "4" || n == "5" {
-				return errBad
-			}
-			good <- r
-			return nil
-		})
-	}
-	m := begin()
-	first := <-good
-	<-good // 3: now 2 was given up
-	if _, err := g.client.UpdateShardCount(limited(t), name, 2); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := g.client.WaitActive(limited(t), name); err != nil { // else 6 may go to the parent
-		t.Fatal(err)
-	}
-	g.put(t, 1, 6, 6)
-	if err := first.Checkpoint(limited(t)); err != nil {
-		t.Fatal(err)
-	}
-	m.stop(t)
-	m = begin()
-	third := <-good
-	if string(third.Data) != "3" {
-		t.Fatalf("the next member begins with record %s, want 3", third.Data)
-	}
-	if err := third.Checkpoint(limited(t)); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case r := <-good:
-		if string(r.Data) != "6" {
-			t.Errorf("record %s of the child, want 6", r.Data)
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		const dead = "dead"
+		testcluster.Create(t, g.client, dead, 1)
+		g.put(t, 1, 1, 5)
+		var told letters
+		good := make(chan Record, 10)
+		begin := func() *running {
+			return run(t, g.member(t, quick(1), WithDeadLetters(dead), WithHooks(&told), WithManualCheckpoints()), func(_ context.Context, r Record) error {
+				if n := string(r.Data); n == "2" || n == "4" || n == "5" {
+					return errBad
+				}
+				good <- r
+				return nil
+			})
 		}
-	case <-limited(t).Done():
-		t.Fatal("the child is never read")
-	}
-	m.stop(t)
-	if n := strings.Count(strings.Join(told.data, ""), "2"); n != 1 {
-		t.Errorf("record 2 was given up %d times", n)
-	}
+		m := begin()
+		first := <-good
+		<-good // 3: now 2 was given up
+		if _, err := g.client.UpdateShardCount(limited(t), name, 2); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := g.client.WaitActive(limited(t), name); err != nil { // else 6 may go to the parent
+			t.Fatal(err)
+		}
+		g.put(t, 1, 6, 6)
+		if err := first.Checkpoint(limited(t)); err != nil {
+			t.Fatal(err)
+		}
+		m.stop(t)
+		m = begin()
+		third := <-good
+		if string(third.Data) != "3" {
+			t.Fatalf("the next member begins with record %s, want 3", third.Data)
+		}
+		if err := third.Checkpoint(limited(t)); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case r := <-good:
+			if string(r.Data) != "6" {
+				t.Errorf("record %s of the child, want 6", r.Data)
+			}
+		case <-limited(t).Done():
+			t.Fatal("the child is never read")
+		}
+		m.stop(t)
+		if n := strings.Count(strings.Join(told.data, ""), "2"); n != 1 {
+			t.Errorf("record 2 was given up %d times", n)
+		}
+	})
 }
 
 type assignCounter struct{ atomic.Int32 }
@@ -204,12 +211,14 @@ func (a *assignCounter) OnAssign(string) { a.Add(1) }
 // A heartbeat can be sent between a failure and the end of Run. Reading the shards that it assigns
 // would pass the failed record to the handler again.
 func TestFailedMemberReadsNoNewShards(t *testing.T) {
-	g := start(t, 1)
-	var assigned assignCounter
-	c := g.member(t, WithHooks(&assigned))
-	c.fail(errBad)
-	err := run(t, c, func(context.Context, Record) error { return nil }).wait(t)
-	if !errors.Is(err, errBad) || assigned.Load() != 0 {
-		t.Errorf("Run returned %v after %d assignments, want %v after none", err, assigned.Load(), errBad)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		g := start(t, 1)
+		var assigned assignCounter
+		c := g.member(t, WithHooks(&assigned))
+		c.fail(errBad)
+		err := run(t, c, func(context.Context, Record) error { return nil }).wait(t)
+		if !errors.Is(err, errBad) || assigned.Load() != 0 {
+			t.Errorf("Run returned %v after %d assignments, want %v after none", err, assigned.Load(), errBad)
+		}
+	})
 }

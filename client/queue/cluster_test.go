@@ -1,5 +1,3 @@
-//go:build integration
-
 package queue_test
 
 import (
@@ -14,56 +12,50 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/queue"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
 func TestCallsMoveToTheQueuesNode(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	defer cancel()
-	eventually := func(try func() error) {
-		t.Helper()
-		for err := try(); err != nil; err = try() {
-			if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
-				t.Fatal(err)
-			}
+	testnet.Simulate(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+		defer cancel()
+		nodes, clients := map[string]*testcluster.Node{}, map[string]*client.Client{}
+		var c *client.Client
+		for _, n := range testcluster.StartCluster(t, 3) {
+			c = n.Client(t)
+			nodes[n.Addr()], clients[n.Addr()] = n, c
 		}
-	}
-	nodes, clients := map[string]*testcluster.Node{}, map[string]*client.Client{}
-	var c *client.Client
-	for _, n := range testcluster.StartCluster(t, 3) {
-		c = n.Client(t)
-		nodes[n.Addr()], clients[n.Addr()] = n, c
-	}
-	eventually(func() error { // a creation that failed may have taken effect
-		streamErr := c.CreateStream(ctx, "s", client.StreamSpec{Mode: client.OnDemand})
-		_, queueErr := queue.Create(ctx, c, "q", queue.Spec{Stream: "s"})
-		if _, err := queue.New(c, "q").Describe(ctx); err != nil {
-			return errors.Join(streamErr, queueErr, err)
+		if err := c.CreateStream(ctx, "s", client.StreamSpec{Mode: client.OnDemand}); err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	})
+		if _, err := queue.Create(ctx, c, "q", queue.Spec{Stream: "s"}); err != nil {
+			t.Fatal(err)
+		}
 
-	var serving string
-	allCallOneNode := func() error {
-		called, forwarded := map[string]bool{}, false
-		for _, c := range clients {
-			var trailer metadata.MD
-			var p peer.Peer
-			if _, err := c.Queues().ReceiveQueueRecords(ctx, &runnelv1.ReceiveQueueRecordsRequest{Queue: "q"}, grpc.Trailer(&trailer), grpc.Peer(&p)); err != nil {
-				return err
+		var serving string
+		allCallOneNode := func() error {
+			called, forwarded := map[string]bool{}, false
+			for _, c := range clients {
+				var trailer metadata.MD
+				var p peer.Peer
+				if _, err := c.Queues().ReceiveQueueRecords(ctx, &runnelv1.ReceiveQueueRecordsRequest{Queue: "q"}, grpc.Trailer(&trailer), grpc.Peer(&p)); err != nil {
+					return err
+				}
+				serving = p.Addr.String()
+				called[serving], forwarded = true, forwarded || len(trailer[wire.QueueNode]) > 0
 			}
-			serving = p.Addr.String()
-			called[serving], forwarded = true, forwarded || len(trailer[wire.QueueNode]) > 0
+			if forwarded || len(called) > 1 {
+				return errors.New("calls are still forwarded")
+			}
+			return nil
 		}
-		if forwarded || len(called) > 1 {
-			return errors.New("calls are still forwarded")
-		}
-		return nil
-	}
-	eventually(allCallOneNode)
-	nodes[serving].Stop()
-	delete(clients, serving) // it may know no other node
-	eventually(allCallOneNode)
+		testenv.EventuallyNoError(t, "all clients call the queue's node", allCallOneNode)
+		nodes[serving].Stop()
+		delete(clients, serving) // it may know no other node
+		testenv.EventuallyNoError(t, "all clients call the queue's node", allCallOneNode)
+	})
 }

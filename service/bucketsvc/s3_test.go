@@ -7,11 +7,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -23,8 +23,7 @@ type s3Endpoint struct {
 }
 
 func (e *s3Endpoint) listen() net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	e.check(err)
+	l := testnet.Listen(e.tb)
 	e.url = "http://" + l.Addr().String()
 	return l
 }
@@ -52,7 +51,7 @@ func (e *s3Endpoint) do(request string, body io.Reader, w io.Writer, headers ...
 		r.Header.Set(name, value)
 	}
 	r.Close = true
-	response, err := http.DefaultClient.Do(r)
+	response, err := testnet.HTTPClient(e.tb).Do(r)
 	e.check(err)
 	defer response.Body.Close()
 	_, err = io.CopyBuffer(struct{ io.Writer }{w}, response.Body, make([]byte, 256<<10))
@@ -109,11 +108,10 @@ func TestS3Wire(t *testing.T) {
 }
 
 func TestS3OnAClusterWithoutASharedDirectory(t *testing.T) {
-	testenv.IntegrationOnly(t)
-	s3 := &s3Endpoint{tb: t}
-	nodes := testcluster.StartCluster(t, 3, s3.serving(t.TempDir()), func(cfg *node.Config) { cfg.Delivery.OwnBuckets = true })
-	for deadline := time.Now().Add(2 * time.Minute); len(nodes[2].Broker().Topology().Nodes) < 3 && time.Now().Before(deadline); {
-		time.Sleep(10 * time.Millisecond)
-	}
-	s3.expect("PUT /lake", "", 501, "--delivery-to set to a shared directory")
+	testnet.Simulate(t, func(t *testing.T) {
+		s3 := &s3Endpoint{tb: t}
+		nodes := testcluster.StartCluster(t, 3, s3.serving(t.TempDir()), func(cfg *node.Config) { cfg.Delivery.OwnBuckets = true })
+		testenv.Eventually(t, "the last node knows the others", func() bool { return len(nodes[2].Broker().Topology().Nodes) == 3 })
+		s3.expect("PUT /lake", "", 501, "--delivery-to set to a shared directory")
+	})
 }
