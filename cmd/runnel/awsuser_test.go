@@ -59,35 +59,30 @@ func (u awsUser) putS3(path, body string, headers ...string) {
 	u.send("s3", http.MethodPut, path, body, headers...)
 }
 
-// send repeats a request while the node is unavailable, as it can be while it creates Raft groups.
+// send makes a request that must succeed.
 func (u awsUser) send(service, method, path, body string, headers ...string) {
 	u.t.Helper()
 	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(body)))
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		req, err := http.NewRequestWithContext(u.t.Context(), method, u.url+path, strings.NewReader(body))
-		if err != nil {
-			u.t.Fatal(err)
-		}
-		req.Close = true
-		req.Header.Set("X-Amz-Content-Sha256", hash)
-		for i := 0; i < len(headers); i += 2 {
-			req.Header.Set(headers[i], headers[i+1])
-		}
-		if err := v4.NewSigner().SignHTTP(u.t.Context(), u.key, req, hash, service, u.region, time.Now()); err != nil {
-			u.t.Fatal(err)
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			u.t.Fatal(err)
-		}
-		text, _ := io.ReadAll(resp.Body) // only for the message below
-		resp.Body.Close()
-		if resp.StatusCode == http.StatusOK {
-			return
-		}
-		if resp.StatusCode < http.StatusInternalServerError || time.Now().After(deadline) {
-			u.t.Fatalf("%s %s %v: %s %s", method, path, headers, resp.Status, text)
-		}
+	req, err := http.NewRequestWithContext(u.t.Context(), method, u.url+path, strings.NewReader(body))
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	req.Close = true
+	req.Header.Set("X-Amz-Content-Sha256", hash)
+	for i := 0; i < len(headers); i += 2 {
+		req.Header.Set(headers[i], headers[i+1])
+	}
+	if err := v4.NewSigner().SignHTTP(u.t.Context(), u.key, req, hash, service, u.region, time.Now()); err != nil {
+		u.t.Fatal(err)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	text, _ := io.ReadAll(resp.Body) // only for the message below
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		u.t.Fatalf("%s %s %v: %s %s", method, path, headers, resp.Status, text)
 	}
 }
 

@@ -339,7 +339,7 @@ func (b *bench) useRegion(ctx context.Context) error {
 	if b.protocol != "grpc" || b.region == "" {
 		return nil
 	}
-	c, err := b.connect()
+	c, err := b.connect(ctx)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 func TestCertCluster(t *testing.T) {
@@ -37,11 +39,12 @@ func TestCertCluster(t *testing.T) {
 // TestThreeNodesWithTLS founds the cluster of docs/operations/deploy.md, with its commands: three
 // nodes that trust each other by certificates, and want keys from who uses them.
 func TestThreeNodesWithTLS(t *testing.T) {
+	testenv.IntegrationOnly(t) // in real time, over real sockets
 	certs := filepath.Join(t.TempDir(), "certs")
 	setenv(t, "RUNNEL_CERT_DIR", certs)
 	file := func(name string) string { return filepath.Join(certs, name) }
 	must(t, "", "cert", "cluster", "10.0.0.1", "10.0.0.2", "10.0.0.3")
-	peers := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
+	peers := []string{testnet.Addr(t), testnet.Addr(t), testnet.Addr(t)}
 	var nodes []*running
 	for i, name := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} {
 		nodes = append(nodes, runNodeCommand(t, t.TempDir(), "server", "--auth", "strict", "--quotas", "off", "--log-level", "error",

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
@@ -23,24 +22,27 @@ func delivered(t *testing.T, to string, bucket destination.Archive) string {
 	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off", "--delivery-to", to)
 	must(t, "", "delivery", "create", "clicks", "--to", "lake/c/", "--buffer-for", "0s")
 	must(t, "one\n", "delivery", "put", "clicks")
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	var object string
+	testenv.Eventually(t, "an object is delivered", func() bool {
 		for name, err := range bucket.List(t.Context(), "c/", "") {
 			if err != nil {
 				t.Fatal(err)
 			}
-			in, err := bucket.Open(t.Context(), name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer in.Close()
-			text, err := io.ReadAll(in)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return string(text)
+			object = name
+			break
 		}
+		return object != ""
+	})
+	in, err := bucket.Open(t.Context(), object)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return ""
+	defer in.Close()
+	text, err := io.ReadAll(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 func lake(t *testing.T, to string) destination.Archive {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // firstWrite closes written at the first write.
@@ -22,28 +23,30 @@ func (w *firstWrite) Write(b []byte) (int, error) {
 
 func TestClusterReplaceWaitsForTheNewNode(t *testing.T) {
 	t.Parallel()
-	startDev(t, t.TempDir(), "--nodes", "3", "--log-level", "error")
-	nodes := clusterNow(t).Nodes
-	old := nodes[slices.IndexFunc(nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
+	testnet.Simulate(t, func(t *testing.T) {
+		startDev(t, t.TempDir(), "--nodes", "3", "--log-level", "error")
+		nodes := clusterNow(t).Nodes
+		old := nodes[slices.IndexFunc(nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
 
-	var out strings.Builder
-	waiting, code := &firstWrite{written: make(chan struct{})}, make(chan int)
-	go func() {
-		code <- runIn(t.Context(), t, []string{"cluster", "replace", old.ID}, stdio{in: strings.NewReader(""), out: &out, err: waiting})
-	}()
-	<-waiting.written
-	addr := freeAddr(t)
-	runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--join", old.Peer, "--log-level", "error")
-	if c := <-code; c != exitOK || !strings.Contains(out.String(), "has been replaced and removed") {
-		t.Fatalf("replace: code %d, %q", c, out.String())
-	}
-	v := clusterNow(t)
-	added := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.Peer == addr })]
-	for _, g := range v.Groups {
-		if !slices.ContainsFunc(g.Members, func(m memberView) bool { return m.Node == added.ID && m.Voter }) {
-			t.Errorf("the new node does not vote in group %d: %+v", g.ID, g.Members)
+		var out strings.Builder
+		waiting, code := &firstWrite{written: make(chan struct{})}, make(chan int)
+		go func() {
+			code <- runIn(t.Context(), t, []string{"cluster", "replace", old.ID}, stdio{in: strings.NewReader(""), out: &out, err: waiting})
+		}()
+		<-waiting.written
+		addr := testnet.Addr(t)
+		runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--join", old.Peer, "--log-level", "error")
+		if c := <-code; c != exitOK || !strings.Contains(out.String(), "has been replaced and removed") {
+			t.Fatalf("replace: code %d, %q", c, out.String())
 		}
-	}
+		v := clusterNow(t)
+		added := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.Peer == addr })]
+		for _, g := range v.Groups {
+			if !slices.ContainsFunc(g.Members, func(m memberView) bool { return m.Node == added.ID && m.Voter }) {
+				t.Errorf("the new node does not vote in group %d: %+v", g.ID, g.Members)
+			}
+		}
+	})
 }
 
 func TestReplaceTellsNodesAtOneAddressApart(t *testing.T) {

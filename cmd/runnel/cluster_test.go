@@ -6,10 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/runnel-io/runnel/internal/freeport"
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // clusterNow is the cluster as `runnel cluster status` tells it.
@@ -22,153 +21,144 @@ func clusterNow(t *testing.T) clusterView {
 	return v
 }
 
-// freeAddr is an address where nobody listens.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	addr, err := freeport.Addr()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return addr
-}
-
 // rebuildReplica rebuilds the leader or a follower of group 1. The controller moves leaders at any time,
 // so an outcome counts only if the leader has stayed the same.
-func rebuildReplica(t *testing.T, leader bool) outcome {
+func rebuildReplica(t *testing.T, leader bool) (o outcome) {
 	t.Helper()
-	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) {
+	testenv.Eventually(t, "group 1 has a stable leader", func() bool {
 		v := clusterNow(t)
-		before := v.Groups[1]
-		if before.Leader == "" {
-			continue
+		before := v.Groups[1].Leader
+		if before == "" {
+			return false
 		}
-		node := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return (n.ID == before.Leader) == leader })]
-		o := call(t, "", "cluster", "rebuild", "1", node.ID)
-		if clusterNow(t).Groups[1].Leader == before.Leader {
-			return o
-		}
-	}
-	t.Fatal("group 1 has no stable leader")
-	return outcome{}
+		node := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return (n.ID == before) == leader })]
+		o = call(t, "", "cluster", "rebuild", "1", node.ID)
+		return clusterNow(t).Groups[1].Leader == before
+	})
+	return o
 }
 
 func TestClusterCommands(t *testing.T) {
 	t.Parallel()
-	startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
-	must(t, "", "stream", "create", "s", "--shards", "3")
-	text, all := lines(300)
-	must(t, text, "put", "s", "--random-key")
+	testnet.Simulate(t, func(t *testing.T) {
+		startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
+		must(t, "", "stream", "create", "s", "--shards", "3")
+		text, all := lines(300)
+		must(t, text, "put", "s", "--random-key")
 
-	v := clusterNow(t)
-	if len(v.Nodes) != 3 || len(v.Groups) != 4 || !v.Formed || v.Stale || len(v.Alarms) != 0 {
-		t.Fatalf("a new cluster: %+v", v)
-	}
-	out := must(t, "", "cluster", "status")
-	for _, n := range v.Nodes {
-		if !strings.Contains(out, n.ID) || !strings.Contains(out, n.Peer) || !n.Reached {
-			t.Errorf("node %+v in\n%s", n, out)
+		v := clusterNow(t)
+		if len(v.Nodes) != 3 || len(v.Groups) != 4 || !v.Formed || v.Stale || len(v.Alarms) != 0 {
+			t.Fatalf("a new cluster: %+v", v)
 		}
-	}
-	if !strings.Contains(out, "accepting records") || !strings.Contains(out, "metadata") {
-		t.Errorf("status:\n%s", out)
-	}
-
-	leader := v.Groups[1].Leader
-	other := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.ID != leader })].ID
-	refused := func(code int, want string, args ...string) {
-		t.Helper()
-		if o := call(t, "", append([]string{"cluster"}, args...)...); o.code != code || !strings.Contains(o.err, want) {
-			t.Errorf("runnel cluster %v: %+v, want code %d and %q", args, o, code, want)
+		out := must(t, "", "cluster", "status")
+		for _, n := range v.Nodes {
+			if !strings.Contains(out, n.ID) || !strings.Contains(out, n.Peer) || !n.Reached {
+				t.Errorf("node %+v in\n%s", n, out)
+			}
 		}
-	}
-	refused(exitInUse, "every group needs 3 replicas", "drain", other)
-	refused(exitInUse, "still holds replicas", "remove", other)
-	refused(exitInUse, "join a new node to the cluster", "replace", other, "--wait=off")
-	refused(exitInUse, "join a new node to the cluster", "replace", other, "--timeout", "1s")
-	refused(exitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
-	if o := rebuildReplica(t, true); o.code != exitInUse || !strings.Contains(o.err, "is the leader of group 1; transfer leadership first") {
-		t.Errorf("rebuild of the leader: %+v", o)
-	}
-	refused(exitNotFound, "node zz not found", "drain", "zz")
-	refused(exitNotFound, "group 9 not found", "transfer", "9", other)
-	refused(exitUnavailable, "is not responding", "add", freeAddr(t))
+		if !strings.Contains(out, "accepting records") || !strings.Contains(out, "metadata") {
+			t.Errorf("status:\n%s", out)
+		}
 
-	if out := must(t, "", "cluster", "transfer", "1", other[:6]); !strings.Contains(out, "leads group 1") {
-		t.Errorf("transfer says %q", out)
-	}
-	if o := rebuildReplica(t, false); o.code != exitOK || !strings.Contains(o.out, "has a complete replica of group 1") {
-		t.Errorf("rebuild of a follower: %+v", o)
-	}
-	must(t, "", "cluster", "finalize")
-	if got := strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n"); got != len(all) {
-		t.Errorf("%d of %d records came back", got, len(all))
-	}
+		leader := v.Groups[1].Leader
+		other := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.ID != leader })].ID
+		refused := func(code int, want string, args ...string) {
+			t.Helper()
+			if o := call(t, "", append([]string{"cluster"}, args...)...); o.code != code || !strings.Contains(o.err, want) {
+				t.Errorf("runnel cluster %v: %+v, want code %d and %q", args, o, code, want)
+			}
+		}
+		refused(exitInUse, "every group needs 3 replicas", "drain", other)
+		refused(exitInUse, "still holds replicas", "remove", other)
+		refused(exitInUse, "join a new node to the cluster", "replace", other, "--wait=off")
+		refused(exitInUse, "join a new node to the cluster", "replace", other, "--timeout", "1s")
+		refused(exitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
+		if o := rebuildReplica(t, true); o.code != exitInUse || !strings.Contains(o.err, "is the leader of group 1; transfer leadership first") {
+			t.Errorf("rebuild of the leader: %+v", o)
+		}
+		refused(exitNotFound, "node zz not found", "drain", "zz")
+		refused(exitNotFound, "group 9 not found", "transfer", "9", other)
+		refused(exitUnavailable, "is not responding", "add", testnet.Addr(t))
+
+		if out := must(t, "", "cluster", "transfer", "1", other[:6]); !strings.Contains(out, "leads group 1") {
+			t.Errorf("transfer says %q", out)
+		}
+		if o := rebuildReplica(t, false); o.code != exitOK || !strings.Contains(o.out, "has a complete replica of group 1") {
+			t.Errorf("rebuild of a follower: %+v", o)
+		}
+		must(t, "", "cluster", "finalize")
+		if got := strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n"); got != len(all) {
+			t.Errorf("%d of %d records came back", got, len(all))
+		}
+	})
 }
 
 // A node is invited, takes over what another one holds, which leaves for ever,
 // and everything is there afterwards.
 func TestClusterReplacesANode(t *testing.T) {
-	testenv.IntegrationOnly(t)
 	t.Parallel()
-	startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
-	must(t, "", "stream", "create", "s", "--shards", "3")
-	text, all := lines(500)
-	must(t, text, "put", "s", "--random-key")
-	v := clusterNow(t)
-	// Not the one that is asked: it is to answer to the end.
-	gone := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
-	leaves := gone.ID
+	testnet.Simulate(t, func(t *testing.T) {
+		startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
+		must(t, "", "stream", "create", "s", "--shards", "3")
+		text, all := lines(500)
+		must(t, text, "put", "s", "--random-key")
+		v := clusterNow(t)
+		// Not the one that is asked: it is to answer to the end.
+		gone := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
+		leaves := gone.ID
 
-	addr := freeAddr(t)
-	runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--quotas", "off", "--log-level", "error")
-	var o outcome
-	for range 50 { // until it listens
-		if o = call(t, "", "cluster", "add", addr); o.code != exitUnavailable {
-			break
+		addr := testnet.Addr(t)
+		runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--quotas", "off", "--log-level", "error")
+		var o outcome
+		testenv.Eventually(t, "the new node listens", func() bool {
+			o = call(t, "", "cluster", "add", addr)
+			return o.code != exitUnavailable
+		})
+		if o.code != exitOK || !strings.Contains(o.out, "has joined") {
+			t.Fatalf("add: %+v", o)
 		}
-	}
-	if o.code != exitOK || !strings.Contains(o.out, "has joined") {
-		t.Fatalf("add: %+v", o)
-	}
-	must(t, "", "cluster", "add", addr)
-	if out := must(t, "", "cluster", "drain", gone.Peer); !strings.Contains(out, "is drained") {
-		t.Errorf("drain says %q", out)
-	}
-	must(t, "", "cluster", "undrain", leaves)
-	if out := must(t, "", "cluster", "replace", leaves, "--with", addr, "--wait=off"); !strings.Contains(out, "moving the replicas of node") {
-		t.Errorf("replace without waiting says %q", out)
-	}
-	must(t, "", "cluster", "replace", leaves)
-	must(t, "", "cluster", "remove", leaves)
-	if out := must(t, "", "cluster", "replace", gone.Peer); !strings.Contains(out, "has been replaced and removed") {
-		t.Errorf("replace of a node that was removed: %q", out)
-	}
-	for _, again := range []string{"drain", "remove"} {
-		if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "has been removed") {
-			t.Errorf("%s of a node that was removed, by its address: %q", again, out)
+		must(t, "", "cluster", "add", addr)
+		if out := must(t, "", "cluster", "drain", gone.Peer); !strings.Contains(out, "is drained") {
+			t.Errorf("drain says %q", out)
 		}
-	}
-	if o := call(t, "", "cluster", "undrain", leaves); o.code != exitInUse || !strings.Contains(o.err, "was removed") {
-		t.Errorf("undrain of a removed node: %+v", o)
-	}
-	must(t, "", "cluster", "balance")
-	for _, g := range clusterNow(t).Groups[1:] {
-		if len(g.Members) != 3 || slices.ContainsFunc(g.Members, func(m memberView) bool { return m.Node == leaves }) {
-			t.Errorf("group %s has members %+v", strconv.Itoa(int(g.ID)), g.Members)
+		must(t, "", "cluster", "undrain", leaves)
+		if out := must(t, "", "cluster", "replace", leaves, "--with", addr, "--wait=off"); !strings.Contains(out, "moving the replicas of node") {
+			t.Errorf("replace without waiting says %q", out)
 		}
-	}
-	must(t, "one more\n", "put", "s", "--random-key")
-	if got := strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n"); got != len(all)+1 {
-		t.Errorf("%d of %d records came back", got, len(all)+1)
-	}
+		must(t, "", "cluster", "replace", leaves)
+		must(t, "", "cluster", "remove", leaves)
+		if out := must(t, "", "cluster", "replace", gone.Peer); !strings.Contains(out, "has been replaced and removed") {
+			t.Errorf("replace of a node that was removed: %q", out)
+		}
+		for _, again := range []string{"drain", "remove"} {
+			if out := must(t, "", "cluster", again, gone.Peer); !strings.Contains(out, "has been removed") {
+				t.Errorf("%s of a node that was removed, by its address: %q", again, out)
+			}
+		}
+		if o := call(t, "", "cluster", "undrain", leaves); o.code != exitInUse || !strings.Contains(o.err, "was removed") {
+			t.Errorf("undrain of a removed node: %+v", o)
+		}
+		must(t, "", "cluster", "balance")
+		for _, g := range clusterNow(t).Groups[1:] {
+			if len(g.Members) != 3 || slices.ContainsFunc(g.Members, func(m memberView) bool { return m.Node == leaves }) {
+				t.Errorf("group %s has members %+v", strconv.Itoa(int(g.ID)), g.Members)
+			}
+		}
+		must(t, "one more\n", "put", "s", "--random-key")
+		if got := strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n"); got != len(all)+1 {
+			t.Errorf("%d of %d records came back", got, len(all)+1)
+		}
+	})
 }
 
 func TestClusterOfOneThatIsNone(t *testing.T) {
 	t.Parallel()
-	startDev(t, t.TempDir())
-	for _, args := range [][]string{{"cluster", "status"}, {"cluster", "balance"}} {
-		if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
-			t.Errorf("runnel %v: %+v", args, o)
+	testnet.Simulate(t, func(t *testing.T) {
+		startDev(t, t.TempDir())
+		for _, args := range [][]string{{"cluster", "status"}, {"cluster", "balance"}} {
+			if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
+				t.Errorf("runnel %v: %+v", args, o)
+			}
 		}
-	}
+	})
 }

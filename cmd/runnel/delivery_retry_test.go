@@ -5,7 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // TestDeliveryRetry has records set aside that a processor can not process, until it is told
@@ -28,14 +29,10 @@ func TestDeliveryRetry(t *testing.T) {
 	must(t, "", "delivery", "create", "clicks", "--destination", file)
 	must(t, "no JSON\n", "delivery", "put", "clicks")
 	bad, good := filepath.Join(dir, "buckets", "lake", "bad"), filepath.Join(dir, "buckets", "lake", "good")
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if _, names := written(t, bad); len(names) == 1 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("nothing is set aside")
-		}
-	}
+	testenv.Eventually(t, "the record is dead-lettered", func() bool {
+		_, names := written(t, bad)
+		return len(names) == 1
+	})
 	if out := must(t, "", "delivery", "retry", "clicks", "--since", "1h", "--dry-run"); !strings.HasSuffix(out, "\n1 record would be delivered\n") {
 		t.Errorf("a dry run says\n%s", out)
 	}

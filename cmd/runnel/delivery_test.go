@@ -1,12 +1,14 @@
 package main
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // written is what all objects below a directory hold, by name.
@@ -29,15 +31,12 @@ func written(t *testing.T, dir string) (content string, names []string) {
 // awaitDeliveryStatus waits until the status of a delivery stream contains text.
 func awaitDeliveryStatus(t *testing.T, name, text string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		status := must(t, "", "delivery", "status", name)
-		if strings.Contains(status, text) {
-			return
+	testenv.EventuallyNoError(t, "the status contains "+text, func() error {
+		if status := must(t, "", "delivery", "status", name); !strings.Contains(status, text) {
+			return errors.New(status)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the status lacks %q:\n%s", text, status)
-		}
-	}
+		return nil
+	})
 }
 
 func TestDeliveryCommands(t *testing.T) {
@@ -50,12 +49,12 @@ func TestDeliveryCommands(t *testing.T) {
 	if out := must(t, text, "delivery", "put", "clicks"); out != "100 lines stored\n" {
 		t.Errorf("put says %q", out)
 	}
-	deadline := time.Now().Add(time.Minute)
-	got, names := written(t, filepath.Join(to, "lake", "c"))
-	for len(got) < len(text) && time.Now().Before(deadline) {
-		time.Sleep(20 * time.Millisecond)
+	var got string
+	var names []string
+	testenv.Eventually(t, "all lines are delivered", func() bool {
 		got, names = written(t, filepath.Join(to, "lake", "c"))
-	}
+		return len(got) >= len(text)
+	})
 	if got != text {
 		t.Errorf("%d files have %d bytes of %d", len(names), len(got), len(text))
 	}

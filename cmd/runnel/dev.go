@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/tracing/otlp"
@@ -181,7 +182,9 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 		return nil, err
 	}
 	to := append([]listening{{"http", cfg.HTTP, &nc.HTTP}, {"grpc", cfg.GRPC, &nc.GRPC}, {"admin", cfg.Admin, &nc.Admin}}, more...)
-	if err := listen(to); err != nil {
+	network := cli.NetworkOf(ctx)
+	nc.Dial, nc.Broker = network.Dial, nc.Broker.WithClock(nil, network.Elapsed)
+	if err := listen(network, to); err != nil {
 		return nil, err
 	}
 	for _, l := range more {
@@ -227,10 +230,10 @@ type listening struct {
 }
 
 // listen opens all or none.
-func listen(all []listening) error {
+func listen(network cli.Network, all []listening) error {
 	var faults []error
 	for _, l := range all {
-		listener, err := net.Listen("tcp", l.addr)
+		listener, err := network.Listen(l.addr)
 		if err != nil {
 			faults = append(faults, fmt.Errorf("--%s: %w", l.flag, err))
 			continue

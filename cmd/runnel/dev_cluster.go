@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
@@ -32,7 +33,7 @@ func devCluster(ctx context.Context, std stdio, cfg *config.Dev, heap int64) err
 	var peers []net.Listener
 	var join []string
 	for range cfg.Nodes {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := cli.NetworkOf(ctx).Listen("127.0.0.1:0")
 		if err != nil {
 			return fmt.Errorf("listen for other nodes: %w", err)
 		}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
@@ -38,10 +40,13 @@ func newRemote(std stdio, outputs ...string) *remote {
 func (r *remote) json() bool { return r.cfg.Output == "json" }
 
 // connect returns a client for the loaded settings.
-func (r *remote) connect(more ...client.Option) (*client.Client, error) {
+func (r *remote) connect(ctx context.Context, more ...client.Option) (*client.Client, error) {
 	opts, err := credentialsOf(&r.cfg)
 	if err != nil {
 		return nil, err
+	}
+	if dial := cli.NetworkOf(ctx).Dial; dial != nil {
+		opts = append(opts, client.WithDialOptions(grpc.WithContextDialer(dial)))
 	}
 	c, err := client.New(r.cfg.Endpoint, append(opts, more...)...)
 	if err != nil {
@@ -62,7 +67,7 @@ func (r *remote) bind(cmd *cobra.Command, do func(ctx context.Context, c *client
 			defer r.retries.Stop()
 			opts = append(opts, client.WithHooks(r.retries))
 		}
-		c, err := r.connect(opts...)
+		c, err := r.connect(cmd.Context(), opts...)
 		if err != nil {
 			return err
 		}

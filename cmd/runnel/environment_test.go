@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net"
 	"os"
 	"path"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // clearEnvironment removes the settings of the user who runs the tests.
@@ -55,6 +57,10 @@ func runIn(ctx context.Context, t *testing.T, args []string, std stdio) int {
 	lookup := func(name string) (string, bool) {
 		value := getenv(t, name)
 		return value, value != ""
+	}
+	if testnet.Simulated(t) {
+		listen := func(addr string) (net.Listener, error) { return testnet.ListenAt(t, addr) }
+		ctx = cli.WithNetwork(ctx, cli.Network{ListenAt: listen, Dial: testnet.Dialer(t), Elapsed: testnet.Elapsed(t)})
 	}
 	return run(context.WithValue(ctx, cli.EnvironmentKey{}, lookup), args, std)
 }

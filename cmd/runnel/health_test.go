@@ -6,8 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 )
 
@@ -56,8 +56,9 @@ func TestHealthWhileTheClusterForms(t *testing.T) {
 	defer func() { cancel(); <-ended }()
 	const want = "waiting for 3 nodes to bootstrap the cluster: found 1 so far"
 	var o outcome
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(o.err, want) && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	testenv.Eventually(t, "the node is "+want, func() bool {
 		o = call(t, "", "health", "--admin", cfg.Admin.Addr().String())
-	}
+		return strings.Contains(o.err, want)
+	})
 	wantFailure(t, o, exitUnavailable, want)
 }

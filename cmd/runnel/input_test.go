@@ -9,8 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf16"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // saved writes a file into a new directory and returns its path.
@@ -83,9 +84,10 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 			}
 		}
 		got := ""
-		for deadline := time.Now().Add(time.Minute); len(got) < len(all) && time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		testenv.Eventually(t, "all lines are delivered", func() bool {
 			got, _ = written(t, filepath.Join(lake, "lake"))
-		}
+			return len(got) >= len(all)
+		})
 		if len(got) != len(all) || strings.Count(got, `{"k":"a"}`+"\n") != 4 {
 			t.Errorf("delivered %q, want the lines of %q", got, all)
 		}

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -326,8 +327,7 @@ func TestPutInterrupted(t *testing.T) {
 	if _, err := io.WriteString(w, "one\ntwo\n"); err != nil {
 		t.Fatal(err)
 	}
-	for strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n") < 2 {
-	}
+	testenv.Eventually(t, "both lines are stored", func() bool { return strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n") >= 2 })
 	cancel(&interrupted{os.Interrupt})
 	w.Close()
 	if code := <-ended; code != exitInterrupted || !strings.Contains(errs.String(), "Every line up to 2 is stored") {

@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // asProgram has the test binary be the program, for tests that need a process.
@@ -22,6 +25,10 @@ func TestMain(m *testing.M) {
 	if err := clearEnvironment(); err != nil {
 		panic(err)
 	}
+	// The first use of package signal creates channels for the whole process. They must not belong to
+	// the bubble of a simulated test.
+	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	stop()
 	testenv.Parallelism(8)
 	goleak.VerifyTestMain(m)
 }
@@ -94,14 +101,16 @@ func TestUsageErrors(t *testing.T) {
 
 func TestNobodyAnswers(t *testing.T) {
 	t.Parallel()
-	for _, args := range [][]string{
-		{"stream", "list"}, {"stream", "create", "a"}, {"tail", "a"}, {"put", "a", "--random-key"}, {"bench", "produce"}, {"cluster", "status"}, {"cluster", "drain", "4f1d"}, {"top", "--once"},
-	} {
-		o := call(t, "x\n", append(args, "--endpoint", "127.0.0.1:1")...)
-		if o.code != exitUnavailable || !strings.Contains(o.err, `Start one with "runnel dev"`) {
-			t.Errorf("runnel %s: code %d\n%s", strings.Join(args, " "), o.code, o.err)
+	testnet.Simulate(t, func(t *testing.T) {
+		for _, args := range [][]string{
+			{"stream", "list"}, {"stream", "create", "a"}, {"tail", "a"}, {"put", "a", "--random-key"}, {"bench", "produce"}, {"cluster", "status"}, {"cluster", "drain", "4f1d"}, {"top", "--once"},
+		} {
+			o := call(t, "x\n", append(args, "--endpoint", testnet.Addr(t))...)
+			if o.code != exitUnavailable || !strings.Contains(o.err, `Start one with "runnel dev"`) {
+				t.Errorf("runnel %s: code %d\n%s", strings.Join(args, " "), o.code, o.err)
+			}
 		}
-	}
+	})
 }
 
 func TestVersion(t *testing.T) {

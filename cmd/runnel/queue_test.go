@@ -2,28 +2,28 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
 // untilPrints repeats a command until its output contains text, and returns that output.
 func (u awsUser) untilPrints(command, text string) string {
 	u.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		o := call(u.t, "", append(words(command), "--key", u.keyFile)...)
-		if o.code == exitOK && strings.Contains(o.out, text) {
-			return o.out
+	var o outcome
+	testenv.EventuallyNoError(u.t, "runnel "+command+" prints "+text, func() error {
+		if o = call(u.t, "", append(words(command), "--key", u.keyFile)...); o.code != exitOK || !strings.Contains(o.out, text) {
+			return fmt.Errorf("got %+v", o)
 		}
-		if time.Now().After(deadline) {
-			u.t.Fatalf("runnel %s did not print %q: %+v", command, text, o)
-		}
-	}
+		return nil
+	})
+	return o.out
 }
 
 func (u awsUser) receiveHandle(args string) string {

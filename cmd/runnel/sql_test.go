@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const sampleOrders = `{"item":"tea","price":3.5,"n":1}
@@ -49,14 +51,16 @@ func (u awsUser) begin(command string) *background {
 // shows waits until the command has printed text. It calls nudge between looks.
 func (b *background) shows(text string, nudge ...func()) *background {
 	b.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !strings.Contains(b.out.String()+b.errs.String(), text); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("runnel %s did not print %q:\n%s%s", b.command, text, &b.out, &b.errs)
+	testenv.EventuallyNoError(b.t, "runnel "+b.command+" prints "+text, func() error {
+		printed := b.out.String() + b.errs.String()
+		if strings.Contains(printed, text) {
+			return nil
 		}
 		for _, f := range nudge {
 			f()
 		}
-	}
+		return fmt.Errorf("it printed:\n%s", printed)
+	})
 	return b
 }
 

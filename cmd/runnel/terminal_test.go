@@ -3,7 +3,7 @@
 package main
 
 import (
-	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/runnel-io/runnel/internal/testenv"
 )
@@ -52,21 +51,15 @@ func (p *pane) tmux(args ...string) string {
 }
 
 // shows waits until the terminal shows what it should, and returns it.
-func (p *pane) shows(what string, fits func(screen string) bool) string {
+func (p *pane) shows(what string, fits func(screen string) bool) (screen string) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
-	defer cancel()
-	for {
-		screen := strings.TrimRight(p.tmux("capture-pane", "-p", "-J"), "\n ") + "\n"
-		if fits(screen) {
-			return screen
+	testenv.EventuallyNoError(p.t, "the terminal shows "+what, func() error {
+		if screen = strings.TrimRight(p.tmux("capture-pane", "-p", "-J"), "\n ") + "\n"; !fits(screen) {
+			return fmt.Errorf("it shows:\n%s", screen)
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			p.t.Fatalf("never shown: %s. At the end:\n%s", what, screen)
-		}
-	}
+		return nil
+	})
+	return screen
 }
 
 func (p *pane) text(text string) string {
@@ -163,11 +156,9 @@ func TestDoctorOnATerminal(t *testing.T) {
 		screen = ofMachine.ReplaceAllString(screen, "#     $1\n")
 		return regexp.MustCompile(`(?m)^\d+ findings, \d+ warnings?, \d+ failures?$`).ReplaceAllString(screen, "# findings")
 	}
-	for begun := time.Now(); time.Since(begun) < time.Minute; { // replicas of a new cluster come within moments
-		if strings.Contains(call(t, "", "doctor", "--look", "cluster").out, "ok    replicas") {
-			break
-		}
-	}
+	testenv.Eventually(t, "every group has its replicas", func() bool {
+		return strings.Contains(call(t, "", "doctor", "--look", "cluster").out, "ok    replicas")
+	})
 	p := openPane(t, 200, 50, "doctor", "--data-dir", t.TempDir(), "--join", "10.0.0.1:7072", "--bootstrap-expect", "2", "--auth", "strict", "--http", "10.0.0.2:4567")
 	screen := masked(p.text("the terminal is as it was"))
 	if want := golden(t, "doctor.txt", func() string { return screen }); screen != want {

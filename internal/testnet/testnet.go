@@ -13,6 +13,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -42,6 +43,9 @@ func Simulate(t *testing.T, test func(t *testing.T)) {
 	})
 }
 
+// Simulated reports whether t is the test of a call to Simulate.
+func Simulated(t testing.TB) bool { return networkOf(t) != nil }
+
 // networkOf returns nil if the test is not simulated.
 func networkOf(t testing.TB) *network {
 	if t, ok := t.(*testing.T); ok { // other implementations need not be comparable
@@ -55,7 +59,7 @@ func networkOf(t testing.TB) *network {
 // Elapsed returns the clock of elapsed time that a broker needs in a simulated test, or nil in any other
 // test. Pass it to broker.Config.WithClock: the broker's default asks the kernel, whose time is real.
 func Elapsed(t testing.TB) func() time.Duration {
-	if networkOf(t) == nil {
+	if !Simulated(t) {
 		return nil
 	}
 	boot := time.Now().Add(-time.Hour) // an elapsed time of 0 means "never"
@@ -84,12 +88,18 @@ func Listen(t testing.TB) net.Listener {
 	return l
 }
 
-// ListenAt listens at an address that Addr or Listen has returned.
-func ListenAt(t testing.TB, addr string) (net.Listener, error) {
-	if n := networkOf(t); n != nil {
-		return n.listen(addr)
+// ListenAt listens at an address that Addr or Listen has returned, or at a new one if the port is 0.
+func ListenAt(t testing.TB, addr string) (l net.Listener, err error) {
+	n := networkOf(t)
+	if n == nil {
+		return net.Listen("tcp", addr)
 	}
-	return net.Listen("tcp", addr)
+	if strings.HasSuffix(addr, ":0") {
+		if addr, err = freeport.Addr(); err != nil {
+			return nil, err
+		}
+	}
+	return n.listen(addr)
 }
 
 // Dialer returns a function that connects to an address, as node.Config.Dial does.

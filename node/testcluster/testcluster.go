@@ -34,8 +34,8 @@ type Node struct {
 // Start starts a node, which ends with the test. change may set what else it is to have.
 func Start(t testing.TB, cfg broker.Config, change ...func(*node.Config)) *Node {
 	t.Helper()
-	if elapsed := testnet.Elapsed(t); elapsed != nil && cfg.Now == nil {
-		cfg = cfg.WithClock(nil, elapsed)
+	if testnet.Simulated(t) && cfg.Now == nil {
+		cfg = cfg.WithClock(nil, testnet.Elapsed(t))
 	}
 	n := &Node{t: t, addr: testnet.Addr(t), files: storage.NewCrashableMem(), cfg: node.Config{DataDir: "data", Broker: cfg}}
 	n.Restart(change...)
