@@ -3,6 +3,7 @@ package tablesvc_test
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -10,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -22,6 +22,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -91,13 +93,7 @@ func check(t testing.TB, err error) {
 // eventually repeats f until it succeeds.
 func eventually(t testing.TB, f func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if err := f(); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	testenv.EventuallyNoError(t, "the check passes", f)
 }
 
 // caller makes signed DynamoDB requests, without retries.
@@ -106,8 +102,6 @@ type caller struct {
 	url, region string
 	key         aws.Credentials
 }
-
-var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 func (c caller) try(operation string, input obj) (r response, err error) {
 	body, err := json.Marshal(input)
@@ -124,7 +118,8 @@ func (c caller) try(operation string, input obj) (r response, err error) {
 	if err := v4.NewSigner().SignHTTP(req.Context(), key, req, hex.EncodeToString(sum[:]), "dynamodb", cmp.Or(c.region, "us-east-1"), time.Now()); err != nil {
 		return r, err
 	}
-	resp, err := httpClient.Do(req)
+	req.Close = true
+	resp, err := testnet.HTTPClient(c.t).Do(req)
 	if err != nil {
 		return r, err
 	}
@@ -137,13 +132,18 @@ func (c caller) try(operation string, input obj) (r response, err error) {
 	return r, err
 }
 
-// served repeats a request while the node says that it has applied nothing, as it may when it is starved.
+// served repeats a request while a real process says that it has applied nothing, as it may after a crash.
+// Nothing disturbs a simulated node, so it has only one attempt.
 func (c caller) served(operation string, input obj) (r response, err error) {
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if r, err = c.try(operation, input); !r.is("ServiceUnavailable") || time.Now().After(deadline) {
-			return r, err
+	ctx, cancel := context.WithTimeout(c.t.Context(), testenv.WaitTimeout)
+	defer cancel()
+	_ = testenv.Poll(ctx, func() error { // its error is err
+		if r, err = c.try(operation, input); r.is("ServiceUnavailable") && !testnet.Simulated(c.t) {
+			return err
 		}
-	}
+		return nil
+	})
+	return r, err
 }
 
 // do requires success, and that the response contains parts.
@@ -306,7 +306,6 @@ type testNode struct {
 
 func startNode(t *testing.T, change ...func(*node.Config)) *testNode {
 	t.Helper()
-	t.Parallel()
 	n := &testNode{caller: caller{t: t}}
 	n.Node = testcluster.Start(t, broker.Config{}, append(change, n.listen)...)
 	return n
@@ -314,16 +313,13 @@ func startNode(t *testing.T, change ...func(*node.Config)) *testNode {
 
 // listen gives the node new HTTP listeners, which it needs for each start.
 func (n *testNode) listen(cfg *node.Config) {
-	api, err := net.Listen("tcp", "127.0.0.1:0")
-	check(n.t, err)
-	admin, err := net.Listen("tcp", "127.0.0.1:0")
-	check(n.t, err)
+	api, admin := testnet.Listen(n.t), testnet.Listen(n.t)
 	cfg.HTTP, cfg.Admin = api, admin
 	n.url, n.admin = "http://"+api.Addr().String(), "http://"+admin.Addr().String()
 }
 
 func (n *testNode) checkMetric(line string) error {
-	resp, err := httpClient.Get(n.admin + "/metrics")
+	resp, err := testnet.HTTPClient(n.t).Get(n.admin + "/metrics")
 	if err != nil {
 		return err
 	}

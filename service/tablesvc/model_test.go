@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // view is the model of the table or of an index.
@@ -190,37 +191,42 @@ func (m *model) checkScan(v view) {
 }
 
 func TestIndexesAndPagesAgreeWithAModel(t *testing.T) {
-	n := startNode(t)
-	for seed := range testenv.Size[uint64](2, 40) {
-		m := &model{n.caller, rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("seed-", seed), map[string]item{}, map[string]bool{"": true, "local": true}}
-		table := newTable(m.table, "id:S", "n:N")
-		schema, definitions := keySchema("id:S", "label:S")
-		table["AttributeDefinitions"] = append(table["AttributeDefinitions"].([]obj), definitions[1])
-		table["LocalSecondaryIndexes"] = []obj{{"IndexName": "local", "KeySchema": schema, "Projection": obj{"ProjectionType": "KEYS_ONLY"}}}
-		m.do("CreateTable", table)
-		for range 150 {
-			m.change()
-			switch v, dice := views[m.rng.IntN(len(views))], m.rng.IntN(15); {
-			case !m.exists[v.index], dice == 0 && v.hash != "id":
-				m.toggleIndex(v.index)
-			case dice < 4:
-				m.checkScan(v)
-			default:
-				m.checkQuery(v)
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		n := startNode(t)
+		for seed := range testenv.Size[uint64](2, 40) {
+			m := &model{n.caller, rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("seed-", seed), map[string]item{}, map[string]bool{"": true, "local": true}}
+			table := newTable(m.table, "id:S", "n:N")
+			schema, definitions := keySchema("id:S", "label:S")
+			table["AttributeDefinitions"] = append(table["AttributeDefinitions"].([]obj), definitions[1])
+			table["LocalSecondaryIndexes"] = []obj{{"IndexName": "local", "KeySchema": schema, "Projection": obj{"ProjectionType": "KEYS_ONLY"}}}
+			m.do("CreateTable", table)
+			for range 150 {
+				m.change()
+				switch v, dice := views[m.rng.IntN(len(views))], m.rng.IntN(15); {
+				case !m.exists[v.index], dice == 0 && v.hash != "id":
+					m.toggleIndex(v.index)
+				case dice < 4:
+					m.checkScan(v)
+				default:
+					m.checkQuery(v)
+				}
+			}
+			for _, it := range m.items {
+				m.do("DeleteItem", on(m.table, "Key", item{"id": it["id"], "n": it["n"]}))
+			}
+			if r := m.do("DescribeTable", on(m.table)); strings.Count(r.body, `SizeBytes":`) != strings.Count(r.body, `SizeBytes":0,`) {
+				t.Errorf("an empty table has a size: %s", r.body)
 			}
 		}
-		for _, it := range m.items {
-			m.do("DeleteItem", on(m.table, "Key", item{"id": it["id"], "n": it["n"]}))
-		}
-		if r := m.do("DescribeTable", on(m.table)); strings.Count(r.body, `SizeBytes":`) != strings.Count(r.body, `SizeBytes":0,`) {
-			t.Errorf("an empty table has a size: %s", r.body)
-		}
-	}
+	})
 }
 
 // The request that creates the index does the first page. Background work, which shares no memory with
-// that request, continues from the stored position.
+// that request, continues from the stored position. The test runs in real time, because writers that never
+// pause would stop a simulated clock.
 func TestBackfillConcurrentWithWrites(t *testing.T) {
+	t.Parallel()
 	const items = 2200
 	n := startNode(t)
 	n.do("CreateTable", newTable("big", "id:S"))
@@ -272,21 +278,24 @@ func TestBackfillConcurrentWithWrites(t *testing.T) {
 }
 
 func TestBackfillResumesAfterARestart(t *testing.T) {
-	const items = 1100 // UpdateTable does the first 1,000
-	n := startNode(t)
-	n.do("CreateTable", newTable("big", "id:S"))
-	n.fill("big", items, func(i int) item { return itemOf("id", fmt.Sprint(i), "n", i) })
-	// The test starts over if background work completes the index before the node stops.
-	eventually(t, func() error {
-		n.do("UpdateTable", newIndex("big", "byN", projectAll, "n:N"))
-		n.Stop()
-		n.Restart(n.listen)
-		n.await("DescribeTable", on("big"), `"IndexStatus":"ACTIVE"`)
-		count := n.do("DescribeTable", on("big")).Table.GlobalSecondaryIndexes[0].ItemCount
-		if got := n.pages("Scan", on("big", "IndexName", "byN")); len(got) != items || count != items {
-			t.Fatalf("the index has %d items and counts %d, want %d", len(got), count, items)
-		}
-		n.do("UpdateTable", on("big", "GlobalSecondaryIndexUpdates", []obj{{"Delete": obj{"IndexName": "byN"}}}))
-		return n.checkMetric("runnel_table_items_backfilled_total 100")
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		const items = 1100 // UpdateTable does the first 1,000
+		n := startNode(t)
+		n.do("CreateTable", newTable("big", "id:S"))
+		n.fill("big", items, func(i int) item { return itemOf("id", fmt.Sprint(i), "n", i) })
+		// The test starts over if background work completes the index before the node stops.
+		eventually(t, func() error {
+			n.do("UpdateTable", newIndex("big", "byN", projectAll, "n:N"))
+			n.Stop()
+			n.Restart(n.listen)
+			n.await("DescribeTable", on("big"), `"IndexStatus":"ACTIVE"`)
+			count := n.do("DescribeTable", on("big")).Table.GlobalSecondaryIndexes[0].ItemCount
+			if got := n.pages("Scan", on("big", "IndexName", "byN")); len(got) != items || count != items {
+				t.Fatalf("the index has %d items and counts %d, want %d", len(got), count, items)
+			}
+			n.do("UpdateTable", on("big", "GlobalSecondaryIndexUpdates", []obj{{"Delete": obj{"IndexName": "byN"}}}))
+			return n.checkMetric("runnel_table_items_backfilled_total 100")
+		})
 	})
 }
