@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -27,6 +26,8 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -84,101 +85,93 @@ func refusedAs(t *testing.T, what string, err error, code string) {
 // TestChannels has an SDK make a channel, put records, and find them in a directory.
 func TestChannels(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	dir := t.TempDir()
-	all, err := directory.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer all.Close()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
-		cfg.HTTP = l
-		cfg.Delivery.Memory = 1 << 20 // so that there is an object before the least time has passed
-		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
-	})
-	c := kinesis.New(kinesis.Options{
-		Region: "us-east-1", BaseEndpoint: aws.String("http://" + l.Addr().String()), Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-	})
-	stream := &types.StreamModeDetails{StreamMode: types.StreamModeOnDemand}
-	if _, err := c.CreateStream(ctx, &kinesis.CreateStreamInput{StreamName: aws.String("orders"), StreamModeDetails: stream}); err != nil {
-		t.Fatal(err)
-	}
-	if err := kinesis.NewStreamExistsWaiter(c, func(o *kinesis.StreamExistsWaiterOptions) { o.MinDelay = 50 * time.Millisecond }).
-		Wait(ctx, &kinesis.DescribeStreamInput{StreamName: aws.String("orders")}, time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	put := func(data string) {
-		t.Helper()
-		if _, err := c.PutRecord(ctx, &kinesis.PutRecordInput{StreamName: aws.String("orders"), PartitionKey: aws.String("k"), Data: []byte(data)}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	put(`"too early"`)
-	waitPastArrivals(ctx, t, n, "orders") // a channel starts at the millisecond in which it becomes ACTIVE
-
-	made, err := c.CreateChannel(ctx, newChannel("archive"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	arn := made.ChannelDescription.ChannelARN
-	if made.ChannelDescription.ChannelStatus != types.ChannelStatusCreating {
-		t.Errorf("the new channel is %s", made.ChannelDescription.ChannelStatus)
-	}
-	if err := kinesis.NewChannelActiveWaiter(c, func(o *kinesis.ChannelActiveWaiterOptions) { o.MinDelay = 50 * time.Millisecond }).
-		Wait(ctx, &kinesis.DescribeChannelInput{ChannelARN: arn}, time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	_, err = c.CreateChannel(ctx, newChannel("second"))
-	refusedAs(t, "a second channel to a bucket", err, "LimitExceededException")
-	_, err = c.DeleteStream(ctx, &kinesis.DeleteStreamInput{StreamName: aws.String("orders"), EnforceConsumerDeletion: aws.Bool(true)})
-	refusedAs(t, "delete a stream that has a channel", err, "ResourceInUseException")
-	if s, err := c.DescribeStreamSummary(ctx, &kinesis.DescribeStreamSummaryInput{StreamName: aws.String("orders")}); err != nil || *s.StreamDescriptionSummary.ChannelCount != 1 {
-		t.Errorf("the stream with a channel: %+v, %v", s, err)
-	}
-	if others, err := n.Client(t).Deliveries(ctx); err != nil || len(others) != 0 {
-		t.Errorf("the channel is among the delivery streams: %v, %v", others, err)
-	}
-
-	put("no JSON")
-	for i := range 20 {
-		put(fmt.Sprintf(`{"n":%d,"filler":%q}`, i, strings.Repeat("x", 20<<10)))
-	}
-	for len(objects(t, filepath.Join(dir, "lake"))) == 0 {
-		if ctx.Err() != nil {
-			t.Fatal("nothing is delivered")
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	checkLake(t, objects(t, filepath.Join(dir, "lake")))
-	checkLetters(t, objects(t, filepath.Join(dir, "letters")))
-
-	changed, err := c.UpdateChannel(ctx, &kinesis.UpdateChannelInput{
-		ChannelARN: arn, S3DestinationConfiguration: &types.S3DestinationUpdateInput{DataFreshnessInSeconds: aws.Int32(900)},
-	})
-	if err != nil || changed.ChannelDescription.ChannelStatus != types.ChannelStatusUpdating || *changed.ChannelDescription.S3DestinationConfiguration.DataFreshnessInSeconds != 900 {
-		t.Errorf("update: %+v, %v", changed, err)
-	}
-	if _, err := c.DeleteChannel(ctx, &kinesis.DeleteChannelInput{ChannelARN: arn}); err != nil {
-		t.Fatal(err)
-	}
-	for {
-		list, err := c.ListChannels(ctx, &kinesis.ListChannelsInput{})
+	testnet.Simulate(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		dir := t.TempDir()
+		all, err := directory.Open(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(list.ChannelSummaries) == 0 {
-			break
+		defer all.Close()
+		l := testnet.Listen(t)
+		n := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
+			cfg.HTTP = l
+			cfg.Delivery.Memory = 1 << 20 // so that there is an object before the least time has passed
+			cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(all, bucket), nil }
+		})
+		c := kinesis.New(kinesis.Options{
+			Region: "us-east-1", BaseEndpoint: aws.String("http://" + l.Addr().String()), Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
+			HTTPClient: testenv.SDKClient{Client: testnet.HTTPClient(t)},
+		})
+		stream := &types.StreamModeDetails{StreamMode: types.StreamModeOnDemand}
+		if _, err := c.CreateStream(ctx, &kinesis.CreateStreamInput{StreamName: aws.String("orders"), StreamModeDetails: stream}); err != nil {
+			t.Fatal(err)
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	if _, err := c.DeleteStream(ctx, &kinesis.DeleteStreamInput{StreamName: aws.String("orders")}); err != nil {
-		t.Error(err)
-	}
+		if err := kinesis.NewStreamExistsWaiter(c, func(o *kinesis.StreamExistsWaiterOptions) { o.MinDelay = 50 * time.Millisecond }).
+			Wait(ctx, &kinesis.DescribeStreamInput{StreamName: aws.String("orders")}, time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		put := func(data string) {
+			t.Helper()
+			if _, err := c.PutRecord(ctx, &kinesis.PutRecordInput{StreamName: aws.String("orders"), PartitionKey: aws.String("k"), Data: []byte(data)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		put(`"too early"`)
+		waitPastArrivals(ctx, t, n, "orders") // a channel starts at the millisecond in which it becomes ACTIVE
+
+		made, err := c.CreateChannel(ctx, newChannel("archive"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		arn := made.ChannelDescription.ChannelARN
+		if made.ChannelDescription.ChannelStatus != types.ChannelStatusCreating {
+			t.Errorf("the new channel is %s", made.ChannelDescription.ChannelStatus)
+		}
+		if err := kinesis.NewChannelActiveWaiter(c, func(o *kinesis.ChannelActiveWaiterOptions) { o.MinDelay = 50 * time.Millisecond }).
+			Wait(ctx, &kinesis.DescribeChannelInput{ChannelARN: arn}, time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		_, err = c.CreateChannel(ctx, newChannel("second"))
+		refusedAs(t, "a second channel to a bucket", err, "LimitExceededException")
+		_, err = c.DeleteStream(ctx, &kinesis.DeleteStreamInput{StreamName: aws.String("orders"), EnforceConsumerDeletion: aws.Bool(true)})
+		refusedAs(t, "delete a stream that has a channel", err, "ResourceInUseException")
+		if s, err := c.DescribeStreamSummary(ctx, &kinesis.DescribeStreamSummaryInput{StreamName: aws.String("orders")}); err != nil || *s.StreamDescriptionSummary.ChannelCount != 1 {
+			t.Errorf("the stream with a channel: %+v, %v", s, err)
+		}
+		if others, err := n.Client(t).Deliveries(ctx); err != nil || len(others) != 0 {
+			t.Errorf("the channel is among the delivery streams: %v, %v", others, err)
+		}
+
+		put("no JSON")
+		for i := range 20 {
+			put(fmt.Sprintf(`{"n":%d,"filler":%q}`, i, strings.Repeat("x", 20<<10)))
+		}
+		testenv.Eventually(t, "an object is delivered", func() bool { return len(objects(t, filepath.Join(dir, "lake"))) > 0 })
+		checkLake(t, objects(t, filepath.Join(dir, "lake")))
+		checkLetters(t, objects(t, filepath.Join(dir, "letters")))
+
+		changed, err := c.UpdateChannel(ctx, &kinesis.UpdateChannelInput{
+			ChannelARN: arn, S3DestinationConfiguration: &types.S3DestinationUpdateInput{DataFreshnessInSeconds: aws.Int32(900)},
+		})
+		if err != nil || changed.ChannelDescription.ChannelStatus != types.ChannelStatusUpdating || *changed.ChannelDescription.S3DestinationConfiguration.DataFreshnessInSeconds != 900 {
+			t.Errorf("update: %+v, %v", changed, err)
+		}
+		if _, err := c.DeleteChannel(ctx, &kinesis.DeleteChannelInput{ChannelARN: arn}); err != nil {
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, "the channel is deleted", func() bool {
+			list, err := c.ListChannels(ctx, &kinesis.ListChannelsInput{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return len(list.ChannelSummaries) == 0
+		})
+		if _, err := c.DeleteStream(ctx, &kinesis.DeleteStreamInput{StreamName: aws.String("orders")}); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // checkLake checks that the first records are there, each once. Some wait for their time.

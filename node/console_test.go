@@ -24,6 +24,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -123,7 +124,7 @@ func (u *consoleUser) wantReads(n int, user string) {
 	u.t.Helper()
 	type entry struct{ Msg, Resource, Outcome, User, From, Via string }
 	want := entry{"kinesis:GetRecords", "arn:aws:kinesis:us-east-1:000000000000:stream/orders", "ok", user, "127.0.0.1", "console"}
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	testenv.EventuallyNoError(u.t, "the reads are audited", func() error {
 		log, err := os.ReadFile(u.auditLog)
 		u.must(err)
 		found := 0
@@ -132,13 +133,11 @@ func (u *consoleUser) wantReads(n int, user string) {
 				found++
 			}
 		}
-		if found == n {
-			return
+		if found != n {
+			return fmt.Errorf("the audit log has %d reads, want %d:\n%s", found, n, log)
 		}
-		if time.Now().After(deadline) {
-			u.t.Fatalf("the audit log has %d reads, want %d:\n%s", found, n, log)
-		}
-	}
+		return nil
+	})
 }
 
 func (u *consoleUser) key(spec client.KeySpec, actions ...string) client.NewKey {

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -22,6 +21,8 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/delivery/pack"
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
@@ -53,10 +54,7 @@ func startRightsNode(t *testing.T) *rightsNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = objects.Close() })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testnet.Listen(t)
 	return &rightsNode{t: t, ctx: ctx, http: "http://" + l.Addr().String(), Node: testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
 		cfg.Auth, cfg.HTTP = auth.Strict, l
 		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(objects, bucket), nil }
@@ -85,21 +83,10 @@ func (n *rightsNode) user(actions ...string) rightsUser {
 	return rightsUser{n.Client(n.t, client.WithKey(k.ID, k.Secret, "")), n, k}
 }
 
-// until waits for a condition that comes by itself.
-func (n *rightsNode) until(what string, holds func() bool) {
-	n.t.Helper()
-	for !holds() {
-		if n.ctx.Err() != nil {
-			n.t.Fatalf("timed out waiting for %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 // await returns the description of a delivery stream once it is ACTIVE and its status satisfies is.
 func (u rightsUser) await(name string, is func(*client.DeliveryNode) bool) (d client.DeliveryInfo) {
 	u.node.t.Helper()
-	u.node.until("the status of "+name, func() bool {
+	testenv.Eventually(u.node.t, "the status of "+name, func() bool {
 		var err error
 		d, err = u.DescribeDelivery(u.node.ctx, name)
 		return err == nil && d.Node != nil && is(d.Node)
@@ -119,7 +106,7 @@ func (u rightsUser) call(service, operation, body string) error {
 	key := aws.Credentials{AccessKeyID: u.key.ID, SecretAccessKey: u.key.Secret}
 	u.node.must(v4.NewSigner().SignHTTP(u.node.ctx, key, r, hex.EncodeToString(sum[:]), service, "us-east-1", time.Now()))
 	r.Close = true
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := testnet.HTTPClient(u.node.t).Do(r)
 	u.node.must(err)
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
@@ -194,62 +181,66 @@ func TestDeliveryNeedsTheRightToRead(t *testing.T) {
 
 func TestUpdateChannelNeedsTheRightToRead(t *testing.T) {
 	t.Parallel()
-	n := startRightsNode(t)
-	owner := n.user("*")
-	n.must(owner.call("kinesis", "CreateStream", `{"StreamName": "s", "StreamModeDetails": {"StreamMode": "ON_DEMAND"}}`))
-	n.until("the stream", func() bool {
-		s, err := n.Broker().Lookup("s")
-		return err == nil && s.Status == broker.StatusActive
-	})
-	n.must(owner.call("kinesis", "CreateChannel", `{"ChannelName": "c", "ServiceExecutionRoleARN": "arn:aws:iam::000000000000:role/r",
+	testnet.Simulate(t, func(t *testing.T) {
+		n := startRightsNode(t)
+		owner := n.user("*")
+		n.must(owner.call("kinesis", "CreateStream", `{"StreamName": "s", "StreamModeDetails": {"StreamMode": "ON_DEMAND"}}`))
+		testenv.Eventually(t, "the stream", func() bool {
+			s, err := n.Broker().Lookup("s")
+			return err == nil && s.Status == broker.StatusActive
+		})
+		n.must(owner.call("kinesis", "CreateChannel", `{"ChannelName": "c", "ServiceExecutionRoleARN": "arn:aws:iam::000000000000:role/r",
 		"StreamConfigurationList": [{"StreamARN": "arn:aws:kinesis:us-east-1:000000000000:stream/s", "RecordConfiguration": {"RecordFormatType": "JSON"}}],
 		"S3DestinationConfiguration": {"StorageConfiguration": {"BucketARN": "arn:aws:s3:::lake", "ExpectedBucketOwner": "000000000000", "CompressionType": "NONE"}}}`))
-	n.until("the channel", func() bool {
-		active, _ := n.Broker().ActiveDeliveries()
-		return len(active) == 1
+		testenv.Eventually(t, "the channel", func() bool {
+			active, _ := n.Broker().ActiveDeliveries()
+			return len(active) == 1
+		})
+		const update = `{"ChannelARN": "arn:aws:kinesis:us-east-1:000000000000:channel/c", "S3DestinationConfiguration": {"DataFreshnessInSeconds": 600}}`
+		n.denied(n.user("kinesis:UpdateChannel").call("kinesis", "UpdateChannel", update), "kinesis:GetRecords")
+		n.must(n.user("kinesis:UpdateChannel", "kinesis:GetRecords").call("kinesis", "UpdateChannel", update))
 	})
-	const update = `{"ChannelARN": "arn:aws:kinesis:us-east-1:000000000000:channel/c", "S3DestinationConfiguration": {"DataFreshnessInSeconds": 600}}`
-	n.denied(n.user("kinesis:UpdateChannel").call("kinesis", "UpdateChannel", update), "kinesis:GetRecords")
-	n.must(n.user("kinesis:UpdateChannel", "kinesis:GetRecords").call("kinesis", "UpdateChannel", update))
 }
 
 func TestRecreatedSourceWaitsForAnUpdate(t *testing.T) {
 	t.Parallel()
-	n := startRightsNode(t)
-	owner := n.user("*")
-	testcluster.Create(t, owner.Client, "s", 1)
-	n.must(owner.CreateDelivery(n.ctx, "grpc", "s", client.Bucket{Name: "b", BufferMiB: 1}))
-	n.must(owner.call("firehose", "CreateDeliveryStream", `{"DeliveryStreamName": "aws", "DeliveryStreamType": "KinesisStreamAsSource",
+	testnet.Simulate(t, func(t *testing.T) {
+		n := startRightsNode(t)
+		owner := n.user("*")
+		testcluster.Create(t, owner.Client, "s", 1)
+		n.must(owner.CreateDelivery(n.ctx, "grpc", "s", client.Bucket{Name: "b", BufferMiB: 1}))
+		n.must(owner.call("firehose", "CreateDeliveryStream", `{"DeliveryStreamName": "aws", "DeliveryStreamType": "KinesisStreamAsSource",
 		"KinesisStreamSourceConfiguration": {"KinesisStreamARN": "arn:aws:kinesis:us-east-1:000000000000:stream/s", "RoleARN": "arn:aws:iam::000000000000:role/r"},
 		"S3DestinationConfiguration": {"RoleARN": "arn:aws:iam::000000000000:role/r", "BucketARN": "arn:aws:s3:::b", "BufferingHints": {"SizeInMBs": 1, "IntervalInSeconds": 0}}}`))
-	// A definition without Source.CreatedMs, as existing data directories have them, follows the name.
-	unpinned, err := (&definition.Definition{S3: &definition.S3{Bucket: "b", BufferMiB: 1, Compression: pack.None}}).Encode()
-	n.must(err)
-	n.must(n.Broker().CreateDelivery(n.ctx, broker.DeliverySpec{Name: "unpinned", Source: "s", Definition: unpinned}))
-	for _, name := range []string{"grpc", "aws", "unpinned"} {
-		owner.await(name, anyStatus)
-	}
-
-	n.must(owner.DeleteStream(n.ctx, "s"))
-	n.until("the deletion", func() bool {
-		_, err := n.Broker().Lookup("s")
-		return stream.CodeOf(err) == stream.CodeNotFound
-	})
-	testcluster.Create(t, owner.Client, "s", 1)
-	_, err = owner.Put(n.ctx, "s", client.Record{PartitionKey: "k", Data: []byte("private")})
-	n.must(err)
-
-	delivered := func(s *client.DeliveryNode) bool { return s.Records == 1 }
-	for name, update := range map[string]string{"grpc": "gRPC with a document", "aws": "AWS"} {
-		d := owner.await(name, func(s *client.DeliveryNode) bool {
-			return delivered(s) || strings.Contains(s.LastError, "created again")
-		})
-		if delivered(d.Node) {
-			t.Fatalf("%s delivered the new stream without an update", name)
+		// A definition without Source.CreatedMs, as existing data directories have them, follows the name.
+		unpinned, err := (&definition.Definition{S3: &definition.S3{Bucket: "b", BufferMiB: 1, Compression: pack.None}}).Encode()
+		n.must(err)
+		n.must(n.Broker().CreateDelivery(n.ctx, broker.DeliverySpec{Name: "unpinned", Source: "s", Definition: unpinned}))
+		for _, name := range []string{"grpc", "aws", "unpinned"} {
+			owner.await(name, anyStatus)
 		}
-		n.must(rightsUpdates[update](owner, name, 1))
-	}
-	for _, name := range []string{"grpc", "aws", "unpinned"} {
-		owner.await(name, delivered)
-	}
+
+		n.must(owner.DeleteStream(n.ctx, "s"))
+		testenv.Eventually(t, "the deletion", func() bool {
+			_, err := n.Broker().Lookup("s")
+			return stream.CodeOf(err) == stream.CodeNotFound
+		})
+		testcluster.Create(t, owner.Client, "s", 1)
+		_, err = owner.Put(n.ctx, "s", client.Record{PartitionKey: "k", Data: []byte("private")})
+		n.must(err)
+
+		delivered := func(s *client.DeliveryNode) bool { return s.Records == 1 }
+		for name, update := range map[string]string{"grpc": "gRPC with a document", "aws": "AWS"} {
+			d := owner.await(name, func(s *client.DeliveryNode) bool {
+				return delivered(s) || strings.Contains(s.LastError, "created again")
+			})
+			if delivered(d.Node) {
+				t.Fatalf("%s delivered the new stream without an update", name)
+			}
+			n.must(rightsUpdates[update](owner, name, 1))
+		}
+		for _, name := range []string{"grpc", "aws", "unpinned"} {
+			owner.await(name, delivered)
+		}
+	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -147,19 +148,20 @@ func secretiveNode(t *testing.T, log io.Writer, objects string) (c *client.Clien
 // described is what is told of a delivery stream, with puts once a record was put and set aside.
 func described(ctx context.Context, t *testing.T, c *client.Client, name string, puts bool) string {
 	t.Helper()
-	for put := !puts; ; time.Sleep(20 * time.Millisecond) {
+	var d client.DeliveryInfo
+	put := !puts
+	testenv.EventuallyNoError(t, name+" is described", func() error {
 		if !put { // it is CREATING at first
 			results, err := c.PutDelivery(ctx, name, [][]byte{[]byte(`{"a":1}`)})
 			put = err == nil && results[0].Err == nil
 		}
-		d, err := c.DescribeDelivery(ctx, name)
-		if ctx.Err() != nil {
-			t.Fatalf("%s: no record is set aside: %+v, %v", name, d.Node, err)
+		var err error
+		if d, err = c.DescribeDelivery(ctx, name); err == nil && puts && (d.Node == nil || len(d.Node.Failures) == 0) {
+			return fmt.Errorf("no record is set aside: %+v", d.Node)
 		}
-		if err == nil && (!puts || d.Node != nil && len(d.Node.Failures) > 0) {
-			return fmt.Sprintf("%+v %+v", d, d.Node)
-		}
-	}
+		return err
+	})
+	return fmt.Sprintf("%+v %+v", d, d.Node)
 }
 
 func fetch(t *testing.T, url string) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
@@ -39,24 +40,22 @@ func copyTo(ctx context.Context, t *testing.T, to string) {
 	must(t, c.CreateDeliveryTo(ctx, "copy", "source", `{`+to+`, "BufferingHints": {"SizeInMBs": 16, "IntervalInSeconds": 0},
 		"S3Configuration": {"RoleARN": "arn:aws:iam::000000000000:role/r", "BucketARN": "arn:aws:s3:::b"}}}`))
 	await := func(what string, is func(client.DeliveryInfo) bool) {
-		for again := time.Tick(20 * time.Millisecond); ; <-again {
+		testenv.EventuallyNoError(t, what, func() error {
 			d, err := c.DescribeDelivery(ctx, "copy")
-			if err == nil && d.Node != nil && is(d) {
-				return
+			if err == nil && (d.Node == nil || !is(d)) {
+				return fmt.Errorf("the status is %+v", d.Node)
 			}
-			if ctx.Err() != nil {
-				t.Fatalf("%s: %+v, %v", what, d.Node, err)
-			}
-		}
+			return err
+		})
 	}
-	await("it does not begin", func(d client.DeliveryInfo) bool { return d.Status == client.StatusActive })
+	await("delivery begins", func(d client.DeliveryInfo) bool { return d.Status == client.StatusActive })
 	var records []client.Record
 	for _, data := range slices.Insert(slices.Clone(copied), 1, strings.Repeat("x", 1<<20+1000)) {
 		records = append(records, client.Record{PartitionKey: "key", Data: []byte(data)})
 	}
 	_, err = c.PutMany(ctx, "source", records)
 	must(t, err)
-	await("not all is delivered", func(d client.DeliveryInfo) bool {
+	await("all is delivered", func(d client.DeliveryInfo) bool {
 		if len(d.Node.Failures) > 1 {
 			t.Fatalf("more than the large record is set aside: %+v", d.Node.Failures)
 		}

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -20,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -59,12 +61,8 @@ func TestRowsOfATable(t *testing.T) {
 		t.Fatal(err)
 	}
 	var rows, failed string
-	for rows == "" || failed == "" {
-		if ctx.Err() != nil {
-			t.Fatalf("there are rows %q and errors %q", rows, failed)
-		}
+	testenv.Eventually(t, "rows and errors are delivered", func() bool {
 		_, _ = c.PutDelivery(ctx, "clicks", [][]byte{[]byte(`{"id":7,"page":"home"}`), []byte("no JSON")}) // it is CREATING at first
-		time.Sleep(50 * time.Millisecond)
 		err := filepath.WalkDir(filepath.Join(dir, "lake"), func(path string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil || !d.Type().IsRegular():
@@ -81,21 +79,19 @@ func TestRowsOfATable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	}
+		return rows != "" && failed != ""
+	})
 	if !strings.HasPrefix(rows, "[map[id:7 page:home]") || !strings.Contains(failed, "format-conversion-failed/") {
 		t.Errorf("rows %s, errors %s", rows, failed)
 	}
 	// Delivery registers a partition only after its first object is stored.
 	want := fmt.Sprintf(`"Location":"s3://lake/clicks/year=%d/"`, time.Now().UTC().Year())
-	for ; ; time.Sleep(10 * time.Millisecond) {
-		partitions := clickPartitions(t, http11.Addr().String())
-		if strings.Contains(partitions, want) {
-			return
+	testenv.EventuallyNoError(t, "the partitions include "+want, func() error {
+		if partitions := clickPartitions(t, http11.Addr().String()); !strings.Contains(partitions, want) {
+			return errors.New(partitions)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("GetPartitions returned %s, want %s", partitions, want)
-		}
-	}
+		return nil
+	})
 }
 
 func clickPartitions(t *testing.T, address string) string {

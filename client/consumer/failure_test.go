@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"errors"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -79,9 +78,7 @@ func TestAttemptsArePaused(t *testing.T) {
 			return s.handle(ctx, r)
 		})
 		<-failed
-		for attempts.Load() == 1 && !waitingAtGate() {
-			time.Sleep(time.Millisecond)
-		}
+		time.Sleep(time.Second) // far longer than the pause between attempts
 		if n := attempts.Load(); n != 1 {
 			t.Errorf("%d attempts before Resume, want 1", n)
 		}
@@ -89,17 +86,6 @@ func TestAttemptsArePaused(t *testing.T) {
 		s.wait()
 		m.stop(t)
 	})
-}
-
-// waitingAtGate reports whether a reader is blocked in gate.pass between two attempts.
-func waitingAtGate() bool {
-	buf := make([]byte, 4<<20)
-	for stack := range strings.SplitSeq(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
-		if strings.Contains(stack, "[select") && strings.Contains(stack, "(*gate).pass") && strings.Contains(stack, "(*reader).attempt") {
-			return true
-		}
-	}
-	return false
 }
 
 // letters notes what was given up.

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
@@ -86,16 +87,13 @@ func create(t *testing.T, n *node.Node) {
 	if err := n.Broker().CreateStream(t.Context(), broker.StreamSpec{Name: testStream, Shards: testShards, RetentionHours: 24}); err != nil {
 		t.Fatal(err)
 	}
-	for {
+	testenv.Eventually(t, "the stream is active", func() bool {
 		info, err := n.Broker().DescribeStream(t.Context(), testStream)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if info.Status == broker.StatusActive {
-			return
-		}
-		time.Sleep(time.Millisecond)
-	}
+		return info.Status == broker.StatusActive
+	})
 }
 
 // put puts records one after the other, so that each is a block.
