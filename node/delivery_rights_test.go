@@ -220,6 +220,7 @@ func TestRecreatedSourceWaitsForAnUpdate(t *testing.T) {
 			owner.await(name, anyStatus)
 		}
 
+		time.Sleep(time.Millisecond) // sources are told apart by their creation times
 		n.must(owner.DeleteStream(n.ctx, "s"))
 		testenv.Eventually(t, "the deletion", func() bool {
 			_, err := n.Broker().Lookup("s")
