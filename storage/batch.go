@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage/internal/journal"
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/internal/values"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -16,10 +17,12 @@ import (
 // Batch is applied whole or not at all. It belongs to one goroutine.
 type Batch struct {
 	s *Store
-	b *pebble.Batch
+	b opaque.Batch
 
 	*pendingBlocks // a pointer, because the released Batch is comparable
 }
+
+func batchOf(b *Batch) *pebble.Batch { return opaque.UnwrapBatch(b.b) }
 
 // pendingBlocks is what a batch holds outside its Pebble batch.
 type pendingBlocks struct {
@@ -39,7 +42,9 @@ type referenceSlot struct {
 }
 
 // NewBatch starts an empty batch. Close it, whether it was committed or not.
-func (s *Store) NewBatch() *Batch { return &Batch{s, s.db.NewBatch(keepRoom), new(pendingBlocks)} }
+func (s *Store) NewBatch() *Batch {
+	return &Batch{s, opaque.WrapBatch(dbOf(s).NewBatch(keepRoom)), new(pendingBlocks)}
+}
 
 // keepRoom has the room of a batch used again up to that of a few full entries of a log. Pebble
 // would stop at 1 MiB, which two are just under or over.
@@ -55,7 +60,7 @@ func (b *Batch) Set(k, value []byte) {
 		b.setReference(bytes.Clone(k), bytes.Clone(value))
 		return
 	}
-	_ = b.b.Set(k, value, nil)
+	_ = batchOf(b).Set(k, value, nil)
 }
 
 // SetBorrowed is Set without the copy of a block. The caller must not change the
@@ -66,7 +71,7 @@ func (b *Batch) SetBorrowed(k, value []byte) {
 		b.setReference(k, value)
 		return
 	}
-	_ = b.b.Set(k, value, nil)
+	_ = batchOf(b).Set(k, value, nil)
 }
 
 func (b *Batch) separates(k []byte, valueBytes int) bool {
@@ -75,9 +80,9 @@ func (b *Batch) separates(k []byte, valueBytes int) bool {
 
 func (b *Batch) setReference(k, value []byte) {
 	var blank [values.RefSize]byte
-	_ = b.b.Set(k, blank[:], nil)
+	_ = batchOf(b).Set(k, blank[:], nil)
 	b.values = append(b.values, journal.Value{Data: value})
-	b.slots = append(b.slots, referenceSlot{key: k, offset: b.b.Len() - values.RefSize})
+	b.slots = append(b.slots, referenceSlot{key: k, offset: batchOf(b).Len() - values.RefSize})
 	b.valueBytes += len(value)
 }
 
@@ -100,7 +105,7 @@ func (b *Batch) addDeferred() {
 // Delete removes a row, if it is there.
 func (b *Batch) Delete(k []byte) {
 	b.addDeferred()
-	_ = b.b.Delete(k, nil)
+	_ = batchOf(b).Delete(k, nil)
 	if key.IsBlock(k) {
 		b.deletedBlocks = append(b.deletedBlocks, Span{Lo: bytes.Clone(k)})
 	}
@@ -110,7 +115,7 @@ func (b *Batch) Delete(k []byte) {
 // are dropped without being read.
 func (b *Batch) DeleteRange(start, end []byte) {
 	b.addDeferred()
-	_ = b.b.DeleteRange(start, end, nil)
+	_ = batchOf(b).DeleteRange(start, end, nil)
 	if key.OverlapsBlocks(start, end) {
 		b.deletedBlocks = append(b.deletedBlocks, Span{Lo: bytes.Clone(start), Hi: bytes.Clone(end)})
 	}
@@ -119,17 +124,17 @@ func (b *Batch) DeleteRange(start, end []byte) {
 // Bytes is the encoded size so far.
 func (b *Batch) Bytes() int {
 	b.addDeferred()
-	return b.b.Len() + b.valueBytes
+	return batchOf(b).Len() + b.valueBytes
 }
 
 // Count is the number of writes so far.
 func (b *Batch) Count() int {
 	b.addDeferred()
-	return int(b.b.Count())
+	return int(batchOf(b).Count())
 }
 
 // Close frees the batch.
-func (b *Batch) Close() { _ = b.b.Close() }
+func (b *Batch) Close() { _ = batchOf(b).Close() }
 
 // Commit applies the batch. With sync it returns when the batch, and all that
 // was committed before, is on disk; concurrent commits share an fsync. After an
@@ -195,11 +200,11 @@ func (b *Batch) write(sync bool) (durable func() error, err error) {
 		end, err := b.commitToJournal()
 		return func() error { return s.journalFailed(s.journal.writer.Load().Sync(end)) }, err
 	case !sync:
-		return nil, b.failed(b.b.Commit(pebble.NoSync))
-	case b.b.Empty():
-		_ = b.b.LogData(nil, nil) // Pebble would not sync an empty batch
+		return nil, b.failed(batchOf(b).Commit(pebble.NoSync))
+	case batchOf(b).Empty():
+		_ = batchOf(b).LogData(nil, nil) // Pebble would not sync an empty batch
 	}
-	return func() error { return b.failed(b.b.SyncWait()) }, b.failed(s.db.ApplyNoSyncWait(b.b, pebble.Sync))
+	return func() error { return b.failed(batchOf(b).SyncWait()) }, b.failed(dbOf(s).ApplyNoSyncWait(batchOf(b), pebble.Sync))
 }
 
 // failed stops the store if err is not nil.

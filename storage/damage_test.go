@@ -191,7 +191,7 @@ func liveTables(t *testing.T, fs FS) map[string]bool {
 	t.Helper()
 	s := open(t, Config{Dir: "data", FS: fs, ReadOnly: true})
 	defer mustClose(t, s)
-	levels, err := s.db.SSTables()
+	levels, err := dbOf(s).SSTables()
 	live := map[string]bool{}
 	for _, table := range slices.Concat(levels...) {
 		live[table.BackingSSTNum.String()+".sst"] = true

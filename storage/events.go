@@ -48,7 +48,7 @@ const (
 	backgroundErrorPause  = 20 * time.Millisecond // times the failures so far
 )
 
-func (e *events) listener() *pebble.EventListener {
+func listener(e *events) *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: e.backgroundError,
 		DataCorruption:  e.corruption,

@@ -58,7 +58,7 @@ func namedAtLook(err error) error {
 // programs can not open it afterwards. It may be repeated.
 func (s *Store) RaiseFormat(version uint32) error {
 	to := formatOf(version)
-	if to == firstFormat || s.journaled() && s.db.FormatMajorVersion() >= to {
+	if to == firstFormat || s.journaled() && dbOf(s).FormatMajorVersion() >= to {
 		return nil
 	}
 	if err := s.Err(); err != nil {
@@ -70,7 +70,7 @@ func (s *Store) RaiseFormat(version uint32) error {
 	if err := s.unlessFailed(s.switchToJournal); err != nil {
 		return fmt.Errorf("switch the store to the journal: %w", asDiskFull(err))
 	}
-	if err := s.db.RatchetFormatMajorVersion(to); err != nil {
+	if err := dbOf(s).RatchetFormatMajorVersion(to); err != nil {
 		return fmt.Errorf("upgrade the store to format %d: %w", to, err)
 	}
 	s.cfg.Logger.Info("upgraded the storage format; older versions of Runnel can no longer open this store", "format", uint64(to))

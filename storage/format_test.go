@@ -28,7 +28,7 @@ func TestOtherFormats(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		if got := s.db.FormatMajorVersion(); got != format {
+		if got := dbOf(s).FormatMajorVersion(); got != format {
 			t.Errorf("a store of format %d has %d", format, got)
 		}
 		mustClose(t, s)
@@ -40,11 +40,11 @@ func TestFormatIsRaisedWithTheVersion(t *testing.T) {
 	fs := NewCrashableMem()
 	for _, version := range []uint32{1, 2, 3, 4, 5, 1} {
 		s := open(t, Config{Dir: "store", FS: fs})
-		before := s.db.FormatMajorVersion()
+		before := dbOf(s).FormatMajorVersion()
 		if err := s.RaiseFormat(version); err != nil {
 			t.Fatal(err)
 		}
-		if got := s.db.FormatMajorVersion(); got != max(before, formatOf(version)) {
+		if got := dbOf(s).FormatMajorVersion(); got != max(before, formatOf(version)) {
 			t.Errorf("with version %d the format is %d, after %d", version, got, before)
 		}
 		set(t, s, true, "a", "1")

@@ -26,7 +26,7 @@ func testLogsAreNotWrittenAgainAndAgain(t *testing.T, open opener) {
 			if err := s.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			for s.db.Metrics().Compact.NumInProgress > 0 {
+			for dbOf(s).Metrics().Compact.NumInProgress > 0 {
 				time.Sleep(time.Millisecond)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/runnel-io/runnel/storage/internal/collector"
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -21,12 +22,12 @@ type Reader interface {
 	NewIter(lower, upper []byte) (*Iter, error)
 }
 
-func (s *Store) get(r pebble.Reader, k []byte) ([]byte, io.Closer, error) {
+func (s *Store) get(r opaque.Reader, k []byte) ([]byte, io.Closer, error) {
 	if !s.readers.Enter() {
 		return nil, nil, ErrClosed
 	}
 	defer s.readers.Leave()
-	v, c, err := r.Get(k)
+	v, c, err := opaque.UnwrapReader(r).Get(k)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil, ErrNotFound
 	}
@@ -48,18 +49,18 @@ func (s *Store) get(r pebble.Reader, k []byte) ([]byte, io.Closer, error) {
 }
 
 // newIter takes over pin.
-func (s *Store) newIter(r pebble.Reader, pin *collector.Pin, lower, upper []byte) (*Iter, error) {
+func (s *Store) newIter(r opaque.Reader, pin *collector.Pin, lower, upper []byte) (*Iter, error) {
 	if !s.readers.Enter() {
 		pin.Release()
 		return nil, ErrClosed
 	}
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := opaque.UnwrapReader(r).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		s.readers.Leave()
 		pin.Release()
 		return nil, fmt.Errorf("iterate: %w", named(err))
 	}
-	return &Iter{s: s, it: it, pin: pin}, nil
+	return &Iter{s: s, it: opaque.WrapIter(it), pin: pin}, nil
 }
 
 // Get implements Reader.
@@ -67,7 +68,7 @@ func (s *Store) Get(k []byte) ([]byte, io.Closer, error) {
 	if key.IsBlock(k) {
 		defer s.collector.Pin().Release()
 	}
-	return s.get(s.db, k)
+	return s.get(s.db.Reader(), k)
 }
 
 // NewIter implements Reader.
@@ -77,14 +78,14 @@ func (s *Store) NewIter(lower, upper []byte) (*Iter, error) {
 		pin = s.collector.Pin()
 	}
 	defer pin.Viewed()
-	return s.newIter(s.db, pin, lower, upper)
+	return s.newIter(s.db.Reader(), pin, lower, upper)
 }
 
 // Iter walks rows in key order. A move that returns false has reached the end
 // or an error: ask Error. Key and Value hold until the next move.
 type Iter struct {
 	s   *Store
-	it  *pebble.Iterator
+	it  opaque.Iter
 	pin *collector.Pin
 	err error // of a failed Value
 
@@ -94,14 +95,16 @@ type Iter struct {
 	ahead  int64  // offset up to which their file was prefetched
 }
 
-func (i *Iter) First() bool          { return i.err == nil && i.it.First() }
-func (i *Iter) Last() bool           { return i.err == nil && i.it.Last() }
-func (i *Iter) Next() bool           { return i.err == nil && i.it.Next() }
-func (i *Iter) Prev() bool           { return i.err == nil && i.it.Prev() }
-func (i *Iter) SeekGE(k []byte) bool { return i.err == nil && i.it.SeekGE(k) }
-func (i *Iter) SeekLT(k []byte) bool { return i.err == nil && i.it.SeekLT(k) }
-func (i *Iter) Valid() bool          { return i.err == nil && i.it.Valid() }
-func (i *Iter) Key() []byte          { return i.it.Key() }
+func iterOf(i *Iter) *pebble.Iterator { return opaque.UnwrapIter(i.it) }
+
+func (i *Iter) First() bool          { return i.err == nil && iterOf(i).First() }
+func (i *Iter) Last() bool           { return i.err == nil && iterOf(i).Last() }
+func (i *Iter) Next() bool           { return i.err == nil && iterOf(i).Next() }
+func (i *Iter) Prev() bool           { return i.err == nil && iterOf(i).Prev() }
+func (i *Iter) SeekGE(k []byte) bool { return i.err == nil && iterOf(i).SeekGE(k) }
+func (i *Iter) SeekLT(k []byte) bool { return i.err == nil && iterOf(i).SeekLT(k) }
+func (i *Iter) Valid() bool          { return i.err == nil && iterOf(i).Valid() }
+func (i *Iter) Key() []byte          { return iterOf(i).Key() }
 
 // Value returns the row's value. If that cannot be read, Value returns nil, all
 // further moves fail, and Error and Close return the reason. Use ValueAndErr for
@@ -117,17 +120,17 @@ func (i *Iter) Value() []byte {
 // ValueAndErr returns the row's verified value. The iterator can move on to
 // other rows after an error in a value that is stored outside Pebble.
 func (i *Iter) ValueAndErr() ([]byte, error) {
-	v, err := i.it.ValueAndErr()
+	v, err := iterOf(i).ValueAndErr()
 	if err != nil {
 		return nil, named(err)
 	}
-	e, ok := i.s.extentOf(i.it.Key(), v)
+	e, ok := i.s.extentOf(iterOf(i).Key(), v)
 	if !ok {
 		return v, nil
 	}
 	if e != i.loaded {
 		i.readAhead(e)
-		if i.buffer, err = e.load(i.it.Key(), i.buffer); err != nil {
+		if i.buffer, err = e.load(iterOf(i).Key(), i.buffer); err != nil {
 			i.loaded = Extent{}
 			return nil, err
 		}
@@ -152,14 +155,14 @@ func (i *Iter) readAhead(next Extent) {
 }
 
 // Extent returns the location of the row's value, or false if the value is inline.
-func (i *Iter) Extent() (Extent, bool) { return i.s.extentOf(i.it.Key(), i.it.Value()) }
+func (i *Iter) Extent() (Extent, bool) { return i.s.extentOf(iterOf(i).Key(), iterOf(i).Value()) }
 
 // ValueLen returns the length of the row's value without reading it.
 func (i *Iter) ValueLen() int {
 	if e, ok := i.Extent(); ok {
 		return e.Len()
 	}
-	return len(i.it.Value())
+	return len(iterOf(i).Value())
 }
 
 // ReadValueAt fills p with the bytes of the row's value from off on. Like
@@ -183,12 +186,12 @@ func (i *Iter) Error() error {
 	if i.err != nil {
 		return i.err
 	}
-	return named(i.it.Error())
+	return named(iterOf(i).Error())
 }
 
 // Close releases the iterator and returns the error that stopped it, if any.
 func (i *Iter) Close() error {
-	err := errors.Join(i.err, named(i.it.Close()), i.buffer.Close())
+	err := errors.Join(i.err, named(iterOf(i).Close()), i.buffer.Close())
 	i.pin.Release()
 	i.s.readers.Leave()
 	i.pin, i.buffer, i.loaded = nil, nil, Extent{}

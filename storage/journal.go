@@ -110,14 +110,15 @@ func (b *Batch) commitToJournal() (journal.Position, error) {
 	if err := s.failed.Load(); err != nil {
 		return 0, *err
 	}
-	if b.b.Empty() {
+	if batchOf(b).Empty() {
 		return j.applied, nil
 	}
+	// The collector adds its rows to the batch before the batch enters the journal.
 	b.fillReferences(w.Next())
 	for _, span := range b.deletedBlocks {
-		s.noteDeleted(b.b, span.Lo, span.Hi)
+		s.collector.NoteDeleted(b.b, span.Lo, span.Hi)
 	}
-	if err := s.applyAt(b.b, w.Append(b.values, b.b.Repr())); err != nil {
+	if err := applyAt(s, batchOf(b), w.Append(b.values, batchOf(b).Repr())); err != nil {
 		return 0, b.failed(err)
 	}
 	s.checkpointIfDue(w)
@@ -128,14 +129,14 @@ func (b *Batch) commitToJournal() (journal.Position, error) {
 func (b *Batch) fillReferences(at journal.Position) {
 	for i, v := range b.values {
 		ref := values.Ref{File: at.File(), Offset: at.Offset(), Length: uint32(len(v.Data)), Checksum: v.CRC}
-		ref.Put(b.b.Repr()[b.slots[i].offset:][:values.RefSize])
-		b.s.noteValue(b.b, b.slots[i].key, ref)
+		ref.Put(batchOf(b).Repr()[b.slots[i].offset:][:values.RefSize])
+		b.s.collector.NoteValue(b.b, b.slots[i].key, ref)
 		at += journal.Position(len(v.Data))
 	}
 }
 
 // applyAt commits to Pebble the batch of the record that ends at end.
-func (s *Store) applyAt(b *pebble.Batch, end journal.Position) error {
+func applyAt(s *Store, b *pebble.Batch, end journal.Position) error {
 	var row [8]byte
 	binary.BigEndian.PutUint64(row[:], uint64(end))
 	_ = b.Set(positionKey, row[:], nil)
@@ -187,7 +188,7 @@ func (s *Store) catchUpTo(end journal.Position) error {
 
 // positionInTables returns the position row without regard to memtables, or 0 if it is unreadable.
 func (s *Store) positionInTables() journal.Position {
-	it, err := s.db.NewIter(&pebble.IterOptions{
+	it, err := dbOf(s).NewIter(&pebble.IterOptions{
 		LowerBound: positionKey, UpperBound: append(slices.Clip(positionKey), 0), OnlyReadGuaranteedDurable: true,
 	})
 	if err != nil {
@@ -202,7 +203,7 @@ func (s *Store) positionInTables() journal.Position {
 
 // checkpoint flushes Pebble, so that recovery starts at or after a position that has been applied.
 func (s *Store) checkpoint(applied journal.Position) error {
-	if err := s.db.Flush(); err != nil {
+	if err := dbOf(s).Flush(); err != nil {
 		return err
 	}
 	s.Pass(fault.JournalCheckpointed, 0)
@@ -233,11 +234,11 @@ func (s *Store) retireJournalFile() error {
 // checkpointAt is a checkpoint that first stores the journal's end, even if no record ends there.
 // It calls end under order.
 func (s *Store) checkpointAt(end func() journal.Position) error {
-	b := s.db.NewBatch()
+	b := dbOf(s).NewBatch()
 	defer func() { _ = b.Close() }()
 	s.journal.order.Lock()
 	at := end()
-	err := s.applyAt(b, at)
+	err := applyAt(s, b, at)
 	s.journal.order.Unlock()
 	if err != nil {
 		return err

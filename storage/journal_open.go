@@ -27,7 +27,7 @@ func (s *Store) switchToJournal() error {
 		return nil
 	}
 	if !planted.On(planted.JournalSwitchUnflushed) {
-		if err := s.db.Flush(); err != nil {
+		if err := dbOf(s).Flush(); err != nil {
 			return err
 		}
 	}
@@ -40,7 +40,7 @@ func (s *Store) switchToJournal() error {
 		return err
 	}
 	s.Pass(fault.JournalPrepared, 0)
-	if err := s.db.RatchetFormatMajorVersion(journalFormat); err != nil {
+	if err := dbOf(s).RatchetFormatMajorVersion(journalFormat); err != nil {
 		// The marker may exist or not, so neither log is safe to write.
 		return errors.Join(s.journalFailed(err), w.Close())
 	}
@@ -74,7 +74,7 @@ func (s *Store) removePebbleLogs() error {
 
 // flushedPosition returns where replay starts. It must be called before any batch is applied.
 func (s *Store) flushedPosition() (journal.Position, error) {
-	row, closer, err := s.db.Get(positionKey)
+	row, closer, err := dbOf(s).Get(positionKey)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return journal.Start, nil
 	}
@@ -99,12 +99,12 @@ func (s *Store) recoverJournal() error {
 	}
 	cfg := s.journalConfig()
 	end, err := journal.Recover(cfg, from, func(batch []byte, end journal.Position) error {
-		b := s.db.NewBatch()
+		b := dbOf(s).NewBatch()
 		defer func() { _ = b.Close() }()
 		if err := b.SetRepr(bytes.Clone(batch)); err != nil {
 			return err
 		}
-		return s.applyAt(b, end)
+		return applyAt(s, b, end)
 	})
 	if err != nil {
 		return namedInJournal(err)
@@ -124,7 +124,7 @@ func (s *Store) recoverJournal() error {
 func (s *Store) replayReadOnly() error {
 	from, err := s.flushedPosition()
 	if err != nil {
-		return errors.Join(err, s.db.Close())
+		return errors.Join(err, dbOf(s).Close())
 	}
 	s.journal.floor.Store(from.File())
 	var log bytes.Buffer
@@ -144,7 +144,7 @@ func (s *Store) replayReadOnly() error {
 	if err = errors.Join(namedInJournal(err), w.Close()); err == nil && log.Len() == 0 {
 		return nil
 	}
-	if err := errors.Join(err, s.db.Close()); err != nil {
+	if err := errors.Join(err, dbOf(s).Close()); err != nil {
 		return err
 	}
 	const name = "999999999999999.log" // a higher number than any file of Pebble has

@@ -15,7 +15,7 @@ func testNewMemtableKeepsTheOrder(t *testing.T, open opener) {
 	for i := range 20 {
 		before, after := fmt.Sprint("before", i), fmt.Sprint("after", i)
 		set(t, s, false, before, "1")
-		if _, err := s.db.AsyncFlush(); err != nil {
+		if _, err := dbOf(s).AsyncFlush(); err != nil {
 			t.Fatal(err)
 		}
 		set(t, s, true, after, "1")

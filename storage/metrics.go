@@ -31,7 +31,7 @@ type Metrics struct {
 
 // Metrics is cheap enough for a scrape, not for a request.
 func (s *Store) Metrics() Metrics {
-	m := s.db.Metrics()
+	m := dbOf(s).Metrics()
 	total, files := m.Total(), s.collector.Stats()
 	out := Metrics{
 		WALBytes:        m.WAL.BytesWritten + s.journalBytes(),
@@ -58,12 +58,12 @@ func (s *Store) Metrics() Metrics {
 }
 
 // Flush writes what is in memory to tables and returns when that is on disk.
-func (s *Store) Flush() error { return s.db.Flush() }
+func (s *Store) Flush() error { return dbOf(s).Flush() }
 
 // DiskBytes estimates what the rows of [lower, upper) take on disk. It visits each
 // row if the range includes blocks, but reads no value file.
 func (s *Store) DiskBytes(lower, upper []byte) (uint64, error) {
-	total, err := s.db.EstimateDiskUsage(lower, upper)
+	total, err := dbOf(s).EstimateDiskUsage(lower, upper)
 	if err != nil || !s.journaled() || !key.OverlapsBlocks(lower, upper) {
 		return total, err
 	}

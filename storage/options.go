@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-func (s *Store) options() *pebble.Options {
+func options(s *Store) *pebble.Options {
 	o := &pebble.Options{
 		FS:                          s.cfg.FS,
 		Lock:                        s.lock,

@@ -196,7 +196,7 @@ func TestSweepGoesPastADamagedTable(t *testing.T) {
 	cfg.FreeBytes = func(string) (free, total uint64, _ error) { return 1 << 30, 10 << 30, nil }
 	s := open(t, cfg)
 	defer mustClose(t, s)
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(key.SegmentBounds(1, 0, 5)))
+	levels, err := dbOf(s).SSTables(pebble.WithKeyRangeFilter(key.SegmentBounds(1, 0, 5)))
 	tables := slices.Concat(levels[1:]...)
 	if err != nil || len(tables) != 1 {
 		t.Fatalf("%d tables below level 0: %v", len(tables), err)

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/runnel-io/runnel/storage/internal/collector"
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 )
 
 // ErrReplaced: Ingest has emptied keys that a snapshot was to read. Taking a new
@@ -18,7 +17,7 @@ var ErrReplaced = errors.New("the rows were replaced after the snapshot was take
 // Snapshot reads the rows of its moment. Close it soon: it keeps files alive.
 type Snapshot struct {
 	store *Store
-	s     *pebble.Snapshot
+	s     opaque.Reader
 	pin   *collector.Pin
 	all   *snapshots
 	voids []Span // under all.mu
@@ -39,7 +38,7 @@ func (s *Store) NewSnapshot() *Snapshot {
 	defer a.mu.Unlock()
 	pin := s.collector.Pin()
 	defer pin.Viewed()
-	n := &Snapshot{store: s, pin: pin, s: s.db.NewSnapshot(), all: a, voids: slices.Clone(a.now)}
+	n := &Snapshot{store: s, pin: pin, s: opaque.WrapReader(dbOf(s).NewSnapshot()), all: a, voids: slices.Clone(a.now)}
 	if a.open == nil {
 		a.open = map[*Snapshot]bool{}
 	}
@@ -111,5 +110,5 @@ func (s *Snapshot) Close() error {
 	delete(s.all.open, s)
 	s.all.mu.Unlock()
 	s.pin.Release()
-	return s.s.Close()
+	return opaque.UnwrapReader(s.s).Close()
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/storage/internal/direct"
 	"github.com/runnel-io/runnel/storage/internal/fswrap"
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/internal/readers"
 	"github.com/runnel-io/runnel/storage/internal/scheduler"
 )
@@ -120,7 +121,7 @@ func (c Config) withDefaults() Config {
 type Store struct {
 	cfg     Config
 	disk    FS // below the watch over slow operations
-	db      *pebble.DB
+	db      opaque.DB
 	format  pebble.FormatMajorVersion // in which db is opened
 	lock    *pebble.Lock
 	seal    atomic.Pointer[manifestSeal]
@@ -142,6 +143,8 @@ type Store struct {
 	closed  atomic.Bool
 	readers readers.Gate
 }
+
+func dbOf(s *Store) *pebble.DB { return opaque.UnwrapDB(s.db) }
 
 // Open opens the store in cfg.Dir, making it if there is none. The error is
 // ErrLocked if another process has it and ErrCorrupt if damage was found.
@@ -216,7 +219,7 @@ func (s *Store) open() error {
 		if err != nil {
 			return fmt.Errorf("create a store in %s: %w", s.cfg.Dir, err)
 		}
-		if err := fresh.Close(); err != nil {
+		if err := opaque.UnwrapDB(fresh).Close(); err != nil {
 			return fmt.Errorf("create a store in %s: %w", s.cfg.Dir, err)
 		}
 	}
@@ -255,10 +258,10 @@ func (s *Store) replay() error {
 	return err
 }
 
-func (s *Store) openDB() (*pebble.DB, error) {
-	o := s.options()
+func (s *Store) openDB() (opaque.DB, error) {
+	o := options(s)
 	s.scheduler = scheduler.New()
-	o.EventListener, o.Experimental.CompactionScheduler = s.events.listener(), s.scheduler
+	o.EventListener, o.Experimental.CompactionScheduler = listener(s.events), s.scheduler
 	var db *pebble.DB
 	if err := s.unlessFailed(func() (err error) {
 		if db, err = pebble.Open(s.cfg.Dir, o); err != nil {
@@ -266,12 +269,12 @@ func (s *Store) openDB() (*pebble.DB, error) {
 		}
 		return err
 	}); err != nil {
-		return nil, err
+		return opaque.DB{}, err
 	}
-	return db, nil
+	return opaque.WrapDB(db), nil
 }
 
-func (s *Store) closeDB() error { return errors.Join(s.db.Close(), s.closeJournal()) }
+func (s *Store) closeDB() error { return errors.Join(dbOf(s).Close(), s.closeJournal()) }
 
 // unlessFailed runs do, but stops waiting for it when the store fails. Pebble retries
 // a failing flush forever, so anything that waits for one may never return.
@@ -383,6 +386,6 @@ func (s *Store) empty() error {
 	}
 	return s.unlessFailed(func() error {
 		s.journal.background.Wait()
-		return s.db.Flush()
+		return dbOf(s).Flush()
 	})
 }

@@ -51,10 +51,10 @@ func (s *Store) NewTables(name string) (*Tables, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", dir, asDiskFull(err))
 	}
-	o := s.options()
+	o := options(s)
 	o.EnsureDefaults()
-	opts := o.MakeWriterOptions(0, s.db.FormatMajorVersion().MaxTableFormat())
-	w := tables.Writer{FS: fs, Dir: dir, Options: opts, MaxBytes: tableBytes}
+	opts := o.MakeWriterOptions(0, dbOf(s).FormatMajorVersion().MaxTableFormat())
+	w := tables.Writer{FS: fs, Dir: dir, Format: tables.FormatOf(opts), MaxBytes: tableBytes}
 	return &Tables{s: s, w: w, change: s.collector.NewChange()}, nil
 }
 
@@ -167,10 +167,10 @@ func (s *Store) prepare(change *collector.Change, emptied ...Span) error {
 
 func (s *Store) ingest(t *Tables, empty Span) error {
 	if empty.Hi == nil {
-		return s.db.Ingest(context.Background(), t.w.Paths)
+		return dbOf(s).Ingest(context.Background(), t.w.Paths)
 	}
 	defer s.snaps.void(empty)()
-	_, err := s.db.IngestAndExcise(context.Background(), t.w.Paths, nil, nil, pebble.KeyRange{Start: empty.Lo, End: empty.Hi})
+	_, err := dbOf(s).IngestAndExcise(context.Background(), t.w.Paths, nil, nil, pebble.KeyRange{Start: empty.Lo, End: empty.Hi})
 	return err
 }
 
@@ -186,7 +186,7 @@ func (s *Store) Excise(spans ...Span) error {
 	}
 	for _, span := range spans {
 		done := s.snaps.void(span)
-		err := s.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi})
+		err := dbOf(s).Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi})
 		done()
 		if err != nil {
 			return fmt.Errorf("excise: %w", asKnown(err))

@@ -95,7 +95,7 @@ func TestIngest(t *testing.T) {
 		if got := rowsOf(t, after); !slices.Equal(got, want) {
 			t.Errorf("after a power cut: %q", got)
 		}
-		if err := after.db.Compact(t.Context(), []byte{0}, []byte{255}, false); err != nil {
+		if err := dbOf(after).Compact(t.Context(), []byte{0}, []byte{255}, false); err != nil {
 			t.Fatal(err)
 		}
 		if got := rowsOf(t, after); !slices.Equal(got, want) {

@@ -5,8 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/runnel-io/runnel/storage/internal/collector"
 	"github.com/runnel-io/runnel/storage/internal/sweeper"
 	"github.com/runnel-io/runnel/storage/internal/values"
@@ -54,7 +52,7 @@ func (s *Store) startValues() error {
 	if s.cfg.ReadOnly {
 		return nil
 	}
-	if err := s.collector.Start(s.db); err != nil {
+	if err := s.collector.Start(s.db.Reader()); err != nil {
 		return fmt.Errorf("list the value files in %s: %w", s.cfg.Dir, asKnown(err))
 	}
 	s.sweeper.Start(s.db)
@@ -68,12 +66,6 @@ func (s *Store) stopValues() {
 	s.readers.Drain(s.gone)
 	s.files.Close()
 }
-
-// noteValue and noteDeleted add the collector's rows to a batch before it enters the journal.
-func (s *Store) noteValue(b *pebble.Batch, k []byte, ref values.Ref) {
-	s.collector.NoteValue(b, k, ref)
-}
-func (s *Store) noteDeleted(b *pebble.Batch, lo, hi []byte) { s.collector.NoteDeleted(b, lo, hi) }
 
 func (s *Store) floorAdvanced() { s.collector.Wake() }
 

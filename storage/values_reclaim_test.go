@@ -194,8 +194,8 @@ func TestUnreadableRowsKeepTheirValues(t *testing.T) {
 		rows := v.fill(3, 4)
 		v.must(v.retireJournalFile())
 		span := groupSpan(3, 3)
-		v.must(v.db.Compact(t.Context(), span.Lo, span.Hi, false))
-		levels, err := v.db.SSTables(pebble.WithKeyRangeFilter(span.Lo, span.Hi))
+		v.must(dbOf(v.Store).Compact(t.Context(), span.Lo, span.Hi, false))
+		levels, err := dbOf(v.Store).SSTables(pebble.WithKeyRangeFilter(span.Lo, span.Hi))
 		v.must(err)
 		v.close()
 		flip := func() {

@@ -11,7 +11,7 @@ import (
 // and values, total being an estimate; pace, if not nil, is called with the
 // bytes of each step and may wait.
 func (s *Store) Verify(ctx context.Context, progress func(done, total int64), pace func(bytes int) error) (err error) {
-	m := s.db.Metrics()
+	m := dbOf(s).Metrics()
 	total := int64(m.Total().TablesSize) + int64(m.MemTable.Size) //nolint:gosec // sizes of files
 	files := s.collector.Stats()
 	total += int64(files.Bytes - files.DeadBytes) //nolint:gosec // sizes of files

@@ -26,9 +26,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/internal/values"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -69,7 +68,7 @@ type Stats struct {
 // Collector is safe for concurrent use.
 type Collector struct {
 	cfg   Config
-	db    pebble.Reader
+	db    opaque.Reader
 	notes notes
 	pins  pins
 	stats atomic.Pointer[Stats]
@@ -97,7 +96,7 @@ func New(cfg Config) *Collector {
 }
 
 // Start begins the background work. It must be called after recovery and before the first commit.
-func (c *Collector) Start(db pebble.Reader) (err error) {
+func (c *Collector) Start(db opaque.Reader) (err error) {
 	c.db = db
 	if c.unseen, err = c.cfg.Files.Recover(); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -76,7 +77,7 @@ func (c *Collector) unmark(f *file) error {
 
 // number returns the integer of the given size in a row, or 0 if there is no row.
 func (c *Collector) number(k []byte, size int) (int64, error) {
-	v, closer, err := c.db.Get(k)
+	v, closer, err := opaque.UnwrapReader(c.db).Get(k)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return 0, nil
 	}

@@ -6,8 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/internal/values"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -36,10 +35,10 @@ type usage struct {
 	countAt int    // offset of the count in the batch of that value
 }
 
-// NoteValue adds to b the rows that account for a new value. Calls must be
-// serialized in journal order, and b must be committed unless the store fails.
-func (c *Collector) NoteValue(b *pebble.Batch, k []byte, ref values.Ref) {
-	n, segment := &c.notes, key.SegmentPrefixOf(k)
+// NoteValue adds to batch the rows that account for a new value. Calls must be
+// serialized in journal order, and batch must be committed unless the store fails.
+func (c *Collector) NoteValue(batch opaque.Batch, k []byte, ref values.Ref) {
+	b, n, segment := opaque.UnwrapBatch(batch), &c.notes, key.SegmentPrefixOf(k)
 	if n.file.Load() != ref.File {
 		n.file.Store(ref.File)
 		clear(n.usage)
@@ -62,15 +61,15 @@ func (c *Collector) NoteValue(b *pebble.Batch, k []byte, ref values.Ref) {
 	u.end = ref.Offset + ref.Length
 }
 
-// NoteDeleted adds to b a row that records its deletion of [lo, hi), or of the
+// NoteDeleted adds to batch a row that records its deletion of [lo, hi), or of the
 // key lo if hi is nil. The rules of NoteValue apply.
-func (c *Collector) NoteDeleted(b *pebble.Batch, lo, hi []byte) {
+func (c *Collector) NoteDeleted(batch opaque.Batch, lo, hi []byte) {
 	n := &c.notes
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if d := deletionOf(n.epoch, lo, hi); d != n.last {
 		n.last, n.deleted = d, true
-		_ = b.Set(d.Key(), nil, nil)
+		_ = opaque.UnwrapBatch(batch).Set(d.Key(), nil, nil)
 		c.Wake()
 	}
 }

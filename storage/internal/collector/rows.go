@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/internal/values"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -49,7 +50,7 @@ func (w *rowWriter) flush() error {
 }
 
 func (c *Collector) scan(ctx context.Context, lo, hi []byte, each func(k, v []byte) error) error {
-	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
+	it, err := opaque.UnwrapReader(c.db).NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (c *Collector) lastRows() (file uint32, epoch uint64, err error) {
 }
 
 func (c *Collector) lastKey(lo, hi []byte) (k []byte, err error) {
-	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
+	it, err := opaque.UnwrapReader(c.db).NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -41,7 +42,7 @@ type Config struct {
 // Sweeper compacts tables in the background.
 type Sweeper struct {
 	cfg     Config
-	db      *pebble.DB
+	db      opaque.DB
 	due     chan struct{}
 	ending  chan struct{}
 	stopped chan struct{}   // nil if it never ran
@@ -62,7 +63,7 @@ func (w *Sweeper) Wake() {
 }
 
 // Start begins the background work.
-func (w *Sweeper) Start(db *pebble.DB) {
+func (w *Sweeper) Start(db opaque.DB) {
 	w.db = db
 	w.stopped = make(chan struct{})
 	go func() {
@@ -141,7 +142,7 @@ func (w *Sweeper) Sweep() (left bool, err error) {
 
 // deletes are the tables that may delete blocks of one segment. What deletes more drops tables whole.
 func (w *Sweeper) deletes() (found []pebble.SSTableInfo, err error) {
-	levels, err := w.db.SSTables(pebble.WithKeyRangeFilter(key.BlocksOfAllBounds()))
+	levels, err := opaque.UnwrapDB(w.db).SSTables(pebble.WithKeyRangeFilter(key.BlocksOfAllBounds()))
 	if err != nil {
 		return nil, err
 	}
@@ -171,11 +172,11 @@ func (w *Sweeper) merge(t *pebble.SSTableInfo, crowded bool) error {
 		if err := w.cfg.Delete(append(slices.Clone(lo), 0)); err != nil {
 			return err
 		}
-	} else if used, err := w.db.EstimateDiskUsage(lo, hi); err != nil || used <= t.Size { // dropped since the estimate
+	} else if used, err := opaque.UnwrapDB(w.db).EstimateDiskUsage(lo, hi); err != nil || used <= t.Size { // dropped since the estimate
 		return w.note(lo, err)
 	}
 	w.cfg.Hurry()
-	return w.note(lo, w.db.Compact(context.Background(), lo, hi, false))
+	return w.note(lo, opaque.UnwrapDB(w.db).Compact(context.Background(), lo, hi, false))
 }
 
 // note remembers where damage was met, which no later sweep tries again.

@@ -14,17 +14,33 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
+// table is an sstable.Writer. Like the handles of package opaque, it hides that type from the
+// packages above storage.
+type table interface {
+	Set(k, v []byte) error
+	DeleteRange(lo, hi []byte) error
+	Close() error
+}
+
+// A Format starts a table in an empty file.
+type Format func(vfs.File) table
+
+// FormatOf returns the Format of tables with the given options.
+func FormatOf(options sstable.WriterOptions) Format {
+	return func(f vfs.File) table { return sstable.NewWriter(objstorageprovider.NewFileWritable(f), options) }
+}
+
 // Writer starts a new table at each key.TableLimit and after MaxBytes. It belongs to one goroutine.
 type Writer struct {
 	FS       vfs.FS
 	Dir      string
-	Options  sstable.WriterOptions
+	Format   Format
 	MaxBytes int64
 	Paths    []string // of the tables so far
 
-	w     *sstable.Writer // of the open table, nil if there is none
-	limit []byte          // where the open table ends at the latest, nil is nowhere
-	bytes int64           // in the open table
+	w     table  // of the open table, nil if there is none
+	limit []byte // where the open table ends at the latest, nil is nowhere
+	bytes int64  // in the open table
 
 	next   []byte // the least key that may come next
 	lo, hi []byte // what is left of the gap that Clear has begun; nil is none
@@ -83,7 +99,7 @@ func (t *Writer) reach(k []byte) error {
 		f = unsynced{f}
 	}
 	f = syncing(f)
-	t.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.Options)
+	t.w = t.Format(f)
 	t.Paths = append(t.Paths, path)
 	t.limit, t.bytes = key.TableLimit(k), 0
 	return nil
