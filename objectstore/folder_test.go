@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -79,13 +78,11 @@ func noError(t *testing.T, err error) {
 func startS3(t *testing.T) string {
 	testenv.IntegrationOnly(t)
 	at := deliverytest.SeaweedFS(t)
-	for begun := time.Now(); ; time.Sleep(100 * time.Millisecond) { // it listens before it can store
+	testenv.EventuallyNoError(t, "SeaweedFS, which listens before it can store, creates the bucket", func() error {
 		_, err := deliverytest.ClientOf(at).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("tier")})
-		if err == nil || time.Since(begun) > 2*time.Minute {
-			noError(t, err)
-			return "s3://tier/some/prefix?region=us-east-1&endpoint=" + at
-		}
-	}
+		return err
+	})
+	return "s3://tier/some/prefix?region=us-east-1&endpoint=" + at
 }
 
 func startAzure(t *testing.T) string {

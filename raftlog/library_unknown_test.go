@@ -40,7 +40,7 @@ func TestWhoLagsVotesForMembersItDoesNotKnow(t *testing.T) {
 	join := func(name string) {
 		t.Helper()
 		must(p.lead.AddLearner(ctx, name, 0))
-		eventually(t, name+" catches up", func() bool { return groups[name].Applied() >= p.lead.Applied() })
+		testenv.Eventually(t, name+" catches up", func() bool { return groups[name].Applied() >= p.lead.Applied() })
 		must(p.lead.Promote(ctx, name, 0))
 	}
 	p.put(3)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -43,7 +44,7 @@ func TestLeaderThatCanNotReadItsState(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the state comes from another node", func() bool { return behind.Applied() >= other.Applied() && other.Applied() > 0 })
+	testenv.Eventually(t, "the state comes from another node", func() bool { return behind.Applied() >= other.Applied() && other.Applied() > 0 })
 	if s := p.lead.Status(); s.State != "quarantined" {
 		t.Errorf("the node that can not read its state is %s", s.State)
 	}
@@ -53,7 +54,7 @@ func TestLeaderThatCanNotReadItsState(t *testing.T) {
 	}
 	takesOver(ctx, t, next)
 	put(t, next, p.count, p.count+5, sentRows, sentSize)
-	eventually(t, "all is applied", func() bool { return behind.Applied() >= other.Applied() })
+	testenv.Eventually(t, "all is applied", func() bool { return behind.Applied() >= other.Applied() })
 	for _, n := range []*node{third, others, p.leader} {
 		n.close()
 	}

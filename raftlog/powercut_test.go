@@ -96,9 +96,7 @@ var cutGroups = []raftlog.GroupID{0, 7}
 // starting from what the one before has left. Nothing that was acknowledged or
 // applied may be missing afterwards, and nothing else be there.
 func TestPowerCuts(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	done, floor, err := powerCuts(t, seed, *cuts, func(fs storage.FS) storage.FS { return fs })
+	done, floor, err := powerCuts(t, testenv.Seed(t), *cuts, func(fs storage.FS) storage.FS { return fs })
 	if err != nil {
 		t.Fatalf("after cut %d: %v", done, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
@@ -99,15 +100,6 @@ func (p *pair) join() {
 	}
 }
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("in vain: %s", what)
-		}
-	}
-}
-
 // put puts so many entries.
 func (p *pair) put(n uint64) {
 	p.t.Helper()
@@ -120,7 +112,7 @@ func (p *pair) put(n uint64) {
 func (p *pair) cut() {
 	p.t.Helper()
 	last := p.lead.Status().Last
-	eventually(p.t, "the log is cut", func() bool {
+	testenv.Eventually(p.t, "the log is cut", func() bool {
 		p.put(10)
 		return p.lead.Status().First > last+100
 	})
@@ -129,7 +121,7 @@ func (p *pair) cut() {
 // same waits until the follower has what the leader has, and checks that.
 func (p *pair) same() {
 	p.t.Helper()
-	eventually(p.t, "the follower has caught up", func() bool { return p.follow.Applied() >= p.lead.Applied() })
+	testenv.Eventually(p.t, "the follower has caught up", func() bool { return p.follow.Applied() >= p.lead.Applied() })
 	checkLedger(p.t, p.folls, p.count)
 	if err := checkSent(p.follower.store, p.id, p.count); err != nil {
 		p.t.Fatal(err)
@@ -300,7 +292,7 @@ func cutReceiver(t *testing.T, id raftlog.GroupID, point fault.Point, cfg storag
 	p.cut()
 	cut.arm()
 	p.startFollower(cut.node())
-	eventually(t, string(point), cut.done)
+	testenv.Eventually(t, string(point), cut.done)
 	p.same()
 	p.follower.close()
 
@@ -329,7 +321,7 @@ func TestPowerCutsOfSenders(t *testing.T) {
 			p.put(50)
 			cut.arm()
 			p.put(50)
-			eventually(t, string(point), cut.done)
+			testenv.Eventually(t, string(point), cut.done)
 			p.put(20)
 			p.leader.close()
 			p.startLeader(nodeConfig{dir: "store", fs: cut.clone})
@@ -537,7 +529,7 @@ func TestLogWaitsForTransfer(t *testing.T) {
 	at := p.lead.Applied()
 	p.put(150)
 	// The entry that made the follower a member may be behind the snapshot or in it.
-	eventually(t, "the log is cut as far as it may be", func() bool { return p.lead.Status().First >= at-1 })
+	testenv.Eventually(t, "the log is cut as far as it may be", func() bool { return p.lead.Status().First >= at-1 })
 	first := p.lead.Status().First
 	for range 2 {
 		p.put(150)

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -33,11 +33,7 @@ func TestKeyValueTablesEnterThePageCache(t *testing.T) {
 	if err != nil || len(tables) != 1 {
 		t.Fatalf("tables %v, error %v; want one table", tables, err)
 	}
-	for deadline := time.Now().Add(time.Minute); !inPageCache(t, tables[0]); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the table was not prefetched")
-		}
-	}
+	testenv.Eventually(t, "the table is prefetched", func() bool { return inPageCache(t, tables[0]) })
 }
 
 func inPageCache(t *testing.T, path string) bool {

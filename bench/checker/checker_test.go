@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -99,7 +98,7 @@ func TestAGoodLogPasses(t *testing.T) {
 			for i := range calls {
 				calls[i] = h.c.Begin(name, "k", rapid.IntRange(0, 60).Draw(t, "size"))
 			}
-			rand.Shuffle(len(calls), func(i, j int) { calls[i], calls[j] = calls[j], calls[i] })
+			calls = rapid.Permutation(calls).Draw(t, "order")
 			// One key stays in one shard.
 			for _, p := range calls {
 				sh := open[0]

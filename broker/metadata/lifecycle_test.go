@@ -1,11 +1,11 @@
 package metadata
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -212,14 +212,14 @@ func TestBatchesApplyAlike(t *testing.T) {
 		&Opened{Stream: 1, First: 2},
 		&SplitShard{Name: "none"},
 	}
-	one := newWorld(t)
+	one, random := newWorld(t), testenv.Rand(t)
 	for _, c := range commands {
 		one.do(c)
 	}
 	for range 20 {
 		other := newWorld(t)
 		for rest := commands; len(rest) > 0; {
-			n := 1 + rand.IntN(len(rest)) //nolint:gosec
+			n := 1 + random.IntN(len(rest))
 			other.do(rest[:n]...)
 			rest = rest[n:]
 		}

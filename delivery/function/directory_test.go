@@ -196,11 +196,7 @@ func TestProcessesEnd(t *testing.T) {
 		t.Fatalf("children %q", pids)
 	}
 	for _, pid := range pids {
-		for dead := time.Now().Add(20 * time.Second); alive(t, pid); time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(dead) {
-				t.Fatalf("process %s is left", pid)
-			}
-		}
+		testenv.Eventually(t, "process "+pid+" has ended", func() bool { return !alive(t, pid) })
 	}
 }
 

@@ -9,7 +9,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // asNode has this program be a node that calls a function of that directory.
@@ -39,14 +40,11 @@ func TestFunctionsEndWithTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = node.Process.Kill() }() // unless it is dead
-	deadline := time.Now().Add(time.Minute)
-	text, err := os.ReadFile(begun)
-	for ; err != nil; text, err = os.ReadFile(begun) {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	var text []byte
+	testenv.EventuallyNoError(t, "the function has started", func() (err error) {
+		text, err = os.ReadFile(begun)
+		return err
+	})
 	pid := strings.TrimSpace(string(text))
 	if !alive(t, pid) {
 		t.Fatal("the function does not run")
@@ -55,9 +53,5 @@ func TestFunctionsEndWithTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = node.Wait() // it was killed
-	for ; alive(t, pid); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("process %s is left", pid)
-		}
-	}
+	testenv.Eventually(t, "process "+pid+" has ended", func() bool { return !alive(t, pid) })
 }

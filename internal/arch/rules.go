@@ -38,7 +38,8 @@ func standard(imp string) bool {
 
 // testOnly are libraries that any test may use.
 func testOnly(imp string) bool {
-	return imp == "pgregory.net/rapid" || imp == "go.uber.org/goleak" || imp == "github.com/cockroachdb/datadriven"
+	return imp == "pgregory.net/rapid" || imp == "go.uber.org/goleak" || imp == "github.com/cockroachdb/datadriven" ||
+		imp == self+"internal/testenv"
 }
 
 // stateMachines lists the packages that hold a state machine, each with its files that are not part of it.
@@ -63,8 +64,8 @@ var rules = []rule{
 		},
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
-			if mine {
-				return under(o, "stream", "storage/key", "broker/placement", "broker/quota", "broker/scaling", "broker/consumergroup")
+			if mine && under(o, "stream", "storage/key", "broker/placement", "broker/quota", "broker/scaling", "broker/consumergroup") {
+				return true
 			}
 			return standard(imp) || testOnly(imp)
 		},

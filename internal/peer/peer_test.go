@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -18,6 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -438,16 +441,11 @@ func TestNotesDoNotFlood(t *testing.T) {
 type logged struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
-	new chan struct{}
 }
 
 func (l *logged) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.new != nil {
-		close(l.new)
-		l.new = nil
-	}
 	return l.buf.Write(b)
 }
 
@@ -459,22 +457,10 @@ func (l *logged) String() string {
 
 func (l *logged) waitFor(t *testing.T, text string) {
 	t.Helper()
-	late := time.After(10 * time.Second)
-	for {
-		l.mu.Lock()
-		found := strings.Contains(l.buf.String(), text)
-		if l.new == nil {
-			l.new = make(chan struct{})
+	testenv.EventuallyNoError(t, "the log says "+text, func() error {
+		if strings.Contains(l.String(), text) {
+			return nil
 		}
-		more := l.new
-		l.mu.Unlock()
-		if found {
-			return
-		}
-		select {
-		case <-more:
-		case <-late:
-			t.Fatalf("the log does not say %q:\n%s", text, l)
-		}
-	}
+		return fmt.Errorf("it has:\n%s", l)
+	})
 }

@@ -25,6 +25,8 @@ import (
 	"testing/cryptotest"
 	"testing/synctest"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const (
@@ -46,12 +48,12 @@ type outcome[T any] struct {
 	Trace uint64 // the next chance after the bubble: another one if there was a step more or less
 }
 
-// Run runs count worlds with new seeds side by side, or the one that RUNNEL_SIM_SEED names, fails t
-// with the seed of each that was wrong, and returns their tallies. The test must do nothing before
-// that may not be done again, for each world.
+// Run runs count worlds side by side, with consecutive seeds from testenv.Seed, or the one world that
+// RUNNEL_SIM_SEED names. It fails t with the seed of each world that was wrong, and returns their
+// tallies. Whatever the test does before Run may be repeated for each world.
 func Run[T any](t *testing.T, count int, world World[T]) (tallies []T) {
 	t.Helper()
-	first := uint64(time.Now().UnixNano())
+	first := testenv.Seed(t)
 	if s := os.Getenv(seedVariable); s != "" {
 		var err error
 		if first, err = strconv.ParseUint(s, 10, 64); err != nil {

@@ -52,6 +52,18 @@ func Seed(t testing.TB) uint64 {
 	return hash.Sum64()
 }
 
+// SeedProperties makes rapid's properties start from the run's seed, unless -rapid.seed or RAPID_SEED
+// is given. Call it from TestMain. A property that fails prints its own seed.
+func SeedProperties() {
+	seed, err := runSeed()
+	if err != nil {
+		panic(err)
+	}
+	if os.Getenv("RAPID_SEED") == "" {
+		setDefault("rapid.seed", seed)
+	}
+}
+
 // Rand returns a generator that starts from Seed. It is safe for concurrent use, but goroutines that
 // share it draw in the order in which they are scheduled.
 func Rand(t testing.TB) *rand.Rand {

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,6 +28,17 @@ func Size[T any](small, full T) T {
 		return full
 	}
 	return small
+}
+
+// Integration reports whether the test binary was built with the integration tag. It is read from the
+// binary, so that the packages that import this one are compiled once for all tiers.
+var Integration = hasBuildTag("integration")
+
+func hasBuildTag(tag string) bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
+		return s.Key == "-tags" && slices.Contains(strings.Split(s.Value, ","), tag)
+	})
 }
 
 // IntegrationOnly skips the test unless the build has the integration tag. It is for a test that
@@ -85,15 +97,16 @@ func Parallelism(n int) {
 }
 
 // PropertyChecks sets how many cases each rapid property tries, unless -rapid.checks is given or
-// the run is full size. Call it from TestMain.
+// the run is full size. Call it from TestMain. It includes SeedProperties.
 func PropertyChecks(small int) {
+	SeedProperties()
 	if Size(true, false) && os.Getenv("RAPID_CHECKS") == "" {
 		setDefault("rapid.checks", small)
 	}
 }
 
 // setDefault sets a flag before the command line is parsed, so the command line overrides it.
-func setDefault(name string, value int) {
+func setDefault(name string, value any) {
 	if err := flag.Set(name, fmt.Sprint(value)); err != nil {
 		panic(err)
 	}

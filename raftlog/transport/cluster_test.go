@@ -17,10 +17,14 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.SeedProperties()
+	goleak.VerifyTestMain(m)
+}
 
 var _ raftlog.Transport = (*Transport)(nil)
 

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 )
 
@@ -233,9 +234,10 @@ func TestSnapshotIsForgotten(t *testing.T) {
 	if err := await(t, done); err == nil {
 		t.Error("half a snapshot is a success")
 	}
-	if err := eventually(t, func() error { _, err := sendTo(a, "b", bytes.NewReader(pattern())); return err }); err != nil {
-		t.Error(err)
-	}
+	testenv.EventuallyNoError(t, "the connection is back", func() error {
+		_, err := sendTo(a, "b", bytes.NewReader(pattern()))
+		return err
+	})
 	if got := await(t, s.stored); !bytes.Equal(got, pattern()) {
 		t.Errorf("stored %d bytes", len(got))
 	}

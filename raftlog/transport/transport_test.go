@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
+
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 func heartbeat(term uint64) *raft.AppendEntriesRequest {
@@ -27,9 +29,7 @@ func entries(term uint64, sizes ...int) *raft.AppendEntriesRequest {
 		if n > 0 {
 			d = make([]byte, n)
 		}
-		for j := range d {
-			d[j] = byte(rand.Uint32())
-		}
+		_, _ = rand.NewChaCha8([32]byte{byte(term), byte(i)}).Read(d)
 		q.Entries = append(q.Entries, &raft.Log{Index: uint64(2 + i), Term: term, Data: d, Extensions: []byte{byte(i)}, AppendedAt: time.Unix(1, 2)})
 	}
 	return q
@@ -263,7 +263,7 @@ func TestLossOfConnection(t *testing.T) {
 		}
 		rpc.Respond(polite(rpc)) // nobody hears it
 		again := later(func() error {
-			return eventually(t, func() error { _, err := appendTo(a, "b", entries(2, 1)); return err })
+			return testenv.Poll(t.Context(), func() error { _, err := appendTo(a, "b", entries(2, 1)); return err })
 		})
 		rpc = await(t, b.Consumer())
 		if term := rpc.Command.(*raft.AppendEntriesRequest).Term; term != 2 {
@@ -276,22 +276,12 @@ func TestLossOfConnection(t *testing.T) {
 	}
 }
 
-// eventually tries until it works: a connection takes its time to come back.
-func eventually(t *testing.T, try func() error) error {
-	late := time.Now().Add(10 * time.Second)
-	for {
-		err := try()
-		if err == nil || time.Now().After(late) || t.Context().Err() != nil {
-			return err
-		}
-	}
-}
-
 // What one group asks on one stream arrives in that order, whatever its size and
 // whatever others do.
 func TestOrder(t *testing.T) {
 	c := newCluster(t, nil, "a", "b")
 	const groups, calls = 3, 40
+	random := testenv.Rand(t)
 	var wg sync.WaitGroup
 	for id := range uint32(groups) {
 		b := c.group(t, "b", id)
@@ -306,7 +296,7 @@ func TestOrder(t *testing.T) {
 		})
 		wg.Go(func() {
 			for i := range uint64(calls) {
-				m := encodeAppend(entries(i, rand.IntN(3*maxFrame/2)))
+				m := encodeAppend(entries(i, random.IntN(3*maxFrame/2)))
 				q := &call{group: id, message: m, due: time.Now().Add(time.Minute), answer: make(chan answer, 1)}
 				if _, err := c.nodes["a"].link("b", data).ask(q); err != nil {
 					t.Error(err)

@@ -5,13 +5,13 @@ package s3
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 // served is a bucket of a real server.
@@ -38,15 +38,10 @@ func TestSeaweedFS(t *testing.T) {
 	client := deliverytest.ClientOf(deliverytest.SeaweedFS(t))
 	open := func(t *testing.T) *served {
 		bucket := aws.String("b" + strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(t.Name())))
-		for begun := time.Now(); ; time.Sleep(100 * time.Millisecond) { // it serves S3 before it can store
+		testenv.EventuallyNoError(t, "SeaweedFS, which serves S3 before it can store, creates the bucket", func() error {
 			_, err := client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: bucket})
-			if err == nil {
-				break
-			}
-			if time.Since(begun) > time.Minute {
-				t.Fatal(err)
-			}
-		}
+			return err
+		})
 		return &served{New(client, *bucket, ""), client, bucket}
 	}
 	deliverytest.Store(t, func(t *testing.T) (destination.Store, deliverytest.Place) {

@@ -110,11 +110,11 @@ func TestChildrenAreSuspendedAndKilledWithTheFunction(t *testing.T) {
 	x.limits.suspendAfter = 0
 	f := x.evaluator()
 	child := x.value(f, "os.fork() or time.sleep(600)")
-	eventually(t, "the child is suspended", func() bool { return state(child) == "T" })
+	testenv.Eventually(t, "the child is suspended", func() bool { return state(child) == "T" })
 	if x.expect(f, "os._exit(1)", Crashed, "exit status 1").ColdStart {
 		t.Error("the suspended process was not reused")
 	}
-	eventually(t, "the child is gone", func() bool { return state(child) == "Z" })
+	testenv.Eventually(t, "the child is gone", func() bool { return state(child) == "Z" })
 }
 
 func TestDeniedPorts(t *testing.T) {

@@ -42,15 +42,6 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(longWait); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 type fixture struct {
 	*Runner
 	t testing.TB
@@ -85,7 +76,7 @@ func (x *fixture) output() []Line {
 
 func (x *fixture) awaitOutput(text string) {
 	x.t.Helper()
-	eventually(x.t, "the output has "+text, func() bool {
+	testenv.Eventually(x.t, "the output has "+text, func() bool {
 		return slices.ContainsFunc(x.output(), func(l Line) bool { return strings.Contains(l.Text, text) })
 	})
 }
@@ -167,7 +158,7 @@ func TestProcessesAreReusedUntilTheFunctionChanges(t *testing.T) {
 		t.Errorf("after an update: %+v", s)
 	}
 	x.Retire(f.ID)
-	eventually(t, "nothing of the function is left", func() bool {
+	testenv.Eventually(t, "nothing of the function is left", func() bool {
 		left, _ := filepath.Glob(filepath.Join(x.cfg.Dir, "*-*"))
 		return len(left) == 0 && x.Stats() == Stats{}
 	})
@@ -233,7 +224,7 @@ func TestIdleProcessesExpire(t *testing.T) {
 	f := x.evaluator()
 	for range 2 {
 		x.value(f, "1")
-		eventually(t, "the monitor has ended", func() bool {
+		testenv.Eventually(t, "the monitor has ended", func() bool {
 			x.mu.Lock()
 			defer x.mu.Unlock()
 			return !x.monitoring && len(x.processes) == 0

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -171,11 +172,12 @@ func (w *world) activity(name string) Activity {
 
 func (w *world) until(what string, holds func() bool) {
 	w.t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(10*time.Millisecond + time.Since(began)/4) {
-		if time.Since(began) > time.Minute {
-			w.t.Fatalf("timed out waiting for %s\n%+v\n%+v", what, w.runner.applications(), w.runner.Local())
+	testenv.EventuallyNoError(w.t, what, func() error {
+		if holds() {
+			return nil
 		}
-	}
+		return fmt.Errorf("the runner has %+v and %+v", w.runner.applications(), w.runner.Local())
+	})
 }
 
 func (w *world) wantProblem(name, text string) {

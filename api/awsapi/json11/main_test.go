@@ -1,0 +1,12 @@
+package json11
+
+import (
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.SeedProperties()
+	m.Run()
+}

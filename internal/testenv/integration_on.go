@@ -1,6 +1,0 @@
-//go:build integration
-
-package testenv
-
-// Integration reports whether the build has the integration tag.
-const Integration = true
