@@ -89,6 +89,9 @@ func (v *Node) forget(e *endpoint) {
 // ends with the node that runs it. It runs at most once, and may run though Call
 // fails. Requests arrive in order, but are handled at the same time.
 func (v *Node) Call(ctx context.Context, to string, handle func(ctx context.Context) error) error {
+	if v.ctx.Err() != nil {
+		return ErrClosed
+	}
 	done := make(chan error, 1)
 	fail := func(err error) { done <- err }
 	v.net.send(laneID{from: v.id, to: to, kind: requests}, func() {

@@ -222,6 +222,25 @@ func TestCall(t *testing.T) {
 	})
 }
 
+// What is left of a dead node repeats a call that fails at once. If each attempt were sent, the
+// simulation would store a record many times, which no real node does.
+func TestDeadNodeSendsNoCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNet(t, 1)
+		a := n.Node("a")
+		n.Node("b")
+		_ = a.Close()
+		err := a.Call(t.Context(), "b", func(context.Context) error {
+			t.Error("the call of a dead node has arrived")
+			return nil
+		})
+		if !errors.Is(err, ErrClosed) {
+			t.Errorf("got %v, want ErrClosed", err)
+		}
+		time.Sleep(time.Second)
+	})
+}
+
 func TestSnapshot(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, 1)
