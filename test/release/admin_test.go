@@ -12,6 +12,8 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 // adminRoutes are the released routes of the admin address.
@@ -22,18 +24,19 @@ var adminRoutes = []string{
 
 // TestAdminAPI gives a node of each binary the same work, and compares their routes
 // and metrics. It does not see a metric that only a failure or a peer creates.
-func TestAdminAPI(t *testing.T) {
-	t.Parallel()
+func TestAdminAPI(t *testing.T) { forEachRelease(t, testAdminAPI) }
+
+func testAdminAPI(t *testing.T, r release) {
 	var apis []document
-	for _, binary := range []string{releasedBinary(t), currentBinary(t)} {
-		n := newNode(t, newSite(t).args("server", "--bootstrap-expect", "1", "--pprof")...)
-		n.start(binary)
-		s := n.connect(n.createAdminKey())
-		data := populate(s, "metrics")
+	for _, p := range []processes.Program{r.program(t), currentProgram(t)} {
+		n := newNode(t, newSite(t, r), "server", "--bootstrap-expect", "1", "--pprof")
+		n.start(p)
+		data, s := newDataset("metrics"), n.connect(n.createAdminKey())
+		data.populate(s, r)
 		data.observe(s)
 		data.checkKeys(s)
-		apis = append(apis, describeAdminAPI(t, "http://"+n.admin))
-		n.stop()
+		apis = append(apis, describeAdminAPI(t, "http://"+n.Admin))
+		n.Stop()
 	}
 	for _, route := range adminRoutes {
 		if status := apis[0]["status of "+route]; status != http.StatusOK {

@@ -4,20 +4,24 @@ package release
 
 import (
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 // hiddenCommands are released commands that no help page lists.
 var hiddenCommands = []string{"man"}
 
-func TestCommandLine(t *testing.T) {
-	t.Parallel()
-	released, current := helpOf(t, releasedBinary(t)), helpOf(t, currentBinary(t))
+func TestCommandLine(t *testing.T) { forEachRelease(t, testCommandLine) }
+
+func testCommandLine(t *testing.T, r release) {
+	released, current := helpOf(t, r.program(t)), helpOf(t, currentProgram(t))
 	// If the help's layout changed, the comparison could pass without seeing any flags.
 	want := cliFlag{argument: "required", variable: "RUNNEL_GRPC", preset: "127.0.0.1:7070"}
 	if got := parseHelp(released([]string{"server"})).flags["grpc"]; got != want {
@@ -74,9 +78,10 @@ func TestCommandLineFindsPlantedBreaks(t *testing.T) {
 // helpFunc returns what a program prints for a command path followed by --help.
 type helpFunc func(path []string) string
 
-func helpOf(t *testing.T, binary string) helpFunc {
+func helpOf(t *testing.T, p processes.Program) helpFunc {
+	p = p.With("HOME=" + filepath.Join(scratch, "home")) // the same for both binaries, because defaults include it
 	return func(path []string) string {
-		return run(t, binary, append(slices.Clone(path), "--help")...).stdout
+		return p.Run(t, append(slices.Clone(path), "--help")...).Stdout
 	}
 }
 

@@ -5,10 +5,11 @@ package release
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const metadataGroup = 0
@@ -21,25 +22,16 @@ type cluster struct {
 	admin client.NewKey // the zero key unless authentication is strict
 }
 
-// startCluster bootstraps a cluster. The first of args is "server".
-func startCluster(t testing.TB, binary string, args ...string) *cluster {
+// startCluster bootstraps a cluster at a site, with further flags.
+func startCluster(t testing.TB, p processes.Program, s site, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
-	var peers []string
-	for range 3 {
-		n := newNode(t)
-		c.nodes, peers = append(c.nodes, n), append(peers, n.peer)
-	}
-	for _, n := range c.nodes {
-		n.args = slices.Concat(args, []string{"--join", strings.Join(peers, ","), "--bootstrap-expect", "3"})
-		n.launch(binary)
-	}
-	for _, n := range c.nodes {
-		n.waitReady()
+	for _, n := range processes.StartCluster(t, p, 3, slices.Concat(s.flags(t), flags)...) {
+		c.nodes = append(c.nodes, &node{Node: n, t: t, site: s})
 	}
 	members := c.status().Nodes
 	for _, n := range c.nodes {
-		c.ids = append(c.ids, members[slices.IndexFunc(members, func(m client.NodeStatus) bool { return m.Peer == n.peer })].ID)
+		c.ids = append(c.ids, members[slices.IndexFunc(members, func(m client.NodeStatus) bool { return m.Peer == n.Peer })].ID)
 	}
 	return c
 }
@@ -61,7 +53,7 @@ func (c *cluster) status() client.ClusterStatus {
 // dataGroupLedBy waits until a node leads a data group, and returns that group.
 func (c *cluster) dataGroupLedBy(node int) (group uint32) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	testenv.EventuallyNoError(c.t, "the node leads a data group", func() error {
 		for _, g := range c.status().Groups {
 			if g.ID != metadataGroup && g.Leader == c.ids[node] {
 				group = g.ID
@@ -78,7 +70,7 @@ func (c *cluster) dataGroupLedBy(node int) (group uint32) {
 func (c *cluster) lead(group uint32, node int) {
 	c.t.Helper()
 	s := c.connect(node)
-	eventually(c.t, func() error {
+	testenv.EventuallyNoError(c.t, "the leadership has moved", func() error {
 		status := c.status()
 		if g, _ := status.Group(group); g.Leader == c.ids[node] {
 			return nil

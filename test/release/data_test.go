@@ -3,41 +3,49 @@
 package release
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
-// TestReleasedData fills a standalone node of the release. The current binary must
-// find everything in its data directory, after a clean stop and after a crash, and
-// in its backup.
-func TestReleasedData(t *testing.T) {
-	t.Parallel()
-	released, current := releasedBinary(t), currentBinary(t)
-	original := newSite(t)
-	n := newNode(t, original.args("dev")...)
-	n.start(released)
-	admin := n.createAdminKey()
-	s := n.connect(admin)
-	data := populate(s, "old")
+// TestReleasedData fills a standalone node of a release. The current binary must find everything in
+// its data directory, after a clean stop and after a crash, and in its backup.
+func TestReleasedData(t *testing.T) { forEachRelease(t, testReleasedData) }
+
+func testReleasedData(t *testing.T, r release) {
+	released, current := r.program(t), currentProgram(t)
+	original := newNode(t, newSite(t, r), "dev")
+	if r.hasServices() {
+		original.Args = append(original.Args, evictAtOnce...)
+	}
+	original.start(released)
+	admin := original.createAdminKey()
+	data, s := newDataset("old"), original.connect(admin)
+	if r.hasServices() {
+		data.createTieredStream(s, original)
+		original.Stop()
+		original.Args = append(original.Args, evictLater...)
+		original.start(released)
+		s = original.connect(admin)
+		data.checkOnlyInTier(s)
+		data.put(s, data.tiered(), true)
+	}
+	data.populate(s, r)
 	want, wantKeys := data.observe(s), listKeys(s)
-	backup := t.TempDir()
-	mustRun(t, released, "backup", backup, "--endpoint", n.grpc)
+	backup := original.backUp()
 
 	// After a crash, the current binary has to replay the release's log entries.
-	n.kill()
-	crashed := filepath.Join(t.TempDir(), "crashed")
-	check(t, os.CopyFS(crashed, os.DirFS(n.dir)))
-	n.start(released)
-	n.stop()
+	original.Kill()
+	crashed := original.fork(t)
+	original.start(released)
+	original.Stop()
 
-	for name, dir := range map[string]string{"clean stop": n.dir, "crash": crashed} {
+	for name, from := range map[string]*node{"clean stop": original, "crash": crashed} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			data, n := data.clone(), newNode(t, original.fork(t).args("dev")...)
-			n.dir = dir
+			data, n := data.clone(), from.fork(t)
 			n.start(current)
 			s := n.connect(admin)
 			diffDocuments(want, data.observe(s)).wantNone(t)
@@ -45,18 +53,21 @@ func TestReleasedData(t *testing.T) {
 			data.checkKeys(s)
 			data.resume(s)
 			data.shortenBuffers(s)
-			n.stop()
+			n.Stop()
 			n.start(current)
 			s = n.connect(admin)
 			data.waitAllDelivered(s)
-			added := populate(s, "new")
+			added := newDataset("new")
+			added.populate(s, r)
 			added.shortenBuffers(s)
 			wantOld, wantNew := data.observe(s), added.observe(s)
-			n.stop()
-			mustRun(t, current, "inspect", n.dir)
+			n.Stop()
+			current.MustRun(t, "inspect", n.Dir)
+			if r != firstRelease { // whose inspect command rejects every Glue row
+				released.MustRun(t, "inspect", n.Dir)
+			}
 
 			// Nothing needed a newer format, so the release can take the directory back.
-			// Its own inspect command is not run, because it rejects every Glue row.
 			n.start(released)
 			s = n.connect(admin)
 			diffDocuments(data.observe(s), wantOld).wantNone(t)
@@ -64,32 +75,50 @@ func TestReleasedData(t *testing.T) {
 			added.checkKeys(s)
 			added.resume(s)
 			added.waitAllDelivered(s)
-			n.stop()
+			added.observe(s)
+			n.Stop()
 		})
 	}
 
 	t.Run("backup", func(t *testing.T) {
 		t.Parallel()
-		mustRun(t, current, "backup", "verify", backup)
-		data, s := data.clone(), restore(t, backup, original)
-		diffDocuments(want, data.observe(s)).wantNone(t)
+		current.MustRun(t, "backup", "verify", backup)
+		data, s := data.clone(), restore(t, current, backup, original.site)
+		diffDocuments(want.inBackups(), data.observe(s)).wantNone(t)
 		data.shortenBuffers(s)
-		mustRun(t, current, "delivery", "resume", "--all", "--endpoint", s.node.grpc, "--key", keyFile(t, s.key))
+		s.node.CLI().MustRun(t, "delivery", "resume", "--all", "--key", keyFile(t, s.key))
 		data.resume(s)
 		data.waitAllDelivered(s)
 		data.observe(s)
-		s.node.stop()
-		mustRun(t, current, "inspect", s.node.dir)
+		s.node.Stop()
+		current.MustRun(t, "inspect", s.node.Dir)
 	})
 }
 
-// restore starts a new cluster of one current node from a backup. Backups hold no
-// access keys, so the session has a new one.
-func restore(t *testing.T, backup string, original site) *session {
+// fork returns a copy of a stopped standalone node and its site.
+func (n *node) fork(t *testing.T) *node {
 	t.Helper()
-	n := newNode(t, original.fork(t).args("server", "--bootstrap-expect", "1")...)
-	mustRun(t, currentBinary(t), "restore", backup, "--data-dir", n.dir)
-	n.start(currentBinary(t))
+	fork := newNode(t, n.site.fork(t), "dev")
+	fork.Dir = copyDir(t, n.Dir)
+	return fork
+}
+
+// backUp takes a backup with the node's binary, and returns its location.
+func (n *node) backUp() string {
+	n.t.Helper()
+	n.waitForSavedMetrics()
+	backup := n.t.TempDir()
+	n.CLI().MustRun(n.t, "backup", backup)
+	return backup
+}
+
+// restore starts a new cluster of one node from a backup. Backups hold no access keys, so the
+// session has a new one.
+func restore(t *testing.T, p processes.Program, backup string, original site) *session {
+	t.Helper()
+	n := newNode(t, original.forRestore(t), "server", "--bootstrap-expect", "1")
+	p.MustRun(t, "restore", backup, "--data-dir", n.Dir, "--tier-to", n.site.tier)
+	n.start(p)
 	return n.connect(n.createAdminKey())
 }
 

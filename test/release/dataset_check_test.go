@@ -4,6 +4,7 @@ package release
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -23,39 +25,56 @@ import (
 func (d *dataset) observe(s *session) document {
 	s.t.Helper()
 	seen := document{}
-	aws := func(s *session, action, format string, args ...any) {
-		seen.add(s.t, fmt.Sprintf("%s %s %v", s.region, action, args), s.aws(action, format, args...))
-	}
-	for name := range d.records {
+	for name := range d.Records {
 		seen.add(s.t, "arrival times of "+name, d.checkRecords(s, name))
 		via := s
 		if name == d.remote() {
 			via, name = s.in(otherRegion), d.orders()
 		}
 		for _, action := range []string{"kinesis:DescribeStreamSummary", "kinesis:ListShards", "kinesis:ListTagsForStream"} {
-			aws(via, action, `{"StreamName": %q}`, name)
+			seen.addAWS(via, action, `{"StreamName": %q}`, name)
 		}
 	}
-	if _, err := s.DescribeStream(s.ctx, d.name+"-deleted"); stream.CodeOf(err) != stream.CodeNotFound {
+	if _, err := s.DescribeStream(s.ctx, d.Name+"-deleted"); stream.CodeOf(err) != stream.CodeNotFound {
 		s.t.Errorf("describing a deleted stream returned %v", err)
 	}
-	aws(s, "kinesis:ListStreamConsumers", `{"StreamARN": %q}`, streamARN(d.orders()))
-	aws(s, "kinesis:GetResourcePolicy", `{"ResourceARN": %q}`, streamARN(d.orders()))
-	for name := range d.delivered {
-		aws(s, "firehose:DescribeDeliveryStream", `{"DeliveryStreamName": %q}`, name)
-		aws(s, "firehose:ListTagsForDeliveryStream", `{"DeliveryStreamName": %q}`, name)
+	seen.addAWS(s, "kinesis:ListStreamConsumers", `{"StreamARN": %q}`, streamARN(d.orders()))
+	seen.addAWS(s, "kinesis:GetResourcePolicy", `{"ResourceARN": %q}`, streamARN(d.orders()))
+	for name := range d.Delivered {
+		seen.addAWS(s, "firehose:DescribeDeliveryStream", `{"DeliveryStreamName": %q}`, name)
+		seen.addAWS(s, "firehose:ListTagsForDeliveryStream", `{"DeliveryStreamName": %q}`, name)
 	}
-	aws(s, "glue:GetDatabase", `{"Name": %q}`, d.name)
-	aws(s, "glue:GetTableVersions", `{"DatabaseName": %q, "TableName": "clicks"}`, d.name)
-	aws(s, "glue:GetPartitions", `{"DatabaseName": %q, "TableName": "clicks"}`, d.name)
-	aws(s, "glue:GetSchemaVersion", `{"SchemaId": {"RegistryName": %q, "SchemaName": "order"}, "SchemaVersionNumber": {"LatestVersion": true}}`, d.name)
+	seen.addAWS(s, "glue:GetDatabase", `{"Name": %q}`, d.Name)
+	seen.addAWS(s, "glue:GetTableVersions", `{"DatabaseName": %q, "TableName": "clicks"}`, d.Name)
+	seen.addAWS(s, "glue:GetPartitions", `{"DatabaseName": %q, "TableName": "clicks"}`, d.Name)
+	seen.addAWS(s, "glue:GetSchemaVersion", `{"SchemaId": {"RegistryName": %q, "SchemaName": "order"}, "SchemaVersionNumber": {"LatestVersion": true}}`, d.Name)
+	seen.addCheckpoints(s, d.consumed(), consumerGroup)
+	d.observeServices(s, seen)
+	return seen
+}
 
-	group, err := s.DescribeGroup(s.ctx, d.consumed(), consumerGroup)
+// addAWS calls an action as session.aws does, and adds its response to the document.
+func (d document) addAWS(s *session, action, format string, args ...any) json.RawMessage {
+	s.t.Helper()
+	response := s.aws(action, format, args...)
+	d.add(s.t, fmt.Sprintf("%s %s %v", s.region, action, args), response)
+	return response
+}
+
+func (d document) addCheckpoints(s *session, stream, name string) {
+	s.t.Helper()
+	group, err := s.DescribeGroup(s.ctx, stream, name)
 	check(s.t, err)
 	for _, shard := range group.Shards {
-		seen.add(s.t, "checkpoint of "+shard.ID, []any{shard.Next, shard.Checkpointed, shard.Finished})
+		d.add(s.t, "checkpoint of "+stream+" "+shard.ID, []any{shard.Next, shard.Checkpointed, shard.Finished})
 	}
-	return seen
+}
+
+func (d *dataset) checkAllRecords(s *session) {
+	s.t.Helper()
+	for name := range d.Records {
+		d.checkRecords(s, name)
+	}
 }
 
 // checkRecords reads a whole stream, checks that it holds exactly the acknowledged
@@ -72,7 +91,7 @@ func (d *dataset) checkRecords(s *session, name string) (arrivedMs []int64) {
 			arrivedMs = append(arrivedMs, r.ArrivedMs)
 		}
 	}
-	want := slices.SortedStableFunc(slices.Values(d.records[name]), func(a, b record) int { return cmp.Compare(a.sequence.Shard, b.sequence.Shard) })
+	want := slices.SortedStableFunc(slices.Values(d.Records[name]), func(a, b record) int { return cmp.Compare(a.Sequence.Shard, b.Sequence.Shard) })
 	if len(got) != len(want) {
 		s.t.Fatalf("%s has %d records, want %d", name, len(got), len(want))
 	}
@@ -91,12 +110,12 @@ func (d *dataset) checkKeys(s *session) {
 		key          client.NewKey
 		stream, want string
 	}{
-		{d.reader, d.orders(), "StreamDescriptionSummary"},
-		{d.reader, d.secret(), "AccessDeniedException"},
-		{d.disabled, d.orders(), "UnrecognizedClientException"},
+		{d.Reader, d.orders(), "StreamDescriptionSummary"},
+		{d.Reader, d.secret(), "AccessDeniedException"},
+		{d.Disabled, d.orders(), "UnrecognizedClientException"},
 	} {
 		// A node that is not the leader learns of a change to a key within a second.
-		eventually(s.t, func() error {
+		testenv.EventuallyNoError(s.t, "the key has its rights", func() error {
 			status, body := s.node.connect(c.key).tryAWS("kinesis:DescribeStreamSummary", `{"StreamName": %q}`, c.stream)
 			if !strings.Contains(body, c.want) {
 				return fmt.Errorf("%s describes %s: got %s %s, want %s", c.key.User, c.stream, http.StatusText(status), body, c.want)
@@ -106,21 +125,21 @@ func (d *dataset) checkKeys(s *session) {
 	}
 }
 
-// resume checks that the dataset's producer, consumer group and delivery streams
-// continue where they stopped. It adds records to every stream.
+// resume checks that the dataset's producer, consumer group, delivery streams and
+// services continue where they stopped. It adds records to every stream.
 func (d *dataset) resume(s *session) {
 	s.t.Helper()
-	if got := d.sendBatch(s); !slices.Equal(got, d.batchSequences) {
-		s.t.Errorf("a retried batch got the sequence numbers %v, want those of its first attempt, %v", got, d.batchSequences)
+	if got := d.sendBatch(s); !slices.Equal(got, d.BatchSequences) {
+		s.t.Errorf("a retried batch got the sequence numbers %v, want those of its first attempt, %v", got, d.BatchSequences)
 	}
-	stale := d.batch
+	stale := d.Batch
 	stale.Epoch--
 	if _, err := s.PutOnce(s.ctx, d.consumed(), stale, producerBatch()); stream.CodeOf(err) != stream.CodeFenced {
 		s.t.Errorf("a put with an old epoch returned %v, want it to be fenced", err)
 	}
 
 	for _, lease := range d.joinGroup(s, "second") {
-		want := d.checkpoints[lease.Shard]
+		want := d.Checkpoints[lease.Shard]
 		if lease.From != client.AtPosition(want.Next) || string(lease.Note) != string(want.Note) || lease.Epoch <= want.Epoch {
 			s.t.Errorf("the lease %+v does not follow the checkpoint %+v", lease, want)
 		}
@@ -131,6 +150,9 @@ func (d *dataset) resume(s *session) {
 		d.put(s, name, false)
 	}
 	d.putForDelivery(s)
+	if d.Round > 0 {
+		d.writeRound(s)
+	}
 	d.waitDelivered(s, d.prompt())
 }
 
@@ -147,7 +169,7 @@ func (d *dataset) shortenBuffers(s *session) {
 
 func (d *dataset) waitAllDelivered(s *session) {
 	s.t.Helper()
-	for name := range d.delivered {
+	for name := range d.Delivered {
 		d.waitDelivered(s, name)
 	}
 }
@@ -155,11 +177,10 @@ func (d *dataset) waitAllDelivered(s *session) {
 // waitDelivered waits until a delivery stream's objects hold each of its records exactly once.
 func (d *dataset) waitDelivered(s *session, name string) {
 	s.t.Helper()
-	buckets := s.node.args[slices.Index(s.node.args, "--delivery-to")+1]
-	want := slices.Sorted(slices.Values(d.delivered[name]))
-	eventually(s.t, func() error {
+	want := slices.Sorted(slices.Values(d.Delivered[name]))
+	testenv.EventuallyNoError(s.t, "the records are delivered", func() error {
 		var got []string
-		err := filepath.WalkDir(filepath.Join(buckets, "lake", name), func(path string, entry fs.DirEntry, err error) error {
+		err := filepath.WalkDir(filepath.Join(s.node.site.buckets, "lake", name), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
 				return err
 			}

@@ -5,101 +5,92 @@ package release
 import (
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// site holds the files that a cluster keeps outside its data directories.
-type site struct{ keyring, buckets string }
-
-// newSite creates a key ring with the released binary. Its key has been rotated.
-func newSite(t testing.TB) site {
-	t.Helper()
-	s := site{keyring: filepath.Join(t.TempDir(), "keyring.json"), buckets: t.TempDir()}
-	mustRun(t, releasedBinary(t), "keyring", "create", "--keyring", s.keyring, "--alias", "records")
-	mustRun(t, releasedBinary(t), "keyring", "rotate", "alias/records", "--keyring", s.keyring)
-	return s
-}
-
-// fork returns a site with the same key ring and a copy of the buckets.
-func (s site) fork(t testing.TB) site {
-	t.Helper()
-	fork := site{keyring: s.keyring, buckets: t.TempDir()}
-	check(t, os.CopyFS(fork.buckets, os.DirFS(s.buckets)))
-	return fork
-}
-
-// args returns the arguments of a node at the site. With --pack-from 1, even a
-// small load stores some blocks in packs.
-func (s site) args(subcommand string, flags ...string) []string {
-	return append([]string{subcommand, "--auth", "strict", "--keyring", s.keyring, "--delivery-to", s.buckets, "--pack-from", "1"}, flags...)
-}
-
-// dataset is one of each kind of thing that a cluster stores, together with what
-// the cluster acknowledged while storing it.
+// dataset is one of each kind of thing that a cluster stores, together with what the cluster
+// acknowledged while storing it. The stored fixture holds one as JSON.
 type dataset struct {
-	name string // the prefix of its resources' names
+	Name string // the prefix of its resources' names
 
-	records   map[string][]record // by stream, in the order of their puts
-	delivered map[string][]string // the lines that each delivery stream must deliver
+	Records   map[string][]record // by stream, in the order of their puts
+	Delivered map[string][]string // the lines that each delivery stream must deliver
 
-	reader, disabled client.NewKey
+	Reader, Disabled client.NewKey
 
-	batch          stream.Once // of a deduplicating producer
-	batchSent      time.Time
-	batchSequences []client.PutResult
+	Batch          stream.Once // of a deduplicating producer
+	BatchSent      time.Time
+	BatchSequences []client.PutResult
 
-	checkpoints map[string]client.ShardCheckpoint // by shard
+	Checkpoints map[string]client.ShardCheckpoint // by shard
+
+	Round      int      // the last round of the services, or 0 if the dataset has none
+	InFlight   []string // receipt handles of the queue
+	Mapping    string   // the UUID of the event source mapping
+	CrawlerKey string   // the access key with which the crawler runs
 }
 
 type record struct {
-	sequence  stream.Sequence
-	key, data string
-	encrypted bool
+	Sequence  stream.Sequence
+	Key, Data string
+	Encrypted bool
+}
+
+func newDataset(name string) *dataset {
+	return &dataset{Name: name, Records: map[string][]record{}, Delivered: map[string][]string{}}
 }
 
 // These name the streams. The remote stream is the namesake of orders in another region.
-func (d *dataset) orders() string   { return d.name + "-orders" }
+func (d *dataset) orders() string   { return d.Name + "-orders" }
 func (d *dataset) remote() string   { return account + "/" + otherRegion + "/" + d.orders() }
-func (d *dataset) secret() string   { return d.name + "-secret" }
-func (d *dataset) elastic() string  { return d.name + "-elastic" }
-func (d *dataset) consumed() string { return d.name + "-consumed" }
+func (d *dataset) secret() string   { return d.Name + "-secret" }
+func (d *dataset) elastic() string  { return d.Name + "-elastic" }
+func (d *dataset) consumed() string { return d.Name + "-consumed" }
 
 // These name the delivery streams. Prompt delivers at once. The others buffer for
 // longer than a test runs, so their records are still pending during an upgrade.
-func (d *dataset) prompt() string  { return d.name + "-prompt" }
-func (d *dataset) pending() string { return d.name + "-pending" }
-func (d *dataset) archive() string { return d.name + "-archive" }
+func (d *dataset) prompt() string  { return d.Name + "-prompt" }
+func (d *dataset) pending() string { return d.Name + "-pending" }
+func (d *dataset) archive() string { return d.Name + "-archive" }
 
 const consumerGroup = "billing"
 
-func streamARN(name string) string {
-	return "arn:aws:kinesis:" + homeRegion + ":" + account + ":stream/" + name
+func arn(service, resource string) string {
+	return "arn:aws:" + service + ":" + homeRegion + ":" + account + ":" + resource
 }
 
-// populate stores a dataset through one node.
-func populate(s *session, name string) *dataset {
+func streamARN(name string) string { return arn("kinesis", "stream/"+name) }
+
+// populate stores, through one node, everything that a release can store.
+func (d *dataset) populate(s *session, r release) {
 	s.t.Helper()
-	d := &dataset{name: name, records: map[string][]record{}, delivered: map[string][]string{}}
+	d.populateStreams(s)
+	if r.hasServices() {
+		d.writeRound(s)
+	}
+}
+
+// populateStreams stores what the first release could: streams, delivery streams, keys and the catalog.
+func (d *dataset) populateStreams(s *session) {
+	s.t.Helper()
 	d.createReshardedStream(s)
 	d.createOtherStreams(s)
 	d.createProducerAndGroup(s)
 	d.createDeliveryStreams(s)
 	d.createKeys(s)
 	d.createCatalog(s)
-	return d
 }
 
 // clone returns a copy that can continue on a copy of the cluster.
 func (d dataset) clone() *dataset {
-	d.records, d.delivered, d.checkpoints = maps.Clone(d.records), maps.Clone(d.delivered), maps.Clone(d.checkpoints)
+	d.Records, d.Delivered, d.Checkpoints = maps.Clone(d.Records), maps.Clone(d.Delivered), maps.Clone(d.Checkpoints)
 	return &d
 }
 
@@ -109,7 +100,7 @@ func (d *dataset) put(s *session, name string, encrypted bool) (lines []string) 
 	for range 4 {
 		batch := make([]client.Record, 10)
 		for i := range batch {
-			n := len(d.records[name]) + i
+			n := len(d.Records[name]) + i
 			line := fmt.Sprintf("%s %d %s\n", name, n, strings.Repeat("é", n*7%300))
 			batch[i], lines = client.Record{PartitionKey: fmt.Sprint("key-", n%17), Data: []byte(line)}, append(lines, line)
 		}
@@ -125,7 +116,7 @@ func (d *dataset) acknowledged(t testing.TB, name string, batch []client.Record,
 	for i, r := range batch {
 		check(t, results[i].Err)
 		// Clip keeps a clone from appending to the original's array.
-		d.records[name] = append(slices.Clip(d.records[name]), record{results[i].Sequence, r.PartitionKey, string(r.Data), encrypted})
+		d.Records[name] = append(slices.Clip(d.Records[name]), record{results[i].Sequence, r.PartitionKey, string(r.Data), encrypted})
 	}
 }
 
@@ -149,7 +140,7 @@ func (d *dataset) createReshardedStream(s *session) {
 	s.aws("kinesis:EnableEnhancedMonitoring", `{"StreamName": %q, "ShardLevelMetrics": ["IncomingBytes"]}`, name)
 	s.settled(name, nil)
 	s.aws("kinesis:RegisterStreamConsumer", `{"StreamARN": %q, "ConsumerName": "audit"}`, streamARN(name))
-	eventually(s.t, func() error {
+	testenv.EventuallyNoError(s.t, "the consumer is active", func() error {
 		got := s.aws("kinesis:DescribeStreamConsumer", `{"StreamARN": %q, "ConsumerName": "audit"}`, streamARN(name))
 		if !strings.Contains(string(got), `"ACTIVE"`) {
 			return fmt.Errorf("the consumer is not active: %s", got)
@@ -161,6 +152,12 @@ func (d *dataset) createReshardedStream(s *session) {
 	s.aws("kinesis:PutResourcePolicy", `{"ResourceARN": %q, "Policy": %q}`, streamARN(name), policy)
 }
 
+func (s *session) encrypt(name string) {
+	s.t.Helper()
+	s.aws("kinesis:StartStreamEncryption", `{"StreamName": %q, "EncryptionType": "KMS", "KeyId": "alias/records"}`, name)
+	s.settled(name, nil)
+}
+
 func (d *dataset) createOtherStreams(s *session) {
 	s.in(otherRegion).aws("kinesis:CreateStream", `{"StreamName": %q, "ShardCount": 1, "Tags": {"region": "other"}}`, d.orders())
 	s.settled(d.remote(), nil)
@@ -168,8 +165,7 @@ func (d *dataset) createOtherStreams(s *session) {
 
 	s.settled(d.secret(), s.CreateStream(s.ctx, d.secret(), client.StreamSpec{Shards: 3}))
 	d.put(s, d.secret(), false)
-	s.aws("kinesis:StartStreamEncryption", `{"StreamName": %q, "EncryptionType": "KMS", "KeyId": "alias/records"}`, d.secret())
-	s.settled(d.secret(), nil)
+	s.encrypt(d.secret())
 	d.put(s, d.secret(), true)
 
 	s.settled(d.elastic(), s.CreateStream(s.ctx, d.elastic(), client.StreamSpec{Mode: client.OnDemand}))
@@ -178,7 +174,7 @@ func (d *dataset) createOtherStreams(s *session) {
 	sequence, err := s.Put(s.ctx, d.elastic(), large)
 	d.acknowledged(s.t, d.elastic(), []client.Record{large}, []client.PutResult{{Sequence: sequence, Err: err}}, false)
 
-	deleted := d.name + "-deleted"
+	deleted := d.Name + "-deleted"
 	s.settled(deleted, s.CreateStream(s.ctx, deleted, client.StreamSpec{}))
 	_, err = s.Put(s.ctx, deleted, client.Record{PartitionKey: "gone", Data: []byte("gone")})
 	check(s.t, err)
@@ -199,20 +195,20 @@ func (d *dataset) createProducerAndGroup(s *session) {
 	s.settled(name, s.CreateStream(s.ctx, name, client.StreamSpec{Shards: 2}))
 	d.put(s, name, false)
 
-	d.batch, d.batchSent = stream.Once{Producer: stream.ProducerID{1, 2, 3}, Epoch: 2, Sequence: 7}, time.Now()
-	d.batchSequences = d.sendBatch(s)
-	d.acknowledged(s.t, name, producerBatch(), d.batchSequences, false)
+	d.Batch, d.BatchSent = stream.Once{Producer: stream.ProducerID{1, 2, 3}, Epoch: 2, Sequence: 7}, time.Now()
+	d.BatchSequences = d.sendBatch(s)
+	d.acknowledged(s.t, name, producerBatch(), d.BatchSequences, false)
 
 	// Each shard's checkpoint is after its last record among the first twenty.
 	next := map[string]stream.Position{}
-	for _, r := range d.records[name][:20] {
-		next[stream.ShardName(r.sequence.Shard)] = r.sequence.Position + 1
+	for _, r := range d.Records[name][:20] {
+		next[stream.ShardName(r.Sequence.Shard)] = r.Sequence.Position + 1
 	}
-	d.checkpoints = map[string]client.ShardCheckpoint{}
+	d.Checkpoints = map[string]client.ShardCheckpoint{}
 	for _, lease := range d.joinGroup(s, "first") {
-		d.checkpoints[lease.Shard] = client.ShardCheckpoint{HeldLease: lease.HeldLease, Next: next[lease.Shard], Note: []byte("note of " + lease.Shard)}
+		d.Checkpoints[lease.Shard] = client.ShardCheckpoint{HeldLease: lease.HeldLease, Next: next[lease.Shard], Note: []byte("note of " + lease.Shard)}
 	}
-	errs, err := s.Checkpoint(s.ctx, name, consumerGroup, "first", slices.Collect(maps.Values(d.checkpoints)))
+	errs, err := s.Checkpoint(s.ctx, name, consumerGroup, "first", slices.Collect(maps.Values(d.Checkpoints)))
 	for _, err := range append(errs, err) {
 		check(s.t, err)
 	}
@@ -223,9 +219,9 @@ func (d *dataset) createProducerAndGroup(s *session) {
 // repeated here as a producer would repeat it.
 func (d *dataset) sendBatch(s *session) (results []client.PutResult) {
 	s.t.Helper()
-	eventually(s.t, func() (err error) {
-		batch := d.batch
-		batch.Age = time.Since(d.batchSent)
+	testenv.EventuallyNoError(s.t, "the batch is stored", func() (err error) {
+		batch := d.Batch
+		batch.Age = s.node.now().Sub(d.BatchSent)
 		if results, err = s.PutOnce(s.ctx, d.consumed(), batch, producerBatch()); !isTransient(err) {
 			check(s.t, err)
 		}
@@ -243,7 +239,7 @@ func isTransient(err error) bool {
 // joinGroup returns once a new member holds the leases of both shards.
 func (d *dataset) joinGroup(s *session, member string) (leases []client.Lease) {
 	s.t.Helper()
-	eventually(s.t, func() error {
+	testenv.EventuallyNoError(s.t, "the member has both leases", func() error {
 		beat := client.Heartbeat{Group: consumerGroup, Member: member, Session: time.Minute}
 		for _, lease := range leases {
 			beat.Held = append(beat.Held, lease.HeldLease)
@@ -271,7 +267,7 @@ func bucket(delivery string, buffer time.Duration) client.Bucket {
 func (d *dataset) createDeliveryStreams(s *session) {
 	create := func(name, source string, buffer time.Duration) {
 		check(s.t, s.CreateDelivery(s.ctx, name, source, bucket(name, buffer)))
-		eventually(s.t, func() error {
+		testenv.EventuallyNoError(s.t, "the delivery stream is active", func() error {
 			info, err := s.DescribeDelivery(s.ctx, name)
 			if err == nil && info.Status != client.StatusActive {
 				err = fmt.Errorf("%s is %v", name, info.Status)
@@ -293,8 +289,8 @@ func (d *dataset) putForDelivery(s *session) {
 	for _, name := range []string{d.prompt(), d.pending()} {
 		var batch [][]byte
 		for range 10 {
-			line := fmt.Sprintf("%s %d\n", name, len(d.delivered[name]))
-			batch, d.delivered[name] = append(batch, []byte(line)), append(slices.Clip(d.delivered[name]), line)
+			line := fmt.Sprintf("%s %d\n", name, len(d.Delivered[name]))
+			batch, d.Delivered[name] = append(batch, []byte(line)), append(slices.Clip(d.Delivered[name]), line)
 		}
 		results, err := s.PutDelivery(s.ctx, name, batch)
 		check(s.t, err)
@@ -302,17 +298,17 @@ func (d *dataset) putForDelivery(s *session) {
 			check(s.t, r.Err)
 		}
 	}
-	d.delivered[d.archive()] = slices.Concat(d.delivered[d.archive()], d.put(s, d.secret(), true))
+	d.Delivered[d.archive()] = slices.Concat(d.Delivered[d.archive()], d.put(s, d.secret(), true))
 }
 
 func (d *dataset) createKeys(s *session) {
 	readOrders := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"kinesis:Describe*","Resource":%q}]}`, streamARN(d.orders()))
 	var err error
-	d.reader, err = s.CreateKey(s.ctx, client.KeySpec{User: d.name + "-reader", Policies: []string{readOrders}, ExpiresAfter: 24 * time.Hour, Session: true})
+	d.Reader, err = s.CreateKey(s.ctx, client.KeySpec{User: d.Name + "-reader", Policies: []string{readOrders}, ExpiresAfter: 24 * time.Hour, Session: true})
 	check(s.t, err)
-	d.disabled, err = s.CreateKey(s.ctx, client.KeySpec{User: d.name + "-disabled", Policies: []string{allowAll}})
+	d.Disabled, err = s.CreateKey(s.ctx, client.KeySpec{User: d.Name + "-disabled", Policies: []string{allowAll}})
 	check(s.t, err)
-	check(s.t, s.SetKeyDisabled(s.ctx, d.disabled.ID, true))
+	check(s.t, s.SetKeyDisabled(s.ctx, d.Disabled.ID, true))
 }
 
 func (d *dataset) createCatalog(s *session) {
@@ -322,11 +318,11 @@ func (d *dataset) createCatalog(s *session) {
 		id    = `{"Name": "id", "Type": "bigint"}`
 		items = `{"Name": "items", "Type": "array<struct<sku:string>>"}`
 	)
-	s.aws("glue:CreateDatabase", `{"DatabaseInput": {"Name": %q, "Description": "events"}}`, d.name)
-	s.aws("glue:CreateTable", table, d.name, id)
-	s.aws("glue:UpdateTable", table, d.name, id+","+items)
-	s.aws("glue:CreatePartition", `{"DatabaseName": %q, "TableName": "clicks", "PartitionInput": {"Values": ["2026"]}}`, d.name)
-	s.aws("glue:CreateRegistry", `{"RegistryName": %q}`, d.name)
+	s.aws("glue:CreateDatabase", `{"DatabaseInput": {"Name": %q, "Description": "events"}}`, d.Name)
+	s.aws("glue:CreateTable", table, d.Name, id)
+	s.aws("glue:UpdateTable", table, d.Name, id+","+items)
+	s.aws("glue:CreatePartition", `{"DatabaseName": %q, "TableName": "clicks", "PartitionInput": {"Values": ["2026"]}}`, d.Name)
+	s.aws("glue:CreateRegistry", `{"RegistryName": %q}`, d.Name)
 	s.aws("glue:CreateSchema", `{"RegistryId": {"RegistryName": %q}, "SchemaName": "order", "DataFormat": "JSON",
-		"Compatibility": "BACKWARD", "SchemaDefinition": %q}`, d.name, `{"type": "object"}`)
+		"Compatibility": "BACKWARD", "SchemaDefinition": %q}`, d.Name, `{"type": "object"}`)
 }

@@ -11,12 +11,13 @@ import (
 )
 
 func TestGoAPI(t *testing.T) {
-	t.Parallel()
-	released := loadAPI(t, releasedTree(t))
-	if released[modulePath+"/client"] == nil {
-		t.Fatalf("package client is not among the %d packages of the release", len(released))
-	}
-	diffAPI(released, loadAPI(t, currentTree(t))).wantNone(t)
+	forEachRelease(t, func(t *testing.T, r release) {
+		released := loadAPI(t, r.source(t))
+		if released[modulePath+"/client"] == nil {
+			t.Fatalf("package client is not among the %d packages of the release", len(released))
+		}
+		diffAPI(released, loadAPI(t, currentSource(t))).wantNone(t)
+	})
 }
 
 // TestGoAPIFindsPlantedBreaks compiles an old and a new module with one package

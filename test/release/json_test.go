@@ -5,6 +5,7 @@ package release
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -31,7 +32,7 @@ func (d document) flatten(path string, value any) {
 			d.flatten(path+"."+name, member)
 		}
 	case []any:
-		d[path+".length"] = len(value)
+		d[path+".length"] = json.Number(strconv.Itoa(len(value)))
 		for i, element := range value {
 			d.flatten(fmt.Sprintf("%s[%d]", path, i), element)
 		}

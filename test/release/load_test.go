@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/checker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -128,7 +129,7 @@ func (l *load) waitForProgress(nodes ...int) {
 	for _, node := range nodes {
 		// The next put to finish may have started before this call.
 		stored, followed := l.stored[node].Load()+2, l.followed[node].Load()+1
-		eventually(l.cluster.t, func() error {
+		testenv.EventuallyNoError(l.cluster.t, "the load makes progress", func() error {
 			if l.stored[node].Load() < stored {
 				return fmt.Errorf("no put succeeds through node %d", node)
 			}

@@ -12,8 +12,9 @@ import (
 )
 
 func TestProtobuf(t *testing.T) {
-	t.Parallel()
-	diffProtobuf(t, releasedTree(t), currentTree(t)).wantNone(t)
+	forEachRelease(t, func(t *testing.T, r release) {
+		diffProtobuf(t, r.source(t), currentSource(t)).wantNone(t)
+	})
 }
 
 func TestProtobufFindsPlantedBreaks(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
 var (
@@ -31,7 +32,7 @@ var workloads = []struct{ name, args string }{
 }
 
 // BenchmarkRates compares the put and read rates of the working tree with those of
-// the release, on one node and on three. The binaries take turns, so that a drift
+// the last release, on one node and on three. The binaries take turns, so that a drift
 // in the machine's speed affects both. It takes about four minutes, and keeps its
 // data in $TMPDIR.
 //
@@ -41,9 +42,9 @@ func BenchmarkRates(b *testing.B) {
 		b.Fatalf("-rates.rounds must be at least 1, got %d", *rateRounds)
 	}
 	// $RUNNEL_BINARY is ignored, because it may have been linked with other flags.
-	current, err := build(root, filepath.Join(b.TempDir(), "runnel"))
-	check(b, err)
-	binaries := [2]string{releasedBinary(b), current}
+	current := processes.Program{Binary: filepath.Join(b.TempDir(), "runnel")}
+	check(b, build(root, current.Binary))
+	binaries := [2]processes.Program{lastRelease.program(b), current}
 	for b.Loop() {
 		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "\nnodes\tmedian records/s\treleased\tcurrent\tratio\tratio in each round")
@@ -71,14 +72,14 @@ func BenchmarkRates(b *testing.B) {
 
 // measure runs each workload against new nodes of one binary, and returns the
 // rates in records per second.
-func measure(b *testing.B, server, generator string, size int) (rates []float64) {
+func measure(b *testing.B, server, generator processes.Program, size int) (rates []float64) {
 	b.Helper()
 	var nodes []*node
 	if size == 1 {
-		nodes = []*node{newNode(b, "dev")}
+		nodes = []*node{newNode(b, site{}, "dev")}
 		nodes[0].start(server)
 	} else {
-		c := startCluster(b, server, "server")
+		c := startCluster(b, server, site{})
 		for i := range c.nodes {
 			c.dataGroupLedBy(i)
 		}
@@ -86,8 +87,8 @@ func measure(b *testing.B, server, generator string, size int) (rates []float64)
 	}
 	for _, w := range workloads {
 		args := append([]string{"bench"}, strings.Fields(w.args)...)
-		args = append(args, "--shards", "8", "--duration", rateDuration.String(), "--output", "json", "--endpoint", nodes[0].grpc, "--http", nodes[0].http)
-		report, err := figures.Read(strings.NewReader(mustRun(b, generator, args...)))
+		args = append(args, "--shards", "8", "--duration", rateDuration.String(), "--output", "json", "--endpoint", nodes[0].GRPC, "--http", nodes[0].HTTP)
+		report, err := figures.Read(strings.NewReader(generator.MustRun(b, args...)))
 		check(b, err)
 		flow := cmp.Or(report.Read, report.Put)
 		if flow.Records == 0 || len(flow.Errors) > 0 {
@@ -96,8 +97,8 @@ func measure(b *testing.B, server, generator string, size int) (rates []float64)
 		rates = append(rates, float64(flow.Records)/report.Seconds)
 	}
 	for _, n := range nodes {
-		n.kill()
-		check(b, os.RemoveAll(n.dir))
+		n.Kill()
+		check(b, os.RemoveAll(n.Dir))
 	}
 	return rates
 }

@@ -10,15 +10,18 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/processes"
 )
 
-// script is a session at the command line. Each step has the exit code that the
-// release gives it. LINES, COLUMNS and BACKUP stand for paths, and NOWHERE for an
-// address without a listener.
-var script = []struct {
+// step is a command line, and the exit code that the release gives it. LINES, COLUMNS, CODE and BACKUP
+// stand for paths, NOWHERE for an address without a listener, and "_" for a space within an argument.
+type step struct {
 	code int
 	line string
-}{
+}
+
+// script is a session with the commands of every release.
+var script = []step{
 	{0, "stream create orders --shards 2 --output json"},
 	{10, "stream create orders"},
 	{9, "stream describe missing"},
@@ -46,51 +49,135 @@ var script = []struct {
 	{0, "stream delete orders"},
 }
 
+// servicesScript is a session with the commands that came with format version 5. It begins with the
+// services of a dataset named "shop", because the CLI cannot create tables and objects.
+var servicesScript = []step{
+	{0, "stream create jobs --mode on-demand"},
+	{0, "queue create work --stream jobs --max-receives 1"},
+	{10, "queue create work --stream jobs"},
+	{9, "queue describe missing"},
+	{0, "put jobs LINES --random-key"},
+	{0, "queue update work --visibility-timeout 1h"},
+	{0, "queue receive work --limit 1 --wait 20s --ack --output json"},
+	{0, "queue describe work --output json"},
+	{0, "queue list --output json"},
+	{0, "queue restore shop-queue --all"},
+	{10, "stream delete jobs"},
+	{0, "queue delete work"},
+
+	{0, "table list --output json"},
+	{0, "table describe shop-table --output json"},
+	{0, "table get shop-table customer-1 11 --output json"},
+	{9, "table get shop-table customer-1 99"},
+	{0, "table scan shop-table --index global --limit 1 --output json"},
+
+	{0, "bucket list --output json"},
+	{0, "bucket ls shop-lake --recursive --output json"},
+	{0, "bucket stat shop-lake/events/round=1/part.json --output json"},
+	{0, "bucket cat shop-lake/events/round=1/part.json"},
+	{9, "bucket cat shop-lake/missing"},
+
+	{0, "sql SELECT_STREAM_*_FROM_\"shop-sales\" --no-follow --limit 1 --output json"},
+	{2, "sql SELECT_FROM"},
+	{0, "app discover shop-sales --from horizon --output json"},
+	{0, "app create copy --source shop-sales --sql SELECT_STREAM_*_FROM_\"shop-sales\" --to jobs"},
+	{0, "app describe copy --output json"},
+	{0, "app start copy"},
+	{0, "app stop copy"},
+	{0, "app update copy --description copies"},
+	{0, "app delete copy"},
+	{9, "app describe copy"},
+	{0, "app stop shop-application"},
+	{0, "app list --output json"},
+
+	{0, "function deploy print CODE --runtime " + functionRuntime + " --handler app.handler --timeout 1m --memory 256 --output json"},
+	{0, "function invoke print {}"},
+	{9, "function invoke missing {}"},
+	{0, "function logs shop-function --lines 1 --output json"},
+	{0, "function trigger set print jobs --enabled off --output json"},
+	{0, "function trigger list print --output json"},
+	{0, "function describe print --output json"},
+	{0, "function list --output json"},
+	{0, "function trigger delete print jobs"},
+	{0, "function delete print"},
+
+	{0, "chart save Sales SELECT_1 --type bar"},
+	{0, "chart list --output json"},
+	{0, "chart delete Sales"},
+	{9, "chart delete Sales"},
+
+	{0, "delivery create clicks --to lake/clicks/"},
+	{0, "delivery pause clicks"},
+	{0, "delivery status clicks --output json"},
+	{0, "delivery resume clicks"},
+	{0, "delivery assign-bucket other 222222222222"},
+}
+
 // TestScript runs the script with the released CLI and server, and again after
 // upgrading the server, the CLI or both. The exit codes must stay the same, and
 // the JSON output must keep its members and their types.
-func TestScript(t *testing.T) {
-	t.Parallel()
-	released, current := releasedBinary(t), currentBinary(t)
-	want := runScript(t, released, released)
-	for name, binaries := range map[string][2]string{
+func TestScript(t *testing.T) { forEachRelease(t, testScript) }
+
+func testScript(t *testing.T, r release) {
+	released, current := r.program(t), currentProgram(t)
+	want := runScripts(t, r, released, released)
+	for name, programs := range map[string][2]processes.Program{
 		"released CLI and current server": {released, current},
 		"current CLI and released server": {current, released},
 		"current CLI and current server":  {current, current},
 	} {
 		t.Run(name, func(t *testing.T) {
-			diffDocuments(want, runScript(t, binaries[0], binaries[1])).wantNone(t)
+			t.Parallel()
+			diffDocuments(want, runScripts(t, r, programs[0], programs[1])).wantNone(t)
 		})
 	}
 }
 
-// runScript checks the script's exit codes and returns the types in its JSON output.
-func runScript(t *testing.T, cli, server string) document {
+// runScripts runs the release's scripts, each on a new node, and returns the types in their JSON output.
+func runScripts(t *testing.T, r release, cli, server processes.Program) document {
 	t.Helper()
-	n := newNode(t, "server", "--bootstrap-expect", "1")
+	output := document{}
+	n := newNode(t, site{}, "server", "--bootstrap-expect", "1")
 	n.start(server)
-	defer n.stop()
+	runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC), script, output)
+	n.Stop()
+	if r.hasServices() {
+		n := newNode(t, newSite(t, r), "dev")
+		n.start(server)
+		admin := n.createAdminKey()
+		data, s := newDataset("shop"), n.connect(admin)
+		data.createCatalog(s)
+		data.writeRound(s)
+		runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC, "RUNNEL_KEY="+keyFile(t, admin)), servicesScript, output)
+		n.Stop()
+	}
+	return output.types()
+}
+
+// runScript checks the exit codes of the steps, and adds their JSON output to a document.
+func runScript(t *testing.T, cli processes.Program, steps []step, output document) {
+	t.Helper()
 	nowhere, err := freeport.Addr()
 	check(t, err)
-	lines, columns := filepath.Join(t.TempDir(), "lines.txt"), filepath.Join(t.TempDir(), "columns.txt")
+	lines, columns, code := filepath.Join(t.TempDir(), "lines.txt"), filepath.Join(t.TempDir(), "columns.txt"), t.TempDir()
 	writeFile(t, lines, strings.Repeat("line\n", 100)) // enough random keys to reach both shards
 	writeFile(t, columns, "id bigint\n")
-	expand := strings.NewReplacer("LINES", lines, "COLUMNS", columns, "BACKUP", t.TempDir(), "NOWHERE", nowhere)
-	output := document{}
-	for _, step := range script {
+	writeFile(t, filepath.Join(code, "word"), "print")
+	writeFile(t, filepath.Join(code, "app.py"), "")
+	expand := strings.NewReplacer("LINES", lines, "COLUMNS", columns, "CODE", code, "BACKUP", t.TempDir(), "NOWHERE", nowhere, "_", " ")
+	for _, step := range steps {
 		args := strings.Fields(step.line)
 		for i := range args {
 			args[i] = expand.Replace(args[i])
 		}
-		if !strings.Contains(step.line, "--endpoint") {
-			args = append(args, "--endpoint", n.grpc)
-		}
-		r := run(t, cli, args...)
-		if r.code != step.code {
-			t.Errorf("runnel %s: exit code %d, want %d\n%s", step.line, r.code, step.code, r.stderr)
+		r := cli.Run(t, args...)
+		if r.Code != step.code {
+			t.Errorf("runnel %s: exit code %d, want %d\n%s", step.line, r.Code, step.code, r.Stderr)
 		} else if strings.Contains(step.line, "--output json") {
-			output.add(t, fmt.Sprintf("output of %q", step.line), json.RawMessage(r.stdout))
+			if !json.Valid([]byte(r.Stdout)) {
+				t.Fatalf("runnel %s did not print one JSON value: %q", step.line, r.Stdout)
+			}
+			output.add(t, fmt.Sprintf("output of %q", step.line), json.RawMessage(r.Stdout))
 		}
 	}
-	return output.types()
 }

@@ -7,15 +7,17 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 const (
@@ -25,6 +27,9 @@ const (
 
 	allowAll = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`
 )
+
+// anyKey signs AWS requests for a node that does not verify signatures.
+var anyKey = client.NewKey{AccessKey: client.AccessKey{ID: "test"}, Secret: "test"}
 
 // session calls one node with one access key, over gRPC and the AWS API. The
 // node forwards what it does not lead.
@@ -44,7 +49,7 @@ func (n *node) connect(key client.NewKey, opts ...client.Option) *session {
 	if key.ID != "" {
 		opts = append(opts, client.WithKey(key.ID, key.Secret, key.SessionToken))
 	}
-	c, err := client.New(n.grpc, opts...)
+	c, err := client.New(n.GRPC, opts...)
 	check(n.t, err)
 	n.t.Cleanup(func() { _ = c.Close() })
 	return &session{Client: c, t: n.t, ctx: n.t.Context(), node: n, key: key, region: homeRegion}
@@ -65,33 +70,72 @@ func (s session) in(region string) *session {
 	return &s
 }
 
-var awsTargets = map[string]string{
-	"kinesis": "Kinesis_20131202", "firehose": "Firehose_20150804", "glue": "AWSGlue", "kinesisanalytics": "KinesisAnalytics_20150814",
+// jsonAPIs holds the X-Amz-Target prefix and the JSON version of each API, by signing name.
+var jsonAPIs = map[string]struct{ target, version string }{
+	"athena":           {"AmazonAthena", "1.1"},
+	"dynamodb":         {"DynamoDB_20120810", "1.0"},
+	"firehose":         {"Firehose_20150804", "1.1"},
+	"glue":             {"AWSGlue", "1.1"},
+	"kinesis":          {"Kinesis_20131202", "1.1"},
+	"kinesisanalytics": {"KinesisAnalytics_20150814", "1.1"},
+	"monitoring":       {"GraniteServiceVersion20100801", "1.0"},
 }
 
-// tryAWS calls an action such as "kinesis:ListShards", with the JSON request
-// that format and args produce. It uses no SDK, so that the test sees every
-// member of the response. Like an SDK, it retries when the node is unavailable.
-func (s *session) tryAWS(action, format string, args ...any) (status int, body string) {
+type response struct {
+	status int
+	header http.Header
+	body   string
+}
+
+// send signs a request for a service and sends it to the AWS port. route is a method and a path, as
+// in "GET /". It uses no SDK, so that the test sees every member of the response. Like an SDK, it
+// retries when the node is unavailable.
+func (s *session) send(service, route string, header http.Header, body string) (r response) {
 	s.t.Helper()
-	service, operation, _ := strings.Cut(action, ":")
-	request := fmt.Sprintf(format, args...)
+	method, path, _ := strings.Cut(route, " ")
 	credentials := aws.Credentials{AccessKeyID: s.key.ID, SecretAccessKey: s.key.Secret, SessionToken: s.key.SessionToken}
-	eventually(s.t, func() error {
-		req, err := http.NewRequestWithContext(s.ctx, http.MethodPost, "http://"+s.node.http, strings.NewReader(request))
+	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = service == "s3" })
+	testenv.EventuallyNoError(s.t, "the node is available", func() error {
+		req, err := http.NewRequestWithContext(s.ctx, method, s.node.URL()+path, strings.NewReader(body))
 		check(s.t, err)
-		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-		req.Header.Set("X-Amz-Target", awsTargets[service]+"."+operation)
-		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(request)))
-		check(s.t, v4.NewSigner().SignHTTP(s.ctx, credentials, req, hash, service, s.region, time.Now()))
-		status, body, err = readResponse(httpClient.Do(req))
+		maps.Copy(req.Header, header)
+		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(body)))
+		if service == "s3" {
+			req.Header.Set("X-Amz-Content-Sha256", hash)
+		}
+		check(s.t, signer.SignHTTP(s.ctx, credentials, req, hash, service, s.region, s.node.now()))
+		resp, err := httpClient.Do(req)
+		r.status, r.body, err = readResponse(resp, err)
 		check(s.t, err)
-		if status == http.StatusServiceUnavailable {
-			return fmt.Errorf("%s: %s", action, body)
+		if r.header = resp.Header; r.status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%s %v: %s", route, header, r.body)
 		}
 		return nil
 	})
-	return status, body
+	return r
+}
+
+// rest calls a route of a REST API, which must succeed, with the body that format and args produce.
+func (s *session) rest(service, route, format string, args ...any) json.RawMessage {
+	s.t.Helper()
+	r := s.send(service, route, nil, fmt.Sprintf(format, args...))
+	if r.status >= http.StatusMultipleChoices {
+		s.t.Fatalf("%s at %s: status %d: %s", route, s.node.HTTP, r.status, r.body)
+	}
+	return json.RawMessage(r.body)
+}
+
+func jsonHeader(target, version string) http.Header {
+	return http.Header{"Content-Type": {"application/x-amz-json-" + version}, "X-Amz-Target": {target}}
+}
+
+// tryAWS calls an action such as "kinesis:ListShards", with the JSON request that format and args produce.
+func (s *session) tryAWS(action, format string, args ...any) (status int, body string) {
+	s.t.Helper()
+	service, operation, _ := strings.Cut(action, ":")
+	api := jsonAPIs[service]
+	r := s.send(service, "POST /", jsonHeader(api.target+"."+operation, api.version), fmt.Sprintf(format, args...))
+	return r.status, r.body
 }
 
 // aws is tryAWS for a call that must succeed.
@@ -99,7 +143,7 @@ func (s *session) aws(action, format string, args ...any) json.RawMessage {
 	s.t.Helper()
 	status, body := s.tryAWS(action, format, args...)
 	if status != http.StatusOK {
-		s.t.Fatalf("%s %s at %s: status %d: %s", action, fmt.Sprintf(format, args...), s.node.grpc, status, body)
+		s.t.Fatalf("%s %s at %s: status %d: %s", action, fmt.Sprintf(format, args...), s.node.HTTP, status, body)
 	}
 	return json.RawMessage(body)
 }
@@ -109,8 +153,24 @@ func (s *session) aws(action, format string, args ...any) json.RawMessage {
 func (s *session) settled(stream string, err error) {
 	s.t.Helper()
 	check(s.t, err)
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	ctx, cancel := context.WithTimeout(s.ctx, testenv.WaitTimeout)
 	defer cancel()
 	_, err = s.WaitActive(ctx, stream)
 	check(s.t, err)
+}
+
+// httpClient keeps no connections, because the process at an address changes.
+var httpClient = &http.Client{Timeout: testenv.WaitTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+
+func get(url string) (status int, body string, err error) {
+	return readResponse(httpClient.Get(url))
+}
+
+func readResponse(resp *http.Response, err error) (status int, body string, _ error) {
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), err
 }

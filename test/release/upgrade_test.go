@@ -5,35 +5,66 @@ package release
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
-// TestRollingUpgrade upgrades a released cluster one node at a time, rolls it back,
-// and upgrades it again, all under checked load. It then finalizes the upgrade,
-// after which the released binary must refuse to run.
+// TestRollingUpgrade upgrades a released cluster one node at a time, rolls it back, and upgrades it
+// again, all under checked load. It then finalizes the upgrade. If that raises the format version,
+// the released binary must refuse to run; otherwise it must still work.
 func TestRollingUpgrade(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) { testRollingUpgrade(t, r, currentProgram(t)) })
+}
+
+// TestRollingUpgradeToNextFormat upgrades the last release to a binary that claims one more format
+// version than the working tree has. That exercises the release's rejection of newer formats even
+// while the working tree has none.
+func TestRollingUpgradeToNextFormat(t *testing.T) {
+	if testenv.Size(true, false) {
+		t.Skip("compiles the server again; set RUNNEL_FULL=1")
+	}
+	next, err := testenv.Binary(t.TempDir(), "runnel_next") // before any parallel test has started a node
+	check(t, err)
 	t.Parallel()
-	released, current := releasedBinary(t), currentBinary(t)
-	u := &upgrade{site: newSite(t), t: t, started: time.Now()}
-	u.cluster = startCluster(t, released, u.site.args("server")...)
+	testRollingUpgrade(t, lastRelease, processes.Program{Binary: next})
+}
+
+func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
+	released := r.program(t)
+	u := &upgrade{t: t, release: r, current: current, site: newSite(t, r), started: time.Now()}
+	var flags []string
+	if r.hasServices() {
+		flags = evictAtOnce
+	}
+	u.cluster = startCluster(t, released, u.site, flags...)
 	u.admin = u.nodes[0].createAdminKey()
-	releasedFormat := u.status().Version
+	if got := u.status().Version; got != r.format {
+		t.Fatalf("a new cluster of the release has format version %d, want %d", got, r.format)
+	}
+	records := newDataset("records")
+	if r.hasServices() {
+		u.fillTier(records)
+	}
 	u.load = u.startLoad()
 	u.store("released", 0, 1)
-	wide := &dataset{name: "packed", records: map[string][]record{}}
-	wide.createWideStreams(u.connect(0))
+	records.createWideStreams(u.connect(0))
 
 	u.replace(0, current)
 	u.exerciseMixed("minority", 0, 1)
-	wide.putWide(u.connect(0))
+	records.putWide(u.connect(0))
 	u.replace(1, current)
-	if releasedFormat < metadata.ProgramVersion {
-		u.checkFinalizeIsRejected(0, 2)
+	newest := u.formatOf(1)
+	if r.format < newest {
+		u.checkFinalizeIsRejected(newest, 0, 2)
+	}
+	if !r.hasServices() {
 		u.checkSQLAwaitsFinalize(0, 2)
 	}
 	u.replace(2, current)
@@ -42,7 +73,9 @@ func TestRollingUpgrade(t *testing.T) {
 	u.replace(2, released)
 	u.replace(1, released)
 	u.replace(0, released)
+	u.continueServices(1)
 	u.checkDatasets(1)
+	records.checkAllRecords(u.connect(1))
 	flushed := u.datasets // The next three restarts deliver what these have pending.
 	for _, data := range flushed {
 		data.shortenBuffers(u.connect(0))
@@ -52,30 +85,34 @@ func TestRollingUpgrade(t *testing.T) {
 	u.replace(1, current)
 	u.exerciseMixed("majority", 2, 1)
 	u.replace(2, current)
-	if got := u.status().Version; got != releasedFormat {
-		t.Fatalf("the format version changed from %d to %d without finalize", releasedFormat, got)
+	if got := u.status().Version; got != r.format {
+		t.Fatalf("the format version changed from %d to %d without finalize", r.format, got)
 	}
 
 	u.step("finalize")
-	eventually(t, func() error { // The leader may not have heard from the last node yet.
-		if r := run(t, current, "cluster", "finalize", "--endpoint", u.nodes[0].grpc); r.code != 0 {
-			return fmt.Errorf("finalize: %s", r.stderr)
-		}
-		return nil
-	})
-	if got := u.status().Version; got != metadata.ProgramVersion {
-		t.Fatalf("the format version is %d after finalize, want %d", got, metadata.ProgramVersion)
+	// The leader may not have heard from the last node yet.
+	testenv.EventuallyNoError(t, "finalize succeeds", func() error { return u.nodes[0].CLI().Run(t, "cluster", "finalize").Err() })
+	if got := u.status().Version; got != newest {
+		t.Fatalf("the format version is %d after finalize, want %d", got, newest)
 	}
 	u.store("finalized", 1, 2)
-	wide.putWide(u.connect(1))
-	if releasedFormat < metadata.ProgramVersion {
+	records.putWide(u.connect(1))
+	if !r.hasServices() {
 		u.checkSQLRuns(1)
-		u.nodes[2].waitForJournal()
-		u.nodes[2].kill() // Its newest records are only in the journal.
+	}
+	if r.format < newest {
+		u.nodes[2].waitForStoreUpgrade()
+	}
+	u.nodes[2].waitForSavedMetrics()
+	u.nodes[2].Kill() // Its newest records are only in the journal.
+	if r.format < newest {
 		u.checkReleaseIsRejected(2)
 		u.nodes[2].start(current)
-		u.load.waitForProgress(0, 1, 2)
+	} else {
+		u.step("start the release on node 2")
+		u.nodes[2].start(released)
 	}
+	u.load.waitForProgress(0, 1, 2)
 
 	u.step("check the load")
 	u.load.stop()
@@ -85,27 +122,27 @@ func TestRollingUpgrade(t *testing.T) {
 	check(t, u.load.checker.Check().Err())
 	t.Logf("puts: %+v", u.load.checker.Counts())
 	u.checkDatasets(2)
-	for name := range wide.records {
-		wide.checkRecords(u.connect(2), name)
-	}
+	records.checkAllRecords(u.connect(2))
 	for _, data := range flushed {
 		data.waitAllDelivered(u.connect(0))
 	}
 	for _, n := range u.nodes {
-		n.stop()
+		n.Stop()
 	}
-	if releasedFormat < metadata.ProgramVersion {
+	if r.format < newest {
 		u.checkReleaseIsRejected(0)
 	}
 	for _, n := range u.nodes {
-		mustRun(t, current, "inspect", n.dir)
+		current.MustRun(t, "inspect", n.Dir)
 	}
 }
 
-// upgrade is the state of TestRollingUpgrade.
+// upgrade is the state of testRollingUpgrade.
 type upgrade struct {
 	*cluster
 	t        *testing.T
+	release  release
+	current  processes.Program
 	site     site
 	load     *load
 	datasets []*dataset
@@ -117,36 +154,87 @@ func (u *upgrade) step(format string, args ...any) {
 	u.t.Logf("%5.1f s: %s", time.Since(u.started).Seconds(), fmt.Sprintf(format, args...))
 }
 
+func (u *upgrade) runsRelease(n *node) bool { return n.Binary != u.current.Binary }
+
+// formatOf returns the newest format version that an upgraded node supports. It comes from the node,
+// whose binary may have been built with other tags than the test.
+func (u *upgrade) formatOf(node int) uint32 {
+	u.t.Helper()
+	s := u.connect(node)
+	status, err := s.ClusterStatus(s.ctx)
+	check(u.t, err)
+	return status.Nodes[slices.IndexFunc(status.Nodes, func(n client.NodeStatus) bool { return n.ID == u.ids[node] })].Supports
+}
+
 // replace restarts a node with another binary. The load must make progress both
 // while the node is down and after it has returned.
-func (u *upgrade) replace(node int, binary string) {
+func (u *upgrade) replace(node int, p processes.Program) {
 	u.t.Helper()
-	u.step("restart node %d with %s", node, filepath.Base(binary))
-	u.nodes[node].stop()
+	u.step("restart node %d; it is upgraded: %t", node, p.Binary == u.current.Binary)
+	u.nodes[node].Stop()
 	u.load.waitForProgress((node+1)%3, (node+2)%3)
-	u.nodes[node].start(binary)
+	u.nodes[node].start(p)
 	u.load.waitForProgress(0, 1, 2)
 }
 
-// store makes one node the metadata leader, and stores a dataset through another
-// node, which has to forward every control-plane call. Both must then describe the
-// dataset alike. The cluster spreads the leaders of data groups over all nodes.
+// fillTier stores records in the tier, first with the release alone and then in a mixed cluster. It
+// ends with the release on all nodes, which keep further records on their disks.
+func (u *upgrade) fillTier(data *dataset) {
+	u.t.Helper()
+	u.step("move records to the tier")
+	data.createTieredStream(u.connect(0), u.nodes...)
+	u.nodes[0].Stop()
+	u.nodes[0].start(u.current)
+	u.dataGroupLedBy(0)
+	data.putTiered(u.connect(0), u.nodes...)
+	for _, n := range u.nodes {
+		n.Stop()
+		n.Args = append(n.Args, evictLater...)
+		n.start(u.release.program(u.t))
+	}
+}
+
+// store makes one node the metadata leader, and stores a dataset through another node, which has to
+// forward every control-plane call. It also writes a round of the services. Both nodes must then
+// describe all that alike. The cluster spreads the leaders of data groups over all nodes.
 func (u *upgrade) store(name string, leader, via int) (*dataset, document) {
 	u.t.Helper()
 	u.step("store dataset %q through node %d while node %d leads", name, via, leader)
 	u.lead(metadataGroup, leader)
-	data := populate(u.connect(via), name)
+	data := newDataset(name)
+	data.populateStreams(u.connect(via))
 	u.datasets = append(u.datasets, data)
+	u.continueServices(via)
 	u.step("compare the two nodes' views")
 	older, newer := u.connect(leader), u.connect(via)
-	if newer.node.binary == releasedBinary(u.t) {
+	if u.runsRelease(newer.node) {
 		older, newer = newer, older
 	}
-	seen := data.observe(older)
-	diffDocuments(seen, data.observe(newer)).wantNone(u.t)
+	seen := u.observe(data, older)
+	diffDocuments(seen, u.observe(data, newer)).wantNone(u.t)
 	data.checkKeys(older)
 	data.checkKeys(newer)
 	return data, seen
+}
+
+// continueServices writes a round of the services, if the release has them. They belong to the first
+// dataset, so that their open work passes through every stage of the upgrade.
+func (u *upgrade) continueServices(via int) {
+	u.t.Helper()
+	if u.release.hasServices() {
+		u.step("write to the services through node %d", via)
+		u.datasets[0].writeRound(u.connect(via))
+	}
+}
+
+// observe observes a dataset and the services.
+func (u *upgrade) observe(data *dataset, s *session) document {
+	u.t.Helper()
+	seen := data.observe(s)
+	if data != u.datasets[0] {
+		u.datasets[0].observeServices(s, seen)
+	}
+	return seen
 }
 
 // exerciseMixed uses a cluster in which leader and via run different binaries and
@@ -161,19 +249,18 @@ func (u *upgrade) exerciseMixed(name string, leader, via int) {
 	s := u.connect(via)
 
 	u.step("back up through node %d", via)
-	backup := u.t.TempDir()
-	mustRun(u.t, s.node.binary, "backup", backup, "--endpoint", s.node.grpc)
+	backup := s.node.backUp()
 	u.step("restore the backup")
-	restored := restore(u.t, backup, u.site)
-	diffDocuments(want, data.observe(restored)).wantNone(u.t)
-	restored.node.stop()
+	restored := restore(u.t, u.current, backup, u.site)
+	diffDocuments(want.inBackups(), u.observe(data, restored)).wantNone(u.t)
+	restored.node.Stop()
 
-	u.step("resume dataset %q through node %d", previous.name, via)
+	u.step("resume dataset %q through node %d", previous.Name, via)
 	previous.resume(s)
 
 	u.step("rebuild a replica on node %d", via)
 	group := u.dataGroupLedBy(leader)
-	mustRun(u.t, s.node.binary, "cluster", "rebuild", fmt.Sprint(group), u.ids[via], "--endpoint", s.node.grpc)
+	s.node.CLI().MustRun(u.t, "cluster", "rebuild", fmt.Sprint(group), u.ids[via])
 	u.lead(group, via)
 	u.load.readAll(s)
 	u.load.waitForProgress(0, 1, 2)
@@ -192,28 +279,32 @@ func (u *upgrade) checkDatasets(node int) {
 
 // checkFinalizeIsRejected checks that neither a current nor a released leader
 // raises the format version while the node old runs the release.
-func (u *upgrade) checkFinalizeIsRejected(upgraded, old int) {
+func (u *upgrade) checkFinalizeIsRejected(version uint32, upgraded, old int) {
 	u.t.Helper()
 	u.step("try to finalize")
 	for _, leader := range []int{upgraded, old} {
 		u.lead(metadataGroup, leader)
-		r := run(u.t, currentBinary(u.t), "cluster", "finalize", "--format-version", fmt.Sprint(metadata.ProgramVersion), "--endpoint", u.nodes[upgraded].grpc)
-		if r.code == 0 || !strings.Contains(r.stderr, u.ids[old]) {
-			u.t.Fatalf("finalize under leader %d must fail and name node %s; it exited with code %d: %s", leader, u.ids[old], r.code, r.stderr)
+		r := u.nodes[upgraded].CLI().Run(u.t, "cluster", "finalize", "--format-version", fmt.Sprint(version))
+		if r.Code == 0 || !strings.Contains(r.Stderr, u.ids[old]) {
+			u.t.Fatalf("finalize under leader %d must fail and name node %s; it exited with code %d: %s", leader, u.ids[old], r.Code, r.Stderr)
 		}
 	}
 }
 
+// storeIsNewer matches the error with which the first or a later release rejects a store.
+var storeIsNewer = regexp.MustCompile("a newer program has written the store: run a newer one|the store was written by a newer version of Runnel")
+
 // checkReleaseIsRejected starts the released binary on a stopped node of a finalized
-// cluster. It must reject the store, whose journal it would ignore, and change no file.
+// cluster. It must reject the store and change no file.
 func (u *upgrade) checkReleaseIsRejected(node int) {
 	u.t.Helper()
 	u.step("start the release on node %d", node)
 	n := u.nodes[node]
 	before := n.fileHashes()
-	n.launch(releasedBinary(u.t))
-	code := n.wait()
-	if log := n.log(); code == 0 || !strings.Contains(log, "a newer program has written the store: run a newer one") {
+	n.Program = u.release.program(u.t)
+	n.Launch()
+	code := n.Wait()
+	if log := n.Log(); code == 0 || !storeIsNewer.MatchString(log) {
 		u.t.Fatalf("the release must reject the store; it exited with code %d:\n%s", code, log)
 	}
 	if !maps.Equal(before, n.fileHashes()) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -31,7 +32,7 @@ func (u *upgrade) checkSQLAwaitsFinalize(upgraded, old int) {
 		s.aws("kinesis:CreateStream", `{"StreamName": %q, "ShardCount": %d}`, name, shards)
 		s.settled(name, nil)
 	}
-	eventually(u.t, func() error {
+	testenv.EventuallyNoError(u.t, "the record is stored", func() error {
 		return s.expectAWS(http.StatusOK, "ShardId", "kinesis:PutRecord", `{"StreamName": "sql-in", "PartitionKey": "k", "Data": "eyJuIjo3fQ=="}`)
 	})
 	check(u.t, errors.Join(
@@ -46,7 +47,7 @@ func (u *upgrade) checkSQLRuns(node int) {
 	u.t.Helper()
 	u.step("run a SQL application")
 	s := u.connect(node)
-	eventually(u.t, func() error { // Either change can have an unknown outcome, so only the state counts.
+	testenv.EventuallyNoError(u.t, "the application has output", func() error { // Either change can have an unknown outcome, so only the state counts.
 		_, created := s.tryAWS("kinesisanalytics:CreateApplication", sqlApplication)
 		_, started := s.tryAWS("kinesisanalytics:StartApplication", `{"ApplicationName": "copy",
 			"InputConfigurations": [{"Id": "1.1", "InputStartingPositionConfiguration": {"InputStartingPosition": "TRIM_HORIZON"}}]}`)
