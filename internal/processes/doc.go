@@ -6,6 +6,6 @@
 //	nodes[0].Start()
 //
 // A process sees none of the user's configuration or credentials, and is killed when its test ends.
-// If the test fails, it logs the end of each node's output. Functions that can fail the test must be
-// called from the test's goroutine.
+// A failed test logs the last output of each process that it has not killed. Functions that can fail
+// the test must be called from its goroutine.
 package processes

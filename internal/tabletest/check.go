@@ -39,7 +39,9 @@ var model = porcupine.Model{
 func (r *Registers) Check(changes []string) error {
 	applied, last := map[int]bool{}, map[string]register{}
 	for _, text := range changes {
-		var change struct{ DynamoDB struct{ OldImage, NewImage item } }
+		var change struct {
+			DynamoDB struct{ OldImage, NewImage item }
+		}
 		if err := json.Unmarshal([]byte(text), &change); err != nil {
 			return fmt.Errorf("change record %s: %w", text, err)
 		}

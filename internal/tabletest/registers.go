@@ -63,7 +63,9 @@ func Start(t testing.TB, urls []string, pause time.Duration) *Registers {
 	seed := testenv.Seed(t)
 	for i := range 2 * len(urls) {
 		node := i % len(urls)
-		r.running.Go(func() { r.run(t.Context(), endpoint(urls[node]), &r.written[node], rand.New(rand.NewPCG(seed, uint64(i))), pause) })
+		r.running.Go(func() {
+			r.run(t.Context(), endpoint(urls[node]), &r.written[node], rand.New(rand.NewPCG(seed, uint64(i))), pause)
+		})
 	}
 	return r
 }
