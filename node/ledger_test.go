@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/stream"
@@ -176,6 +177,9 @@ func readAll(ctx context.Context, b *broker.Broker, name, shard string, each fun
 		token = res.NextToken
 		if res.MillisBehind == 0 {
 			return nil
+		}
+		if res.Stale && len(res.Blocks) == 0 {
+			time.Sleep(25 * time.Millisecond) // reads take no simulated time, so the election would never end
 		}
 		if still++; still > emptyReads {
 			return violated("%s: %d reads one after the other bring nothing, but there is to be more %d ms later", shard, still, res.MillisBehind)
