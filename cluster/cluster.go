@@ -79,6 +79,8 @@ type Cluster struct {
 	hosting     chanMutex                           // held while replicas are opened or closed
 	hostingWake chan struct{}
 	caughtUp    atomic.Bool
+	announced   atomic.Bool
+	rejection   atomic.Pointer[error] // of the announcement
 
 	leaders         leaderCache
 	remote          remoteTenures

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"encoding/hex"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -34,36 +36,74 @@ func (c *Cluster) handleJoin(ctx context.Context, n metadata.Node) (JoinAnswer, 
 	return JoinAnswer{Cluster: hex.EncodeToString(id[:]), Nodes: c.meta.Topology().Nodes}, nil
 }
 
-// announceAfter is the delay between a node's attempts to announce itself.
-const announceAfter = time.Second
+const (
+	// announceAfter is the delay between a node's attempts to announce itself.
+	announceAfter = 200 * time.Millisecond
+	// rejectedAfter replaces it once the cluster has rejected the node.
+	rejectedAfter = time.Second
+)
 
-// announce sends this node's addresses and supported version to the cluster, since they may have
-// changed while it was down. It skips that only if up-to-date metadata has them, because the local
-// copy may predate the last announcement.
+var errNotAnnounced = errors.New("the metadata does not have this node's start yet")
+
+// announce sends this node's start, addresses and supported version to the cluster, since they may have
+// changed while it was down. The node is not ready before that: the cluster would still accept an older
+// copy of its data directory, and clients would be sent to its old addresses.
 func (c *Cluster) announce(ctx context.Context) {
-	for ctx.Err() == nil {
+	for {
+		err, delay := errNotAnnounced, RetryInterval
 		if c.Bootstrapped() {
-			brief, cancel := context.WithTimeout(ctx, QueryTimeout)
-			fresh := c.ReadBarrier(brief) == nil // fails if the others use an old address
-			cancel()
-			me := c.Self()
-			if known, ok := c.meta.Topology().Node(me.ID); ok && known.State != metadata.NodeRemoved {
-				me.State, me.JoinedMs = known.State, known.JoinedMs
-				if fresh && known == me {
-					return
-				}
-			}
-			if _, err := c.Join(ctx, c.Self()); err == nil {
-				return
-			} else if code := stream.CodeOf(err); code == stream.CodeInvalidArgument || code == stream.CodeAccessDenied {
-				c.log.Error("the cluster rejected this node", "error", err)
-			}
+			err, delay = c.announceOnce(ctx), announceAfter
+		}
+		if err == nil {
+			c.announced.Store(true)
+			return
+		}
+		if code := stream.CodeOf(err); code == stream.CodeInvalidArgument || code == stream.CodeAccessDenied {
+			c.log.Error("the cluster rejected this node", "error", err)
+			c.rejection.Store(&err)
+			delay = rejectedAfter
 		}
 		select {
-		case <-time.After(announceAfter):
+		case <-time.After(delay):
 		case <-ctx.Done():
+			return
 		}
 	}
+}
+
+// announceOnce returns nil if up-to-date metadata describes this process. A local copy that does is not
+// enough, because it may predate another announcement.
+func (c *Cluster) announceOnce(ctx context.Context) error {
+	if c.describesSelf() {
+		brief, cancel := context.WithTimeout(ctx, QueryTimeout) // fails if the others use an old address
+		defer cancel()
+		if c.ReadBarrier(brief) == nil && c.describesSelf() {
+			return nil
+		}
+	}
+	if _, err := c.Join(ctx, c.Self()); err != nil {
+		return err
+	}
+	return c.ReadBarrier(ctx)
+}
+
+// describesSelf reports whether this node's metadata has its current start, addresses and version.
+func (c *Cluster) describesSelf() bool {
+	me := c.Self()
+	known, ok := c.meta.Topology().Node(me.ID)
+	me.State, me.JoinedMs = known.State, known.JoinedMs
+	return ok && known.State != metadata.NodeRemoved && known == me
+}
+
+// notAnnounced returns why the cluster does not know of this node's start, or nil if it does.
+func (c *Cluster) notAnnounced() error {
+	if c.Standalone() || c.announced.Load() {
+		return nil
+	}
+	if err := c.rejection.Load(); err != nil {
+		return fmt.Errorf("the cluster rejected this node: %w", *err)
+	}
+	return errNotAnnounced
 }
 
 // Self returns this node as it joins the cluster.

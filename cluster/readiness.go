@@ -30,8 +30,8 @@ func (c *Cluster) Ready(ctx context.Context) error {
 	return nil
 }
 
-// clusterReady waits until the cluster has formed and every local group has a leader or is considered
-// lost.
+// clusterReady waits until the cluster has formed, every local group has a leader or is considered
+// lost, and the node has announced its start.
 func (c *Cluster) clusterReady(ctx context.Context) error {
 	for {
 		err := c.notReady()
@@ -69,7 +69,7 @@ func (c *Cluster) notReady() error {
 			return fmt.Errorf("data group %d has no leader", g.ID)
 		}
 	}
-	return nil
+	return c.notAnnounced()
 }
 
 // unfit returns why this node cannot be a member of the cluster that t describes, or nil.

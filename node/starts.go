@@ -54,6 +54,9 @@ func (n *Node) vet(ctx context.Context, other *nodev1.Greeting) error {
 		}
 		return duplicate(other, n.cfg.Broker.Advertised.Peer)
 	}
+	if known, ok := n.nodeOf(id); ok && known.Start != other.GetStart() {
+		n.refreshMetadata(ctx) // it may lack that node's last start
+	}
 	if known, ok := n.nodeOf(id); ok {
 		if got, has := peer.CertName(ctx); has && known.CertName != "" && got != known.CertName {
 			return stream.Errorf(stream.CodeAccessDenied, "node %s has a certificate for %q, but is registered with one for %q", id, got, known.CertName)
@@ -67,6 +70,16 @@ func (n *Node) vet(ctx context.Context, other *nodev1.Greeting) error {
 		return duplicate(other, at)
 	}
 	return nil
+}
+
+// refreshMetadata tries a brief read barrier. It may fail, because nodes greet each other before they can
+// elect a leader. The metadata leader checks the start again when it is announced.
+func (n *Node) refreshMetadata(ctx context.Context) {
+	if b := n.open.Load(); b != nil && b.MetadataLeader() != "" {
+		ctx, cancel := context.WithTimeout(ctx, greetWait/4)
+		defer cancel()
+		_ = b.Cluster().ReadBarrier(ctx)
+	}
 }
 
 func duplicate(other *nodev1.Greeting, at string) error {

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -94,11 +93,6 @@ func TestOldDirectoryIsRefused(t *testing.T) {
 		c := startTrio(t, nil)
 		old := c.copyOf(1)
 		c.restart(1)
-		// A node can be ready before it has announced its start.
-		testenv.Eventually(t, "the cluster knows of the restart", func() bool {
-			known, _ := c.nodes[0].nodeOf(c.nodes[1].ID())
-			return known.Start == c.nodes[1].start
-		})
 		c.close(1)
 		if err := c.startCopy(old, c.addrs[0]); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "stale copy") {
 			t.Errorf("the old directory: %v", err)
@@ -150,6 +144,21 @@ func TestRefusalIsOfNode(t *testing.T) {
 		other.Stop()
 		if err := <-served; err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// A node that was stopped as soon as it was ready must not be replaceable by an older copy.
+func TestReadyNodeHasAnnouncedItsStart(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, nil)
+		for i := range c.nodes {
+			c.restart(i)
+			n := c.nodes[i]
+			if known, _ := n.nodeOf(n.ID()); known.Start != n.start {
+				t.Errorf("node %d is ready with start %x, but the metadata has %x", i, n.start, known.Start)
+			}
 		}
 	})
 }
