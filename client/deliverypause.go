@@ -11,8 +11,9 @@ func (c *Client) deliveryControl() runnelv1.DeliveryControlServiceClient {
 }
 
 // PauseDelivery stops a delivery stream from writing to its destination until ResumeDelivery is
-// called. The delivery stream still accepts records, which wait until they expire. Nodes stop
-// shortly after the call returns.
+// called. The delivery stream still accepts records, which wait until they expire. Every node
+// has stopped when the call returns nil. If a node does not confirm that, the error has
+// stream.CodeUnknownOutcome: the pause is stored, and the call can be repeated.
 func (c *Client) PauseDelivery(ctx context.Context, name string) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.deliveryControl().PauseDelivery(ctx, &runnelv1.PauseDeliveryRequest{Name: name})

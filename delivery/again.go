@@ -63,6 +63,11 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	if look {
 		return out, nil
 	}
+	ctx, end, err := p.beginRetry(ctx)
+	if err != nil {
+		return Again{}, err
+	}
+	defer end()
 	failed, err := e.againInBatches(ctx, route, newMeter(s), &b)
 	if err != nil {
 		return Again{}, stream.Errorf(stream.CodeUnavailable, "cannot deliver the records of %s: %s", object, short(err.Error()))

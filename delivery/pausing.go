@@ -2,7 +2,10 @@ package delivery
 
 import (
 	"context"
+	"maps"
 	"time"
+
+	"github.com/runnel-io/runnel/stream"
 )
 
 // pausedPoll is how often a paused pipeline checks whether it may resume. A change that
@@ -17,24 +20,96 @@ func (p *pipeline) pausedFor() string {
 }
 
 // checkPause reports whether the delivery stream is paused. When a pause begins, it stops the
-// workers and leaves the consumer group. A batch that is interrupted keeps its checkpointed
-// range, so it is finished under the same name after the pause.
+// workers and leaves the consumer group. A batch that is interrupted keeps its
+// checkpointed range, so it is finished under the same name after the pause.
 func (p *pipeline) checkPause(ctx context.Context) bool {
 	s := p.stream.Load()
-	before, reason := p.pausedFor(), p.engine.cfg.Paused(s.ID)
+	p.mu.Lock()
+	before, reason := p.paused, p.engine.cfg.Paused(s.ID)
+	if before != "" {
+		p.paused = reason // under the same lock, or AwaitPause could rely on a pause that has ended
+	}
+	p.mu.Unlock()
 	if reason == before {
 		return reason != ""
 	}
 	if before == "" {
 		p.leave(ctx)
+		p.mu.Lock()
+		p.paused = reason
+		p.mu.Unlock()
 	}
-	p.mu.Lock()
-	p.paused = reason
-	p.mu.Unlock()
 	if reason == "" {
 		p.engine.cfg.Logger.Info("delivery resumed", "stream", s.Name)
 		return false
 	}
 	p.engine.cfg.Logger.Warn("delivery is paused", "stream", s.Name, "reason", reason)
 	return true
+}
+
+// stoppedPoll is how often AwaitPause checks the pipeline.
+const stoppedPoll = 10 * time.Millisecond
+
+// AwaitPause returns once this node writes nothing more for the delivery stream with that ID, or
+// Config.Paused no longer reports a pause. It fails only if ctx ends first.
+func (e *Engine) AwaitPause(ctx context.Context, id uint64) error {
+	e.mu.Lock()
+	p := e.pipelines[id]
+	e.mu.Unlock()
+	if p == nil {
+		return nil // a new pipeline checks for a pause first
+	}
+	for p.pausedFor() == "" && e.cfg.Paused(id) != "" {
+		p.hurry()
+		if err := sleep(ctx, stoppedPoll); err != nil {
+			return err
+		}
+	}
+	return p.stopRetries(ctx)
+}
+
+// beginRetry registers a retry of dead-lettered records, so that a pause can stop it. The retry must
+// use the returned context, and call end when it has stopped writing.
+func (p *pipeline) beginRetry(ctx context.Context) (_ context.Context, end func(), _ error) {
+	s := p.stream.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if reason := p.engine.cfg.Paused(s.ID); reason != "" {
+		return nil, nil, stream.Errorf(stream.CodeInUse, "delivery stream %s is paused: %s", s.Name, reason)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	if p.retries == nil {
+		p.retries = map[chan struct{}]context.CancelFunc{}
+	}
+	p.retries[ended] = cancel
+	return ctx, func() {
+		cancel()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.retries, ended)
+		close(ended)
+	}, nil
+}
+
+// stopRetries cancels the retries in progress if the delivery stream is paused, and waits for them. They
+// can be repeated after the pause.
+func (p *pipeline) stopRetries(ctx context.Context) error {
+	if p.engine.cfg.Paused(p.stream.Load().ID) == "" {
+		return nil
+	}
+	p.mu.Lock()
+	retries := maps.Clone(p.retries)
+	p.mu.Unlock()
+	for _, cancel := range retries {
+		cancel()
+	}
+	for ended := range retries {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
 }

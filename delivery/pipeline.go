@@ -25,9 +25,10 @@ type pipeline struct {
 	mu      sync.Mutex
 	workers map[string]*worker // by shard
 	counts  counts
-	routes  map[int]*Route  // by version
-	misses  map[string]miss // by shard
-	paused  string          // the reason; "" while it runs
+	routes  map[int]*Route                       // by version
+	misses  map[string]miss                      // by shard
+	paused  string                               // the reason; "" while it runs
+	retries map[chan struct{}]context.CancelFunc // in progress; the key is closed when one has ended
 }
 
 func newPipeline(e *Engine, s *Stream) *pipeline {

@@ -79,13 +79,10 @@ func TestRestorePausesDelivery(t *testing.T) {
 				return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.LagRecords > 0 })
 			})
 			check(t, original.client.PauseDelivery(t.Context(), name))
-			for _, n := range original.nodes { // a node that is unaware of the pause would take the released shards
-				check(t, n.Broker().Cluster().ReadBarrier(t.Context()))
+			d, err := original.client.DescribeDelivery(t.Context(), name)
+			if err != nil || d.Paused == "" || slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node != "" }) {
+				t.Fatalf("after the pause: %+v, %v", d, err)
 			}
-			testenv.Eventually(t, "all nodes to give up their shards", func() bool {
-				d, err := original.client.DescribeDelivery(t.Context(), name)
-				return err == nil && d.Paused != "" && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node != "" })
-			})
 			putLine(t, original.client, name, "waiting")
 		}
 		if _, err := original.client.RetryDelivery(t.Context(), "clicks", client.FailedRecords{}); stream.CodeOf(err) != stream.CodeInUse {

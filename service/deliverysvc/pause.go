@@ -56,11 +56,15 @@ type pauses struct{ s *Service }
 func (d pauses) Reason(id uint64) string { return d.s.PauseReason(id) }
 
 func (d pauses) Pause(ctx context.Context, id uint64) error {
-	return d.change(ctx, func(set paused.Set) {
+	err := d.change(ctx, func(set paused.Set) {
 		if set[id] == paused.None {
 			set[id] = paused.ByRequest
 		}
 	})
+	if err != nil {
+		return err
+	}
+	return d.s.confirmPause(ctx, id)
 }
 
 func (d pauses) Resume(ctx context.Context, id uint64) error {

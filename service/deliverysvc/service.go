@@ -104,6 +104,7 @@ func (s *Service) Register(r *service.Registry) error {
 		},
 	})
 	s.registerStatus(r)
+	defer callAwaitPause.Handle(s.broker, s.awaitPause) // once s.engine is set
 	if s.cfg.Buckets == nil {
 		return nil
 	}
@@ -126,6 +127,7 @@ func (s *Service) Run(ctx context.Context) error {
 	if s.engine == nil {
 		return nil
 	}
+	s.awaitMetadata(ctx)
 	s.engine.Run(ctx)
 	if s.cfg.Functions != nil {
 		if err := s.cfg.Functions.Close(); err != nil {
