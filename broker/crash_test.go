@@ -187,7 +187,7 @@ func countSteps(t *testing.T, op operation) int {
 		t.Fatal(err)
 	}
 	op.done(n)
-	eventually(t, "a reconciler without work", n.reconciled)
+	testenv.Eventually(t, "a reconciler without work", n.reconciled)
 	n.stop()
 	return f.steps(op.points)
 }
@@ -314,7 +314,7 @@ func TestFailedStepsAreTriedAgain(t *testing.T) {
 	}
 	n.gone("a")
 	n.put("b", "k", "v")
-	eventually(t, "a reconciler without work", n.reconciled)
+	testenv.Eventually(t, "a reconciler without work", n.reconciled)
 }
 
 // A node that is cut off in the middle of anything comes back with what was

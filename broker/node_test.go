@@ -39,19 +39,6 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-// eventually waits until something holds.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	ctx := testContext(t)
-	for !holds() {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
 // startNode opens a node on fs, whose files a former one may have left.
 func startNode(t *testing.T, files storage.FS, cfg Config, store ...func(*storage.Config)) *node {
 	t.Helper()

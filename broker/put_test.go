@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -167,13 +168,13 @@ func TestPutsToAStreamThatGoes(t *testing.T) {
 	n.create("s", 2)
 	token := n.iterator("s", 0, From{Kind: TrimHorizon})
 	w := newWriter(n, "s")
-	eventually(t, "a put", func() bool { return len(w.acknowledged()) > 0 })
+	testenv.Eventually(t, "a put", func() bool { return len(w.acknowledged()) > 0 })
 	if err := n.DeleteStream(testContext(t), "s", false); err != nil {
 		t.Fatal(err)
 	}
 	n.gone("s")
 	refused := func() []error { w.mu.Lock(); defer w.mu.Unlock(); return slices.Clone(w.refuse) }
-	eventually(t, "a refusal", func() bool { return len(refused()) > 0 })
+	testenv.Eventually(t, "a refusal", func() bool { return len(refused()) > 0 })
 	for _, err := range refused() {
 		wantError(t, err, stream.CodeNotFound, "Stream s under account 000000000000 not found.")
 	}
@@ -206,7 +207,7 @@ func TestAFullDisk(t *testing.T) {
 		return err
 	}
 	free.Store(0)
-	eventually(t, "a refusal", func() bool { return put() != nil })
+	testenv.Eventually(t, "a refusal", func() bool { return put() != nil })
 	wantCode(t, put(), stream.CodeDiskFull, "the disk is full")
 	wantCode(t, n.CreateStream(testContext(t), StreamSpec{Name: "new", Shards: 1}), stream.CodeDiskFull, "the disk is full")
 	wantCode(t, n.SetRetention(testContext(t), "s", 48, RetentionIncrease), stream.CodeDiskFull, "the disk is full")
@@ -226,5 +227,5 @@ func TestAFullDisk(t *testing.T) {
 	n.gone("old")
 	wantErased(n, 2)
 	free.Store(1 << 40)
-	eventually(t, "a put", func() bool { return put() == nil })
+	testenv.Eventually(t, "a put", func() bool { return put() == nil })
 }

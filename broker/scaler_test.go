@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/scaling"
 	"github.com/runnel-io/runnel/internal/clustertest"
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -274,7 +275,7 @@ func TestReshardingSparesSoundGroups(t *testing.T) {
 			sound := n.inGroup(1)
 			n.cutOff(2)
 			c.reshard(ctx, n)
-			eventually(t, "a failed step, or none", func() bool {
+			testenv.Eventually(t, "a failed step, or none", func() bool {
 				work, failing := n.control.Backlog()
 				return work == 0 || failing > 0
 			})

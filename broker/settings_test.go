@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/fetch"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -119,7 +120,7 @@ func TestSubscriptionsOfAConsumer(t *testing.T) {
 	}
 	first.Close() // which does not end the second
 	second.Close()
-	eventually(t, "the place is free", func() bool {
+	testenv.Eventually(t, "the place is free", func() bool {
 		s, err := begin()
 		if err == nil {
 			s.Close()
@@ -194,7 +195,7 @@ func TestSubscribingTooOften(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	eventually(t, "the place is free", func() bool {
+	testenv.Eventually(t, "the place is free", func() bool {
 		err = begin()
 		return stream.CodeOf(err) != stream.CodeInUse
 	})

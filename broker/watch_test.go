@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -29,7 +30,7 @@ func TestWatch(t *testing.T) {
 	ctx := t.Context()
 	wakes := func(by string, woken <-chan struct{}) {
 		t.Helper()
-		eventually(t, "woken by "+by, func() bool { return isClosed(woken) })
+		testenv.Eventually(t, "woken by "+by, func() bool { return isClosed(woken) })
 	}
 	for _, name := range []string{"quiet", "busy", "split", "deleted"} {
 		n.create(name, 1)

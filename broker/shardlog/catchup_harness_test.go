@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -174,11 +175,12 @@ func (n *member) sent() (versions []byte, size int) {
 
 func (c *trio) until(what string, holds func() bool) {
 	c.t.Helper()
-	for begun := time.Now(); !holds(); time.Sleep(100 * time.Millisecond) {
-		if time.Since(begun) > 10*time.Minute {
-			c.t.Fatalf("never: %s", what)
+	testenv.Within(c.t, 10*time.Minute, what, func() error {
+		if !holds() {
+			return errors.New("not yet")
 		}
-	}
+		return nil
+	})
 }
 
 // elect waits for a leader other than not.

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testenv"
 )
 
 var joinElsewhere = &metadata.Join{Node: metadata.Node{ID: elsewhere, Supports: metadata.ProgramVersion}}
@@ -31,7 +32,7 @@ func TestLostHomeIsReplaced(t *testing.T) {
 		t.Errorf("after a moment its home is %s", home)
 	}
 	reassign(2*lostHomeAfter, placement.Active)
-	clustertest.Eventually(t, "group 2 is open here", func() bool { return ctl.cluster.Replica(2) != nil })
+	testenv.Eventually(t, "group 2 is open here", func() bool { return ctl.cluster.Replica(2) != nil })
 	if ctl.cluster.Raft(2).Ready(ctx) != nil || ctl.meta.Topology().Maker(2) != here {
 		t.Errorf("it was not created here, but by %q", ctl.meta.Topology().Maker(2))
 	}

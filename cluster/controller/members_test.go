@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -99,7 +100,7 @@ func TestMembersAreChangedByWhoLeads(t *testing.T) {
 	if err := errors.Join(g.AddLearner(ctx, elsewhere, 0), g.Promote(ctx, elsewhere, 0)); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "it does not lead without the other", func() bool {
+	testenv.Eventually(t, "it does not lead without the other", func() bool {
 		leads, _ := g.Leadership()
 		return !leads
 	})

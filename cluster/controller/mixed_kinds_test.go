@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -97,13 +98,7 @@ func (f *fleet) peers(link *simnet.Node) clustertest.Peers {
 // await retries check for ten minutes of simulated time.
 func (f *fleet) await(what string, check func() error) {
 	f.t.Helper()
-	deadline := time.Now().Add(10 * time.Minute)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			f.t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(500 * time.Millisecond)
-	}
+	testenv.Within(f.t, 10*time.Minute, what, check)
 }
 
 // balanced returns an error unless the kind has that many groups, each with three voters on the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -30,19 +31,6 @@ func Context(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// Eventually waits until holds returns true, and fails the test after Timeout.
-func Eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	ctx := Context(t)
-	for !holds() {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("never: %s", what)
-		}
-	}
 }
 
 // WantCode fails the test unless err has the code and its message contains text.
@@ -115,5 +103,5 @@ func CutOff(t *testing.T, c *cluster.Cluster, group uint32) {
 	if err := errors.Join(g.AddLearner(ctx, Elsewhere, 0), g.Promote(ctx, Elsewhere, 0)); err != nil {
 		t.Fatal(err)
 	}
-	Eventually(t, "the group has no leader", func() bool { return g.LeaderID() == "" })
+	testenv.Eventually(t, "the group has no leader", func() bool { return g.LeaderID() == "" })
 }

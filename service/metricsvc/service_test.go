@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/service"
@@ -46,7 +47,7 @@ func withService(t *testing.T, cfg cluster.Config, memoryBytes int64, test func(
 			return broker.ShardKind().NewMachine(group, c.Store(), env.Logger)
 		}})
 		check(t, c.Open(t.Context()))
-		clustertest.Eventually(t, "the node leads", c.LeadsMetadata)
+		testenv.Eventually(t, "the node leads", c.LeadsMetadata)
 		test(t, s)
 	})
 }

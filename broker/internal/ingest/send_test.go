@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -58,7 +59,7 @@ func startSplitting(t *testing.T, at string, cfg Config) (n *node, resume func()
 	if err := n.node.Control.SplitShard(clustertest.Context(t), "s", "0", stream.HashKey{Hi: 1 << 63}); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "the split reaches "+at, reached.Load)
+	testenv.Eventually(t, "the split reaches "+at, reached.Load)
 	return n, func() { close(resumed) }
 }
 
@@ -95,7 +96,7 @@ func TestAPutFollowsAReshard(t *testing.T) {
 				}
 				stored <- results
 			}()
-			clustertest.Eventually(t, "a put that waits", func() bool { return n.parked.used.Load() > 0 })
+			testenv.Eventually(t, "a put that waits", func() bool { return n.parked.used.Load() > 0 })
 			select {
 			case r := <-stored:
 				t.Fatalf("answered before the children take records: %+v", r)

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/controller"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -92,7 +93,7 @@ func (n *Node) Set(setting metadata.Setting) {
 // Active returns a stream once it is active.
 func (n *Node) Active(name string) (s *metadata.Stream) {
 	n.T.Helper()
-	clustertest.Eventually(n.T, "stream "+name+" is active", func() (ok bool) {
+	testenv.Eventually(n.T, "stream "+name+" is active", func() (ok bool) {
 		s, ok = n.Cluster.Metadata().Stream(name)
 		return ok && s.Status == metadata.Active
 	})
