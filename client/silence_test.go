@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testenv"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
@@ -33,11 +34,7 @@ func silentLeader(t *testing.T) (*fleet, *Client, *shardLog) {
 	t.Cleanup(func() { close(over) })
 	// No attempt times out during the test, so only the detection of silence can end one.
 	c := f.client(f.addrs[0], func(o *config) { o.silence, o.attemptTimeout = 10*time.Millisecond, time.Hour })
-	for ctx := limited(t); c.routing.reader(place{"s", 1}).node.addr != f.addrs[1]; {
-		if !sleep(ctx, time.Millisecond) {
-			t.Fatal("the leader is never known")
-		}
-	}
+	testenv.Eventually(t, "the leader is known", func() bool { return c.routing.reader(place{"s", 1}).node.addr == f.addrs[1] })
 	return f, c, l
 }
 

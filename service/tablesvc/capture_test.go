@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
@@ -86,7 +87,7 @@ func TestChangeTimesIncreaseAcrossDeletionsAndClocks(t *testing.T) {
 
 func deleteChanges(t *testing.T, streams *client.Client) {
 	check(t, streams.DeleteStream(t.Context(), "changes"))
-	eventually(t, func() error {
+	testenv.EventuallyNoError(t, "the stream is deleted", func() error {
 		if _, err := streams.DescribeStream(t.Context(), "changes"); stream.CodeOf(err) != stream.CodeNotFound {
 			return fmt.Errorf("the stream is not gone: %w", err)
 		}

@@ -90,12 +90,6 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// eventually repeats f until it succeeds.
-func eventually(t testing.TB, f func() error) {
-	t.Helper()
-	testenv.EventuallyNoError(t, "the check passes", f)
-}
-
 // caller makes signed DynamoDB requests, without retries.
 type caller struct {
 	t           testing.TB
@@ -132,8 +126,8 @@ func (c caller) try(operation string, input obj) (r response, err error) {
 	return r, err
 }
 
-// served repeats a request while a real process says that it has applied nothing, as it may after a crash.
-// Nothing disturbs a simulated node, so it has only one attempt.
+// served repeats a request while a node in real time says that it has applied nothing, as it may when it
+// is starved. A simulated node cannot starve, so it gets one attempt.
 func (c caller) served(operation string, input obj) (r response, err error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), testenv.WaitTimeout)
 	defer cancel()
@@ -170,7 +164,7 @@ func (c caller) fails(operation string, input obj, part string) {
 // await repeats a request until its response or error contains part.
 func (c caller) await(operation string, input obj, part string) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	testenv.EventuallyNoError(c.t, operation+" returns "+part, func() error {
 		r, _ := c.try(operation, input)
 		return r.contains(part)
 	})
@@ -257,7 +251,7 @@ type change struct {
 // awaitChanges returns a stream's records once there are at least count. Parent shards come first.
 func awaitChanges(t testing.TB, c *client.Client, stream string, count int) (changes []change) {
 	t.Helper()
-	eventually(t, func() error {
+	testenv.EventuallyNoError(t, "the changes arrive", func() error {
 		changes = nil
 		shards, err := c.ListShards(t.Context(), stream, client.ShardFilter{})
 		if err != nil {
@@ -330,5 +324,5 @@ func (n *testNode) checkMetric(line string) error {
 
 func (n *testNode) awaitMetric(line string) {
 	n.t.Helper()
-	eventually(n.t, func() error { return n.checkMetric(line) })
+	testenv.EventuallyNoError(n.t, "the metric appears", func() error { return n.checkMetric(line) })
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/dynamodb"
@@ -62,7 +63,7 @@ func (f *frontend) runBackgroundWork() {
 func (n *testNode) awaitNoRows(letters string) {
 	n.t.Helper()
 	for _, letter := range []byte(letters) {
-		eventually(n.t, func() error {
+		testenv.EventuallyNoError(n.t, "the rows are deleted", func() error {
 			page, err := n.KV().Scan(n.t.Context(), "tables/home", kv.Query{Range: kv.Prefix([]byte{letter})})
 			if len(page.Items) > 0 {
 				return fmt.Errorf("row %q remains", page.Items[0].Key)

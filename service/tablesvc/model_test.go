@@ -285,7 +285,7 @@ func TestBackfillResumesAfterARestart(t *testing.T) {
 		n.do("CreateTable", newTable("big", "id:S"))
 		n.fill("big", items, func(i int) item { return itemOf("id", fmt.Sprint(i), "n", i) })
 		// The test starts over if background work completes the index before the node stops.
-		eventually(t, func() error {
+		testenv.EventuallyNoError(t, "a backfill resumes after a restart", func() error {
 			n.do("UpdateTable", newIndex("big", "byN", projectAll, "n:N"))
 			n.Stop()
 			n.Restart(n.listen)
