@@ -46,6 +46,19 @@ func (c *cluster) hookedBackup(t *testing.T, to backup.Place, beforePin func(gro
 	return backup.Take(t.Context(), from, to, backup.Options{Random: rand.Reader, Now: time.Now, Program: "test"})
 }
 
+// settledBackup repeats a backup that fails because a key-value group has changed its leader, as the error
+// advises. A new cluster moves a leader every few seconds until they are spread evenly.
+func (c *cluster) settledBackup(t *testing.T, to backup.Place, beforePin func(group uint32)) (m *backup.Manifest) {
+	t.Helper()
+	testenv.EventuallyNoError(t, "a backup meets no change of leader", func() (err error) {
+		if m, err = c.hookedBackup(t, to, beforePin); err != nil && !strings.Contains(err.Error(), "did not stay paused") {
+			t.Fatal(err)
+		}
+		return err
+	})
+	return m
+}
+
 // increment calls count, and returns the revision.
 func (c *cluster) increment(t *testing.T) uint64 {
 	t.Helper()
@@ -85,13 +98,12 @@ func TestKVOnThreeNodes(t *testing.T) {
 			_, err := old.nodes[0].KV().Commit(t.Context(), "p", kv.Txn{Put: []kv.Put{{Key: []byte(k), Value: large}}})
 			check(t, err)
 		}
-		m, err := old.hookedBackup(t, place, func(uint32) { issued = old.increment(t) })
-		check(t, err)
+		m := old.settledBackup(t, place, func(uint32) { issued = old.increment(t) })
 		old.checkEvents(t) // the relay has resumed
 		awaitApplied(t, old)
 		old.stop(t)
 
-		_, err = verify(t, place, m)
+		_, err := verify(t, place, m)
 		check(t, err)
 		restoredDir, _ := restored(t, place, m)
 		plan, _, err := recovery.Run(recovery.Config{Dir: dir, Random: rand.Reader, Now: time.Now})
