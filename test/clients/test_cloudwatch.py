@@ -12,7 +12,6 @@ import boto3
 import botocore.model
 import pytest
 from botocore.config import Config
-from botocore.exceptions import ClientError
 from conftest import ACCOUNT, iterator, new_name, refused, until
 from nodes import Node, free_ports, redirect, running
 from test_cli import CLI, started
@@ -27,11 +26,11 @@ SESSION = boto3.session.Session()
 
 
 def client(node, service="cloudwatch", protocol=None, region="us-east-1", key="AKIAEXAMPLE", secret="any"):
-    """A client that calls the nodes in turn. Only CloudWatch calls are retried: a failed one has no effect."""
+    """A client that calls the nodes in turn, and retries nothing."""
     with pytest.MonkeyPatch.context() as patch:
         if protocol:
             patch.setattr(botocore.model, "PRIORITY_ORDERED_SUPPORTED_PROTOCOLS", (protocol,))
-        config = Config(parameter_validation=False, retries={"total_max_attempts": 8 if service == "cloudwatch" else 1})
+        config = Config(parameter_validation=False, retries={"total_max_attempts": 1})
         c = SESSION.client(service, region, endpoint_url=node.endpoint, aws_access_key_id=key, aws_secret_access_key=secret, config=config)
     turns = itertools.cycle(node.endpoints)
     c.meta.events.register("before-sign", lambda request, **_: redirect(request, next(turns)))
@@ -138,33 +137,10 @@ def test_errors(cloudwatch):
         cloudwatch.put_metric_data(Namespace="x" * (17 << 20), MetricData=[good])
 
 
-def repeated_after_server_errors(test):
-    """Exact counts rule out retrying a call, so after a server error the whole test starts again with new streams."""
-    @functools.wraps(test)
-    def repeated(node, **fixtures):
-        for _ in range(4 if len(node.endpoints) > 1 else 0):
-            try:
-                return test(node, **fixtures)
-            except PartlyFailed:
-                pass
-            except ClientError as e:
-                if e.response["ResponseMetadata"]["HTTPStatusCode"] < 500:
-                    raise
-        return test(node, **fixtures)
-
-    return repeated
-
-
-class PartlyFailed(Exception):
-    """Some records of a batch were not acknowledged."""
-
-
 def all_stored(results):
-    if any("ErrorCode" in result for result in results):
-        raise PartlyFailed(results)
+    assert not any("ErrorCode" in result for result in results), results
 
 
-@repeated_after_server_errors
 def test_kinesis(node, kinesis, stream):
     name, c = stream(), client(node)
     for count in 1, 2, 3:
@@ -189,7 +165,6 @@ def test_kinesis(node, kinesis, stream):
     assert result["StatusCode"] == "PartialData" and "does not record" in result["Messages"][0]["Value"]
 
 
-@repeated_after_server_errors
 def test_firehose_in_another_account_and_region(node):
     name, realm = new_name(), {"region": "eu-west-1", "key": "343434343434"}
     firehose, c = client(node, "firehose", **realm), client(node, **realm)
@@ -215,7 +190,6 @@ def test_firehose_in_another_account_and_region(node):
     firehose.delete_delivery_stream(DeliveryStreamName=name)
 
 
-@repeated_after_server_errors
 def test_firehose_from_a_stream(node, kinesis, stream):
     name, firehose, c, role = stream(), client(node, "firehose"), client(node), f"arn:aws:iam::{ACCOUNT}:role/any"
     firehose.create_delivery_stream(
