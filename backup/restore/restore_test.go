@@ -229,7 +229,7 @@ func TestChangesAreHeldOffWhileABackupPins(t *testing.T) {
 		c := start(t, 3, "")
 		c.create(t, "s", 1)
 		source, token := backup.Cluster{Calls: c.client.Backups()}, backup.Token{1}
-		const hold = 3 * time.Second
+		const hold = 10 * time.Second // longer than a change waits, so that one fails and puts are tried
 		frozen := time.Now()
 		if f, err := source.Freeze(t.Context(), token, hold); err != nil || f.Pending != 0 || f.Groups < 2 {
 			t.Fatalf("%+v, %v", f, err)
