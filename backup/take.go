@@ -71,6 +71,8 @@ type Progress struct {
 const (
 	// hold is for how long streams stay frozen if nobody prolongs or ends it.
 	hold = 30 * time.Second
+	// pinAttempts is how often the groups are pinned before the backup fails.
+	pinAttempts = 3
 	// retryPending is how often is looked whether changes under way have ended.
 	retryPending = 100 * time.Millisecond
 	// keepEvery is after how many written bytes is noted what there is, so that an
@@ -104,9 +106,6 @@ func Take(ctx context.Context, from Source, to Place, o Options) (*Manifest, err
 		o.Patience = 10 * time.Minute
 	}
 	t := &taking{Options: o, from: from, to: to, have: map[string]bool{}, known: map[segmentKey]Segment{}, copied: map[tier.Ref][]Piece{}}
-	if _, err := io.ReadFull(o.Random, t.token[:]); err != nil {
-		return nil, err
-	}
 	salt, err := salted(o.Random)
 	if err != nil {
 		return nil, err
@@ -143,7 +142,7 @@ func (t *taking) run(ctx context.Context) error {
 	if err := t.look(ctx); err != nil {
 		return err
 	}
-	if err := t.pin(ctx); err != nil {
+	if err := t.pinConsistently(ctx); err != nil {
 		return err
 	}
 	partial, err := t.learn(ctx)
@@ -248,6 +247,28 @@ func (t *taking) hasAll(pieces []Piece) bool {
 	return !slices.ContainsFunc(pieces, func(p Piece) bool { return !t.have[p.SHA256] })
 }
 
+// inconsistentPins is the error of pins that were taken while the freeze did not hold.
+type inconsistentPins struct{ error }
+
+func (e inconsistentPins) Unwrap() error { return e.error }
+
+// pinConsistently pins the groups, and starts again if the freeze did not hold. That happens when a
+// key-value group changes its leader, as it does in a healthy cluster that balances its leaders.
+func (t *taking) pinConsistently(ctx context.Context) error {
+	for attempt := 1; ; attempt++ {
+		// A new token keeps the nodes from confusing the pins and pauses of two attempts.
+		if _, err := io.ReadFull(t.Random, t.token[:]); err != nil {
+			return err
+		}
+		err := t.pin(ctx)
+		if _, again := errors.AsType[inconsistentPins](err); !again || attempt == pinAttempts || ctx.Err() != nil {
+			return err
+		}
+		t.release(ctx)
+		t.pins = nil
+	}
+}
+
 // pin freezes the streams, waits until none is being changed, has every group
 // pinned, the metadata last, and ends the freeze. So the metadata knows every
 // shard that a group holds, and a group every shard that the metadata knows.
@@ -275,7 +296,10 @@ func (t *taking) pin(ctx context.Context) (err error) {
 		t.pins = append(t.pins, p)
 	}
 	slices.SortFunc(t.pins, func(a, b Pin) int { return int(a.Group) - int(b.Group) })
-	return t.from.Thaw(ctx, t.token)
+	if err := t.from.Thaw(ctx, t.token); err != nil {
+		return inconsistentPins{err}
+	}
+	return nil
 }
 
 func (t *taking) freeze(ctx context.Context) (Frozen, error) {

@@ -187,7 +187,7 @@ func TestFreezeThatDidNotHoldIsNoBackup(t *testing.T) {
 	if complete, _, _ := List(t.Context(), to); len(complete) != 0 {
 		t.Fatal("there is a backup")
 	}
-	if c.released != 3 {
+	if c.released != 3*pinAttempts {
 		t.Errorf("%d groups were released", c.released)
 	}
 }

@@ -61,7 +61,7 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		awaitBackgroundWork(t, original)
 		want := describe(t, original)
 		describeServices(t, original, now, want)
-		m := original.settledBackup(t, place, func(uint32) {})
+		m := original.backup(t, place)
 		copyObjects(t, objects, savedObjects)
 		check(t, os.Remove(filepath.Join(savedObjects, "empty"))) // the backup alone must bring this bucket back
 		// A backup in progress has a row too.

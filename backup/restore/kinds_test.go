@@ -46,19 +46,6 @@ func (c *cluster) hookedBackup(t *testing.T, to backup.Place, beforePin func(gro
 	return backup.Take(t.Context(), from, to, backup.Options{Random: rand.Reader, Now: time.Now, Program: "test"})
 }
 
-// settledBackup repeats a backup that fails because a key-value group has changed its leader, as the error
-// advises. A new cluster moves a leader every few seconds until they are spread evenly.
-func (c *cluster) settledBackup(t *testing.T, to backup.Place, beforePin func(group uint32)) (m *backup.Manifest) {
-	t.Helper()
-	testenv.EventuallyNoError(t, "a backup meets no change of leader", func() (err error) {
-		if m, err = c.hookedBackup(t, to, beforePin); err != nil && !strings.Contains(err.Error(), "did not stay paused") {
-			t.Fatal(err)
-		}
-		return err
-	})
-	return m
-}
-
 // increment calls count, and returns the revision.
 func (c *cluster) increment(t *testing.T) uint64 {
 	t.Helper()
@@ -98,12 +85,13 @@ func TestKVOnThreeNodes(t *testing.T) {
 			_, err := old.nodes[0].KV().Commit(t.Context(), "p", kv.Txn{Put: []kv.Put{{Key: []byte(k), Value: large}}})
 			check(t, err)
 		}
-		m := old.settledBackup(t, place, func(uint32) { issued = old.increment(t) })
+		m, err := old.hookedBackup(t, place, func(uint32) { issued = old.increment(t) })
+		check(t, err)
 		old.checkEvents(t) // the relay has resumed
 		awaitApplied(t, old)
 		old.stop(t)
 
-		_, err := verify(t, place, m)
+		_, err = verify(t, place, m)
 		check(t, err)
 		restoredDir, _ := restored(t, place, m)
 		plan, _, err := recovery.Run(recovery.Config{Dir: dir, Random: rand.Reader, Now: time.Now})
@@ -130,8 +118,9 @@ func TestKVOnThreeNodes(t *testing.T) {
 	})
 }
 
-// A new leader knows nothing of the pause, so the backup must not count.
-func TestBackupFailsIfAPausedLeaderChanges(t *testing.T) {
+// A new leader knows nothing of the pause, so those pins must not count. The backup pins the groups
+// again, and fails only if that keeps happening.
+func TestBackupWhileAPausedLeaderChanges(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		c, place := start(t, 3, ""), backup.Dir(t.TempDir())
@@ -157,6 +146,21 @@ func TestBackupFailsIfAPausedLeaderChanges(t *testing.T) {
 		if complete, _, err := backup.List(t.Context(), place); err != nil || len(complete) > 0 {
 			t.Errorf("there are %d backups: %v", len(complete), err)
 		}
+
+		attempts := 0
+		m, err := c.hookedBackup(t, place, func(pinning uint32) {
+			if pinning != 1 {
+				return
+			}
+			if attempts++; attempts == 1 {
+				testenv.Eventually(t, "a new leader", transfer)
+			}
+		})
+		if err != nil || attempts < 2 {
+			t.Fatalf("with one change of leader, the backup returned %v after %d attempts", err, attempts)
+		}
+		_, err = verify(t, place, m)
+		check(t, err)
 	})
 }
 
