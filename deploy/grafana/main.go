@@ -57,7 +57,7 @@ const (
 )
 
 func (b board) render() ([]byte, error) {
-	//lint:ignore SA1019 the Grafana of deploy/compose takes no newer kind from files
+	//nolint:staticcheck // the Grafana of deploy/compose takes no newer kind from files
 	d := dashboard.NewDashboardBuilder(b.title).Uid(b.uid).Tags([]string{"runnel"}).Refresh("10s").Time("now-1h", "now").
 		WithVariable(dashboard.NewDatasourceVariableBuilder(source).Label("Prometheus").Type("prometheus"))
 	id := uint32(0)

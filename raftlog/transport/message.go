@@ -116,7 +116,7 @@ func encodeAppend(r *raft.AppendEntriesRequest) message {
 	w := begin(kindAppend, 128+len(r.Entries)*32)
 	w.header(r.RPCHeader)
 	w.uint(r.Term)
-	w.bytes(r.Leader) //lint:ignore SA1019 the library still sends and reads it
+	w.bytes(r.Leader) //nolint:staticcheck // the library still sends and reads it
 	w.uint(r.PrevLogEntry)
 	w.uint(r.PrevLogTerm)
 	w.uint(r.LeaderCommitIndex)
@@ -148,7 +148,7 @@ func encodeVote(r *raft.RequestVoteRequest) message {
 	w := begin(kindVote, 96)
 	w.header(r.RPCHeader)
 	w.uint(r.Term)
-	w.bytes(r.Candidate) //lint:ignore SA1019 the library still sends and reads it
+	w.bytes(r.Candidate) //nolint:staticcheck // the library still sends and reads it
 	w.uint(r.LastLogIndex)
 	w.uint(r.LastLogTerm)
 	w.bool(r.LeadershipTransfer)

@@ -1,0 +1,13 @@
+# go vet and staticcheck with their default checks. One program runs both, so the sources are type-checked once.
+version: "2"
+run:
+  build-tags: [grpcnotrace, integration, faults, clients, real, release]
+linters:
+  default: none
+  enable: [govet, staticcheck, unused]
+  settings:
+    staticcheck:
+      checks: [all, -QF*, -SA9003, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -ST1023]
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
