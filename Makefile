@@ -29,15 +29,16 @@ CATCH_UP   ?= 1024
 RUNNEL_ROUNDS ?= 10
 SIZED := ^(TestLeaderKills|TestCatchUp|TestGroups|TestPowerCuts|TestIdle)$$
 
-# The packages that start a goroutine or use a lock, an atomic or a channel, in their source or their tests.
-RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' -- '*.go' ':!*.pb.go' ':!test' ':!bench/peers' ':!deploy' ':!examples' | \
+# The packages below RACE_IN that start a goroutine or use a lock, an atomic or a channel, in their source or their tests.
+RACE_IN ?= .
+RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' -- $(patsubst %,'%/*.go',$(RACE_IN)) ':!*.pb.go' ':!test' ':!bench/peers' ':!deploy' ':!examples' | \
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
 faults cluster tier delivery sql-kills queue-kills trigger-kills query-kills bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
-.PHONY: build run demo test test-integration test-all test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
-	bench-sql bench-queue queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-alerts boards console console-tools lint-console test-console bench-console
+.PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
+	bench-sql bench-queue queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -82,10 +83,15 @@ test: ## quick tests, which need only Go
 test-integration: ## the same, plus slow tests and those that need real servers, which .ci/install provides
 	$(GO) test -tags integration -timeout 30m ./...
 
-test-all: test-full simulation cluster test-deploy test-real test-clients-all ## what CI runs at a smaller size, or not at all
-	RUNNEL_FULL=1 $(MAKE) delivery tier queue-kills trigger-kills
-	GOFLAGS="$(GOFLAGS) -tags=integration" $(MAKE) race
-	$(MAKE) test-drift
+test-all: ## what CI runs at a smaller size or not at all, with new seeds; PARTS="NAME..." runs only those parts
+	.ci/test-all $(PARTS)
+
+test-changed: ## the parts of test-all that the changes since the commit SINCE can affect, such as SINCE=main
+	$(if $(SINCE),,$(error name a commit, as in: make test-changed SINCE=main))
+	.ci/test-all --since '$(SINCE)'
+
+test-parts: ## list the parts of test-all
+	@$(GO) run ./test/parts list
 
 test-drift: ## print what the newest botocore has and Runnel lacks
 	test/drift/run.sh
@@ -98,11 +104,13 @@ test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda,
 	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
 	test/real/pytest.sh trino spark superset triggers
 
-test-release: build ## compatibility with the released commit: Go API, protobuf, flags, data, mixed clusters
+test-release: build ## compatibility with the releases: Go API, protobuf, flags, data, mixed clusters
 	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
 
-race: ## the concurrent packages under the race detector
-	CGO_ENABLED=1 $(GO) test -race -short -count=1 -timeout 30m $(RACE)
+# With cgo, Pebble would compile a C library for zstd that the shipped binary does not use.
+# By default, the race detector sleeps for a second at the end of every process.
+race: ## the concurrent packages under the race detector; RACE_IN="FOLDER..." for some, RACE_TAGS=integration for more tests
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=100 $(GO) test -race -tags grpcnotrace,pebblegozstd,$(RACE_TAGS) -short -count=1 -timeout 30m $(RACE)
 
 test-clients: build ## SDKs and the AWS CLI against one node and three; Terraform, Flink and consumer libraries against three
 	test/clients/run.sh bin/runnel
@@ -118,7 +126,12 @@ test-package: ## the Debian package on a systemd of its own: its units, a backup
 	deploy/package/test.sh bin/dist/*.deb
 
 test-chart: ## the Helm chart, against the types of Kubernetes
-	$(GO) -C deploy/chart/test test ./...
+	$(GO) -C deploy/chart/test mod tidy -diff
+	$(GO) -C deploy/chart/test test -vet=all ./...
+
+test-peers: ## the harness of bench-peers
+	$(GO) -C bench/peers mod tidy -diff
+	$(GO) -C bench/peers test -vet=all ./...
 
 test-alerts: ## the rules for Prometheus and its configuration; needs promtool, which Debian has in prometheus
 	promtool check config deploy/prometheus/prometheus.yml
@@ -161,12 +174,15 @@ simulation: ## three nodes in simulated time: partitions, power cuts, clocks tha
 	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) RUNNEL_SIM_TIER_WORLDS=$(SIM_TIER_WORLDS) RUNNEL_SIM_QUEUE_WORLDS=$(SIM_QUEUE_WORLDS) \
 		$(GO) test -tags grpcnotrace,integration,seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout $(SIM_TIMEOUT) -v -run '^TestSimulation(WithTier)?$$' $(addprefix ./,$(SIM_PACKAGE))
 
-torture: build ## the same at full size
+torture: export RUNNEL_SEED ?= random
+torture: build ## the fault tests and the simulations at ten times the size of test-all
 	RUNNEL_KILLS=$(KILLS) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) RUNNEL_FLIPS=$(FLIPS) RUNNEL_FULL_DISKS=$(FULL_DISKS) \
 		$(GO) test -tags grpcnotrace,faults -count=1 -timeout 60m -v ./test/faults/...
 	RUNNEL_LEADER_KILLS=$(KILLS) RUNNEL_CATCH_UP_MIB=$(CATCH_UP) RUNNEL_FUSE_CUTS=$(FUSE_CUTS) $(GO) test -tags grpcnotrace,faults -count=1 -timeout 90m -v -run '$(SIZED)' ./test/cluster
-	$(GO) test -tags grpcnotrace,faults -count=$(RUNNEL_ROUNDS) -timeout 6h -v -skip '$(SIZED)' ./test/cluster
-	RUNNEL_FULL=1 $(GO) test -tags integration -count=$(RUNNEL_ROUNDS) -timeout 3h -v -run '^TestFaultPoints$$' ./node
+	for round in $$(seq $(RUNNEL_ROUNDS)); do \
+		$(GO) test -tags grpcnotrace,faults -count=1 -timeout 60m -v -skip '$(SIZED)' ./test/cluster && \
+		RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 60m -v -run '^TestFaultPoints$$' ./node || exit 1; \
+	done
 	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -tags integration -count=1 -timeout 60m -v -run PowerCut ./node/...
 	$(MAKE) simulation SIM_TIMEOUT=6h SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS))) SIM_TIER_WORLDS=$$((10 * $(SIM_TIER_WORLDS))) SIM_QUEUE_WORLDS=$$((10 * $(SIM_QUEUE_WORLDS)))
 	$(MAKE) simulation SIM_PACKAGE=raftlog
@@ -207,7 +223,8 @@ generate: tools ## generated code from proto/, and docs/cli-reference.md
 	PATH="$(TOOLS):$$PATH" buf generate
 	UPDATE_GOLDEN=1 $(GO) test -count=1 -run '^TestReference$$' ./cmd/runnel
 
-lint: tools
+lint: tools ## formatting, go vet, staticcheck, buf; that generated code and go.mod are current
+	GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 	GO="$(GO)" TOOLS="$(TOOLS)" .ci/lint
 
 ci: ## what a submission must pass

@@ -1,9 +1,8 @@
 import { defineConfig } from "@playwright/test";
 import { launchOptions } from "./tests/support/chromium";
 
-// CI shares its cores with other suites, and a process there can stall for seconds.
 const ci = Boolean(process.env.CI);
-const wait = ci ? 90_000 : 20_000;
+const wait = 20_000;
 
 export default defineConfig({
   testDir: "tests",

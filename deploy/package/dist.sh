@@ -16,7 +16,7 @@ nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 sbom=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || echo 0)
-# .ci/run sets RUNNEL_BUILD_FLAGS and RUNNEL_TOOL_FLAGS to compile faster.
+# .ci/env sets RUNNEL_BUILD_FLAGS and RUNNEL_TOOL_FLAGS to compile faster.
 export SOURCE_DATE_EPOCH GOFLAGS="-buildvcs=false -trimpath ${RUNNEL_BUILD_FLAGS:-}" CGO_ENABLED=0
 export GOTOOLCHAIN=go1.26.8 # another one makes another program; the module proxy has it
 rm -rf bin/dist

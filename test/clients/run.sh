@@ -2,7 +2,7 @@
 # Drives runnel with the clients that people use, on one node and on three.
 # Usage: test/clients/run.sh [path to runnel] [all | SUITE...]
 #
-# The suites are listed below. Without an argument it runs those of CI: the SDKs on one node and on three, and
+# The suites are listed below. Without an argument it runs the SDKs on one node and on three, and
 # the libraries and tools built on them only on three. Named suites run on both, and so does `all`, which adds the slow ones.
 # Needs Go and micromamba; install.sh fetches the rest.
 # The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run. Queries need `duckdb` there.

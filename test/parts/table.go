@@ -1,0 +1,237 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A part is a piece of the long test suite.
+type part struct {
+	name, about string
+	// command is run by bash in the repository's root. $PACKAGES lists the part's packages.
+	command string
+
+	// The remaining fields are the part's inputs. Each is a list of trees, as selects reads them.
+
+	// packages are the Go packages whose tests the part runs. What they import is an input too.
+	packages []string
+	// server is set if the part runs the runnel binary, and names the services under service/ that it
+	// calls, without the suffix "svc". The rest of the binary is always an input then.
+	server []string
+	// files are any other inputs.
+	files []string
+}
+
+// Values of part.server.
+var (
+	everyService = []string{"."}
+	streamsOnly  = []string{}
+)
+
+// Commands that several parts share.
+const (
+	fullSize = "RUNNEL_FULL=1 go test -tags grpcnotrace,integration -count=1 -timeout 40m $PACKAGES"
+	race     = `make race RACE_TAGS=integration RACE_IN="$PACKAGES"`
+	fuzz     = ".ci/fuzz $PACKAGES"
+	realGo   = "go test -tags grpcnotrace,real -count=1 -p 1 -timeout 40m -v $PACKAGES"
+)
+
+// Sets of packages that together cover the module, apart from the suites under test/.
+var (
+	storagePackages = []string{"storage", "raftlog"}
+	brokerPackages  = []string{"broker", "cluster", "kv"}
+	nodePackages    = []string{"node", "backup"}
+	servicePackages = []string{"service"}
+	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
+)
+
+// plantedPackages are the packages in internal/planted/suites.txt.
+var plantedPackages = []string{
+	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi", "client/producer", "node",
+	"service/queuesvc/internal/simulation",
+}
+
+// clientFiles returns the inputs of the client suites in the given folders of test/clients.
+func clientFiles(folders ...string) []string {
+	var files []string
+	shared := []string{"run.sh", "install.sh", "requirements.txt", "programs.yaml", "conftest.py", "nodes.py", "serve.py", "cli.py"}
+	for _, name := range append(shared, folders...) {
+		files = append(files, "test/clients/"+name)
+	}
+	return files
+}
+
+// realFiles returns the inputs of the suites in the given folders of test/real.
+func realFiles(folders ...string) []string {
+	files := []string{"test/clients/nodes.py", "test/clients/seaweedfs.py"}
+	for _, name := range append([]string{"pytest.sh", "virtualenv.sh", "conftest.py", "lake.py"}, folders...) {
+		files = append(files, "test/real/"+name)
+	}
+	return files
+}
+
+var parts = []part{
+	{name: "full-storage", about: "tests of storage and raftlog at full size", command: fullSize, packages: storagePackages},
+	{name: "full-broker", about: "tests of broker, cluster and kv at full size", command: fullSize, packages: brokerPackages},
+	{name: "full-node", about: "tests of node and backup at full size", command: fullSize, packages: nodePackages},
+	{name: "full-services", about: "tests of the services at full size", command: fullSize, packages: servicePackages, server: everyService},
+	{name: "full-other", about: "tests of the other packages at full size", command: fullSize, packages: otherPackages, server: everyService},
+
+	{name: "race-storage", about: "storage and raftlog under the race detector, with integration tests", command: race, packages: storagePackages},
+	{name: "race-broker", about: "the same for broker, cluster and kv", command: race, packages: brokerPackages},
+	{name: "race-node", about: "the same for node and backup", command: race, packages: nodePackages},
+	{name: "race-services", about: "the same for the services", command: race, packages: servicePackages},
+	{name: "race-other", about: "the same for the other packages", command: race, packages: otherPackages},
+
+	{
+		name: "fuzz-streams", about: "the fuzz targets of storage, replication, the broker and the node", command: fuzz,
+		packages: slices.Concat(storagePackages, brokerPackages, nodePackages), files: []string{".ci/fuzz"},
+	},
+	{name: "fuzz-services", about: "the fuzz targets of the services", command: fuzz, packages: servicePackages, files: []string{".ci/fuzz"}},
+	{name: "fuzz-other", about: "the other fuzz targets", command: fuzz, packages: otherPackages, files: []string{".ci/fuzz"}},
+
+	{
+		name: "simulation-streams", about: "brokers in simulated time, on the patched Go runtime",
+		command: "make simulation SIM_PACKAGE=broker", packages: []string{"broker", "!broker/internal", "internal/seeded"},
+	},
+	{
+		name: "simulation-state", about: "the same for the key-value store, queues and bare Raft groups",
+		command:  "make simulation SIM_PACKAGE='kv service/queuesvc/internal/simulation raftlog'",
+		packages: []string{"kv", "service/queuesvc/internal/simulation", "raftlog", "internal/seeded"},
+	},
+	{
+		name: "planted-1", about: "half of the deliberate bugs, each of which a test must catch",
+		command: "make planted PART=1/2", packages: plantedPackages, files: []string{".ci/planted"},
+	},
+	{
+		name: "planted-2", about: "the other half",
+		command: "make planted PART=2/2", packages: plantedPackages, files: []string{".ci/planted"},
+	},
+
+	{
+		name: "faults", about: "one node: kills, power cuts, flipped bits, full disks",
+		command: ".ci/unskipped make -o build faults", packages: []string{"test/faults"}, server: streamsOnly,
+	},
+	{
+		name: "cluster", about: "three nodes in network namespaces: kills, partitions, failing disks",
+		command: ".ci/unskipped make -o build cluster", packages: []string{"test/cluster"}, server: streamsOnly,
+	},
+	{
+		name: "tier", about: "tiered storage on an S3 server, with kills, outages and a full disk",
+		command: "RUNNEL_FULL=1 .ci/unskipped make -o build tier", packages: []string{"test/tier"}, server: []string{"bucket", "delivery"},
+	},
+	{
+		name: "delivery", about: "delivery while nodes are killed",
+		command:  "RUNNEL_FULL=1 .ci/unskipped make -o build delivery",
+		packages: []string{"test/delivery", "!test/delivery/java"}, server: []string{"delivery", "catalog"},
+	},
+	{
+		name: "delivery-java", about: "delivery to Kafka and OpenSearch; ORC files in Apache's reader",
+		command: ".ci/unskipped make -o build delivery-java", packages: []string{"test/delivery/java"}, server: []string{"delivery", "catalog"},
+	},
+	{
+		name: "sql-kills", about: "a SQL application while nodes are killed",
+		command: "RUNNEL_FULL=1 .ci/unskipped make -o build sql-kills", packages: []string{"test/sql"}, server: []string{"sql", "delivery"},
+	},
+	{
+		name: "queue-kills", about: "a queue while nodes are killed and frozen",
+		command: "RUNNEL_FULL=1 .ci/unskipped make -o build queue-kills", packages: []string{"test/queue"}, server: []string{"queue"},
+	},
+	{
+		name: "process-kills", about: "triggers and queries while nodes are killed",
+		command:  "RUNNEL_FULL=1 .ci/unskipped make -o build trigger-kills query-kills",
+		packages: []string{"test/function", "test/query"}, server: []string{"function", "query", "catalog", "bucket"},
+	},
+	{
+		name: "releases", about: "compatibility with every release, and an upgrade to the next format",
+		command: "RUNNEL_FULL=1 make -o build test-release", packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
+	},
+
+	{
+		name: "clients-python", about: "boto3 and the AWS CLI on one node and three; queues, PyAthena, awswrangler",
+		command: "test/clients/run.sh bin/runnel python queues athena", server: everyService,
+		files: []string{"test/clients", "test/drift", "examples", "docs", "README.md"},
+	},
+	{
+		name: "clients-sdks", about: "the SDKs for Go, JavaScript and Java, and consumer libraries",
+		command: "test/clients/run.sh bin/runnel go js java go-consumers async-kinesis groups", packages: []string{"test/clients"},
+		server: everyService, files: append(clientFiles("js", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto"),
+	},
+	{
+		name: "clients-tools", about: "Terraform's AWS provider, Flink, the Kinesis Producer Library and pyiceberg",
+		command: "test/clients/run.sh bin/runnel terraform flink iceberg", server: everyService, files: clientFiles("terraform", "flink", "iceberg"),
+	},
+	{
+		name: "clients-kcl", about: "every version of the Kinesis Client Library, and its failover",
+		command: "test/clients/run.sh bin/runnel kcl1 kcl2 kcl3 kcl-python kcl-failover",
+		server:  []string{"table", "metric", "identity"}, files: clientFiles("kcl"),
+	},
+	{
+		name: "real-libraries", about: "comparisons with jq, Joda, Random Cut Forest and Flink SQL",
+		command: "for suite in jq joda randomcutforest flink; do test/real/$suite/install.sh; done; " + realGo,
+		packages: []string{
+			"test/real/jq", "test/real/joda",
+			"service/sqlsvc/internal/learn", "service/sqlsvc/internal/compare", "service/sqlsvc/internal/expr",
+		},
+		server: []string{"sql"}, files: []string{"test/real/randomcutforest", "test/real/flink", "examples", "docs/sql"},
+	},
+	{
+		name: "real-tables", about: "tables compared with Dynoxide; needs Rust",
+		command: "test/real/dynamodb/install.sh; " + realGo, packages: []string{"test/real/dynamodb"}, server: []string{"table"},
+	},
+	{
+		name: "real-functions", about: "functions with aws-lambda-go, Powertools and Terraform",
+		command:  "for suite in lambda triggers terraform; do test/real/$suite/install.sh; done; " + realGo + "; test/real/pytest.sh triggers",
+		packages: []string{"test/real/lambda", "test/real/terraform"}, server: everyService,
+		files: append(realFiles("triggers"), "test/clients/programs.yaml"),
+	},
+	{
+		name: "real-spark", about: "Spark, Iceberg and Hadoop",
+		command: "test/real/spark/install.sh; " + realGo + "; test/real/pytest.sh spark", packages: []string{"test/real/spark"},
+		server: []string{"delivery", "catalog", "bucket", "crawler", "query"}, files: append(realFiles(), "connectors/spark"),
+	},
+	{
+		name: "real-queries", about: "Trino and Superset",
+		command: "test/real/trino/install.sh; test/real/superset/install.sh; test/real/pytest.sh trino superset",
+		server:  []string{"delivery", "catalog", "bucket", "crawler", "query"}, files: realFiles("trino", "superset"),
+	},
+
+	{
+		name: "image", about: "the container image, and the Compose cluster with nodes killed and replaced",
+		command: "make test-deploy", server: everyService, files: []string{"Dockerfile", ".dockerignore", "deploy/test.sh", "deploy/compose", "demo"},
+	},
+	{
+		name: "package", about: "the Debian package under systemd; the demo; the binary's use of reflection",
+		command: "make -o build test-package demo; .ci/linker", server: everyService,
+		files: []string{"deploy/package", "demo", "examples", ".ci/linker"},
+	},
+	{
+		name: "chart", about: "the Helm chart, also on a Kubernetes control plane",
+		command:  `GOFLAGS="$GOFLAGS $RUNNEL_TOOL_FLAGS" make test-chart; test/real/helm/install.sh; ` + realGo,
+		packages: []string{"test/real/helm"}, files: []string{"deploy/chart"},
+	},
+	{
+		name: "peers", about: "the harness that compares Runnel with other systems",
+		command: "make test-peers", packages: []string{"bench"}, files: []string{"bench/peers"},
+	},
+	{
+		name: "drift", about: "operations and members that the newest botocore has and Runnel lacks",
+		command: "make test-drift", files: []string{"test/drift", "docs"},
+	},
+}
+
+// partsNamed returns the named parts, or all parts if there are no names.
+func partsNamed(names []string) ([]part, error) {
+	if len(names) == 0 {
+		return parts, nil
+	}
+	var found []part
+	for _, name := range names {
+		i := slices.IndexFunc(parts, func(p part) bool { return p.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("there is no part %q; `make test-parts` lists them", name)
+		}
+		found = append(found, parts[i])
+	}
+	return found, nil
+}
