@@ -156,9 +156,17 @@ func (d *dataset) waitForMappingCheckpoints(s *session) {
 func (d *dataset) setMapping(s *session, enabled bool, state string) {
 	s.t.Helper()
 	s.rest("lambda", "PUT "+mappingsPath+d.Mapping, `{"Enabled": %t}`, enabled)
+	d.waitForMapping(s, state)
+}
+
+// waitForMapping returns the mapping's description once it has the given state.
+func (d *dataset) waitForMapping(s *session, state string) (mapping map[string]any) {
+	s.t.Helper()
 	testenv.Eventually(s.t, "the mapping is "+state, func() bool {
-		return decode[struct{ State string }](s.t, s.rest("lambda", "GET "+mappingsPath+d.Mapping, "")).State == state
+		mapping = decode[map[string]any](s.t, s.rest("lambda", "GET "+mappingsPath+d.Mapping, ""))
+		return mapping["State"] == state
 	})
+	return mapping
 }
 
 // functionOutput returns the records that the function has printed on any node since cursor.
@@ -189,7 +197,9 @@ func (d *dataset) observeFunctions(s *session, seen document) {
 	}
 	seen.add(s.t, notInBackups+d.configured(), s.rest("lambda", "GET "+functionsPath+d.configured()+"/configuration", ""))
 
-	mapping := decode[map[string]any](s.t, s.rest("lambda", "GET "+mappingsPath+d.Mapping, ""))
+	// A new coordinator counts the holder of a stored lease as a member for one session, and the
+	// mapping is Disabling meanwhile. That happens after a restore or a change of leader.
+	mapping := d.waitForMapping(s, "Disabled")
 	seen.add(s.t, notInBackups+"result of "+d.function(), mapping["LastProcessingResult"])
 	delete(mapping, "LastProcessingResult")
 	seen.add(s.t, "mapping of "+d.function(), mapping)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +36,7 @@ func TestRollingUpgradeToNextFormat(t *testing.T) {
 }
 
 func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
-	released := r.program(t)
+	released, newest := r.program(t), newestFormatOf(t, current)
 	u := &upgrade{t: t, release: r, current: current, site: newSite(t, r), started: time.Now()}
 	var flags []string
 	if r.hasServices() {
@@ -60,7 +59,6 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	u.exerciseMixed("minority", 0, 1)
 	records.putWide(u.connect(0))
 	u.replace(1, current)
-	newest := u.formatOf(1)
 	if r.format < newest {
 		u.checkFinalizeIsRejected(newest, 0, 2)
 	}
@@ -156,14 +154,16 @@ func (u *upgrade) step(format string, args ...any) {
 
 func (u *upgrade) runsRelease(n *node) bool { return n.Binary != u.current.Binary }
 
-// formatOf returns the newest format version that an upgraded node supports. It comes from the node,
-// whose binary may have been built with other tags than the test.
-func (u *upgrade) formatOf(node int) uint32 {
-	u.t.Helper()
-	s := u.connect(node)
-	status, err := s.ClusterStatus(s.ctx)
-	check(u.t, err)
-	return status.Nodes[slices.IndexFunc(status.Nodes, func(n client.NodeStatus) bool { return n.ID == u.ids[node] })].Supports
+// newestFormatOf returns the format version with which a binary bootstraps a cluster. The binary may
+// have been built with other tags than the test.
+func newestFormatOf(t *testing.T, p processes.Program) uint32 {
+	t.Helper()
+	n := newNode(t, site{}, "server", "--bootstrap-expect", "1")
+	n.start(p)
+	status, err := n.connect(client.NewKey{}).ClusterStatus(t.Context())
+	check(t, err)
+	n.Stop()
+	return status.Version
 }
 
 // replace restarts a node with another binary. The load must make progress both
