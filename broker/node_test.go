@@ -54,6 +54,10 @@ func openNode(t *testing.T, files storage.FS, cfg Config, change ...func(*storag
 	if cfg.DataGroups == 0 {
 		cfg.DataGroups = 3
 	}
+	if cfg.elapsed == nil { // The default asks the kernel, whose time would leak into a simulated test.
+		boot := time.Now().Add(-time.Hour)
+		cfg.elapsed = func() time.Duration { return time.Since(boot) }
+	}
 	storeConfig := storage.Config{Dir: "data", FS: files}
 	for _, f := range change {
 		f(&storeConfig)
