@@ -81,15 +81,25 @@ func (c *Cluster) announceOnce(ctx context.Context) error {
 			return nil
 		}
 	}
-	if _, err := c.Join(ctx, c.Self()); err != nil {
+	if _, err := c.Join(ctx, c.announcement()); err != nil {
 		return err
 	}
 	return c.ReadBarrier(ctx)
 }
 
+// announcement returns what the metadata must say about this process. A node that runs without peer
+// certificates keeps the name that it had with them, because the metadata rejects another.
+func (c *Cluster) announcement() metadata.Node {
+	me := c.Self()
+	if known, ok := c.meta.Topology().Node(me.ID); ok && me.CertName == "" {
+		me.CertName = known.CertName
+	}
+	return me
+}
+
 // describesSelf reports whether this node's metadata has its current start, addresses and version.
 func (c *Cluster) describesSelf() bool {
-	me := c.Self()
+	me := c.announcement()
 	known, ok := c.meta.Topology().Node(me.ID)
 	me.State, me.JoinedMs = known.State, known.JoinedMs
 	return ok && known.State != metadata.NodeRemoved && known == me

@@ -33,7 +33,10 @@ func TestNodeIsNotReadyBeforeItsStartIsRecorded(t *testing.T) {
 				t.Fatalf("start %d: recorded = %v, %v", count, recorded, err)
 			}
 		}
-		if recorded, err := start(3, "b"); recorded || err == nil || !strings.Contains(err.Error(), "certificate") {
+		if recorded, err := start(3, ""); err != nil || !recorded {
+			t.Errorf("a start without certificates: recorded = %v, %v", recorded, err)
+		}
+		if recorded, err := start(4, "b"); recorded || err == nil || !strings.Contains(err.Error(), "certificate") {
 			t.Errorf("a start that the cluster rejects: recorded = %v, Ready = %v", recorded, err)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/leaderwait"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -15,13 +16,15 @@ var ErrStaleMetadata = stream.Errorf(stream.CodeUnavailable, "this node cannot c
 
 // ReadBarrier waits until this node has applied all metadata that was committed before the call. If it
 // fails, something missing from the local metadata may still exist. It waits through an election, so a
-// caller that can do without it, or that holds up others, should set a deadline.
+// caller that can do without it, or that holds up others, should set a deadline or use leaderwait.Brief.
 func (c *Cluster) ReadBarrier(ctx context.Context) error {
 	if c.Standalone() {
 		return nil
 	}
 	limit := c.cfg.LeaderTimeout
-	if deadline, ok := ctx.Deadline(); ok {
+	if leaderwait.IsBrief(ctx) {
+		limit = min(limit, QueryTimeout)
+	} else if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, max(QueryTimeout, time.Until(deadline)-deadlineMargin))
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/leaderwait"
 )
 
 const (
@@ -14,8 +16,9 @@ const (
 	transferWait = 2 * time.Second
 	// maxElectionWaiters bounds the calls on one node that wait for longer than that.
 	maxElectionWaiters = 4096
-	// deadlineMargin is the time that such a call leaves for its error to reach the caller, who would
-	// otherwise see a timeout and not know that the call had no effect.
+	// deadlineMargin is the time that a waiting call leaves for its error to reach the caller, who would
+	// otherwise see a timeout and not know that the call had no effect. A call with a close deadline
+	// leaves a tenth of its time instead.
 	deadlineMargin = 250 * time.Millisecond
 
 	// RetryInterval is the pause between attempts to reach a leader.
@@ -26,7 +29,7 @@ const (
 
 // Retry paces the attempts of an operation that failed for lack of a leader. Every operation may wait
 // for a leadership transfer. It waits longer, up to LeaderTimeout, unless too many others do, its
-// deadline is near, or the node is about to stop.
+// context is leaderwait.Brief, or the node is about to stop. It always ends before the context's deadline.
 type Retry struct{ state *retryState }
 
 type retryState struct {
@@ -53,7 +56,7 @@ func (p Retry) Wait() bool { return p.WaitIf(func() bool { return true }) }
 func (p Retry) WaitIf(worthwhile func() bool) bool {
 	r, pause := p.state, p.state.interval
 	switch waited := time.Since(r.begun); {
-	case waited >= r.c.cfg.LeaderTimeout:
+	case waited >= r.c.cfg.LeaderTimeout || r.nearDeadline():
 		return false
 	case waited >= r.atLeast:
 		if !r.mayAwaitElection() || !worthwhile() {
@@ -73,8 +76,13 @@ func (p Retry) WaitIf(worthwhile func() bool) bool {
 	}
 }
 
+func (r *retryState) nearDeadline() bool {
+	deadline, ok := r.ctx.Deadline()
+	return ok && time.Until(deadline) < min(deadlineMargin, deadline.Sub(r.begun)/10+r.interval)
+}
+
 func (r *retryState) mayAwaitElection() bool {
-	if deadline, ok := r.ctx.Deadline(); ok && time.Until(deadline) < deadlineMargin {
+	if leaderwait.IsBrief(r.ctx) {
 		return false
 	}
 	if at := r.c.steppedDown.Load(); at != nil && time.Since(*at) < r.c.cfg.LeaderTimeout {

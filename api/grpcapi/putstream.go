@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/leaderwait"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -159,6 +160,9 @@ func (p *putStream[S]) begin(ctx context.Context, batch *putBatch, held int64) b
 func (p *putStream[S]) put(b *putBatch, bytes int64) {
 	// The end of the connection does not take back what was sent.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.grpc.Context()), p.service.cfg.PutTimeout)
+	// After 3 s the Go client abandons a node that is no leader, and must then report an unknown
+	// outcome. It retries a rejection by itself.
+	ctx = leaderwait.Brief(ctx)
 	ctx, span := p.service.cfg.Trace.Call(ctx, runnelv1.RecordService_PutStream_FullMethodName, b.wire.Trace, "")
 	answer := b.put(ctx, p.service.broker)
 	span.End(failure(answer))

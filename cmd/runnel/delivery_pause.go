@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/stream"
 )
 
 func newDeliveryPause(std stdio) *cobra.Command {
@@ -14,11 +15,16 @@ func newDeliveryPause(std stdio) *cobra.Command {
 		Use: "pause NAME", Short: "Stop a delivery stream from writing to its destination",
 		Long: `Stop a delivery stream from writing to its destination, for example during maintenance there.
 It still accepts records. They wait until "runnel delivery resume", or until they expire:
-after 7 days if they were put directly, or after the retention period of the source stream.`,
+after 7 days if they were put directly, or after the retention period of the source stream.
+
+The command returns when every node has stopped delivering. If a node cannot confirm that, the
+command fails and names the node. The pause is stored even then.`,
 		Example: "  runnel delivery pause clicks", Args: deliveryName,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		if err := c.PauseDelivery(ctx, args[0]); err != nil {
+		if err := c.PauseDelivery(ctx, args[0]); stream.CodeOf(err) == stream.CodeUnknownOutcome {
+			return &failure{Code: exitFailed, Err: err, Hint: `Check "runnel cluster status", or repeat the command, which is safe.`}
+		} else if err != nil {
 			return err
 		}
 		r.say("paused delivery stream %s", args[0])

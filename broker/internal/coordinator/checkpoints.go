@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/leaderwait"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -252,13 +253,13 @@ func firstRefusal(answers []shardlog.CheckpointAnswer) error {
 }
 
 // move sets the position in shards that have not been leased since seen was read, and returns the new
-// checkpoints in no particular order.
+// checkpoints in no particular order. Like progress, it waits for no election.
 func (t *session) move(ctx context.Context, shards []uint32, to stream.From, seen epochs) ([]shardlog.Checkpoint, error) {
 	var mu sync.Mutex
 	var all []shardlog.Checkpoint
 	err := atShards(ctx, t.s, shards, func(ctx context.Context, group uint32, mine []uint32) error {
 		c := moveCall{Group: group, Of: t.of, Shards: mine, To: to, Fence: seen.fence(group)}
-		answers, err := cluster.AtLeader(ctx, t.svc.cluster, group, callMoveGroups, c)
+		answers, err := cluster.AtLeader(leaderwait.Brief(ctx), t.svc.cluster, group, callMoveGroups, c)
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -265,4 +266,26 @@ func TestNothingIsKeptOfGroupsThatAreNotThere(t *testing.T) {
 	if kept := len(n.table.of); kept != 0 {
 		t.Errorf("%d groups are kept in memory", kept)
 	}
+}
+
+// A reset locks the consumer group's session, so heartbeats would lapse if it waited for an election.
+func TestResetAwaitsNoElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, testnode.Config{Peers: clustertest.Silent, Cluster: cluster.Config{DataGroups: 2}}, 4)
+		all, _ := n.inGroupOne()
+		r := n.readersOf(1)
+		r.gets("a", all)
+		clustertest.CutOff(t, n.cluster, 2)
+		of, _ := n.meta.Stream("s")
+		session, err := n.coordinate(t.Context(), groupCall{Of: shardlog.ConsumerGroup{Stream: of.ID, Name: r.group}, Stream: "s"}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer session.unlock()
+		begun := time.Now()
+		_, err = session.epochs(t.Context(), session.indexes())
+		if took := time.Since(begun); stream.CodeOf(err) != stream.CodeUnavailable || took > 4*time.Second {
+			t.Errorf("got %v after %v, want a retryable error before an election could end", err, took)
+		}
+	})
 }

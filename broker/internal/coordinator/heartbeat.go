@@ -83,7 +83,7 @@ func (t *session) learnFinished(ctx context.Context, back []uint32) {
 	if len(back) == 0 {
 		return
 	}
-	known, err := t.svc.progress(ctx, t.s, t.of, back, false)
+	known, err := t.progress(ctx, back)
 	if err != nil {
 		t.svc.log.Warn("cannot determine a consumer group's finished shards yet", "group", t.of.Name, "error", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/leaderwait"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -101,7 +102,7 @@ func (t *session) load(ctx context.Context, c groupCall, begin *stream.From) err
 			return err
 		}
 	}
-	known, err := t.svc.progress(ctx, t.s, t.of, t.indexes(), false)
+	known, err := t.progress(ctx, t.indexes())
 	if err != nil && !t.skipUnreadable(err) {
 		return err
 	}
@@ -165,10 +166,16 @@ func (t *session) findOrCreate(ctx context.Context, name string, begin stream.Fr
 	return t.create(ctx, name, begin, seen)
 }
 
+// progress reads the checkpoints of shards. It waits for no election, because the session is locked
+// and the heartbeats of all members would wait too.
+func (t *session) progress(ctx context.Context, shards []uint32) ([]progress, error) {
+	return t.svc.progress(leaderwait.Brief(ctx), t.s, t.of, shards, false)
+}
+
 // epochs must be called before checkpoints are moved or dropped, and before the log confirms this
 // node's leadership. Any lease granted by a later coordinator then has a higher epoch.
 func (t *session) epochs(ctx context.Context, shards []uint32) (epochs, error) {
-	known, err := t.svc.progress(ctx, t.s, t.of, shards, false)
+	known, err := t.progress(ctx, shards)
 	seen := epochs{}
 	for _, p := range known {
 		if sh, ok := t.s.Shard(p.Shard); ok {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/testenv"
 )
@@ -48,10 +49,13 @@ func (r release) setReady(t *testing.T, n int, status string) {
 // await waits until the controller has seen the newest StatefulSet, and the pods run these image tags.
 func (r release) await(t *testing.T, tags string) {
 	t.Helper()
-	testenv.Eventually(t, "the pods have "+tags, func() bool {
+	testenv.Within(t, 2*time.Minute, "the pods have "+tags, func() error {
 		seen := strings.Fields(r.run(t, "kubectl", "get", "statefulset", r.name, "-o", "jsonpath={.metadata.generation} {.status.observedGeneration}"))
 		images := r.run(t, "kubectl", "get", "pods", "-l", "app.kubernetes.io/instance="+r.name, "-o", "jsonpath={.items[*].spec.containers[0].image}")
-		return len(seen) == 2 && seen[0] == seen[1] && strings.ReplaceAll(images, "runnel:", "") == tags
+		if len(seen) == 2 && seen[0] == seen[1] && strings.ReplaceAll(images, "runnel:", "") == tags {
+			return nil
+		}
+		return fmt.Errorf("the generations are %v, and the images are %s", seen, images)
 	})
 }
 
