@@ -71,7 +71,9 @@ func openCluster(t *testing.T) (store *kv.Store, peers *Peers) {
 	must(t, err)
 	host, err := raftlog.NewHost(raftlog.Config{NodeID: clustertest.Here, Store: disk, FS: fs, OnFatal: fatal})
 	must(t, err)
-	b, err := broker.Open(t.Context(), broker.Config{NodeID: clustertest.Here, Found: true, DataGroups: 1, Replication: 1, TailCacheBytes: 1 << 20}, broker.Deps{
+	began := time.Now() // The default clock is the kernel's, whose time would leak into a simulated test.
+	cfg := broker.Config{NodeID: clustertest.Here, Found: true, DataGroups: 1, Replication: 1, TailCacheBytes: 1 << 20}
+	b, err := broker.Open(t.Context(), cfg.WithClock(nil, func() time.Duration { return time.Since(began) }), broker.Deps{
 		Store: disk, Host: host, Peers: silentPeers{},
 		Register: func(c *cluster.Cluster) { store, peers = kv.New(c, kv.Config{}), NewPeers(c) },
 	})
