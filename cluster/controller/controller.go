@@ -41,6 +41,9 @@ type Controller struct {
 	meta    *metadata.Machine
 	log     *slog.Logger
 
+	// hasMajority is when each new group was first seen with a majority of its voters. Only Run uses it.
+	hasMajority map[uint32]time.Time
+
 	mu           sync.Mutex
 	seen         map[string]time.Time // when each node last responded
 	moved        time.Time            // when anything was last moved
@@ -77,7 +80,7 @@ type replicaCall = cluster.Call[uint32, cluster.Empty]
 
 // New registers the controller's peer calls with c, which must not be open yet.
 func New(c *cluster.Cluster) *Controller {
-	ctl := &Controller{cluster: c, meta: c.Metadata(), log: c.Logger()}
+	ctl := &Controller{cluster: c, meta: c.Metadata(), log: c.Logger(), hasMajority: map[uint32]time.Time{}}
 	handleReplica := func(call replicaCall, f func(context.Context, uint32) error) {
 		cluster.Handle(c, call, func(ctx context.Context, group uint32) (cluster.Empty, error) { return cluster.Empty{}, f(ctx, group) })
 	}

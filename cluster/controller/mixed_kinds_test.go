@@ -171,3 +171,45 @@ func TestMixedKindsGrowBalanceAndDrain(t *testing.T) {
 		}
 	})
 }
+
+// A group with two voters needs both. If it took writes, losing one node of three could make them unavailable.
+func TestNewGroupsTakeWritesWithAllVoters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{t: t, net: simnet.New(rand.New(rand.NewPCG(1, 2)))}
+		t.Cleanup(f.net.Close)
+		for range 3 {
+			f.add()
+		}
+		c := f.nodes[0].cluster
+		f.await("the cluster has formed", func() error { return c.Ready(t.Context()) })
+		var groups []uint32
+		f.await("the other kind gets groups", func() (err error) {
+			groups, err = c.EnsureGroups(t.Context(), otherKind, 4)
+			return err
+		})
+		for _, group := range groups {
+			members, err := c.Members(t.Context(), c.Leader(t.Context(), group), group)
+			if err != nil || len(members) != 3 || slices.ContainsFunc(members, func(m raftlog.Member) bool { return !m.Voter }) {
+				t.Errorf("group %d takes writes with the members %+v: %v", group, members, err)
+			}
+		}
+	})
+}
+
+func TestNewGroupsDoNotWaitForANodeThatIsDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{t: t, net: simnet.New(rand.New(rand.NewPCG(1, 2)))}
+		t.Cleanup(f.net.Close)
+		for range 3 {
+			f.add()
+		}
+		f.await("the cluster has formed", func() error { return f.balanced(metadata.KindShards, 3, f.nodes) })
+		f.net.Isolate(f.nodes[2].cluster.NodeID(), simnet.Refused)
+		time.Sleep(10 * time.Second) // for the elections
+		if _, err := f.nodes[0].cluster.EnsureGroups(t.Context(), otherKind, 4); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -116,6 +116,10 @@ func (ctl *Controller) markComplete(ctx context.Context, s clusterView, g placem
 		ctl.note("group %d cannot take writes yet: %d of %d replicas are voters", g.Group, len(c.Voters), need)
 		return false // the missing voters are being added
 	}
+	if ctl.expectsMoreVoters(s, g.Group, len(c.Voters)) {
+		ctl.note("group %d takes writes once its last replicas are voters", g.Group)
+		return false
+	}
 	_, err = ctl.cluster.ProposeMetadata(ctx, c)
 	ctl.faultPoint(fault.GroupCompleted)
 	if err != nil {
@@ -124,6 +128,29 @@ func (ctl *Controller) markComplete(ctx context.Context, s clusterView, g placem
 	}
 	ctl.log.Info("data group is ready for writes", "group", g.Group, "voters", c.Voters)
 	return true
+}
+
+// lastVotersGrace is how long a group with a majority of its voters waits for the others. Adding one
+// to an empty group takes less than a second.
+const lastVotersGrace = 5 * time.Second
+
+// expectsMoreVoters reports whether a new group should still wait before it takes writes. With two of
+// three voters it would be unavailable as soon as either failed. It does not wait for a node that is
+// down, nor for long.
+func (ctl *Controller) expectsMoreVoters(s clusterView, group uint32, voters int) bool {
+	candidates := 0
+	for _, n := range s.nodes {
+		if _, responds := s.status[n.ID]; responds && n.State == placement.Active {
+			candidates++
+		}
+	}
+	if voters >= min(candidates, int(s.topology.Replication)) {
+		return false
+	}
+	if _, ok := ctl.hasMajority[group]; !ok {
+		ctl.hasMajority[group] = time.Now()
+	}
+	return time.Since(ctl.hasMajority[group]) < lastVotersGrace
 }
 
 // form marks the cluster as formed once it has its expected nodes and groups.

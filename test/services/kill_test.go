@@ -47,7 +47,6 @@ func TestKillEachNode(t *testing.T) {
 		if i == 0 {
 			withoutVictim = append(withoutVictim, "trigger")
 		}
-		s.awaitReplicas()
 		if i != 1 { // Node 1 is killed in whatever role it has.
 			s.leadMetadata(victim)
 		}
@@ -118,21 +117,6 @@ func (s *scenario) together(what string, method func(workload.Workload, context.
 	if s.t.Failed() {
 		s.t.FailNow()
 	}
-}
-
-// awaitReplicas waits until every group has three voters. A new cluster adds groups for some seconds,
-// and one that has only two voters so far does not survive the loss of either.
-func (s *scenario) awaitReplicas() {
-	s.t.Helper()
-	testenv.EventuallyNoError(s.t, "every group has three voters", func() error {
-		status, err := s.client.ClusterStatus(s.t.Context())
-		for _, g := range status.Groups {
-			if len(g.Members) < 3 || slices.ContainsFunc(g.Members, func(m client.GroupMember) bool { return !m.Voter }) {
-				return fmt.Errorf("group %d has %+v", g.ID, g.Members)
-			}
-		}
-		return err
-	})
 }
 
 // leadMetadata makes a node the leader of the metadata group.
