@@ -86,20 +86,20 @@ const twoRows = `{"a":1,"dt":"x"}` + "\n" + `{"a":2,"dt":"y"}`
 func TestQueries(t *testing.T) {
 	s, table := open(t, Config{Threads: 4}), jsonTable(t, twoRows)
 	for sql, want := range map[string]string{
-		"select * from t order by a desc; -- done":                                             "a,dt: 2|y 1|x",
-		"select count(*), sum(a) total, 7/2 from db.t where dt between 'x' and 'y'":            "_col0,total,_col2: 2|3|3",
-		`select 'é',db.t.a, c.db.t.dt from"c"."db"."t"where a in (1, 5)`:                       "_col0,a,dt: é|1|x",
-		"select\u00a0x.a, y.a /* ' */ from\u00a0t x join t y on x.a < y.a":                     "a,a: 1|2",
-		"with t as (select a + 1 b from t) select max(b) from t":                               "_col0: 3",
-		"select a + 1 from t union all select 9 order by 1":                                    "_col0: 2 3 9",
-		"select case (select max(a) from t) when 1 then 'p' when 2 then 'q' end":               "_col0: q",
-		"with recursive c(n) as (select 1 union all select n + 1 from c where n < 2) from c":   "n: 1 2",
-		"select n from t cross join unnest(array[a]) as u(n) order by n":                       "n: 1 2",
-		"select null a union all select '' union all select '\"\r\nEND\n.print x\n' || chr(0)": "a: NULL  \"\r\nEND\n.print x\n\x00",
-		"select a from t where false":                                                          "a: ",
-		"from x: t select x.a order by a limit 1":                                              "a: 1",
-		"from t pivot (sum(a) for dt in ('x', 'y'))":                                           "x,y: 1|2",
-		"select now() = current_timestamp and current_date = cast(now() as date) ok":           "ok: true",
+		"select * from t order by a desc; -- done":                                                                    "a,dt: 2|y 1|x",
+		"select count(*), sum(a) total, 7/2 from db.t where dt between 'x' and 'y'":                                   "_col0,total,_col2: 2|3|3",
+		`select 'é',db.t.a, c.db.t.dt from"c"."db"."t"where a in (1, 5)`:                                              "_col0,a,dt: é|1|x",
+		"select\u00a0x.a, y.a /* ' */ from\u00a0t x join t y on x.a < y.a":                                            "a,a: 1|2",
+		"with t as (select a + 1 b from t) select max(b) from t":                                                      "_col0: 3",
+		"select a + 1 from t union all select 9 order by 1":                                                           "_col0: 2 3 9",
+		"select case (select max(a) from t) when 1 then 'p' when 2 then 'q' end":                                      "_col0: q",
+		"with recursive c(n) as (select 1 union all select n + 1 from c where n < 2) from c":                          "n: 1 2",
+		"select n from t cross join unnest(array[a]) as u(n) order by n":                                              "n: 1 2",
+		"select null a union all select '' union all select '\"\r\nEND\n.print x\n' || chr(0) order by a nulls first": "a: NULL  \"\r\nEND\n.print x\n\x00",
+		"select a from t where false":                                                                                 "a: ",
+		"from x: t select x.a order by a limit 1":                                                                     "a: 1",
+		"from t pivot (sum(a) for dt in ('x', 'y'))":                                                                  "x,y: 1|2",
+		"select now() = current_timestamp and current_date = cast(now() as date) ok":                                  "ok: true",
 	} {
 		r, err := run(t, s, table, sql)
 		if got := strings.Join(r.names, ",") + ": " + strings.Join(r.rows, " "); err != nil || got != want {
