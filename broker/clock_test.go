@@ -47,8 +47,9 @@ func TestDoubtIsKept(t *testing.T) {
 	}
 	pass(n)
 	for range 2 {
+		n.stop() // first, or its trimmer could record the new time
 		c.advance(30 * time.Hour)
-		n = n.restart(files, cfg)
+		n = startNode(t, files, cfg)
 		n.put("s", "k", "v")
 		if st := pass(n); !st.Asking {
 			t.Fatalf("%+v", st)
