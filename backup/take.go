@@ -247,7 +247,7 @@ func (t *taking) hasAll(pieces []Piece) bool {
 	return !slices.ContainsFunc(pieces, func(p Piece) bool { return !t.have[p.SHA256] })
 }
 
-// inconsistentPins is the error of pins that were taken while the freeze did not hold.
+// inconsistentPins is the error of pins for which the cluster did not confirm that the freeze held.
 type inconsistentPins struct{ error }
 
 func (e inconsistentPins) Unwrap() error { return e.error }

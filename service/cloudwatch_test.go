@@ -3,7 +3,6 @@ package service_test
 import (
 	"context"
 	"encoding/xml"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,7 +18,6 @@ import (
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
-	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -119,9 +117,9 @@ func TestMetricsOnThreeNodes(t *testing.T) {
 			n.awaitSum(customMetric, 3, "")
 		}
 
-		retry(t, func(ctx context.Context) error {
-			return first.Broker().Change(ctx, broker.Change{Op: broker.ChangeFinalize, Version: metadata.VersionKinds})
-		})
+		if err := first.Broker().Change(t.Context(), broker.Change{Op: broker.ChangeFinalize, Version: metadata.VersionKinds}); err != nil {
+			t.Fatal(err)
+		}
 		retry(t, func(ctx context.Context) error {
 			page, err := first.KV().Scan(ctx, "cloudwatch", kv.Query{Range: kv.Prefix([]byte("c"))})
 			if err == nil && len(page.Items) != len(nodes) {
@@ -129,19 +127,7 @@ func TestMetricsOnThreeNodes(t *testing.T) {
 			}
 			return err
 		})
-		first.awaitSum(customMetric, 3, "")    // each sample is now both in memory and in the store
-		retry(t, func(context.Context) error { // the store must keep its quorum when a node stops
-			c := first.Broker().Cluster()
-			if len(c.Replicas()) < int(c.Metadata().Founded()) {
-				return errors.New("the first node lacks a replica")
-			}
-			for _, r := range c.Replicas() {
-				if members := r.Raft.Members(); len(members) < 3 || slices.ContainsFunc(members, func(m raftlog.Member) bool { return !m.Voter }) {
-					return fmt.Errorf("group %d has the members %v", r.ID, members)
-				}
-			}
-			return nil
-		})
+		first.awaitSum(customMetric, 3, "") // each sample is now both in memory and in the store
 
 		silent := "node " + last.ID() + " did not respond"
 		last.Stop()

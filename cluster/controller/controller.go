@@ -177,6 +177,7 @@ func (ctl *Controller) reset() {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	ctl.seen, ctl.notes, ctl.stalled, ctl.moved = nil, nil, nil, time.Now()
+	clear(ctl.hasMajority)
 }
 
 // clusterView is the cluster at one moment.

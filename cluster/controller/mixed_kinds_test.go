@@ -33,6 +33,15 @@ type fleet struct {
 	nodes []*Controller
 }
 
+func threeNodes(t *testing.T) *fleet {
+	f := &fleet{t: t, net: simnet.New(rand.New(rand.NewPCG(1, 2)))}
+	t.Cleanup(f.net.Close)
+	for range 3 {
+		f.add()
+	}
+	return f
+}
+
 // add starts a node and joins it. The first node bootstraps a cluster that expects three.
 func (f *fleet) add() {
 	t, id := f.t, fmt.Sprintf("%016x", len(f.nodes)+1)
@@ -142,11 +151,7 @@ func (f *fleet) balanced(kind uint8, groups int, active []*Controller) error {
 func TestMixedKindsGrowBalanceAndDrain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: simnet.New(rand.New(rand.NewPCG(1, 2)))}
-		t.Cleanup(f.net.Close)
-		for range 3 {
-			f.add()
-		}
+		f := threeNodes(t)
 		f.await("the other kind gets groups", func() error {
 			_, err := f.nodes[2].cluster.EnsureGroups(t.Context(), otherKind, 4)
 			return err
@@ -176,11 +181,7 @@ func TestMixedKindsGrowBalanceAndDrain(t *testing.T) {
 func TestNewGroupsTakeWritesWithAllVoters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: simnet.New(rand.New(rand.NewPCG(1, 2)))}
-		t.Cleanup(f.net.Close)
-		for range 3 {
-			f.add()
-		}
+		f := threeNodes(t)
 		c := f.nodes[0].cluster
 		f.await("the cluster has formed", func() error { return c.Ready(t.Context()) })
 		var groups []uint32
@@ -200,11 +201,7 @@ func TestNewGroupsTakeWritesWithAllVoters(t *testing.T) {
 func TestNewGroupsDoNotWaitForANodeThatIsDown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: simnet.New(rand.New(rand.NewPCG(1, 2)))}
-		t.Cleanup(f.net.Close)
-		for range 3 {
-			f.add()
-		}
+		f := threeNodes(t)
 		f.await("the cluster has formed", func() error { return f.balanced(metadata.KindShards, 3, f.nodes) })
 		f.net.Isolate(f.nodes[2].cluster.NodeID(), simnet.Refused)
 		time.Sleep(10 * time.Second) // for the elections
