@@ -141,7 +141,7 @@ boards: ## pictures of the dashboards in bin/boards, from what a Prometheus has;
 	cd deploy/draw && npm install --ignore-scripts --legacy-peer-deps --no-package-lock --no-audit --no-fund && \
 		node draw.mjs $(PROMETHEUS) $(MINUTES) $(CURDIR)/bin/boards
 
-faults: build ## kill -9, power cuts, flipped bits, full disks, at CI size
+faults: build ## kill -9, power cuts, flipped bits, full disks
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/faults/...
 
 cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks

@@ -7,9 +7,6 @@
 # network, processes and mounts of its own, which end with this script. A Docker that runs here is left alone.
 #
 # Usage: deploy/test.sh [DIR]     keeps the engine's images in DIR, for another run
-#
-# With PREBUILT=1 the binary is compiled outside the engine, with this machine's build cache, and only the
-# Dockerfile's last stage is built. That saves about ten minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -29,23 +26,8 @@ toolchain() {
 	GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GOMODCACHE=$root/go/pkg/mod go mod download
 }
 
-# prebuild makes the root of an image that has what the Dockerfile's build stage produces, for version $2.
-prebuild() {
-	mkdir -p "$1/out/own"
-	CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$2" -o "$1/out/runnel" ./cmd/runnel
-}
-
 # images builds runnel:latest, of version "first", and runnel:second.
 images() {
-	if [ -n "${PREBUILT:-}" ]; then
-		local version
-		for version in first second; do
-			tar -C "$dir/$version" -c . | docker import - "compiled:$version" >/dev/null
-			{ echo "FROM compiled:$version AS build" && sed -n '/^FROM scratch$/,$p' Dockerfile; } | docker build -t "runnel:$version" -
-		done
-		docker tag runnel:first runnel
-		return
-	fi
 	tar -C "$dir/toolchain" -c . | docker import -c 'ENV PATH=/usr/local/go/bin:/bin HOME=/tmp GOPATH=/go GOPROXY=off GOTOOLCHAIN=local' - toolchain >/dev/null
 	docker build --build-arg GO_IMAGE=toolchain --build-arg VERSION=first -t runnel .
 	# The second image reuses the build cache of the first.
@@ -59,12 +41,7 @@ outside() {
 	dir=$(mktemp -d) engine=''
 	trap '[ -z "$engine" ] || kill -9 "$engine" 2>/dev/null || true; rm -rf "$dir"' EXIT
 	trap 'exit 130' INT TERM
-	if [ -n "${PREBUILT:-}" ]; then
-		prebuild "$dir/first" first
-		prebuild "$dir/second" second
-	else
-		toolchain "$dir/toolchain"
-	fi
+	toolchain "$dir/toolchain"
 	unshare --mount --net --pid --fork --kill-child --mount-proc "$0" --inside "$dir" "${1:-$dir/data}" &
 	engine=$!
 	wait "$engine"

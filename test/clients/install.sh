@@ -15,8 +15,10 @@ fi
 missing=()
 python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv python3-pip)
 command -v npm >/dev/null || missing+=(nodejs npm)
-command -v javac >/dev/null || missing+=(default-jdk-headless)
-command -v mvn >/dev/null || missing+=(maven)
+if [[ $suites =~ \ (java|flink|iceberg|kcl) ]]; then
+	command -v javac >/dev/null || missing+=(default-jdk-headless)
+	command -v mvn >/dev/null || missing+=(maven)
+fi
 command -v openssl >/dev/null || missing+=(openssl)
 if [ ${#missing[@]} -gt 0 ]; then
 	apt-get update -q && apt-get install -qy --no-install-recommends "${missing[@]}"

@@ -54,7 +54,7 @@ func TestInputsExist(t *testing.T) {
 
 func TestNoPackageIsLeftOut(t *testing.T) {
 	// .ci/run runs these at their only size.
-	inCI := []string{"test/parts", "test/services", "test/internal"}
+	inCI := []string{"test/parts", "test/internal"}
 	for dir := range modulePackages(t) {
 		has := func(prefix string) bool {
 			return slices.ContainsFunc(parts, func(p part) bool { return strings.HasPrefix(p.name, prefix) && selects(p.packages, dir) })
@@ -84,7 +84,7 @@ func TestNoSuiteIsLeftOut(t *testing.T) {
 
 	var clients []string
 	for _, p := range parts {
-		if suites, ok := strings.CutPrefix(p.command, "test/clients/run.sh bin/runnel "); ok {
+		if _, suites, ok := strings.Cut(p.command, "test/clients/run.sh bin/runnel "); ok {
 			clients = append(clients, strings.Fields(suites)...)
 		}
 	}

@@ -63,7 +63,7 @@ func clientFiles(folders ...string) []string {
 
 // realFiles returns the inputs of the suites in the given folders of test/real.
 func realFiles(folders ...string) []string {
-	files := []string{"test/clients/nodes.py", "test/clients/seaweedfs.py"}
+	files := []string{"test/clients/nodes.py", "test/clients/seaweedfs.py", "docs/query"}
 	for _, name := range append([]string{"pytest.sh", "virtualenv.sh", "conftest.py", "lake.py"}, folders...) {
 		files = append(files, "test/real/"+name)
 	}
@@ -143,28 +143,35 @@ var parts = []part{
 		packages: []string{"test/function", "test/query"}, server: []string{"function", "query", "catalog", "bucket"},
 	},
 	{
+		name: "service-kills", about: "one cluster with a load on every service while nodes are killed; CI's test with a new seed",
+		command:  ".ci/unskipped go test -tags grpcnotrace,faults -count=1 -v $PACKAGES",
+		packages: []string{"test/services"}, server: everyService,
+	},
+	{
 		name: "releases", about: "compatibility with every release, and an upgrade to the next format",
-		command: "RUNNEL_FULL=1 make -o build test-release", packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
+		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -skip=TestWriteFixture" .ci/unskipped make -o build test-release`,
+		packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
 	},
 
 	{
 		name: "clients-python", about: "boto3 and the AWS CLI on one node and three; queues, PyAthena, awswrangler",
-		command: "test/clients/run.sh bin/runnel python queues athena", server: everyService,
+		command: "RUNNEL_FULL=1 test/clients/run.sh bin/runnel python queues athena", server: everyService,
 		files: []string{"test/clients", "test/drift", "examples", "docs", "README.md"},
 	},
 	{
 		name: "clients-sdks", about: "the SDKs for Go, JavaScript and Java, and consumer libraries",
 		command: "test/clients/run.sh bin/runnel go js java go-consumers async-kinesis groups", packages: []string{"test/clients"},
-		server: everyService, files: append(clientFiles("js", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto"),
+		server: everyService, files: append(clientFiles("js", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto", "docs/migrating.md"),
 	},
 	{
 		name: "clients-tools", about: "Terraform's AWS provider, Flink, the Kinesis Producer Library and pyiceberg",
-		command: "test/clients/run.sh bin/runnel terraform flink iceberg", server: everyService, files: clientFiles("terraform", "flink", "iceberg"),
+		command: "test/clients/run.sh bin/runnel terraform flink iceberg", server: everyService,
+		files: append(clientFiles("terraform", "flink", "iceberg"), "docs/migrating.md"),
 	},
 	{
 		name: "clients-kcl", about: "every version of the Kinesis Client Library, and its failover",
 		command: "test/clients/run.sh bin/runnel kcl1 kcl2 kcl3 kcl-python kcl-failover",
-		server:  []string{"table", "metric", "identity"}, files: clientFiles("kcl"),
+		server:  []string{"table", "metric", "identity"}, files: append(clientFiles("kcl", "walkthrough.py"), "docs/kcl.md"),
 	},
 	{
 		name: "real-libraries", about: "comparisons with jq, Joda, Random Cut Forest and Flink SQL",
@@ -208,7 +215,7 @@ var parts = []part{
 	{
 		name: "chart", about: "the Helm chart, also on a Kubernetes control plane",
 		command:  `GOFLAGS="$GOFLAGS $RUNNEL_TOOL_FLAGS" make test-chart; test/real/helm/install.sh; ` + realGo,
-		packages: []string{"test/real/helm"}, files: []string{"deploy/chart"},
+		packages: []string{"test/real/helm"}, files: []string{"deploy/chart", "docs/operations/deploy.md"},
 	},
 	{
 		name: "peers", about: "the harness that compares Runnel with other systems",

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
 # Installs Trino with its Hive connector and a JDK under bin/real/trino, and the Python clients and DuckDB beside it.
-# Needs Maven and micromamba.
+# Needs micromamba. On Debian it also installs Maven if that is missing.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
+if ! command -v mvn >/dev/null; then
+	apt-get update -q && apt-get install -qy --no-install-recommends maven
+fi
 test/real/virtualenv.sh trino
 
 version=476 to=$PWD/bin/real/trino
