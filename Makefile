@@ -6,6 +6,7 @@ VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unk
 LDFLAGS  := -s -w -funcalign=16 -X main.version=$(VERSION)
 SHIPPED  := -trimpath -tags grpcnotrace # without pages about calls that nobody serves; they would make it 9 MiB larger
 TOOLS    := $(CURDIR)/bin/tools
+ISOLATED := -exec $(CURDIR)/.ci/isolated
 FUZZTIME ?= 10s
 KILLS    ?= 50
 CUTS     ?= 1000
@@ -101,7 +102,7 @@ test-full: ## the quick and integration tests at full size
 
 test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Powertools, Dynoxide, Flink, Random Cut Forest, Terraform and Helm; installs them into bin/
 	for install in test/real/*/install.sh; do $$install || exit 1; done
-	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
+	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v $(ISOLATED) ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
 	test/real/pytest.sh trino spark superset triggers
 
 test-release: build ## compatibility with the releases: Go API, protobuf, flags, data, mixed clusters
@@ -167,7 +168,7 @@ query-kills: build ## that a stopped query or a killed node leaves no process; n
 
 delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Apache's reader; fetches them into bin/java
 	test/delivery/java/install.sh
-	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery/java
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v $(ISOLATED) ./test/delivery/java
 
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
 	$(GO) run ./internal/seeded/overlay bin/seeded

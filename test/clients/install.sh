@@ -19,6 +19,7 @@ if [[ $suites =~ \ (java|flink|iceberg|kcl) ]]; then
 	command -v javac >/dev/null || missing+=(default-jdk-headless)
 	command -v mvn >/dev/null || missing+=(maven)
 fi
+command -v ip >/dev/null || missing+=(iproute2)
 command -v openssl >/dev/null || missing+=(openssl)
 if [ ${#missing[@]} -gt 0 ]; then
 	apt-get update -q && apt-get install -qy --no-install-recommends "${missing[@]}"
@@ -65,6 +66,10 @@ jars() { # the dependencies of the pom.xml in $2, into bin/clients/$1/jars
 	mvn -q -B -ntp -f "$2/pom.xml" dependency:copy-dependencies -DoutputDirectory="$PWD/$to/jars"
 	cp "$2/pom.xml" "$to/jars/pom.xml"
 }
+maven_tests() { # what `mvn test` needs in $1; Surefire fetches its JUnit provider only when it looks for tests
+	mvn -q -B -ntp -f "$1/pom.xml" test -Dgroups=no-such-tag
+}
+
 kcl() { # the Kinesis Client Library in kcl/$1, and its worker; further arguments are shared sources
 	local to=bin/clients/kcl-$1
 	jars "kcl-$1" "$here/kcl/$1"
@@ -97,8 +102,15 @@ from_pypi() {
 	needed_by iceberg environment iceberg "$here/iceberg/requirements.txt"
 	needed_by kcl-python kclpy
 }
+from_go_proxy() {
+	needed_by go go mod download
+	needed_by go-consumers go -C "$here/goconsumers" mod download
+}
+
 from_maven() {
+	needed_by java maven_tests "$here/java"
 	needed_by flink certificate
+	needed_by flink maven_tests "$here/flink"
 	needed_by iceberg jars iceberg-catalog "$here/iceberg"
 	needed_by kcl1 kcl v1
 	needed_by kcl2 kcl v2 "$here"/kcl/scheduler/*.java
@@ -109,7 +121,7 @@ from_maven() {
 # Each package manager runs once at a time, because its cache is not safe for concurrent use.
 mkdir -p bin/clients
 installers=() code=0
-for installer in from_conda_and_npm from_pypi from_maven; do
+for installer in from_conda_and_npm from_pypi from_go_proxy from_maven; do
 	"$installer" &
 	installers+=($!)
 done

@@ -4,7 +4,7 @@
 #
 # The suites are listed below. Without an argument it runs the SDKs on one node and on three, and
 # the libraries and tools built on them only on three. Named suites run on both, and so does `all`, which adds the slow ones.
-# Needs Go and micromamba; install.sh fetches the rest.
+# Needs Linux, Go and micromamba; install.sh fetches the rest. The clients then run without a network.
 # The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run. Queries need `duckdb` there.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -37,7 +37,10 @@ export NO_PROXY=127.0.0.1,.test no_proxy=127.0.0.1,.test
 
 # Maven ends before the JVM's optimizing compiler and concurrent collector pay off.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
-"$here/install.sh" "${suites[@]}"
+if [ -z "${RUNNEL_CLIENTS_INSTALLED:-}" ]; then
+	"$here/install.sh" "${suites[@]}"
+	RUNNEL_CLIENTS_INSTALLED=1 exec .ci/isolated "$here/run.sh" "$@"
+fi
 export RUNNEL_AWS_PYTHON=$PWD/bin/clients/programs/bin/python # which runs the AWS CLI
 python=bin/clients/python/bin/python
 logs=$(mktemp -d)
@@ -74,7 +77,7 @@ kcl() {
 }
 
 run_suite() {
-	local nodes catalog maven=(mvn -q -B -ntp test -f)
+	local nodes catalog maven=(mvn -q -B --offline test -f)
 	case $1 in
 	python)
 		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,kcl,queues}

@@ -7,7 +7,9 @@ import (
 )
 
 // commonInputs are the files that can affect every part.
-var commonInputs = []string{"go.mod", "go.sum", "Makefile", ".ci/env", ".ci/install", ".ci/unskipped", "test/parts/table.go"}
+var commonInputs = []string{
+	"go.mod", "go.sum", "Makefile", ".ci/env", ".ci/install", ".ci/isolated", ".ci/unskipped", "test/parts/table.go",
+}
 
 // changedFiles returns the files that differ between a commit and the working tree, including new
 // files that are not ignored. A renamed file is listed under both names.

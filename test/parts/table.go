@@ -30,10 +30,10 @@ var (
 
 // Commands that several parts share.
 const (
-	fullSize = "RUNNEL_FULL=1 go test -tags grpcnotrace,integration -count=1 -timeout 40m $PACKAGES"
-	race     = `make race RACE_TAGS=integration RACE_IN="$PACKAGES"`
+	fullSize = "RUNNEL_FULL=1 .ci/isolated go test -tags grpcnotrace,integration -count=1 -timeout 40m $PACKAGES"
+	race     = `.ci/isolated make race RACE_TAGS=integration RACE_IN="$PACKAGES"`
 	fuzz     = ".ci/fuzz $PACKAGES"
-	realGo   = "go test -tags grpcnotrace,real -count=1 -p 1 -timeout 40m -v $PACKAGES"
+	realGo   = ".ci/isolated go test -tags grpcnotrace,real -count=1 -p 1 -timeout 40m -v $PACKAGES"
 )
 
 // Sets of packages that together cover the module, apart from the suites under test/.
@@ -118,11 +118,11 @@ var parts = []part{
 	},
 	{
 		name: "tier", about: "tiered storage on an S3 server, with kills, outages and a full disk",
-		command: "RUNNEL_FULL=1 .ci/unskipped make -o build tier", packages: []string{"test/tier"}, server: []string{"bucket", "delivery"},
+		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build tier", packages: []string{"test/tier"}, server: []string{"bucket", "delivery"},
 	},
 	{
 		name: "delivery", about: "delivery while nodes are killed",
-		command:  "RUNNEL_FULL=1 .ci/unskipped make -o build delivery",
+		command:  "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build delivery",
 		packages: []string{"test/delivery", "!test/delivery/java"}, server: []string{"delivery", "catalog"},
 	},
 	{
@@ -131,20 +131,20 @@ var parts = []part{
 	},
 	{
 		name: "sql-kills", about: "a SQL application while nodes are killed",
-		command: "RUNNEL_FULL=1 .ci/unskipped make -o build sql-kills", packages: []string{"test/sql"}, server: []string{"sql", "delivery"},
+		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build sql-kills", packages: []string{"test/sql"}, server: []string{"sql", "delivery"},
 	},
 	{
 		name: "queue-kills", about: "a queue while nodes are killed and frozen",
-		command: "RUNNEL_FULL=1 .ci/unskipped make -o build queue-kills", packages: []string{"test/queue"}, server: []string{"queue"},
+		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build queue-kills", packages: []string{"test/queue"}, server: []string{"queue"},
 	},
 	{
 		name: "process-kills", about: "triggers and queries while nodes are killed",
-		command:  "RUNNEL_FULL=1 .ci/unskipped make -o build trigger-kills query-kills",
+		command:  "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build trigger-kills query-kills",
 		packages: []string{"test/function", "test/query"}, server: []string{"function", "query", "catalog", "bucket"},
 	},
 	{
 		name: "service-kills", about: "one cluster with a load on every service while nodes are killed; CI's test with a new seed",
-		command:  ".ci/unskipped go test -tags grpcnotrace,faults -count=1 -v $PACKAGES",
+		command:  ".ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -v $PACKAGES",
 		packages: []string{"test/services"}, server: everyService,
 	},
 	{

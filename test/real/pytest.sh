@@ -21,6 +21,6 @@ for suite; do
 		echo "$suite is not installed: run test/real/$suite/install.sh" >&2
 		exit 1
 	fi
-	PATH=$programs:$PATH python -m pytest -q -p no:cacheprovider --confcutdir test/real "test/real/$suite" || status=1
+	PATH=$programs:$PATH .ci/isolated python -m pytest -q -p no:cacheprovider --confcutdir test/real "test/real/$suite" || status=1
 done
 exit $status
