@@ -197,8 +197,8 @@ func (d *dataset) observeFunctions(s *session, seen document) {
 	}
 	seen.add(s.t, notInBackups+d.configured(), s.rest("lambda", "GET "+functionsPath+d.configured()+"/configuration", ""))
 
-	// A new coordinator counts the holder of a stored lease as a member for one session, and the
-	// mapping is Disabling meanwhile. That happens after a restore or a change of leader.
+	// The release can leave a stored lease in the name of a member that has left. After a restore or a
+	// change of leader, that member counts for one session, and the mapping is Disabling meanwhile.
 	mapping := d.waitForMapping(s, "Disabled")
 	seen.add(s.t, notInBackups+"result of "+d.function(), mapping["LastProcessingResult"])
 	delete(mapping, "LastProcessingResult")

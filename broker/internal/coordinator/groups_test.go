@@ -289,3 +289,28 @@ func TestResetAwaitsNoElection(t *testing.T) {
 		}
 	})
 }
+
+func TestNextCoordinatorRestoresNoMemberThatHasLeft(t *testing.T) {
+	n := start(t, testnode.Config{Cluster: cluster.Config{DataGroups: 1}}, 2)
+	ctx := clustertest.Context(t)
+	all, _ := n.inGroupOne()
+	r := n.readersOf(1)
+	r.gets("a", all)
+	for _, member := range []string{"b", "a", "a"} { // a gives a shard back, which b never takes
+		if _, err := r.beat(member); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, member := range []string{"a", "b"} {
+		if _, err := n.Heartbeat(ctx, "s", r.group, Heartbeat{Member: member, Leave: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.table.mu.Lock()
+	clear(n.table.of)
+	n.table.mu.Unlock()
+	if group, err := n.ConsumerGroup(ctx, "s", r.group); err != nil || len(group.Members) > 0 {
+		t.Errorf("the group has the members %+v, %v", group.Members, err)
+	}
+	r.gets("c", all)
+}

@@ -65,12 +65,23 @@ func (t *session) removeMember(ctx context.Context, member string) error {
 	if !t.group.Has(member) {
 		return nil
 	}
-	had := t.group.Leave(member)
+	t.group.Leave(member)
 	t.changed = true
 	if err := t.nextGeneration(ctx); err != nil {
 		return err
 	}
-	return t.lease(ctx, shardlog.Owner{}, had)
+	return t.lease(ctx, shardlog.Owner{}, t.abandoned())
+}
+
+// abandoned returns the stored leases of former members. A lease that was given back, or whose session
+// expired, keeps its owner in the store until the shard is leased again.
+func (t *session) abandoned() (leases []consumergroup.Held) {
+	for _, index := range t.indexes() {
+		if l, ok := t.stored[index]; ok && !t.group.Has(l.Owner) {
+			leases = append(leases, consumergroup.Held{Shard: index, Epoch: l.Epoch})
+		}
+	}
+	return leases
 }
 
 // learnFinished checks whether returned closed shards are finished, which unblocks their children.
@@ -89,7 +100,7 @@ func (t *session) learnFinished(ctx context.Context, back []uint32) {
 	}
 	for i := range known {
 		if known[i].Finished {
-			t.group.Learn(leaseOf(&known[i].Checkpoint), true)
+			t.learn(&known[i].Checkpoint, true)
 		}
 	}
 }
@@ -165,7 +176,7 @@ func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consume
 		}
 		for i := range a.Checkpoints {
 			if a.Checkpoints[i].Refused == nil {
-				t.group.Learn(leaseOf(&a.Checkpoints[i].Checkpoint), true)
+				t.learn(&a.Checkpoints[i].Checkpoint, true)
 			}
 		}
 		return err
@@ -244,7 +255,7 @@ func (svc *Service) handleReset(ctx context.Context, c groupCall) (cluster.Empty
 	}
 	moved, err := t.move(ctx, shards, c.To, seen)
 	for i := range moved {
-		t.group.Learn(leaseOf(&moved[i]), false)
+		t.learn(&moved[i], false)
 	}
 	return cluster.Empty{}, err
 }

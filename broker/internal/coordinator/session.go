@@ -108,6 +108,7 @@ func (t *session) load(ctx context.Context, c groupCall, begin *stream.From) err
 	}
 	t.unreadableSince = 0
 	t.record, t.term, t.group, t.changed = record, term, consumergroup.New(), false
+	t.stored = map[uint32]consumergroup.Lease{}
 	t.restoreLeases(known)
 	return nil
 }
@@ -141,12 +142,19 @@ func (t *session) restoreLeases(known []progress) {
 				ID: o.ID, Label: o.Label, Session: time.Duration(o.SessionMs) * time.Millisecond, JoinedMs: o.JoinedMs, HeardMs: t.svc.cluster.NowMs(),
 			}, t.now)
 		}
-		t.group.Learn(leaseOf(p), true)
+		t.learn(p, true)
 	}
 }
 
-func leaseOf(p *shardlog.Checkpoint) consumergroup.Lease {
-	return consumergroup.Lease{Shard: p.Shard, Epoch: p.Epoch, Owner: p.Owner.ID, Next: p.Next, Finished: p.Finished, Note: p.Note}
+// learn records a stored checkpoint. ownerKnows is false if its owner has yet to hear of the lease.
+func (t *session) learn(p *shardlog.Checkpoint, ownerKnows bool) {
+	lease := consumergroup.Lease{Shard: p.Shard, Epoch: p.Epoch, Owner: p.Owner.ID, Next: p.Next, Finished: p.Finished, Note: p.Note}
+	t.group.Learn(lease, ownerKnows)
+	if lease.Owner == "" || lease.Finished {
+		delete(t.stored, p.Shard)
+	} else {
+		t.stored[p.Shard] = lease
+	}
 }
 
 // findOrCreate checks through the log that the group does not exist before creating it, because a

@@ -24,9 +24,10 @@ type groupState struct {
 	of   shardlog.ConsumerGroup
 	lock chan struct{} // a mutex that can be awaited with a context
 
-	gone            bool                 // removed from the table
-	term            uint64               // the Raft term in which it was loaded
-	group           *consumergroup.Group // nil until loaded
+	gone            bool                           // removed from the table
+	term            uint64                         // the Raft term in which it was loaded
+	group           *consumergroup.Group           // nil until loaded
+	stored          map[uint32]consumergroup.Lease // by shard, the stored leases that name an owner
 	record          shardlog.GroupRecord
 	stream          *metadata.Stream // the state last passed to group
 	listed          time.Duration
