@@ -68,7 +68,7 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 		return Again{}, err
 	}
 	defer end()
-	failed, err := e.againInBatches(ctx, route, newMeter(s), &b)
+	failed, err := e.againInBatches(ctx, s, route, &b)
 	if err != nil {
 		return Again{}, stream.Errorf(stream.CodeUnavailable, "cannot deliver the records of %s: %s", object, short(err.Error()))
 	}
@@ -223,8 +223,8 @@ func (b retryBatch) records(all destination.Records) destination.Records {
 }
 
 // againInBatches delivers the records of an error object, and returns those that failed.
-func (e *Engine) againInBatches(ctx context.Context, route *Route, m meter, object *destination.Batch) (failed []destination.Failure, err error) {
-	plan, err := e.planRetry(ctx, m, object.Records)
+func (e *Engine) againInBatches(ctx context.Context, s *Stream, route *Route, object *destination.Batch) (failed []destination.Failure, err error) {
+	plan, err := e.planRetry(ctx, newMeter(s), object.Records)
 	if err != nil {
 		return nil, err
 	}
@@ -235,7 +235,7 @@ func (e *Engine) againInBatches(ctx context.Context, route *Route, m meter, obje
 			sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %d", object.ID, next.from, next.to))
 			b.ID = [16]byte(sum[:16])
 		}
-		more, err := e.again(ctx, route, &b, next.size)
+		more, err := e.again(ctx, s, route, &b, next.size)
 		if err != nil {
 			return nil, err
 		}
@@ -249,7 +249,7 @@ const triesAgain = 3
 
 // again delivers a batch. Its memory and place are those of destinations that fail, which its own
 // has done.
-func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch, s size) (failed []destination.Failure, err error) {
+func (e *Engine) again(ctx context.Context, of *Stream, route *Route, b *destination.Batch, s size) (failed []destination.Failure, err error) {
 	memory := e.failing.memory.hold()
 	memory.leave()
 	defer memory.release()
@@ -264,6 +264,9 @@ func (e *Engine) again(ctx context.Context, route *Route, b *destination.Batch, 
 	r.Aside = already{}
 	a := &attempt{route: &r, batch: *b, expanded: s.bytes, progress: &progress{backedUp: true}}
 	for n := 1; ; n++ {
+		if err := e.mayRetry(ctx, of); err != nil {
+			return nil, err
+		}
 		if failed, err = a.run(ctx); err == nil || n == triesAgain {
 			return failed, err
 		}

@@ -52,6 +52,9 @@ type Config struct {
 	// Paused returns why the delivery stream with that ID must not deliver, or "" if it may. It
 	// must not block. If it is nil, nothing is paused.
 	Paused func(id uint64) string
+	// ReadBarrier returns once Paused reports every pause that was stored before the call. It may be nil
+	// if Paused never lags.
+	ReadBarrier func(context.Context) error
 	// Observe, if set, receives events for metrics. It must not block or call the engine.
 	Observe func(Event)
 	// Node is this node, the same after a crash: it then has its shards back at once, and does
@@ -99,6 +102,9 @@ func New(cfg Config) *Engine {
 	}
 	if cfg.Paused == nil {
 		cfg.Paused = func(uint64) string { return "" }
+	}
+	if cfg.ReadBarrier == nil {
+		cfg.ReadBarrier = func(context.Context) error { return nil }
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

@@ -2,9 +2,12 @@ package delivery
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -47,6 +50,13 @@ func (p *pipeline) checkPause(ctx context.Context) bool {
 	return true
 }
 
+// mayHaveJoined reports whether a heartbeat has granted leases to a node that may have been outside the consumer
+// group until then. A pause does not wait for such a node, so the node must look for one before it delivers.
+func mayHaveJoined(held []client.HeldLease, granted []client.Lease) bool {
+	renewed := func(l client.Lease) bool { return slices.Contains(held, l.HeldLease) }
+	return len(granted) > 0 && !slices.ContainsFunc(granted, renewed)
+}
+
 // stoppedPoll is how often AwaitPause checks the pipeline.
 const stoppedPoll = 10 * time.Millisecond
 
@@ -75,7 +85,7 @@ func (p *pipeline) beginRetry(ctx context.Context) (_ context.Context, end func(
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if reason := p.engine.cfg.Paused(s.ID); reason != "" {
-		return nil, nil, stream.Errorf(stream.CodeInUse, "delivery stream %s is paused: %s", s.Name, reason)
+		return nil, nil, errPaused(s, reason)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -90,6 +100,22 @@ func (p *pipeline) beginRetry(ctx context.Context) (_ context.Context, end func(
 		delete(p.retries, ended)
 		close(ended)
 	}, nil
+}
+
+// mayRetry returns an error unless the delivery stream is known not to be paused. A retry of dead-lettered records
+// holds no lease, so it asks before each attempt.
+func (e *Engine) mayRetry(ctx context.Context, s *Stream) error {
+	if err := e.cfg.ReadBarrier(ctx); err != nil {
+		return fmt.Errorf("check for a pause: %w", err)
+	}
+	if reason := e.cfg.Paused(s.ID); reason != "" {
+		return errPaused(s, reason)
+	}
+	return nil
+}
+
+func errPaused(s *Stream, reason string) error {
+	return stream.Errorf(stream.CodeInUse, "delivery stream %s is paused: %s", s.Name, reason)
 }
 
 // stopRetries cancels the retries in progress if the delivery stream is paused, and waits for them. They

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"sync"
@@ -21,6 +22,7 @@ type pipeline struct {
 	stop   context.CancelFunc
 	ring   atomic.Pointer[context.CancelFunc] // ends the wait for the next beat
 	source stream.StreamID                    // that the leases of the workers are of; beats own it
+	expiry *time.Timer                        // stops the workers when the session ends; beats own it
 
 	mu      sync.Mutex
 	workers map[string]*worker // by shard
@@ -93,11 +95,21 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 		p.giveBack(nil) // epochs begin anew with a stream: they do not tell that positions are of another
 		p.source = now
 	}
+	held, sent := p.held(), time.Now()
 	leases, err := p.engine.cfg.Source.Heartbeat(ctx, s.From, client.Heartbeat{
-		Group: s.group(), Member: p.engine.cfg.Node, Label: p.engine.cfg.Node, Held: p.held(), Session: session, Start: s.Start,
+		Group: s.group(), Member: p.engine.cfg.Node, Label: p.engine.cfg.Node, Held: held, Session: session, Start: s.Start,
 	})
 	if err != nil {
 		return 0, err
+	}
+	p.renewSession(sent)
+	if mayHaveJoined(held, leases.Leases) {
+		if err := p.engine.cfg.ReadBarrier(ctx); err != nil {
+			return 0, fmt.Errorf("check for a pause: %w", err)
+		}
+		if p.checkPause(ctx) {
+			return pausedPoll, nil
+		}
 	}
 	if p.incarnation() != p.source {
 		return 0, nil // the leases may be of either
@@ -108,6 +120,9 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 	}
 	if p.giveBack(leased) {
 		return 0, nil // tell at once, others wait for it
+	}
+	if time.Since(sent) >= session {
+		return 0, nil // the leases may have expired
 	}
 	for shard, l := range leased {
 		p.begin(ctx, shard, l)
@@ -196,6 +211,7 @@ func (p *pipeline) missed(shard string) (times int) {
 // leave ends all workers and gives their shards to others.
 func (p *pipeline) leave(ctx context.Context) {
 	p.giveBack(nil)
+	p.endSession()
 	p.mu.Lock()
 	p.closeRoutes(math.MaxInt)
 	p.mu.Unlock()

@@ -112,7 +112,7 @@ func TestNodeThatMissedAPauseDeliversNothingWhenItReturns(t *testing.T) {
 		c := nodes[0].Client(t)
 		time.Sleep(10 * time.Second)
 		nodes[2].Stop()
-		if err := c.PauseDelivery(t.Context(), "d"); stream.CodeOf(err) != stream.CodeUnknownOutcome {
+		if err := c.PauseDelivery(t.Context(), "d"); err != nil {
 			t.Errorf("a pause while a node is down: %v", err)
 		}
 		putForDelivery(t, c)

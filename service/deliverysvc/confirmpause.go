@@ -17,8 +17,14 @@ import (
 // callAwaitPause returns when a node no longer delivers the paused delivery stream with the given ID.
 const callAwaitPause broker.ServiceCall[uint64, cluster.Empty] = "delivery.await-pause"
 
-// confirmTimeout is below the 10 s that the Go client allows for one attempt.
-const confirmTimeout = 8 * time.Second
+const (
+	// confirmTimeout is below the 10 s that the Go client allows for one attempt.
+	confirmTimeout = 8 * time.Second
+	// askTimeout limits one call to a node, which leaves time to ask the consumer group instead.
+	askTimeout = 2 * time.Second
+	// askInterval is the time between such calls.
+	askInterval = 200 * time.Millisecond
+)
 
 // awaitPause serves callAwaitPause.
 func (s *Service) awaitPause(ctx context.Context, id uint64) (cluster.Empty, error) {
@@ -57,7 +63,7 @@ func (s *Service) confirmPause(ctx context.Context, id uint64) error {
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		calls.Go(func() {
-			if _, err := callAwaitPause.At(ctx, s.broker, node, id); err != nil {
+			if err := s.confirmNode(ctx, node, id); err != nil {
 				failures[i] = fmt.Sprintf("node %s: %v", node, err)
 			}
 		})
@@ -69,9 +75,42 @@ func (s *Service) confirmPause(ctx context.Context, id uint64) error {
 	return nil
 }
 
+// confirmNode returns nil once a node says that it has stopped delivering, or is outside the delivery stream's consumer
+// group. The group answers for a node that is down, cut off, or too old to know callAwaitPause: a node stops its
+// workers before it leaves or its session expires, and checks for a pause after it joins.
+func (s *Service) confirmNode(ctx context.Context, node string, id uint64) error {
+	for {
+		brief, cancel := context.WithTimeout(ctx, askTimeout)
+		_, err := callAwaitPause.At(brief, s.broker, node, id)
+		cancel()
+		if err == nil || s.outsideGroup(ctx, node, id) {
+			return nil
+		}
+		select {
+		case <-time.After(askInterval):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// outsideGroup reports whether a node is known to be no member of a delivery stream's consumer group.
+func (s *Service) outsideGroup(ctx context.Context, node string, id uint64) bool {
+	active, _ := s.broker.ActiveDeliveries()
+	at := slices.IndexFunc(active, func(d broker.Delivery) bool { return d.ID == id })
+	if at < 0 {
+		return true // only an active delivery stream has a group
+	}
+	group, err := s.broker.ConsumerGroup(ctx, active[at].Source, stream.DeliveryGroup(active[at].Name, id))
+	if err != nil {
+		return stream.CodeOf(err) == stream.CodeNotFound
+	}
+	return !slices.ContainsFunc(group.Members, func(m broker.GroupMember) bool { return m.ID == node })
+}
+
 func errUnconfirmed(why string) error {
 	return stream.Errorf(stream.CodeUnknownOutcome, "the pause is stored, but not every node has confirmed that it stopped delivering (%s); "+
-		"a node that is down or runs an older version cannot confirm; pause again to check", why)
+		"a node that is lost stops within 30 seconds; pause again to check", why)
 }
 
 // awaitMetadata returns when this node's metadata is up to date, or ctx ends. A node that was down, or

@@ -255,6 +255,14 @@ func (u *upgrade) exerciseMixed(name string, leader, via int) {
 	diffDocuments(want.inBackups(), u.observe(data, restored)).wantNone(u.t)
 	restored.node.Stop()
 
+	if u.release.hasServices() {
+		u.step("pause delivery through nodes of both versions")
+		for _, through := range []*session{u.connect(leader), s} {
+			check(u.t, through.PauseDelivery(through.ctx, previous.prompt()))
+			check(u.t, through.ResumeDelivery(through.ctx, previous.prompt()))
+		}
+	}
+
 	u.step("resume dataset %q through node %d", previous.Name, via)
 	previous.resume(s)
 
