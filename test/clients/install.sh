@@ -69,7 +69,6 @@ jars() { # the dependencies of the pom.xml in $2, into bin/clients/$1/jars
 maven_tests() { # what `mvn test` needs in $1; Surefire fetches its JUnit provider only when it looks for tests
 	mvn -q -B -ntp -f "$1/pom.xml" test -Dgroups=no-such-tag
 }
-
 kcl() { # the Kinesis Client Library in kcl/$1, and its worker; further arguments are shared sources
 	local to=bin/clients/kcl-$1
 	jars "kcl-$1" "$here/kcl/$1"
@@ -106,7 +105,6 @@ from_go_proxy() {
 	needed_by go go mod download
 	needed_by go-consumers go -C "$here/goconsumers" mod download
 }
-
 from_maven() {
 	needed_by java maven_tests "$here/java"
 	needed_by flink certificate
