@@ -314,3 +314,22 @@ func TestNextCoordinatorRestoresNoMemberThatHasLeft(t *testing.T) {
 	}
 	r.gets("c", all)
 }
+
+func TestSweepDoesNotReviveAnExpiredMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		elapsed := func() time.Duration { return time.Since(began) }
+		n := start(t, testnode.Config{Cluster: cluster.Config{DataGroups: 1, Elapsed: elapsed}}, 2)
+		all, _ := n.inGroupOne()
+		r := n.readersOf(1)
+		r.gets("a", all)
+		time.Sleep(2 * DefaultGroupSession)
+		if err := n.DropOrphans(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if group, err := n.ConsumerGroup(t.Context(), "s", r.group); err != nil || len(group.Members) > 0 {
+			t.Errorf("the group has the members %+v, %v", group.Members, err)
+		}
+		r.gets("b", all)
+	})
+}

@@ -60,9 +60,9 @@ func (t *session) join(beat Heartbeat) error {
 }
 
 // removeMember removes a member and releases its leases durably, so that a later coordinator does not
-// restore them.
+// restore them. Repeating it completes a release that failed.
 func (t *session) removeMember(ctx context.Context, member string) error {
-	if !t.group.Has(member) {
+	if !t.group.Has(member) && len(t.abandoned()) == 0 {
 		return nil
 	}
 	t.group.Leave(member)

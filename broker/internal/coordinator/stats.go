@@ -86,7 +86,7 @@ func (svc *Service) GroupActivities() []GroupActivity {
 func (svc *Service) DropOrphans(ctx context.Context) error {
 	svc.table.sweep(svc.cluster.Elapsed(), func(k *groupState) bool {
 		g := svc.groups.Get(coordinatedBy(k.of, svc.meta.Founding()))
-		if g == nil {
+		if _, exists := svc.meta.StreamByID(k.of.Stream); g == nil || !exists {
 			return false
 		}
 		leads, term := g.Raft.Leadership()

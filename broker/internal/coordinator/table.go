@@ -128,7 +128,8 @@ func (c *groupTable) members(of shardlog.ConsumerGroup) int {
 	return k.members
 }
 
-// sweep removes consumer groups that have no members or that another node coordinates.
+// sweep removes consumer groups that have no members or that another node coordinates. A group stays while a
+// stored lease names an expired member, because loading it again would give that member a new session.
 func (c *groupTable) sweep(now time.Duration, leads func(*groupState) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,11 +142,11 @@ func (c *groupTable) sweep(now time.Duration, leads func(*groupState) bool) {
 		if k.group != nil {
 			k.expireMembers(now)
 		}
-		if k.group == nil || k.group.Size() == 0 || !leads(k) {
+		if k.group == nil || k.group.Size() == 0 && len(k.stored) == 0 || !leads(k) {
 			k.gone = true
 			delete(c.of, of)
 		}
-		<-k.lock
+		k.unlock()
 	}
 }
 
