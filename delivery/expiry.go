@@ -8,7 +8,7 @@ import "time"
 func (p *pipeline) renewSession(sent time.Time) {
 	left := session - time.Since(sent)
 	if p.expiry == nil {
-		p.expiry = time.AfterFunc(left, p.stopWorkers)
+		p.expiry = time.AfterFunc(left, p.stopWriting)
 		return
 	}
 	p.expiry.Reset(left)
@@ -21,11 +21,15 @@ func (p *pipeline) endSession() {
 	}
 }
 
-// stopWorkers cancels all workers without waiting for them. A later heartbeat returns their leases.
-func (p *pipeline) stopWorkers() {
+// stopWriting cancels the workers and the retries of dead-lettered records without waiting for them. A later
+// heartbeat returns the leases.
+func (p *pipeline) stopWriting() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, w := range p.workers {
 		w.stop()
+	}
+	for _, cancel := range p.retries {
+		cancel()
 	}
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -37,6 +35,8 @@ func (p *pipeline) checkPause(ctx context.Context) bool {
 		return reason != ""
 	}
 	if before == "" {
+		p.stopWriting()
+		_ = p.stopRetries(ctx) // first, because a node that has left counts as stopped; it fails only at shutdown
 		p.leave(ctx)
 		p.mu.Lock()
 		p.paused = reason
@@ -48,13 +48,6 @@ func (p *pipeline) checkPause(ctx context.Context) bool {
 	}
 	p.engine.cfg.Logger.Warn("delivery is paused", "stream", s.Name, "reason", reason)
 	return true
-}
-
-// mayHaveJoined reports whether a heartbeat has granted leases to a node that may have been outside the consumer
-// group until then. A pause does not wait for such a node, so the node must look for one before it delivers.
-func mayHaveJoined(held []client.HeldLease, granted []client.Lease) bool {
-	renewed := func(l client.Lease) bool { return slices.Contains(held, l.HeldLease) }
-	return len(granted) > 0 && !slices.ContainsFunc(granted, renewed)
 }
 
 // stoppedPoll is how often AwaitPause checks the pipeline.

@@ -16,11 +16,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// delayed is a destination that takes ten seconds for a batch.
+// delayed is a destination that takes longer than a session for a batch.
 type delayed struct{ destination.Destination }
 
 func (d delayed) Deliver(ctx context.Context, b *destination.Batch) ([]destination.Failure, error) {
-	if err := sleep(ctx, 10*time.Second); err != nil {
+	if err := sleep(ctx, 50*time.Second); err != nil {
 		return nil, err
 	}
 	return d.Destination.Deliver(ctx, b)
@@ -180,4 +180,29 @@ func TestRetryOfDeadLettersChecksForAPause(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRetryOfDeadLettersEndsWithTheMembership(t *testing.T) {
+	for name, leave := range map[string]func(*partitioned){
+		"the session expires":   func(p *partitioned) { p.cut.Store(true) },
+		"the node sees a pause": func(p *partitioned) { p.pauseKnown.Store(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				source := newMemoryCluster(t, 1)
+				to := &picky{takes: func(string) *destination.Failure { return &destination.Failure{Code: "Bad"} }}
+				node := &partitioned{Source: source, Destination: delayed{to}}
+				e, stop := run(node.config(t))
+				defer stop()
+				source.put(0, "a")
+				time.Sleep(time.Minute)
+
+				to.set(func(string) *destination.Failure { return nil }, nil)
+				time.AfterFunc(time.Second, func() { leave(node) })
+				if _, err := e.DeliverAgain(t.Context(), "orders", 1, setaside.Which{}, false); err == nil || len(to.got) > 0 {
+					t.Errorf("the retry returned %v, and %q arrived", err, to.got)
+				}
+			})
+		})
+	}
 }

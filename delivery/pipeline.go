@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -60,6 +61,9 @@ func (p *pipeline) run(ctx context.Context, failures int, done func()) {
 	if err != nil {
 		failures++
 		next = pause(failures)
+		if stream.CodeOf(err).Retryable() {
+			next = min(next, session/3) // the workers stop if the session expires
+		}
 		p.failed(ctx, "cannot get shard leases for a delivery stream", err)
 	} else {
 		failures = 0
@@ -103,14 +107,6 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 		return 0, err
 	}
 	p.renewSession(sent)
-	if mayHaveJoined(held, leases.Leases) {
-		if err := p.engine.cfg.ReadBarrier(ctx); err != nil {
-			return 0, fmt.Errorf("check for a pause: %w", err)
-		}
-		if p.checkPause(ctx) {
-			return pausedPoll, nil
-		}
-	}
 	if p.incarnation() != p.source {
 		return 0, nil // the leases may be of either
 	}
@@ -120,6 +116,15 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 	}
 	if p.giveBack(leased) {
 		return 0, nil // tell at once, others wait for it
+	}
+	// A pause does not wait for a node outside the group, which this one may have been until now.
+	if slices.ContainsFunc(leases.Leases, func(l client.Lease) bool { return !slices.Contains(held, l.HeldLease) }) {
+		if err := p.engine.cfg.ReadBarrier(ctx); err != nil {
+			return 0, fmt.Errorf("check for a pause: %w", err)
+		}
+		if p.checkPause(ctx) {
+			return pausedPoll, nil
+		}
 	}
 	if time.Since(sent) >= session {
 		return 0, nil // the leases may have expired

@@ -77,7 +77,8 @@ func (s *Service) confirmPause(ctx context.Context, id uint64) error {
 
 // confirmNode returns nil once a node says that it has stopped delivering, or is outside the delivery stream's consumer
 // group. The group answers for a node that is down, cut off, or too old to know callAwaitPause: a node stops its
-// workers before it leaves or its session expires, and checks for a pause after it joins.
+// workers before it leaves or its session expires, and checks for a pause after it joins. The second
+// release only stops its workers before it leaves.
 func (s *Service) confirmNode(ctx context.Context, node string, id uint64) error {
 	for {
 		brief, cancel := context.WithTimeout(ctx, askTimeout)
