@@ -110,7 +110,7 @@ var parts = []part{
 
 	{
 		name: "faults", about: "one node: kills, power cuts, flipped bits, full disks",
-		command: ".ci/unskipped make -o build faults", packages: []string{"test/faults"}, server: streamsOnly,
+		command: ".ci/isolated .ci/unskipped make -o build faults", packages: []string{"test/faults"}, server: streamsOnly,
 	},
 	{
 		name: "cluster", about: "three nodes in network namespaces: kills, partitions, failing disks",
@@ -209,7 +209,7 @@ var parts = []part{
 	},
 	{
 		name: "package", about: "the Debian package under systemd; the demo; the binary's use of reflection",
-		command: "make -o build test-package demo; .ci/linker", server: everyService,
+		command: "make -o build test-package; .ci/isolated make -o build demo; .ci/linker", server: everyService,
 		files: []string{"deploy/package", "demo", "examples", ".ci/linker"},
 	},
 	{
