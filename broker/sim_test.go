@@ -422,6 +422,8 @@ func (w *simWorld) active() error {
 // settle lets the cluster heal and compares what the nodes have.
 func (w *simWorld) settle() error {
 	w.net.Heal()
+	// Losses end too: a lost piece of a snapshot is sent again only after 30 s, which would look like a stuck replica.
+	w.net.SetWeather(simnet.Weather{MinDelay: 500 * time.Microsecond, MaxDelay: 3 * time.Millisecond})
 	w.setClocks()
 	if err := w.upgraded(); err != nil {
 		return err

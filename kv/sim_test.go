@@ -197,6 +197,8 @@ func (s *simulation) causeFaults() error {
 			return err
 		}
 	}
+	// Losses end too: a lost piece of a snapshot is sent again only after 30 s, which would look like a stuck replica.
+	s.Net.SetWeather(simnet.Weather{MinDelay: 500 * time.Microsecond, MaxDelay: 3 * time.Millisecond})
 	time.Sleep(5 * time.Second)
 	return nil
 }

@@ -358,6 +358,8 @@ func (w *world) transfer() {
 // settle lets the cluster heal and compares what the nodes have.
 func (w *world) settle() error {
 	w.net.Heal()
+	// Losses end too: a lost piece of a snapshot is sent again only after 30 s, which would look like a stuck replica.
+	w.net.SetWeather(simnet.Weather{MinDelay: 500 * time.Microsecond, MaxDelay: 3 * time.Millisecond})
 	time.Sleep(20 * time.Second)
 	before := map[raftlog.GroupID]uint64{}
 	for _, id := range simGroups {
