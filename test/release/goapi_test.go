@@ -10,14 +10,17 @@ import (
 	"testing"
 )
 
+// TestGoAPI is not parallel, so that its compiler ends before the other tests start their clusters.
 func TestGoAPI(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		released := loadAPI(t, r.source(t))
-		if released[modulePath+"/client"] == nil {
-			t.Fatalf("package client is not among the %d packages of the release", len(released))
-		}
-		diffAPI(released, loadAPI(t, currentSource(t))).wantNone(t)
-	})
+	for _, r := range checkedReleases() {
+		t.Run(r.String(), func(t *testing.T) {
+			released := loadAPI(t, r.source(t))
+			if released[modulePath+"/client"] == nil {
+				t.Fatalf("package client is not among the %d packages of the release", len(released))
+			}
+			diffAPI(released, loadAPI(t, currentSource(t))).wantNone(t)
+		})
+	}
 }
 
 // TestGoAPIFindsPlantedBreaks compiles an old and a new module with one package
