@@ -109,11 +109,13 @@ test-release: build ## compatibility with the releases: Go API, protobuf, flags,
 	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
 
 # With cgo, Pebble would compile a C library for zstd that the shipped binary does not use.
-# By default, the race detector sleeps for a second at the end of every process.
+# By default, the race detector sleeps for a second at the end of every process, and remaps the shadow memory of each
+# allocation above 64 KiB. Clearing that memory in place avoids page faults.
 race: ## the concurrent packages under the race detector; RACE_IN="FOLDER..." for some, RACE_TAGS=integration for more tests
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=100 $(GO) test -race -tags grpcnotrace,pebblegozstd,$(RACE_TAGS) -short -count=1 -timeout 30m $(RACE)
+	CGO_ENABLED=1 GORACE="atexit_sleep_ms=100 clear_shadow_mmap_threshold=33554432" \
+		$(GO) test -race -tags grpcnotrace,pebblegozstd,$(RACE_TAGS) -short -count=1 -timeout 30m $(RACE)
 
-test-clients: build ## SDKs and the AWS CLI against one node and three; Terraform, Flink and consumer libraries against three
+test-clients: build ## SDKs against one node and three; boto3, the AWS CLI, Terraform, Flink and consumer libraries against three
 	test/clients/run.sh bin/runnel
 
 test-clients-all: build ## all of them against one node and three, with every version of the Kinesis Client Library and its failover test

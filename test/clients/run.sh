@@ -4,6 +4,7 @@
 #
 # The suites are listed below. Without an argument it runs the SDKs on one node and on three, and
 # the libraries and tools built on them only on three. Named suites run on both, and so does `all`, which adds the slow ones.
+# The exception is "python", which is part of CI: it runs on three nodes, and also on one if RUNNEL_FULL is set.
 # Needs Linux, Go and micromamba; install.sh fetches the rest. The clients then run without a network.
 # The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in .ci/run. Queries need `duckdb` there.
 set -euo pipefail
@@ -80,10 +81,11 @@ run_suite() {
 	local nodes catalog maven=(mvn -q -B --offline test -f)
 	case $1 in
 	python)
-		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,kcl,queues}
+		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here"/{athena,kcl,queues} --nodes 3
+		[ -n "${RUNNEL_FULL:-}" ] || return 0
 		# The ignored files start their own nodes, so a second run would only repeat the first.
-		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here"/{athena,kcl,queues} --nodes 3 \
-			--ignore="$here"/test_{analytics,analytics_cluster,analytics_strict,athena,buckets,crawlers,docs,examples,functions,lambda,mappings,quotas,restart,rolling,strict,warehouse,wire}.py
+		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,kcl,queues} \
+			--ignore="$here"/test_{analytics,analytics_cluster,analytics_strict,athena,buckets,crawlers,docs,examples,functions,lambda,mappings,quotas,restart,rolling,strict,warehouse}.py
 		;;
 	queues) # These tests start their own nodes.
 		step "queues with boto3" bin/clients/queues/bin/python -m pytest -q -p no:cacheprovider "$here/queues" test/drift

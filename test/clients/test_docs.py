@@ -44,7 +44,7 @@ def test_readme(tmp_path):
     follow(text, tmp_path)
 
 
-@pytest.mark.parametrize("lost", [1, 2, 3])
+@pytest.mark.parametrize("lost", [1, 2, 3] if os.environ.get("RUNNEL_FULL") else [1])
 def test_getting_started(tmp_path, lost):
     text = script(STARTED)
     assert "\nlost=1\n" in text and "prints 2000 " in text

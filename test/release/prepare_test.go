@@ -21,10 +21,15 @@ import (
 
 // TestPrepare fills bin/release/COMMIT with the source and the binary of each checked release. The
 // other tests do that on demand. After this one, those that start nodes need no compiler, provided
-// that RUNNEL_BINARY is set.
+// that RUNNEL_BINARY is set, and no test needs to download a release's modules.
 func TestPrepare(t *testing.T) {
 	for _, r := range checkedReleases() {
 		r.program(t).MustRun(t, "version")
+		// TestGoAPI also loads packages that the binary does not import.
+		download := exec.Command("go", "-C", r.source(t), "mod", "download")
+		if out, err := download.CombinedOutput(); err != nil {
+			t.Fatalf("download the modules of %s: %v\n%s", r.commit, err, out)
+		}
 	}
 }
 

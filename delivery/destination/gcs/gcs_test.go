@@ -59,7 +59,7 @@ func opener(t *testing.T) func(t *testing.T) (*bucket, *deliverytest.Network) {
 	}
 }
 
-func TestServer(t *testing.T) {
+func TestGoogleServer(t *testing.T) {
 	open := opener(t) // one server for all, as it takes its time to start
 	t.Run("store", func(t *testing.T) {
 		deliverytest.Store(t, func(t *testing.T) (destination.Store, deliverytest.Place) {
