@@ -71,7 +71,11 @@ func (p peer) PutOnce(ctx context.Context, name string, once stream.Once, record
 }
 
 func (p peer) Read(ctx context.Context, req broker.ReadRequest) (broker.Part, error) {
-	return remote(ctx, p, func(ctx context.Context, b broker.Local) (broker.Part, error) { return b.Read(ctx, req) })
+	part, err := remote(ctx, p, func(ctx context.Context, b broker.Local) (broker.Part, error) { return b.Read(ctx, req) })
+	if stream.CodeOf(err) == stream.CodeUnknownOutcome { // as in the real transport: a read has no effect
+		err = stream.Wrap(stream.CodeUnavailable, err, "the node is unreachable")
+	}
+	return part, err
 }
 
 func (p peer) Call(ctx context.Context, method string, request []byte) ([]byte, error) {

@@ -144,6 +144,12 @@ func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	if err != nil && ctx.Err() != nil && s.svc.cluster.Context().Err() == nil {
 		return Part{}, ctx.Err()
 	}
+	if stream.CodeOf(err) == stream.CodeUnavailable {
+		// The search for a leader gives up shortly before a deadline, but the deadlines here limit only
+		// the wait for records. A read without them tells a change of leader from an outage.
+		req.Wait = false
+		return s.catchUp(ctx, req)
+	}
 	return p, err
 }
 
