@@ -83,11 +83,15 @@ func TestLeadershipTransferEndsNoSubscription(t *testing.T) {
 				}
 				// A slow network makes each transfer last for several retries.
 				c.Net.SetWeather(simnet.Weather{MinDelay: 10 * time.Millisecond, MaxDelay: 20 * time.Millisecond})
+				transfers := 0
 				for range 30 {
 					time.Sleep(1013 * time.Millisecond)
-					if leader, _ := c.roles(1); leader != nil {
-						_ = leader.Cluster().Raft(1).Transfer(ctx, "")
+					if leader, _ := c.roles(1); leader != nil && leader.Cluster().Raft(1).Transfer(ctx, "") == nil {
+						transfers++
 					}
+				}
+				if transfers < 15 { // some may collide with the controller's own
+					t.Errorf("only %d transfers succeeded", transfers)
 				}
 				if err := putBytes(ctx, c.At(0).Broker, "s", 1); err != nil {
 					t.Fatal(err)

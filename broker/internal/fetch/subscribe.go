@@ -118,12 +118,16 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 	}
 }
 
+// newLeaderTimeout bounds the read that follows a failed wait. It covers a leadership transfer, and is
+// short enough not to hold up a shutdown or the report of an outage.
+const newLeaderTimeout = 2500 * time.Millisecond
+
 // read returns the available records, or waits until ctx ends. If the part is empty, the caller must
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true}
 	if s.behind {
-		if p, err := s.catchUp(ctx, req); err != nil || p.Records > 0 || p.Ended || p.Stale {
+		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.Records > 0 || p.Ended || p.Stale {
 			return p, err
 		}
 		s.behind = false
@@ -148,14 +152,14 @@ func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 		// The search for a leader gives up shortly before a deadline, but the deadlines here limit only
 		// the wait for records. A read without them tells a change of leader from an outage.
 		req.Wait = false
-		return s.catchUp(ctx, req)
+		return s.catchUp(ctx, req, newLeaderTimeout)
 	}
 	return p, err
 }
 
 // catchUp reads stored records, however long ago ctx expired, and does not wait for new ones.
-func (s *Subscription) catchUp(ctx context.Context, req ReadRequest) (Part, error) {
-	reading, cancel := s.svc.withoutDeadline(ctx)
+func (s *Subscription) catchUp(ctx context.Context, req ReadRequest, timeout time.Duration) (Part, error) {
+	reading, cancel := s.svc.withoutDeadline(ctx, timeout)
 	defer cancel()
 	if p, here := s.readLocal(reading, req); here {
 		return p, nil
@@ -205,9 +209,9 @@ func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, 
 
 // withoutDeadline returns the context for reading records that are already stored. The deadline of
 // Next limits only the wait for new records, and its callers take a timeout to mean that there are none,
-// so it must not cut short a slow read of history. A later cancellation does end the read.
-func (svc *Service) withoutDeadline(next context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(svc.cluster.Context(), cluster.OperationTimeout)
+// so it must not cut short a slow read of history. A cancellation before that deadline does end the read.
+func (svc *Service) withoutDeadline(next context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(svc.cluster.Context(), timeout)
 	if next.Err() != nil {
 		return ctx, cancel
 	}

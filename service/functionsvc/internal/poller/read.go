@@ -174,7 +174,10 @@ func (l *lane) awaitRecord(ctx context.Context, at stream.Position) error {
 func (l *lane) awaitBlock(ctx context.Context, at stream.Position) (err error) {
 	if l.subscription == nil || l.subscription.Idle().Next != at {
 		l.unsubscribe()
-		l.subscription, err = l.env.Broker.Subscribe(ctx, l.def.Stream, l.lease.Shard, stream.From{Kind: stream.AtPosition, Position: at})
+		// The deadline of ctx limits the wait for records, and must not cut short the search for a leader.
+		locating, cancel := context.WithTimeout(l.polling, cluster.OperationTimeout)
+		defer cancel()
+		l.subscription, err = l.env.Broker.Subscribe(locating, l.def.Stream, l.lease.Shard, stream.From{Kind: stream.AtPosition, Position: at})
 	}
 	if err == nil {
 		_, err = l.subscription.Next(ctx, 1) // the block is dropped, because no memory is reserved for it
