@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -23,6 +24,12 @@ func TestPutWithoutALeaderIsRejectedBeforeTheClientGivesUp(t *testing.T) {
 		}
 		trio.nodes[2].Stop()
 		trio.nodes[0].Stop()
+		// The stopping leader may have handed the shard to the last node. Until its lease ends, that node
+		// appends puts to its log, and their outcome really is unknown.
+		testenv.Eventually(t, "the last node does not lead the shard", func() bool {
+			_, leaders := trio.nodes[1].Broker().Route(t.Context(), "s")
+			return len(leaders) == 1 && leaders[0] != trio.nodes[1].ID()
+		})
 
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "s", record)
