@@ -186,10 +186,11 @@ func TestDestinationStaysDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, p := newMemoryCluster(t, 1), &picky{takes: all, fail: &destination.Error{Code: "Down", Err: errors.New("down")}}
 		stages := func(r *Route, _ *shelf) { r.Stages = []destination.Stage{upper} }
-		_, first, stop := routed(t, c, p, stages)
+		// The records must form one batch, so they are stored before the engine starts.
 		for _, data := range []string{"a", "unfit", "b"} {
 			c.put(0, data)
 		}
+		_, first, stop := routed(t, c, p, stages)
 		time.Sleep(40 * time.Second)
 		synctest.Wait()
 		stop()
@@ -337,6 +338,10 @@ func TestNoPlaceForFailures(t *testing.T) {
 			}
 			return nil
 		}}
+		// The records must form one batch, so they are stored before the engine starts.
+		for _, data := range []string{"a", "bad", "b"} {
+			c.put(0, data)
+		}
 		var full atomic.Bool
 		full.Store(true)
 		_, aside, stop := routed(t, c, p, func(_ *Route, aside *shelf) {
@@ -348,9 +353,6 @@ func TestNoPlaceForFailures(t *testing.T) {
 			}
 		})
 		defer stop()
-		for _, data := range []string{"a", "bad", "b"} {
-			c.put(0, data)
-		}
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if !slices.Equal(p.got, []string{"a", "b"}) || c.delivered() {
