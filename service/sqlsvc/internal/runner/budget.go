@@ -25,7 +25,7 @@ func defaultMemory() int64 {
 // budget limits the state of all applications and previews on a node.
 type budget struct {
 	limit int64
-	// running counts the sessions, and busy those that are in a step or behind their source.
+	// running counts the sessions, and busy those that are in a step, in a commit or behind their source.
 	running, busy atomic.Int64
 
 	mu       sync.Mutex
@@ -70,15 +70,29 @@ func (b *budget) bufferBytes(applications int64) int {
 func (s *session) resizeBuffers(busy bool) {
 	b := s.runner.budget
 	if busy && !s.busy {
-		b.busy.Add(1)
+		s.holdBuffers()
 	} else if s.busy && !busy {
-		b.busy.Add(-1)
+		s.releaseBuffers()
 	}
 	sharing := &b.running
 	if s.busy = busy; busy {
 		sharing = &b.busy
 	}
 	s.bufferBytes = b.bufferBytes(sharing.Load())
+}
+
+// holdBuffers counts the session as busy until releaseBuffers. Its engine and its committer hold the
+// buffers independently, and the session counts once while either does.
+func (s *session) holdBuffers() {
+	if s.bufferHolders.Add(1) == 1 {
+		s.runner.budget.busy.Add(1)
+	}
+}
+
+func (s *session) releaseBuffers() {
+	if s.bufferHolders.Add(-1) == 0 {
+		s.runner.budget.busy.Add(-1)
+	}
 }
 
 // Reserve sets aside memory for a preview, if the applications and other previews leave that much.

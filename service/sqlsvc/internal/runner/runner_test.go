@@ -263,3 +263,34 @@ func TestBlockedApplicationsShareTheBuffers(t *testing.T) {
 		}
 	})
 }
+
+// An application that has read all of its input holds its buffers until its output is committed.
+func TestBlockedApplicationsShareTheBuffersAfterCatchingUp(t *testing.T) {
+	simulate(t, Config{Memory: 16 << 20, BacklogBytes: 1}, func(t *testing.T, w *world) {
+		const caughtUp = 11
+		w.Put("in", "1,1") // fills the backlog of each application
+		for i := range caughtUp {
+			w.start(fmt.Sprint(i), copyRows, writeTo(app.Stream, "late"))
+			w.wantProblem(fmt.Sprint(i), "stream/late does not exist")
+		}
+		w.Put("in", "2,2")
+		for i := range caughtUp {
+			w.wantProblem(fmt.Sprint(i), "back-pressure")
+		}
+
+		w.Create("long", 1)
+		for part := range slices.Chunk(distinctKeys(20_000), 500) {
+			w.Put("long", part...)
+		}
+		w.start("behind", copyRows, readFrom(app.Stream, "long"), writeTo(app.Stream, "missing"))
+		w.wantProblem("behind", "back-pressure")
+		if rows := w.activity("behind").OutputRows; rows > checkpoint.MaxRecords*2/3 {
+			t.Errorf("the twelfth blocked application holds %d rows", rows)
+		}
+
+		// Both an abandoned commit and a completed one return the application's share.
+		w.request("behind", app.Deleting)
+		w.Create("late", 1)
+		w.until("the release of all shares", func() bool { return w.runner.budget.busy.Load() == 0 })
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -36,6 +37,7 @@ type session struct {
 	abort         context.CancelCauseFunc
 	helpers       sync.WaitGroup
 	committer     *committer
+	bufferHolders atomic.Int32 // see holdBuffers
 
 	// The rest belongs to the goroutine that runs the engine.
 	machine     *machine
