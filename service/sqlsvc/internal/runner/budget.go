@@ -66,7 +66,7 @@ func (b *budget) bufferBytes(applications int64) int {
 }
 
 // resizeBuffers gives the session its share of the node's buffers. One that has caught up may get
-// records at the same moment as all others, so it gets a larger share only once it counts as busy.
+// records at the same moment as all others, so it gets a larger share only once its engine is busy.
 func (s *session) resizeBuffers(busy bool) {
 	b := s.runner.budget
 	if busy && !s.busy {

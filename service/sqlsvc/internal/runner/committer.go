@@ -141,7 +141,7 @@ func (c *committer) take() (p *pendingChange, due <-chan time.Time) {
 }
 
 func (c *committer) commit(ctx context.Context, change checkpoint.Change) error {
-	// A commit can wait long after the engine has caught up. This change and the next stay in memory until then.
+	// A commit can wait long after the engine has caught up. This change and the next stay in memory until it ends.
 	c.session.holdBuffers()
 	defer c.session.releaseBuffers()
 	for _, o := range change.Output {

@@ -256,8 +256,8 @@ func TestBlockedApplicationsShareTheBuffers(t *testing.T) {
 		}
 		for i := range 12 {
 			w.start(fmt.Sprint(i), copyRows, writeTo(app.Stream, "missing"))
+			w.wantProblem(fmt.Sprint(i), "back-pressure")
 		}
-		w.wantProblem("11", "back-pressure")
 		if rows := w.activity("11").OutputRows; rows > checkpoint.MaxRecords*2/3 {
 			t.Errorf("the twelfth blocked application holds %d rows", rows)
 		}
@@ -271,11 +271,14 @@ func TestBlockedApplicationsShareTheBuffersAfterCatchingUp(t *testing.T) {
 		w.Put("in", "1,1") // fills the backlog of each application
 		for i := range caughtUp {
 			w.start(fmt.Sprint(i), copyRows, writeTo(app.Stream, "late"))
-			w.wantProblem(fmt.Sprint(i), "stream/late does not exist")
 		}
+		time.Sleep(time.Second) // so that the second record needs a commit of its own
 		w.Put("in", "2,2")
 		for i := range caughtUp {
 			w.wantProblem(fmt.Sprint(i), "back-pressure")
+		}
+		if busy := w.runner.budget.busy.Load(); busy != caughtUp {
+			t.Errorf("%d of %d blocked applications count as busy", busy, caughtUp)
 		}
 
 		w.Create("long", 1)
