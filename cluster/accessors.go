@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -67,3 +68,6 @@ func (c *Cluster) LeaderTimeout() time.Duration { return c.cfg.LeaderTimeout }
 
 // faultPoint lets tests crash the node after a step.
 func (c *Cluster) faultPoint(at fault.Point) { c.deps.Store.Pass(at, raftlog.MetadataGroup) }
+
+// Health returns the board on which the parts of this node report their conditions.
+func (c *Cluster) Health() *health.Board { return &c.health }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -81,6 +82,8 @@ type Cluster struct {
 	caughtUp    atomic.Bool
 	announced   atomic.Bool
 	rejection   atomic.Pointer[error] // of the announcement
+
+	health health.Board
 
 	leaders         leaderCache
 	remote          remoteTenures
