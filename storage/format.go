@@ -21,14 +21,24 @@ const journalVersion = 5
 // marker first, and reject the store before they could open it without its journal.
 const journalFormat = firstFormat + 1
 
+// repairFormat marks a store of format version 6, so that older binaries reject it before they
+// meet a command that they do not know. New tables list their attributes in the footer, under
+// its checksum.
+const (
+	repairVersion = 6
+	repairFormat  = journalFormat + 1
+)
+
 // formatOf is the format that a store may have when the cluster uses a version of
 // formats. Whoever needs a newer one raises newestFormat together with
 // metadata.ProgramVersion, and has the versions before keep what they had: older
 // programs can not open what it makes.
 func formatOf(version uint32) pebble.FormatMajorVersion {
 	switch {
-	case version > journalVersion:
+	case version > repairVersion:
 		return newestFormat
+	case version == repairVersion:
+		return repairFormat
 	case version == journalVersion:
 		return journalFormat
 	}

@@ -3,4 +3,4 @@
 package storage
 
 // newestFormat is the newest of Pebble's formats that this program uses.
-const newestFormat = journalFormat
+const newestFormat = repairFormat

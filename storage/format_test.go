@@ -38,7 +38,7 @@ func TestOtherFormats(t *testing.T) {
 // TestFormatIsRaisedWithTheVersion: not by a start, and for good.
 func TestFormatIsRaisedWithTheVersion(t *testing.T) {
 	fs := NewCrashableMem()
-	for _, version := range []uint32{1, 2, 3, 4, 5, 1} {
+	for _, version := range []uint32{1, 2, 3, 4, 5, 6, 1} {
 		s := open(t, Config{Dir: "store", FS: fs})
 		before := dbOf(s).FormatMajorVersion()
 		if err := s.RaiseFormat(version); err != nil {

@@ -9,7 +9,7 @@ import (
 // ProgramVersion is the newest version of the log, wire and disk formats that this binary
 // supports. The version in use is Topology.Version, which Finalize raises once every member
 // supports the new one.
-const ProgramVersion = VersionJournal + nextVersion
+const ProgramVersion = VersionRepair + nextVersion
 
 // Format versions, named for what they add.
 const (
@@ -17,6 +17,7 @@ const (
 	VersionDense   = 3 // and their headers
 	VersionKinds   = 4 // data groups of kinds other than KindShards
 	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
+	VersionRepair  = 6 // accepted losses of records, and caps on stored bytes and regions
 )
 
 // Readable returns an error if this binary does not support the format version in use.
