@@ -5,8 +5,6 @@ import (
 	"testing/fstest"
 )
 
-const mib = 1 << 20
-
 func TestHeapFollowsTheContainer(t *testing.T) {
 	for name, c := range map[string]struct {
 		files map[string]string
