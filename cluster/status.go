@@ -52,7 +52,7 @@ func (c *Cluster) handleStatus(context.Context, Empty) (NodeStatus, error) {
 	if err := c.notReady(); err != nil {
 		s.Ready = err.Error()
 	}
-	s.Full = errors.Is(c.deps.Store.CheckWritable(0), storage.ErrDiskFull)
+	s.Full = c.health.Disks().Full() || errors.Is(c.deps.Store.CheckWritable(0), storage.ErrDiskFull)
 	s.Groups = append(s.Groups, report(c.metaGroup()))
 	for _, g := range c.Replicas() {
 		r := report(g.Raft)

@@ -42,6 +42,7 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
 	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
+	n.registerDisks()
 	doctorapi.Register(r, n.env(), c.vitals)
 	return nil
 }
@@ -54,8 +55,11 @@ func (c core) vitals() (doctorapi.Vitals, error) {
 	}, err
 }
 
-// Run has nothing to do: the broker runs its own background work.
-func (core) Run(context.Context) error { return nil }
+// Run watches the disk. The broker runs its own background work.
+func (c core) Run(ctx context.Context) error {
+	c.n.watchDisk(ctx)
+	return nil
+}
 
 // exists reports whether this node knows a stream or, unless consumer is "", that consumer of it.
 func (c core) exists(stream, consumer string) bool {

@@ -129,5 +129,8 @@ func EntryError(err error) (code, message string) {
 	if e := ErrorOf(err); e.Code == CodeThroughputExceeded {
 		return e.Code, e.Message
 	}
+	if stream.CodeOf(err) == stream.CodeDiskFull { // clients know only these two codes, so the message has the cause
+		return CodeInternalFailure, ErrorOf(err).Message
+	}
 	return CodeInternalFailure, messageInternal
 }

@@ -56,7 +56,9 @@ func (c *Coalescer) Append(ctx context.Context, batches []Batch) ([]Result, erro
 		return k.results, nil
 	}
 	if c.cfg.Writable != nil {
-		if err := c.cfg.Writable(k.bytes); err != nil {
+		if err := c.cfg.Writable(k.bytes); stream.CodeOf(err) == stream.CodeDiskFull {
+			return nil, err
+		} else if err != nil {
 			return nil, stream.Wrap(stream.CodeDiskFull, err, "the disk is full")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/stream"
@@ -45,6 +46,8 @@ type clusterCmd struct {
 	*remote
 
 	wait waitSettings
+	// diagnose completes a survey with the client of the running command.
+	diagnose func(*doctor.Survey)
 }
 
 func newClusterCmd(std stdio, until string) *clusterCmd {
@@ -58,6 +61,7 @@ func newClusterCmd(std stdio, until string) *clusterCmd {
 // bind is remote's, with the advice that fits a cluster.
 func (r *clusterCmd) bind(cmd *cobra.Command, do func(ctx context.Context, c *client.Client, args []string) error) *cobra.Command {
 	return r.remote.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		r.diagnose = func(s *doctor.Survey) { s.Diagnose(ctx, c) }
 		return clusterFailure(do(ctx, c, args))
 	})
 }
@@ -131,7 +135,9 @@ func retryLater(err error) bool {
 // done tells the result: a sentence, or the whole status as JSON.
 func (r *clusterCmd) done(s *client.ClusterStatus, format string, args ...any) error {
 	if r.json() && s != nil {
-		return printJSON(r.std.out, viewOfCluster(s))
+		survey := &doctor.Survey{Status: *s}
+		r.diagnose(survey)
+		return printJSON(r.std.out, viewOfCluster(survey))
 	}
 	r.say(format, args...)
 	return nil

@@ -10,54 +10,68 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 )
 
 func newClusterStatus(std stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show nodes, Raft groups and pending actions",
+		Short: "Show nodes, Raft groups, alarms and pending actions",
 		Long: `Show the health and clock skew of every node, the leader and replicas of every Raft group, replication lag, and
 actions that are pending or blocked. If the metadata group has no leader, the output is the queried node's own view
 and is marked STALE.
+
+Alarms report what needs an operator, such as a full disk, damaged data, or a stalled trigger or queue. They do not
+affect the exit code; "runnel doctor" exits with 1 if records are at risk. A standalone node shows only its alarms.
 
 LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 		Example: "  runnel cluster status\n  runnel cluster status --output json | jq '.nodes[] | select(.reached | not) | .id'",
 		Args:    cobra.NoArgs,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		s, err := c.ClusterStatus(ctx)
+		survey, err := doctor.TakeSurvey(ctx, c)
 		if err != nil {
 			return err
 		}
-		view := viewOfCluster(&s)
-		view.Tier = viewOfTier(ctx, c, &s)
+		view := viewOfCluster(survey)
 		if r.json() {
 			return printJSON(r.std.out, view)
 		}
-		if err := r.picture(&s); err != nil || view.Tier == nil {
-			return err
+		state, _ := survey.State()
+		if len(view.Alarms) > 0 {
+			state += "; " + plural(len(view.Alarms), "alarm")
 		}
-		r.printTier(view.Tier)
+		if view.Standalone {
+			fmt.Fprintf(r.std.out, "standalone node %s, format version %d, %s\n", view.ToldBy, view.Version, state)
+		} else {
+			fmt.Fprintf(r.std.out, "cluster %s, format version %d, %s\n\n", view.Cluster, view.Version, state)
+			if err := r.printTables(&survey.Status, view.Findings); err != nil {
+				return err
+			}
+		}
+		r.printList("alarms", view.Alarms)
+		r.printList("to do", view.Todo)
+		if view.Tier != nil {
+			r.printTier(view.Tier, view.Alarms)
+		}
 		return nil
 	})
 }
 
-// picture shows a cluster to a person.
-func (r *clusterCmd) picture(s *client.ClusterStatus) error {
-	state := "accepting records"
-	switch {
-	case s.Stale:
-		state = "STALE: the metadata group has no leader; start a majority of the nodes. This is the view of node " + s.ToldBy + " only"
-	case !s.Formed:
-		state = fmt.Sprintf("bootstrapping: waiting for %s", plural(s.Expected, "node"))
+func (r *clusterCmd) printList(title string, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintf(r.std.out, "\n%s:\n  %s\n", title, strings.Join(lines, "\n  "))
 	}
-	fmt.Fprintf(r.std.out, "cluster %s, format version %d, %s\n\n", s.Cluster, s.Version, state)
+}
+
+// printTables prints the nodes and the groups.
+func (r *clusterCmd) printTables(s *client.ClusterStatus, alarms []doctor.Finding) error {
 	t := newTable(r.std.out, "NODE", "STATE", "ZONE", "HEALTH", "CLOCK", "LEADS", "HOLDS", "PEER", "AWS", "GRPC", "ADMIN")
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		leads, holds := shares(s, n.ID)
-		t.Row(n.ID, n.State, dash(n.Zone), health(n), skew(n), leads, holds, dash(n.Peer), dash(n.HTTP), dash(n.GRPC), dash(n.Admin))
+		t.Row(n.ID, n.State, dash(n.Zone), nodeHealth(n, alarms), skew(n), leads, holds, dash(n.Peer), dash(n.HTTP), dash(n.GRPC), dash(n.Admin))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -73,16 +87,7 @@ func (r *clusterCmd) picture(s *client.ClusterStatus) error {
 		}
 		t.Row(groupName(g.ID), leader, g.Shards, g.Last, strings.Join(replicas(s, g, name), ", "))
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	for i, line := range append(alarms(s), s.Todo...) {
-		if i == 0 {
-			fmt.Fprintln(r.std.out, "\nto do:")
-		}
-		fmt.Fprintln(r.std.out, "  "+line)
-	}
-	return nil
+	return t.Flush()
 }
 
 // shares are of how many data groups a node leads and holds a replica.
@@ -102,7 +107,7 @@ func shares(s *client.ClusterStatus, node string) (leads, holds int) {
 	return leads, holds
 }
 
-func health(n *client.NodeStatus) string {
+func nodeHealth(n *client.NodeStatus, alarms []doctor.Finding) string {
 	switch {
 	case n.State == client.NodeRemoved:
 		return "-"
@@ -112,6 +117,8 @@ func health(n *client.NodeStatus) string {
 		return "LOST"
 	case n.NotReady != "":
 		return "not ready"
+	case slices.ContainsFunc(alarms, func(f doctor.Finding) bool { return f.Node == n.ID }):
+		return "ALARM"
 	}
 	return "ok"
 }
@@ -202,38 +209,4 @@ func replicaNote(s *client.ClusterStatus, g *client.GroupStatus, m client.GroupM
 		notes = append(notes, "non-voter")
 	}
 	return strings.Join(notes, ", ")
-}
-
-// worryingSkew is when a clock is worth a line: at 500 ms a node does not lead.
-const worryingSkew = 250 * time.Millisecond
-
-// alarms are what a person has to see to.
-func alarms(s *client.ClusterStatus) []string {
-	var out []string
-	for i := range s.Nodes {
-		n := &s.Nodes[i]
-		if n.State == client.NodeRemoved {
-			continue
-		}
-		switch {
-		case !n.Reached && s.Stale: // without a majority nothing can be replaced
-			out = append(out, fmt.Sprintf("node %s does not respond at %s: restart it", n.ID, dash(n.Peer)))
-		case !n.Reached:
-			out = append(out, fmt.Sprintf(`node %s does not respond at %s: restart it, or replace it with "runnel cluster replace %s"`, n.ID, dash(n.Peer), n.ID))
-		case n.NotReady != "":
-			out = append(out, "node "+n.ID+" is not ready: "+n.NotReady)
-		}
-		if n.ClockSkew.Abs() > worryingSkew {
-			out = append(out, fmt.Sprintf("the clock of node %s is off by %d ms: check its time synchronization", n.ID, n.ClockSkew.Milliseconds()))
-		}
-		for _, r := range n.Replicas {
-			switch {
-			case r.Quarantined != "" && r.Group == 0:
-				out = append(out, fmt.Sprintf(`the metadata replica of node %s is quarantined (%s): replace the node with "runnel cluster replace %s"`, n.ID, r.Quarantined, n.ID))
-			case r.Quarantined != "":
-				out = append(out, fmt.Sprintf(`group %d on node %s is quarantined (%s): run "runnel cluster rebuild %d %s"`, r.Group, n.ID, r.Quarantined, r.Group, n.ID))
-			}
-		}
-	}
-	return out
 }

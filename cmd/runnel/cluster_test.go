@@ -155,7 +155,7 @@ func TestClusterOfOneThatIsNone(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		startDev(t, t.TempDir())
-		for _, args := range [][]string{{"cluster", "status"}, {"cluster", "balance"}} {
+		for _, args := range [][]string{{"cluster", "drain", "4f1d"}, {"cluster", "balance"}} {
 			if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
 				t.Errorf("runnel %v: %+v", args, o)
 			}

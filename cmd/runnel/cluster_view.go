@@ -1,6 +1,6 @@
 package main
 
-import "github.com/runnel-io/runnel/client"
+import "github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 
 // clusterView is a cluster as JSON. Its form is kept.
 type clusterView struct {
@@ -16,6 +16,10 @@ type clusterView struct {
 	Alarms   []string    `json:"alarms"`
 	Todo     []string    `json:"todo"`
 	Tier     *tierView   `json:"tier,omitempty"`
+
+	Standalone       bool             `json:"standalone"`
+	AcceptingRecords bool             `json:"acceptingRecords"`
+	Findings         []doctor.Finding `json:"findings"` // Alarms in the form of "runnel doctor --json"
 }
 
 type nodeView struct {
@@ -61,10 +65,16 @@ type memberView struct {
 	Voter bool   `json:"voter"`
 }
 
-func viewOfCluster(s *client.ClusterStatus) clusterView {
+func viewOfCluster(survey *doctor.Survey) clusterView {
+	s := &survey.Status
 	v := clusterView{
 		Cluster: s.Cluster, ToldBy: s.ToldBy, Leader: s.Leader, Stale: s.Stale, Formed: s.Formed, Version: s.Version,
-		Expected: s.Expected, Nodes: []nodeView{}, Groups: []groupView{}, Alarms: append([]string{}, alarms(s)...), Todo: append([]string{}, s.Todo...),
+		Expected: s.Expected, Nodes: []nodeView{}, Groups: []groupView{}, Alarms: []string{}, Todo: append([]string{}, s.Todo...),
+		Tier: viewOfTier(survey.Diagnosis), Standalone: survey.Diagnosis.GetStandalone(), Findings: survey.Alarms(),
+	}
+	_, v.AcceptingRecords = survey.State()
+	for _, f := range v.Findings {
+		v.Alarms = append(v.Alarms, f.Seen+"; "+f.Do)
 	}
 	for i := range s.Nodes {
 		n := &s.Nodes[i]

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -39,7 +38,7 @@ conflicting settings, the files that the settings name, and this machine's limit
 the command as the node's user.
 
 The cluster checks use --endpoint. They cover node health, clock skew, quorums, replica counts, format versions,
-disks, certificates, and --auth strict without peer certificates.
+disks, certificates, --auth strict without peer certificates, and every alarm of "runnel cluster status".
 
 The exit code is 1 if any check fails. Warnings do not affect it.`,
 		Example: `  runnel doctor --config /etc/runnel/runnel.conf
@@ -60,7 +59,7 @@ The exit code is 1 if any check fails. Warnings do not affect it.`,
 			}
 		}
 		if look != "configuration" {
-			for _, f := range doctor.Cluster(ctx, c, node.Admin, time.Now) {
+			for _, f := range doctor.Running(ctx, c, node.Admin) {
 				if !slices.Contains(all, f) { // the configuration may show the same fault
 					all = append(all, f)
 				}

@@ -44,8 +44,8 @@ groups:
         annotations:
           summary: "Raft group {{ $labels.group }} had {{ $value }} leader elections in 30 minutes."
 
-      - alert: RunnelDiskFull
-        expr: runnel_store_spare_bytes <= 0
+      - alert: RunnelDiskFull # older releases have only the second metric
+        expr: max without (kind) (runnel_health_conditions{kind="disk_full"}) > 0 or runnel_store_spare_bytes <= 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects writes because its disk is full."
@@ -160,3 +160,78 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "SQL application {{ $labels.application }} uses {{ $value | humanizePercentage }} of its state limit, at which it stops."
+
+      # One rule for each kind of condition that "runnel cluster status" lists. RunnelDiskFull is above.
+      - alert: RunnelDamage
+        expr: runnel_health_conditions{kind="damage"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data that it has not repaired. Run 'runnel cluster status'."
+
+      - alert: RunnelRecordsLost
+        expr: max by (kind) (runnel_health_conditions{kind="records_lost"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Some records have no intact copy left. Run 'runnel cluster status'."
+
+      - alert: RunnelTierObjectMissing
+        expr: max by (kind) (runnel_health_conditions{kind="tier_object_missing"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "An object of tiered storage is missing or corrupt. Run 'runnel cluster status'."
+
+      - alert: RunnelServiceFailed
+        expr: runnel_health_conditions{kind="service_failed"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A service has failed on {{ $labels.instance }}. Streams are not affected. Run 'runnel cluster status'."
+
+      - alert: RunnelStorageCap
+        expr: max by (kind) (runnel_health_conditions{kind="storage_cap"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A stream or an account has reached its storage cap. Run 'runnel cluster status'."
+
+      - alert: RunnelPausedByRestore
+        expr: max by (kind) (runnel_health_conditions{kind="paused_by_restore"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A restore or recovery has paused consumers, whose records expire meanwhile. Run 'runnel cluster status'."
+
+      - alert: RunnelTriggerStalled
+        expr: max by (kind) (runnel_health_conditions{kind="trigger_stalled"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A trigger keeps failing, or is disabled while records wait for it. Run 'runnel cluster status'."
+
+      - alert: RunnelQueueStalled
+        expr: max by (kind) (runnel_health_conditions{kind="queue_stalled"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A queue cannot read its stream. Run 'runnel cluster status'."
+
+      - alert: RunnelCaptureStalled
+        expr: max by (kind) (runnel_health_conditions{kind="capture_stalled"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The changes of a table do not reach their stream. Run 'runnel cluster status'."
+
+      - alert: RunnelApplicationStalled
+        expr: max by (kind) (runnel_health_conditions{kind="application_stalled"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A SQL application has stopped by itself, or cannot read or write. Run 'runnel cluster status'."
+
+      - alert: RunnelDeliveryStalled
+        expr: max by (kind) (runnel_health_conditions{kind="delivery_stalled"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A delivery stream is paused or keeps failing. Run 'runnel cluster status'."

@@ -258,3 +258,81 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations: {summary: "a found a missing or corrupt object in tiered storage. Consumers stop at its records."}
       - {alertname: RunnelTierObjectDamaged, eval_time: 80m}
+
+  - interval: 1m
+    input_series:
+      - {series: 'runnel_health_conditions{kind="damage", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="records_lost", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="tier_object_missing", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="service_failed", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="storage_cap", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="paused_by_restore", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="trigger_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="queue_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="capture_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="application_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="delivery_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="damage", instance="b"}', values: "0x70"}
+      - {series: 'runnel_health_conditions{kind="disk_full", instance="a"}', values: "1x70"}
+      - {series: 'runnel_store_spare_bytes{instance="a"}', values: "4096x70"}
+    alert_rule_test:
+      - alertname: RunnelDamage
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: damage, instance: a}
+            exp_annotations: {summary: "a has damaged data that it has not repaired. Run 'runnel cluster status'."}
+      - alertname: RunnelRecordsLost
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: records_lost}
+            exp_annotations: {summary: "Some records have no intact copy left. Run 'runnel cluster status'."}
+      - alertname: RunnelTierObjectMissing
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: tier_object_missing}
+            exp_annotations: {summary: "An object of tiered storage is missing or corrupt. Run 'runnel cluster status'."}
+      - alertname: RunnelServiceFailed
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: service_failed, instance: a}
+            exp_annotations: {summary: "A service has failed on a. Streams are not affected. Run 'runnel cluster status'."}
+      - alertname: RunnelStorageCap
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: storage_cap}
+            exp_annotations: {summary: "A stream or an account has reached its storage cap. Run 'runnel cluster status'."}
+      - alertname: RunnelPausedByRestore
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: paused_by_restore}
+            exp_annotations: {summary: "A restore or recovery has paused consumers, whose records expire meanwhile. Run 'runnel cluster status'."}
+      - alertname: RunnelTriggerStalled
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: trigger_stalled}
+            exp_annotations: {summary: "A trigger keeps failing, or is disabled while records wait for it. Run 'runnel cluster status'."}
+      - alertname: RunnelQueueStalled
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: queue_stalled}
+            exp_annotations: {summary: "A queue cannot read its stream. Run 'runnel cluster status'."}
+      - alertname: RunnelCaptureStalled
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: capture_stalled}
+            exp_annotations: {summary: "The changes of a table do not reach their stream. Run 'runnel cluster status'."}
+      - alertname: RunnelApplicationStalled
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: application_stalled}
+            exp_annotations: {summary: "A SQL application has stopped by itself, or cannot read or write. Run 'runnel cluster status'."}
+      - alertname: RunnelDeliveryStalled
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: delivery_stalled}
+            exp_annotations: {summary: "A delivery stream is paused or keeps failing. Run 'runnel cluster status'."}
+      - alertname: RunnelDiskFull
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a rejects writes because its disk is full."}

@@ -4,25 +4,9 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sync"
-)
-
-// Kind names a class of conditions. Kinds are metric labels and JSON values, so they never change.
-type Kind string
-
-// The kinds of conditions.
-const (
-	// Damage means that stored bytes on this node are corrupt and are not repaired yet.
-	Damage Kind = "damage"
-	// RecordsLost means that no replica and no tiered object has an intact copy of some records.
-	RecordsLost Kind = "records_lost"
-	// TierObjectMissing means that an object of tiered storage is missing or corrupt.
-	TierObjectMissing Kind = "tier_object_missing"
-	// ServiceFailed means that a service has panicked or its background work has failed.
-	ServiceFailed Kind = "service_failed"
-	// StorageCap means that a stream or an account has reached its cap of stored bytes.
-	StorageCap Kind = "storage_cap"
 )
 
 // Condition is one problem.
@@ -44,6 +28,7 @@ type Source func() []Condition
 type Board struct {
 	mu      sync.Mutex
 	sources []Source
+	disks   Disks
 }
 
 // Add registers a source for the life of the node.
@@ -66,10 +51,23 @@ func (b *Board) Conditions() []Condition {
 	b.mu.Unlock()
 	var all []Condition
 	for _, source := range sources {
-		all = append(all, source()...)
+		all = append(all, source.read()...)
 	}
 	slices.SortFunc(all, func(a, b Condition) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject))
 	})
 	return all
+}
+
+// read turns a panic into a condition. Sources belong to services, which must not be able to end the
+// node or hide its other conditions.
+func (s Source) read() (conditions []Condition) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			conditions = []Condition{{
+				Kind: ServiceFailed, Subject: "health check", Message: fmt.Sprint("a health check panicked: ", cause), Remedy: "report this as a bug",
+			}}
+		}
+	}()
+	return s()
 }

@@ -21,9 +21,9 @@ const (
 func Standalone(r Report, now time.Time) Findings {
 	var f Findings
 	f.Pass("cluster", "standalone node: records are not replicated")
-	f.report("the node", r, now)
+	f.report("", r, now)
 	if UsesTier(r) {
-		f.tier("the node", r.Tier)
+		f.tier("", r)
 	}
 	return f
 }
@@ -44,9 +44,9 @@ func Cluster(s *client.ClusterStatus, reports []Report, now time.Time) Findings 
 	}
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Reached {
-			f.report("node "+n.ID, reports[i], now)
+			f.report(n.ID, reports[i], now)
 			if reports[i].Err == nil && UsesTier(reports...) {
-				f.tier("node "+n.ID, reports[i].Tier)
+				f.tier(n.ID, reports[i])
 			}
 		}
 	}
@@ -68,6 +68,8 @@ func (f *Findings) nodes(s *client.ClusterStatus) {
 		}
 		members++
 		switch {
+		case !n.Reached && s.Stale: // without a majority nothing can be replaced
+			f.Add("nodes", Fail, fmt.Sprintf("node %s does not respond at %s", n.ID, n.Peer), "restart it")
 		case !n.Reached:
 			f.Add("nodes", Fail, fmt.Sprintf("node %s does not respond at %s", n.ID, n.Peer), `restart it, or replace it with "runnel cluster replace `+n.ID+`"`)
 		case n.NotReady != "":

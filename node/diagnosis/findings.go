@@ -21,6 +21,11 @@ type Finding struct {
 	Result Result `json:"result"`
 	Seen   string `json:"seen"`
 	Do     string `json:"do"` // what to change; "" if all is well
+
+	// The remaining fields are set for a condition that a node reports.
+	Kind    string `json:"kind,omitempty"`    // as in the metric runnel_health_conditions
+	Node    string `json:"node,omitempty"`    // empty if it concerns the whole cluster or a standalone node
+	Subject string `json:"subject,omitempty"` // what it affects, such as a stream
 }
 
 // Findings collects the results of several checks.
@@ -28,12 +33,12 @@ type Findings []Finding
 
 // Pass records that a check found no problem.
 func (f *Findings) Pass(check, seen string, args ...any) {
-	*f = append(*f, Finding{check, OK, fmt.Sprintf(seen, args...), ""})
+	*f = append(*f, Finding{Check: check, Result: OK, Seen: fmt.Sprintf(seen, args...)})
 }
 
 // Add records a finding and its remedy.
 func (f *Findings) Add(check string, r Result, seen, do string) {
-	*f = append(*f, Finding{check, r, seen, do})
+	*f = append(*f, Finding{Check: check, Result: r, Seen: seen, Do: do})
 }
 
 // PassIfNone calls Pass if the list still has the length since.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/cert"
+	"github.com/runnel-io/runnel/internal/health"
 )
 
 // SlowSync is the sync latency above which a disk is reported as slow.
@@ -20,29 +21,38 @@ type Report struct {
 	MeanSync     time.Duration
 	Certificates map[string]time.Time // expiry times, by the setting that names the file
 	Tier         Tier
+	Conditions   []health.Condition // older releases report none
 
 	// Err is why the report could not be fetched, and Remedy is what to do about that.
 	Err    error
 	Remedy string
 }
 
-func (f *Findings) report(name string, r Report, now time.Time) {
+// report checks one node. node is empty for a standalone node.
+func (f *Findings) report(node string, r Report, now time.Time) {
+	name := nodeName(node)
 	if r.Err != nil {
 		f.Add("disks", Warn, fmt.Sprintf("cannot read the metrics of %s: %v", name, r.Err), r.Remedy)
 		return
 	}
+	f.conditions(node, r.Conditions)
 	since := len(*f)
 	switch spare := r.SpareBytes; {
-	case spare == nil:
-	case *spare <= 0:
-		f.Add("disks", Fail, "the disk of "+name+" is full: puts are rejected", "free space or enlarge the disk; puts then resume automatically")
+	case spare == nil || r.has(health.DiskFull):
+	case *spare <= 0: // on an older release
+		*f = append(*f, Finding{
+			Check: "disks", Result: Fail, Kind: string(health.DiskFull), Node: node,
+			Seen: "the disk of " + name + " is full: puts are rejected", Do: "free space or enlarge the disk; puts then resume automatically",
+		})
 	case *spare < lowSpareBytes:
 		f.Add("disks", Warn, fmt.Sprintf("%s will reject puts after another %.0f MiB", name, float64(*spare)/(1<<20)), "free space or enlarge the disk")
 	}
 	if r.MeanSync > SlowSync {
 		f.Add("disks", Warn, fmt.Sprintf("a disk sync on %s takes %.0f ms on average", name, 1000*r.MeanSync.Seconds()), "every put waits for a sync: use a dedicated local SSD")
 	}
-	f.PassIfNone(since, "disks", "%s has enough space and fast syncs", name)
+	if !r.has(health.DiskFull) {
+		f.PassIfNone(since, "disks", "%s has enough space and fast syncs", name)
+	}
 	for _, setting := range slices.Sorted(maps.Keys(r.Certificates)) {
 		f.CheckExpiry("--"+setting+" of "+name, r.Certificates[setting], now)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/health"
 )
 
 // Tier is a node's view of tiered storage. The JSON names are wire format.
@@ -34,7 +36,8 @@ func UsesTier(reports ...Report) bool {
 }
 
 // tier checks a node of a cluster that uses tiered storage.
-func (f *Findings) tier(name string, t Tier) {
+func (f *Findings) tier(node string, r Report) {
+	name, t := nodeName(node), r.Tier
 	const sameFlag, seeLog = "start every node with the same --tier-to", "see its log"
 	since := len(*f)
 	switch {
@@ -45,6 +48,9 @@ func (f *Findings) tier(name string, t Tier) {
 	case t.FailingFor > 0:
 		f.Add(TierCheck, Fail, fmt.Sprintf("%s cannot use tiered storage (failing for %s): %s", name, t.FailingFor.Round(time.Second), cmp.Or(t.LastError, seeLog)),
 			"check the store and its credentials; puts continue until the disk is full, and uploads resume automatically")
+	}
+	if r.has(health.TierObjectMissing) {
+		return // the condition names the object
 	}
 	if t.DamagedReads > 0 {
 		f.Add(TierCheck, Warn, fmt.Sprintf("%s has found a missing or corrupt object since it started: %s", name, cmp.Or(t.LastDamaged, seeLog)),

@@ -117,7 +117,9 @@ func errorOf(err error) error {
 	switch stream.CodeOf(err) {
 	case stream.CodeFenced:
 		return &awsapi.Error{Code: codeConcurrentModification, Message: own.Message}
-	case stream.CodeUnavailable, stream.CodeOverloaded, stream.CodeDiskFull, stream.CodeShardClosed, stream.CodeThroughputExceeded:
+	case stream.CodeDiskFull:
+		return &awsapi.Error{Code: codeServiceUnavailable, Message: own.Message, Status: http.StatusServiceUnavailable}
+	case stream.CodeUnavailable, stream.CodeOverloaded, stream.CodeShardClosed, stream.CodeThroughputExceeded:
 		return &awsapi.Error{Code: codeServiceUnavailable, Message: slowDown, Status: http.StatusServiceUnavailable}
 	case stream.CodeKeyAccessDenied, stream.CodeKeyDisabled, stream.CodeKeyInvalidState, stream.CodeKeyNotFound, stream.CodeKeyOptIn, stream.CodeKeyThrottled:
 		return &awsapi.Error{Code: codeInvalidKMSResource, Message: own.Message}

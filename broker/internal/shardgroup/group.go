@@ -81,7 +81,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	g.Coalescer = coalesce.New(coalesce.Config{
 		Group: coalesce.Raft(g.Raft), Machine: g.Machine,
 		Clock:      coalesce.NewClock(coalesce.Source{Wall: svc.cluster.Now, Elapsed: svc.cluster.Elapsed}),
-		Writable:   store.CheckWritable,
+		Writable:   func(bytes int64) error { return svc.checkSpace(g, bytes) },
 		Agrees:     func(ctx context.Context) error { return svc.cluster.CheckClock(ctx, r) },
 		QueueBytes: 2 * svc.cfg.InFlightBytes, // what the two write semaphores admit
 		Packing:    packing,

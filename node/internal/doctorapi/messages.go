@@ -10,7 +10,9 @@ import (
 
 func findingMessages(findings diagnosis.Findings) (all []*runnelv1.Finding) {
 	for _, f := range findings {
-		all = append(all, &runnelv1.Finding{Check: f.Check, Result: string(f.Result), Seen: f.Seen, Remedy: f.Do})
+		all = append(all, &runnelv1.Finding{
+			Check: f.Check, Result: string(f.Result), Seen: f.Seen, Remedy: f.Do, Kind: f.Kind, Node: f.Node, Subject: f.Subject,
+		})
 	}
 	return all
 }

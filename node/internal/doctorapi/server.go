@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node/diagnosis"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -32,6 +33,7 @@ type Vitals struct {
 	Uptime       time.Duration        `json:"uptimeNs"` // set by this package
 	Certificates map[string]time.Time `json:"certificates"`
 	Tier         diagnosis.Tier       `json:"tier,omitzero"`
+	Conditions   []health.Condition   `json:"conditions,omitempty"` // set by this package
 }
 
 const callVitals broker.ServiceCall[struct{}, Vitals] = "doctor.vitals"
@@ -46,12 +48,13 @@ type server struct {
 	cachedAt time.Time
 }
 
-// Register serves DoctorService, and this node's vitals to the other nodes.
+// Register serves DoctorService, the metric of conditions, and this node's vitals to the other nodes.
 func Register(r *service.Registry, env *service.Env, vitals func() (Vitals, error)) {
-	started := time.Now()
+	started, board := time.Now(), env.Broker.Cluster().Health()
+	r.Metrics().MustRegister(conditionMetrics(board))
 	callVitals.Handle(env.Broker, func(context.Context, struct{}) (Vitals, error) {
 		v, err := vitals()
-		v.Uptime = time.Since(started)
+		v.Uptime, v.Conditions = time.Since(started), board.Report()
 		return v, err
 	})
 	runnelv1.RegisterDoctorServiceServer(r.GRPC(grpcapi.Rules{
@@ -59,7 +62,11 @@ func Register(r *service.Registry, env *service.Env, vitals func() (Vitals, erro
 	}), &server{env: env, lock: make(chan struct{}, 1)})
 }
 
-func (s *server) Diagnose(ctx context.Context, _ *runnelv1.DiagnoseRequest) (*runnelv1.DiagnoseResponse, error) {
+func (s *server) Diagnose(ctx context.Context, req *runnelv1.DiagnoseRequest) (*runnelv1.DiagnoseResponse, error) {
+	if req.GetFresh() {
+		resp, err := s.diagnose(ctx)
+		return resp, wire.Status(err)
+	}
 	select {
 	case s.lock <- struct{}{}:
 		defer func() { <-s.lock }()
@@ -104,7 +111,11 @@ func (s *server) diagnose(ctx context.Context) (*runnelv1.DiagnoseResponse, erro
 	calls.Wait()
 	resp.Tier = tierMessage(reports)
 	if c.Standalone() {
-		resp.Findings = findingMessages(diagnosis.Standalone(reports[0], time.Now()))
+		findings := diagnosis.Standalone(reports[0], time.Now())
+		if reason := status.Nodes[0].NotReady; reason != "" {
+			findings.Add("nodes", diagnosis.Fail, "the node is not ready: "+reason, "check the node's log")
+		}
+		resp.Findings = findingMessages(findings)
 	} else {
 		resp.Findings = findingMessages(diagnosis.Cluster(&status, reports, time.Now()))
 	}
@@ -143,5 +154,5 @@ func (s *server) addVitals(ctx context.Context, m *runnelv1.NodeHealth) diagnosi
 	}
 	m.Version, m.UptimeMs = v.Version, v.Uptime.Milliseconds()
 	m.Disk = &runnelv1.DiskHealth{TotalBytes: v.TotalBytes, FreeBytes: v.FreeBytes, SpareBytes: v.SpareBytes, SyncMs: 1000 * v.MeanSync.Seconds()}
-	return diagnosis.Report{SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates, Tier: v.Tier}
+	return diagnosis.Report{SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates, Tier: v.Tier, Conditions: v.Conditions}
 }

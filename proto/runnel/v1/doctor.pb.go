@@ -22,7 +22,9 @@ const (
 )
 
 type DiagnoseRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Bypasses the cache.
+	Fresh         bool `protobuf:"varint,1,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -55,6 +57,13 @@ func (x *DiagnoseRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use DiagnoseRequest.ProtoReflect.Descriptor instead.
 func (*DiagnoseRequest) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *DiagnoseRequest) GetFresh() bool {
+	if x != nil {
+		return x.Fresh
+	}
+	return false
 }
 
 type DiagnoseResponse struct {
@@ -262,7 +271,13 @@ type Finding struct {
 	Result string `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
 	Seen   string `protobuf:"bytes,3,opt,name=seen,proto3" json:"seen,omitempty"`
 	// What to change; empty if the result is ok.
-	Remedy        string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Remedy string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// The kind of condition, as in the metric runnel_health_conditions; empty for other findings.
+	Kind string `protobuf:"bytes,5,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The node that has the condition; empty if it concerns the whole cluster or a standalone node.
+	Node string `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`
+	// What the condition affects, such as a stream.
+	Subject       string `protobuf:"bytes,7,opt,name=subject,proto3" json:"subject,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +336,27 @@ func (x *Finding) GetSeen() string {
 func (x *Finding) GetRemedy() string {
 	if x != nil {
 		return x.Remedy
+	}
+	return ""
+}
+
+func (x *Finding) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Finding) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Finding) GetSubject() string {
+	if x != nil {
+		return x.Subject
 	}
 	return ""
 }
@@ -673,8 +709,9 @@ var File_runnel_v1_doctor_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_doctor_proto_rawDesc = "" +
 	"\n" +
-	"\x16runnel/v1/doctor.proto\x12\trunnel.v1\"\x11\n" +
-	"\x0fDiagnoseRequest\"\xf0\x02\n" +
+	"\x16runnel/v1/doctor.proto\x12\trunnel.v1\"'\n" +
+	"\x0fDiagnoseRequest\x12\x14\n" +
+	"\x05fresh\x18\x01 \x01(\bR\x05fresh\"\xf0\x02\n" +
 	"\x10DiagnoseResponse\x12.\n" +
 	"\bfindings\x18\x01 \x03(\v2\x12.runnel.v1.FindingR\bfindings\x12+\n" +
 	"\x05nodes\x18\x02 \x03(\v2\x15.runnel.v1.NodeHealthR\x05nodes\x12.\n" +
@@ -694,12 +731,15 @@ const file_runnel_v1_doctor_proto_rawDesc = "" +
 	"\rpending_bytes\x18\x02 \x01(\x03R\fpendingBytes\x12!\n" +
 	"\fremote_bytes\x18\x03 \x01(\x03R\vremoteBytes\x12#\n" +
 	"\revicted_bytes\x18\x04 \x01(\x03R\fevictedBytes\x12\x18\n" +
-	"\afailing\x18\x05 \x01(\bR\afailing\"c\n" +
+	"\afailing\x18\x05 \x01(\bR\afailing\"\xa5\x01\n" +
 	"\aFinding\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\tR\x05check\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\tR\x06result\x12\x12\n" +
 	"\x04seen\x18\x03 \x01(\tR\x04seen\x12\x16\n" +
-	"\x06remedy\x18\x04 \x01(\tR\x06remedy\"\xc8\x02\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\x12\x12\n" +
+	"\x04kind\x18\x05 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04node\x18\x06 \x01(\tR\x04node\x12\x18\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"\xc8\x02\n" +
 	"\n" +
 	"NodeHealth\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +

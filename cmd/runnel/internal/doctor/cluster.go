@@ -28,10 +28,7 @@ func Cluster(ctx context.Context, c Status, alone string, now func() time.Time) 
 	case errors.As(err, &rejected) && rejected.Code == stream.CodeInvalidArgument:
 		return diagnosis.Standalone(reports(ctx, []string{alone})[0], now())
 	case err != nil:
-		return []Finding{{
-			Check: "cluster", Result: Fail, Seen: err.Error(),
-			Do: "start a node or set --endpoint; add --tls-ca if the node uses TLS, and --key or --tls-cert for operator access",
-		}}
+		return unreachable(err)
 	}
 	addrs := make([]string, len(s.Nodes))
 	for i := range s.Nodes {
@@ -40,6 +37,13 @@ func Cluster(ctx context.Context, c Status, alone string, now func() time.Time) 
 		}
 	}
 	return diagnosis.Cluster(&s, reports(ctx, addrs), now())
+}
+
+func unreachable(err error) []Finding {
+	return []Finding{{
+		Check: "cluster", Result: Fail, Seen: err.Error(),
+		Do: "start a node or set --endpoint; add --tls-ca if the node uses TLS, and --key or --tls-cert for operator access",
+	}}
 }
 
 // reports builds a report from the metrics at each admin address.

@@ -1,0 +1,68 @@
+package health
+
+import (
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Disks records which nodes have a full disk. The write path and the DiskFull condition both read it,
+// so the alarm is raised exactly while puts are rejected. It is safe for concurrent use, and the zero
+// value has no full disk.
+type Disks struct {
+	full    atomic.Bool
+	anyPeer atomic.Bool // peers is not empty; it keeps puts from taking the lock
+
+	mu    sync.Mutex
+	peers map[string]time.Time // when the last report of each node expires
+}
+
+// Disks returns the board's record of full disks.
+func (b *Board) Disks() *Disks { return &b.disks }
+
+// SetFull records whether this node's disk is full.
+func (d *Disks) SetFull(full bool) { d.full.Store(full) }
+
+// Full reports whether this node's disk is full.
+func (d *Disks) Full() bool { return d.full.Load() }
+
+// SetPeerFull makes another node's disk count as full for the given time.
+func (d *Disks) SetPeerFull(node string, validFor time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.peers == nil {
+		d.peers = map[string]time.Time{}
+	}
+	d.peers[node] = time.Now().Add(validFor)
+	d.anyPeer.Store(true)
+}
+
+// FullPeers returns the other nodes whose disks are full, in no order.
+func (d *Disks) FullPeers() (nodes []string) {
+	if !d.anyPeer.Load() {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.peers, func(_ string, expires time.Time) bool { return !time.Now().Before(expires) })
+	d.anyPeer.Store(len(d.peers) > 0)
+	for node := range d.peers {
+		nodes = append(nodes, node)
+	}
+	return nodes
+}
+
+// Conditions is a Source.
+func (d *Disks) Conditions() []Condition {
+	if !d.Full() {
+		return nil
+	}
+	return []Condition{{
+		Kind: DiskFull, Subject: "data directory", Message: "the disk is full",
+		Remedy: "free space, enlarge the disk or delete streams; puts then resume automatically",
+	}}
+}
+
+// QuorumHasSpace reports whether a Raft group can commit without its voters whose disks are full.
+func QuorumHasSpace(voters, full int) bool { return full == 0 || voters-full > voters/2 }

@@ -1,0 +1,71 @@
+package health
+
+import "slices"
+
+// Kind names a class of conditions. Kinds are metric labels and JSON values, so they never change.
+type Kind string
+
+// The kinds of conditions. Each needs a row in Classes and an alert rule.
+const (
+	// DiskFull means that this node has no space for more records.
+	DiskFull Kind = "disk_full"
+	// Damage means that stored bytes on this node are corrupt and are not repaired yet.
+	Damage Kind = "damage"
+	// RecordsLost means that no replica and no tiered object has an intact copy of some records.
+	RecordsLost Kind = "records_lost"
+	// TierObjectMissing means that an object of tiered storage is missing or corrupt.
+	TierObjectMissing Kind = "tier_object_missing"
+	// ServiceFailed means that a service has panicked or its background work has failed.
+	ServiceFailed Kind = "service_failed"
+	// StorageCap means that a stream or an account has reached its cap of stored bytes.
+	StorageCap Kind = "storage_cap"
+	// PausedByRestore means that a restore or a recovery has paused a resource.
+	PausedByRestore Kind = "paused_by_restore"
+	// TriggerStalled means that a trigger keeps failing, or is disabled while records wait for it.
+	TriggerStalled Kind = "trigger_stalled"
+	// QueueStalled means that a queue cannot read its stream.
+	QueueStalled Kind = "queue_stalled"
+	// CaptureStalled means that the changes of a table do not reach their stream.
+	CaptureStalled Kind = "capture_stalled"
+	// ApplicationStalled means that a SQL application has stopped by itself, or cannot read or write.
+	ApplicationStalled Kind = "application_stalled"
+	// DeliveryStalled means that a delivery stream is paused or keeps failing.
+	DeliveryStalled Kind = "delivery_stalled"
+)
+
+// Class says how the conditions of a kind are reported.
+type Class struct {
+	Kind Kind
+	// Check is the name under which the doctor lists the conditions.
+	Check string
+	// Critical is set if stored records are at risk or the node cannot store more. The doctor then
+	// exits with 1, and the alert has the severity "critical".
+	Critical bool
+	// PerNode is set if a condition is about the node that reports it. Otherwise all nodes that report
+	// the same subject mean the same problem.
+	PerNode bool
+}
+
+// Classes describes every kind. It must not be modified.
+var Classes = []Class{
+	{Kind: DiskFull, Check: "disks", Critical: true, PerNode: true},
+	{Kind: Damage, Check: "damage", Critical: true, PerNode: true},
+	{Kind: RecordsLost, Check: "damage", Critical: true},
+	{Kind: TierObjectMissing, Check: "tiering", Critical: true},
+	{Kind: ServiceFailed, Check: "services", PerNode: true},
+	{Kind: StorageCap, Check: "caps"},
+	{Kind: PausedByRestore, Check: "restore"},
+	{Kind: TriggerStalled, Check: "triggers"},
+	{Kind: QueueStalled, Check: "queues"},
+	{Kind: CaptureStalled, Check: "tables"},
+	{Kind: ApplicationStalled, Check: "sql"},
+	{Kind: DeliveryStalled, Check: "delivery"},
+}
+
+// Class returns the kind's row of Classes. A kind that only a newer node knows is reported as a warning.
+func (k Kind) Class() Class {
+	if i := slices.IndexFunc(Classes, func(c Class) bool { return c.Kind == k }); i >= 0 {
+		return Classes[i]
+	}
+	return Class{Kind: k, Check: string(k), PerNode: true}
+}
