@@ -105,6 +105,7 @@ type Config struct {
 type Node struct {
 	cfg    Config
 	budget memory.Budgets
+	memory *memory.Plan
 	log    *slog.Logger
 	id     string
 	// start is of this process; see metadata.Node.Outdates. 0 if the node is alone.
@@ -165,6 +166,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		servers: &servers{stopping: make(chan struct{})},
 	}
 	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.Delivery.Memory, delivery.DefaultMemory))
+	n.memory = memory.NewPlan(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.Delivery.Memory, delivery.DefaultMemory))
 	n.cfg.Delivery.Memory = n.budget.Delivery
 	n.metrics = observe.NewLog(n.registry)
 	for _, open := range []func(context.Context) error{

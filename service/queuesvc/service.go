@@ -22,6 +22,7 @@ type Service struct {
 }
 
 // New returns the queue service, which holds at most about readAheadBytes of payloads.
+// 0 leaves that to the node's memory plan.
 func New(env *service.Env, readAheadBytes int64) *Service {
 	return &Service{env: env, queues: control.New(dispatch.Config{
 		Broker: env.Broker, KV: env.KV, Stopping: env.Stopping, ReadAheadBytes: readAheadBytes, Logger: env.Logger.With("part", "queue"),
