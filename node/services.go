@@ -23,7 +23,7 @@ import (
 
 // listServices returns everything that the node serves. A service comes after those that it uses.
 func (n *Node) listServices(env *service.Env) []service.Service {
-	n.queues = queuesvc.New(env, n.budget.InFlight/2) // first, because guards read the policies of queues
+	n.queues = queuesvc.New(env, 0) // first, because guards read the policies of queues
 	catalog := catalogsvc.New(env)
 	n.delivery = deliverysvc.New(env, n.cfg.Delivery, catalog.Catalog)
 	n.delivery.OnPut, n.delivery.OnEvent = n.recorder.DeliveryPut, n.recorder.DeliveryEvent
@@ -62,7 +62,7 @@ func (n *Node) queryDir() string {
 func (n *Node) env() *service.Env {
 	env := &service.Env{
 		Broker: n.broker, KV: n.kv, Client: n.internalClient, NodeID: n.id, Home: n.home(), Strict: n.cfg.Auth == auth.Strict,
-		Stopping: n.servers.stopping, Now: n.cfg.Broker.Now, Logger: n.log, Trace: n.cfg.Trace,
+		Stopping: n.servers.stopping, Now: n.cfg.Broker.Now, Logger: n.log, Trace: n.cfg.Trace, Memory: n.memory,
 	}
 	if env.Now == nil {
 		env.Now = time.Now

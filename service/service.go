@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
@@ -43,6 +44,9 @@ type Env struct {
 	// It has every right, so a service must first authorize the user on whose behalf it acts.
 	// The node closes the client when the last Run and the last handler have returned.
 	Client func() (*client.Client, error)
+
+	// Memory has the shares of the node's heap. It is nil in tests without a node.
+	Memory *memory.Plan
 
 	NodeID string
 	Home   stream.Realm // the account and region of callers that name no others
