@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -69,5 +70,5 @@ func (b *Broker) handleService(ctx context.Context, c serviceCall) (cluster.Raw,
 	if !ok {
 		return nil, stream.Errorf(stream.CodeUnavailable, "this node does not serve %q yet", c.Name)
 	}
-	return handler.(serviceHandler)(ctx, c.Request)
+	return supervise.Handler(b.cluster.Supervisor().ForCall(c.Name), handler.(serviceHandler))(ctx, c.Request)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -71,3 +72,6 @@ func (c *Cluster) faultPoint(at fault.Point) { c.deps.Store.Pass(at, raftlog.Met
 
 // Health returns the board on which the parts of this node report their conditions.
 func (c *Cluster) Health() *health.Board { return &c.health }
+
+// Supervisor returns what contains the failures of this node's services.
+func (c *Cluster) Supervisor() *supervise.Supervisor { return &c.supervisor }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -83,7 +84,8 @@ type Cluster struct {
 	announced   atomic.Bool
 	rejection   atomic.Pointer[error] // of the announcement
 
-	health health.Board
+	health     health.Board
+	supervisor supervise.Supervisor
 
 	leaders         leaderCache
 	remote          remoteTenures

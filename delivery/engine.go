@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -118,9 +119,14 @@ func New(cfg Config) *Engine {
 }
 
 // Run delivers until ctx ends. When it returns nothing is under way any more.
-func (e *Engine) Run(ctx context.Context) {
+func (e *Engine) Run(ctx context.Context) { supervise.Loop(ctx, e.run) }
+
+func (e *Engine) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	e.forgetPipelines()
 	for {
 		streams, changed := e.cfg.Streams.Running()
 		e.follow(ctx, &running, streams)
@@ -130,6 +136,16 @@ func (e *Engine) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// forgetPipelines drops the pipelines of a run that has failed.
+func (e *Engine) forgetPipelines() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, p := range e.pipelines {
+		p.stopWriting() // a pause could no longer find its retries
+	}
+	clear(e.pipelines)
 }
 
 // follow begins what is new, ends what is gone, and tells the others what has changed.
@@ -152,7 +168,7 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 		p.stop = cancel
 		e.pipelines[s.ID] = p
 		running.Add(1)
-		go p.run(ctx, 0, running.Done)
+		supervise.Go(ctx, func() { p.run(ctx, 0, running.Done) })
 	}
 	for id, p := range e.pipelines {
 		if !there[id] {

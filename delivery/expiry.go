@@ -1,14 +1,19 @@
 package delivery
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/supervise"
+)
 
 // renewSession records that the coordinator has received a heartbeat that was sent at the given time. Unless another
 // follows, the workers stop by the time that the coordinator removes this node from the group. A node that is cut off
 // would otherwise keep retrying a batch whose shard has moved, or whose delivery stream has been paused.
-func (p *pipeline) renewSession(sent time.Time) {
+func (p *pipeline) renewSession(ctx context.Context, sent time.Time) {
 	left := session - time.Since(sent)
 	if p.expiry == nil {
-		p.expiry = time.AfterFunc(left, p.stopWriting)
+		p.expiry = time.AfterFunc(left, supervise.Func(ctx, p.stopWriting))
 		return
 	}
 	p.expiry.Reset(left)

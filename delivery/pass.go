@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -79,7 +80,7 @@ func (p *pass) run(ctx context.Context) error {
 		p.timer.Stop()
 		p.next.memory.release()
 	}()
-	reading.Go(func() { p.read(ctx) })
+	reading.Go(supervise.Func(ctx, func() { p.read(ctx) }))
 	for {
 		if err := p.gather(ctx); err != nil {
 			return err
@@ -295,7 +296,7 @@ func (p *pass) send(ctx context.Context) {
 	p.timer.Stop()
 	done := make(chan error, 1)
 	p.sending = done
-	go func() { done <- p.w.deliver(ctx, &b) }()
+	supervise.Go(ctx, func() { done <- supervise.Call(ctx, func() error { return p.w.deliver(ctx, &b) }) })
 }
 
 // read reads until ctx ends or the shard does.

@@ -25,12 +25,7 @@ func (p *pipeline) pausedFor() string {
 // checkpointed range, so it is finished under the same name after the pause.
 func (p *pipeline) checkPause(ctx context.Context) bool {
 	s := p.stream.Load()
-	p.mu.Lock()
-	before, reason := p.paused, p.engine.cfg.Paused(s.ID)
-	if before != "" {
-		p.paused = reason // under the same lock, or AwaitPause could rely on a pause that has ended
-	}
-	p.mu.Unlock()
+	before, reason := p.refreshPause(s.ID)
 	if reason == before {
 		return reason != ""
 	}
@@ -52,6 +47,17 @@ func (p *pipeline) checkPause(ctx context.Context) bool {
 
 // stoppedPoll is how often AwaitPause checks the pipeline.
 const stoppedPoll = 10 * time.Millisecond
+
+// refreshPause returns the reason that the pipeline has stopped for, and the current one.
+func (p *pipeline) refreshPause(id uint64) (before, reason string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before, reason = p.paused, p.engine.cfg.Paused(id)
+	if before != "" {
+		p.paused = reason // under the same lock, or AwaitPause could rely on a pause that has ended
+	}
+	return before, reason
+}
 
 // AwaitPause returns once this node writes nothing more for the delivery stream with that ID, or
 // Config.Paused no longer reports a pause. It fails only if ctx ends first.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -51,13 +52,24 @@ const (
 // When ctx has ended it leaves the group, and calls done.
 func (p *pipeline) run(ctx context.Context, failures int, done func()) {
 	if ctx.Err() != nil {
+		defer done()
 		p.leave(ctx)
-		done()
 		return
 	}
 	due, ring := context.WithCancel(ctx)
 	p.ring.Store(&ring) // before the beat: it sees the workers that have ended until now
-	next, err := p.beat(ctx)
+	next := session
+	defer func() { // also after a panic, or done would never be called
+		timer := time.AfterFunc(next, supervise.Func(ctx, ring))
+		context.AfterFunc(due, supervise.Func(ctx, func() {
+			timer.Stop()
+			p.run(ctx, failures, done)
+		}))
+	}()
+	err := supervise.Call(ctx, func() (err error) {
+		next, err = p.beat(ctx)
+		return err
+	})
 	if err != nil {
 		failures++
 		next = pause(failures)
@@ -68,11 +80,7 @@ func (p *pipeline) run(ctx context.Context, failures int, done func()) {
 	} else {
 		failures = 0
 	}
-	timer := time.AfterFunc(p.sooner(next), ring)
-	context.AfterFunc(due, func() {
-		timer.Stop()
-		p.run(ctx, failures, done)
-	})
+	next = p.sooner(next)
 }
 
 // hurry has the next beat come at once.
@@ -106,7 +114,7 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	p.renewSession(sent)
+	p.renewSession(ctx, sent)
 	if p.incarnation() != p.source {
 		return 0, nil // the leases may be of either
 	}
@@ -189,7 +197,10 @@ func (p *pipeline) begin(ctx context.Context, shard string, l client.Lease) {
 	ctx, w.stop = context.WithCancel(ctx)
 	p.workers[shard] = w
 	p.mu.Unlock()
-	w.start(ctx)
+	w.step(ctx, func() bool {
+		w.start(ctx)
+		return true
+	})
 }
 
 // miss is how often a shard was found to be gone, and when last.
@@ -217,9 +228,7 @@ func (p *pipeline) missed(shard string) (times int) {
 func (p *pipeline) leave(ctx context.Context) {
 	p.giveBack(nil)
 	p.endSession()
-	p.mu.Lock()
-	p.closeRoutes(math.MaxInt)
-	p.mu.Unlock()
+	p.closeAllRoutes()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
 	defer cancel()
 	s := p.stream.Load()
@@ -251,12 +260,18 @@ func (p *pipeline) route(version int) (*Route, error) {
 	return r, nil
 }
 
+func (p *pipeline) closeAllRoutes() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closeRoutes(math.MaxInt)
+}
+
 // closeRoutes closes those of versions before the first that is kept.
 func (p *pipeline) closeRoutes(first int) {
 	for version, r := range p.routes {
 		if version < first {
-			r.close()
 			delete(p.routes, version)
+			r.close()
 		}
 	}
 }

@@ -16,11 +16,13 @@ const linger = 5 * time.Second
 // has no reader and no goroutine.
 func (w *worker) rest(ctx context.Context) {
 	w.p.engine.cfg.Source.Watch(ctx, w.p.stream.Load().From, w.lease.Shard, w.from.Position(), func() {
-		if ctx.Err() == nil && w.work(ctx) {
-			w.rest(ctx)
-			return
-		}
-		w.end()
+		w.step(ctx, func() bool {
+			idle := ctx.Err() == nil && w.work(ctx)
+			if idle {
+				w.rest(ctx)
+			}
+			return idle
+		})
 	})
 }
 

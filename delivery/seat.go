@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // seat is the place of a batch that is being sent in a lane, with its memory. One that takes
@@ -24,7 +26,7 @@ func (w *worker) sit(ctx context.Context, memory *hold) (*seat, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.timer = time.AfterFunc(longest, func() { s.move(&w.p.engine.failing) })
+	s.timer = time.AfterFunc(longest, supervise.Func(ctx, func() { s.move(&w.p.engine.failing) }))
 	return s, nil
 }
 

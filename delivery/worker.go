@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -42,13 +43,22 @@ func (w *worker) start(ctx context.Context) {
 	var err error
 	if w.intent, err = parseIntent(w.lease.Note); err != nil {
 		w.p.failed(ctx, "cannot start delivering a shard", err)
-		context.AfterFunc(ctx, w.end) // another node may know the format
+		context.AfterFunc(ctx, supervise.Func(ctx, w.end)) // another node may know the format
 		return
 	}
 	if w.intent != nil {
 		w.resumed = time.UnixMilli(w.intent.begunMs)
 	}
 	w.rest(ctx)
+}
+
+// step runs f, and ends the worker unless f has scheduled its next step. A panic restarts the engine.
+func (w *worker) step(ctx context.Context, f func() (scheduled bool)) {
+	scheduled := false
+	supervise.Func(ctx, func() { scheduled = f() })()
+	if !scheduled {
+		w.end()
+	}
 }
 
 // end is the last that a worker does.
@@ -63,7 +73,7 @@ func (w *worker) end() {
 func (w *worker) work(ctx context.Context) (idle bool) {
 	defer w.oldestMs.Store(0)
 	for {
-		err := newPass(w).run(ctx)
+		err := supervise.Run(ctx, newPass(w).run)
 		if errors.Is(err, errIdle) {
 			w.inVain++
 			return true

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -38,7 +39,7 @@ func (p *pool) invoke(ctx context.Context, f processing.Function, event []byte) 
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	worker, err := p.take()
+	worker, err := p.take(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -46,12 +47,12 @@ func (p *pool) invoke(ctx context.Context, f processing.Function, event []byte) 
 	if known := new(processing.FunctionError); err != nil && !errors.As(err, &known) {
 		return nil, errors.Join(err, p.end(worker))
 	}
-	p.giveBack(worker)
+	p.giveBack(ctx, worker)
 	return answer, err
 }
 
 // take returns a process that waits for a call, or a new one.
-func (p *pool) take() (*process, error) {
+func (p *pool) take(ctx context.Context) (*process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -70,7 +71,7 @@ func (p *pool) take() (*process, error) {
 			return nil, err
 		}
 	}
-	started, err := start(p.cfg, p.program, p.name)
+	started, err := start(ctx, p.cfg, p.program, p.name)
 	if err != nil {
 		return nil, err
 	}
@@ -78,11 +79,11 @@ func (p *pool) take() (*process, error) {
 	return started, nil
 }
 
-func (p *pool) giveBack(worker *process) {
+func (p *pool) giveBack(ctx context.Context, worker *process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = append(p.idle, worker)
-	worker.expiry = time.AfterFunc(idleTime, func() { p.expire(worker) })
+	worker.expiry = time.AfterFunc(idleTime, supervise.Func(ctx, func() { p.expire(worker) }))
 }
 
 // expire ends a process that nobody needs.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/runtimeapi"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // process is a program that runs as a custom runtime of AWS Lambda: it asks its Runtime API,
@@ -34,7 +35,7 @@ type process struct {
 
 // start starts a program. It gets none of the node's environment but where programs are, and
 // where it may write: there can be secrets.
-func start(cfg *Config, program, name string) (*process, error) {
+func start(ctx context.Context, cfg *Config, program, name string) (*process, error) {
 	api, err := runtimeapi.Listen()
 	if err != nil {
 		return nil, err
@@ -55,7 +56,7 @@ func start(cfg *Config, program, name string) (*process, error) {
 		"AWS_LAMBDA_LOG_GROUP_NAME=/aws/lambda/" + name, "AWS_LAMBDA_LOG_STREAM_NAME=runnel", "AWS_REGION=" + cfg.Region, "AWS_DEFAULT_REGION=" + cfg.Region,
 	}
 	started := make(chan error)
-	go p.run(started)
+	supervise.Go(ctx, func() { p.run(started) })
 	if err := <-started; err != nil {
 		api.Close()
 		return nil, fmt.Errorf("start the function: %w", err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -104,7 +105,13 @@ func (t *transformer) stage(ctx context.Context, in destination.Records, fail fu
 			}
 			done := make(chan outcome, 1)
 			running = append(running, done)
-			go func() { done <- t.transform(ctx, group) }()
+			supervise.Go(ctx, func() {
+				var o outcome
+				if err := supervise.ErrFunc(ctx, func() error { o = t.transform(ctx, group); return nil })(); err != nil {
+					o.err = err
+				}
+				done <- o
+			})
 		}
 		for len(running) > 0 {
 			if !first() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/browsesvc/internal/match"
@@ -52,13 +53,13 @@ func (s *server) BrowseRecords(req *runnelv1.BrowseRecordsRequest, out runnelv1.
 	defer s.calls.Release(1)
 	ctx, cancel := context.WithCancelCause(out.Context())
 	defer cancel(nil)
-	go func() {
+	supervise.Go(ctx, func() {
 		select {
 		case <-s.env.Stopping:
 			cancel(errStopping)
 		case <-ctx.Done():
 		}
-	}()
+	})
 	b := &browse{server: s, send: out.Send}
 	if err := b.run(ctx, req); err != nil {
 		return wire.Status(cmp.Or(context.Cause(ctx), err))

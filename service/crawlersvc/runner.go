@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -93,13 +93,16 @@ func (r *runner) serve(ctx context.Context) {
 	for {
 		select {
 		case j := <-r.jobs:
-			jobs.Go(func() {
-				r.run(ctx, recording, j)
-				<-r.admitted
-			})
+			jobs.Go(supervise.Func(ctx, func() {
+				defer func() { <-r.admitted }()
+				_ = supervise.Run(ctx, func(ctx context.Context) error { // after a panic, the crawl's lease expires
+					r.run(ctx, recording, j)
+					return nil
+				})
+			}))
 		case <-ctx.Done():
 			close(r.closed)
-			grace := time.AfterFunc(shutdownGrace, stop)
+			grace := time.AfterFunc(shutdownGrace, supervise.Func(ctx, stop))
 			jobs.Wait()
 			grace.Stop()
 			return
@@ -117,7 +120,7 @@ func (r *runner) run(node, recording context.Context, j job) {
 	}
 	ctx, cancel := context.WithCancelCause(node)
 	var watcher sync.WaitGroup
-	watcher.Go(func() { r.watch(ctx, j, cancel) })
+	watcher.Go(supervise.Func(ctx, func() { r.watch(ctx, j, cancel) }))
 	result, err := r.execute(ctx, c)
 	cancel(nil)
 	watcher.Wait()
@@ -128,7 +131,7 @@ func (r *runner) run(node, recording context.Context, j job) {
 		state = crawler.Completed
 	case errors.Is(err, errStopped):
 		state, result.Message = crawler.Stopped, ""
-	case node.Err() != nil:
+	case node.Err() != nil && !supervise.IsPanic(err):
 		result.Message = errShutdown.Error()
 	default:
 		result.Message = strings.TrimSpace(err.Error() + "\n" + result.Message)
@@ -150,13 +153,14 @@ func (r *runner) execute(ctx context.Context, c *crawler.Crawler) (result crawle
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, maxDuration, errTooLong)
 	defer cancel()
-	defer func() {
-		if p := recover(); p != nil { // a decoder's bug with a user's file must not end the node
-			r.log.Error("a crawl panicked", "crawler", c.ID().ARN(), "panic", p, "stack", string(debug.Stack()))
-			err = errors.New("internal error; the node's log has the cause")
-		}
-	}()
-	if result, err = r.crawl(ctx, c); err != nil && ctx.Err() != nil {
+	err = supervise.Run(ctx, func(ctx context.Context) (err error) {
+		result, err = r.crawl(ctx, c)
+		return err
+	})
+	if supervise.IsPanic(err) {
+		return result, errors.New("internal error; the node's log has the cause")
+	}
+	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	return result, err
@@ -166,7 +170,7 @@ func (r *runner) execute(ctx context.Context, c *crawler.Crawler) (result crawle
 // it cancels the crawl well before other nodes may start the next.
 func (r *runner) watch(ctx context.Context, j job, cancel context.CancelCauseFunc) {
 	const safe = crawler.Lease * 3 / 4
-	expiry := time.AfterFunc(safe, func() { cancel(errLeaseLost) })
+	expiry := time.AfterFunc(safe, supervise.Func(ctx, func() { cancel(errLeaseLost) }))
 	defer expiry.Stop()
 	for renewed := time.Now(); sleep(ctx, pollInterval); {
 		begun := time.Now()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
@@ -53,11 +54,16 @@ func (s *Service) Register(r *service.Registry) error {
 func (s *Service) Run(ctx context.Context) error {
 	r := s.runner
 	var crawls sync.WaitGroup
-	crawls.Go(func() { r.serve(ctx) })
-	defer crawls.Wait()
+	crawls.Go(supervise.Func(ctx, func() { r.serve(ctx) }))
+	supervise.Loop(ctx, r.schedule)
+	crawls.Wait()
+	return nil
+}
+
+func (r *runner) schedule(ctx context.Context) {
 	for {
 		if now := r.store.Now(); !sleep(ctx, now.Truncate(time.Minute).Add(time.Minute+100*time.Millisecond).Sub(now)) {
-			return nil
+			return
 		}
 		if err := r.store.StartDue(ctx); err != nil && ctx.Err() == nil && !crawl.Transient(err) {
 			r.log.Warn("cannot start a scheduled crawl; trying again in a minute", "error", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -62,11 +63,11 @@ func (s *Service) confirmPause(ctx context.Context, id uint64) error {
 	failures := make([]string, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			if err := s.confirmNode(ctx, node, id); err != nil {
 				failures[i] = fmt.Sprintf("node %s: %v", node, err)
 			}
-		})
+		}))
 	}
 	calls.Wait()
 	if failures = slices.DeleteFunc(failures, func(f string) bool { return f == "" }); len(failures) > 0 {

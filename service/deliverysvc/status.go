@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
@@ -89,7 +90,7 @@ func (s *Service) askNodes(ctx context.Context, id uint64) (shares map[string]no
 		if c.Standalone() || n.State == metadata.NodeRemoved || n.ID == c.NodeID() {
 			continue
 		}
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			share, err := callStatus.At(ctx, s.broker, n.ID, id)
 			mu.Lock()
 			defer mu.Unlock()
@@ -98,7 +99,7 @@ func (s *Service) askNodes(ctx context.Context, id uint64) (shares map[string]no
 				return
 			}
 			shares[n.ID] = share
-		})
+		}))
 	}
 	calls.Wait()
 	slices.Sort(missing)

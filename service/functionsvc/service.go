@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/origin"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
@@ -113,11 +114,13 @@ func (s *Service) Register(r *service.Registry) error {
 
 func (s *Service) open() (err error) {
 	env, cfg, deps := s.env, s.cfg, s.deps
+	monitor := env.Broker.Cluster().Supervisor().Service(supervise.Functions)
 	s.runner, err = runner.New(runner.Config{
 		Dir: s.dir, Runtimes: cfg.Runtimes, Readable: cfg.Readable, Hidden: append([]string{deps.DataDir, deps.Delivery.BucketPlace().Dir}, cfg.Hidden...),
 		Processes: cfg.Processes, MemoryBytes: cfg.MemoryBytes, DeniedPorts: deps.DeniedPorts, Logger: env.Logger.With("part", "functions"),
 		Endpoint: func() string { return deps.Endpoint },
 		Output:   func(f *runner.Function, line runner.Line) { s.logs.Append(f.ARN, line.RequestID, line.Text) },
+		Monitor:  monitor,
 	})
 	if err != nil {
 		return err
@@ -125,7 +128,7 @@ func (s *Service) open() (err error) {
 	installed, remote := deps.Delivery.OperatorFunctions()
 	s.store = store.New(env.KV, env.Now)
 	s.invoker = invoker.New(invoker.Config{
-		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote,
+		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,
 	})
 	s.control = control.New(s.store, s.invoker, env.Now)
 	if env.Strict {

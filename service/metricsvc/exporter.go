@@ -89,13 +89,16 @@ func (e *exporter) sweep(now time.Time) {
 // Describe implements prometheus.Collector.
 func (*exporter) Describe(chan<- *prometheus.Desc) {}
 
+func (e *exporter) snapshot() map[exportKey]exported {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.sweep(e.now())
+	return maps.Clone(e.shown)
+}
+
 // Collect implements prometheus.Collector.
 func (e *exporter) Collect(to chan<- prometheus.Metric) {
-	e.mu.Lock()
-	e.sweep(e.now())
-	shown := maps.Clone(e.shown)
-	e.mu.Unlock()
-	for key, one := range shown {
+	for key, one := range e.snapshot() {
 		m := key.id.Metric()
 		labels := prometheus.Labels{"account": m.Account, "region": m.Region, "metric_namespace": m.Namespace, "metric": m.Name, "unit": key.unit}
 		for _, d := range m.Dimensions {

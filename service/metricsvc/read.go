@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
@@ -50,7 +51,7 @@ func askAll[Req, Resp any](ctx context.Context, r *reader, call cluster.Call[Req
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, node := range r.nodes {
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			response, err := cluster.AtNode(ctx, r.local.cluster, node, call, req)
 			mu.Lock()
 			defer mu.Unlock()
@@ -60,7 +61,7 @@ func askAll[Req, Resp any](ctx context.Context, r *reader, call cluster.Call[Req
 			} else {
 				responses = append(responses, response)
 			}
-		})
+		}))
 	}
 	calls.Wait()
 	r.nodes = slices.DeleteFunc(r.nodes, func(node string) bool { return slices.Contains(r.failed, node) })

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
@@ -28,6 +29,7 @@ type Recorder struct {
 	*usage.Meter
 
 	cluster   *cluster.Cluster
+	monitor   *supervise.Monitor
 	startedMs int64
 	wake      chan struct{} // signals that there are new samples
 
@@ -43,12 +45,12 @@ type Recorder struct {
 func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Recorder {
 	memoryBytes = cmp.Or(memoryBytes, defaultMemory)
 	r := &Recorder{
-		cluster: c, startedMs: c.NowMs(), wake: make(chan struct{}, 1),
+		cluster: c, monitor: c.Supervisor().Service(supervise.Metrics), startedMs: c.NowMs(), wake: make(chan struct{}, 1),
 		builtInBytes: memoryBytes / 2, customBytes: memoryBytes / 4, // the rest is for the exporter and requests
 	}
 	r.Meter = usage.NewMeter(home, c.Now, r.signal)
-	cluster.Handle(c, callRead, r.serveRead)
-	cluster.Handle(c, callList, r.serveList)
+	cluster.Handle(c, callRead, supervise.Handler(r.monitor, r.serveRead))
+	cluster.Handle(c, callList, supervise.Handler(r.monitor, r.serveList))
 	return r
 }
 
@@ -99,6 +101,9 @@ func (r *Recorder) serveRead(_ context.Context, req readRequest) (readResponse, 
 	if cloudwatch.Reserved(req.ID.Metric().Namespace) {
 		r.collect()
 		table, sinceMs = &r.builtIn, r.startedMs
+		if !r.monitor.Enabled() { // this node records nothing
+			sinceMs = r.cluster.NowMs()
+		}
 	}
 	chunks := table.Chunks(req.ID, req.FirstHour, req.LastHour)
 	return readResponse{chunks, max(sinceMs, table.Status().LostBeforeMs)}, nil

@@ -17,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
@@ -83,9 +84,9 @@ func (s *metrics) Put(data []series.Datum) error {
 
 func (s *metrics) Run(ctx context.Context) error {
 	var background sync.WaitGroup
-	background.Go(func() { s.expireLoop(ctx) })
-	background.Go(func() { s.watchMembers(ctx) })
-	s.saveLoop(ctx)
+	background.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, s.expireLoop) }))
+	background.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, s.watchMembers) }))
+	supervise.Loop(ctx, s.saveLoop)
 	background.Wait()
 
 	s.admit.Lock()
@@ -105,6 +106,7 @@ func (s *metrics) Run(ctx context.Context) error {
 
 // saveLoop sleeps until there are samples, and then handles them at most once in saveEvery.
 func (s *metrics) saveLoop(ctx context.Context) {
+	defer s.local.signal() // after a panic, the next attempt must handle the samples
 	for {
 		select {
 		case <-s.local.wake:

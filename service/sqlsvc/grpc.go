@@ -10,7 +10,7 @@ import (
 func (s *Service) registerGRPC(r *service.Registry) {
 	server := &rpc.Server{
 		Manager: s.manager, Runner: s.runner, Stopping: s.env.Stopping,
-		Previews: preview.NewPool(s.manager.Env, s.runner.Reserve, s.env.Logger),
+		Previews: preview.NewPool(s.manager.Env, s.runner.Reserve),
 	}
 	runnelv1.RegisterSqlServiceServer(r.GRPC(server.Rules()), server)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
@@ -60,7 +61,9 @@ func (s *Service) Register(r *service.Registry) error {
 // Run implements service.Service.
 func (s *Service) Run(ctx context.Context) error {
 	var reporting sync.WaitGroup
-	reporting.Go(func() { s.usage.run(ctx, s.runner.Local) })
+	reporting.Go(supervise.Func(ctx, func() {
+		supervise.Loop(ctx, func(ctx context.Context) { s.usage.run(ctx, s.runner.Local) })
+	}))
 	s.runner.Run(ctx)
 	reporting.Wait()
 	return nil

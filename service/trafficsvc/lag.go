@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -70,7 +71,7 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 	defer cancel()
 	var calls sync.WaitGroup
 	for group := range places {
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			lags, err := callLag.AtLeader(ctx, s.env.Broker, group, lagRequest{group, places[group]})
 			if err != nil {
 				s.env.Logger.Debug("cannot measure lag", "group", group, "error", err)
@@ -82,7 +83,7 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 					result.Records, result.AgeMs = lags[i].Records, lags[i].AgeMs
 				}
 			}
-		})
+		}))
 	}
 	calls.Wait()
 	return resp, nil

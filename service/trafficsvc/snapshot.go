@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -71,7 +72,7 @@ func (s *server) askNodes(ctx context.Context) (shares []shardRates, missing []s
 		if c.Standalone() || n.State == metadata.NodeRemoved || n.ID == c.NodeID() {
 			continue
 		}
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			theirs, err := callRates.At(ctx, s.env.Broker, n.ID, struct{}{})
 			mu.Lock()
 			defer mu.Unlock()
@@ -81,7 +82,7 @@ func (s *server) askNodes(ctx context.Context) (shares []shardRates, missing []s
 				return
 			}
 			shares = append(shares, theirs...)
-		})
+		}))
 	}
 	own := s.sampler.rates()
 	calls.Wait()

@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -81,7 +83,7 @@ func (d *Destination) store(ctx context.Context, w *rows) error {
 			if len(content) > smallFileBytes {
 				err = d.files.write(storing, f.location, content)
 			} else {
-				group.Go(func() error { return d.files.write(storing, f.location, content) })
+				group.Go(supervise.ErrFunc(ctx, func() error { return d.files.write(storing, f.location, content) }))
 			}
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/reach"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // Kind is the category of records that Kafka does not take.
@@ -180,10 +181,10 @@ func (d *Destination) produce(ctx context.Context, out []*kgo.Record, alone bool
 		return nil, err
 	}
 	results := make(chan kgo.ProduceResults, 1)
-	go func() {
+	supervise.Go(ctx, func() {
 		defer d.calls.Release(share)
 		results <- d.client.ProduceSync(ctx, out...)
-	}()
+	})
 	select {
 	case r := <-results:
 		return r, nil

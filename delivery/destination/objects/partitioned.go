@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/objectname"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -154,7 +155,7 @@ func (s *sorting) write(ctx context.Context) error {
 	g.SetLimit(atOnce)
 	for _, p := range s.partitions {
 		if len(p.records) > 0 {
-			g.Go(func() error { return s.put(ctx, p) })
+			g.Go(supervise.ErrFunc(ctx, func() error { return s.put(ctx, p) }))
 		}
 	}
 	s.bytes = 0

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/hex"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/checksum"
 )
 
@@ -140,16 +142,22 @@ func (s *Store) copyHashing(to io.Writer, from *guardedReader, h hash.Hash) erro
 	}
 }
 
-func copyPipelined(to io.Writer, from *guardedReader, h hash.Hash) error {
+func copyPipelined(to io.Writer, from *guardedReader, h hash.Hash) (err error) {
 	queue := make(chan []byte, pipelineDepth-2) // one more buffer is being filled, and one hashed
 	var hasher sync.WaitGroup
-	hasher.Go(func() {
-		for p := range queue {
-			h.Write(p)
+	var hashErr error
+	hasher.Go(supervise.Func(from.ctx, func() {
+		for p := range queue { // to its end, also after a panic, so that the sender never blocks
+			if hashErr == nil {
+				hashErr = supervise.Call(from.ctx, func() error { h.Write(p); return nil })
+			}
 			largeBuffers.Put((*[largeBuffer]byte)(p[:largeBuffer]))
 		}
-	})
-	defer hasher.Wait()
+	}))
+	defer func() {
+		hasher.Wait()
+		err = cmp.Or(err, hashErr)
+	}()
 	defer close(queue)
 	for {
 		if done, err := copyOnce(to, from, largeBuffers.Get().(*[largeBuffer]byte)[:], func(p []byte) { queue <- p }); done {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -56,10 +57,10 @@ func (v *View) Local(ctx context.Context, objects []Object, scratch Scratch) ([]
 	downloads, ctx := errgroup.WithContext(ctx)
 	downloads.SetLimit(parallelDownloads)
 	for _, i := range copies {
-		downloads.Go(func() (err error) {
+		downloads.Go(supervise.ErrFunc(ctx, func() (err error) {
 			paths[i], err = v.download(ctx, objects[i], space)
 			return err
-		})
+		}))
 	}
 	if err := downloads.Wait(); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -163,7 +164,7 @@ func (sc *Scanner) load(ctx context.Context, n int) error {
 	for len(loading) < n && sc.queue.Len() > 0 && (len(loading) == 0 || !sc.queue.shards[0].located) {
 		sh := heap.Pop(&sc.queue).(*shard)
 		loading = append(loading, sh)
-		reads.Go(func() error { return sc.read(ctx, sh, min(sh.readBytes, share)) })
+		reads.Go(supervise.ErrFunc(ctx, func() error { return sc.read(ctx, sh, min(sh.readBytes, share)) }))
 	}
 	if err := cmp.Or(reads.Wait(), ctx.Err()); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -40,10 +41,10 @@ func Take(ctx context.Context, b *broker.Broker, start Cursor) (*Snapshot, error
 	s := &Snapshot{broker: b, start: start, groups: slices.Sorted(maps.Keys(groups)), extents: make([]broker.Extents, len(groups))}
 	var calls errgroup.Group
 	for i, group := range s.groups {
-		calls.Go(func() (err error) {
+		calls.Go(supervise.ErrFunc(ctx, func() (err error) {
 			s.extents[i], err = b.Extents(ctx, broker.ExtentsRequest{Group: group, Stream: start.Stream, Shard: start.Shard, From: start.Groups[group].At})
 			return err
-		})
+		}))
 	}
 	return s, calls.Wait()
 }

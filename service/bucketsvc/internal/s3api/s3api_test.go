@@ -60,7 +60,7 @@ func TestSlowWorkKeepsTheConnectionAlive(t *testing.T) {
 	for want, outcome := range map[string]error{"  <Done ": nil, "  <Error><Code>PreconditionFailed<": store.ErrPrecondition} {
 		synctest.Test(t, func(t *testing.T) {
 			w := httptest.NewRecorder()
-			c := &call{w: w, Request: &awsapi.Request{HTTP: &http.Request{}}}
+			c := &call{ctx: t.Context(), w: w, Request: &awsapi.Request{HTTP: &http.Request{}}}
 			err := c.replyAfter(func() (element, error) {
 				time.Sleep(3*keepAlive + time.Second)
 				return group("Done"), outcome

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
@@ -100,7 +101,7 @@ const keepAlive = 10 * time.Second
 func (c *call) replyAfter(work func() (element, error)) error {
 	done, stopped := make(chan struct{}), make(chan struct{})
 	begun := false
-	go func() {
+	supervise.Go(c.ctx, func() {
 		defer close(stopped)
 		for filler := declaration; ; filler = " " {
 			select {
@@ -115,7 +116,7 @@ func (c *call) replyAfter(work func() (element, error)) error {
 			_, _ = io.WriteString(c.w, filler) // if the client has gone, c.ctx ends the work
 			_ = http.NewResponseController(c.w).Flush()
 		}
-	}()
+	})
 	result, err := func() (element, error) {
 		defer func() { close(done); <-stopped }()
 		return work()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
@@ -77,13 +78,13 @@ func (c *crawl) survey(ctx context.Context, t target) (*folder, error) {
 		}
 		f.sampled++
 		if batch = append(batch, &sample{ctx: ctx, view: c.Buckets, object: o, in: f}); len(batch) == parallelReads {
-			if err := c.read(batch); err != nil {
+			if err := c.read(ctx, batch); err != nil {
 				return nil, err
 			}
 			batch = nil
 		}
 	}
-	return root, c.read(batch)
+	return root, c.read(ctx, batch)
 }
 
 // folderOf returns the folder of a key that is relative to f, and adds the folders that lead to it.
@@ -125,12 +126,15 @@ func (c *crawl) gone(at lake.Location) (gone bool) {
 
 // read fetches the beginnings of files in parallel, to hide an object store's latency, but parses them in
 // order, so that a crawl uses one core and always finds the same order of columns.
-func (c *crawl) read(batch []*sample) error {
+func (c *crawl) read(ctx context.Context, batch []*sample) error {
 	var fetches sync.WaitGroup
 	for _, s := range batch {
-		fetches.Go(func() { s.load(0) })
+		fetches.Go(supervise.Func(ctx, func() { s.load(0) }))
 	}
 	fetches.Wait()
+	if ctx.Err() != nil { // a sample may be incomplete
+		return context.Cause(ctx)
+	}
 	for _, s := range batch {
 		schema, problem := classify.File(io.NewSectionReader(s, 0, s.object.Size), s.object.Key)
 		switch code := stream.CodeOf(s.err); {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -32,14 +33,14 @@ func (v *Invoker) Enqueue(ctx context.Context, ref store.Ref, requestID string, 
 		return err
 	}
 	v.metrics.pendingEvents.Inc()
-	v.pending.Go(func() {
+	v.pending.Go(supervise.Func(v.life, func() {
 		defer v.metrics.pendingEvents.Dec()
 		defer release()
 		if reason := v.deliver(ref, Request{ID: requestID, Payload: payload, Background: true}); reason != "" {
 			v.metrics.droppedEvents.Inc()
 			v.cfg.Logs.Append(ref.ARN(), requestID, "The asynchronous event was dropped because "+reason+".")
 		}
-	})
+	}))
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -42,6 +43,8 @@ type Config struct {
 	// Installed has the functions of --functions, and Remote those of --lambda-endpoint. Either may be
 	// nil. Remote signs with the node's credentials, so only delivery and SQL reach it.
 	Installed, Remote processing.Functions
+
+	Monitor *supervise.Monitor // receives the panics of background work; may be nil
 }
 
 // Request is one invocation.
@@ -83,16 +86,18 @@ type Invoker struct {
 // New returns an Invoker. It starts nothing.
 func New(cfg Config) *Invoker {
 	v := &Invoker{cfg: cfg, metrics: newMetrics(), known: map[store.Ref]definition{}}
-	v.life, v.stop = context.WithCancel(context.Background())
+	v.life, v.stop = context.WithCancel(cfg.Monitor.Context(context.Background()))
 	return v
 }
 
 // Run releases what deleted functions hold on this node. When ctx ends, it cancels the asynchronous
 // invocations.
 func (v *Invoker) Run(ctx context.Context) {
-	for sleep(ctx, time.Minute) {
-		v.refreshAll(ctx)
-	}
+	supervise.Loop(ctx, func(ctx context.Context) {
+		for sleep(ctx, time.Minute) {
+			v.refreshAll(ctx)
+		}
+	})
 	v.mu.Lock()
 	v.stop()
 	v.mu.Unlock()

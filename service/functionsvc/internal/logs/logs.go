@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -30,7 +31,8 @@ type Logs struct {
 // New registers the peer call with a cluster that has not been opened yet.
 func New(c *cluster.Cluster) *Logs {
 	l := &Logs{cluster: c}
-	cluster.Handle(c, callRead, func(_ context.Context, req readRequest) (readResponse, error) { return l.read(req), nil })
+	read := func(_ context.Context, req readRequest) (readResponse, error) { return l.read(req), nil }
+	cluster.Handle(c, callRead, supervise.Handler(c.Supervisor().Service(supervise.Functions), read))
 	return l
 }
 
@@ -79,7 +81,7 @@ func gather(ctx context.Context, q Query, nodes []string, ask func(context.Conte
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, node := range nodes {
-		wg.Go(func() {
+		wg.Go(supervise.Func(ctx, func() {
 			afterNs := max(q.After[node], q.SinceNs-1, 0)
 			resp, err := ask(ctx, node, readRequest{Function: q.Function, AfterNs: afterNs, Limit: q.Limit})
 			mu.Lock()
@@ -95,7 +97,7 @@ func gather(ctx context.Context, q Query, nodes []string, ask func(context.Conte
 				page.Positions[node] = line.TimeNs
 			}
 			page.keepNewest(q.Limit)
-		})
+		}))
 	}
 	wg.Wait()
 	slices.Sort(page.Unreachable)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -130,10 +131,10 @@ func (r *Registry) describe(ctx context.Context, mappings ...*Mapping) []shape.R
 	replies := make([]shape.Reply, len(mappings))
 	var calls sync.WaitGroup
 	for i, m := range mappings {
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			p, _ := r.Progress(ctx, m) // see progressTimeout
 			replies[i] = configuration(m, p)
-		})
+		}))
 	}
 	calls.Wait()
 	return replies

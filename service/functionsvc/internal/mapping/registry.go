@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -85,15 +86,16 @@ func (r *Registry) notify() {
 func (r *Registry) announce() {
 	r.notify()
 	c := r.broker.Cluster()
+	ctx := c.Supervisor().Service(supervise.Functions).Context(c.Context())
 	for _, node := range c.Topology().Nodes {
 		if c.Standalone() || node.ID == c.NodeID() || node.State == metadata.NodeRemoved {
 			continue
 		}
-		c.Go(func() {
-			ctx, cancel := context.WithTimeout(c.Context(), cluster.QueryTimeout)
+		c.Go(supervise.Func(ctx, func() {
+			ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
 			defer cancel()
 			_, _ = callChanged.At(ctx, r.broker, node.ID, cluster.Empty{}) // the node also polls
-		})
+		}))
 	}
 }
 

@@ -35,10 +35,7 @@ func newBudget(limit int) *budget {
 // acquire waits for memory. The caller must hold no other grant, and must set this one to 0 in the end.
 func (b *budget) acquire(ctx context.Context, function store.Ref, size int) (*grant, error) {
 	g := &grant{b, function, size, make(chan struct{})}
-	b.mu.Lock()
-	b.waiting[function] = append(b.waiting[function], g)
-	b.admit()
-	b.mu.Unlock()
+	b.enqueue(g)
 	select {
 	case <-g.admitted:
 		return g, nil
@@ -53,6 +50,13 @@ func (b *budget) acquire(ctx context.Context, function store.Ref, size int) (*gr
 	}
 	b.admit()
 	return nil, ctx.Err()
+}
+
+func (b *budget) enqueue(g *grant) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.waiting[g.function] = append(b.waiting[g.function], g)
+	b.admit()
 }
 
 func (b *budget) fits(function store.Ref, size int) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
@@ -66,15 +67,15 @@ func (m *member) run(node, current context.Context) {
 	defer saver.Wait()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(node))
 	defer cancel()
-	saver.Go(func() { m.saveRegularly(ctx) })
-	m.expiry = time.AfterFunc(session, func() { m.drain(0) })
+	saver.Go(supervise.Func(ctx, func() { m.saveRegularly(ctx) }))
+	m.expiry = time.AfterFunc(session, supervise.Func(ctx, func() { m.drain(0) }))
 	defer m.expiry.Stop()
-	defer context.AfterFunc(current, m.beatNow.notify)()
-	defer context.AfterFunc(node, func() {
+	defer context.AfterFunc(current, supervise.Func(ctx, m.beatNow.notify))()
+	defer context.AfterFunc(node, supervise.Func(ctx, func() {
 		m.drain(shutdownGrace)
 		sleep(ctx, shutdownTimeout)
 		cancel()
-	})()
+	}))()
 
 	for failures := 0; ; {
 		pause := session / 3

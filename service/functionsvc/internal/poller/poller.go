@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
@@ -69,9 +70,14 @@ func New(env *service.Env, mappings *mapping.Registry, functions Invoker) *Polle
 }
 
 // Run runs mappings until ctx ends, and then stores their checkpoints and hands over their shards.
-func (p *Poller) Run(ctx context.Context) {
+func (p *Poller) Run(ctx context.Context) { supervise.Loop(ctx, p.follow) }
+
+func (p *Poller) follow(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	p.reconcile(ctx, nil, &running) // forgets the tasks of a run that has failed
 	for announced, pause := false, reloadInterval; ctx.Err() == nil; pause = reloadInterval {
 		if announced || p.env.KV.InUse() {
 			if all, err := p.mappings.All(ctx); err == nil {
@@ -109,13 +115,20 @@ func (p *Poller) reconcile(node context.Context, all []*mapping.Mapping, running
 		if p.tasks[def.UUID] = t; old != nil {
 			t.counters = old.counters
 		}
-		running.Go(func() {
+		running.Go(supervise.Func(node, func() {
 			defer close(t.done)
 			if old != nil {
 				<-old.done
 			}
-			p.serve(node, current, t)
-		})
+			supervise.Loop(node, func(attempt context.Context) { // a panic restarts only this mapping
+				serving, cancel := context.WithCancel(attempt)
+				defer cancel()
+				defer context.AfterFunc(current, cancel)()
+				if current.Err() == nil {
+					p.serve(attempt, serving, t)
+				}
+			})
+		}))
 	}
 	for _, t := range outdated {
 		t.retire()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -51,9 +52,11 @@ func startShard(ctx, current context.Context, m *member, lease broker.GroupLease
 	s.since = slices.Repeat([]int64{s.note.SinceMs}, count)
 	var lanes sync.WaitGroup
 	for i, next := range slices.Clone(s.note.Lanes) {
-		lanes.Go((&lane{shard: s, index: i, next: next, sinceMs: s.note.SinceMs}).run)
+		lanes.Go(supervise.Func(s.invoking, (&lane{shard: s, index: i, next: next, sinceMs: s.note.SinceMs}).run))
 	}
-	go func() {
+	supervise.Go(s.invoking, func() {
+		defer m.beatNow.notify()
+		defer s.stopped.Store(true)
 		lanes.Wait()
 		s.stopPolling()
 		s.stopInvoking()
@@ -61,9 +64,7 @@ func startShard(ctx, current context.Context, m *member, lease broker.GroupLease
 		if s.isUnsaved() { // saveRegularly tries again, which may spare the next holder some duplicates
 			sleep(ctx, time.Second)
 		}
-		s.stopped.Store(true)
-		m.beatNow.notify()
-	}()
+	})
 	return s
 }
 
@@ -82,8 +83,8 @@ func (s *shard) resume(checkpoint stream.Position, note mapping.Note) {
 // drain stops the lanes, and cancels the invocations that take longer than grace.
 func (s *shard) drain(grace time.Duration) {
 	s.stopPolling()
-	timer := time.AfterFunc(grace, s.stopInvoking)
-	context.AfterFunc(s.invoking, func() { timer.Stop() })
+	timer := time.AfterFunc(grace, supervise.Func(s.invoking, s.stopInvoking))
+	context.AfterFunc(s.invoking, supervise.Func(s.invoking, func() { timer.Stop() }))
 }
 
 // update changes the shard's progress and schedules a checkpoint.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
@@ -44,7 +45,7 @@ func (s *Server) DeployFunction(call runnelv1.FunctionService_DeployFunctionServ
 // receiving from gRPC is not. The goroutines end when the result is closed and the call has ended.
 func (s *Server) receiveZip(ctx context.Context, part []byte, receive func() (*runnelv1.DeployFunctionRequest, error)) io.ReadCloser {
 	r, w := io.Pipe()
-	go func() {
+	supervise.Go(ctx, func() {
 		for {
 			if _, err := w.Write(part); err != nil {
 				return
@@ -59,16 +60,17 @@ func (s *Server) receiveZip(ctx context.Context, part []byte, receive func() (*r
 			}
 			part = next.Zip
 		}
-	}()
-	go func() {
+	})
+	supervise.Go(ctx, func() {
 		select {
 		case <-ctx.Done():
+			w.CloseWithError(context.Cause(ctx))
 		case <-s.Stopping:
 			w.CloseWithError(stream.Errorf(stream.CodeUnavailable, "the node is shutting down; deploy again"))
 		case <-time.After(uploadTimeout):
 			w.CloseWithError(stream.Errorf(stream.CodeLimitExceeded, "the upload took longer than %v", uploadTimeout))
 		}
-	}()
+	})
 	return r
 }
 

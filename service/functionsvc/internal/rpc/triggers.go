@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -111,7 +112,7 @@ func (s *Server) addProgress(ctx context.Context, mappings []*mapping.Mapping, t
 	slots := make(chan struct{}, progressReaders)
 	for i, m := range mappings {
 		slots <- struct{}{}
-		wg.Go(func() {
+		wg.Go(supervise.Func(ctx, func() {
 			defer func() { <-slots }()
 			if p, err := s.Mappings.Progress(ctx, m); err == nil {
 				triggers[i].State = cmp.Or(p.Transition, m.State())
@@ -119,7 +120,7 @@ func (s *Server) addProgress(ctx context.Context, mappings []*mapping.Mapping, t
 					LagRecords: p.LagRecords, LagMs: p.LagMs, LastResult: strings.ToValidUTF8(p.LastResult, ""), LastResultMs: p.LastResultMs,
 				}
 			}
-		})
+		}))
 	}
 	wg.Wait()
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
 )
 
@@ -46,7 +47,7 @@ func (c *codeCache) acquire(ctx context.Context, f *Function) (*code, error) {
 	err := e.loading.Acquire(ctx, 1)
 	if err == nil {
 		if e.dir == "" {
-			err = c.unpack(ctx, f, e)
+			err = supervise.Call(ctx, func() error { return c.unpack(ctx, f, e) })
 		}
 		e.loading.Release(1)
 	}

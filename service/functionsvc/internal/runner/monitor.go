@@ -1,12 +1,14 @@
 package runner
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -32,7 +34,7 @@ type samples struct {
 func (r *Runner) wakeMonitor() {
 	if !r.monitoring {
 		r.monitoring = true
-		r.work.Go(r.monitor)
+		r.work.Go(supervise.Func(r.closing, func() { supervise.Loop(r.closing, func(context.Context) { r.monitor() }) }))
 	}
 	select {
 	case r.resumed <- struct{}{}:
@@ -76,7 +78,7 @@ func (r *Runner) tendIdle() (processes []*process, active bool) {
 	expired := func(p *process) bool { return p.alive.Err() != nil || time.Since(p.idleSince) > r.limits.stopAfter }
 	for _, p := range r.idle {
 		if expired(p) {
-			r.work.Go(func() { r.stopIdle(expired) }) // deleting files must not delay the next sample
+			r.work.Go(supervise.Func(r.closing, func() { r.stopIdle(expired) })) // deleting files must not delay the next sample
 		} else if time.Since(p.idleSince) > r.limits.suspendAfter {
 			p.suspended = true
 			p.child.Suspend(true)
@@ -102,7 +104,7 @@ func (r *Runner) enforce(p *process, usage sandbox.GroupUsage) {
 		p.child.LowerPriority()
 	}
 	if s.walking.CompareAndSwap(false, true) {
-		r.work.Go(func() {
+		r.work.Go(supervise.Func(r.closing, func() {
 			defer s.walking.Store(false)
 			begun := time.Now()
 			p.enforceScratch(usage.UnlinkedBytes)
@@ -110,7 +112,7 @@ func (r *Runner) enforce(p *process, usage sandbox.GroupUsage) {
 			case <-time.After(min(20*time.Since(begun), suspendedInterval)):
 			case <-r.closing.Done():
 			}
-		})
+		}))
 	}
 }
 

@@ -2,12 +2,15 @@ package runner
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 	"unicode/utf8"
+
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -46,11 +49,15 @@ func newOutput(limitBytes int, stop func(error), emit func(Line)) (*output, *os.
 }
 
 // begin starts an invocation. The output of initialization belongs to the first one.
-func (o *output) begin(requestID string, first bool) {
+func (o *output) begin(ctx context.Context, requestID string, first bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if first {
-		o.reader.Go(o.follow)
+		o.reader.Go(supervise.Func(ctx, func() {
+			if err := supervise.Call(ctx, func() error { o.follow(); return nil }); err != nil {
+				o.stop(err) // the process would block on its output
+			}
+		}))
 	} else {
 		o.flush()
 	}

@@ -69,7 +69,7 @@ func (p *process) invoke(ctx context.Context, req Request, initTime time.Duratio
 		ID: req.ID, FunctionARN: p.function.ARN, ClientContext: req.ClientContext, Event: req.Payload,
 		Deadline: func() time.Time { return time.Now().Add(timeout) }, Done: make(chan runtimeapi.Response, 1),
 	}
-	p.output.begin(req.ID, result.ColdStart)
+	p.output.begin(ctx, req.ID, result.ColdStart)
 	begun := time.Now()
 	initError, err := p.deliver(ctx, call, initTime)
 	delivered := time.Now()

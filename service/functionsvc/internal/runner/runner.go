@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // Runner runs functions. It is safe for concurrent use.
@@ -70,7 +71,7 @@ func New(cfg Config) (*Runner, error) {
 		dir: cfg.Dir, limitBytes: cmp.Or(cfg.CacheBytes, DefaultCacheBytes), unpacking: semaphore.NewWeighted(2),
 		stopIdle: func() bool { return r.stopIdle(func(*process) bool { return true }) },
 	}
-	r.closing, r.cancel = context.WithCancel(context.Background())
+	r.closing, r.cancel = context.WithCancel(cfg.Monitor.Context(context.Background()))
 	return r, nil
 }
 
@@ -131,7 +132,14 @@ func (r *Runner) invoke(ctx context.Context, f *Function, req Request) (Result, 
 				return Result{}, err
 			}
 		}
-		result, err := p.invoke(ctx, req, r.limits.initTime)
+		var result Result
+		err := supervise.Call(r.closing, func() (err error) {
+			result, err = p.invoke(ctx, req, r.limits.initTime)
+			return err
+		})
+		if supervise.IsPanic(err) {
+			p.stop(err)
+		}
 		r.putBack(p)
 		if !errors.Is(err, errStale) {
 			return result, err
@@ -228,11 +236,11 @@ func (r *Runner) Retire(id string) {
 	for _, p := range r.processes {
 		p.retired = p.retired || p.function.ID == id
 	}
-	r.work.Go(func() {
+	r.work.Go(supervise.Func(r.closing, func() {
 		for r.stopIdle(func(p *process) bool { return p.retired }) {
 		}
 		r.cache.forget(id)
-	})
+	}))
 }
 
 // Stats returns the current load.

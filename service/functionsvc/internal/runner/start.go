@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/internal/runtimeapi"
 	"github.com/runnel-io/runnel/internal/runtimes"
 	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // systemPaths are readable for every function: programs, libraries, and what name resolution and TLS
@@ -55,11 +56,11 @@ func (r *Runner) start(ctx context.Context, f *Function) (*process, error) {
 		return nil, fmt.Errorf("start function %s: %w", f.Name, err)
 	}
 	p.api.Start(p.child.Dialed)
-	context.AfterFunc(p.alive, func() { _ = p.child.Stop() })
-	go func() {
+	context.AfterFunc(p.alive, supervise.Func(r.closing, func() { _ = p.child.Stop() }))
+	supervise.Go(r.closing, func() {
 		p.child.AwaitExit()
 		p.stop(exitFault(p.child.Stop()))
-	}()
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.processes = append(r.processes, p)

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // MaxPayloadBytes limits an event and a response.
@@ -53,6 +55,8 @@ type Config struct {
 	// Output receives what functions print, and the runner's reports. It must not block, and may be nil.
 	Output func(*Function, Line)
 	Logger *slog.Logger
+
+	Monitor *supervise.Monitor // receives the panics of background work; may be nil
 }
 
 // Function is one revision of a function. It must not change after it is passed to Invoke.

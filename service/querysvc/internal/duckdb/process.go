@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 // process is a DuckDB that reads commands from a pipe. It exits at the first error, so a failed
@@ -123,13 +124,13 @@ func (s *Session) execute(ctx context.Context, rel Relation, command string, rea
 	var group sync.WaitGroup
 	var interrupted error
 	done := make(chan struct{})
-	group.Go(func() { _, _ = io.WriteString(p.stdin, input) }) // a failure shows as the end of the output
-	group.Go(func() {
-		if interrupted = s.monitor(ctx, p.child, done); interrupted != nil {
+	group.Go(supervise.Func(ctx, func() { _, _ = io.WriteString(p.stdin, input) })) // a failure shows as the end of the output
+	group.Go(supervise.Func(ctx, func() {
+		if interrupted = supervise.Call(ctx, func() error { return s.monitor(ctx, p.child, done) }); interrupted != nil {
 			_ = p.child.Stop()
 		}
-	})
-	if err = read(p.stdout); err != nil {
+	}))
+	if err = supervise.Call(ctx, func() error { return read(p.stdout) }); err != nil {
 		p.stop()
 	}
 	close(done)

@@ -21,6 +21,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/internal/lake"
@@ -111,10 +112,10 @@ func (m *Manager) Start(ctx context.Context, req Request) (string, error) {
 	}
 	id, err := m.admit(q)
 	if err == nil && id == q.record.ID {
-		go func() {
+		supervise.Go(q.ctx, func() {
 			defer m.forget(q)
 			_, _ = m.run(q, out.execute) // the outcome is in the history
-		}()
+		})
 	}
 	return id, err
 }
@@ -131,7 +132,7 @@ func (m *Manager) Run(ctx context.Context, req Request, sink executor.Sink) (id 
 		return "", stats, err
 	}
 	defer m.forget(q)
-	defer context.AfterFunc(ctx, func() { q.cancel(errCancelled) })()
+	defer context.AfterFunc(ctx, supervise.Func(q.ctx, func() { q.cancel(errCancelled) }))()
 	stats, err = m.run(q, func(ctx context.Context) (executor.Stats, error) {
 		stats, err := m.cfg.Execute(ctx, q.request, sink)
 		if errors.Is(err, ErrEnough) {
@@ -204,7 +205,7 @@ func (m *Manager) activate(q *query) error {
 		m.metrics.rejected.Inc()
 		return stream.Errorf(stream.CodeLimitExceeded, "This node has %d queries waiting. Try again when some have ended.", maxQueued)
 	}
-	q.ctx, q.cancel = context.WithCancelCause(context.Background())
+	q.ctx, q.cancel = context.WithCancelCause(m.cfg.Peers.monitor().Context(context.Background()))
 	m.active[q.record.ID] = q
 	return nil
 }
@@ -246,6 +247,10 @@ func (m *Manager) DeleteWorkGroup(ctx context.Context, realm stream.Realm, group
 // Maintain expires history and results until ctx ends. Then it fails the active queries.
 func (m *Manager) Maintain(ctx context.Context) {
 	defer m.shutDown()
+	supervise.Loop(ctx, m.maintain)
+}
+
+func (m *Manager) maintain(ctx context.Context) {
 	tick := time.NewTicker(maintenanceInterval)
 	defer tick.Stop()
 	for {

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -81,6 +82,7 @@ func openCluster(t *testing.T) (store *kv.Store, peers *Peers) {
 	t.Cleanup(func() {
 		must(t, errors.Join(b.Close(context.Background()), host.Close(context.Background()), disk.Close()))
 	})
+	b.Cluster().Supervisor().Configure(supervise.Config{Logger: slog.New(slog.DiscardHandler)})
 	must(t, b.Ready(t.Context()))
 	return store, peers
 }

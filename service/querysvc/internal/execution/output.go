@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -116,7 +117,7 @@ func (o *output) upload(ctx context.Context, csv *io.SectionReader) error {
 	rows := results.NewReader(io.NewSectionReader(csv, o.result.HeaderBytes, csv.Size()), len(o.result.Columns))
 	text, w := io.Pipe()
 	defer text.Close()
-	go func() { w.CloseWithError(rows.WriteText(w)) }()
+	supervise.Go(ctx, func() { w.CloseWithError(supervise.Call(ctx, func() error { return rows.WriteText(w) })) })
 	return buckets.Put(ctx, o.object, text)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -65,12 +66,16 @@ func NewPeers(c *cluster.Cluster) *Peers {
 }
 
 func handle[Req, Resp any](p *Peers, call cluster.Call[Req, Resp], serve func(*Manager, context.Context, Req) (Resp, error)) {
-	cluster.Handle(p.cluster, call, func(ctx context.Context, req Req) (resp Resp, err error) {
+	cluster.Handle(p.cluster, call, supervise.Handler(p.monitor(), func(ctx context.Context, req Req) (resp Resp, err error) {
 		if m := p.manager.Load(); m != nil {
 			return serve(m, ctx, req)
 		}
 		return resp, stream.Errorf(stream.CodeUnavailable, "the node that ran the query is starting")
-	})
+	}))
+}
+
+func (p *Peers) monitor() *supervise.Monitor {
+	return p.cluster.Supervisor().Service(supervise.Queries)
 }
 
 // ask calls the node of a query. lost means that the node is not expected to respond again.

@@ -2,12 +2,11 @@ package execution
 
 import (
 	"context"
-	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -49,7 +48,7 @@ func (q *query) wait(ctx context.Context, timeout time.Duration) bool {
 
 // run takes an admitted query through the queue, calls execute, and records the outcome.
 func (m *Manager) run(q *query, execute func(context.Context) (executor.Stats, error)) (executor.Stats, error) {
-	go m.watch(q)
+	supervise.Go(q.ctx, func() { supervise.Loop(q.ctx, func(context.Context) { m.watch(q) }) })
 	stats, err := m.runInSlot(q, execute)
 	if err != nil && q.ctx.Err() != nil {
 		err = context.Cause(q.ctx)
@@ -69,13 +68,13 @@ func (m *Manager) run(q *query, execute func(context.Context) (executor.Stats, e
 }
 
 func (m *Manager) runInSlot(q *query, execute func(context.Context) (executor.Stats, error)) (stats executor.Stats, err error) {
-	timeout := time.AfterFunc(m.cfg.Timeout, func() {
+	timeout := time.AfterFunc(m.cfg.Timeout, supervise.Func(q.ctx, func() {
 		phase := "ran"
 		if q.startedMs.Load() == 0 {
 			phase = "was queued"
 		}
 		q.cancel(stream.Errorf(stream.CodeLimitExceeded, "Query timeout: the query %s for longer than %s (--query-timeout).", phase, m.cfg.Timeout))
-	})
+	}))
 	defer timeout.Stop()
 	m.metrics.queued.Inc()
 	err = m.slots.Acquire(q.ctx, 1)
@@ -92,14 +91,12 @@ func (m *Manager) runInSlot(q *query, execute func(context.Context) (executor.St
 	})
 	defer release()
 	// Cancellation kills DuckDB, but execute may stay blocked on a client that has stopped reading.
-	defer context.AfterFunc(q.ctx, func() { time.AfterFunc(stopWait, release) })()
-	defer func() {
-		if p := recover(); p != nil { // a bug that one statement triggers must not stop the node
-			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
-		}
-	}()
-	stats, err = execute(q.ctx)
-	return stats, catalogued(err)
+	defer context.AfterFunc(q.ctx, supervise.Func(q.ctx, func() { time.AfterFunc(stopWait, supervise.Func(q.ctx, release)) }))()
+	err = supervise.Run(q.ctx, func(ctx context.Context) (err error) {
+		stats, err = execute(ctx)
+		return catalogued(err)
+	})
+	return stats, err
 }
 
 // watch cancels a query once its caller has lost the right to run it, or another node has ended or

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
 	"github.com/runnel-io/runnel/service/querysvc/internal/output"
@@ -118,7 +119,7 @@ func (r *run) putAll(ctx context.Context, objects []lake.Location, files []outpu
 	uploads, ctx := errgroup.WithContext(ctx)
 	uploads.SetLimit(parallelUploads)
 	for i, at := range objects {
-		uploads.Go(func() error {
+		uploads.Go(supervise.ErrFunc(ctx, func() error {
 			if err := context.Cause(ctx); err != nil {
 				return err
 			}
@@ -128,7 +129,7 @@ func (r *run) putAll(ctx context.Context, objects []lake.Location, files []outpu
 			}
 			defer f.Close()
 			return r.store.Lake.PutNew(ctx, at, f)
-		})
+		}))
 	}
 	return uploads.Wait()
 }
@@ -140,7 +141,7 @@ func (r *run) undo(ctx context.Context, objects []lake.Location, manifest *lake.
 	var removals errgroup.Group
 	removals.SetLimit(parallelUploads)
 	for _, at := range objects {
-		removals.Go(func() error { return r.store.Lake.UndoPut(ctx, at) })
+		removals.Go(supervise.ErrFunc(ctx, func() error { return r.store.Lake.UndoPut(ctx, at) }))
 	}
 	err := removals.Wait()
 	if manifest != nil && (err != nil || r.store.Lake.UndoPut(ctx, *manifest) != nil) {

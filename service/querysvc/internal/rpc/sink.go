@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -67,7 +68,7 @@ func (s *sink) Row(values []*string) error {
 func (s *sink) flush() error {
 	resp, sent := s.pending, make(chan error, 1)
 	s.pending, s.pendingBytes = &runnelv1.RunQueryResponse{}, 0
-	go func() { sent <- s.send(resp) }()
+	supervise.Go(s.ctx, func() { sent <- s.send(resp) })
 	select {
 	case err := <-sent:
 		return err

@@ -3,9 +3,7 @@ package scan
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"reflect"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
@@ -185,19 +184,14 @@ func inParallel(ctx context.Context, n, workers int, do func(ctx context.Context
 	group, ctx := errgroup.WithContext(ctx)
 	var next atomic.Int64
 	for range min(n, workers) {
-		group.Go(func() (err error) {
-			defer func() {
-				if p := recover(); p != nil { // a decoder's bug with a user's file must not end the node
-					err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
-				}
-			}()
+		group.Go(supervise.ErrFunc(ctx, func() error {
 			for i := int(next.Add(1)) - 1; i < n && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
 				if err := do(ctx, i); err != nil {
 					return err
 				}
 			}
 			return context.Cause(ctx)
-		})
+		}))
 	}
 	return group.Wait()
 }

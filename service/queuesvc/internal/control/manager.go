@@ -16,6 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -49,7 +50,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	defer deletions.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	deletions.Go(func() { m.completeDeletions(ctx) })
+	deletions.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, m.completeDeletions) }))
 	return m.Records.Run(ctx)
 }
 

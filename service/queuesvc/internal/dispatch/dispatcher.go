@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
@@ -75,17 +76,18 @@ func (d *dispatcher) wake() {
 	}
 }
 
+// run serves the queue until an error, or a panic here or in the feed, stops the dispatcher.
 func (d *dispatcher) run() {
-	ctx, cancel := context.WithCancel(d.m.cluster.Context())
-	defer cancel()
-	d.ctx = ctx
-	if err := d.load(); err != nil {
-		d.stop(err)
-		close(d.loaded)
-		return
-	}
-	close(d.loaded)
-	d.stop(d.serve())
+	loaded := sync.OnceFunc(func() { close(d.loaded) })
+	defer loaded()
+	d.stop(supervise.Run(d.m.ctx, func(ctx context.Context) error {
+		d.ctx = ctx
+		if err := d.load(); err != nil {
+			return err
+		}
+		loaded()
+		return d.serve()
+	}))
 }
 
 func (d *dispatcher) serve() error {
@@ -230,7 +232,7 @@ func (d *dispatcher) stop(cause error) {
 		d.m.cfg.Logger.Error("cannot deliver the records of a queue", "queue", d.name, "error", cause)
 	}
 	if d.feed != nil {
-		d.feed.Close()
+		defer d.feed.Close() // last, because a feed that has panicked may do so again
 	}
 	d.m.spans.Add(int64(-d.spans))
 	d.m.mu.Lock()
@@ -241,6 +243,10 @@ func (d *dispatcher) stop(cause error) {
 	d.mu.Unlock()
 	d.admit()
 	for _, c := range slices.Concat(d.answered, d.settles, d.counts, d.lanes[ledger.Live].waiting, d.lanes[ledger.Dead].waiting) {
-		c.respond(cause)
+		select {
+		case <-c.done: // a panic interrupted the round that responded
+		default:
+			c.respond(cause)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
@@ -43,6 +44,7 @@ type Config struct {
 type Manager struct {
 	cfg     Config
 	cluster *cluster.Cluster
+	ctx     context.Context // ends when the cluster closes
 	budget  feed.Budget
 	spans   atomic.Int64 // in the ledgers of all dispatchers
 	// stopping returns a context that ends when Config.Stopping is closed.
@@ -55,6 +57,7 @@ type Manager struct {
 // New returns a Manager and registers its peer calls. It starts no goroutine.
 func New(cfg Config) *Manager {
 	m := &Manager{cfg: cfg, cluster: cfg.Broker.Cluster(), dispatchers: map[uint64]*dispatcher{}}
+	m.ctx = m.cluster.Supervisor().Service(supervise.Queues).Context(m.cluster.Context())
 	m.cfg.Logger = cmp.Or(cfg.Logger, m.cluster.Logger())
 	m.budget.Limit = cmp.Or(cfg.ReadAheadBytes, 32<<20)
 	m.stopping = sync.OnceValue(m.watchStopping)
@@ -64,14 +67,14 @@ func New(cfg Config) *Manager {
 }
 
 func (m *Manager) watchStopping() context.Context {
-	ctx, cancel := context.WithCancel(m.cluster.Context())
-	m.cluster.Go(func() {
+	ctx, cancel := context.WithCancel(m.ctx)
+	m.cluster.Go(supervise.Func(ctx, func() {
 		defer cancel()
 		select {
 		case <-m.cfg.Stopping:
 		case <-ctx.Done():
 		}
-	})
+	}))
 	return ctx
 }
 

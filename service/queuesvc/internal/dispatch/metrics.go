@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 )
 
@@ -43,7 +44,7 @@ func (m *Manager) Collector() prometheus.Collector {
 }
 
 func (m *Manager) eachStats(yield func(*Stats, ...string)) {
-	ctx, cancel := context.WithTimeout(m.cluster.Context(), scrapeTimeout)
+	ctx, cancel := context.WithTimeout(m.ctx, scrapeTimeout)
 	defer cancel()
 	queues := m.cfg.List()
 	all := make([]*Stats, len(queues))
@@ -51,13 +52,13 @@ func (m *Manager) eachStats(yield func(*Stats, ...string)) {
 	calls.SetLimit(scrapeConcurrency)
 	for i, q := range queues {
 		if q.Name != "" && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && m.cluster.LeadsMetadata()) {
-			calls.Go(func() error {
+			calls.Go(supervise.ErrFunc(ctx, func() error {
 				stats, err := m.Stats(ctx, q)
 				if err == nil {
 					all[i] = &stats
 				}
 				return err
-			})
+			}))
 		}
 	}
 	if err := calls.Wait(); err != nil {

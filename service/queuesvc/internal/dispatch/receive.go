@@ -45,7 +45,7 @@ type lane struct {
 // receive hands visible records to the waiting receives.
 func (d *dispatcher) receive() (err error) {
 	if d.feed == nil && d.hasWaiting() {
-		if d.feed, err = feed.New(d.source, d.ledger.Cursors(), &d.m.budget, d.wake); err != nil {
+		if d.feed, err = feed.New(d.ctx, d.source, d.ledger.Cursors(), &d.m.budget, d.wake); err != nil {
 			return err
 		}
 	}

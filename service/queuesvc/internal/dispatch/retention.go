@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -49,10 +50,10 @@ func (d *dispatcher) checkRetention() error {
 	if len(ask) > 0 {
 		answers := make(chan []trim, 1)
 		r.answers = answers
-		d.m.cluster.Go(func() {
+		d.m.cluster.Go(supervise.Func(d.ctx, func() {
 			answers <- d.askRetained(ask)
 			d.wake()
-		})
+		}))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
@@ -100,7 +101,7 @@ func (m *Manager) dispatcher(id uint64, name string) (*dispatcher, error) {
 	default:
 		d = newDispatcher(m, id, name)
 		m.dispatchers[id] = d
-		m.cluster.Go(d.run)
+		m.cluster.Go(supervise.Func(m.ctx, d.run))
 	}
 	return d, nil
 }

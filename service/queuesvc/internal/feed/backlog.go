@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -83,12 +84,12 @@ func (s Source) Backlog(ctx context.Context, cursors map[uint32]stream.Position)
 	results := make([]Backlog, len(places))
 	var calls sync.WaitGroup
 	for i, group := range slices.Sorted(maps.Keys(places)) {
-		calls.Go(func() {
+		calls.Go(supervise.Func(ctx, func() {
 			var err error
 			if results[i], err = callBacklog.AtLeader(ctx, s.Broker, group, backlogRequest{group, s.StartMs, places[group]}); err != nil {
 				results[i].Problem = countProblem(places[group][0], err)
 			}
-		})
+		}))
 	}
 	calls.Wait()
 	for _, one := range results {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -50,13 +51,13 @@ type Feed struct {
 
 // New returns a feed that continues from cursors. It calls wake, which must not block, whenever a
 // method may have a new result. The caller must close it.
-func New(source Source, cursors map[uint32]stream.Position, budget *Budget, wake func()) (*Feed, error) {
+func New(ctx context.Context, source Source, cursors map[uint32]stream.Position, budget *Budget, wake func()) (*Feed, error) {
 	meta, err := source.Metadata()
 	if err != nil {
 		return nil, err
 	}
 	f := &Feed{source: source, cursors: cursors, budget: budget, wake: wake, shards: map[uint32]*shard{}, denials: budget.denials.Load()}
-	f.ctx, f.cancel = context.WithCancel(source.Broker.Cluster().Context())
+	f.ctx, f.cancel = context.WithCancel(ctx)
 	f.setShards(meta)
 	f.spawn(func() { f.followShardMap(meta) })
 	return f, nil
@@ -130,22 +131,22 @@ func (f *Feed) outdated(c *Chunk, nowMs int64) bool {
 	return c.aged(nowMs) && len(c.records) > 0 && c.records[0].ArrivedMs < f.meta.HorizonMs(nowMs)
 }
 
-func (f *Feed) spawn(task func()) { f.source.Broker.Cluster().Go(task) }
+func (f *Feed) spawn(task func()) { f.source.Broker.Cluster().Go(supervise.Func(f.ctx, task)) }
 
 // update runs change under the lock unless the feed is closed, and then starts what has become possible.
 func (f *Feed) update(change func()) {
+	defer f.wake()
 	f.mu.Lock()
+	defer f.mu.Unlock()
 	if f.ctx.Err() == nil {
 		change()
 		f.schedule()
 	}
-	f.mu.Unlock()
-	f.wake()
 }
 
 // after calls update after a pause.
 func (f *Feed) after(pause time.Duration, change func()) {
-	time.AfterFunc(pause, func() { f.update(change) })
+	time.AfterFunc(pause, supervise.Func(f.ctx, func() { f.update(change) }))
 }
 
 // reader makes one read of a shard at a time, and backs off after those that bring no progress.
@@ -177,7 +178,11 @@ func (f *Feed) start(r *reader, read func(context.Context) (*Chunk, error), done
 	f.spawn(func() {
 		ctx, cancel := context.WithTimeout(f.ctx, readTimeout)
 		defer cancel()
-		c, err := read(ctx)
+		var c *Chunk
+		err := supervise.Call(ctx, func() (err error) {
+			c, err = read(ctx)
+			return err
+		})
 		f.budget.used.Add(-reserved)
 		f.update(func() {
 			f.reading = slices.DeleteFunc(f.reading, func(other *reader) bool { return other == r })

@@ -23,7 +23,7 @@ func open(t *testing.T, shards, records int, beforeRead func(context.Context, ui
 		data[i] = fmt.Sprint(i)
 	}
 	n.Put("s", data...)
-	f, err := New(Source{Broker: n.Broker, Stream: n.Broker.Incarnation("s"), beforeRead: beforeRead}, nil, budget, func() {})
+	f, err := New(n.Broker.Cluster().Context(), Source{Broker: n.Broker, Stream: n.Broker.Incarnation("s"), beforeRead: beforeRead}, nil, budget, func() {})
 	n.Must(err)
 	t.Cleanup(func() {
 		f.Close()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
@@ -80,8 +81,8 @@ func (c *session) run(first *runnelv1.ConsumeQueueRequest) error {
 		return err
 	}
 	requests := make(chan *runnelv1.ConsumeQueueRequest)
-	go func() { end(c.read(ctx, requests)) }() // not awaited: only the handler's return interrupts Recv
-	c.senders.Go(func() { end(c.push(ctx)) })
+	supervise.Go(c.call.Context(), func() { end(c.read(ctx, requests)) }) // not awaited: only the handler's return interrupts Recv
+	c.senders.Go(supervise.Func(c.call.Context(), func() { end(c.push(ctx)) }))
 	for req := first; ; {
 		if err := c.accept(req); err != nil {
 			return err
@@ -138,7 +139,7 @@ func (c *session) accept(req *runnelv1.ConsumeQueueRequest) error {
 	if err := c.settling.Acquire(c.call.Context(), bytes); err != nil {
 		return err
 	}
-	c.senders.Go(func() {
+	c.senders.Go(supervise.Func(c.call.Context(), func() {
 		defer c.settling.Release(bytes)
 		failures, err := c.apply(req)
 		result := &runnelv1.ConsumeQueueResponse_Settled{SettlementId: req.GetSettlementId(), Failures: failures}
@@ -148,7 +149,7 @@ func (c *session) accept(req *runnelv1.ConsumeQueueRequest) error {
 		if err := c.send(&runnelv1.ConsumeQueueResponse{Settled: result}); err != nil {
 			c.end(err)
 		}
-	})
+	}))
 	return nil
 }
 

@@ -3,7 +3,6 @@
 package preview
 
 import (
-	"log/slog"
 	"runtime"
 	"sync"
 	"time"
@@ -32,7 +31,6 @@ const (
 type Pool struct {
 	source    source.Env
 	reserve   func(bytes int64) (release func(), ok bool)
-	logger    *slog.Logger
 	cores     *semaphore.Weighted // held while a preview computes
 	compilers *semaphore.Weighted
 
@@ -42,10 +40,10 @@ type Pool struct {
 }
 
 // NewPool returns a Pool whose previews take their memory from reserve.
-func NewPool(env source.Env, reserve func(bytes int64) (release func(), ok bool), logger *slog.Logger) *Pool {
+func NewPool(env source.Env, reserve func(bytes int64) (release func(), ok bool)) *Pool {
 	cores := int64(max(2, runtime.GOMAXPROCS(0)/4))
 	return &Pool{
-		source: env, reserve: reserve, logger: logger, byAccount: map[string]int{},
+		source: env, reserve: reserve, byAccount: map[string]int{},
 		cores: semaphore.NewWeighted(cores), compilers: semaphore.NewWeighted(cores),
 	}
 }

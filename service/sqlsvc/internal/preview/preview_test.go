@@ -19,7 +19,7 @@ func TestAdmission(t *testing.T) {
 		}
 		free -= bytes
 		return func() { free += bytes }, true
-	}, nil)
+	})
 	var open []*Preview
 	fill := func(account string, want int) {
 		t.Helper()

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"math"
-	"runtime/debug"
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -64,23 +64,21 @@ type run struct {
 }
 
 // Run runs a preview until spec says to end, ctx ends, or a limit is exceeded.
-func (v *Preview) Run(ctx context.Context, spec Spec, sink Sink) (err error) {
+func (v *Preview) Run(ctx context.Context, spec Spec, sink Sink) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	r := &run{Preview: v, spec: spec, sink: sink, stop: stop}
-	defer func() {
-		if cause := recover(); cause != nil {
-			v.pool.logger.Error("a SQL preview panicked", "panic", cause, "stack", string(debug.Stack()))
-			err = stream.Errorf(stream.CodeInternal, "the query failed because of an internal error; see the node's log")
-		}
-	}()
 	r.instance = spec.Code.New(engine.Limits{StateBytes: MaxStateBytes})
-	defer context.AfterFunc(ctx, r.instance.Interrupt)()
+	defer context.AfterFunc(ctx, supervise.Func(ctx, r.instance.Interrupt))()
 	r.subscribe(ctx)
-	if err = r.loadTable(ctx); err == nil {
+	err := r.loadTable(ctx)
+	if err == nil {
 		err = r.follow(ctx)
 	}
 	err = cmp.Or(context.Cause(ctx), err)
+	if bug, ok := errors.AsType[*engine.PanicError](err); ok {
+		supervise.Report(ctx, bug)
+	}
 	if limit, ok := errors.AsType[*engine.LimitError](err); ok {
 		return stream.Errorf(stream.CodeLimitExceeded, "%s", limit.Message)
 	}
@@ -116,7 +114,7 @@ func (r *run) subscribe(ctx context.Context) {
 func (r *run) enterCore(ctx context.Context) error {
 	err := r.pool.cores.Acquire(ctx, 1)
 	if err == nil {
-		r.watchdog = time.AfterFunc(maxBatchTime, func() { r.stop(errTooSlow) })
+		r.watchdog = time.AfterFunc(maxBatchTime, supervise.Func(ctx, func() { r.stop(errTooSlow) }))
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -36,7 +37,7 @@ func (s *Server) ListApplications(ctx context.Context, req *runnelv1.ListApplica
 		if grpcapi.Authorize(ctx, "kinesisanalytics:DescribeApplication", summary.ARN()) != nil {
 			continue
 		}
-		definitions.Go(func() error {
+		definitions.Go(supervise.ErrFunc(ctx, func() error {
 			a, err := s.Manager.Apps.Get(ctx, summary.Key)
 			if err != nil {
 				if stream.CodeOf(err) == stream.CodeNotFound {
@@ -47,9 +48,9 @@ func (s *Server) ListApplications(ctx context.Context, req *runnelv1.ListApplica
 			m, current := s.applicationMessage(a), a.Summary
 			abridge(m.Definition)
 			resp.Applications[i] = m
-			activities.Go(func() error { m.Activity = s.activity(ctx, current); return nil })
+			activities.Go(supervise.ErrFunc(ctx, func() error { m.Activity = s.activity(ctx, current); return nil }))
 			return nil
-		})
+		}))
 	}
 	if err := cmp.Or(definitions.Wait(), activities.Wait()); err != nil {
 		return nil, wire.Status(err)

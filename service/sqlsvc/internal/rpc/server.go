@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
@@ -152,7 +153,7 @@ func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context,
 	if _, strict := grpcapi.Caller(ctx); strict {
 		review = time.Tick(reviewEvery)
 	}
-	go func() {
+	supervise.Go(ctx, func() {
 		for ctx.Err() == nil {
 			select {
 			case <-ctx.Done():
@@ -166,7 +167,7 @@ func (s *Server) supervise(ctx context.Context, handle func(ctx context.Context,
 				}
 			}
 		}
-	}()
+	})
 	may := readRights(ctx)
 	err := handle(ctx, func(action, arn string) error {
 		err := may(action, arn)

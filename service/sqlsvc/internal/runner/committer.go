@@ -82,10 +82,13 @@ func (c *committer) flush() error {
 
 // await calls try under the lock until it succeeds. Only the engine's goroutine may call it.
 func (c *committer) await(try func() bool) error {
-	for ctx := c.session.ctx; ctx.Err() == nil; {
+	locked := func() bool {
 		c.mu.Lock()
-		done := try()
-		c.mu.Unlock()
+		defer c.mu.Unlock()
+		return try()
+	}
+	for ctx := c.session.ctx; ctx.Err() == nil; {
+		done := locked()
 		if c.added.notify(); done {
 			return nil
 		}

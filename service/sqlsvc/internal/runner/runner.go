@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
@@ -93,12 +94,16 @@ type worker struct {
 }
 
 // Run runs applications until ctx ends, and then lets each commit what it has processed.
-func (r *Runner) Run(ctx context.Context) {
+func (r *Runner) Run(ctx context.Context) { supervise.Loop(ctx, r.run) }
+
+func (r *Runner) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	changed, reloaded := r.cfg.Apps.Changed(), newSignal()
-	running.Go(func() { r.announce(ctx, changed) })
-	running.Go(func() { r.follow(ctx, reloaded) })
+	running.Go(supervise.Func(ctx, func() { r.announce(ctx, changed) }))
+	running.Go(supervise.Func(ctx, func() { r.follow(ctx, reloaded) }))
 	workers := map[string]worker{}
 	for ctx.Err() == nil {
 		own, anyBusy := r.own()
@@ -120,12 +125,12 @@ func (r *Runner) Run(ctx context.Context) {
 			ctx, stop := context.WithCancel(ctx)
 			w := worker{a.Generation, stop, make(chan struct{})}
 			workers[id] = w
-			running.Go(func() {
-				r.serve(ctx, *a)
+			running.Go(supervise.Func(ctx, func() {
+				supervise.Loop(ctx, func(ctx context.Context) { r.serve(ctx, *a) })
 				<-ctx.Done() // until the list shows the result, so that it is not served again
 				close(w.done)
 				reloaded.notify()
-			})
+			}))
 		}
 		var tick <-chan time.Time
 		if anyBusy {
@@ -212,11 +217,11 @@ func (r *Runner) announce(ctx context.Context, changed <-chan struct{}) {
 			if c := r.broker.Cluster(); c.Standalone() || node.ID == c.NodeID() || node.State == metadata.NodeRemoved {
 				continue
 			}
-			calls.Go(func() {
+			calls.Go(supervise.Func(ctx, func() {
 				ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
 				defer cancel()
 				_, _ = callWake.At(ctx, r.broker, node.ID, cluster.Empty{}) // the node also polls
-			})
+			}))
 		}
 		sleep(ctx, settlePause)
 	}

@@ -3,14 +3,13 @@ package runner
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
@@ -57,10 +56,10 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 	defer stop()
 	windDown := sync.OnceFunc(func() {
 		stop()
-		grace := time.AfterFunc(stopGrace, func() { s.abort(context.DeadlineExceeded) })
-		context.AfterFunc(s.ctx, func() { grace.Stop() })
+		grace := time.AfterFunc(stopGrace, supervise.Func(s.ctx, func() { s.abort(context.DeadlineExceeded) }))
+		context.AfterFunc(s.ctx, supervise.Func(s.ctx, func() { grace.Stop() }))
 	})
-	defer context.AfterFunc(stopping, windDown)()
+	defer context.AfterFunc(stopping, supervise.Func(s.ctx, windDown))()
 
 	r.budget.running.Add(1)
 	s.resizeBuffers(true)
@@ -71,9 +70,11 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 		err = context.Cause(s.ctx) // err is only its consequence
 	}
 	windDown()
-	if s.committer.flush() == nil {
-		r.awaitDelivery(s.ctx, a.ID, s.queues(), true)
-	}
+	supervise.Func(s.ctx, func() { // the cleanup below must also follow a panic
+		if s.committer.flush() == nil {
+			r.awaitDelivery(s.ctx, a.ID, s.queues(), true)
+		}
+	})()
 	s.abort(context.Canceled)
 	s.helpers.Wait()
 	r.publish(a.ID, nil)
@@ -83,6 +84,7 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 	}
 	if p, ok := errors.AsType[*engine.PanicError](err); ok {
 		s.log.Error("a SQL application panicked", "panic", p, "stack", string(p.Stack))
+		supervise.Report(s.ctx, p)
 	}
 	if stopping.Err() != nil {
 		return nil
@@ -91,18 +93,18 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 }
 
 // guard turns a panic into the failure of this application alone.
-func (s *session) guard(f func() error) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			s.log.Error("a SQL application panicked", "panic", p, "stack", string(debug.Stack()))
-			err = failure{fmt.Errorf("internal error: %v", p)}
-		}
-	}()
-	return f()
+func (s *session) guard(f func() error) error {
+	err := supervise.Call(s.ctx, f)
+	if supervise.IsPanic(err) {
+		return failure{err}
+	}
+	return err
 }
 
 // spawn runs f beside the engine. The session ends when f returns.
-func (s *session) spawn(f func() error) { s.helpers.Go(func() { s.abort(s.guard(f)) }) }
+func (s *session) spawn(f func() error) {
+	s.helpers.Go(supervise.Func(s.ctx, func() { s.abort(s.guard(f)) }))
+}
 
 func (s *session) run(lease *checkpoint.Lease) (err error) {
 	if s.program, err = compile(&s.app.Definition); err != nil {
@@ -125,7 +127,7 @@ func (s *session) run(lease *checkpoint.Lease) (err error) {
 	s.retainSource()
 	feed, err := s.newFeed()
 	s.meter.report("input", err)
-	s.helpers.Go(s.reportStarted)
+	s.helpers.Go(supervise.Func(s.ctx, s.reportStarted))
 	if err != nil {
 		<-s.stopping.Done()
 		return nil
@@ -213,11 +215,11 @@ func (s *session) retainSource() {
 		return
 	}
 	hold := s.runner.cfg.Source.NewHold(s.app.Input.Source, s.app.ID)
-	s.helpers.Go(func() {
+	s.helpers.Go(supervise.Func(s.ctx, func() {
 		for ok := true; ok; ok = sleep(s.stopping, interval) {
 			if err := hold.Move(s.stopping, s.committer.cursor()); s.stopping.Err() == nil {
 				s.meter.report("input retention", err)
 			}
 		}
-	})
+	}))
 }

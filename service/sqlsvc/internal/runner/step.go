@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
@@ -43,7 +44,7 @@ func (s *session) newMachine(program *engine.Program) *engine.Instance {
 		s.machine.detach()
 	}
 	instance := program.New(engine.Limits{StateBytes: s.runner.cfg.StateLimit, OnGrowth: s.charge})
-	s.machine = &machine{program: program, instance: instance, detach: context.AfterFunc(s.ctx, instance.Interrupt)}
+	s.machine = &machine{program: program, instance: instance, detach: context.AfterFunc(s.ctx, supervise.Func(s.ctx, instance.Interrupt))}
 	return instance
 }
 

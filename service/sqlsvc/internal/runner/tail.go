@@ -114,7 +114,7 @@ func (r *Runner) handleTail(ctx context.Context, req tailRequest) (tailResponse,
 		}
 		return tailResponse{}, stream.Errorf(stream.CodeNotFound, "Application %s has no stream named %q. It has %s.", s.app.Name, req.Stream, strings.Join(names, ", "))
 	}
-	t, err := s.taps.open(from.Name, s.showsAllColumns(from.Name))
+	t, err := s.taps.open(s.ctx, from.Name, s.showsAllColumns(from.Name))
 	if err != nil {
 		return tailResponse{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -46,7 +47,7 @@ type tap struct {
 func newTaps() *taps { return &taps{active: map[string]*tap{}} }
 
 // open returns the tap of a stream, and keeps it for tapTimeout.
-func (ts *taps) open(name string, input bool) (*tap, error) {
+func (ts *taps) open(ctx context.Context, name string, input bool) (*tap, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if t := ts.active[name]; t != nil {
@@ -57,7 +58,7 @@ func (ts *taps) open(name string, input bool) (*tap, error) {
 		return nil, stream.Errorf(stream.CodeInUse, "At most %d streams of an application can be tailed at a time.", maxTaps)
 	}
 	t := &tap{id: rand.Text(), input: input}
-	t.expiry = time.AfterFunc(tapTimeout, func() { ts.close(name, t) })
+	t.expiry = time.AfterFunc(tapTimeout, supervise.Func(ctx, func() { ts.close(name, t) }))
 	ts.active[name] = t
 	ts.selectColumns()
 	return t, nil

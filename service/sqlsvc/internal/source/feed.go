@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -132,7 +133,7 @@ func (f *Feed) Next(ctx context.Context, timerMs int64) (*Batch, error) {
 		}
 	}
 	f.buffers = bufferPool.Get().(*buffers)
-	parts, err := f.decode()
+	parts, err := f.decode(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +190,7 @@ func (f *Feed) fill(ctx context.Context, timerMs int64) (err error) {
 func (f *Feed) preprocess(ctx context.Context) error {
 	began, in := time.Now(), f.cfg.Input
 	processed := make([]Record, len(f.pending))
-	_, err := divide(len(f.pending), f.parallelism(), func(_, from, to int) error {
+	_, err := divide(ctx, len(f.pending), f.parallelism(), func(_, from, to int) error {
 		records, err := f.env.Preprocess(ctx, f.cfg.ApplicationARN, in.Source, *in.Processor, f.pending[from:to])
 		copy(processed[from:], records)
 		return err
@@ -204,21 +205,16 @@ func (f *Feed) preprocess(ctx context.Context) error {
 }
 
 // divide runs work concurrently on consecutive ranges of n records, and returns how many there were.
-func divide(n, maxWorkers int, work func(worker, from, to int) error) (int, error) {
+func divide(ctx context.Context, n, maxWorkers int, work func(worker, from, to int) error) (int, error) {
 	workers := min(maxWorkers, n/minWorkerRecords)
 	if workers <= 1 {
 		return 1, work(0, 0, n)
 	}
 	var group errgroup.Group
 	for i := range workers {
-		group.Go(func() (err error) {
-			defer func() { // the caller could not recover it
-				if p := recover(); p != nil {
-					err = fmt.Errorf("internal error while converting records: %v", p)
-				}
-			}()
+		group.Go(supervise.ErrFunc(ctx, func() error {
 			return work(i, i*n/workers, (i+1)*n/workers)
-		})
+		}))
 	}
 	return workers, group.Wait()
 }
@@ -227,11 +223,11 @@ var processingFailed = []*value.RowError{{
 	Name: value.ProcessingFailed, Message: "The pre-processor returned ProcessingFailed, or the record is too large for a function.",
 }}
 
-func (f *Feed) decode() ([]part, error) {
+func (f *Feed) decode(ctx context.Context) ([]part, error) {
 	for len(f.buffers.parts) < len(f.decoders) {
 		f.buffers.parts = append(f.buffers.parts, part{})
 	}
-	workers, err := divide(len(f.pending), len(f.decoders), func(worker, from, to int) error {
+	workers, err := divide(ctx, len(f.pending), len(f.decoders), func(worker, from, to int) error {
 		f.buffers.parts[worker] = f.decodePart(f.decoders[worker], f.pending[from:to], f.buffers.parts[worker])
 		return nil
 	})

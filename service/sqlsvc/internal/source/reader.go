@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -212,7 +213,7 @@ func (r *reader) fetch(ctx context.Context) error {
 			}
 		case s.readable && started < concurrentReads && buffered <= maxBufferFactor/2*r.bufferBytes:
 			started++
-			reads.Go(func() error { return r.fetchShard(ctx, s) })
+			reads.Go(supervise.ErrFunc(ctx, func() error { return r.fetchShard(ctx, s) }))
 		}
 	}
 	return reads.Wait()

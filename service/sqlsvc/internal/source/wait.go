@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/supervise"
 )
 
 const (
@@ -65,7 +66,7 @@ func (r *reader) poll(ctx context.Context, untilMs int64, timeout time.Duration,
 	defer cancel()
 	var calls errgroup.Group
 	for group, shards := range groups {
-		calls.Go(func() error {
+		calls.Go(supervise.ErrFunc(ctx, func() error {
 			if first {
 				defer cancel()
 			}
@@ -89,7 +90,7 @@ func (r *reader) poll(ctx context.Context, untilMs int64, timeout time.Duration,
 				}
 			}
 			return nil
-		})
+		}))
 	}
 	return calls.Wait()
 }
