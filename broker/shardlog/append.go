@@ -232,7 +232,7 @@ func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first strea
 		}
 	}
 	m.closeRun(s)
-	m.batch.rows.set(b, key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID), encodeRuns(append(firsts, first)))
+	m.batch.rows.Set(b, key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID), encodeRuns(append(firsts, first)))
 	m.putRun(s.ID, run{first: first, segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records})
 	s.last = seg.SegmentID
 	return nil
@@ -240,7 +240,7 @@ func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first strea
 
 // runsIn tells where the runs begin that a shard has in a segment.
 func (m *Machine) runsIn(in SegmentID, id stream.ShardID) ([]stream.Position, error) {
-	v, ok, err := m.batch.rows.get(m.store, key.SegmentShard(m.group, in.Class, in.Segment, id))
+	v, ok, err := m.batch.rows.Get(m.store, key.SegmentShard(m.group, in.Class, in.Segment, id))
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -248,14 +248,14 @@ func (m *Machine) runsIn(in SegmentID, id stream.ShardID) ([]stream.Position, er
 }
 
 func (m *Machine) putRun(id stream.ShardID, x run) {
-	m.batch.runs = append(m.batch.runs, row{key.ShardSegment(m.group, id, x.first), x.encode()})
+	m.batch.runs = append(m.batch.runs, row{Key: key.ShardSegment(m.group, id, x.first), Value: x.encode()})
 }
 
 // writeRuns puts the rows of the runs into the batch that the entry has begun or closed. They
 // are apart from the others because the store takes rows faster that follow each other.
 func (m *Machine) writeRuns(b *storage.Batch) {
 	for _, r := range m.batch.runs {
-		m.batch.rows.set(b, r.key, r.value)
+		m.batch.rows.Set(b, r.Key, r.Value)
 	}
 	clear(m.batch.runs)
 	m.batch.runs = m.batch.runs[:0]
@@ -282,7 +282,7 @@ func (s *SegmentInfo) count(h *stream.BlockHeader, encodedBytes int) {
 	s.Blocks++
 }
 
-func (s *ShardTally) count(h stream.BlockHeader) {
+func (s *shard) count(h stream.BlockHeader) {
 	s.LastPosition = h.First + stream.Position(h.Count) - 1
 	s.LastArrivalMs = h.ArrivedMs
 	s.Records += uint64(h.Count)

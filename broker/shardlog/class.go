@@ -2,14 +2,6 @@ package shardlog
 
 import "github.com/runnel-io/runnel/storage/key"
 
-// Retention classes. Shards of one retention class share segments.
-const (
-	ClassDay  uint8 = 0 // up to 24 hours
-	ClassWeek uint8 = 1 // up to 7 days
-	ClassLong uint8 = 2 // longer
-	ClassRead uint8 = 3 // until they are read
-)
-
 // The class of a segment combines a retention class with a layout. It is part of every block key,
 // so an entry's rows determine how it is applied, whichever format version a replica has heard of.
 //

@@ -135,7 +135,7 @@ type DropCheckpoints struct {
 
 func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) {
 	k := key.ConsumerGroup(m.group, c.Of.Stream, c.Of.Name)
-	v, ok, err := m.batch.rows.get(m.store, k)
+	v, ok, err := m.batch.rows.Get(m.store, k)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -151,13 +151,13 @@ func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) {
 	if row.Generation, err = m.takeNumber(b); err != nil {
 		return Answer{}, err
 	}
-	m.batch.rows.set(b, k, row.encode())
+	m.batch.rows.Set(b, k, row.encode())
 	return Answer{Group: row}, nil
 }
 
 func (c DropGroups) apply(m *Machine, b *storage.Batch) (Answer, error) {
 	for _, name := range c.Names {
-		m.batch.rows.delete(b, key.ConsumerGroup(m.group, c.Stream, name))
+		m.batch.rows.Delete(b, key.ConsumerGroup(m.group, c.Stream, name))
 	}
 	if len(c.Names) > 0 {
 		return Answer{}, nil
@@ -168,9 +168,9 @@ func (c DropGroups) apply(m *Machine, b *storage.Batch) (Answer, error) {
 
 // deleteRows removes small rows one by one: entries of the same batch have to see it.
 func (m *Machine) deleteRows(b *storage.Batch, lo, hi []byte) error {
-	rows, err := m.batch.rows.first(m.store, lo, hi, allRows)
+	rows, err := m.batch.rows.First(m.store, lo, hi, allRows)
 	for _, r := range rows {
-		m.batch.rows.delete(b, r.key)
+		m.batch.rows.Delete(b, r.Key)
 	}
 	return err
 }
@@ -250,14 +250,14 @@ func (c DropCheckpoints) apply(m *Machine, b *storage.Batch) (a Answer, _ error)
 			a.Checkpoints = append(a.Checkpoints, CheckpointAnswer{p, late})
 			continue
 		}
-		m.batch.rows.delete(b, k)
+		m.batch.rows.Delete(b, k)
 	}
 	return a, nil
 }
 
 // checkpointAt reads a checkpoint as the entries before have left it.
 func (m *Machine) checkpointAt(k []byte, index uint32) (Checkpoint, error) {
-	v, ok, err := m.batch.rows.get(m.store, k)
+	v, ok, err := m.batch.rows.Get(m.store, k)
 	if err != nil || !ok {
 		return Checkpoint{Shard: index}, err
 	}
@@ -297,7 +297,7 @@ func (m *Machine) changeCheckpoint(b *storage.Batch, of ConsumerGroup, s *shard,
 		return err
 	}
 	if to.Epoch != 0 {
-		m.batch.rows.set(b, k, to.encode())
+		m.batch.rows.Set(b, k, to.encode())
 	}
 	return nil
 }
@@ -311,12 +311,12 @@ func (m *Machine) takeNumber(b *storage.Batch) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	m.batch.rows.set(b, key.GroupState(m.group, numbersRow), encodeNumbers(last+1))
+	m.batch.rows.Set(b, key.GroupState(m.group, numbersRow), encodeNumbers(last+1))
 	return last + 1, nil
 }
 
 func (m *Machine) lastNumber() (uint64, error) {
-	v, ok, err := m.batch.rows.get(m.store, key.GroupState(m.group, numbersRow))
+	v, ok, err := m.batch.rows.Get(m.store, key.GroupState(m.group, numbersRow))
 	if err != nil || !ok {
 		return 0, err
 	}

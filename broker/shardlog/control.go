@@ -1,6 +1,7 @@
 package shardlog
 
 import (
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -96,7 +97,7 @@ func (m *Machine) setSealing(c SetSealing) Answer {
 		if s == nil {
 			return answer
 		}
-		if s.Sealing.before(c.Sealing) {
+		if shardstate.Precedes(s.Sealing, c.Sealing) {
 			s.Sealing = c.Sealing
 			m.touch(s)
 		}
@@ -128,7 +129,7 @@ func (m *Machine) raise(b *storage.Batch, c Raise) (any, error) {
 	m.state.next = max(m.state.next, c.To)
 	last, err := m.lastNumber()
 	if err == nil {
-		m.batch.rows.set(b, key.GroupState(m.group, numbersRow), encodeNumbers(max(last, uint64(c.To))))
+		m.batch.rows.Set(b, key.GroupState(m.group, numbersRow), encodeNumbers(max(last, uint64(c.To))))
 		err = m.disownUploads(b)
 	}
 	return Answer{}, err

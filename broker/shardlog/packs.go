@@ -76,7 +76,7 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 		taken, begun = true, begun || c.BeginsRun
 	}
 	if begun {
-		m.batch.rows.set(a.b, key.SegmentShard(m.group, k.Class, k.Segment, k.Shard), encodeRuns(nil))
+		m.batch.rows.Set(a.b, key.SegmentShard(m.group, k.Class, k.Segment, k.Shard), encodeRuns(nil))
 	}
 	if taken {
 		a.tail.Packs = append(slices.Grow(a.tail.Packs, left), tailcache.Pack{First: k.First, Last: m.state.next - 1, Pack: pack})
@@ -161,7 +161,7 @@ func (m *Machine) purgePacks(b *storage.Batch, in SegmentID, id stream.ShardID) 
 	packs := key.Packs(id.Stream)
 	// Shards are purged in order: behind this one are those that are left, before it deleted rows.
 	for _, span := range [][2]stream.ShardID{{id, packs}, {{Stream: id.Stream}, id}} {
-		if left, err := m.batch.rows.first(m.store, row(span[0]), row(span[1]), 1); err != nil || len(left) > 0 && !planted.On(planted.PacksGoEarly) {
+		if left, err := m.batch.rows.First(m.store, row(span[0]), row(span[1]), 1); err != nil || len(left) > 0 && !planted.On(planted.PacksGoEarly) {
 			return err
 		}
 	}
@@ -169,6 +169,6 @@ func (m *Machine) purgePacks(b *storage.Batch, in SegmentID, id stream.ShardID) 
 	lo := k.Append(nil)
 	k.First = m.state.next
 	b.DeleteRange(lo, k.Append(nil))
-	m.batch.rows.delete(b, row(packs))
+	m.batch.rows.Delete(b, row(packs))
 	return nil
 }

@@ -30,12 +30,12 @@ func (r *Readers) before(id stream.ShardID) (least stream.Position, err error) {
 		return p, nil
 	}
 	lo, hi := key.CheckpointBounds(r.m.group, id)
-	rows, err := r.over.first(r.m.store, lo, hi, allRows)
+	rows, err := r.over.First(r.m.store, lo, hi, allRows)
 	if err != nil {
 		return 0, fmt.Errorf("checkpoints of shard %s: %w", id.Name(), err)
 	}
 	for i, row := range rows {
-		p, err := decodeCheckpoint(id.Index, row.value)
+		p, err := decodeCheckpoint(id.Index, row.Value)
 		if err != nil {
 			return 0, err
 		}

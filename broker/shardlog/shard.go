@@ -52,7 +52,9 @@ type openRun struct {
 }
 
 // state is the shard as Apply has it.
-func (s *shard) state() ShardState { return ShardState{s.ShardLife, s.ShardTally} }
+func (s *shard) state() ShardState {
+	return ShardState{ShardLife: s.ShardLife, ShardTally: s.ShardTally}
+}
 
 func (s *shard) row() shardRow { return shardRow{s.state(), s.last} }
 
@@ -84,7 +86,7 @@ func (s *shard) view() ShardState {
 func (s *shard) viewPacked() (ShardState, openRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return ShardState{s.shownLife, s.shownTally}, s.shownRun
+	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}, s.shownRun
 }
 
 // publish shows readers all of the shard.
@@ -131,7 +133,7 @@ func (s *shard) changed() (ShardState, <-chan struct{}) {
 	if s.wake == nil {
 		s.wake = make(chan struct{})
 	}
-	return ShardState{s.shownLife, s.shownTally}, s.wake
+	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}, s.wake
 }
 
 // Wait returns when a record at or after from may be read, or when there will

@@ -1,106 +1,28 @@
 package shardlog
 
-import (
-	"fmt"
+import "github.com/runnel-io/runnel/broker/internal/shardstate"
 
-	"github.com/runnel-io/runnel/stream"
+// The state of a shard; see package shardstate.
+type (
+	Phase      = shardstate.Phase
+	Sealing    = shardstate.Sealing
+	ShardLife  = shardstate.ShardLife
+	ShardSpec  = shardstate.ShardSpec
+	ShardState = shardstate.ShardState
+	ShardTally = shardstate.ShardTally
 )
 
-// Phase is where a shard is in its life. It only moves forward.
-type Phase uint8
-
-// Phases. The zero Phase stands for a shard that the group does not know.
+// The phases and retention classes of a shard.
 const (
-	Prepared Phase = iota + 1 // known, takes no records yet
-	Open                      // takes records
-	Closed                    // resharded: readable until its records expire
-	Deleting                  // gone for every reader, its blocks not yet all removed
+	Prepared = shardstate.Prepared
+	Open     = shardstate.Open
+	Closed   = shardstate.Closed
+	Deleting = shardstate.Deleting
+
+	ClassDay  = shardstate.ClassDay
+	ClassWeek = shardstate.ClassWeek
+	ClassLong = shardstate.ClassLong
+	ClassRead = shardstate.ClassRead
 )
-
-func (p Phase) String() string {
-	switch p {
-	case Prepared:
-		return "prepared"
-	case Open:
-		return "open"
-	case Closed:
-		return "closed"
-	case Deleting:
-		return "deleting"
-	}
-	return fmt.Sprintf("phase %d", uint8(p))
-}
-
-// ShardSpec is what a shard is prepared with.
-type ShardSpec struct {
-	ID             stream.ShardID `json:"ID"`
-	CreatedSec     int64          `json:"CreatedSec"`     // orders the sequence numbers; may run ahead of the clock
-	ArrivalFloorMs int64          `json:"ArrivalFloorMs"` // no record of the shard is stamped earlier
-	RetentionHours uint32         `json:"RetentionHours"` // decides the retention class
-	Sealing        Sealing        `json:"Sealing"`
-	// UntilRead lets records go as soon as every consumer group that reads the shard has
-	// done them. The others are kept for the retention, or for a day if there is no room.
-	UntilRead bool `json:"UntilRead"`
-}
-
-// Class is the retention class of the shard's new blocks.
-func (s ShardSpec) Class() uint8 {
-	switch {
-	case s.UntilRead:
-		return ClassRead
-	case s.RetentionHours <= 24:
-		return ClassDay
-	case s.RetentionHours <= 7*24:
-		return ClassWeek
-	}
-	return ClassLong
-}
-
-// Sealing is how new records of a shard have to come: whoever fills blocks may not have
-// heard yet that its stream is encrypted. It only moves forward.
-type Sealing struct {
-	Key   uint32 `json:"Key"`   // the least number of a data key that may seal them, 0 before there was one
-	Ended bool   `json:"Ended"` // they may come plain again
-}
-
-// Takes tells whether blocks may be sealed with a data key of this number, 0 for plain.
-func (s Sealing) Takes(keyNumber uint32) bool { return s.Ended || keyNumber >= s.Key }
-
-// before orders what a stream has asked for: a command that comes late changes nothing.
-func (s Sealing) before(t Sealing) bool {
-	return s.Key < t.Key || s.Key == t.Key && !s.Ended && t.Ended
-}
-
-// ShardState is a shard as its group knows it.
-type ShardState struct {
-	ShardLife
-	ShardTally
-}
-
-// ShardLife is what commands and its first record have made of a shard.
-type ShardLife struct {
-	ShardSpec
-	Phase         Phase           `json:"Phase"`
-	FloorMs       int64           `json:"FloorMs"`       // records that arrived before it had expired when the retention was changed, and stay hidden
-	OpenedMs      int64           `json:"OpenedMs"`      // stamp of the entry that opened it
-	ClosedMs      int64           `json:"ClosedMs"`      // stamp of the entry that closed it
-	MetaIndex     uint64          `json:"MetaIndex"`     // what Close named: the metadata index to wait for
-	FirstPosition stream.Position `json:"FirstPosition"` // of its first record ever, 0 if it never had one
-	EndPosition   stream.Position `json:"EndPosition"`   // LastPosition when it was closed
-}
-
-// ShardTally is what each block changes of a shard.
-type ShardTally struct {
-	LastPosition  stream.Position `json:"LastPosition"`  // of its last record, 0 if it never had one
-	LastArrivalMs int64           `json:"LastArrivalMs"` // stamp of its last record
-	Records       uint64          `json:"Records"`       // ever stored
-	Bytes         uint64          `json:"Bytes"`         // of data and keys of these records
-}
-
-// RetentionMs is the retention in milliseconds.
-func (s ShardLife) RetentionMs() int64 { return int64(s.RetentionHours) * msPerHour }
-
-// HorizonMs is the arrival before which a record is hidden at time nowMs.
-func (s ShardLife) HorizonMs(nowMs int64) int64 { return max(nowMs-s.RetentionMs(), s.FloorMs) }
 
 const msPerHour = 3_600_000

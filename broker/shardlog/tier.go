@@ -137,14 +137,14 @@ type tierRows struct {
 	b *storage.Batch
 }
 
-func (r tierRows) Get(k []byte) ([]byte, bool, error) { return r.m.batch.rows.get(r.m.store, k) }
-func (r tierRows) Set(k, v []byte)                    { r.m.batch.rows.set(r.b, k, v) }
-func (r tierRows) Delete(k []byte)                    { r.m.batch.rows.delete(r.b, k) }
+func (r tierRows) Get(k []byte) ([]byte, bool, error) { return r.m.batch.rows.Get(r.m.store, k) }
+func (r tierRows) Set(k, v []byte)                    { r.m.batch.rows.Set(r.b, k, v) }
+func (r tierRows) Delete(k []byte)                    { r.m.batch.rows.Delete(r.b, k) }
 
 func (r tierRows) Values(lo, hi []byte) (values [][]byte, err error) {
-	rows, err := r.m.batch.rows.first(r.m.store, lo, hi, allRows)
+	rows, err := r.m.batch.rows.First(r.m.store, lo, hi, allRows)
 	for _, row := range rows {
-		values = append(values, row.value)
+		values = append(values, row.Value)
 	}
 	return values, err
 }

@@ -64,17 +64,17 @@ func (h holding) isPacks() bool { return h.shard == key.Packs(h.shard.Stream) }
 // holders reads which shards the segment holds, under the rows of a batch.
 func (m *Machine) holders(id SegmentID, over *overlay) ([]holding, error) {
 	lo, hi := key.SegmentShardBounds(m.group, id.Class, id.Segment)
-	rows, err := over.first(m.store, lo, hi, allRows)
+	rows, err := over.First(m.store, lo, hi, allRows)
 	if err != nil {
 		return nil, fmt.Errorf("shards of %s: %w", id, err)
 	}
 	out := make([]holding, len(rows))
 	for i, r := range rows {
-		_, _, _, shard, err := key.ParseSegmentShard(r.key)
+		_, _, _, shard, err := key.ParseSegmentShard(r.Key)
 		if err != nil {
 			return nil, err
 		}
-		firsts, err := decodeRuns(r.value)
+		firsts, err := decodeRuns(r.Value)
 		if err != nil {
 			return nil, err
 		}
@@ -96,7 +96,7 @@ func (m *Machine) expired(seg *segment, holds []holding, crowded bool) bool {
 		if planted.On(planted.StaleRetention) && seg.LastArrivalMs < m.state.timeMs-24*3_600_000 {
 			continue
 		}
-		if seg.LastArrivalMs >= m.state.timeMs-s.keptMs(crowded) {
+		if seg.LastArrivalMs >= m.state.timeMs-keptMs(s.ShardLife, crowded) {
 			return false
 		}
 	}
@@ -105,7 +105,7 @@ func (m *Machine) expired(seg *segment, holds []holding, crowded bool) bool {
 
 // keptMs is how long records of the shard have to be kept, unless they may go when they are
 // read and are.
-func (s ShardLife) keptMs(crowded bool) int64 {
+func keptMs(s ShardLife, crowded bool) int64 {
 	if s.UntilRead && crowded {
 		return min(s.RetentionMs(), unreadMs)
 	}
@@ -135,9 +135,9 @@ func (m *Machine) removeSegment(b *storage.Batch, seg *segment, holds []holding)
 
 // removeRuns deletes the rows that lead to a shard's blocks in a segment.
 func (m *Machine) removeRuns(b *storage.Batch, in SegmentID, h holding) {
-	m.batch.rows.delete(b, key.SegmentShard(m.group, in.Class, in.Segment, h.shard))
+	m.batch.rows.Delete(b, key.SegmentShard(m.group, in.Class, in.Segment, h.shard))
 	for _, first := range h.firsts {
-		m.batch.rows.delete(b, key.ShardSegment(m.group, h.shard, first))
+		m.batch.rows.Delete(b, key.ShardSegment(m.group, h.shard, first))
 	}
 }
 
@@ -153,7 +153,7 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 	}
 	limit := int(min(max(c.Segments, 1), MaxPurgeSegments))
 	lo, hi := key.ShardSegmentBounds(m.group, s.ID)
-	rows, err := m.batch.rows.first(m.store, lo, hi, limit+1)
+	rows, err := m.batch.rows.First(m.store, lo, hi, limit+1)
 	if err != nil {
 		return nil, fmt.Errorf("segments of shard %s: %w", s.ID.Name(), err)
 	}
@@ -178,11 +178,11 @@ func (m *Machine) purge(b *storage.Batch, c Purge) (any, error) {
 // purgeRun deletes all the shard's blocks in the segment of one of its runs. Those in
 // packs go with the last shard of the stream there.
 func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row, whole bool) error {
-	_, _, first, err := key.ParseShardSegment(r.key)
+	_, _, first, err := key.ParseShardSegment(r.Key)
 	if err != nil {
 		return err
 	}
-	x, err := decodeRun(first, r.value)
+	x, err := decodeRun(first, r.Value)
 	if err != nil {
 		return err
 	}

@@ -47,6 +47,8 @@ var stateMachines = map[string][]string{
 	"broker/metadata": nil, "broker/shardlog": nil, "kv": {"relay.go", "sender.go"},
 	"broker/internal/contents":          nil,
 	"broker/internal/dedup":             nil,
+	"broker/internal/shardstate":        nil,
+	"broker/internal/staterows":         nil,
 	"broker/internal/tierstate":         nil,
 	"service/sqlsvc/internal/aggregate": nil,
 	"service/sqlsvc/internal/engine":    nil,
