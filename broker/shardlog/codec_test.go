@@ -74,10 +74,10 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 }
 
 func sampleRows() map[string][]byte {
-	sh := shardRow{ShardState: ShardState{ShardLife{
+	sh := shardRow{ShardState: ShardState{ShardLife: ShardLife{
 		ShardSpec: ShardSpec{ID: stream.ShardID{Stream: 7, Index: 1}, CreatedSec: 5, ArrivalFloorMs: 6, RetentionHours: 24, Sealing: Sealing{Key: 12}},
 		Phase:     Closed, FloorMs: 1, OpenedMs: 2, ClosedMs: 3, MetaIndex: 4, FirstPosition: 5, EndPosition: 7,
-	}, ShardTally{LastPosition: 6, LastArrivalMs: 8, Records: 9, Bytes: 10}}, last: SegmentID{Class: 2, Segment: 11}}
+	}, ShardTally: ShardTally{LastPosition: 6, LastArrivalMs: 8, Records: 9, Bytes: 10}}, last: SegmentID{Class: 2, Segment: 11}}
 	group := groupState{next: 1, timeMs: 2, segmentBytes: 3, hash: 0x0102030405060708, entries: 4, current: [classes]uint64{5, 6, 7}, livedMs: 8}
 	waiting := group
 	waiting.current[ClassRead] = 9

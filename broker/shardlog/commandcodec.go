@@ -24,6 +24,7 @@ const (
 	kindRaise        kind = 10
 	kindSetSealing   kind = 11
 	kindTier         kind = 12
+	kindExpire       kind = 13
 )
 
 func (Append) kind() kind       { return kindAppend }
@@ -85,13 +86,15 @@ func decodeBody(r *reader, k kind) Command {
 	case kindPurge:
 		return Purge{Shard: r.shard(), Segments: r.Uint32(), Whole: r.lastFlag()}
 	case kindTrim:
-		return decodeTrim(r)
+		return Trim{Segments: r.segments(), Crowded: r.lastFlag()}
 	case kindConfigure:
 		return Configure{SegmentBytes: r.Uint64()}
 	case kindRaise:
 		return Raise{To: stream.Position(r.Uint64())}
 	case kindTier:
 		return Tier{tierstate.ReadCommand(&r.Reader)}
+	case kindExpire:
+		return Expire{Stream: stream.StreamID(r.Uint64()), BeforeMs: r.Int64(), NowMs: r.Int64(), Segments: r.segments()}
 	case kindSetSealing:
 		return SetSealing{Sealing: r.sealing(), Shards: r.shards()}
 	}
@@ -190,21 +193,22 @@ func (c Configure) encode(dst []byte) []byte { return putUint(dst, c.SegmentByte
 
 func (c Raise) encode(dst []byte) []byte { return putUint(dst, uint64(c.To)) }
 
-func (c Trim) encode(dst []byte) []byte {
-	dst = putUint(dst, len(c.Segments))
-	for _, s := range c.Segments {
+func (c Trim) encode(dst []byte) []byte { return putLastFlag(putSegments(dst, c.Segments), c.Crowded) }
+
+func putSegments(dst []byte, ids []SegmentID) []byte {
+	dst = putUint(dst, len(ids))
+	for _, s := range ids {
 		dst = putUint(append(dst, s.Class), s.Segment)
 	}
-	return putLastFlag(dst, c.Crowded)
+	return dst
 }
 
-func decodeTrim(r *reader) Command {
-	c := Trim{Segments: make([]SegmentID, r.Count(2))}
-	for i := range c.Segments {
-		c.Segments[i] = SegmentID{Class: r.Byte(), Segment: r.Uint64()}
+func (r *reader) segments() []SegmentID {
+	ids := make([]SegmentID, r.Count(2))
+	for i := range ids {
+		ids[i] = SegmentID{Class: r.Byte(), Segment: r.Uint64()}
 	}
-	c.Crowded = r.lastFlag()
-	return c
+	return ids
 }
 
 // putLastFlag ends a body with a flag that is written only if it is set.
