@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/capping"
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/coordinator"
 	"github.com/runnel-io/runnel/broker/internal/deliveries"
@@ -39,6 +40,7 @@ type Broker struct {
 	throttle    *throttle.Service
 	keys        *encryption.Service
 	control     *control.Service
+	caps        *capping.Service
 	ingest      *ingest.Service
 	fetch       *fetch.Service
 	coordinator *coordinator.Service
@@ -69,6 +71,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 	running := b.cluster.Context()
 	b.control.Start()
 	b.cluster.Go(func() { b.cleanupLoop(running) })
+	b.cluster.Go(func() { b.caps.Run(running) })
 	b.cluster.Go(func() { deliveries.New(b.cluster, b.control, b.coordinator).Run(running) })
 	if !b.cluster.Standalone() {
 		b.cluster.Go(func() { b.controller.Run(running) })
@@ -100,8 +103,9 @@ func assemble(cfg Config, deps Deps) *Broker {
 		Quotas: cfg.Quotas, ShardLimit: cfg.ShardLimit, LifecycleDelay: cfg.LifecycleDelay, AwaitChanges: cfg.AwaitChanges,
 		ScaleEvery: cfg.scaleEvery, Fault: cfg.fault,
 	})
+	b.caps = capping.New(b.groups, b.control)
 	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
-		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout,
+		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps,
 		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
 	})
 	b.fetch = fetch.New(b.groups, b.throttle, b.keys, fetch.Config{

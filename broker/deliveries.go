@@ -27,6 +27,11 @@ const maxDeliveries = 5000
 
 // CreateDelivery creates a delivery stream. It returns when that is CREATING.
 func (b *Broker) CreateDelivery(ctx context.Context, spec DeliverySpec) error {
+	if _, exists := b.meta.Deliveries().Find(spec.Name); !exists {
+		if err := b.checkRegionOf(spec.Name); err != nil {
+			return err
+		}
+	}
 	c := &metadata.CreateDelivery{Delivery: metadata.Delivery{
 		Name: spec.Name, Source: spec.Source, OwnSource: spec.Source == "", ToTable: spec.ToTable, Definition: spec.Definition, Tags: spec.Tags,
 		KeyID: spec.KeyID,

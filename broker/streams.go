@@ -23,6 +23,9 @@ func (b *Broker) Lookup(name string) (StreamInfo, error) {
 // CREATING. With Config.AwaitChanges, this method and those below return when the change is complete.
 // Errors: CodeInUse if the name is taken, CodeLimitExceeded.
 func (b *Broker) CreateStream(ctx context.Context, spec StreamSpec) error {
+	if err := b.checkRegionOf(spec.Name); err != nil && !b.Exists(spec.Name) {
+		return err
+	}
 	return b.control.CreateStream(ctx, spec)
 }
 

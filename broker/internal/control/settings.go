@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -60,6 +61,9 @@ func (svc *Service) applySetting(ctx context.Context, command []byte, admissionO
 	admission, err := admissionOf(c)
 	if err != nil {
 		return SettingResult{}, err
+	}
+	if d, ok := c.(*metadata.SetDocument); ok && d.Name == caps.Document {
+		admission.WhenDiskFull = true // a cap is a way to free space
 	}
 	if err := svc.admit(admission); err != nil {
 		return SettingResult{}, err

@@ -184,6 +184,8 @@ type groupSend struct {
 	results []coalesce.Result
 	err     error
 
+	encodedBytes int64 // an estimate for batches, charged to storage caps
+
 	which   []int32 // indexes of the forwarded records, in order
 	records []stream.PutRecord
 	answers []stream.PutResult
@@ -418,6 +420,9 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 		n := p.svc.throttle.ChargeWrite(now, sh, batch.group, p.records, batch.which, p.once != nil)
 		if n < len(batch.which) {
 			p.fail(batch.which[n:], p.svc.account.ShardRateExceeded(batch.id.Index, s.Name))
+			for _, r := range batch.which[n:] {
+				batch.bytes -= len(p.records[r].Data) + len(p.records[r].PartitionKey)
+			}
 			batch.which = batch.which[:n]
 		}
 	}

@@ -43,13 +43,13 @@ func (p *put) send(ctx context.Context, s *metadata.Stream) {
 	case 0:
 		return
 	case 1:
-		p.store(ctx, &p.sends[0], s.Name)
+		p.store(ctx, &p.sends[0], s)
 	default:
 		var others sync.WaitGroup
 		for i := 1; i < len(p.sends); i++ {
-			others.Go(func() { p.store(ctx, &p.sends[i], s.Name) })
+			others.Go(func() { p.store(ctx, &p.sends[i], s) })
 		}
-		p.store(ctx, &p.sends[0], s.Name)
+		p.store(ctx, &p.sends[0], s)
 		others.Wait()
 	}
 	for i := range p.sends {
@@ -96,6 +96,7 @@ func (p *put) collect() {
 			}
 			continue
 		}
+		send.encodedBytes += int64(batch.bytes + stream.BlockOverhead + stream.BlockRecordOverhead*len(batch.which))
 		from := len(p.backing)
 		for _, r := range batch.which {
 			p.backing = append(p.backing, stream.Record{PartitionKey: p.records[r].PartitionKey, Data: p.records[r].Data})
@@ -119,21 +120,39 @@ func (p *put) sendFor(batch *shardBatch) *groupSend {
 	send := &p.sends[len(p.sends)-1]
 	send.id = batch.groupID
 	send.group, send.node, send.bytes, send.batches, send.from = batch.group, batch.node, 0, send.batches[:0], send.from[:0]
-	send.which, send.records = send.which[:0], send.records[:0]
+	send.which, send.records, send.encodedBytes = send.which[:0], send.records[:0], 0
 	return send
 }
 
 // store waits for the semaphore and then stores one group's records.
-func (p *put) store(ctx context.Context, g *groupSend, name string) {
+func (p *put) store(ctx context.Context, g *groupSend, s *metadata.Stream) {
+	if g.group != nil { // only the leader counts records against a cap
+		admission, err := p.svc.cfg.Caps.Admit(ctx, s, g.encodedBytes)
+		if err != nil && !g.alreadyStored(p.once) {
+			g.err = err
+			return
+		}
+		defer admission.Done()
+	}
 	held, err := p.semaphore.acquire(ctx, g.node, g.bytes)
 	if err != nil {
 		g.err = err
 		return
 	}
 	defer p.semaphore.release(g.node, held)
-	ctx, commit := tracing.Commit(ctx, name, g.id)
-	g.store(ctx, p.svc, name, p.once)
+	ctx, commit := tracing.Commit(ctx, s.Name, g.id)
+	g.store(ctx, p.svc, s.Name, p.once)
 	commit.End(g.err)
+}
+
+// alreadyStored reports whether the records are the retry of an idempotent batch that is stored. Its
+// producer must learn that even at a storage cap.
+func (g *groupSend) alreadyStored(once *stream.Once) bool {
+	if once == nil {
+		return false
+	}
+	_, stored, _ := g.group.Machine.FindOnce(g.batches[0].Shard, once, len(g.batches[0].Records))
+	return stored
 }
 
 func (g *groupSend) store(ctx context.Context, svc *Service, name string, once *stream.Once) {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/capping"
 	"github.com/runnel-io/runnel/broker/internal/encryption"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
@@ -29,6 +30,8 @@ type Config struct {
 	ParkedBytes   int64
 	// ReshardTimeout is how long a put waits for a resharding to switch the shard map.
 	ReshardTimeout time.Duration
+	// Caps, if set, throttles the puts of streams that are at a storage cap.
+	Caps *capping.Service
 	// Peer returns another node. It is not called on a standalone node.
 	Peer func(node string) Peer
 }

@@ -1,0 +1,143 @@
+package capping
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/internal/meter"
+	"github.com/runnel-io/runnel/broker/internal/tierstate"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// closeWasteBytes is how many expired bytes of one stream close an open segment. Only closed
+	// segments can lose blocks, but each segment costs rows for all shards of the group.
+	closeWasteBytes = 16 << 20
+	// followerGrace is how long a removal waits for a follower that lacks the blocks. Blocks are also
+	// the Raft log, so that follower needs a snapshot afterwards.
+	followerGrace = 30 * time.Second
+	// removalsPerRound bounds one stream's log entries in a round, so that other streams get their turn.
+	removalsPerRound = 64
+	warnEvery        = time.Minute
+)
+
+// freeSpace expires and removes records after each round.
+func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
+	var warned time.Time
+	for r := range rounds {
+		var errs []error
+		for _, l := range r.limits {
+			if l.expire && r.totals[l.subject].Bytes > l.bytes && svc.cluster.LeadsMetadata() {
+				errs = append(errs, svc.expireOldest(ctx, r, l))
+			}
+		}
+		for _, group := range svc.cluster.Groups(metadata.KindShards) {
+			if g := svc.replica(group); g != nil && g.Coalescer.Serving() {
+				errs = append(errs, g.reclaim(ctx, r.streams))
+			}
+		}
+		if err := errors.Join(errs...); err != nil && ctx.Err() == nil && time.Since(warned) > warnEvery {
+			warned = time.Now()
+			svc.cluster.Logger().Warn("cannot expire records for a storage cap; will retry", "error", err)
+		}
+	}
+}
+
+// expireOldest moves a subject towards 15/16 of its cap, and never below. It applies one cutoff time
+// to all groups, so a parent shard's records go before its children's.
+func (svc *Service) expireOldest(ctx context.Context, r round, l limit) error {
+	keepBytes := l.bytes - l.bytes/16
+	excessBytes := r.totals[l.subject].Bytes - keepBytes
+	if l.scope == wholeAccount {
+		keepBytes -= min(r.totals[subject{directPuts, l.name}].Bytes, l.bytes/2)
+	}
+	streams := slices.DeleteFunc(slices.Clone(r.members[l.subject]), func(s *metadata.Stream) bool { return stream.BehindDelivery(s.Name) })
+	readings := svc.survey(ctx, streams, excessBytes).readings
+	var steps []meter.Step
+	for _, reading := range readings {
+		steps = append(steps, reading.Steps...)
+	}
+	cutoffMs := meter.Cutoff(steps, keepBytes)
+	// Expiry cannot be undone, so confirm that the operator has not changed the cap.
+	if err := svc.cluster.ReadBarrier(ctx); err != nil || limitOn(svc.Current(), l.subject) != l {
+		return err
+	}
+	groups := svc.cluster.Groups(metadata.KindShards)
+	errs := make([]error, len(groups))
+	var all sync.WaitGroup
+	for i, group := range groups {
+		all.Go(func() {
+			for _, s := range streams {
+				reading := readings[part{group, s.ID}]
+				hasOlder := slices.ContainsFunc(reading.Steps, func(s meter.Step) bool { return s.FromMs < cutoffMs })
+				if errs[i] == nil && hasOlder && reading.HorizonMs < cutoffMs {
+					_, errs[i] = svc.groups.Do(ctx, group, shardlog.Expire{Stream: s.ID, BeforeMs: cutoffMs}, false)
+					svc.measureSoon()
+				}
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+// reclaim removes the expired blocks of capped streams from the disks. They no longer count against
+// the cap, and the trimmer would keep them until the other streams of their segment expire.
+func (g *replica) reclaim(ctx context.Context, streams []*metadata.Stream) error {
+	var nowMs int64
+	if g.MayExpire() {
+		nowMs = g.Coalescer.ExpiryMs()
+	}
+	replicated, tip := g.replicated(), g.Machine.Tip()
+	for _, s := range streams {
+		waste := g.meter.Waste(s.ID)
+		for _, w := range waste[:min(len(waste), removalsPerRound)] {
+			var command shardlog.Command
+			switch seg, exists := g.Machine.Segment(w.Segment); {
+			case !exists:
+			case w.Segment == tip.Segment(seg.Class).SegmentID:
+				if w.Bytes >= closeWasteBytes && shardlog.Tierable(seg.Class) {
+					command = shardlog.Tier{Command: tierstate.Command{Op: tierstate.Close, Segment: tierstate.SegmentID(w.Segment)}}
+				}
+			case w.Whole && seg.LastPosition < replicated && (nowMs != 0 || seg.LastArrivalMs < g.floorMs(s.ID)):
+				command = shardlog.Expire{Stream: s.ID, Segments: []shardlog.SegmentID{w.Segment}, NowMs: nowMs}
+			}
+			if command == nil {
+				continue
+			}
+			if _, err := g.Coalescer.Do(ctx, command); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// floorMs returns the time before which a stream's records have expired whatever the clock says.
+func (g *replica) floorMs(id stream.StreamID) (ms int64) {
+	g.Machine.EachShardOf(id, func(s shardlog.ShardState) { ms = max(ms, s.FloorMs) })
+	return ms
+}
+
+// followers tracks how far a group's records have been replicated.
+type followers struct {
+	have stream.Position
+	// Once all have the entry at index, which was the latest at time since, they have position next.
+	index uint64
+	since time.Time
+	next  stream.Position
+}
+
+// replicated returns the position before which all followers have the records, or have had their time.
+func (g *replica) replicated() stream.Position {
+	f, next := &g.followers, g.Machine.NextPosition()
+	if all, here := g.Raft.Followed(); all >= f.index || time.Since(f.since) > followerGrace {
+		*f = followers{have: f.next, index: here, since: time.Now(), next: next}
+	}
+	return f.have
+}

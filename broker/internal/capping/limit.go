@@ -1,0 +1,107 @@
+package capping
+
+import (
+	"fmt"
+
+	"github.com/runnel-io/runnel/broker/internal/meter"
+	"github.com/runnel-io/runnel/internal/caps"
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// expirySlackBytes is the least amount by which early expiry may fall behind before puts are throttled.
+const expirySlackBytes = 256 << 20
+
+type scope uint8
+
+const (
+	oneStream scope = iota
+	wholeAccount
+	// directPuts is the buffers of an account's delivery streams, if its cap expires records. The
+	// buffers never expire early, so they get only half of the cap, or they could displace all else.
+	directPuts
+)
+
+// subject is a set of streams whose bytes are added up.
+type subject struct {
+	scope scope
+	name  string // a stream's full name, or an account
+}
+
+// limit is a storage cap on a subject. It limits nothing if bytes is 0.
+type limit struct {
+	subject
+	bytes  int64
+	expire bool
+}
+
+func limitOn(set *caps.Set, s subject) limit {
+	c := set.Accounts[s.name]
+	switch {
+	case s.scope == oneStream:
+		c = set.Streams[s.name]
+	case s.scope == directPuts && c.Expire:
+		c = caps.Cap{Bytes: c.Bytes / 2}
+	case s.scope == directPuts:
+		c = caps.Cap{}
+	}
+	return limit{s, c.Bytes, c.Expire}
+}
+
+// limitsOf returns the limits that apply to a stream. It allocates nothing if there are none.
+func (svc *Service) limitsOf(set *caps.Set, name string) (limits []limit) {
+	if len(set.Streams)+len(set.Accounts) == 0 {
+		return nil
+	}
+	of, _ := svc.home.Split(name)
+	own := subject{oneStream, name}
+	if stream.BehindDelivery(name) {
+		own = subject{directPuts, of.Account}
+	}
+	for _, s := range [...]subject{own, {wholeAccount, of.Account}} {
+		if l := limitOn(set, s); l.bytes > 0 {
+			limits = append(limits, l)
+		}
+	}
+	return limits
+}
+
+// room returns the bytes that the subject may gain before its puts are throttled. With early expiry
+// that is only a backstop, for example while the metadata group has no leader. It ignores tiered
+// bytes, because an object expires only after newer records have replaced it.
+func (l limit) room(size meter.Size) int64 {
+	if l.expire {
+		return l.bytes + max(l.bytes, expirySlackBytes) - (size.Bytes - size.TieredBytes)
+	}
+	return l.bytes - size.Bytes
+}
+
+// target returns the subject as "runnel cap" names it.
+func (s subject) target() string {
+	if s.scope == oneStream {
+		return "stream " + s.name
+	}
+	return "account " + s.name
+}
+
+func (l limit) problem() string {
+	switch size := caps.FormatBytes(l.bytes); {
+	case l.scope == directPuts:
+		return fmt.Sprintf("the delivery streams of %s buffer %s, which is half of its cap", l.target(), size)
+	case l.expire:
+		return fmt.Sprintf("%s is far above its cap of %s, because early expiry is behind", l.target(), size)
+	default:
+		return fmt.Sprintf("%s has used its cap of %s", l.target(), size)
+	}
+}
+
+func (l limit) condition() health.Condition {
+	c := health.Condition{
+		Kind: health.StorageCap, Subject: l.target(), Message: "puts are throttled: " + l.problem(),
+		Remedy: fmt.Sprintf(`raise the cap with "runnel cap %s --size SIZE", or wait for records to expire`, l.target()),
+	}
+	if l.scope == directPuts {
+		c.Subject = "delivery streams of " + c.Subject
+	}
+	return c
+}

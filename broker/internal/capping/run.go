@@ -1,0 +1,120 @@
+package capping
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/internal/meter"
+	"github.com/runnel-io/runnel/broker/metadata"
+)
+
+const (
+	measureEvery = time.Second
+	measurePause = 20 * time.Millisecond // at least, between two measurements
+)
+
+// round is one measurement of everything that is capped.
+type round struct {
+	survey
+	streams []*metadata.Stream
+	limits  []limit
+	members map[subject][]*metadata.Stream
+	totals  map[subject]meter.Size
+}
+
+// Run enforces the storage caps until ctx ends.
+func (svc *Service) Run(ctx context.Context) {
+	// Proposals can wait for an election, which must not delay the measurements.
+	rounds := make(chan round)
+	defer close(rounds)
+	svc.cluster.Go(func() { svc.freeSpace(ctx, rounds) })
+	tick := time.NewTicker(measureEvery)
+	defer tick.Stop()
+	var last round
+	for {
+		select {
+		case <-tick.C:
+		case <-svc.hurry:
+		case <-ctx.Done():
+			return
+		}
+		if last = svc.measure(ctx, last); len(last.streams) == 0 {
+			continue
+		}
+		select {
+		case rounds <- last:
+		default:
+		}
+		if last.counting {
+			svc.measureSoon()
+		}
+		time.Sleep(measurePause)
+	}
+}
+
+func (svc *Service) measureSoon() {
+	select {
+	case svc.hurry <- struct{}{}:
+	default:
+	}
+}
+
+// newRound lists what is capped now.
+func (svc *Service) newRound() round {
+	set := svc.Current()
+	if len(set.Streams)+len(set.Accounts) == 0 {
+		return round{}
+	}
+	r := round{members: map[subject][]*metadata.Stream{}, totals: map[subject]meter.Size{}}
+	for s := range svc.meta.All {
+		limits := svc.limitsOf(set, s.Name)
+		if len(limits) > 0 {
+			r.streams = append(r.streams, s)
+		}
+		for _, l := range limits {
+			if r.members[l.subject] == nil {
+				r.limits = append(r.limits, l)
+			}
+			r.members[l.subject] = append(r.members[l.subject], s)
+		}
+	}
+	return r
+}
+
+// measure measures what is capped, and updates the tallies.
+func (svc *Service) measure(ctx context.Context, last round) round {
+	included := map[*tally]int64{}
+	svc.mu.Lock()
+	for _, t := range svc.tallies {
+		included[t] = t.finished
+	}
+	svc.mu.Unlock()
+
+	r := svc.newRound()
+	r.survey = svc.survey(ctx, r.streams, 0)
+	for p, now := range r.readings {
+		// An outage, or a new leader that is still counting, must not look like free room.
+		if before := last.readings[p]; now.Size.Partial && before.Size.Bytes > now.Size.Bytes {
+			r.readings[p] = before
+		}
+	}
+	sizes := r.sizes()
+	for subject, members := range r.members {
+		for _, s := range members {
+			r.totals[subject] = r.totals[subject].Plus(sizes[s.ID])
+		}
+	}
+
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	tallies := make(map[subject]*tally, len(r.totals))
+	for subject, size := range r.totals {
+		t := cmp.Or(svc.tallies[subject], &tally{})
+		t.size, t.admitted, t.finished = size, t.admitted-included[t], t.finished-included[t]
+		tallies[subject] = t
+	}
+	close(svc.measured)
+	svc.tallies, svc.measured = tallies, make(chan struct{})
+	return r
+}
