@@ -2,16 +2,35 @@ package catalogsvc
 
 import (
 	"context"
+	"strings"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // documents stores the catalog in the metadata group.
 type documents struct{ broker *broker.Broker }
 
 func (d documents) SetDocument(ctx context.Context, name string, version uint32, value []byte) error {
+	if of, ok := resourceRealm(name); ok && version == 0 && len(value) > 0 && d.broker.LocalDocument(name) == nil {
+		if err := d.broker.CheckRegion(of); err != nil {
+			return err
+		}
+	}
 	return d.broker.SetDocument(ctx, name, version, value)
+}
+
+// resourceRealm returns the realm of a document, whose name is catalog/KIND/ACCOUNT/REGION/NAME, if
+// it is a resource of its own. Tables, partitions and schemas are the contents of one: existing
+// crawlers, delivery streams and producers must be able to add them.
+func resourceRealm(name string) (stream.Realm, bool) {
+	parts := strings.SplitN(name, "/", 5)
+	if len(parts) < 5 {
+		return stream.Realm{}, false
+	}
+	kind := parts[1]
+	return stream.Realm{Account: parts[2], Region: parts[3]}, kind == "database" || kind == "registry" || kind == "crawler"
 }
 
 func (d documents) Document(ctx context.Context, name string) (catalog.Document, error) {

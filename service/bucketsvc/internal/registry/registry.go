@@ -192,6 +192,9 @@ func (r *Registry) Create(ctx context.Context, d Definition) error {
 		if err == nil {
 			err = r.checkAvailable(ctx, d, c)
 		}
+		if err == nil {
+			err = r.Env.Broker.CheckRegion(stream.Realm{Account: d.Account, Region: d.Region})
+		}
 		if err != nil {
 			return err
 		}

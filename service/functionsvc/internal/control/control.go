@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -34,6 +35,8 @@ type Manager struct {
 	// Accounts, unless nil, lists the accounts that may upload. A function runs on a node's machine,
 	// so a policy that allows everything within a guest account is not enough.
 	Accounts []string
+	// Regions, unless nil, restricts where functions are created.
+	Regions caps.RegionCheck
 
 	store   *store.Store
 	invoker *invoker.Invoker
@@ -74,6 +77,9 @@ func (m *Manager) Create(ctx context.Context, may Authorize, ref store.Ref, c Ch
 	return m.save(ctx, may, ref, c, func(old *store.Function) (*store.Function, error) {
 		if old != nil {
 			return nil, stream.Errorf(stream.CodeInUse, "Function already exist: %s", ref.Name) // tools match AWS's wording
+		}
+		if err := m.Regions.Check(ref.Realm); err != nil {
+			return nil, err
 		}
 		return &store.Function{Ref: ref, ID: rand.Text(), Architecture: "x86_64", TimeoutSeconds: 3, MemoryMiB: 128, ScratchMiB: 512}, nil
 	})

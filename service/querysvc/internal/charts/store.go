@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
@@ -31,11 +32,16 @@ func chartKey(realm stream.Realm, name string) []byte { return kvdoc.Key("c", re
 func accountKey(realm stream.Realm) []byte            { return []byte("a/" + realm.Account) }
 
 // Store keeps the charts of all accounts and regions. It is safe for concurrent use.
-type Store struct{ rows kvdoc.Partition }
+type Store struct {
+	// Regions, unless nil, restricts where charts are created.
+	Regions caps.RegionCheck
+
+	rows kvdoc.Partition
+}
 
 // NewStore returns the charts in a key-value store.
 func NewStore(store *kv.Store) *Store {
-	return &Store{kvdoc.Partition{Store: store, Name: "query/charts"}}
+	return &Store{rows: kvdoc.Partition{Store: store, Name: "query/charts"}}
 }
 
 // Put stores a chart. Unless createOnly is set, it replaces one with the same name and keeps its position.
@@ -58,6 +64,9 @@ func (s *Store) Put(ctx context.Context, realm stream.Realm, c Chart, createOnly
 		}
 		account, err := s.account(ctx, realm, txn)
 		if err != nil {
+			return err
+		}
+		if err := s.Regions.Check(realm); err != nil {
 			return err
 		}
 		if err := account.add(realm.Region); err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
@@ -59,9 +60,13 @@ type WorkGroup struct {
 	// workgroup while it is being deleted.
 	NamedQueries int `json:"namedQueries,omitempty"`
 	Statements   int `json:"statements,omitempty"`
+
+	implicit bool // it is the primary workgroup, which is created by its first change
 }
 
-func defaultPrimary() *WorkGroup { return &WorkGroup{Name: Primary, ManagedResults: true} }
+func defaultPrimary() *WorkGroup {
+	return &WorkGroup{Name: Primary, ManagedResults: true, implicit: true}
+}
 
 // Location returns the output location of a query that asks for the given one. "" means managed results.
 func (g *WorkGroup) Location(requested string) string {
@@ -84,11 +89,16 @@ func (g *WorkGroup) check() error {
 }
 
 // Store holds the workgroups of all accounts and regions. It is safe for concurrent use.
-type Store struct{ docs kvdoc.Partition }
+type Store struct {
+	// Regions, unless nil, restricts where workgroups are created.
+	Regions caps.RegionCheck
+
+	docs kvdoc.Partition
+}
 
 // NewStore returns the workgroups in a key-value store.
 func NewStore(store *kv.Store) *Store {
-	return &Store{kvdoc.Partition{Store: store, Name: "query/workgroups"}}
+	return &Store{docs: kvdoc.Partition{Store: store, Name: "query/workgroups"}}
 }
 
 // Get returns a workgroup.
@@ -129,6 +139,9 @@ func (s *Store) Create(ctx context.Context, realm stream.Realm, g *WorkGroup) er
 		} else if stream.CodeOf(err) != stream.CodeNotFound {
 			return err
 		}
+		if err := s.Regions.Check(realm); err != nil {
+			return err
+		}
 		countKey := kvdoc.Key(kindGroupCount, realm)
 		count, err := s.docs.Store.Get(ctx, s.docs.Name, countKey)
 		if err != nil {
@@ -156,6 +169,9 @@ func (s *Store) update(ctx context.Context, realm stream.Realm, name string, cha
 			return err
 		}
 		if err := change(g, txn); err != nil {
+			return err
+		}
+		if err := s.Regions.Check(realm); err != nil && g.implicit {
 			return err
 		}
 		kvdoc.Put(txn, kvdoc.Key(kindGroup, realm, name), g)
