@@ -30,6 +30,12 @@ func (c *Client) Queues() runnelv1.QueueServiceClient {
 	return runnelv1.NewQueueServiceClient(serviceConn{c})
 }
 
+// Caps returns the client of the service that reports the stored size of streams and lets an operator
+// cap it, with the same nodes, credentials and errors as SQL.
+func (c *Client) Caps() runnelv1.CapServiceClient {
+	return runnelv1.NewCapServiceClient(serviceConn{c})
+}
+
 type serviceConn struct{ c *Client }
 
 func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, opts ...grpc.CallOption) error {
@@ -37,8 +43,11 @@ func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, o
 	switch req := req.(type) {
 	case *runnelv1.DiscoverInputSchemaRequest, *runnelv1.ValidateSqlRequest, *runnelv1.GetSqlVocabularyRequest,
 		*runnelv1.ListApplicationsRequest, *runnelv1.DescribeApplicationRequest, *runnelv1.ListChartsRequest,
-		*runnelv1.DescribeQueueRequest, *runnelv1.ListQueuesRequest, *runnelv1.GetQueueStatsRequest:
+		*runnelv1.DescribeQueueRequest, *runnelv1.ListQueuesRequest, *runnelv1.GetQueueStatsRequest,
+		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest:
 		run = s.c.look
+	case *runnelv1.SetCapRequest:
+		run = s.c.repeatable(0)
 	case *runnelv1.SettleQueueRecordsRequest:
 		run, queue = s.c.repeatable(0), req.GetQueue()
 	case *runnelv1.ReceiveQueueRecordsRequest: // the records of a lost response return after their timeout

@@ -139,6 +139,9 @@ func Caller(ctx context.Context) (auth.Caller, bool) {
 	return auth.Caller{}, false
 }
 
+// AuditAs sets the resource that the audit log shows for the unary call that ctx belongs to.
+func AuditAs(ctx context.Context, resource string) { note(ctx, resource) }
+
 // Authorize returns an error unless the sender of the call that ctx belongs to may do an action on
 // a resource. Handlers call it for rights that depend on stored state.
 func Authorize(ctx context.Context, action, resource string) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -59,6 +60,9 @@ func classify(cmd *cobra.Command, err error) (code int, hint string) {
 
 // classifyCode is for errors of the catalogue, which come from a node.
 func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
+	if caps.IsStorageError(e) || caps.IsRegionError(e) {
+		return exitFailed, `An operator can list and change caps with "runnel cap".`
+	}
 	if strings.HasPrefix(cmd.CommandPath(), "runnel function ") {
 		switch e.Code {
 		case stream.CodeNotFound:

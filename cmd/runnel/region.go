@@ -44,6 +44,10 @@ func subjectOf(cmd *cobra.Command) subject {
 	switch path := strings.Fields(cmd.CommandPath()); path[1] {
 	case "stream", "group", "put", "tail":
 		return streamSubject
+	case "cap":
+		if cmd.Name() == "stream" {
+			return streamSubject
+		}
 	case "delivery":
 		return deliverySubject
 	case "table":

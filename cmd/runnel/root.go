@@ -39,7 +39,7 @@ file.`,
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
 		newDev(std), newServer(std), local.Health(std.local()), newDoctor(std), local.Cert(std.local()), local.Keyring(std.local()), local.Inspect(std.local()), local.Restore(std.local()),
-		newStream(std), newGroup(std), newQueue(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCluster(std), newBackup(std),
+		newStream(std), newGroup(std), newQueue(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCap(std), newCluster(std), newBackup(std),
 		newSQL(std), newApp(std), newQuery(std), newChart(std), newFunction(std), newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)

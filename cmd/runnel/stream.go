@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/captext"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -45,6 +46,7 @@ type streamView struct {
 	WarmMiBps      int         `json:"warmMiBps,omitempty"`
 	Distribution   string      `json:"distribution"`
 	Shards         []shardView `json:"shards,omitempty"`
+	captext.Storage
 }
 
 type shardView struct {

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/captext"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
 func newStreamDescribe(std stdio) *cobra.Command {
@@ -24,6 +26,9 @@ func newStreamDescribe(std stdio) *cobra.Command {
 			return err
 		}
 		view := viewOf(info)
+		stored, _ := c.Caps().GetStreamSize(ctx, &runnelv1.GetStreamSizeRequest{Stream: info.Name}) // an older node has no sizes
+		view.Storage = captext.StorageOf(stored.GetSize())
+		view.AccountCap = captext.CapOf(stored.GetAccountCap())
 		if info.Status == client.StatusActive || info.Status == client.StatusUpdating {
 			shards, err := c.ListShards(ctx, args[0], client.ShardFilter{})
 			if err != nil {
@@ -54,6 +59,7 @@ func (r *remote) describe(v streamView) error {
 	}
 	t.Row("distribution", v.Distribution)
 	t.Row("open shards", v.OpenShards)
+	v.Describe(t)
 	if err := t.Flush(); err != nil || len(v.Shards) == 0 {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/captext"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
 func newStreamList(std stdio) *cobra.Command {
@@ -25,8 +27,11 @@ func newStreamList(std stdio) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			sizes := storedSizes(ctx, c, infos)
 			for _, info := range infos {
-				views, after = append(views, viewOf(info)), info.Name
+				view := viewOf(info)
+				view.Storage = captext.StorageOf(sizes[info.Name])
+				views, after = append(views, view), info.Name
 			}
 			more = m && len(infos) > 0
 		}
@@ -37,10 +42,23 @@ func newStreamList(std stdio) *cobra.Command {
 			r.say("There are no streams. Create one with \"runnel stream create NAME\".")
 			return nil
 		}
-		t := newTable(r.std.out, "NAME", "STATUS", "OPEN SHARDS", "RETENTION", "CREATED")
+		t := newTable(r.std.out, "NAME", "STATUS", "OPEN SHARDS", "RETENTION", "CREATED", "STORED", "CAP")
 		for _, v := range views {
-			t.Row(v.Name, v.Status, v.OpenShards, retention(v.RetentionHours), v.Created)
+			t.Row(v.Name, v.Status, v.OpenShards, retention(v.RetentionHours), v.Created, v.Stored(), v.Cap)
 		}
 		return t.Flush()
 	})
+}
+
+// storedSizes returns the sizes that are available. An older node has none, and the list must still work.
+func storedSizes(ctx context.Context, c *client.Client, infos []client.StreamInfo) map[string]*runnelv1.StoredSize {
+	req, sizes := &runnelv1.ListStreamSizesRequest{}, map[string]*runnelv1.StoredSize{}
+	for _, info := range infos {
+		req.Streams = append(req.Streams, info.Name)
+	}
+	resp, _ := c.Caps().ListStreamSizes(ctx, req)
+	for _, s := range resp.GetSizes() {
+		sizes[s.GetName()] = s
+	}
+	return sizes
 }

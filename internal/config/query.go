@@ -28,7 +28,7 @@ func (q *Query) add(s *Settings) {
 
 func querySize(p *int64, leastMiB int64) func(string) error {
 	return func(text string) error {
-		err := byteSize(p)(text)
+		err := ByteSize(p)(text)
 		if err == nil && (*p < leastMiB<<20 || *p > 100<<40) {
 			return fmt.Errorf("%q is not between %dMiB and 100TiB", text, leastMiB)
 		}

@@ -29,7 +29,7 @@ func (t *Tier) add(s *Settings) {
 	})
 	s.Add(Setting{
 		Name: "tier-local-size", Usage: "with --tier-to, remove the oldest uploaded records from local disk when a node holds more than `SIZE` of records, e.g. 200GiB; 0 for no size limit",
-		Default: "0", Parse: byteSize(&t.LocalBytes),
+		Default: "0", Parse: ByteSize(&t.LocalBytes),
 	})
 	s.Check(func() error {
 		switch {
@@ -57,8 +57,8 @@ var (
 	sizeUnits   = map[string]float64{"k": 1e3, "m": 1e6, "g": 1e9, "t": 1e12, "ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40}
 )
 
-// byteSize takes 0 or a size with a unit. A bare number is rejected, because other settings count MiB.
-func byteSize(p *int64) func(string) error {
+// ByteSize takes 0 or a size with a unit. A bare number is rejected, because other settings count MiB.
+func ByteSize(p *int64) func(string) error {
 	return func(text string) error {
 		if text == "0" {
 			*p = 0

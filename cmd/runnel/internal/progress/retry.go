@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -68,8 +69,9 @@ func (n *RetryNotice) OnCall(ctx context.Context, c client.Call) (context.Contex
 }
 
 // Observe records the result of an attempt. Throttling is no outage: it is how a large input is paced.
+// A storage cap is the exception, because it can last for hours.
 func (n *RetryNotice) Observe(began time.Time, err error) {
-	if code := stream.CodeOf(err); err != nil && code.Retryable() && code != stream.CodeThroughputExceeded && !errors.Is(err, context.Canceled) {
+	if code := stream.CodeOf(err); err != nil && code.Retryable() && (code != stream.CodeThroughputExceeded || caps.IsStorageError(err)) && !errors.Is(err, context.Canceled) {
 		n.failed(began, err)
 	}
 }
