@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/node/internal/capsapi"
 	"github.com/runnel-io/runnel/node/internal/doctorapi"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/service"
@@ -41,6 +42,7 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterBackups(s, n.broker)
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
+	capsapi.Register(r, n.broker, home)
 	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
 	n.registerDisks()
 	doctorapi.Register(r, n.env(), c.vitals)

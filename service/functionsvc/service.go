@@ -131,6 +131,7 @@ func (s *Service) open() (err error) {
 		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,
 	})
 	s.control = control.New(s.store, s.invoker, env.Now)
+	s.control.Regions = env.Broker.CheckRegion
 	if env.Strict {
 		s.control.Accounts = append([]string{env.Home.Account}, cfg.Accounts...)
 	}

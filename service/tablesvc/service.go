@@ -22,7 +22,7 @@ type Service struct {
 func New(env *service.Env) *Service {
 	heap := min(debug.SetMemoryLimit(-1), memory.Plenty) // a negative argument only reads the limit
 	return &Service{env: env, tables: store.New(store.Config{
-		KV: env.KV, DescribeStream: env.Broker.DescribeStream, Home: env.Home, MemoryBytes: heap / 10, Now: env.Now, Logger: env.Logger,
+		KV: env.KV, Regions: env.Broker.CheckRegion, DescribeStream: env.Broker.DescribeStream, Home: env.Home, MemoryBytes: heap / 10, Now: env.Now, Logger: env.Logger,
 	})}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -114,6 +115,9 @@ func errorOf(err error) error {
 		return nil
 	}
 	own := awsapi.ErrorOf(err)
+	if caps.IsStorageError(err) {
+		return &awsapi.Error{Code: codeServiceUnavailable, Message: own.Message, Status: http.StatusServiceUnavailable}
+	}
 	switch stream.CodeOf(err) {
 	case stream.CodeFenced:
 		return &awsapi.Error{Code: codeConcurrentModification, Message: own.Message}

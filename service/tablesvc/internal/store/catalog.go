@@ -32,6 +32,9 @@ func (s *Session) Create(ctx context.Context, t *Table) error {
 	case count.Counter() >= maxTables:
 		return stream.Errorf(stream.CodeLimitExceeded, "Subscriber limit exceeded: There is a limit of %d tables per account and region", maxTables)
 	}
+	if err := s.store.cfg.Regions.Check(s.Realm); err != nil {
+		return err
+	}
 	t.ID, t.CreatedMs = uuid.New(), s.store.cfg.Now().UnixMilli()
 	err = s.save(ctx, t, kv.Txn{Add: []kv.Add{{Key: []byte{spaceTableCount}, Delta: 1}}})
 	if isConflict(err) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/auth/recent"
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/stream"
@@ -26,6 +27,8 @@ const cachedDefinitions = 256
 // Config is what a Store needs. All fields are required.
 type Config struct {
 	KV *kv.Store
+	// Regions, unless nil, restricts where tables are created.
+	Regions caps.RegionCheck
 	// DescribeStream describes a stream by its full name.
 	DescribeStream func(ctx context.Context, name string) (stream.StreamInfo, error)
 	Home           stream.Realm
