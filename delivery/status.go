@@ -35,7 +35,11 @@ type Status struct {
 	LastFailure time.Time
 	Flows       Flows
 	Paused      string // why this node has stopped delivering; "" if it has not
+	Failing     bool   // a shard has failed several times since it last delivered
 }
+
+// failingAfter is the number of failures in a row that set Status.Failing.
+const failingAfter = 3
 
 // Sample is a record that was set aside.
 type Sample struct {
@@ -98,6 +102,7 @@ func (p *pipeline) status() Status {
 		Flows: p.counts.flows.of(s.Definition, s.Packed), Paused: p.paused,
 	}
 	for _, w := range p.workers {
+		out.Failing = out.Failing || w.broken.Load() >= failingAfter
 		if ms := w.oldestMs.Load(); ms != 0 && (out.Oldest.IsZero() || ms < out.Oldest.UnixMilli()) {
 			out.Oldest = time.UnixMilli(ms)
 		}

@@ -25,7 +25,7 @@ type diskReport struct {
 	Full bool   `json:"full"`
 }
 
-const callDiskReport broker.ServiceCall[diskReport, struct{}] = "disk.report"
+const callDiskReport broker.ServiceCall[diskReport, struct{}] = "doctor.disk"
 
 // registerDisks adds the condition of a full disk, and accepts the reports of other nodes.
 func (n *Node) registerDisks() {

@@ -1,6 +1,8 @@
 package restore
 
 import (
+	"cmp"
+
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/paused"
 )
@@ -12,9 +14,13 @@ func (b *building) pauseDelivery() (int, error) {
 	if err != nil || len(ids) == 0 {
 		return 0, err
 	}
+	before, err := b.pausedBefore()
+	if err != nil {
+		return 0, err
+	}
 	set := make(paused.Set, len(ids))
 	for _, id := range ids {
-		set[id] = paused.ByRestore
+		set[id] = cmp.Or(before[id], paused.ByRestore) // a user's pause must outlast "runnel cluster resume"
 	}
 	value, err := set.Encode()
 	if err != nil {
@@ -25,4 +31,16 @@ func (b *building) pauseDelivery() (int, error) {
 	defer batch.Close()
 	batch.Set(doc.Row())
 	return len(ids), batch.Commit(true)
+}
+
+// pausedBefore returns the delivery streams that were paused when the backup was taken.
+func (b *building) pausedBefore() (paused.Set, error) {
+	meta := metadata.New(metadata.Config{Logger: b.Logger})
+	if err := meta.Restore(b.store); err != nil {
+		return nil, err
+	}
+	if doc, ok := meta.Document(paused.Document); ok {
+		return paused.Decode(doc.Value)
+	}
+	return paused.Set{}, nil
 }

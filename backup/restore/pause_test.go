@@ -88,16 +88,19 @@ func TestRestorePausesDelivery(t *testing.T) {
 		if _, err := original.client.RetryDelivery(t.Context(), "clicks", client.FailedRecords{}); stream.CodeOf(err) != stream.CodeInUse {
 			t.Errorf("a retry of a paused delivery stream: %v", err)
 		}
+		createDelivery(t, original.client, "running", "lake")
 		place := backup.Dir(t.TempDir())
 		dir, res := restored(t, place, original.backup(t, place))
-		if res.Paused != 2 {
-			t.Errorf("the restore paused %d delivery streams, want 2", res.Paused)
+		if res.Paused != 3 {
+			t.Errorf("the restore paused %d delivery streams, want 3", res.Paused)
 		}
 		original.stop(t)
 
 		c := start(t, 1, dir, configure).client
-		if d, err := c.DescribeDelivery(t.Context(), other); err != nil || !strings.Contains(d.Paused, "restored from a backup") {
-			t.Errorf("after the restore, Paused = %q, %v", d.Paused, err)
+		for name, cause := range map[string]string{"running": "restored from a backup", other: "a user paused it"} {
+			if d, err := c.DescribeDelivery(t.Context(), name); err != nil || !strings.Contains(d.Paused, cause) {
+				t.Errorf("after the restore, %s has Paused = %q, %v", name, d.Paused, err)
+			}
 		}
 		await := func(want ...string) {
 			t.Helper()
@@ -111,8 +114,8 @@ func TestRestorePausesDelivery(t *testing.T) {
 		await("before", "before", "new")
 		check(t, c.ResumeDelivery(t.Context(), "clicks"))
 		await("before", "before", "new", "waiting")
-		if resumed, err := c.ResumeAllDeliveries(t.Context()); err != nil || resumed != 1 {
-			t.Errorf("ResumeAllDeliveries = %d, %v; want 1", resumed, err)
+		if resumed, err := c.ResumeAllDeliveries(t.Context()); err != nil || resumed != 2 {
+			t.Errorf("ResumeAllDeliveries = %d, %v; want 2", resumed, err)
 		}
 		await("before", "before", "new", "waiting", "waiting")
 	})

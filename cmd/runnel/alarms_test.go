@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
@@ -38,6 +39,7 @@ func awaitAlarms(t *testing.T, kinds ...health.Kind) (alarms []doctor.Finding) {
 	testenv.EventuallyNoError(t, fmt.Sprint("the alarms are ", kinds), func() error {
 		alarms = clusterNow(t).Findings
 		if !slices.EqualFunc(alarms, kinds, func(f doctor.Finding, k health.Kind) bool { return f.Kind == string(k) }) {
+			time.Sleep(time.Second) // of simulated time, which is cheaper than more commands
 			return fmt.Errorf("got %+v", alarms)
 		}
 		return nil

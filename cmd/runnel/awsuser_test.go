@@ -14,6 +14,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/runnel-io/runnel/internal/testnet"
 )
 
 // awsUser writes through a node's AWS port, and runs commands with the same access key.
@@ -75,7 +77,7 @@ func (u awsUser) send(service, method, path, body string, headers ...string) {
 	if err := v4.NewSigner().SignHTTP(u.t.Context(), u.key, req, hash, service, u.region, time.Now()); err != nil {
 		u.t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := testnet.HTTPClient(u.t).Do(req)
 	if err != nil {
 		u.t.Fatal(err)
 	}

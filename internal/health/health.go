@@ -26,9 +26,10 @@ type Source func() []Condition
 // Board holds a node's sources of conditions. It is safe for concurrent use. The zero value is
 // ready to use, and a nil Board ignores its sources.
 type Board struct {
-	mu      sync.Mutex
-	sources []Source
-	disks   Disks
+	mu       sync.Mutex
+	sources  []Source
+	resumers []Resumer
+	disks    Disks
 }
 
 // Add registers a source for the life of the node.

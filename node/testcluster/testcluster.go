@@ -88,7 +88,9 @@ func (n *Node) configure(change []func(*node.Config)) {
 	for _, f := range change {
 		f(&n.cfg)
 	}
-	if filepath.IsAbs(n.cfg.DataDir) {
+	if n.cfg.FS != nil {
+		n.files = n.cfg.FS
+	} else if filepath.IsAbs(n.cfg.DataDir) {
 		n.files = nil
 	}
 }

@@ -43,7 +43,7 @@ func (s *Service) PauseReason(id uint64) string {
 		return p.err.Error()
 	case p.set[id] == paused.ByRestore:
 		return `it was restored from a backup, and the original cluster may still deliver to the same destination; ` +
-			`resume it with "runnel delivery resume NAME" or "runnel delivery resume --all"`
+			`resume it with "runnel delivery resume NAME" or "runnel cluster resume"`
 	case p.set[id] == paused.ByRequest:
 		return `a user paused it; resume it with "runnel delivery resume NAME"`
 	}
@@ -56,11 +56,8 @@ type pauses struct{ s *Service }
 func (d pauses) Reason(id uint64) string { return d.s.PauseReason(id) }
 
 func (d pauses) Pause(ctx context.Context, id uint64) error {
-	err := d.change(ctx, func(set paused.Set) {
-		if set[id] == paused.None {
-			set[id] = paused.ByRequest
-		}
-	})
+	// This replaces a restore's pause, so that "runnel cluster resume" leaves the delivery stream alone.
+	err := d.change(ctx, func(set paused.Set) { set[id] = paused.ByRequest })
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,13 @@ package functionsvc
 
 import (
 	"context"
+	"sync"
 
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/poller"
 )
 
@@ -14,14 +19,30 @@ func (s *Service) Triggers() service.Service { return &triggers{functions: s} }
 type triggers struct {
 	functions *Service
 	poller    *poller.Poller
+	watcher   mapping.Watcher
 }
 
 func (t *triggers) Register(r *service.Registry) error {
 	t.poller = poller.New(t.functions.env, t.functions.mappings, t.functions.invoker)
+	t.watcher.Registry = t.functions.mappings
+	board := t.functions.env.Broker.Cluster().Health()
+	board.Add(t.watcher.Conditions)
+	board.AddResumer(t.functions.mappings.ResumeRestored)
 	return t.poller.RegisterMetrics(r.Metrics())
 }
 
 func (t *triggers) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(supervise.Func(ctx, func() { t.watcher.Run(ctx) }))
 	t.poller.Run(ctx)
 	return nil
+}
+
+// PausedByRestore returns the triggers that a restore or a recovery keeps from running in the cluster
+// with that ID. read returns all items of a partition.
+func PausedByRestore(read func(kv.Partition) ([]kv.Item, error), cluster string) ([]health.Paused, error) {
+	return mapping.PausedIn(read, cluster)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/node/recovery"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -53,7 +54,10 @@ the one with the most up-to-date metadata group. Pass the other nodes' data dire
 cluster with more nodes than replicas, no single node has every group.
 
 Afterwards, start the node as usual, then start new nodes with empty data directories and --join. An interrupted
-recovery can be repeated. Sequence numbers that the lost nodes may have assigned are never reused.`,
+recovery can be repeated. Sequence numbers that the lost nodes may have assigned are never reused.
+
+Recovery pauses triggers and the SQL applications that call functions, in case the other nodes still run them. The
+command lists them. Resume them with "runnel cluster resume".`,
 		Example: `  runnel cluster recover --data-dir /var/lib/runnel            # show what would be kept
   runnel cluster recover --data-dir /var/lib/runnel --unsafe   # recover`,
 		Args: cobra.NoArgs,
@@ -101,10 +105,14 @@ func (r *recoverCmd) run() error {
 	if err != nil {
 		return r.failure(err)
 	}
+	paused := listPaused(r.std, r.dir)
 	if r.output == "json" {
-		return cli.PrintJSON(r.std.Out, viewOfPlan(&plan, cluster))
+		view := viewOfPlan(&plan, cluster)
+		view.Paused = paused
+		return cli.PrintJSON(r.std.Out, view)
 	}
 	fmt.Fprintf(r.std.Out, "\nnode %s is now the only member of cluster %s. Start it as usual, then start new nodes with empty data directories and --join set to its --peer address.\n", plan.Node, cluster)
+	printPaused(r.std, paused)
 	return nil
 }
 
@@ -179,6 +187,7 @@ type planView struct {
 	Lost       []string        `json:"lost"`
 	Groups     []planGroupView `json:"groups"`
 	PassedOver []string        `json:"passedOver,omitempty"`
+	Paused     []health.Paused `json:"paused,omitempty"`
 }
 
 type planGroupView struct {

@@ -45,9 +45,8 @@ interrupted restore is cleaned up by the next one.
 Records that were only in tiered storage are uploaded to --tier-to and need no local space. That may be the original
 cluster's location: the new cluster keeps its objects under its own ID. Start the nodes with the same --tier-to.
 
-Delivery streams and channels are restored paused, so that a copy does not write to the live destinations. Resume
-them with "runnel delivery resume --all". Function triggers are restored disabled; enable each with
-"runnel function trigger set FUNCTION STREAM --enabled on".
+Delivery streams, channels, triggers, and SQL applications that call functions are restored paused, so that a copy
+does not act on live systems. The command lists them. Resume them with "runnel cluster resume".
 
 Buckets are restored empty. Before you start the node, copy the old delivery directory to
 DIRECTORY/delivery with "cp -a", or name it with --delivery-to.`,
@@ -104,8 +103,6 @@ func restoreTo(ctx context.Context, std Stdio, from backup.Place, id, dir, tierT
 		fmt.Fprintf(std.Out, "uploaded %s to tiered storage under %s/; start every node with the same --tier-to\n", cli.Plural(res.Objects, "object"), res.Cluster)
 	}
 	fmt.Fprintf(std.Out, "objects in buckets are not part of a backup; if you had any, first copy their directory to %s, or name it with --delivery-to\n", filepath.Join(dir, "delivery"))
-	if res.Paused > 0 {
-		fmt.Fprintf(std.Out, "%s paused; once the original cluster has stopped delivering, run \"runnel delivery resume --all\"\n", cli.Plural(res.Paused, "delivery stream"))
-	}
+	printPaused(std, listPaused(std, dir))
 	return nil
 }

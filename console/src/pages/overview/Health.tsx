@@ -1,4 +1,5 @@
-import { errorMessage } from "../../api";
+import { errorMessage, fullName } from "../../api";
+import type { Finding } from "../../gen/runnel/v1/doctor_pb";
 import { Card, Empty, fmt, Loading, Stat, Stats } from "../../ui";
 import { Findings, issueOf, type Issue } from "../cluster/Findings";
 import { DETAIL_LIMIT, type OverviewData } from "./data";
@@ -10,9 +11,25 @@ interface Props {
   issues: Issue[];
 }
 
+const STALLED: Record<string, string> = {
+  trigger_stalled: "function",
+  queue_stalled: "queue",
+  capture_stalled: "table",
+  application_stalled: "application",
+  delivery_stalled: "delivery",
+};
+
+/** Reports whether the graph already has a problem for the finding's resource, with a link to its page. */
+function inGraph({ kind, subject }: Finding, graph: Graph): boolean {
+  const [resource] = subject.split(" ");
+  return graph.nodes.some(
+    (node) => node.kind === STALLED[kind] && fullName(node.name) === resource && node.problems.length > 0,
+  );
+}
+
 /** Collects doctor's findings, the resources' problems, and the parts that could not be checked. */
 export function collectIssues(data: OverviewData, graph: Graph): Issue[] {
-  const findings = data.diagnosis.data?.findings.filter(({ result }) => result !== "ok") ?? [];
+  const findings = (data.diagnosis.data?.findings ?? []).filter((f) => f.result !== "ok" && !inGraph(f, graph));
   const issues: Issue[] = [];
   for (const finding of findings) {
     // One lost node causes the same finding for every Raft group.

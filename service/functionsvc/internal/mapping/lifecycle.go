@@ -48,6 +48,7 @@ func (r *Registry) Create(ctx context.Context, caller *auth.Caller, spec Spec) (
 // the owner, unless it only disables the mapping, which works even if the stream or function is gone.
 func (r *Registry) Update(ctx context.Context, caller *auth.Caller, id string, edit func(*Settings) error) (*Mapping, error) {
 	return r.modify(ctx, ARN(caller.Realm, id), func(m *Mapping) error {
+		m.restored = false // from now on the user decides whether it runs
 		disabled := m.Settings
 		disabled.Enabled, disabled.Filters = false, slices.Clone(m.Filters)
 		m.Version, m.ModifiedMs = m.Version+1, r.cfg.Env.Now().UnixMilli()

@@ -77,6 +77,9 @@ type Mapping struct {
 	Cluster string `json:"cluster"`
 	// Deleted hides a mapping whose consumer group has yet to be deleted.
 	Deleted bool `json:"deleted,omitempty"`
+
+	// restored is set if the mapping is disabled only because it was enabled in another cluster.
+	restored bool
 }
 
 // Owner is the caller whose current rights a mapping runs with.

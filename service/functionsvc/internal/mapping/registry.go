@@ -119,11 +119,10 @@ func (r *Registry) load(ctx context.Context) (*snapshot, error) {
 			return nil, err
 		}
 		for _, row := range page.Items {
-			m, err := kvdoc.Decode[Mapping](row)
+			m, err := decode(row, r.clusterID())
 			if err != nil {
 				return nil, err
 			}
-			m.Enabled = m.Enabled && m.Cluster == r.clusterID()
 			s.mappings, s.bytes = append(s.mappings, m), s.bytes+len(row.Value)
 		}
 		query = page.Next
@@ -170,7 +169,7 @@ func (r *Registry) save(ctx context.Context, build func(*snapshot) (*Mapping, er
 			return err
 		}
 		txn.If = []kv.Condition{{Key: []byte(revisionKey), Revision: s.revision}}
-		txn.Put = []kv.Put{{Key: []byte(revisionKey)}, {Key: []byte(rowPrefix + m.UUID), Value: kvdoc.Encode(m)}}
+		txn.Put = []kv.Put{{Key: []byte(revisionKey)}, {Key: []byte(rowPrefix + m.UUID), Value: m.encode()}}
 		return s.admit(m)
 	})
 	if err == nil || kv.OutcomeUnknown(err) {

@@ -188,6 +188,7 @@ func (d *dispatcher) tick() error {
 		d.feed = nil
 	default:
 		d.feed.Shed()
+		d.reportProblem(d.feed.Problem())
 	}
 	return d.checkRetention()
 }
@@ -230,6 +231,7 @@ func (d *dispatcher) stop(cause error) {
 	cause = retryable(cause)
 	if code := stream.CodeOf(cause); code == stream.CodeCorrupt || code == stream.CodeInternal && !errors.Is(cause, errIdle) {
 		d.m.cfg.Logger.Error("cannot deliver the records of a queue", "queue", d.name, "error", cause)
+		d.reportProblem(cause.Error())
 	}
 	if d.feed != nil {
 		defer d.feed.Close() // last, because a feed that has panicked may do so again

@@ -50,6 +50,8 @@ type Manager struct {
 	// stopping returns a context that ends when Config.Stopping is closed.
 	stopping func() context.Context
 
+	problems problems
+
 	mu          sync.Mutex
 	dispatchers map[uint64]*dispatcher
 }
@@ -62,6 +64,7 @@ func New(cfg Config) *Manager {
 	m.budget.Limit = cmp.Or(cfg.ReadAheadBytes, 32<<20)
 	m.stopping = sync.OnceValue(m.watchStopping)
 	callQueue.Handle(cfg.Broker, m.servePeer)
+	m.cluster.Health().Add(m.conditions)
 	feed.Serve(cfg.Broker)
 	return m
 }

@@ -105,6 +105,5 @@ func (a *Application) RestoreReason(cluster string) string {
 	if a.Run.Cluster == cluster || len(a.Functions()) == 0 {
 		return ""
 	}
-	return "The cluster was recovered or restored from a backup, and the original may still call the same functions. " +
-		"Start the application from LAST_STOPPED_POINT to resume."
+	return restoreReason
 }

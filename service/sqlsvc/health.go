@@ -1,0 +1,23 @@
+package sqlsvc
+
+import (
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+)
+
+func (s *Service) registerHealth() {
+	board := s.env.Broker.Cluster().Health()
+	board.Add(s.runner.Conditions)
+	board.AddResumer(s.manager.ResumeRestored)
+}
+
+// PausedByRestore returns the applications that a restore or a recovery keeps from running in the
+// cluster with that ID. read returns all items of a partition.
+func PausedByRestore(read func(kv.Partition) ([]kv.Item, error), cluster string) ([]health.Paused, error) {
+	items, err := read(app.Partition)
+	if err != nil {
+		return nil, err
+	}
+	return app.PausedIn(items, cluster)
+}

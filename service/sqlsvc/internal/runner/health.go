@@ -1,0 +1,32 @@
+package runner
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+)
+
+// Conditions reports the applications that have stopped by themselves, and those on this node that
+// cannot read or write.
+func (r *Runner) Conditions() (all []health.Condition) {
+	stalled := func(k app.Key, problem, remedy string) {
+		name := r.fullName(k)
+		all = append(all, health.Condition{Kind: health.ApplicationStalled, Subject: name, Message: "SQL application " + name + " " + problem, Remedy: remedy})
+	}
+	for _, a := range r.applications() {
+		switch {
+		case a.StoppedByRestore():
+			all = append(all, a.AsPaused().Condition())
+		case a.Status == app.Ready && a.StopReason != "":
+			stalled(a.Key, "has stopped: "+a.StopReason, fmt.Sprintf(`remove the cause, then run "runnel app start %s"`, r.fullName(a.Key)))
+		}
+	}
+	for _, a := range r.Local() {
+		if len(a.Problems) > 0 {
+			stalled(a.Key, "is blocked: "+strings.Join(a.Problems, "; "), "remove the cause; the application then resumes automatically")
+		}
+	}
+	return all
+}
