@@ -55,6 +55,7 @@ func (s *Service) Register(r *service.Registry) error {
 	r.AWS(analytics.V1(s.manager))
 	r.AWS(analytics.V2(s.manager))
 	s.registerGRPC(r)
+	s.registerHealth()
 	return r.Metrics().Register(s.runner.Collector())
 }
 

@@ -30,6 +30,7 @@ func New(env *service.Env) *Service {
 func (s *Service) Register(r *service.Registry) error {
 	r.AWS(dynamodb.Service(s.tables))
 	s.registerGRPC(r)
+	s.env.Broker.Cluster().Health().Add(s.conditions)
 	return registerMetrics(r.Metrics(), s.tables)
 }
 
