@@ -38,6 +38,9 @@ type TailCacheStats = tailcache.Stats
 // TailCacheStats returns how often readers found recent blocks in memory.
 func (b *Broker) TailCacheStats() TailCacheStats { return b.groups.Cache.Stats() }
 
+// ResizeTailCache replaces Config.TailCacheBytes while the broker runs.
+func (b *Broker) ResizeTailCache(bytes int64) { b.groups.Cache.Resize(bytes) }
+
 // TierStats describes tiered storage for one data group, as this node sees it.
 type TierStats = offload.Stats
 

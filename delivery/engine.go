@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/stream"
@@ -62,6 +63,7 @@ type Config struct {
 	// not wait until it is missed.
 	Node   string
 	Memory int64           // of records, in bytes; 0 is 256 MiB
+	Plan   *memory.Plan    // if set, records take their memory from it
 	Trace  *tracing.Tracer // nil: nothing is traced
 	Logger *slog.Logger
 }
@@ -110,9 +112,13 @@ func New(cfg Config) *Engine {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	share := func(bytes int64) lane { return lane{newPool(bytes), semaphore.NewWeighted(batchesAtOnce)} }
+	share := func(use memory.Use, bytes int64) lane {
+		p := newPool(cfg.Plan.ShareOr(use, bytes))
+		cfg.Plan.OnBalance(p.balance)
+		return lane{p, semaphore.NewWeighted(batchesAtOnce)}
+	}
 	return &Engine{
-		cfg: cfg, healthy: share(cfg.Memory / 4 * 3), failing: share(cfg.Memory / 4),
+		cfg: cfg, healthy: share(memory.Delivery, cfg.Memory/4*3), failing: share(memory.FailingDelivery, cfg.Memory/4),
 		measuring: semaphore.NewWeighted(max(1, cfg.Memory/maxExpanded)),
 		pipelines: make(map[uint64]*pipeline), followed: make(chan struct{}),
 	}

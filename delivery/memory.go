@@ -7,20 +7,20 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/semaphore"
+	"github.com/runnel-io/runnel/internal/memory"
 )
 
 // pool is memory for records that all workers share.
 type pool struct {
 	size int64
-	free *semaphore.Weighted
+	free *memory.Share
 
 	mu    sync.Mutex
 	holds map[*hold]struct{} // of records that wait to be more
 }
 
-func newPool(size int64) *pool {
-	return &pool{size: size, free: semaphore.NewWeighted(size), holds: make(map[*hold]struct{})}
+func newPool(share *memory.Share) *pool {
+	return &pool{size: share.Max(), free: share, holds: make(map[*hold]struct{})}
 }
 
 // hold is what one batch takes of a pool. One goroutine uses it at a time.
@@ -77,6 +77,13 @@ func (h *hold) took(bytes int64) {
 	h.of.mu.Unlock()
 }
 
+// balance sends waiting batches early if other parts of the node need their memory.
+func (p *pool) balance() {
+	if excess := p.free.Excess(); excess > 0 {
+		p.press(excess)
+	}
+}
+
 func (p *pool) press(bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -109,7 +116,7 @@ func (h *hold) release() {
 
 // move has another pool keep what is taken, if it has room.
 func (h *hold) move(to *pool) bool {
-	if !to.free.TryAcquire(h.taken) {
+	if !to.free.Overdraw(h.taken) {
 		return false
 	}
 	h.of.free.Release(h.taken)

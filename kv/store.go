@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
@@ -21,6 +22,7 @@ type Config struct {
 	// InFlightBytes limits the transactions in progress that were submitted to this node and,
 	// separately, those that other nodes forwarded to it. The default is 32 MiB.
 	InFlightBytes int64
+	Memory        *memory.Plan // if set, replaces InFlightBytes
 	// BacklogBytes limits the undelivered events in one outbox. An event counts with its data, its
 	// partition key and 64 bytes. The default is 256 MiB.
 	BacklogBytes uint64
@@ -68,7 +70,8 @@ func New(c *cluster.Cluster, cfg Config) *Store {
 	cfg = cfg.withDefaults()
 	s := &Store{
 		cluster: c, cfg: cfg, log: c.Logger(), limits: outboxLimits{cfg.BacklogBytes, cfg.outboxes},
-		submitted: schedule.NewBudget(cfg.InFlightBytes), forwarded: schedule.NewBudget(cfg.InFlightBytes), haveStreams: make(chan struct{}),
+		submitted: schedule.NewBudget(cfg.Memory.ShareOr(memory.Transactions, cfg.InFlightBytes)),
+		forwarded: schedule.NewBudget(cfg.Memory.ShareOr(memory.ForwardedTransactions, cfg.InFlightBytes)), haveStreams: make(chan struct{}),
 	}
 	c.AddKind(cluster.Kind{
 		ID: kindID, Name: "the key-value store", Version: metadata.VersionKinds, Start: s.start,

@@ -32,7 +32,7 @@ func (n *Node) internalClient() (*client.Client, error) {
 	p.once.Do(func() {
 		listener, server := bufconn.Listen(inProcessBuffer), grpc.NewServer(grpcapi.Options()...)
 		stopping, ended := make(chan struct{}), make(chan struct{})
-		grpcapi.Register(server, n.broker, grpcapi.Config{Stopping: stopping})
+		grpcapi.Register(server, n.broker, grpcapi.Config{Stopping: stopping, Memory: n.memory, ForServices: true})
 		grpcapi.RegisterGroups(server, n.broker)
 		grpcapi.RegisterCluster(server, n.forOperators())
 		go func() {

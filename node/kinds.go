@@ -12,11 +12,11 @@ import (
 var groupKinds = []struct {
 	offline *kind.Kind
 	// host registers the kind with a cluster that is about to open.
-	host func(*Node, *kernel.Cluster, broker.Config)
+	host func(*Node, *kernel.Cluster)
 }{
-	{broker.ShardKind(), func(*Node, *kernel.Cluster, broker.Config) {}}, // broker.Open registers it
-	{kv.Kind, func(n *Node, c *kernel.Cluster, cfg broker.Config) {
-		n.kv = kv.New(c, kv.Config{InFlightBytes: cfg.InFlightBytes / 2, OnCorrupt: n.damages.note})
+	{broker.ShardKind(), func(*Node, *kernel.Cluster) {}}, // broker.Open registers it
+	{kv.Kind, func(n *Node, c *kernel.Cluster) {
+		n.kv = kv.New(c, kv.Config{Memory: n.memory, OnCorrupt: n.damages.note})
 	}},
 }
 
@@ -29,8 +29,8 @@ func Kinds() kind.Set {
 	return set
 }
 
-func (n *Node) hostKinds(c *kernel.Cluster, cfg broker.Config) {
+func (n *Node) hostKinds(c *kernel.Cluster) {
 	for _, k := range groupKinds {
-		k.host(n, c, cfg)
+		k.host(n, c)
 	}
 }

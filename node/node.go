@@ -20,7 +20,6 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	kernel "github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/peer"
@@ -68,7 +67,7 @@ type Config struct {
 	SnapshotBytesPerSecond int
 	PeerTLS                *peer.TLS // nil: nodes talk in the clear
 
-	// Heap is its soft limit, by which the budgets of the node's parts are made; 0 is memory.Plenty.
+	// Heap is the heap limit that the node's memory plan divides; 0 is memory.Plenty.
 	Heap int64
 
 	Broker broker.Config
@@ -104,7 +103,6 @@ type Config struct {
 // Node is a running node. Any goroutine may call its methods.
 type Node struct {
 	cfg    Config
-	budget memory.Budgets
 	memory *memory.Plan
 	log    *slog.Logger
 	id     string
@@ -165,12 +163,10 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		cfg: cfg, log: cfg.Logger, failed: make(chan struct{}), registry: observe.NewRegistry(), invited: make(chan []string, 1),
 		servers: &servers{stopping: make(chan struct{})},
 	}
-	n.budget = memory.Divide(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.Delivery.Memory, delivery.DefaultMemory))
-	n.memory = memory.NewPlan(cmp.Or(cfg.Heap, memory.Plenty), cmp.Or(cfg.Delivery.Memory, delivery.DefaultMemory))
-	n.cfg.Delivery.Memory = n.budget.Delivery
+	n.planMemory()
 	n.metrics = observe.NewLog(n.registry)
 	for _, open := range []func(context.Context) error{
-		n.openStore, n.openTier, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.serve, n.startServices,
+		n.openStore, n.openTier, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.balanceMemory, n.serve, n.startServices,
 	} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -186,7 +182,7 @@ func (n *Node) openStore(context.Context) error {
 		Dir: StoreDir(n.cfg.DataDir), FS: n.cfg.FS, Logger: n.log.With("part", "storage"),
 		OnFatal: n.diskFailed, ObserveSync: n.metrics.Synced, Fault: n.cfg.Fault,
 		OnCorruption:  n.corrupted,
-		MemtableBytes: n.budget.Memtable, BlockCacheBytes: n.budget.BlockCache,
+		MemtableBytes: n.memory.Share(memory.Memtables).Max() / 2, BlockCacheBytes: n.memory.Share(memory.BlockCache).Max(),
 	})
 	if err != nil {
 		return err
@@ -215,17 +211,19 @@ func (n *Node) openHost(context.Context) error {
 func (n *Node) openBroker(ctx context.Context) error {
 	cfg := n.cfg.Broker
 	cfg.AwaitChanges = true
-	cfg.TailCacheBytes, cfg.InFlightBytes = cmp.Or(cfg.TailCacheBytes, n.budget.TailCache), cmp.Or(cfg.InFlightBytes, n.budget.InFlight)
+	cfg.TailCacheBytes = cmp.Or(cfg.TailCacheBytes, n.memory.Share(memory.RecordCache).Max())
+	// Records in flight need no share of their own, because the API that received them still counts them.
+	cfg.InFlightBytes = cmp.Or(cfg.InFlightBytes, n.memory.Share(memory.AWSRequests).Max())
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
 		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
 		Kinds: Kinds(), Tier: n.tier.client,
 		Register: func(c *kernel.Cluster) {
-			n.hostKinds(c, cfg)
+			n.hostKinds(c)
 			n.tier.shared.Register(c)
 			n.queryPeers = querysvc.NewPeers(c)
 			n.functionPeers = functionsvc.NewPeers(c)
-			n.recorder = metricsvc.NewRecorder(c, n.home(), n.budget.Bodies/2)
+			n.recorder = metricsvc.NewRecorder(c, n.home(), n.memory.Share(memory.Metrics).Max())
 		},
 		OnPut: func(name string, records []broker.PutRecord, results []broker.PutResult, err error) {
 			n.recorder.StreamPut(name, records, results, err)

@@ -49,7 +49,7 @@ func (n *Node) openPeers(context.Context) (err error) {
 	nodev1.RegisterJoinServiceServer(s.peer, lobby{n: n})
 	n.raft.Register(s.peer)
 	nodeapi.Register(s.peer, late{n})
-	grpcapi.RegisterPuts(s.peer, late{n}, grpcapi.Config{Stopping: s.stopping, Trace: n.cfg.Trace.Joining()})
+	grpcapi.RegisterPuts(s.peer, late{n}, grpcapi.Config{Stopping: s.stopping, Trace: n.cfg.Trace.Joining(), Memory: n.memory})
 	s.run(n, "peer", func() error { return s.peer.Serve(n.cfg.Peer) })
 	return nil
 }

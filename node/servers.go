@@ -16,6 +16,8 @@ import (
 	"github.com/runnel-io/runnel/api/console"
 	"github.com/runnel-io/runnel/api/console/assets"
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/node/internal/admission"
 	"github.com/runnel-io/runnel/node/observe"
 )
 
@@ -78,15 +80,16 @@ func (n *Node) serveGRPC(s *servers) error {
 		}
 		after = append(after, secure)
 	}
-	s.grpc = n.services.GRPCServer(n.grpcAccess(n.budget.Responses), before, after)
+	after = append(after, admission.Streams(n.memory))
+	s.grpc = n.services.GRPCServer(n.grpcAccess(memory.ServiceResponses), before, after)
 	s.run(n, "gRPC", func() error { return s.grpc.Serve(grpcapi.Listen(l)) })
 	return nil
 }
 
-func (n *Node) grpcAccess(responseBytes int64) grpcapi.Access {
+func (n *Node) grpcAccess(responses memory.Use) grpcapi.Access {
 	return grpcapi.Access{
 		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
-		Now: n.cfg.Broker.Now, ResponseBytes: responseBytes, NoLocalOperators: n.cfg.NoLocalOperators,
+		Now: n.cfg.Broker.Now, ResponseMemory: n.memory.Share(responses), NoLocalOperators: n.cfg.NoLocalOperators,
 	}
 }
 
@@ -96,7 +99,8 @@ func (n *Node) withConsole(s *servers, aws http.Handler) http.Handler {
 	if n.cfg.NoConsole {
 		return aws
 	}
-	s.console = n.services.GRPCServer(n.grpcAccess(n.budget.Responses/2), []grpc.ServerOption{grpc.WaitForHandlers(true)}, grpcapi.Traced(n.cfg.Trace))
+	after := append(grpcapi.Traced(n.cfg.Trace), admission.Streams(n.memory))
+	s.console = n.services.GRPCServer(n.grpcAccess(memory.ConsoleResponses), []grpc.ServerOption{grpc.WaitForHandlers(true)}, after)
 	return console.New(console.Config{
 		AWS: aws, GRPC: s.console, Assets: assets.FS(), Guard: n.guard(), Mode: n.cfg.Auth, Audit: n.cfg.Audit,
 		Home: n.home(), NodeID: n.id, Origins: n.cfg.CORSOrigins, Stopping: s.stopping, Now: n.cfg.Broker.Now,
@@ -114,8 +118,8 @@ func (n *Node) serveHTTP(s *servers) error {
 			return err
 		}
 	}
-	h := awsapi.New(awsapi.Config{
-		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, BodyBudget: n.budget.Bodies, CORSOrigins: n.cfg.CORSOrigins,
+	h := admission.AWS(n.memory, awsapi.Config{
+		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, CORSOrigins: n.cfg.CORSOrigins,
 		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
 	})
 	s.aws = awsapi.NewServer(s.counted(n.withConsole(s, h)), log)

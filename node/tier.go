@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/node/internal/tiercheck"
 	"github.com/runnel-io/runnel/objectstore"
@@ -37,8 +38,7 @@ func (n *Node) openTier(ctx context.Context) (err error) {
 	}
 	n.tier.shared = tiercheck.NewSharedStore(store)
 	if store != nil {
-		n.budget.TailCache /= 2 // the other half caches tiered records
-		n.tier.client = tier.NewClient(n.tier.shared, n.budget.TailCache)
+		n.tier.client = tier.NewClient(n.tier.shared, n.memory.Share(memory.RecordCache).Max()/2)
 		n.log.Info("tiered storage is on", "location", location, "local_age", n.cfg.Broker.TierLocalAge, "local_bytes", n.cfg.Broker.TierLocalBytes)
 	}
 	return nil

@@ -10,9 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/memory"
 )
 
 const (
@@ -55,7 +54,7 @@ type body struct {
 
 // bodies hands out memory for requests and bounds how much is out.
 type bodies struct {
-	budget *semaphore.Weighted
+	budget *memory.Share
 	total  int64
 	turns  *turns    // three quarters of the budget are for large bodies
 	pool   sync.Pool // of *body
@@ -63,11 +62,10 @@ type bodies struct {
 	uploads uploads
 }
 
-func newBodies(budget int64) *bodies {
-	budget = max(budget, MaxBody+1)
+func newBodies(budget *memory.Share) *bodies {
 	return &bodies{
-		budget: semaphore.NewWeighted(budget), total: budget,
-		turns: newTurns(max(1, int(budget*3/4/MaxBody))),
+		budget: budget, total: budget.Max(),
+		turns: newTurns(func() int { return max(1, int(budget.Capacity()*3/4/MaxBody)) }),
 		pool:  sync.Pool{New: func() any { return new(body) }},
 
 		uploads: uploads{all: map[*upload]struct{}{}},
@@ -209,7 +207,8 @@ func (bs *bodies) takeTurn(ctx context.Context, r *http.Request, b *body) bool {
 
 // acquire waits for memory for a while. The time that the sender has stands still meanwhile.
 func (bs *bodies) acquire(ctx context.Context, b *body, n int64) bool {
-	if bs.budget.TryAcquire(n) {
+	// A body that has a turn must be able to finish, even if others have emptied the pool meanwhile.
+	if bs.budget.TryAcquire(n) || b.turn != nil && bs.budget.Overdraw(n) {
 		return true
 	}
 	_ = b.control.SetReadDeadline(time.Time{})

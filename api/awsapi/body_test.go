@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/memory"
 )
 
 // stuck is a body of which no more comes than left.
@@ -33,7 +35,7 @@ func (s stuck) Read(p []byte) (int, error) {
 // Who announces the longest body holds little more than he has sent, and nobody's turn.
 func TestAnnouncedBodyHoldsLittle(t *testing.T) {
 	for sent, held := range map[int]int64{0: 0, 1: firstStep, firstStep: 4 * firstStep, earnest - 1: earnest} {
-		bs := newBodies(MaxBody)
+		bs := newBodies(memory.NewShare(MaxBody + 1))
 		left := sent
 		s := stuck{&left, make(chan struct{}), make(chan struct{})}
 		r := httptest.NewRequest(http.MethodPost, "/", s)
@@ -66,7 +68,7 @@ func TestAnnouncedBodyHoldsLittle(t *testing.T) {
 func TestBodyIsChargedItsLength(t *testing.T) {
 	for _, size := range []int{0, 1, firstStep - 1, firstStep, firstStep + 1, MaxBody, MaxBody + 1} {
 		for _, known := range []bool{true, false} {
-			bs := newBodies(MaxBody)
+			bs := newBodies(memory.NewShare(MaxBody + 1))
 			r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(strings.Repeat("x", size)))
 			if !known {
 				r.ContentLength = -1
@@ -112,7 +114,7 @@ func TestManyLargeBodies(t *testing.T) {
 
 func readManyLargeBodies(t *testing.T) {
 	const size = 14 << 20
-	bs := newBodies(4 * MaxBody)
+	bs := newBodies(memory.NewShare(4 * MaxBody))
 	var all sync.WaitGroup
 	for range 48 {
 		all.Go(func() {

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/origin"
 	"github.com/runnel-io/runnel/internal/tracing"
 )
@@ -32,6 +33,7 @@ type Config struct {
 	// 64 MiB, and never less than MaxBody. A request beyond it waits a second and is
 	// then told to come again.
 	BodyBudget int64
+	BodyMemory *memory.Share // if set, replaces BodyBudget
 	// CORSOrigins are the origins of web pages that may call from a browser, or "*" for all.
 	// Loopback origins are always allowed.
 	CORSOrigins []string
@@ -79,7 +81,7 @@ func New(cfg Config) *Handler {
 	if cfg.BodyBudget == 0 {
 		cfg.BodyBudget = defaultBudget
 	}
-	h.bodies = newBodies(cfg.BodyBudget)
+	h.bodies = newBodies(cmp.Or(cfg.BodyMemory, memory.NewShare(max(cfg.BodyBudget, MaxBody+1))))
 	return h
 }
 

@@ -21,7 +21,7 @@ const (
 // turns are for large bodies. Nobody knows yet who sends them: so one source never has all
 // turns, and who is slow loses his to those who wait.
 type turns struct {
-	most, ofSource int
+	most func() int // follows the memory that is available
 
 	mu      sync.Mutex
 	taken   []*turn // the oldest first
@@ -39,7 +39,7 @@ type turn struct {
 	lost    bool
 }
 
-func newTurns(most int) *turns { return &turns{most: most, ofSource: max(1, most-1)} }
+func newTurns(most func() int) *turns { return &turns{most: most} }
 
 // sourceOf is the network that a request comes from, as small as one customer has it.
 func sourceOf(r *http.Request) netip.Prefix {
@@ -84,8 +84,8 @@ func (ts *turns) take(ctx context.Context, source netip.Prefix, control *http.Re
 
 // next begins the turns that can begin, first those of sources that have the fewest.
 func (ts *turns) next() {
-	for len(ts.taken) < ts.most {
-		best, fewest := -1, ts.ofSource
+	for most := ts.most(); len(ts.taken) < most; {
+		best, fewest := -1, max(1, most-1)
 		for i, t := range ts.waiting {
 			if n := ts.has(t.source); n < fewest {
 				best, fewest = i, n

@@ -103,7 +103,7 @@ func TestStalledBodiesLetOthersGoOn(t *testing.T) {
 // Turns go round among those who wait, and a body that is there can not lose its turn.
 func TestTurnsGoRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ts := newTurns(2)
+		ts := newTurns(func() int { return 2 })
 		control := http.NewResponseController(httptest.NewRecorder())
 		source := func(addr string) *http.Request { return &http.Request{RemoteAddr: addr} }
 		first := ts.take(t.Context(), sourceOf(source("10.0.0.1:1")), control)

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -41,7 +42,8 @@ type Access struct {
 	Rules Rules
 	// ResponseBytes is the memory that all responses of Bounded methods share; 0 means 16 MiB.
 	ResponseBytes    int64
-	NoLocalOperators bool // calling from the node's machine does not make an operator
+	ResponseMemory   *memory.Share // if set, replaces ResponseBytes
+	NoLocalOperators bool          // calling from the node's machine does not make an operator
 }
 
 // Guarded are the options of a server whose callers are asked who they are. Without them
@@ -65,7 +67,7 @@ func newGate(cfg Access) *gate {
 	if cfg.Rules == nil {
 		cfg.Rules = BuiltinRules(cfg.Home)
 	}
-	return &gate{cfg, newArrivals(), newPushMemory(cmp.Or(cfg.ResponseBytes, 16<<20))}
+	return &gate{cfg, newArrivals(), newPushMemory(cmp.Or(cfg.ResponseMemory, memory.NewShare(cmp.Or(cfg.ResponseBytes, 16<<20))))}
 }
 
 // audit writes a call to the audit log, unless its rule exempts it.

@@ -6,8 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,8 +16,6 @@ const (
 	pushBytes = 512 << 10
 	// leastPush is to what messages shrink when there are many subscriptions.
 	leastPush = 32 << 10
-	// pushMemoryBytes is what all subscriptions together may hold.
-	pushMemoryBytes = 32 << 20
 	// pushPatience is how long a message may be on its way while other
 	// subscriptions wait for its memory.
 	pushPatience = 5 * time.Second
@@ -32,15 +29,15 @@ var errSlow = stream.Errorf(stream.CodeOverloaded, "subscription closed: the sub
 // take what it is sent keeps its loan, until somebody has waited for it too long.
 type pushMemory struct {
 	most int64
-	free *semaphore.Weighted
+	free *memory.Share
 
 	mu    sync.Mutex
 	subs  int
 	loans list.List // of *loan, the oldest first
 }
 
-func newPushMemory(most int64) *pushMemory {
-	return &pushMemory{most: most, free: semaphore.NewWeighted(most)}
+func newPushMemory(share *memory.Share) *pushMemory {
+	return &pushMemory{most: share.Max(), free: share}
 }
 
 // join and leave count subscriptions.
@@ -58,7 +55,7 @@ func (m *pushMemory) count(n int) {
 func (m *pushMemory) share() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return min(max(int(m.most)/(2*max(m.subs, 1)), leastPush), pushBytes)
+	return min(max(int(m.free.Capacity())/(2*max(m.subs, 1)), leastPush), pushBytes)
 }
 
 // loan is memory of one message.

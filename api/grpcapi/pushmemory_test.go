@@ -6,10 +6,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/memory"
 )
 
+// The limits of a server without a memory plan.
+const pushMemoryBytes, putMemoryBytes = 32 << 20, 32 << 20
+
 func TestPushMemoryIsShared(t *testing.T) {
-	m := newPushMemory(pushMemoryBytes)
+	m := newPushMemory(memory.NewShare(pushMemoryBytes))
 	for _, c := range []struct{ subs, share int }{
 		{0, pushBytes}, {1, pushBytes}, {32, pushBytes}, {64, pushBytes / 2}, {512, leastPush}, {5000, leastPush},
 	} {
@@ -22,7 +27,7 @@ func TestPushMemoryIsShared(t *testing.T) {
 
 func TestPushMemoryComesBackWhenSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newPushMemory(100)
+		m := newPushMemory(memory.NewShare(100))
 		never := func(error) { t.Error("a subscription was ended") }
 		first, err := m.borrow(t.Context(), 500, never) // more than there is passes when it is alone
 		if err != nil {
@@ -61,7 +66,7 @@ func TestPushMemoryComesBackWhenSent(t *testing.T) {
 // and only if somebody does.
 func TestPushMemoryIsTakenFromTheSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newPushMemory(100)
+		m := newPushMemory(memory.NewShare(100))
 		var slow, fresh error
 		stuck, err := m.borrow(t.Context(), 60, func(err error) { slow = err })
 		if err != nil {
@@ -94,7 +99,7 @@ func TestPushMemoryIsTakenFromTheSlow(t *testing.T) {
 }
 
 func TestPushMemoryIsNotWaitedForByTheDead(t *testing.T) {
-	m := newPushMemory(1)
+	m := newPushMemory(memory.NewShare(1))
 	if _, err := m.borrow(t.Context(), 1, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -24,7 +25,7 @@ func RegisterPuts(s grpc.ServiceRegistrar, p Putter, cfg Config) {
 		cfg.PutTimeout = 10 * time.Second
 	}
 	runnelv1.RegisterRecordServiceServer(s, &recordService[*broker.Subscription]{
-		broker: putsOnly{p}, cfg: cfg, pushes: newPushMemory(pushMemoryBytes), putting: newPutMemory(),
+		broker: putsOnly{p}, cfg: cfg, pushes: newPushMemory(cfg.Memory.Share(memory.Reads)), putting: cfg.putMemory(memory.ForwardedPuts),
 	})
 }
 

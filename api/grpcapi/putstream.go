@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -75,7 +76,7 @@ func (p *putStream[S]) receive(ctx context.Context) error {
 			return err
 		}
 		if !p.begin(ctx, batch, held) {
-			return nil // nobody waits for this put: it is not made
+			return cmp.Or(context.Cause(ctx), error(errNoMemory)) // the trailer says that this put was not made
 		}
 	}
 }
@@ -111,11 +112,11 @@ func (p *putStream[S]) next(ctx context.Context, batch *putBatch) (held int64, e
 	}
 	waiting, cancel := context.WithTimeout(ctx, memoryPatience)
 	defer cancel()
-	if p.service.putting.coming.Acquire(waiting, held) != nil {
+	if p.service.putting.Coming.Acquire(waiting, held) != nil {
 		return 0, errNoMemory
 	}
-	defer p.service.putting.coming.Release(held)
-	if p.service.putting.Acquire(waiting, held) != nil {
+	defer p.service.putting.Coming.Release(held)
+	if !p.service.putting.Acquire(waiting, held, streamWindow) {
 		return 0, errNoMemory
 	}
 	late := time.AfterFunc(announcedGrace+time.Duration(held)*time.Second/announcedRate, func() { p.late <- errAnnounced })
@@ -128,7 +129,7 @@ func (p *putStream[S]) next(ctx context.Context, batch *putBatch) (held int64, e
 }
 
 // begin puts a batch when there is a slot and memory for it, unless ctx ends
-// before. held is memory that it has.
+// before or too many batches wait. held is memory that it has.
 func (p *putStream[S]) begin(ctx context.Context, batch *putBatch, held int64) bool {
 	bytes := int64(batch.wire.Bytes())
 	if held < bytes { // who holds some must not wait for more
@@ -141,7 +142,8 @@ func (p *putStream[S]) begin(ctx context.Context, batch *putBatch, held int64) b
 		p.service.putting.Release(held)
 		return false
 	}
-	if ctx.Err() != nil || held == 0 && p.service.putting.Acquire(ctx, bytes) != nil {
+	arrived := bytes + min(putsInFlight*bytes, streamWindow) // further batches lie unread behind this one
+	if ctx.Err() != nil || held == 0 && !p.service.putting.Acquire(ctx, bytes, arrived) {
 		p.service.putting.Release(held)
 		<-p.slots
 		return false

@@ -18,9 +18,6 @@ const (
 	readRate  = 1 << 20 // bytes a second
 )
 
-// tailReadBytes is the memory that is reserved for readers near the tail, for when replays have all else.
-const tailReadBytes = stream.MaxReadBytes
-
 // tailFinder is implemented by brokers that can distinguish a reader near the tail from a replay.
 type tailFinder interface {
 	NearTail(ctx context.Context, token string) bool

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -28,7 +29,7 @@ func (tailOrReplay) LeastRead(string) int { return leastRead }
 func (tailOrReplay) NearTail(_ context.Context, token string) bool { return token == "tail" }
 
 func TestReadsShareMemory(t *testing.T) {
-	s := &recordService[Subscription]{broker: tailOrReplay{}, pushes: newPushMemory(stream.MaxReadBytes + leastRead), tailReads: newPushMemory(tailReadBytes)}
+	s := &recordService[Subscription]{broker: tailOrReplay{}, pushes: newPushMemory(memory.NewShare(stream.MaxReadBytes + leastRead)), tailReads: newPushMemory(memory.NewShare(stream.MaxReadBytes))}
 	for _, want := range []int64{stream.MaxReadBytes, leastRead} {
 		l, err := s.borrowRead(t.Context(), "replay")
 		if err != nil || l.bytes != want {
@@ -65,7 +66,7 @@ func TestReadsGiveBackWhenSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		pushes := newPushMemory(stream.MaxReadBytes)
+		pushes := newPushMemory(memory.NewShare(stream.MaxReadBytes))
 		dial := serving(t, Options(), func(s *grpc.Server) {
 			runnelv1.RegisterRecordServiceServer(s, &recordService[Subscription]{broker: longRead{block: block}, pushes: pushes})
 		})
@@ -116,7 +117,7 @@ func TestReadsGiveBackWhenSent(t *testing.T) {
 }
 
 func TestReadsThatFailOrAreNotSentHere(t *testing.T) {
-	m := newPushMemory(100)
+	m := newPushMemory(memory.NewShare(100))
 	l := m.ask(100, nil)
 	whenSent(t.Context(), l) // no interceptor
 	if !l.returned() {

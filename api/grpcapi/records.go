@@ -21,7 +21,7 @@ type recordService[S Subscription] struct {
 	pace      *flow.Pace
 	stopping  flow.Signal
 
-	putting putMemory
+	putting flow.PutMemory
 }
 
 func (s *recordService[S]) PutRecord(ctx context.Context, req *runnelv1.PutRecordRequest) (*runnelv1.PutRecordResponse, error) {

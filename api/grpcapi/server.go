@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/api/grpcapi/internal/oversize"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/tracing"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -69,6 +70,14 @@ type Config struct {
 	// IdleEvery is how often a subscriber hears that there is nothing new. 0 means 5 s.
 	IdleEvery time.Duration
 	Trace     *tracing.Tracer // nil: nothing is traced
+	// Memory limits the records in puts and reads. It may be nil.
+	Memory *memory.Plan
+	// ForServices says that the callers are the node's own services, which have their own shares of Memory.
+	ForServices bool
+}
+
+func (c Config) putMemory(use memory.Use) flow.PutMemory {
+	return flow.NewPutMemory(c.Memory.Share(use), c.Memory.Share(memory.WaitingPuts), maxReceive)
 }
 
 // Register serves the broker's streams and records on s.
@@ -79,10 +88,14 @@ func Register[S Subscription](s grpc.ServiceRegistrar, b Broker[S], cfg Config) 
 	if cfg.IdleEvery <= 0 {
 		cfg.IdleEvery = 5 * time.Second
 	}
+	puts, reads, tailReads := memory.Puts, memory.Reads, memory.TailReads
+	if cfg.ForServices {
+		puts, reads, tailReads = memory.ServicePuts, memory.ServiceReads, memory.ServiceReads
+	}
 	runnelv1.RegisterStreamServiceServer(s, &streamService{broker: b})
 	runnelv1.RegisterRecordServiceServer(s, &recordService[S]{
-		broker: b, cfg: cfg, pushes: newPushMemory(pushMemoryBytes), pace: flow.NewPace(time.Now()), putting: newPutMemory(),
-		tailReads: newPushMemory(tailReadBytes),
+		broker: b, cfg: cfg, pushes: newPushMemory(cfg.Memory.Share(reads)), pace: flow.NewPace(time.Now()), putting: cfg.putMemory(puts),
+		tailReads: newPushMemory(cfg.Memory.Share(tailReads)),
 	})
 }
 

@@ -59,10 +59,10 @@ type Stats struct {
 
 // Cache is a tail cache. Make one with New.
 type Cache struct {
-	max          int64
 	hits, misses atomic.Uint64
 
 	mu     sync.Mutex
+	max    int64
 	used   int64
 	added  uint64 // entries ever
 	tails  map[id]*tail
@@ -103,6 +103,14 @@ type tail struct {
 // New makes a cache that keeps at most maxBytes, and always the newest entry.
 func New(maxBytes int64) *Cache {
 	return &Cache{max: maxBytes, tails: map[id]*tail{}, groups: map[uint32]*share{}}
+}
+
+// Resize changes how much the cache keeps, and evicts what exceeds that.
+func (c *Cache) Resize(maxBytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.max = maxBytes
+	c.shrink()
 }
 
 // Add puts entries of a group in, oldest first. The items are the cache's from

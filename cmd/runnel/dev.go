@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"os"
-	"runtime/debug"
+	"os/exec"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,7 +74,7 @@ data directory in use, 5 disk full, 6 disk write or sync failed, 7 corrupt data.
 }
 
 func dev(ctx context.Context, std stdio, cfg *config.Dev) error {
-	heap := limitMemory(cfg.Nodes)
+	heap := limitMemory(&cfg.Node, cfg.Nodes)
 	defer shrinkWhenQuiet()()
 	noteUnusedData(std.err, cfg)
 	if cfg.Nodes > 1 {
@@ -95,14 +95,9 @@ func dev(ctx context.Context, std stdio, cfg *config.Dev) error {
 
 // limitMemory sets the soft limit of the heap for so many nodes, unless GOMEMLIMIT has, and tells
 // the share of each.
-func limitMemory(nodes int) int64 {
-	heap := memory.Heap(os.DirFS("/"), nodes)
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(heap)
-	} else if given := debug.SetMemoryLimit(-1); given < math.MaxInt64 { // which is "off"
-		heap = given
-	}
-	return heap / int64(nodes)
+func limitMemory(cfg *config.Node, nodes int) int64 {
+	_, noDuckDB := exec.LookPath(cmp.Or(cfg.Query.DuckDB, "duckdb"))
+	return memory.LimitHeap(nodes, noDuckDB == nil || cfg.Uploads.Enabled || cfg.Functions != "")
 }
 
 // shrinkWhenQuiet is that of package memory, unless GOGC says what the collector is to do.

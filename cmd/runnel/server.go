@@ -72,7 +72,7 @@ func groupsPerNode() int {
 }
 
 func server(ctx context.Context, std stdio, cfg *config.Server) error {
-	heap := limitMemory(1)
+	heap := limitMemory(&cfg.Node, 1)
 	defer shrinkWhenQuiet()()
 	begun := time.Now()
 	logger := observe.NewLogger(std.err, cfg.LogFormat, cfg.LogLevel)

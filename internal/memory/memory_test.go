@@ -1,6 +1,8 @@
 package memory
 
 import (
+	"fmt"
+	"runtime/debug"
 	"testing"
 	"testing/fstest"
 )
@@ -35,36 +37,52 @@ func TestHeapFollowsTheContainer(t *testing.T) {
 			"sys/fs/cgroup/memory/memory.limit_in_bytes":   "9223372036854771712\n",
 			"sys/fs/cgroup/memory/a/memory.limit_in_bytes": "9223372036854771712\n",
 		}, 1, Plenty},
-		"plenty":                   {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "8589934592\n"}, 1, Plenty},
-		"three nodes":              {nil, 3, 3 * Plenty},
-		"three nodes in 512 MiB":   {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "536870912\n"}, 3, 512 * mib / 5 * 4},
-		"files nobody understands": {map[string]string{"proc/self/cgroup": "\n::\n0::/../..\nmemory", "sys/fs/cgroup/memory.max": "-5\n"}, 1, Plenty},
+		"plenty": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "8589934592\n"}, 1, 8 << 30 / 5 * 4},
+		"a limit above the machine's memory": {map[string]string{
+			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "8589934592\n", "proc/meminfo": "MemTotal:        1048576 kB\nMemFree: 1 kB\n",
+		}, 1, 1 << 30 / 5 * 4},
+		"no limit on a large machine": {map[string]string{"proc/self/cgroup": "0::/\n", "proc/meminfo": "MemTotal: 67108864 kB\n"}, 1, Plenty},
+		"three nodes":                 {nil, 3, 3 * Plenty},
+		"three nodes in 512 MiB":      {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "536870912\n"}, 3, 512 * mib / 5 * 4},
+		"files nobody understands":    {map[string]string{"proc/self/cgroup": "\n::\n0::/../..\nmemory", "sys/fs/cgroup/memory.max": "-5\n"}, 1, Plenty},
 	} {
 		root := fstest.MapFS{}
 		for path, text := range c.files {
 			root[path] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := Heap(root, c.nodes); got != c.want {
+		if got := Heap(root, c.nodes, false); got != c.want {
 			t.Errorf("%s: %d MiB, want %d", name, got/mib, c.want/mib)
 		}
 	}
 }
 
-func TestDivide(t *testing.T) {
-	const delivery = 256 * mib
-	plenty := Divide(Plenty, delivery)
-	if want := (Budgets{36 * mib, 32 * mib, 64 * mib, 64 * mib, 64 * mib, delivery, 16 * mib}); plenty != want {
-		t.Errorf("with plenty: %+v", plenty)
+func container(limit int64) fstest.MapFS {
+	return fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "sys/fs/cgroup/memory.max": {Data: fmt.Append(nil, limit)}}
+}
+
+func TestChildrenGetWhatTheHeapLeaves(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	for _, c := range []struct{ limit, heap, children int64 }{{256, 204, 0}, {512, 330, 99}, {1024, 330, 611}, {2048, 516, 1402}, {8192, 1745, 6010}} {
+		root := container(c.limit * mib)
+		heap := Heap(root, 1, true)
+		debug.SetMemoryLimit(heap)
+		if children, _ := ForChildren(root); heap/mib != c.heap || children/mib != c.children {
+			t.Errorf("the heap gets %d MiB and children %d, want %+v", heap/mib, children/mib, c)
+		}
 	}
-	if half := Divide(Plenty/2, delivery); half != (Budgets{18 * mib, 16 * mib, 32 * mib, 32 * mib, 32 * mib, delivery / 2, 8 * mib}) {
-		t.Errorf("with half: %+v", half)
+	debug.SetMemoryLimit(1200 * mib) // as GOMEMLIMIT does
+	if children, _ := ForChildren(container(2048 * mib)); children != 548*mib {
+		t.Errorf("beside a heap of 1,200 MiB, children get %d of 2,048", children/mib)
 	}
-	more := plenty
-	more.BlockCache, more.TailCache = 4*plenty.BlockCache, 4*plenty.TailCache
-	if got := Divide(4*Plenty, delivery); got != more {
-		t.Errorf("with more, caches grow: %+v", got)
-	}
-	if least := Divide(1, delivery); least.InFlight < 16*mib || least.Bodies < 16*mib {
-		t.Errorf("a record of 10 MiB does not fit: %+v", least)
+}
+
+func TestContainerFull(t *testing.T) {
+	for stat, want := range map[string]bool{
+		"": false, "anon 300000000\nfile 530000000\n": false, "anon 480000000\nfile 0\n": true, "rss 1\ntotal_rss 480000000\n": true,
+	} {
+		root := container(512 * mib)
+		if root["sys/fs/cgroup/memory.stat"] = (&fstest.MapFile{Data: []byte(stat)}); ContainerFull(root) != want {
+			t.Errorf("%q: want %v", stat, want)
+		}
 	}
 }

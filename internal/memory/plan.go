@@ -1,7 +1,6 @@
 package memory
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
@@ -82,11 +81,14 @@ func (p *Plan) ShareOr(use Use, bytes int64) *Share {
 // Heap returns the bytes that the plan divides.
 func (p *Plan) Heap() int64 { return p.heap }
 
-// Pool returns the size of the pool, and how much of it is borrowed.
-func (p *Plan) Pool() (size, borrowed int64) {
+// Pool returns the size of the pool.
+func (p *Plan) Pool() int64 { return p.pool }
+
+// Borrowed returns how much of the pool is in use.
+func (p *Plan) Borrowed() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.pool, p.borrowed
+	return p.borrowed
 }
 
 // Usage describes a share at one moment, in bytes.
@@ -122,14 +124,14 @@ func (p *Plan) OnBalance(balance func()) {
 	p.balancers = append(p.balancers, balance)
 }
 
-// Run calls the functions of OnBalance until ctx ends.
-func (p *Plan) Run(ctx context.Context) {
+// Run calls the functions of OnBalance until stop is closed.
+func (p *Plan) Run(stop <-chan struct{}) {
 	tick := time.NewTicker(balanceInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-		case <-ctx.Done():
+		case <-stop:
 			return
 		}
 		p.mu.Lock()

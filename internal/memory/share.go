@@ -184,3 +184,26 @@ func (s *Share) Set(bytes int64) {
 	s.add(bytes - s.used)
 	s.plan.wake()
 }
+
+// Reservation is the part of a share that one task holds. It is not safe for concurrent use.
+type Reservation struct {
+	share *Share
+	bytes int64
+}
+
+// Reserve returns an empty reservation.
+func (s *Share) Reserve() *Reservation { return &Reservation{share: s} }
+
+// GrowTo reports whether the reservation has at least that many bytes, or could get them without waiting.
+func (r *Reservation) GrowTo(bytes int64) bool {
+	if bytes > r.bytes && r.share.TryAcquire(bytes-r.bytes) {
+		r.bytes = bytes
+	}
+	return r.bytes >= bytes
+}
+
+// Release empties the reservation.
+func (r *Reservation) Release() {
+	r.share.Release(r.bytes)
+	r.bytes = 0
+}

@@ -39,6 +39,7 @@ type entry struct {
 // readers may wait for one half of it, and the other half is for reading ahead.
 type cache struct {
 	capacity, bytes int64
+	limit           int64 // the capacity, or less while the node is short of memory
 	entries         map[cacheKey]*entry
 	ring            entry // ring.newer is the oldest entry, and ring.older the newest
 
@@ -49,7 +50,7 @@ type cache struct {
 }
 
 func newCache(capacity int64) *cache {
-	c := &cache{capacity: capacity, entries: map[cacheKey]*entry{}}
+	c := &cache{capacity: capacity, limit: capacity, entries: map[cacheKey]*entry{}}
 	c.ring.older, c.ring.newer = &c.ring, &c.ring
 	c.window = c.maxSpan()
 	return c
@@ -62,7 +63,7 @@ func (c *cache) adjustWindow(by int64) { c.window = max(0, min(c.window+by, c.ma
 
 // aheadBytes returns how much one more download may read ahead.
 func (c *cache) aheadBytes() int64 {
-	return min(c.window, c.capacity/2-max(c.unreadBytes, c.loadingBytes))
+	return min(c.window, c.limit/2-max(c.unreadBytes, c.loadingBytes))
 }
 
 // get returns an entry for a reader, or nil.
@@ -112,7 +113,21 @@ func (c *cache) resize(e *entry, bytes int64) {
 	}
 	c.bytes += bytes - e.bytes
 	e.bytes = bytes
-	for c.bytes > c.capacity && c.ring.newer != &c.ring {
+	c.evict()
+}
+
+// LimitCache makes the cache keep at most that many bytes beside its downloads, and never more than it
+// was created with. It returns what the cache holds now.
+func (c *Client) LimitCache(bytes int64) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cache.limit = min(bytes, c.cache.capacity)
+	c.cache.evict()
+	return c.cache.bytes
+}
+
+func (c *cache) evict() {
+	for c.bytes > c.limit && c.ring.newer != &c.ring {
 		oldest := c.ring.newer
 		if oldest.unread {
 			c.adjustWindow(-oldest.bytes / 2)

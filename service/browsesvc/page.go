@@ -42,10 +42,10 @@ type page struct {
 
 // readPage scans a snapshot from a cursor until its end or the end of the budget.
 func (s *server) readPage(ctx context.Context, snapshot *shardscan.Snapshot, from shardscan.Cursor, filter *match.Filter, b budget) (*page, error) {
-	if err := s.scans.Acquire(ctx, 1); err != nil {
+	if err := s.scans.Acquire(ctx, scanBytes); err != nil {
 		return nil, err
 	}
-	defer s.scans.Release(1)
+	defer s.scans.Release(scanBytes)
 	began := time.Now()
 	p := &page{BrowseRecordsResponse: &runnelv1.BrowseRecordsResponse{}, filter: filter, budget: b}
 	scanner := snapshot.Scan(from)

@@ -34,10 +34,10 @@ func (s *server) getRecord(ctx context.Context, req *runnelv1.GetRecordRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.scans.Acquire(ctx, 1); err != nil {
+	if err := s.scans.Acquire(ctx, scanBytes); err != nil {
 		return nil, err
 	}
-	defer s.scans.Release(1)
+	defer s.scans.Release(scanBytes)
 	r, err := snapshot.Scan(at).Next(ctx)
 	if err != nil {
 		return nil, err

@@ -3,12 +3,12 @@ package browsesvc
 
 import (
 	"context"
-	"runtime/debug"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
@@ -17,9 +17,8 @@ import (
 
 const (
 	maxCalls = 64
-	// A node runs one scan at a time for each heapPerScan of its memory limit, up to maxScans.
-	heapPerScan = 256 << 20
-	maxScans    = 4
+	// scanBytes is the memory of one scan: its buffer, an unpacked record and the response.
+	scanBytes = 16 << 20
 	// usualRecordBytes is the memory that GetRecord reserves before it knows the record's size.
 	usualRecordBytes = 256 << 10
 )
@@ -29,13 +28,12 @@ type server struct {
 	env   *service.Env
 	calls *semaphore.Weighted
 	// scans is held while records are read and unpacked, but never while sending to a client.
-	scans *semaphore.Weighted
+	scans *memory.Share
 }
 
 // New returns the browse service.
 func New(env *service.Env) service.Service {
-	heap := debug.SetMemoryLimit(-1) // a negative argument only reads the limit
-	return &server{env: env, calls: semaphore.NewWeighted(maxCalls), scans: semaphore.NewWeighted(max(1, min(heap/heapPerScan, maxScans)))}
+	return &server{env: env, calls: semaphore.NewWeighted(maxCalls), scans: env.Memory.Share(memory.Browse)}
 }
 
 // Register implements service.Service.

@@ -38,7 +38,7 @@ func New(env *service.Env, catalog *catalogsvc.Service, buckets *bucketsvc.Servi
 		}
 		view := buckets.Lake().For(c.Account, authorize)
 		defer view.Close()
-		return crawl.Run(ctx, crawl.Config{Crawler: c, Catalog: catalog.Catalog, Buckets: view, Authorize: authorize, Now: env.Now()})
+		return crawl.Run(ctx, crawl.Config{Crawler: c, Catalog: catalog.Catalog, Buckets: view, Authorize: authorize, Now: env.Now(), Memory: env.Memory})
 	})}
 }
 

@@ -117,7 +117,7 @@ func (s *Service) Register(r *service.Registry) error {
 	places.Called = newFunctionMetrics(r.Metrics(), s.exists).count
 	s.engine = delivery.New(delivery.Config{
 		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c), Open: places.Open, Paused: s.PauseReason, Node: s.env.NodeID,
-		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
+		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Plan: s.env.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
 		ReadBarrier: s.broker.Cluster().ReadBarrier,
 	})
 	registerEngineMetrics(r.Metrics(), s.engine.Status, s.broker.GroupLags)

@@ -79,6 +79,7 @@ type Service struct {
 func New(env *service.Env, cfg Config, deps Deps) *Service {
 	cfg.MemoryBytes = memory.ForFunctions(os.DirFS("/"), cmp.Or(cfg.MemoryBytes, runner.DefaultMemoryBytes), deps.RunsQueries)
 	s := &Service{env: env, cfg: cfg, deps: deps, logs: deps.Peers.logs}
+	env.Memory.OnBalance(func() { s.logs.Balance(env.Memory.Share(memory.FunctionLogs)) })
 	// The directory is deleted at will, so it avoids a name that an operator may have chosen for --functions.
 	s.dir = filepath.Join(deps.DataDir, "function-cache")
 	if deps.DataDir == "" {
@@ -129,6 +130,7 @@ func (s *Service) open() (err error) {
 	s.store = store.New(env.KV, env.Now)
 	s.invoker = invoker.New(invoker.Config{
 		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,
+		Memory: env.Memory,
 	})
 	s.control = control.New(s.store, s.invoker, env.Now)
 	s.control.Regions = env.Broker.CheckRegion

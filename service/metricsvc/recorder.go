@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
@@ -33,9 +34,9 @@ type Recorder struct {
 	startedMs int64
 	wake      chan struct{} // signals that there are new samples
 
-	builtIn, custom           series.Table
-	builtInBytes, customBytes int64        // their limits
-	dropped                   atomic.Int64 // data that were discarded to keep those limits
+	builtIn, custom series.Table
+	memoryBytes     atomic.Int64 // determines their limits
+	dropped         atomic.Int64 // data that were discarded to keep those limits
 
 	draining sync.Mutex // makes readers wait for samples that are between the meter and the table
 }
@@ -43,15 +44,24 @@ type Recorder struct {
 // NewRecorder registers the service's peer calls with a cluster that has not been opened yet. The
 // service uses about memoryBytes, or 32 MiB if that is 0.
 func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Recorder {
-	memoryBytes = cmp.Or(memoryBytes, defaultMemory)
 	r := &Recorder{
 		cluster: c, monitor: c.Supervisor().Service(supervise.Metrics), startedMs: c.NowMs(), wake: make(chan struct{}, 1),
-		builtInBytes: memoryBytes / 2, customBytes: memoryBytes / 4, // the rest is for the exporter and requests
 	}
+	r.memoryBytes.Store(cmp.Or(memoryBytes, defaultMemory))
 	r.Meter = usage.NewMeter(home, c.Now, r.signal)
 	cluster.Handle(c, callRead, supervise.Handler(r.monitor, r.serveRead))
 	cluster.Handle(c, callList, supervise.Handler(r.monitor, r.serveList))
 	return r
+}
+
+// The two tables leave a quarter of the memory for the exporter and requests.
+func (r *Recorder) builtInBytes() int64 { return r.memoryBytes.Load() / 2 }
+func (r *Recorder) customBytes() int64  { return r.memoryBytes.Load() / 4 }
+
+// balance counts the tables against a share, and adapts their limits to its capacity.
+func (r *Recorder) balance(share *memory.Share) {
+	share.Set(r.builtIn.Status().Bytes + r.custom.Status().Bytes)
+	r.memoryBytes.Store(share.Capacity())
 }
 
 func (r *Recorder) signal() {
@@ -66,10 +76,10 @@ func (r *Recorder) collect() {
 	r.draining.Lock()
 	defer r.draining.Unlock()
 	nowMs := r.cluster.NowMs()
-	trim := func() { r.dropped.Add(r.builtIn.Discard(nowMs/series.HourMs-builtInHours, r.builtInBytes)) }
+	trim := func() { r.dropped.Add(r.builtIn.Discard(nowMs/series.HourMs-builtInHours, r.builtInBytes())) }
 	trim()
 	r.Drain(func(d series.Datum) {
-		if r.builtIn.Add(nowMs, d); r.builtIn.Status().Bytes > r.builtInBytes {
+		if r.builtIn.Add(nowMs, d); r.builtIn.Status().Bytes > r.builtInBytes() {
 			trim()
 		}
 	})

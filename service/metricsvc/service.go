@@ -17,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
@@ -53,6 +54,7 @@ type metrics struct {
 
 // New returns the service for a node's Recorder.
 func New(env *service.Env, r *Recorder) service.Service {
+	env.Memory.OnBalance(func() { r.balance(env.Memory.Share(memory.Metrics)) })
 	return &metrics{
 		env: env, log: env.Logger.With("part", "cloudwatch"), local: r,
 		store: store.Store{KV: env.KV, NodeID: env.NodeID}, exporter: newExporter(env.Now),
@@ -74,7 +76,7 @@ func (s *metrics) Put(data []series.Datum) error {
 		return stream.Errorf(stream.CodeUnavailable, "The node is shutting down. Try again.")
 	}
 	defer s.local.signal()
-	if s.local.custom.Status().Bytes >= s.local.customBytes {
+	if s.local.custom.Status().Bytes >= s.local.customBytes() {
 		return &awsapi.Error{Code: awsapi.CodeThrottling, Message: "The node's buffer for metric data is full. Try again in a few seconds."}
 	}
 	s.local.custom.Add(s.env.Now().UnixMilli(), data...)
@@ -123,7 +125,7 @@ func (s *metrics) saveLoop(ctx context.Context) {
 
 // save saves the custom metrics and makes room for more.
 func (s *metrics) save(ctx context.Context) {
-	table, half := &s.local.custom, s.local.customBytes/2
+	table, half := &s.local.custom, s.local.customBytes()/2
 	bounded, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	err := s.store.Save(bounded, table)

@@ -112,7 +112,7 @@ func (s *Service) open(groups *workgroup.Store) error {
 	}
 	statements := executor.New(executor.Config{Catalog: s.catalog, Lake: s.lake, Engine: engine, Broker: env.Broker, Home: env.Home, Now: env.Now})
 	s.queries = execution.New(execution.Config{
-		Execute: statements.Run, KV: env.KV, Peers: s.peers.calls, WorkGroups: groups, Lake: s.lake, Spool: spool,
+		Execute: statements.Run, KV: env.KV, Peers: s.peers.calls, WorkGroups: groups, Lake: s.lake, Spool: spool, Memory: env.Memory,
 		Now: env.Now, Logger: env.Logger.With("part", "query"), Concurrency: cfg.Concurrency, Timeout: cfg.Timeout, ResultBytes: cfg.ResultBytes,
 	})
 	return nil

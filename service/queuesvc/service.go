@@ -3,9 +3,11 @@
 package queuesvc
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
+	"github.com/runnel-io/runnel/internal/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
@@ -24,14 +26,17 @@ type Service struct {
 // New returns the queue service, which holds at most about readAheadBytes of payloads.
 // 0 leaves that to the node's memory plan.
 func New(env *service.Env, readAheadBytes int64) *Service {
-	return &Service{env: env, queues: control.New(dispatch.Config{
-		Broker: env.Broker, KV: env.KV, Stopping: env.Stopping, ReadAheadBytes: readAheadBytes, Logger: env.Logger.With("part", "queue"),
-	})}
+	share := env.Memory.ShareOr(memory.Queues, cmp.Or(readAheadBytes, 32<<20))
+	queues := control.New(dispatch.Config{
+		Broker: env.Broker, KV: env.KV, Stopping: env.Stopping, ReadAheadBytes: cmp.Or(readAheadBytes, share.Max()), Logger: env.Logger.With("part", "queue"),
+	})
+	queues.Records.UseShare(share)
+	return &Service{env: env, queues: queues}
 }
 
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
-	r.AWS(kinesisapi.Service(s.queues, s.env.Broker, s.env.Home))
+	r.AWS(kinesisapi.Service(s.queues, s.env.Broker, s.env.Home, s.env.Memory.Share(memory.QueueResponses)))
 	server := &rpc.Server{Queues: s.queues, Home: s.env.Home, Stopping: s.env.Stopping}
 	runnelv1.RegisterQueueServiceServer(r.GRPC(server.Rules()), server)
 	return r.Metrics().Register(s.queues.Records.Collector())

@@ -40,12 +40,13 @@ func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *b
 	m := &control.Manager{
 		Env:       source.Env{Broker: env.Broker, Home: env.Home, Strict: env.Strict, FunctionsOf: delivery.FunctionsOf, OpenObject: buckets.OpenObject, Now: env.Now},
 		Apps:      app.NewStore(env.KV),
+		Memory:    env.Memory,
 		ClusterID: func() string { return fmt.Sprintf("%x", env.Broker.Cluster().Metadata().Cluster()) },
 	}
 	usage := &usageReporter{home: env.Home, record: metrics.ApplicationFlow, reported: map[counterSet]runner.Activity{}}
 	r := runner.New(runner.Config{
 		Source: m.Env, KV: env.KV, Apps: m.Apps, ClusterID: m.ClusterID, OnEnd: usage.end, Logger: env.Logger.With("part", "sql"),
-		StateLimit: cfg.StateLimit,
+		StateLimit: cfg.StateLimit, Plan: env.Memory,
 	})
 	return &Service{env: env, manager: m, runner: r, usage: usage}
 }

@@ -4,9 +4,7 @@ package tablesvc
 
 import (
 	"context"
-	"runtime/debug"
 
-	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/dynamodb"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
@@ -20,9 +18,8 @@ type Service struct {
 
 // New returns the table service.
 func New(env *service.Env) *Service {
-	heap := min(debug.SetMemoryLimit(-1), memory.Plenty) // a negative argument only reads the limit
 	return &Service{env: env, tables: store.New(store.Config{
-		KV: env.KV, Regions: env.Broker.CheckRegion, DescribeStream: env.Broker.DescribeStream, Home: env.Home, MemoryBytes: heap / 10, Now: env.Now, Logger: env.Logger,
+		KV: env.KV, Regions: env.Broker.CheckRegion, DescribeStream: env.Broker.DescribeStream, Home: env.Home, Memory: env.Memory, Now: env.Now, Logger: env.Logger,
 	})}
 }
 

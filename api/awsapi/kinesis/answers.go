@@ -4,18 +4,11 @@ import (
 	"context"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
 const (
-	// answerBytes is what the records of all answers that are being sent may take, and
-	// eventBytes the same for events, so that neither subscribers nor readers hold up the others.
-	answerBytes = 32 << 20
-	eventBytes  = 32 << 20
-	// tailAnswerBytes is reserved for readers near the tail, for when replays have all of answerBytes.
-	tailAnswerBytes = stream.MaxReadBytes
 	// leastAnswer is what a read gets while there is no room for a whole answer, unless one
 	// record may take more.
 	leastAnswer = 1 << 20
@@ -25,9 +18,7 @@ const (
 
 // answers bounds the memory of reads: an answer may be shorter than was asked for,
 // and the next read goes on behind it.
-type answers struct{ free *semaphore.Weighted }
-
-func newAnswers(bytes int64) *answers { return &answers{semaphore.NewWeighted(bytes)} }
+type answers struct{ free *memory.Share }
 
 var errBusy = stream.Errorf(stream.CodeOverloaded, "too many records are being read at once; retry later")
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,7 +23,7 @@ func (tailOrReplay) NearTail(_ context.Context, token string) bool { return toke
 
 func TestTailReadsPassReplays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := service{broker: tailOrReplay{}, answers: newAnswers(leastAnswer), tailAnswers: newAnswers(tailAnswerBytes)}
+		s := service{broker: tailOrReplay{}, answers: newAnswers(leastAnswer), tailAnswers: newAnswers(stream.MaxReadBytes)}
 		for _, want := range []error{nil, errBusy} {
 			if _, _, err := s.reserveAnswer(t.Context(), "replay"); !errors.Is(err, want) {
 				t.Fatalf("a replay got %v, want %v", err, want)
@@ -76,3 +77,5 @@ func TestAnswersShareMemory(t *testing.T) {
 		}
 	})
 }
+
+func newAnswers(bytes int64) *answers { return &answers{memory.NewShare(bytes)} }

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -125,6 +126,8 @@ type Config struct {
 	ChannelID func() string // makes one that no other channel has; nil: a random one
 	// QueueLabels returns the tags and policy of a queue. If it is nil, the ARNs of queues are rejected.
 	QueueLabels func(realm stream.Realm, name string) ResourceLabels
+	// Memory limits the responses and events that are being sent. It may be nil.
+	Memory *memory.Plan
 }
 
 // Service is the Kinesis API on a broker.
@@ -133,7 +136,8 @@ func Service(b Broker, cfg Config) awsapi.Service {
 		cfg.ChannelID = func() string { return strings.ToLower(rand.Text()) }
 	}
 	s := service{
-		broker: b, home: homeOf(b), answers: newAnswers(answerBytes), tailAnswers: newAnswers(tailAnswerBytes), events: newAnswers(eventBytes),
+		broker: b, home: homeOf(b), answers: &answers{cfg.Memory.Share(memory.AWSReads)},
+		tailAnswers: &answers{cfg.Memory.Share(memory.AWSTailReads)}, events: &answers{cfg.Memory.Share(memory.AWSEvents)},
 		observe: cfg.Observe, fits: cfg.Fits, makeTable: cfg.MakeTable, dropTable: cfg.DropTable, channelID: cfg.ChannelID,
 		queueLabels: cfg.QueueLabels,
 	}

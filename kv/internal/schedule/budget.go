@@ -4,8 +4,7 @@ import (
 	"context"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,17 +16,14 @@ const (
 )
 
 // Budget limits the memory of transactions in progress.
-type Budget struct {
-	bytes int64
-	free  *semaphore.Weighted
-}
+type Budget struct{ free *memory.Share }
 
-// NewBudget returns a budget of that many bytes.
-func NewBudget(bytes int64) Budget { return Budget{bytes, semaphore.NewWeighted(bytes)} }
+// NewBudget returns a budget that takes its memory from a share.
+func NewBudget(share *memory.Share) Budget { return Budget{share} }
 
 // Admit waits briefly for room. A transaction larger than the whole budget is admitted alone.
 func (b Budget) Admit(ctx context.Context, size int) (release func(), err error) {
-	n := min(int64(size)+txnOverhead, b.bytes)
+	n := min(int64(size)+txnOverhead, b.free.Max())
 	if !b.free.TryAcquire(n) {
 		waiting, cancel := context.WithTimeout(ctx, admitTimeout)
 		defer cancel()
@@ -35,7 +31,7 @@ func (b Budget) Admit(ctx context.Context, size int) (release func(), err error)
 			if ctx.Err() != nil {
 				return nil, Canceled(ctx)
 			}
-			return nil, stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes of transactions in progress is reached; nothing was applied", b.bytes)
+			return nil, stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes of transactions in progress is reached; nothing was applied", b.free.Capacity())
 		}
 	}
 	return func() { b.free.Release(n) }, nil

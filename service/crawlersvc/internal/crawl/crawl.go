@@ -16,6 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
@@ -33,6 +34,7 @@ type Config struct {
 	Buckets   *lake.View
 	Authorize func(action, resource string) error
 	Now       time.Time
+	Memory    *memory.Plan // may be nil
 }
 
 type crawl struct {
@@ -41,10 +43,11 @@ type crawl struct {
 	database string
 	options  crawler.Options
 
-	known   map[lake.Location]bool // partitions that an incremental crawl need not read again
-	roots   []*folder
-	schemas map[string]*classify.Schema // so that folders share equal schemas
-	memory  int                         // bytes held by the folders and schemas, roughly
+	known    map[lake.Location]bool // partitions that an incremental crawl need not read again
+	roots    []*folder
+	schemas  map[string]*classify.Schema // so that folders share equal schemas
+	memory   int                         // bytes held by the folders and schemas, roughly
+	reserved *memory.Reservation
 
 	result   crawler.Result
 	warnings []string
@@ -56,7 +59,9 @@ func Run(ctx context.Context, cfg Config) (crawler.Result, error) {
 	c := &crawl{
 		Config: cfg, realm: cfg.Crawler.ID().Realm, database: cfg.Crawler.DatabaseName,
 		known: map[lake.Location]bool{}, schemas: map[string]*classify.Schema{},
+		reserved: cfg.Memory.Share(memory.Crawlers).Reserve(),
 	}
+	defer c.reserved.Release()
 	err := c.run(ctx)
 	if c.unlisted > 0 {
 		c.warnings = append(c.warnings, fmt.Sprintf("%d more warnings.", c.unlisted))

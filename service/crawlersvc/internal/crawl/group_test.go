@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
 	"github.com/runnel-io/runnel/service/internal/lake"
 )
@@ -44,7 +45,7 @@ func TestGrouping(t *testing.T) {
 		}
 		buckets, err1 := lake.InDirectory(dir)
 		options, err2 := (&crawler.Definition{Configuration: `{"Grouping":{` + test.grouping + `}}`}).Options()
-		c := &crawl{Config: Config{Buckets: buckets.For("", func(_, _ string) error { return nil })}, options: options, schemas: map[string]*classify.Schema{}}
+		c := &crawl{reserved: memory.NewShare(maxMemory).Reserve(), Config: Config{Buckets: buckets.For("", func(_, _ string) error { return nil })}, options: options, schemas: map[string]*classify.Schema{}}
 		root, err3 := c.survey(t.Context(), target{at: lake.Location{Bucket: "b"}})
 		if err := errors.Join(err1, err2, err3); err != nil {
 			t.Fatal(err)
@@ -77,7 +78,7 @@ func (t *table) summary() string {
 }
 
 func TestOptionalFieldsDoNotMultiplySchemas(t *testing.T) {
-	c, root := &crawl{schemas: map[string]*classify.Schema{}}, &folder{series: newSeries()}
+	c, root := &crawl{reserved: memory.NewShare(maxMemory).Reserve(), schemas: map[string]*classify.Schema{}}, &folder{series: newSeries()}
 	for i := range 100 {
 		record := strings.NewReader(fmt.Sprintf(`{"a%d":1,"b%d":1}`, i/10, i%10))
 		schema, err := classify.File(io.NewSectionReader(record, 0, record.Size()), "")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
 	"github.com/runnel-io/runnel/service/internal/lake"
@@ -72,6 +73,9 @@ func (c *crawl) survey(ctx context.Context, t target) (*folder, error) {
 		f := c.folderOf(root, relative)
 		if c.memory > maxMemory {
 			return nil, errors.New("the targets have too many folders or different schemas; split the crawler, or use partition projection")
+		}
+		if !c.reserved.GrowTo(int64(c.memory)) {
+			return nil, errors.New("the node has no memory for the folders and schemas of this crawl; split the crawler, or " + memory.Remedy)
 		}
 		if f.sampled > 0 && (f.sampled == t.sampleSize || c.known[f.at]) {
 			continue

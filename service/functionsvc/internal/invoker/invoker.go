@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
@@ -39,7 +40,8 @@ type Config struct {
 	Runner  *runner.Runner
 	Logs    *logs.Store
 	Home    stream.Realm
-	Uploads bool // uploaded functions may run on this node
+	Memory  *memory.Plan // may be nil
+	Uploads bool         // uploaded functions may run on this node
 	// Installed has the functions of --functions, and Remote those of --lambda-endpoint. Either may be
 	// nil. Remote signs with the node's credentials, so only delivery and SQL reach it.
 	Installed, Remote processing.Functions
@@ -86,6 +88,7 @@ type Invoker struct {
 // New returns an Invoker. It starts nothing.
 func New(cfg Config) *Invoker {
 	v := &Invoker{cfg: cfg, metrics: newMetrics(), known: map[store.Ref]definition{}}
+	v.calls.share, v.events.share = cfg.Memory.Share(memory.Invocations), cfg.Memory.Share(memory.AsyncInvocations)
 	v.life, v.stop = context.WithCancel(cfg.Monitor.Context(context.Background()))
 	return v
 }

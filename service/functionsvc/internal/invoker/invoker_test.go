@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -61,7 +62,8 @@ func TestEventRetries(t *testing.T) {
 }
 
 func TestHangingFunctionsLeaveBudgetForOthers(t *testing.T) {
-	var b budget
+	const budgetBytes = 64 << 20
+	b := budget{share: memory.NewShare(budgetBytes)}
 	for i, name := range []string{"a", "b", "c", "d"} {
 		f := store.Ref{Name: name}
 		for err := error(nil); err == nil; {

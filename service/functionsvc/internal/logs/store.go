@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/memory"
 )
 
 const (
@@ -87,6 +89,16 @@ func (s *Store) add(function string, line Line) {
 	for s.bytes > nodeBytes {
 		s.shrink(s.largest()) // a noisy function does not evict the lines of quiet ones
 	}
+}
+
+// Balance evicts the output that a share has no room for, and counts the rest against it.
+func (s *Store) Balance(share *memory.Share) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for capacity := int(share.Capacity()); s.bytes > capacity; {
+		s.shrink(s.largest())
+	}
+	share.Set(int64(s.bytes))
 }
 
 func (s *Store) largest() (function string) {

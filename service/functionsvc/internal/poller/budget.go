@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -12,7 +13,7 @@ import (
 // more than remains free. One that hangs can thus take half of the budget, a second one a quarter, and
 // so on. A function that holds nothing may overdraw the budget, so that any record can be delivered.
 type budget struct {
-	limit int
+	share *memory.Share
 
 	mu      sync.Mutex
 	used    int
@@ -28,8 +29,14 @@ type grant struct {
 	admitted chan struct{}
 }
 
-func newBudget(limit int) *budget {
-	return &budget{limit: limit, held: map[store.Ref]int{}, waiting: map[store.Ref][]*grant{}}
+func newBudget(plan *memory.Plan) *budget {
+	b := &budget{share: plan.Share(memory.Triggers), held: map[store.Ref]int{}, waiting: map[store.Ref][]*grant{}}
+	plan.OnBalance(func() { // the share's capacity may have grown
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.admit()
+	})
+	return b
 }
 
 // acquire waits for memory. The caller must hold no other grant, and must set this one to 0 in the end.
@@ -60,12 +67,13 @@ func (b *budget) enqueue(g *grant) {
 }
 
 func (b *budget) fits(function store.Ref, size int) bool {
-	held, free := b.held[function], b.limit-b.used
+	held, free := b.held[function], int(b.share.Capacity())-b.used
 	return held == 0 && free > 0 || held+size <= free-size
 }
 
 func (b *budget) charge(function store.Ref, size int) {
 	b.used += size
+	b.share.Add(int64(size))
 	if b.held[function] += size; b.held[function] == 0 {
 		delete(b.held, function)
 	}

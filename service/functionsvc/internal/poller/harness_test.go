@@ -20,6 +20,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
@@ -108,7 +109,7 @@ const testBudget = 32 << 20
 // start runs the poller of a node until stop is called or the test ends.
 func (w *world) start(node string) (p *Poller, stop func()) {
 	p = New(w.env(node), w.registry, w)
-	p.budget.limit, p.idleCheckpoint = testBudget, 2*idleAfter
+	p.budget.share, p.idleCheckpoint = memory.NewShare(testBudget), 2*idleAfter
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { p.Run(ctx) })

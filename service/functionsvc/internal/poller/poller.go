@@ -14,7 +14,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -62,10 +61,9 @@ type task struct {
 
 // New returns a Poller. It starts nothing.
 func New(env *service.Env, mappings *mapping.Registry, functions Invoker) *Poller {
-	heap := debug.SetMemoryLimit(-1) // a negative argument only reads the limit
 	return &Poller{
 		env: env, mappings: mappings, invoker: functions, tasks: map[string]*task{},
-		budget: newBudget(int(min(heap/5, 256<<20))), idleCheckpoint: idleCheckpointInterval,
+		budget: newBudget(env.Memory), idleCheckpoint: idleCheckpointInterval,
 	}
 }
 

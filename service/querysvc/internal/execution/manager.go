@@ -21,6 +21,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -39,12 +40,14 @@ const (
 	maintenanceInterval = 10 * time.Minute
 	// trimEveryBytes is how much history a node writes before it applies the history's limits.
 	trimEveryBytes = 1 << 20
+	// queryBytes estimates what the node itself holds for a running query: its plan, its list of files and a batch of rows.
+	queryBytes = 4 << 20
 )
 
 // ErrEnough is returned by the sink of Run to end a query early and successfully.
 var ErrEnough = errors.New("the caller has enough rows")
 
-// Config configures a Manager. All fields are required.
+// Config configures a Manager. All fields but Memory are required.
 type Config struct {
 	Execute    func(context.Context, executor.Request, executor.Sink) (executor.Stats, error)
 	KV         *kv.Store
@@ -54,6 +57,7 @@ type Config struct {
 	Spool      *results.Spool
 	Now        func() time.Time
 	Logger     *slog.Logger
+	Memory     *memory.Plan
 
 	Concurrency int           // queries that run at once on this node
 	Timeout     time.Duration // for waiting in the queue, and again for running

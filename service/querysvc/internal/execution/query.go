@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -77,7 +78,7 @@ func (m *Manager) runInSlot(q *query, execute func(context.Context) (executor.St
 	}))
 	defer timeout.Stop()
 	m.metrics.queued.Inc()
-	err = m.slots.Acquire(q.ctx, 1)
+	leave, err := m.enter(q.ctx)
 	m.metrics.queued.Dec()
 	if err != nil {
 		return stats, err
@@ -87,7 +88,7 @@ func (m *Manager) runInSlot(q *query, execute func(context.Context) (executor.St
 	m.metrics.running.Inc()
 	release := sync.OnceFunc(func() {
 		m.metrics.running.Dec()
-		m.slots.Release(1)
+		leave()
 	})
 	defer release()
 	// Cancellation kills DuckDB, but execute may stay blocked on a client that has stopped reading.
@@ -146,4 +147,20 @@ func (m *Manager) persist(write func(context.Context) error) error {
 			return err
 		}
 	}
+}
+
+// enter waits for a slot and for the memory of a running query.
+func (m *Manager) enter(ctx context.Context) (leave func(), err error) {
+	if err := m.slots.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	share := m.cfg.Memory.Share(memory.Queries)
+	if err := share.Acquire(ctx, queryBytes); err != nil {
+		m.slots.Release(1)
+		return nil, err
+	}
+	return func() {
+		share.Release(queryBytes)
+		m.slots.Release(1)
+	}, nil
 }

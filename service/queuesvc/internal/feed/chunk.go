@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -109,8 +110,32 @@ func (s Source) read(ctx context.Context, index uint32, from stream.Position, ma
 type Budget struct {
 	Limit int64
 
-	used    atomic.Int64
+	used    usage
 	denials atomic.Uint64
+}
+
+// usage is a count of bytes that is also charged to a share, if there is one.
+type usage struct {
+	atomic.Int64
+	share *memory.Share
+}
+
+func (u *usage) Add(n int64) int64 {
+	if u.share != nil {
+		u.share.Add(n)
+	}
+	return u.Int64.Add(n)
+}
+
+// UseShare makes an unused budget also keep within a share of the node's memory.
+func (b *Budget) UseShare(share *memory.Share) { b.used.share = share }
+
+// capacity returns Limit, or less while the node is short of memory.
+func (b *Budget) capacity() int64 {
+	if b.used.share == nil {
+		return b.Limit
+	}
+	return min(b.Limit, b.used.share.Capacity())
 }
 
 // budgetRetry is how soon a feed asks again for memory that it was denied.
@@ -121,7 +146,7 @@ func (b *Budget) Used() int64 { return b.used.Load() }
 
 // reserve succeeds unless the budget is used up, so that it admits a record of any size.
 func (b *Budget) reserve(n int64) bool {
-	if b.used.Add(n)-n < b.Limit {
+	if b.used.Add(n)-n < b.capacity() {
 		return true
 	}
 	b.used.Add(-n)

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/aws/smithy-go/encoding/cbor"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
@@ -76,7 +76,7 @@ func simulate(t *testing.T, test func(*testing.T, fixture)) {
 		done := make(chan error)
 		go func() { done <- queues.Run(ctx) }()
 		defer func() { stop(); n.Must(<-done) }()
-		f := fixture{n, api{queues, n.Broker, testbroker.Home, semaphore.NewWeighted(testBudgetBytes)}, t}
+		f := fixture{n, api{queues, n.Broker, testbroker.Home, memory.NewShare(testBudgetBytes)}, t}
 		f.call(ctx, "CreateQueue", cbor.Map{
 			"QueueName": cbor.String("q"), "StreamConfigurationList": cbor.List{cbor.Map{"StreamARN": cbor.String(f.home.ARN("s"))}},
 		})

@@ -17,10 +17,9 @@ const (
 	defaultWaitSeconds = 9
 	releaseTimeout     = 15 * time.Second
 
-	// responseBudgetBytes limits the records that slow clients can keep in memory. Small responses are
-	// exempt, so that large ones cannot starve them.
-	responseBudgetBytes = 64 << 20
-	smallResponseBytes  = 64 << 10
+	// Small responses are exempt from the limit on the records that slow clients can keep in memory, so
+	// that large ones cannot starve them.
+	smallResponseBytes = 64 << 10
 )
 
 // recordKind distinguishes the operations on live records from their twins for dead letters.
@@ -104,7 +103,7 @@ func (a api) reserveResponse(r *awsapi.Request, records []dispatch.Record) error
 	if bytes <= smallResponseBytes {
 		return nil
 	}
-	if !a.responses.TryAcquire(bytes) {
+	if !a.responses.Admit(bytes) {
 		return stream.Errorf(stream.CodeOverloaded, "The node is sending too many large records at once. Try again.")
 	}
 	r.WhenSent(func() { a.responses.Release(bytes) })

@@ -5,10 +5,9 @@ package kinesisapi
 import (
 	"fmt"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -17,12 +16,12 @@ type api struct {
 	queues    *control.Manager
 	broker    *broker.Broker
 	home      stream.Realm
-	responses *semaphore.Weighted // bytes of the large responses that are being sent
+	responses *memory.Share // bytes of the large responses that are being sent
 }
 
 // Service returns the twelve operations.
-func Service(queues *control.Manager, b *broker.Broker, home stream.Realm) awsapi.Service {
-	return api{queues, b, home, semaphore.NewWeighted(responseBudgetBytes)}.service()
+func Service(queues *control.Manager, b *broker.Broker, home stream.Realm, responses *memory.Share) awsapi.Service {
+	return api{queues, b, home, responses}.service()
 }
 
 func (a api) service() awsapi.Service {

@@ -22,6 +22,9 @@ type Catalog struct {
 	Columns      []value.Column // of each input, without value.SourceColumns
 	Table        string         // the reference table, or ""
 	TableColumns []value.Column
+
+	// OnGrowth, if set, is told how many terms the code has expanded to so far. It may panic to stop the compilation.
+	OnGrowth func(terms int)
 }
 
 // Script compiles an application's code. An error is a *syntax.Error.
@@ -99,7 +102,7 @@ type checker struct {
 }
 
 func newChecker(catalog Catalog) *checker {
-	c := &checker{catalog: catalog, functions: map[string][]*userFunction{}}
+	c := &checker{budget: budget{onGrowth: catalog.OnGrowth}, catalog: catalog, functions: map[string][]*userFunction{}}
 	for _, name := range catalog.Inputs {
 		c.streams = append(c.streams, plan.Stream{Name: name, Columns: catalog.Columns, Input: true})
 	}

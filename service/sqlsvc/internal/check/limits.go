@@ -20,11 +20,18 @@ const (
 )
 
 // budget counts what a script has expanded to so far.
-type budget struct{ terms, operators, comparisons, depth, queryDepth int }
+type budget struct {
+	terms, operators, comparisons, depth, queryDepth int
+
+	onGrowth func(terms int)
+}
 
 func (b *budget) spend(at syntax.Node, terms int) {
 	if b.terms += terms; b.terms > maxScriptTerms {
 		panic(syntax.Errorf(at, "the code expands to more than %d terms; use fewer columns or calls of user functions", maxScriptTerms))
+	}
+	if b.onGrowth != nil {
+		b.onGrowth(b.terms)
 	}
 }
 

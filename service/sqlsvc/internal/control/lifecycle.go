@@ -3,9 +3,11 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/stream"
@@ -142,9 +144,14 @@ func (m *Manager) checkRunnable(of stream.Realm, d *app.Definition) error {
 	}
 	m.compiling.Lock()
 	defer m.compiling.Unlock()
+	reserved := m.Memory.Share(memory.SQL).Reserve()
+	defer reserved.Release()
 	catalog, err := d.Catalog()
 	if err == nil {
-		_, err = engine.Compile(d.Code, catalog)
+		_, err = engine.Compile(d.Code, engine.Metered(catalog, reserved.GrowTo))
+	}
+	if errors.Is(err, engine.ErrNoMemory) {
+		return err
 	}
 	if err != nil {
 		return &NotRunnableError{InCode: true, cause: invalid("%v", err)}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
@@ -22,6 +23,8 @@ type Manager struct {
 	Apps *app.Store
 	// ClusterID returns the value for app.Run.Cluster.
 	ClusterID func() string
+	// Memory limits the code that is being checked. It may be nil.
+	Memory *memory.Plan
 
 	discoveries atomic.Int32 // in progress
 	compiling   sync.Mutex   // code can expand to a large plan, so one is built at a time

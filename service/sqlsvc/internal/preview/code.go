@@ -23,27 +23,37 @@ type Code struct {
 	Main string
 	// Rewritten is the code that CompileAsApplication made of a query.
 	Rewritten string
+	// Release gives back the memory that Pool.Compile has reserved.
+	Release func()
 }
 
 // Compiler compiles a valid definition. An error in its code is a *syntax.Error.
-type Compiler func(*app.Definition) (*Code, error)
+type Compiler func(*app.Definition, engine.Reserve) (*Code, error)
 
-// Compile calls compile when few other compilations run, which bounds their CPU and memory.
+// Compile calls compile when few other compilations run, which bounds their CPU. The caller must
+// release the code.
 func (p *Pool) Compile(ctx context.Context, d *app.Definition, compile Compiler) (*Code, error) {
 	if err := p.compilers.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	defer p.compilers.Release(1)
-	return compile(d)
+	reserved := p.memory.Reserve()
+	code, err := compile(d, reserved.GrowTo)
+	if err != nil {
+		reserved.Release()
+		return nil, err
+	}
+	code.Release = reserved.Release
+	return code, nil
 }
 
 // CompileApplication is the Compiler for CREATE statements.
-func CompileApplication(d *app.Definition) (*Code, error) {
+func CompileApplication(d *app.Definition, reserve engine.Reserve) (*Code, error) {
 	catalog, err := d.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	program, err := engine.Compile(d.Code, catalog)
+	program, err := engine.Compile(d.Code, engine.Metered(catalog, reserve))
 	if err != nil {
 		return nil, err
 	}
@@ -69,15 +79,15 @@ func mainStream(names []string, outputs []app.Output) string {
 }
 
 // CompileAny is the Compiler for either a query or CREATE statements.
-func CompileAny(d *app.Definition) (*Code, error) {
+func CompileAny(d *app.Definition, reserve engine.Reserve) (*Code, error) {
 	if !syntax.IsQuery(d.Code) {
-		return CompileApplication(d)
+		return CompileApplication(d, reserve)
 	}
 	catalog, err := queryCatalog(d)
 	if err != nil {
 		return nil, err
 	}
-	program, err := engine.CompileQuery(d.Code, catalog)
+	program, err := engine.CompileQuery(d.Code, engine.Metered(catalog, reserve))
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -30,7 +31,7 @@ const (
 // Pool admits the previews of a node and shares its resources. It is safe for concurrent use.
 type Pool struct {
 	source    source.Env
-	reserve   func(bytes int64) (release func(), ok bool)
+	memory    *memory.Share
 	cores     *semaphore.Weighted // held while a preview computes
 	compilers *semaphore.Weighted
 
@@ -39,11 +40,11 @@ type Pool struct {
 	byAccount map[string]int
 }
 
-// NewPool returns a Pool whose previews take their memory from reserve.
-func NewPool(env source.Env, reserve func(bytes int64) (release func(), ok bool)) *Pool {
+// NewPool returns a Pool whose previews take their memory from share.
+func NewPool(env source.Env, share *memory.Share) *Pool {
 	cores := int64(max(2, runtime.GOMAXPROCS(0)/4))
 	return &Pool{
-		source: env, reserve: reserve, byAccount: map[string]int{},
+		source: env, memory: share, byAccount: map[string]int{},
 		cores: semaphore.NewWeighted(cores), compilers: semaphore.NewWeighted(cores),
 	}
 }
@@ -52,8 +53,7 @@ func NewPool(env source.Env, reserve func(bytes int64) (release func(), ok bool)
 type Preview struct {
 	pool     *Pool
 	account  string
-	reserved int64
-	releases []func()
+	reserved *memory.Reservation
 }
 
 // Admit returns a Preview, which the caller must close, or an error if too many are running.
@@ -64,7 +64,7 @@ func (p *Pool) Admit(account string) (*Preview, error) {
 		return nil, stream.Errorf(stream.CodeLimitExceeded,
 			"a node runs at most %d queries and tails at once, and %d for one account; end one or use another node", MaxPreviews, MaxPerAccount)
 	}
-	v := &Preview{pool: p, account: account}
+	v := &Preview{pool: p, account: account, reserved: p.memory.Reserve()}
 	if err := v.cover(0); err != nil {
 		return nil, err
 	}
@@ -75,9 +75,7 @@ func (p *Pool) Admit(account string) (*Preview, error) {
 
 // Close releases the preview's place and memory.
 func (v *Preview) Close() {
-	for _, release := range v.releases {
-		release()
-	}
+	v.reserved.Release()
 	p := v.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,14 +88,8 @@ func (v *Preview) Close() {
 // cover extends the reservation for a state of that size. Most queries have little state, so
 // reserving the limit in advance would reject them needlessly.
 func (v *Preview) cover(stateBytes int64) error {
-	missing := (stateBytes/bufferBytes+1)*bufferBytes - v.reserved
-	if missing <= 0 {
-		return nil
-	}
-	release, ok := v.pool.reserve(missing)
-	if !ok {
+	if !v.reserved.GrowTo((stateBytes/bufferBytes + 1) * bufferBytes) {
 		return stream.Errorf(stream.CodeLimitExceeded, "the node's memory for SQL is full; use shorter windows or fewer keys, or end other queries")
 	}
-	v.reserved, v.releases = v.reserved+missing, append(v.releases, release)
 	return nil
 }

@@ -1,10 +1,13 @@
 package preview
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
@@ -12,14 +15,8 @@ import (
 
 func TestAdmission(t *testing.T) {
 	const budget = 100 << 20
-	free := int64(budget)
-	pool := NewPool(source.Env{}, func(bytes int64) (func(), bool) {
-		if bytes > free {
-			return nil, false
-		}
-		free -= bytes
-		return func() { free += bytes }, true
-	})
+	share := memory.NewShare(budget)
+	pool := NewPool(source.Env{}, share)
 	var open []*Preview
 	fill := func(account string, want int) {
 		t.Helper()
@@ -44,10 +41,10 @@ func TestAdmission(t *testing.T) {
 	for _, v := range open {
 		v.Close()
 	}
-	if free != budget {
-		t.Errorf("%d bytes stay reserved", budget-free)
+	if share.Used() != 0 {
+		t.Errorf("%d bytes stay reserved", share.Used())
 	}
-	free = 3 * bufferBytes
+	share.Add(budget - 3*bufferBytes)
 	fill("a", 3)
 }
 
@@ -66,13 +63,36 @@ func TestCompileAsApplication(t *testing.T) {
 		"SELECT * FROM other":                                       `"OTHER" not found`,
 	} {
 		var got string
-		if code, err := CompileAsApplication(&app.Definition{Code: query, Input: input}); err != nil {
+		if code, err := CompileAsApplication(&app.Definition{Code: query, Input: input}, func(int64) bool { return true }); err != nil {
 			got = err.Error()
 		} else {
 			got = code.Rewritten
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%q gives %q, want %q", query, got, want)
+		}
+	}
+}
+
+func TestCompiledCodeHoldsMemoryUntilItIsReleased(t *testing.T) {
+	d := &app.Definition{Code: "SELECT STREAM price * 2 FROM IN_001", Input: &app.Input{
+		Prefix: "IN", Parallelism: 1, Schema: format.Schema{Format: format.JSON, Columns: []format.Column{{Name: "price", Type: "REAL"}}},
+	}}
+	for _, compile := range []Compiler{CompileAny, CompileAsApplication} {
+		share := memory.NewShare(1 << 20)
+		pool := NewPool(source.Env{}, share)
+		code, err := pool.Compile(t.Context(), d, compile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		held := share.Used()
+		if code.Release(); held == 0 || share.Used() != 0 {
+			t.Errorf("the code held %d bytes, and %d after its release", held, share.Used())
+		}
+		others := share.Max() - held + 1
+		share.Add(others)
+		if _, err := pool.Compile(t.Context(), d, compile); !errors.Is(err, engine.ErrNoMemory) || share.Used() != others {
+			t.Errorf("with a byte too few: %v; %d bytes stay reserved", err, share.Used()-others)
 		}
 	}
 }

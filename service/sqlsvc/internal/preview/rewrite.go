@@ -7,16 +7,17 @@ import (
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/check"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
 // CompileAsApplication is CompileApplication, but it first turns a query into a stream and a pump.
-func CompileAsApplication(d *app.Definition) (*Code, error) {
+func CompileAsApplication(d *app.Definition, reserve engine.Reserve) (*Code, error) {
 	if !syntax.IsQuery(d.Code) || d.Input == nil {
-		return CompileApplication(d)
+		return CompileApplication(d, reserve)
 	}
-	query, err := CompileAny(d)
+	query, err := CompileAny(d, reserve)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +38,7 @@ func CompileAsApplication(d *app.Definition) (*Code, error) {
 	rewritten := *d
 	rewritten.Code = fmt.Sprintf("CREATE OR REPLACE STREAM %s (\n%s\n);\n\nCREATE OR REPLACE PUMP STREAM_PUMP AS INSERT INTO %[1]s\n%[3]s\n",
 		conventionalOutput, strings.Join(columns, ",\n"), strings.TrimSpace(body))
-	code, err := CompileApplication(&rewritten)
+	code, err := CompileApplication(&rewritten, reserve)
 	if inCode, ok := errors.AsType[*syntax.Error](err); ok { // its position is in code that the user has not seen
 		err = &syntax.Error{Message: "cannot turn this query into an application; write CREATE STREAM and CREATE PUMP instead: " + inCode.Message}
 	}

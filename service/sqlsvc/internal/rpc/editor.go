@@ -108,6 +108,7 @@ func (s *Server) check(ctx context.Context, d *app.Definition, how preview.Compi
 	if err != nil {
 		return nil, err
 	}
+	defer code.Release()
 	return &runnelv1.ValidateSqlResponse{
 		Streams: streamMessages(code.Streams(), code.Inputs), MainStream: code.Main, ApplicationCode: code.Rewritten, Warnings: warnings(d, code),
 	}, nil

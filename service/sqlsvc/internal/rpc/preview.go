@@ -67,6 +67,7 @@ func (c *previewCall) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer code.Release()
 	names := c.req.GetStreams()
 	if len(names) == 0 {
 		names = []string{code.Main, engine.ErrorStream}

@@ -54,6 +54,7 @@ func (s *Server) tailVersion(ctx context.Context, may control.Authorize, key app
 		return err
 	}
 	streams, err := code.Find(cmp.Or(req.GetSqlStream(), code.Main))
+	code.Release() // a tail keeps only the columns of its stream
 	if err != nil {
 		return err
 	}

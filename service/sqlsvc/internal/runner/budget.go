@@ -2,11 +2,11 @@ package runner
 
 import (
 	"fmt"
-	"math"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
 
@@ -15,54 +15,82 @@ const maxStateLimit = 2 << 30
 
 const minBufferBytes = 64 << 10
 
-func defaultMemory() int64 {
-	if heap := debug.SetMemoryLimit(-1); heap < math.MaxInt64 { // a negative argument only reads it
-		return heap / 3
-	}
-	return 1 << 30
-}
-
-// budget limits the state of all applications and previews on a node.
+// budget limits the code and state of all applications on a node. Previews take memory from the same
+// share, but must never cause an application to stop, so the budget keeps a total of its own.
 type budget struct {
-	limit int64
+	share *memory.Share
 	// running counts the sessions, and busy those that are in a step, in a commit or behind their source.
 	running, busy atomic.Int64
+	// compiling keeps applications that start together from each taking a part of the memory, and all failing.
+	compiling sync.Mutex
 
-	mu       sync.Mutex
-	reserved int64 // by previews, which must never cause an application to stop
-	total    int64 // of sizes
-	sizes    map[*session]int64
+	mu    sync.Mutex
+	total int64 // of sizes
+	sizes map[*session]int64
 }
 
-func newBudget(limit int64) *budget { return &budget{limit: limit, sizes: map[*session]int64{}} }
+func newBudget(share *memory.Share) *budget {
+	return &budget{share: share, sizes: map[*session]int64{}}
+}
 
-// set records the size of a session's state. While the node is over its limit, it stops the
+// resize records the size of a session, and reports whether it has grown.
+func (b *budget) resize(s *session, bytes int64) bool {
+	more := bytes - b.sizes[s]
+	b.total += more
+	b.share.Add(more)
+	if b.sizes[s] = bytes; bytes == 0 {
+		delete(b.sizes, s)
+	}
+	return more > 0
+}
+
+// compile compiles a session's code if it fits beside the applications that run already.
+func (b *budget) compile(s *session) (*engine.Program, error) {
+	b.compiling.Lock()
+	defer b.compiling.Unlock()
+	program, err := compile(&s.app.Definition, func(bytes int64) bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.total-b.sizes[s]+bytes > b.share.Capacity() {
+			return false
+		}
+		s.codeBytes = bytes
+		b.resize(s, bytes)
+		return true
+	})
+	if err != nil {
+		b.set(s, 0)
+	}
+	return program, err
+}
+
+// set records the size of a session's code and state. While the node is over its limit, it stops the
 // largest application, so that one that leaks cannot stop those that happen to grow after it.
 func (b *budget) set(s *session, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.total += bytes - b.sizes[s]
-	if b.sizes[s] = bytes; bytes == 0 {
-		delete(b.sizes, s)
+	if !b.resize(s, bytes) {
+		return
 	}
-	for b.total > b.limit {
+	// Windows fill and empty. The margin lets them refill after subscriptions have taken the rest of the pool.
+	limit := min(b.share.Capacity()+b.share.Max()/8, b.share.Max())
+	for b.total > limit {
 		largest := s
 		for other, size := range b.sizes {
 			if size > b.sizes[largest] {
 				largest = other
 			}
 		}
-		largest.abort(failure{fmt.Errorf("the applications on the node exceeded its limit of %d bytes of state, and this one was the largest, "+
-			"with %d bytes; use shorter windows or fewer keys, or raise GOMEMLIMIT", b.limit, b.sizes[largest])})
-		b.total -= b.sizes[largest]
-		delete(b.sizes, largest)
+		largest.abort(failure{fmt.Errorf("the applications on the node exceeded its limit of %d bytes of state and code, and this one was the largest, "+
+			"with %d bytes; use shorter windows or fewer keys, or %s", limit, b.sizes[largest], memory.Remedy)})
+		b.resize(largest, 0)
 	}
 }
 
 // bufferBytes returns the size of each of an application's buffers, if that many applications fill
 // theirs. About eight lie between the source and a commit.
 func (b *budget) bufferBytes(applications int64) int {
-	return int(min(max(b.limit/16/max(applications, 1), minBufferBytes), source.DefaultBufferBytes))
+	return int(min(max(b.share.Max()/16/max(applications, 1), minBufferBytes), source.DefaultBufferBytes))
 }
 
 // resizeBuffers gives the session its share of the node's buffers. One that has caught up may get
@@ -93,20 +121,4 @@ func (s *session) releaseBuffers() {
 	if s.bufferHolders.Add(-1) == 0 {
 		s.runner.budget.busy.Add(-1)
 	}
-}
-
-// Reserve sets aside memory for a preview, if the applications and other previews leave that much.
-func (r *Runner) Reserve(bytes int64) (release func(), ok bool) {
-	b := r.budget
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.total+b.reserved+bytes > b.limit {
-		return nil, false
-	}
-	b.reserved += bytes
-	return sync.OnceFunc(func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.reserved -= bytes
-	}), true
 }

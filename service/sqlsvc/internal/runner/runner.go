@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -46,10 +47,10 @@ type Config struct {
 	Logger    *slog.Logger
 	ClusterID func() string // as in app.Run.Cluster
 
-	// Memory limits the state of all applications on this node. The default is a third of the
-	// heap's limit.
+	// Plan limits the code and state of all applications on this node. If it is nil, Memory does; 1 GiB by default.
+	Plan   *memory.Plan
 	Memory int64
-	// StateLimit limits the state of one application. The default is Memory, and the maximum 2 GiB.
+	// StateLimit limits the state of one application. The default is the limit of all, and the maximum 2 GiB.
 	StateLimit int64
 	// BacklogBytes is how much undelivered output pauses an application; 32 MiB for each destination.
 	BacklogBytes int64
@@ -59,6 +60,8 @@ type Config struct {
 
 // Runner runs one node's share of the applications. It is safe for concurrent use.
 type Runner struct {
+	Reserve *memory.Share // for previews
+
 	cfg    Config
 	broker *broker.Broker
 	budget *budget
@@ -73,10 +76,10 @@ const callWake broker.ServiceCall[cluster.Empty, cluster.Empty] = "sql.wake"
 
 // New returns a Runner and registers its peer calls.
 func New(cfg Config) *Runner {
-	cfg.Memory = cmp.Or(cfg.Memory, defaultMemory())
-	cfg.StateLimit = min(cmp.Or(cfg.StateLimit, cfg.Memory), cfg.Memory, maxStateLimit)
+	share := cfg.Plan.ShareOr(memory.SQL, cmp.Or(cfg.Memory, 1<<30))
+	cfg.StateLimit = min(cmp.Or(cfg.StateLimit, share.Max()), share.Max(), maxStateLimit)
 	cfg.BacklogBytes = cmp.Or(cfg.BacklogBytes, defaultBacklogBytes)
-	r := &Runner{cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(cfg.Memory), wake: newSignal(), sessions: map[string]*session{}}
+	r := &Runner{Reserve: share, cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}}
 	callWake.Handle(r.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
 		r.wake.notify()
 		return cluster.Empty{}, nil

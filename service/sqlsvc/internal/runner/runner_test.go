@@ -121,12 +121,12 @@ func TestNodeBudgetStopsTheLargestApplication(t *testing.T) {
 			t.Fatalf("%s did not grow: %+v", name, w.get(name))
 		}
 		grow("large", memory*0.7)
-		if _, ok := w.runner.Reserve(memory * 0.4); ok {
+		if ok := w.runner.budget.share.TryAcquire(memory * 0.4); ok {
 			t.Error("a preview got memory that is in use")
 		}
 		grow("small", memory*0.3)
 		w.wantStopped("large", "this one was the largest")
-		if _, ok := w.runner.Reserve(memory * 0.4); !ok || w.get("small").Status != app.Running {
+		if ok := w.runner.budget.share.TryAcquire(memory * 0.4); !ok || w.get("small").Status != app.Running {
 			t.Error("the memory of the stopped application was not released")
 		}
 	})

@@ -41,6 +41,7 @@ type session struct {
 	// The rest belongs to the goroutine that runs the engine.
 	machine     *machine
 	progress    checkpoint.Progress // after the last complete step
+	codeBytes   int64               // the memory of program
 	busy        bool
 	bufferBytes int // see resizeBuffers
 }
@@ -107,7 +108,7 @@ func (s *session) spawn(f func() error) {
 }
 
 func (s *session) run(lease *checkpoint.Lease) (err error) {
-	if s.program, err = compile(&s.app.Definition); err != nil {
+	if s.program, err = s.runner.budget.compile(s); err != nil {
 		return failure{err}
 	}
 	s.runner.publish(s.app.ID, s)

@@ -60,3 +60,17 @@ func TestUnreadInputIsAProblem(t *testing.T) {
 		w.wantProblem("a", "nothing reads S_002, so")
 	})
 }
+
+func TestCodeCountsAgainstTheNodeBudget(t *testing.T) {
+	simulate(t, Config{Memory: 1 << 20}, func(t *testing.T, w *world) {
+		long := copyRows + " WHERE v" + strings.Repeat(" + v", 600) + " > 0"
+		w.start("first", long)
+		w.until("the start", func() bool { return w.get("first").Status == app.Running })
+		held := w.runner.budget.share.Used()
+		w.start("second", long)
+		w.wantStopped("second", "compiled code does not fit")
+		if used := w.runner.budget.share.Used(); used != held || w.get("first").Status != app.Running {
+			t.Errorf("%d bytes are in use, want %d; the first application is %s", used, held, w.get("first").Status)
+		}
+	})
+}

@@ -138,6 +138,6 @@ func (s *session) measure() {
 // charge counts the state against the node's budget, which may abort this or another session.
 func (s *session) charge(stateBytes int64) {
 	if s.ctx.Err() == nil {
-		s.runner.budget.set(s, stateBytes)
+		s.runner.budget.set(s, s.codeBytes+stateBytes)
 	}
 }

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/stream"
@@ -23,8 +22,7 @@ var errNeedsMemory = errors.New("the request must wait for memory")
 
 // pool is memory that requests get in order of arrival.
 type pool struct {
-	*semaphore.Weighted
-	size       int64
+	*memory.Share
 	perRequest int64 // the largest reservation
 }
 
@@ -32,13 +30,9 @@ type pool struct {
 // table, never waits for a large one. A request that exceeds the large pool has that pool to itself.
 type pools struct{ small, large pool }
 
-func newPools(total int64) *pools {
-	small := total / 4
-	large := total - small
-	return &pools{
-		small: pool{semaphore.NewWeighted(small), small, small / 4},
-		large: pool{semaphore.NewWeighted(large), large, large},
-	}
+func newPools(plan *memory.Plan, total int64) *pools {
+	small, large := plan.ShareOr(memory.SmallItems, total/4), plan.ShareOr(memory.LargeItems, total-total/4)
+	return &pools{small: pool{small, small.Max() / 4}, large: pool{large, large.Max()}}
 }
 
 // reservation is a session's share of the node's memory for items. Their size is known only after they
@@ -90,7 +84,7 @@ func (r *reservation) wait(ctx context.Context) error {
 	}
 	wanted := min(3*r.used, r.pool.perRequest)
 	if r.pool.Acquire(ctx, wanted) != nil {
-		return stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes for table requests of this size is reached; nothing was applied", r.pool.size)
+		return stream.Errorf(stream.CodeOverloaded, "the node's limit of %d bytes for table requests of this size is reached; nothing was applied", r.pool.Capacity())
 	}
 	r.held = wanted
 	return nil

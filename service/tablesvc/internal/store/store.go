@@ -8,6 +8,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/internal/caps"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/stream"
@@ -32,7 +34,8 @@ type Config struct {
 	// DescribeStream describes a stream by its full name.
 	DescribeStream func(ctx context.Context, name string) (stream.StreamInfo, error)
 	Home           stream.Realm
-	// MemoryBytes limits the items that requests in progress hold.
+	// Memory limits the items that requests in progress hold. If it is nil, MemoryBytes does.
+	Memory      *memory.Plan
 	MemoryBytes int64
 	Now         func() time.Time
 	Logger      *slog.Logger
@@ -60,7 +63,7 @@ type tableName struct {
 
 // New returns a Store. Its background work needs [Store.Run].
 func New(cfg Config) *Store {
-	return &Store{cfg: cfg, definitions: recent.Map[tableName, *Table]{Size: cachedDefinitions}, memory: newPools(cfg.MemoryBytes)}
+	return &Store{cfg: cfg, definitions: recent.Map[tableName, *Table]{Size: cachedDefinitions}, memory: newPools(cfg.Memory, cmp.Or(cfg.MemoryBytes, 32<<20))}
 }
 
 // partitionOf does not spell out the home realm, so that its tables, like its streams, follow a change

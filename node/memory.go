@@ -1,0 +1,39 @@
+package node
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/node/internal/admission"
+)
+
+func (n *Node) planMemory() {
+	heap := cmp.Or(n.cfg.Heap, memory.Plenty)
+	if heap < memory.Least {
+		n.log.Warn("the heap limit is too low, and the node may exceed it; "+memory.Remedy, "limit_mib", heap>>20, "least_mib", memory.Least>>20)
+	}
+	n.memory = memory.NewPlan(heap, cmp.Or(n.cfg.Delivery.Memory, delivery.DefaultMemory))
+	n.cfg.Delivery.Memory = n.memory.Share(memory.Delivery).Max() + n.memory.Share(memory.FailingDelivery).Max()
+}
+
+// balanceMemory runs the plan until the servers stop.
+func (n *Node) balanceMemory(context.Context) error {
+	admission.RegisterMetrics(n.registry, n.memory)
+	n.memory.OnBalance(n.resizeCaches)
+	n.servers.running.Go(func() { n.memory.Run(n.servers.stopping) })
+	return nil
+}
+
+// resizeCaches lets the caches of records use the part of the pool that nobody has borrowed.
+func (n *Node) resizeCaches() {
+	share := n.memory.Share(memory.RecordCache)
+	bytes, tiered := share.Capacity(), int64(0)
+	if n.tier.client != nil {
+		bytes /= 2
+		tiered = n.tier.client.LimitCache(bytes)
+	}
+	n.broker.ResizeTailCache(cmp.Or(n.cfg.Broker.TailCacheBytes, bytes))
+	share.Set(tiered + n.broker.TailCacheStats().Bytes)
+}
