@@ -21,6 +21,7 @@ func (c core) Register(r *service.Registry) error {
 	n, home := c.n, c.n.home()
 	exported := observe.NewCloudWatch(r.Metrics(), n.broker.ShardStats, c.exists, time.Now)
 	r.AWS(kinesis.Service(n.broker, kinesis.Config{
+		Memory: n.memory,
 		Observe: func(u kinesis.Usage) {
 			exported.Used(u)
 			if !u.Failed || c.exists(u.Stream, u.Consumer) { // a failed call can name anything
@@ -33,7 +34,7 @@ func (c core) Register(r *service.Registry) error {
 	}))
 	s := r.GRPC(grpcapi.BuiltinRules(home))
 	served, _ := n.forClients()
-	grpcapi.Register(s, served, grpcapi.Config{Stopping: n.servers.stopping, Trace: n.cfg.Trace})
+	grpcapi.Register(s, served, grpcapi.Config{Stopping: n.servers.stopping, Trace: n.cfg.Trace, Memory: n.memory})
 	if c := n.broker.Cluster(); c.Standalone() {
 		grpcapi.RegisterStandalone(s, c.Finalize)
 	} else {

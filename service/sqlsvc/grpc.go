@@ -1,6 +1,7 @@
 package sqlsvc
 
 import (
+	"github.com/runnel-io/runnel/internal/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
@@ -10,7 +11,7 @@ import (
 func (s *Service) registerGRPC(r *service.Registry) {
 	server := &rpc.Server{
 		Manager: s.manager, Runner: s.runner, Stopping: s.env.Stopping,
-		Previews: preview.NewPool(s.manager.Env, s.runner.Reserve),
+		Previews: preview.NewPool(s.manager.Env, s.env.Memory.Share(memory.SQL)),
 	}
 	runnelv1.RegisterSqlServiceServer(r.GRPC(server.Rules()), server)
 }

@@ -60,8 +60,6 @@ type Config struct {
 
 // Runner runs one node's share of the applications. It is safe for concurrent use.
 type Runner struct {
-	Reserve *memory.Share // for previews
-
 	cfg    Config
 	broker *broker.Broker
 	budget *budget
@@ -79,7 +77,7 @@ func New(cfg Config) *Runner {
 	share := cfg.Plan.ShareOr(memory.SQL, cmp.Or(cfg.Memory, 1<<30))
 	cfg.StateLimit = min(cmp.Or(cfg.StateLimit, share.Max()), share.Max(), maxStateLimit)
 	cfg.BacklogBytes = cmp.Or(cfg.BacklogBytes, defaultBacklogBytes)
-	r := &Runner{Reserve: share, cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}}
+	r := &Runner{cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}}
 	callWake.Handle(r.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
 		r.wake.notify()
 		return cluster.Empty{}, nil
