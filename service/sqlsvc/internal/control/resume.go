@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -38,6 +39,11 @@ func (m *Manager) ResumeRestored(ctx context.Context, dryRun bool) (all []health
 func (m *Manager) resume(a *app.Application, dryRun bool) error {
 	if !a.PausedByRestore(m.ClusterID()) {
 		return errNotPaused
+	}
+	for _, f := range a.Functions() {
+		if m.checkFunction(a.Realm, f) != nil { // its own message does not expect lost environment variables
+			return fmt.Errorf("this node cannot run function %s; set its environment variables again, and use the original's function flags", f.Function().Name)
+		}
 	}
 	if err := m.checkRunnable(a.Realm, &a.Definition); err != nil {
 		return err
