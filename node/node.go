@@ -85,6 +85,8 @@ type Config struct {
 	Functions functionsvc.Config
 	// Services create services that the node serves in addition to its own.
 	Services []func(*service.Env) service.Service
+	// DisabledServices names the built-in services that the node does not run; see docs/operations/services.md.
+	DisabledServices []string
 
 	// Dial reaches other nodes; nil is TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)

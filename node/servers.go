@@ -104,6 +104,7 @@ func (n *Node) withConsole(s *servers, aws http.Handler) http.Handler {
 	return console.New(console.Config{
 		AWS: aws, GRPC: s.console, Assets: assets.FS(), Guard: n.guard(), Mode: n.cfg.Auth, Audit: n.cfg.Audit,
 		Home: n.home(), NodeID: n.id, Origins: n.cfg.CORSOrigins, Stopping: s.stopping, Now: n.cfg.Broker.Now,
+		DisabledServices: n.cfg.DisabledServices,
 	})
 }
 

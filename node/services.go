@@ -2,10 +2,14 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/browsesvc"
 	"github.com/runnel-io/runnel/service/bucketsvc"
@@ -31,22 +35,24 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 	functions := n.newFunctionService(env, buckets)
 	queries := querysvc.New(env, n.cfg.Query, n.queryDir(), n.queryPeers, catalog.Catalog, buckets)
 	queries.ReservedBytes = functions.MemoryBytes()
+	named := func(name string, s service.Service) service.Service { return service.Supervised(env, name, s) }
 	return []service.Service{
-		core{n},
-		n.queues,
-		catalog,
-		functions,
-		n.delivery,
-		buckets,
-		functions.Triggers(),
-		crawlersvc.New(env, catalog, buckets, n.guard()),
-		tablesvc.New(env),
-		sqlsvc.New(env, n.cfg.SQL, n.delivery, buckets, n.recorder),
-		queries,
-		identitysvc.New(),
-		browsesvc.New(env),
-		trafficsvc.New(env, n.cfg.Broker.Quotas),
-		metricsvc.New(env, n.recorder), // last, so that it stops first and saves while the cluster has a quorum
+		named(supervise.Streams, core{n}),
+		named(supervise.Streams, service.StandIns(env)),
+		named(supervise.Queues, n.queues),
+		named(supervise.Catalog, catalog),
+		named(supervise.Functions, functions),
+		named(supervise.Delivery, n.delivery),
+		named(supervise.Buckets, buckets),
+		named(supervise.Functions, functions.Triggers()),
+		named(supervise.Crawlers, crawlersvc.New(env, catalog, buckets, n.guard())),
+		named(supervise.Tables, tablesvc.New(env)),
+		named(supervise.SQL, sqlsvc.New(env, n.cfg.SQL, n.delivery, buckets, n.recorder)),
+		named(supervise.Queries, queries),
+		named(supervise.Identity, identitysvc.New()),
+		named(supervise.Browse, browsesvc.New(env)),
+		named(supervise.Traffic, trafficsvc.New(env, n.cfg.Broker.Quotas)),
+		named(supervise.Metrics, metricsvc.New(env, n.recorder)), // last, so that it stops first and saves while the cluster has a quorum
 	}
 }
 
@@ -70,11 +76,33 @@ func (n *Node) env() *service.Env {
 	return env
 }
 
+// startSupervision must come before the services are created, because they keep supervised contexts.
+func (n *Node) startSupervision() error {
+	disabled := n.cfg.DisabledServices
+	if err := supervise.CheckDisabled(disabled); err != nil {
+		return err
+	}
+	if slices.Contains(disabled, supervise.Functions) {
+		n.cfg.Functions.Enabled = false // or delivery and SQL would start processes that nothing stops
+	}
+	if len(disabled) > 0 {
+		n.log.Info("some services are disabled by --services; their data is kept", "disabled", strings.Join(disabled, ","))
+	}
+	c := n.broker.Cluster()
+	c.Supervisor().Configure(supervise.Config{Logger: n.log, OnFatal: n.fail, Disabled: disabled})
+	c.Health().Add(c.Supervisor().Conditions)
+	return nil
+}
+
 func (n *Node) openServices(context.Context) (err error) {
+	if err := n.startSupervision(); err != nil {
+		return err
+	}
 	env := n.env()
 	all := n.listServices(env)
 	for _, open := range n.cfg.Services {
-		all = append(all, open(env))
+		s := open(env)
+		all = append(all, service.Supervised(env, fmt.Sprintf("%T", s), s))
 	}
 	n.services, err = service.Open(n.registry, all...)
 	return err

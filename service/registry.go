@@ -20,6 +20,9 @@ type Registry struct {
 	rules   grpcapi.Rules
 	metrics prometheus.Registerer
 	errs    []error
+
+	owner    *supervised // the service that is registering, if it is supervised
+	monitors grpcMonitors
 }
 
 type grpcService struct {
@@ -28,7 +31,12 @@ type grpcService struct {
 }
 
 // AWS serves an API on the AWS port. Each operation's Resource is its access rule.
-func (r *Registry) AWS(s awsapi.Service) { r.aws = append(r.aws, s) }
+func (r *Registry) AWS(s awsapi.Service) {
+	if r.owner != nil {
+		s = r.owner.superviseAWS(s)
+	}
+	r.aws = append(r.aws, s)
+}
 
 // HTTP serves routes on the AWS port that belong to no AWS API; see awsapi.HTTP. A route's access rule
 // is Public or its Resource. Callers sign for the service "runnel", and the action is runnel:NAME.
@@ -53,7 +61,15 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	r.errs = append(r.errs, err)
 	r.grpc = append(r.grpc, grpcService{desc, impl})
 	maps.Copy(r.rules, rules)
+	if r.owner != nil {
+		r.monitors[desc.ServiceName] = r.owner.monitor
+	}
 }
 
 // Metrics returns the registry behind /metrics.
-func (r *Registry) Metrics() prometheus.Registerer { return r.metrics }
+func (r *Registry) Metrics() prometheus.Registerer {
+	if r.owner != nil {
+		return supervisedMetrics{r.metrics, r.owner.monitor}
+	}
+	return r.metrics
+}

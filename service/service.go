@@ -27,7 +27,8 @@ type Service interface {
 	Register(r *Registry) error
 
 	// Run does the service's background work until ctx ends, and then releases what the service
-	// holds. A service without such work returns nil at once. An error stops the node.
+	// holds. A service without such work returns nil at once. After an error or a panic, the node
+	// cancels ctx, raises an alarm and calls Run again with backoff.
 	//
 	// The cluster may have no leader yet when Run begins. Run ends before the node gives up its
 	// leaderships and drains its servers, so handlers can be called before and after it.

@@ -29,11 +29,11 @@ type running struct {
 // Open registers the services in order, and checks that everything they serve is unambiguous and
 // has an access rule.
 func Open(metrics prometheus.Registerer, services ...Service) (*Set, error) {
-	s := &Set{services: services, registry: Registry{rules: grpcapi.Rules{}, metrics: metrics}}
+	s := &Set{services: services, registry: Registry{rules: grpcapi.Rules{}, metrics: metrics, monitors: grpcMonitors{}}}
 	r := &s.registry
 	for _, one := range services {
 		if err := errors.Join(one.Register(r), errors.Join(r.errs...)); err != nil {
-			return nil, fmt.Errorf("register %T: %w", one, err)
+			return nil, fmt.Errorf("register %s: %w", nameOf(one), err)
 		}
 	}
 	if err := awsapi.Check(r.aws); err != nil {
@@ -49,7 +49,8 @@ func (s *Set) AWS() []awsapi.Service { return s.registry.aws }
 // before run ahead of the access check, and those in after behind it.
 func (s *Set) GRPCServer(access grpcapi.Access, before, after []grpc.ServerOption) *grpc.Server {
 	access.Rules = s.registry.rules
-	server := grpc.NewServer(slices.Concat(grpcapi.Options(), before, grpcapi.Guarded(access), after)...)
+	monitors := s.registry.monitors
+	server := grpc.NewServer(slices.Concat(grpcapi.Options(), monitors.aroundRules(), before, grpcapi.Guarded(access), after, monitors.aroundHandlers())...)
 	for _, one := range s.registry.grpc {
 		server.RegisterService(one.desc, one.impl)
 	}
@@ -57,7 +58,7 @@ func (s *Set) GRPCServer(access grpcapi.Access, before, after []grpc.ServerOptio
 }
 
 // Start calls Run of each service in its own goroutine. failed receives the errors that they return
-// before they are stopped.
+// before they are stopped; a Supervised service returns none.
 func (s *Set) Start(failed func(error)) {
 	for _, one := range s.services {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -66,7 +67,7 @@ func (s *Set) Start(failed func(error)) {
 		go func() {
 			defer close(r.done)
 			if err := one.Run(ctx); err != nil && ctx.Err() == nil {
-				failed(fmt.Errorf("run %T: %w", one, err))
+				failed(fmt.Errorf("run %s: %w", nameOf(one), err))
 			}
 		}()
 	}
@@ -86,7 +87,7 @@ func (s *Set) Stop(ctx context.Context) (err error) {
 		case <-r.done:
 		case <-ctx.Done():
 			if err == nil {
-				err = fmt.Errorf("stop %T: %w", r.Service, ctx.Err())
+				err = fmt.Errorf("stop %s: %w", nameOf(r.Service), ctx.Err())
 			}
 		}
 	}

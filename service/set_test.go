@@ -103,16 +103,16 @@ func TestNodeDoesNotStartWithAnUnguardedMethod(t *testing.T) {
 	}
 }
 
-func TestFailingServiceStopsTheNode(t *testing.T) {
+func TestUnsupervisedFailureIsPassedOn(t *testing.T) {
 	t.Parallel()
-	broken := errors.New("broken")
-	n, err := node.Start(t.Context(), nodeWith(funcs{run: func(context.Context) error { return broken }}))
+	broken, failed := errors.New("broken"), make(chan error)
+	set, err := service.Open(prometheus.NewRegistry(), funcs{run: func(context.Context) error { return broken }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	<-n.Failed()
-	if err := n.Close(t.Context()); err != nil || !errors.Is(n.Err(), broken) {
-		t.Errorf("failed with %v, closed with %v", n.Err(), err)
+	set.Start(func(err error) { failed <- err })
+	if got, err := <-failed, set.Stop(t.Context()); err != nil || !errors.Is(got, broken) {
+		t.Errorf("failed with %v, stopped with %v", got, err)
 	}
 }
 

@@ -49,6 +49,8 @@ type Config struct {
 	NodeID   string
 	Stopping <-chan struct{}  // closed to end streaming calls
 	Now      func() time.Time // nil means time.Now
+
+	DisabledServices []string // the services that the node does not run
 }
 
 type handler struct {

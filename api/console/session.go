@@ -26,6 +26,8 @@ type sessionInfo struct {
 	User        string    `json:"user,omitempty"`
 	AccessKeyID string    `json:"accessKeyId,omitempty"`
 	ExpiresMs   int64     `json:"expires,omitempty"`
+
+	DisabledServices []string `json:"disabledServices,omitempty"`
 }
 
 func (h *handler) serveSession(w http.ResponseWriter, r *http.Request) {
@@ -49,7 +51,7 @@ func (h *handler) describeSession(w http.ResponseWriter, r *http.Request, token 
 	}
 	info := sessionInfo{Auth: h.Mode, SignedIn: err == nil, Region: h.Home.Region, NowMs: h.Now().UnixMilli()}
 	if info.SignedIn {
-		info.HomeAccount, info.NodeID = h.Home.Account, h.NodeID
+		info.HomeAccount, info.NodeID, info.DisabledServices = h.Home.Account, h.NodeID, h.DisabledServices
 		info.Account, info.User, info.AccessKeyID = s.Caller.Account, s.Caller.User, s.Caller.AccessKeyID
 	}
 	if !s.Expires.IsZero() {

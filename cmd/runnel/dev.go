@@ -149,6 +149,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	}
 	nc.DataDir, nc.Pprof, nc.CORSOrigins = cfg.DataDir, cfg.Pprof, cfg.CORSOrigins
 	nc.NoConsole, nc.NoLocalOperators, nc.Version = !cfg.Console, !cfg.LocalOperators, buildVersion()
+	nc.DisabledServices = cfg.DisabledServices
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited

@@ -36,6 +36,7 @@ settings:
   quotas: "on"
   auth: form
   log-format: json
+  # services: all,-sql,-queries # see docs/operations/services.md
 
 # Names of Secrets of type kubernetes.io/tls. `runnel cert` creates the certificates. Nodes reload them when they change.
 tls:

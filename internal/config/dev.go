@@ -33,6 +33,8 @@ type Node struct {
 	CORSOrigins []string // allowed in browsers, besides loopback origins
 	Console     bool     // serve the web console
 
+	DisabledServices []string // those that --services omits
+
 	LocalOperators bool // callers on the node's machine are operators
 
 	Keyring string // file of the keys that streams are encrypted with
@@ -161,6 +163,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	d.Tier.add(s)
 	d.Query.add(s)
 	d.addUploads(s)
+	d.addServices(s)
 	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), e.g. http://127.0.0.1:4318 (default: no tracing)", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
 	s.Add(Setting{Name: "trace-sample", Usage: "`FRACTION` of requests to trace, 0 to 1; a request with a traceparent follows its parent's sampling decision", Default: "0.01", Parse: part(&d.TraceSample)})
 	s.Add(Setting{Name: "pprof", Usage: "`on|off`: serve /debug/pprof at the admin address", Default: "off", Bool: true, Parse: Switch(&d.Pprof)})

@@ -66,6 +66,8 @@ type Monitor struct {
 	unwinding  atomic.Int32 // scopes that have failed but not ended
 	attempts   sync.Map     // the *scope of each running Loop
 
+	appointments sync.Map // Appointment by leader
+
 	mu       sync.Mutex
 	failures int // since the alarm was raised
 	last     error
@@ -105,7 +107,7 @@ func (m *Monitor) Enabled() bool {
 // DisabledError returns the error for a call of the service on a node that does not run it.
 func (m *Monitor) DisabledError() error {
 	return stream.Errorf(stream.CodeInvalidArgument,
-		"The service '%s' is disabled on this node. Add it to --services and restart the node, or call a node that runs it.", m.name)
+		"The %s service is disabled on this node. Add it to --services and restart the node, or call a node that runs it.", m.name)
 }
 
 // Report logs an unexpected error and raises the alarm. It ignores a *Panic, which has done both.
@@ -151,6 +153,9 @@ func (m *Monitor) condition() (health.Condition, bool) {
 		c.Remedy = "restart the node, because the failed work has not stopped; the node's log has the cause"
 	} else if slices.Contains(Optional, m.name) {
 		c.Remedy += "; to turn the service off, restart the node with --services " + without(append([]string{m.name}, m.config().Disabled...))
+		if m.name == Functions {
+			c.Remedy += " --function-uploads=off"
+		}
 	}
 	return c, true
 }

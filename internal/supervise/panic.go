@@ -36,6 +36,9 @@ func (m *Monitor) Call(f func() error) (err error) {
 	return f()
 }
 
+// Do calls f, and reports whether it returned without a panic.
+func (m *Monitor) Do(f func()) bool { return m.Call(func() error { f(); return nil }) == nil }
+
 // recovered must be called while the stack still holds the frames that panicked.
 func (m *Monitor) recovered(value any) error {
 	cfg, p := m.config(), &Panic{value}

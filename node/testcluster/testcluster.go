@@ -132,6 +132,9 @@ func (n *Node) Stop() {
 	if err := n.node.Close(ctx); err != nil {
 		n.t.Errorf("stop: %v", err)
 	}
+	if s := n.Broker().Cluster().Supervisor(); s.TakePanics() > 0 {
+		n.t.Errorf("a service panicked: %v", s.Conditions())
+	}
 	n.node = nil
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/store"
@@ -154,7 +155,7 @@ func (s *metrics) expireLoop(ctx context.Context) {
 	for wait := firstExpiry; sleep(ctx, wait); wait = expireEvery {
 		s.local.collect()
 		s.local.custom.Release(s.env.Now().UnixMilli() - idleMs)
-		if !s.local.cluster.LeadsMetadata() { // one node is enough
+		if !standin.LeadsMetadata(s.local.cluster, supervise.Metrics) { // one node is enough
 			continue
 		}
 		if err := s.store.Expire(ctx, s.firstHour()); err != nil && ctx.Err() == nil && !isConflict(err) {

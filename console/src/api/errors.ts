@@ -34,6 +34,9 @@ export const isNotFound = matcher(Code.NotFound, ErrorCode.NOT_FOUND, /NotFound/
 export const isDenied = matcher(Code.PermissionDenied, ErrorCode.ACCESS_DENIED, /AccessDenied/);
 export const isInUse = matcher(Code.AlreadyExists, ErrorCode.IN_USE, /InUse/);
 
+/** Reports whether a call failed because the node's --services omits its service. */
+export const isDisabled = (error: unknown) => /^The \w+ service is disabled on this node/.test(errorMessage(error));
+
 /** Reports whether the same read may succeed later. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof AwsError) return error.status >= 500 || /Throttl|Exceeded/.test(error.type);

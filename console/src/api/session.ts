@@ -15,6 +15,8 @@ export interface Session {
   nodeId: string;
   user?: string;
   accessKeyId?: string;
+  /** The services that the node's --services omits. */
+  disabledServices?: string[];
 }
 
 /** Loaded before any page is shown. */

@@ -26,7 +26,13 @@ export function App() {
   return (
     <>
       <Frame section={section} user={user}>
-        {section ? <Outlet key={`${section.id} ${region()}`} section={section} path={path} /> : <NotFound />}
+        {!section ? (
+          <NotFound />
+        ) : section.service && user.disabledServices?.includes(section.service) ? (
+          <Disabled section={section} />
+        ) : (
+          <Outlet key={`${section.id} ${region()}`} section={section} path={path} />
+        )}
       </Frame>
       <Confirmations />
       <Toasts />
@@ -65,6 +71,19 @@ function Outlet({ section, path }: { section: Section; path: string }) {
   }
   if (!routes.data) return <Loading />;
   return found ? <found.route.component key={found.key} params={found.params} /> : <NotFound />;
+}
+
+function Disabled({ section }: { section: Section }) {
+  return (
+    <Page title={section.label}>
+      <Card>
+        <Empty icon={section.icon} title="This service is disabled on this node">
+          Its data is kept. Add <span class="mono">{section.service}</span> to <span class="mono">--services</span> and
+          restart the node, or open the console of a node that runs it.
+        </Empty>
+      </Card>
+    </Page>
+  );
 }
 
 function NotFound() {

@@ -1,4 +1,4 @@
-import { client, isDenied, plainName, region } from "../api";
+import { client, isDenied, isDisabled, plainName, region } from "../api";
 import { BucketService } from "../gen/runnel/v1/bucket_pb";
 import { DeliveryService } from "../gen/runnel/v1/delivery_pb";
 import { FunctionService } from "../gen/runnel/v1/function_pb";
@@ -64,6 +64,8 @@ export async function listDestinations(signal: AbortSignal) {
   ]);
   return {
     found: results.flatMap((result) => (result.status === "fulfilled" ? result.value : [])),
-    incomplete: results.some((result) => result.status === "rejected" && !isDenied(result.reason)),
+    incomplete: results.some(
+      (result) => result.status === "rejected" && !isDenied(result.reason) && !isDisabled(result.reason),
+    ),
   };
 }

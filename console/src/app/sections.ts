@@ -8,22 +8,24 @@ export interface Section {
   icon: IconName;
   /** Starts a group in the navigation. */
   heading?: string;
+  /** The name in --services that the section needs. */
+  service?: string;
 }
 
 export const sections: Section[] = [
   { id: "overview", label: "Overview", icon: "overview" },
   { id: "streams", label: "Streams", icon: "streams", heading: "Ingest" },
-  { id: "records", label: "Records", icon: "records" },
+  { id: "records", label: "Records", icon: "records", service: "browse" },
   { id: "consumers", label: "Consumers", icon: "consumers" },
-  { id: "queues", label: "Queues", icon: "queues" },
-  { id: "sql", label: "SQL", icon: "sql", heading: "Process" },
-  { id: "functions", label: "Functions", icon: "functions" },
-  { id: "delivery", label: "Delivery", icon: "delivery" },
-  { id: "buckets", label: "Buckets", icon: "buckets", heading: "Store" },
-  { id: "tables", label: "Tables", icon: "tables" },
-  { id: "query", label: "Query", icon: "terminal", heading: "Analyze" },
-  { id: "dashboard", label: "Dashboard", icon: "chart" },
-  { id: "crawlers", label: "Crawlers", icon: "crawlers" },
+  { id: "queues", label: "Queues", icon: "queues", service: "queues" },
+  { id: "sql", label: "SQL", icon: "sql", heading: "Process", service: "sql" },
+  { id: "functions", label: "Functions", icon: "functions", service: "functions" },
+  { id: "delivery", label: "Delivery", icon: "delivery", service: "delivery" },
+  { id: "buckets", label: "Buckets", icon: "buckets", heading: "Store", service: "buckets" },
+  { id: "tables", label: "Tables", icon: "tables", service: "tables" },
+  { id: "query", label: "Query", icon: "terminal", heading: "Analyze", service: "queries" },
+  { id: "dashboard", label: "Dashboard", icon: "chart", service: "queries" },
+  { id: "crawlers", label: "Crawlers", icon: "crawlers", service: "crawlers" },
   { id: "cluster", label: "Cluster", icon: "cluster", heading: "Operate" },
 ];
 

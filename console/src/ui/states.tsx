@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { errorMessage, isDenied, isNotFound, region, type Query } from "../api";
+import { errorMessage, isDenied, isDisabled, isNotFound, region, type Query } from "../api";
 import { Button } from "./button";
 import { Icon, type IconName } from "./icon";
 import type { Tone } from "./indicators";
@@ -52,6 +52,7 @@ export function Notice({ tone = "info", title, action, children }: Message & { t
 /** Shows an error, or nothing if there is none. */
 export function ErrorNotice({ error, retry }: { error: unknown; retry?: () => unknown }) {
   if (!error) return null;
+  if (isDisabled(error)) return <Notice>{errorMessage(error)}</Notice>;
   return (
     <Notice
       tone="bad"

@@ -1,11 +1,11 @@
-import { client, isDenied, useQuery } from "../../api";
+import { client, isDenied, isDisabled, useQuery } from "../../api";
 import { DoctorService } from "../../gen/runnel/v1/doctor_pb";
 
-/** A polled query for which denied access is a state of its own, not an error. */
+/** A polled query for which denied access and a disabled service are states of their own, not errors. */
 export function usePermitted<T>(load: (signal: AbortSignal) => Promise<T>, every: number, deps: unknown[] = []) {
   const query = useQuery(load, deps, { every });
-  const denied = isDenied(query.error);
-  return denied ? { ...query, denied, data: undefined, error: undefined } : { ...query, denied };
+  const state = { ...query, denied: isDenied(query.error), disabled: isDisabled(query.error) };
+  return state.denied || state.disabled ? { ...state, data: undefined, error: undefined } : state;
 }
 
 export function useDiagnosis(every: number) {

@@ -86,7 +86,7 @@ export function Summary({ data, issues }: Props) {
   const list = data.streams.data;
   const absent = data.streams.denied
     ? "Needs kinesis:ListStreams"
-    : data.traffic.error || data.streams.error
+    : data.traffic.disabled || data.traffic.error || data.streams.error
       ? "Not available"
       : "Measuring…";
   const rate = (label: string, value?: { records: number; bytes: number }) =>

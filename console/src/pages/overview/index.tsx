@@ -1,6 +1,7 @@
 import { region, useAction } from "../../api";
+import { session } from "../../api/session";
 import type { Route } from "../../app/router";
-import { Button, Card, Empty, ErrorNotice, Loading, Page } from "../../ui";
+import { Button, Card, Empty, ErrorNotice, Loading, Notice, Page } from "../../ui";
 import { buildGraph } from "./build";
 import { useOverview } from "./data";
 import { Flow } from "./Flow";
@@ -27,6 +28,7 @@ function Overview() {
   });
 
   const missingRights = lists.filter((list) => list.denied).map((list) => list.action);
+  const disabled = session.value?.disabledServices;
   const populated = graph.nodes.length > 0 && !sample.busy;
   // Only complete lists prove that the sample's names are free.
   const empty = !populated && lists.every((list) => list.data);
@@ -54,7 +56,7 @@ function Overview() {
           {urgent && <Attention data={data} issues={issues} />}
           <Flow graph={graph} />
           <div class="overview-panels">
-            {!data.traffic.denied && <Throughput traffic={data.traffic.data} />}
+            {!data.traffic.denied && !data.traffic.disabled && <Throughput traffic={data.traffic.data} />}
             {!urgent && <Attention data={data} issues={issues} />}
           </div>
         </>
@@ -62,7 +64,7 @@ function Overview() {
         <>
           {lists.some((list) => list.loading) && <Loading />}
           {empty && <Welcome busy={sample.busy} onCreate={() => void sample.run()} />}
-          {data.streams.data && missingRights.length > 0 && (
+          {data.streams.data && lists.some((list) => list.denied || list.disabled) && (
             <Card flush>
               <Empty
                 icon="streams"
@@ -77,6 +79,11 @@ function Overview() {
         </>
       )}
       {missingRights.length > 0 && <LimitedAccess actions={missingRights} />}
+      {disabled && (
+        <Notice title="Some services are disabled on this node">
+          <span class="mono">--services</span> omits {disabled.join(", ")}. Their resources are not shown.
+        </Notice>
+      )}
     </Page>
   );
 }

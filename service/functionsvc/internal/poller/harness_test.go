@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
@@ -110,7 +111,7 @@ const testBudget = 32 << 20
 func (w *world) start(node string) (p *Poller, stop func()) {
 	p = New(w.env(node), w.registry, w)
 	p.budget.share, p.idleCheckpoint = memory.NewShare(testBudget), 2*idleAfter
-	ctx, cancel := context.WithCancel(w.t.Context())
+	ctx, cancel := context.WithCancel(w.Broker.Cluster().Supervisor().Service(supervise.Functions).Context(w.t.Context()))
 	var running sync.WaitGroup
 	running.Go(func() { p.Run(ctx) })
 	stop = func() {

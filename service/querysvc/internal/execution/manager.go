@@ -26,6 +26,7 @@ import (
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
@@ -264,7 +265,7 @@ func (m *Manager) maintain(ctx context.Context) {
 			return
 		case <-m.trimNow:
 		case <-tick.C:
-			if !m.cfg.KV.InUse() || !m.cfg.KV.Leads(m.history.Name) {
+			if !m.cfg.KV.InUse() || !standin.Leads(m.cfg.KV, supervise.Queries, m.history.Name) {
 				continue
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -60,7 +62,7 @@ func (m *Manager) completeDeletions(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if deleting, _ := m.deleting(); m.cfg.Broker.Cluster().LeadsMetadata() {
+		if deleting, _ := m.deleting(); standin.LeadsMetadata(m.cfg.Broker.Cluster(), supervise.Queues) {
 			for _, q := range deleting {
 				m.removeIfDue(ctx, q)
 			}

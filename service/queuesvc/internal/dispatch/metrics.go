@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/metric"
 	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 )
 
@@ -51,7 +52,7 @@ func (m *Manager) eachStats(yield func(*Stats, ...string)) {
 	var calls errgroup.Group
 	calls.SetLimit(scrapeConcurrency)
 	for i, q := range queues {
-		if q.Name != "" && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && m.cluster.LeadsMetadata()) {
+		if q.Name != "" && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && standin.LeadsMetadata(m.cluster, supervise.Queues)) {
 			calls.Go(supervise.ErrFunc(ctx, func() error {
 				stats, err := m.Stats(ctx, q)
 				if err == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -18,10 +19,7 @@ const callQueue broker.RawServiceCall = "queue.call"
 // ForwardsTo returns the ID of the node to which this one forwards a queue's calls. It returns "" if
 // this node serves them itself or knows no leader. A client that calls that node saves a hop.
 func (m *Manager) ForwardsTo(q Queue) string {
-	if node := m.cfg.KV.KnownLeader(ledger.Keys(q.ID).Partition()); node != m.cluster.NodeID() {
-		return node
-	}
-	return ""
+	return standin.Resolve(m.cluster, supervise.Queues, m.cfg.KV.KnownLeader(ledger.Keys(q.ID).Partition()))
 }
 
 // route runs a request on the queue's dispatcher. A long poll outlasts changes of leader.
@@ -36,7 +34,7 @@ func (m *Manager) route(ctx context.Context, r request) (resp response, err erro
 		}
 	}
 	for {
-		err = m.cfg.KV.WithLeader(ctx, keys.Partition(), func(ctx context.Context, node string) (err error) {
+		err = standin.WithLeader(ctx, m.cfg.KV, supervise.Queues, keys.Partition(), func(ctx context.Context, node string) (err error) {
 			if r.wait = max(0, time.Until(until)); node == "" {
 				resp, err = m.serve(ctx, r)
 			} else {
@@ -96,6 +94,8 @@ func (m *Manager) dispatcher(id uint64, name string) (*dispatcher, error) {
 	case d != nil:
 	case m.cluster.Context().Err() != nil:
 		return nil, cluster.ErrStopping
+	case !m.cluster.Supervisor().Service(supervise.Queues).Enabled():
+		return nil, errNoStandIn
 	case !m.leads(ledger.Keys(id)):
 		return nil, errMoved
 	default:
@@ -107,12 +107,15 @@ func (m *Manager) dispatcher(id uint64, name string) (*dispatcher, error) {
 }
 
 func (m *Manager) leads(keys ledger.Keys) bool {
-	return m.cluster.Standalone() || m.cfg.KV.Leads(keys.Partition())
+	return m.cluster.Standalone() || standin.Leads(m.cfg.KV, supervise.Queues, keys.Partition())
 }
 
 var (
 	errIdle  = errors.New("the dispatcher stopped because it was idle")
 	errMoved = stream.Errorf(stream.CodeUnavailable, "the queue is moving to another node; try again")
+
+	errNoStandIn = stream.Errorf(stream.CodeUnavailable,
+		"the queue's leader omits queues from --services, and no other node has taken over yet; try again")
 )
 
 // retryable converts the errors of the key-value store after which a request should be repeated.

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -43,7 +45,7 @@ func (m *Manager) Delete(ctx context.Context, q Queue) error {
 
 // sweep visits the queues that have rows in a partition, if this node leads it.
 func (m *Manager) sweep(ctx context.Context, p kv.Partition) error {
-	if !m.cfg.KV.Leads(p) {
+	if !standin.Leads(m.cfg.KV, supervise.Queues, p) {
 		return nil
 	}
 	ids, err := m.storedQueues(ctx, p)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -31,6 +32,8 @@ type Feed struct {
 	wake    func()
 	ctx     context.Context
 	cancel  context.CancelFunc
+
+	reservedBytes, slowBytes atomic.Int64 // of the reads in progress; see reserveRead
 
 	mu      sync.Mutex
 	meta    *metadata.Stream
@@ -162,12 +165,8 @@ func (r *reader) stalled() bool { return r.active && (r.backoff > 0 || time.Sinc
 // start runs read in the background if the budget allows it. It then calls done under the lock, with
 // nil if the read made no progress, and ready when the reader can be used again.
 func (f *Feed) start(r *reader, read func(context.Context) (*Chunk, error), done func(*Chunk), ready func()) bool {
-	reserved := int64(f.meta.Settings().MaxRecordBytes())
-	if !f.budget.reserve(reserved) {
-		if !f.denied {
-			f.denied = true
-			f.after(budgetRetry, func() { f.denied = false })
-		}
+	end, ok := f.reserveRead()
+	if !ok {
 		return false
 	}
 	r.active, r.began, f.reading = true, time.Now(), append(f.reading, r)
@@ -183,10 +182,10 @@ func (f *Feed) start(r *reader, read func(context.Context) (*Chunk, error), done
 			c, err = read(ctx)
 			return err
 		})
-		f.budget.used.Add(-reserved)
+		keep := end()
 		f.update(func() {
 			f.reading = slices.DeleteFunc(f.reading, func(other *reader) bool { return other == r })
-			if r.err = err; err != nil || c.next <= c.from && !c.ended {
+			if r.err = err; err != nil || !keep || c.next <= c.from && !c.ended {
 				r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
 				done(nil)
 				f.after(r.backoff, release)

@@ -4,6 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 )
 
@@ -37,7 +39,7 @@ func (r *Runner) Collector() prometheus.Collector {
 		},
 		Items: func(yield func(float64, ...string)) {
 			for _, a := range r.applications() {
-				if r.cfg.KV.Leads(checkpoint.Partition(a.ID)) {
+				if standin.Leads(r.cfg.KV, supervise.SQL, checkpoint.Partition(a.ID)) {
 					yield(float64(min(len(a.StopReason), 1)), r.fullName(a.Key))
 				}
 			}

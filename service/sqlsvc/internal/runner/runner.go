@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
@@ -151,7 +152,7 @@ func (r *Runner) own() (own map[string]*app.Summary, anyBusy bool) {
 	known := r.applications()
 	for i := range known {
 		if a := &known[i]; a.Status != app.Ready {
-			if anyBusy = true; r.cfg.KV.Leads(checkpoint.Partition(a.ID)) {
+			if anyBusy = true; standin.Leads(r.cfg.KV, supervise.SQL, checkpoint.Partition(a.ID)) {
 				own[a.ID] = a
 			}
 		}

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -81,7 +83,7 @@ func (p *pass) run(ctx context.Context, s *Store) error {
 		for _, row := range rows {
 			partition := kv.Partition(row.Key)
 			// The names differ for an account and region that have since become the cluster's own.
-			if session := s.Session(s.realmOf(partition)); session.partition == partition && s.cfg.KV.Leads(partition) {
+			if session := s.Session(s.realmOf(partition)); session.partition == partition && standin.Leads(s.cfg.KV, supervise.Tables, partition) {
 				p.note(string(partition), p.partition(ctx, session))
 			}
 		}

@@ -1,0 +1,118 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/service/internal/standin"
+)
+
+// Supervised returns s as the service of a node that has this name. A failure of its handlers fails
+// the call, and a failure of Run restarts it with backoff; both raise the service's alarm.
+//
+// If the service is disabled, it still registers, so that its calls get an error in their own protocol
+// and other nodes can read this node's shards through it. It does not run and exports no metrics.
+func Supervised(env *Env, name string, s Service) Service {
+	supervisor := env.Broker.Cluster().Supervisor()
+	return &supervised{s, supervisor, supervisor.Service(name)}
+}
+
+type supervised struct {
+	service    Service
+	supervisor *supervise.Supervisor
+	monitor    *supervise.Monitor
+}
+
+func (s *supervised) Register(r *Registry) error {
+	r.owner = s
+	defer func() { r.owner = nil }()
+	return s.service.Register(r)
+}
+
+func (s *supervised) Run(ctx context.Context) error {
+	if s.monitor.Enabled() {
+		supervise.Retry(s.monitor.Context(ctx), s.service.Run)
+	}
+	return nil
+}
+
+func nameOf(s Service) string {
+	if s, ok := s.(*supervised); ok {
+		return "service " + s.monitor.Name()
+	}
+	return fmt.Sprintf("%T", s)
+}
+
+// StandIns returns the service that passes the work of this node's disabled services to other nodes.
+func StandIns(env *Env) Service { return standIns{standin.New(env.Broker)} }
+
+type standIns struct{ *standin.Appointer }
+
+func (standIns) Register(*Registry) error { return nil }
+
+// supervisedMetrics registers collectors so that a panic in one omits only its metrics from a scrape.
+type supervisedMetrics struct {
+	prometheus.Registerer
+	monitor *supervise.Monitor
+}
+
+func (r supervisedMetrics) Register(c prometheus.Collector) error {
+	if !r.monitor.Enabled() {
+		return nil
+	}
+	return r.Registerer.Register(supervisedCollector{c, r.monitor})
+}
+
+func (r supervisedMetrics) MustRegister(collectors ...prometheus.Collector) {
+	for _, c := range collectors {
+		if err := r.Register(c); err != nil {
+			panic(err)
+		}
+	}
+}
+
+type supervisedCollector struct {
+	prometheus.Collector
+	monitor *supervise.Monitor
+}
+
+func (c supervisedCollector) Collect(to chan<- prometheus.Metric) {
+	c.monitor.Do(func() {
+		// A GaugeFunc or CounterFunc would call its function later, when the scrape encodes it.
+		if m, ok := c.Collector.(prometheus.Metric); ok {
+			sample := &sampledMetric{Metric: m}
+			sample.err = m.Write(&sample.value)
+			to <- sample
+			return
+		}
+		c.Collector.Collect(to)
+	})
+}
+
+type sampledMetric struct {
+	prometheus.Metric
+	value dto.Metric
+	err   error
+}
+
+func (m *sampledMetric) Write(to *dto.Metric) error {
+	proto.Merge(to, &m.value)
+	return m.err
+}
+
+// serveCall runs a handler in its own scope, and raises the alarm if its error is unexpected.
+func serveCall(ctx context.Context, m *supervise.Monitor, unexpected func(error) bool, handle func(context.Context) error) error {
+	if m.Name() == supervise.Streams { // the broker starts no supervised goroutines, so puts need not pay for a scope
+		return m.Call(func() error { return handle(ctx) })
+	}
+	err := supervise.Run(m.Context(ctx), handle)
+	if err != nil && ctx.Err() == nil && unexpected(err) {
+		m.Report(err)
+	}
+	return err
+}
