@@ -5,11 +5,13 @@ import { navigate } from "../../app/router";
 import { RecordDistribution } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, CodeBlock, confirm, Facts, fmt, toast } from "../../ui";
 import { isActive, isOnDemand, modeName, retention, streams } from "./data";
+import { capText, useStoredSize } from "./storage";
 import { ModeDialog, RecordSizeDialog, ReshardDialog, RetentionDialog } from "./streamDialogs";
 import { Tags } from "./Tags";
 
 export function SettingsTab({ stream, onChange }: TabProps) {
   const [editing, setEditing] = useState("");
+  const storage = useStoredSize(stream);
   const name = plainName(stream.name);
   const settings = [
     { label: "Capacity mode", value: modeName(stream), Dialog: ModeDialog },
@@ -65,6 +67,8 @@ export function SettingsTab({ stream, onChange }: TabProps) {
                   stream.distribution === RecordDistribution.AUTO ? "Even, without ordering" : "By partition key",
                 ],
                 ["Warm throughput", stream.warmMibps ? `${fmt.number(stream.warmMibps)} MiB/s` : "None"],
+                ["Storage cap", storage && capText(storage.size?.cap)],
+                ["Account's storage cap", storage && capText(storage.accountCap)],
               ]}
             />
           </div>

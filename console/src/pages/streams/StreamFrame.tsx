@@ -4,6 +4,7 @@ import { links, path } from "../../app/router";
 import { type Stream, StreamStatus } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, Empty, fmt, Loaded, Notice, Page, StatusBadge, Tabs } from "../../ui";
 import { modeName, retention, streams } from "./data";
+import { FullNotice, stored, useStoredSize } from "./storage";
 
 interface Props {
   /** The stream's plain name. */
@@ -18,6 +19,7 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
   const query = useQuery((signal) => streams.describeStream({ name: fullName(name) }, { signal }), [name], {
     every: 5000,
   });
+  const size = useStoredSize(query.data?.stream)?.size;
   const crumbs = [{ label: "Streams", to: "/streams" }];
   if (isNotFound(query.error)) {
     return (
@@ -50,7 +52,8 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
       badge={stream && <StatusBadge status={StreamStatus[stream.status]} />}
       description={
         stream
-          ? `${modeName(stream)} · ${fmt.plural(stream.openShards, "open shard")} · keeps records for ${retention(stream)}`
+          ? `${modeName(stream)} · ${fmt.plural(stream.openShards, "open shard")} · keeps records for ${retention(stream)}` +
+            (size ? ` · stores ${stored(size)}` : "")
           : "\u00a0"
       }
     >
@@ -60,6 +63,7 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
           The node has not heard from the cluster's leader recently.
         </Notice>
       )}
+      <FullNotice size={size} />
       <Loaded query={query}>{() => stream && children(stream, query.refresh)}</Loaded>
     </Page>
   );

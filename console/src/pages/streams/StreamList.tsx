@@ -5,6 +5,7 @@ import { Button, Card, Empty, fmt, Loaded, Page, SearchInput, StatusBadge, Table
 import { listStreams, modeName, retention, traffic } from "./data";
 import { amount, StateBadge, TrafficGaps, WriteLoad } from "./parts";
 import { nearQuota } from "./shards";
+import { isFull, stored, useStoredSizes } from "./storage";
 import { CreateDialog } from "./streamDialogs";
 
 export function StreamList() {
@@ -15,6 +16,7 @@ export function StreamList() {
     every: 2000,
     enabled: !!list.data?.length,
   });
+  const sizes = useStoredSizes(list.data);
   const byName = new Map(live.data?.streams.map((t) => [t.name, t]));
   const rates = (s: Stream) => byName.get(s.name)?.rates;
   const load = (s: Stream) => byName.get(s.name)?.peakWriteLoad ?? 0;
@@ -67,7 +69,7 @@ export function StreamList() {
                     header: "Status",
                     width: 115,
                     cell: (s) =>
-                      rates(s)?.writeThrottled || rates(s)?.readThrottled ? (
+                      rates(s)?.writeThrottled || rates(s)?.readThrottled || isFull(sizes.get(s.name)) ? (
                         <StateBadge state="Throttled" />
                       ) : (
                         <StatusBadge status={StreamStatus[s.status]} />
@@ -82,6 +84,16 @@ export function StreamList() {
                     sort: (s) => s.openShards,
                   },
                   { header: "Retention", width: 100, align: "right", cell: retention, sort: (s) => s.retentionHours },
+                  {
+                    header: "Stored",
+                    width: [...sizes.values()].some((size) => size.cap) ? 160 : 90,
+                    align: "right",
+                    cell: (s) => {
+                      const size = sizes.get(s.name);
+                      return size && stored(size);
+                    },
+                    sort: (s) => Number(sizes.get(s.name)?.bytes ?? 0),
+                  },
                   rateColumn("Records in", "inRecords", fmt.rate),
                   rateColumn("Data in", "inBytes", fmt.byteRate),
                   rateColumn("Data out", "outBytes", fmt.byteRate),
