@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/stream"
 )
 
 const (
@@ -93,7 +94,9 @@ func (svc *Service) measure(ctx context.Context, last round) round {
 
 	r := svc.newRound()
 	r.survey = svc.survey(ctx, r.streams, 0)
+	horizons := map[stream.StreamID]int64{}
 	for p, now := range r.readings {
+		horizons[p.stream] = max(horizons[p.stream], now.HorizonMs)
 		// An outage, or a new leader that is still counting, must not look like free room.
 		if before := last.readings[p]; now.Size.Partial && before.Size.Bytes > now.Size.Bytes {
 			r.readings[p] = before
@@ -115,6 +118,14 @@ func (svc *Service) measure(ctx context.Context, last round) round {
 		tallies[subject] = t
 	}
 	close(svc.measured)
-	svc.tallies, svc.measured = tallies, make(chan struct{})
+	svc.tallies, svc.horizons, svc.measured = tallies, horizons, make(chan struct{})
 	return r
+}
+
+// HorizonMs is s.HorizonMs with early expiry, as last measured. It is a hint for readers that look
+// for records they have missed; only a shard's leader knows which records have expired.
+func (svc *Service) HorizonMs(s *metadata.Stream, nowMs int64) int64 {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return max(s.HorizonMs(nowMs), svc.horizons[s.ID])
 }

@@ -34,7 +34,8 @@ type Service struct {
 	mu       sync.Mutex
 	replicas map[uint32]*replica
 	tallies  map[subject]*tally
-	measured chan struct{} // closed and replaced after each measurement
+	horizons map[stream.StreamID]int64 // of capped streams, at the last measurement
+	measured chan struct{}             // closed and replaced after each measurement
 }
 
 type decodedSet struct {

@@ -43,7 +43,7 @@ func (d *dispatcher) checkRetention() error {
 	for _, index := range d.ledger.Shards() {
 		if feed.Removed(meta, index) {
 			r.todo = append(r.todo, trim{shard: index, before: stream.MaxPosition})
-		} else if sh, ok := meta.Shard(index); ok && d.ledger.MayHaveExpired(index, meta.HorizonMs(d.ledger.WallMs)) {
+		} else if sh, ok := meta.Shard(index); ok && d.ledger.MayHaveExpired(index, d.source.Broker.Caps().HorizonMs(meta, d.ledger.WallMs)) {
 			ask = append(ask, sh)
 		}
 	}

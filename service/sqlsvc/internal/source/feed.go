@@ -332,7 +332,7 @@ const recordsExpired value.ErrorName = "Records expired"
 func (f *Feed) checkRetention(b *Batch, nowMs int64) {
 	const slackMs = 60_000 // records that were read in time can expire in the buffers
 	cursor, s := &f.reader.cursor, f.reader.stream
-	fromMs, horizonMs := max(cursor.ReadMs, s.CreatedMs), s.HorizonMs(nowMs)
+	fromMs, horizonMs := max(cursor.ReadMs, s.CreatedMs), f.env.Broker.Caps().HorizonMs(s, nowMs)
 	if cursor.ReadMs > 0 && fromMs+slackMs < horizonMs {
 		text := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 		b.Expired = &value.RowError{Name: recordsExpired, Message: fmt.Sprintf(
