@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -213,6 +214,9 @@ func TestAFullDisk(t *testing.T) {
 	wantCode(t, n.SetRetention(testContext(t), "s", 48, RetentionIncrease), stream.CodeDiskFull, "the disk is full")
 	wantCode(t, n.AddKey(testContext(t), AccessKey{ID: "L", Secret: "s"}), stream.CodeDiskFull, "the disk is full")
 	wantCode(t, n.ChangeKey(testContext(t), metadata.ChangeKey{ID: "K", Change: metadata.EnableKey}), stream.CodeDiskFull, "the disk is full")
+	if _, err := n.Caps().SetStream(testContext(t), "s", func(c *caps.Cap) { c.Bytes, c.Expire = 1<<20, true }); err != nil {
+		t.Errorf("cannot set a cap: %v", err)
+	}
 	for _, lockOut := range []metadata.KeyChange{metadata.DisableKey, metadata.ExpireKey, metadata.DeleteKey} {
 		if err := n.ChangeKey(testContext(t), metadata.ChangeKey{ID: "K", Change: lockOut}); err != nil {
 			t.Errorf("a key can not be locked out: %v", err)
