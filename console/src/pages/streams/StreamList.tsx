@@ -2,7 +2,7 @@ import { plainName, region, useQuery } from "../../api";
 import { Link, links, useParam } from "../../app/router";
 import { type Stream, StreamStatus } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, Empty, fmt, Loaded, Page, SearchInput, StatusBadge, Table } from "../../ui";
-import { listStreams, modeName, retention, traffic } from "./data";
+import { isOnDemand, listStreams, retention, traffic } from "./data";
 import { amount, StateBadge, TrafficGaps, WriteLoad } from "./parts";
 import { nearQuota } from "./shards";
 import { isFull, stored, useStoredSizes } from "./storage";
@@ -75,12 +75,11 @@ export function StreamList() {
                         <StatusBadge status={StreamStatus[s.status]} />
                       ),
                   },
-                  { header: "Mode", width: 110, cell: modeName, sort: modeName },
                   {
                     header: "Shards",
-                    width: 85,
+                    width: 95,
                     align: "right",
-                    cell: (s) => fmt.number(s.openShards),
+                    cell: (s) => fmt.number(s.openShards) + (isOnDemand(s) ? " (auto)" : ""),
                     sort: (s) => s.openShards,
                   },
                   { header: "Retention", width: 100, align: "right", cell: retention, sort: (s) => s.retentionHours },
