@@ -194,13 +194,23 @@ func (p *pass) admit(ctx context.Context, g growth, limit int64) (bool, error) {
 		}
 	} else {
 		for !p.next.memory.add(cost) {
-			if err := p.next.memory.wait(ctx, cost); err != nil {
+			if err := p.next.memory.wait(ctx, max(cost, p.worthWaitingFor(g, limit))); err != nil {
 				return false, err
 			}
 		}
 	}
 	p.next.size, p.sizes = total, p.sizes[1:]
 	return true, nil
+}
+
+// worthWaitingFor returns the memory for the measured records, up to a small batch. While shards queue
+// for memory a batch gets no more than it waited for, and would otherwise carry a single record.
+func (p *pass) worthWaitingFor(g growth, limit int64) (bytes int64) {
+	const smallBatch = 1 << 20
+	for i, s := range p.sizes {
+		bytes += g.cost(len(p.waiting[i].Data)+len(p.waiting[i].PartitionKey), s)
+	}
+	return min(bytes, limit, smallBatch)
 }
 
 // measure measures waiting records: at least one, and no more than about a batch, so that
