@@ -207,8 +207,8 @@ func (bs *bodies) takeTurn(ctx context.Context, r *http.Request, b *body) bool {
 
 // acquire waits for memory for a while. The time that the sender has stands still meanwhile.
 func (bs *bodies) acquire(ctx context.Context, b *body, n int64) bool {
-	// A body that has a turn must be able to finish, even if others have emptied the pool meanwhile.
-	if bs.budget.TryAcquire(n) || b.turn != nil && bs.budget.Overdraw(n) {
+	// While the pool is empty, bodies that are well under way would otherwise all wait for each other.
+	if bs.budget.TryAcquire(n) || (b.turn != nil || b.charged >= earnest) && bs.budget.Overdraw(n) {
 		return true
 	}
 	_ = b.control.SetReadDeadline(time.Time{})

@@ -109,14 +109,20 @@ func (s *shared) Read(p []byte) (int, error) {
 // is held by others who wait for more.
 func TestManyLargeBodies(t *testing.T) {
 	// In simulated time, a wait for memory times out only if no reader can make progress.
-	synctest.Test(t, readManyLargeBodies)
+	synctest.Test(t, func(t *testing.T) { readManyLargeBodies(t, memory.NewShare(4*MaxBody), 48) })
 }
 
-func readManyLargeBodies(t *testing.T) {
+func TestLargeBodiesPassWhileThePoolIsEmpty(t *testing.T) {
+	plan := memory.NewPlan(memory.Plenty, 0)
+	plan.Share(memory.SQL).Add(2 * plan.Pool())
+	synctest.Test(t, func(t *testing.T) { readManyLargeBodies(t, plan.Share(memory.AWSRequests), 8) })
+}
+
+func readManyLargeBodies(t *testing.T, share *memory.Share, count int) {
 	const size = 14 << 20
-	bs := newBodies(memory.NewShare(4 * MaxBody))
+	bs := newBodies(share)
 	var all sync.WaitGroup
-	for range 48 {
+	for range count {
 		all.Go(func() {
 			r := httptest.NewRequest(http.MethodPost, "/", &shared{size})
 			r.ContentLength = size
@@ -129,7 +135,7 @@ func readManyLargeBodies(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if !bs.budget.TryAcquire(bs.total) || len(bs.turns.taken) > 0 {
+	if share.Used() != 0 || len(bs.turns.taken) > 0 {
 		t.Error("something is still held")
 	}
 }

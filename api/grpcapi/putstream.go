@@ -112,18 +112,20 @@ func (p *putStream[S]) next(ctx context.Context, batch *putBatch) (held int64, e
 	}
 	waiting, cancel := context.WithTimeout(ctx, memoryPatience)
 	defer cancel()
-	if p.service.putting.Coming.Acquire(waiting, held) != nil {
+	done, ok := p.service.putting.Expect(waiting, held, streamWindow)
+	if !ok {
 		return 0, errNoMemory
 	}
-	defer p.service.putting.Coming.Release(held)
-	if !p.service.putting.Acquire(waiting, held, streamWindow) {
-		return 0, errNoMemory
-	}
+	defer done()
 	late := time.AfterFunc(announcedGrace+time.Duration(held)*time.Second/announcedRate, func() { p.late <- errAnnounced })
-	defer late.Stop()
-	if err := p.grpc.RecvMsg(&batch.wire); err != nil {
-		p.service.putting.Release(held)
+	err = p.grpc.RecvMsg(&batch.wire)
+	if late.Stop(); err != nil {
 		return 0, err
+	}
+	waiting, cancel = context.WithTimeout(ctx, memoryPatience)
+	defer cancel()
+	if !p.service.putting.Acquire(waiting, held, 0) {
+		return 0, errNoMemory
 	}
 	return held, nil
 }

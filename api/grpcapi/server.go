@@ -2,6 +2,7 @@ package grpcapi
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"google.golang.org/grpc"
@@ -77,7 +78,11 @@ type Config struct {
 }
 
 func (c Config) putMemory(use memory.Use) flow.PutMemory {
-	return flow.NewPutMemory(c.Memory.Share(use), c.Memory.Share(memory.WaitingPuts), maxReceive)
+	waiting := c.Memory.Share(memory.WaitingPuts)
+	if use != memory.Puts { // peers and services have few streams, which a crowd of clients must not end
+		waiting = memory.NewShare(math.MaxInt64)
+	}
+	return flow.NewPutMemory(c.Memory.Share(use), waiting, maxReceive)
 }
 
 // Register serves the broker's streams and records on s.

@@ -90,7 +90,7 @@ var rules = [uses]rule{
 	AWSRequests:   {name: "aws_requests", min: 12, max: 64, floor: 21, holds: "Request bodies of the Kinesis API"},
 	Puts:          {name: "puts", min: 8, max: 32, floor: 32, holds: "Unacknowledged batches of gRPC put streams"},
 	ForwardedPuts: {name: "forwarded_puts", min: 4, max: 32, floor: 32, holds: "Batches that other nodes forward"},
-	WaitingPuts:   {name: "waiting_puts", max: 96, holds: "Batches that have arrived and wait for `puts`"},
+	WaitingPuts:   {name: "waiting_puts", max: 110, holds: "Batches that have arrived and wait for `puts`"},
 	AWSTailReads:  {name: "aws_tail_reads", min: 1, max: 10, floor: 10, holds: "`GetRecords` near the tail, while `aws_reads` is full"},
 	TailReads:     {name: "tail_reads", min: 1, max: 10, floor: 10, holds: "gRPC reads near the tail, while `reads` is full"},
 	AWSReads:      {name: "aws_reads", min: 2, max: 32, floor: 32, holds: "`GetRecords` responses"},

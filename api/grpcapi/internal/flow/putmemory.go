@@ -11,10 +11,7 @@ import (
 // PutMemory limits the batches of all put streams. A stream with a batch for which there is no room
 // reads nothing more: its client waits, and sends nothing twice. It is safe for concurrent use.
 type PutMemory struct {
-	// Coming limits what announced batches hold while they arrive, which takes as long as their
-	// clients like. The rest has room for any other batch. A stream that waits for it holds nothing.
-	Coming *semaphore.Weighted
-
+	coming           *semaphore.Weighted // limits announced batches until they have room in batches
 	batches, waiting *memory.Share
 }
 
@@ -24,13 +21,31 @@ func NewPutMemory(batches, waiting *memory.Share, maxBatch int64) PutMemory {
 	return PutMemory{semaphore.NewWeighted(batches.Max() - maxBatch), batches, waiting}
 }
 
+// Expect waits until an announced batch may be read, while its stream holds arrived bytes. The batch
+// takes as long as its client likes, so it gets no room yet that other streams could be waiting for.
+// The caller must call done once Acquire has returned for the batch, or the batch has failed to arrive.
+func (m PutMemory) Expect(ctx context.Context, bytes, arrived int64) (done func(), ok bool) {
+	if !m.waiting.Overdraw(arrived) {
+		return nil, false
+	}
+	defer m.waiting.Release(arrived)
+	if m.coming.Acquire(ctx, bytes) != nil {
+		return nil, false
+	}
+	m.waiting.Add(bytes)
+	return func() {
+		m.waiting.Release(bytes)
+		m.coming.Release(bytes)
+	}, true
+}
+
 // Acquire waits for room for a batch, while its stream holds arrived bytes. It reports false if ctx
 // ends, or at once if too much is waiting already.
 func (m PutMemory) Acquire(ctx context.Context, bytes, arrived int64) bool {
 	if m.batches.Admit(bytes) {
 		return true
 	}
-	if !m.waiting.Overdraw(arrived) {
+	if arrived > 0 && !m.waiting.Overdraw(arrived) {
 		return false
 	}
 	defer m.waiting.Release(arrived)
