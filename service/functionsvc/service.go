@@ -79,7 +79,6 @@ type Service struct {
 func New(env *service.Env, cfg Config, deps Deps) *Service {
 	cfg.MemoryBytes = memory.ForFunctions(os.DirFS("/"), cmp.Or(cfg.MemoryBytes, runner.DefaultMemoryBytes), deps.RunsQueries)
 	s := &Service{env: env, cfg: cfg, deps: deps, logs: deps.Peers.logs}
-	env.Memory.OnBalance(func() { s.logs.Balance(env.Memory.Share(memory.FunctionLogs)) })
 	// The directory is deleted at will, so it avoids a name that an operator may have chosen for --functions.
 	s.dir = filepath.Join(deps.DataDir, "function-cache")
 	if deps.DataDir == "" {
@@ -127,6 +126,7 @@ func (s *Service) open() (err error) {
 		return err
 	}
 	installed, remote := deps.Delivery.OperatorFunctions()
+	env.Memory.OnBalance(supervise.Func(monitor.Context(context.Background()), func() { s.logs.Balance(env.Memory.Share(memory.FunctionLogs)) }))
 	s.store = store.New(env.KV, env.Now)
 	s.invoker = invoker.New(invoker.Config{
 		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,

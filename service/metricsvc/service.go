@@ -55,7 +55,7 @@ type metrics struct {
 
 // New returns the service for a node's Recorder.
 func New(env *service.Env, r *Recorder) service.Service {
-	env.Memory.OnBalance(func() { r.balance(env.Memory.Share(memory.Metrics)) })
+	env.Memory.OnBalance(supervise.Func(r.monitor.Context(context.Background()), func() { r.balance(env.Memory.Share(memory.Metrics)) }))
 	return &metrics{
 		env: env, log: env.Logger.With("part", "cloudwatch"), local: r,
 		store: store.Store{KV: env.KV, NodeID: env.NodeID}, exporter: newExporter(env.Now),
