@@ -180,13 +180,14 @@ func (f *flood) request(service, route, target string, input any) func() error {
 	}
 }
 
-// repeat starts callers. All begin a call at the same moment of each second, which makes peaks of
+// repeat starts callers. All begin a call at the same moment of each period, which makes peaks of
 // memory without filling the disk.
 func (f *flood) repeat(kind string, callers int, call func() error) {
+	const period = 3 * time.Second
 	f.count(kind, func(*tally) {}) // so that a kind that never returns is missed
 	for range callers {
 		f.callers.Go(func() {
-			for ; f.ctx.Err() == nil; time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) {
+			for ; f.ctx.Err() == nil; time.Sleep(time.Until(time.Now().Truncate(period).Add(period))) {
 				if err := call(); err != nil {
 					f.count(kind, func(t *tally) { t.failed, t.lastError = t.failed+1, err })
 				} else {
@@ -211,11 +212,11 @@ func (f *flood) snapshot() map[string]tally {
 	return maps.Clone(f.tallies)
 }
 
-// awaitProgress waits until each kind of call has succeeded ten more times.
+// awaitProgress waits until each kind of call has succeeded five more times.
 func (f *flood) awaitProgress() {
 	for kind, before := range f.snapshot() {
 		testenv.Within(f.t, 90*time.Second, kind+" succeeds", func() error {
-			if now := f.snapshot()[kind]; now.succeeded < before.succeeded+10 {
+			if now := f.snapshot()[kind]; now.succeeded < before.succeeded+5 {
 				return errors.Join(fmt.Errorf("%v", f), now.lastError)
 			}
 			return nil

@@ -3,6 +3,7 @@
 package services
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -50,7 +51,12 @@ func TestEveryServiceBusyIn512MiB(t *testing.T) {
 	s.untilRefused("large applications", 12, s.startLargeApplication)
 	survives("compiled SQL takes most of the pool")
 	subscriber := runnelv1.NewRecordServiceClient(s.dial())
-	s.untilRefused("subscriptions", 9000, func(int) error { return s.subscribe(subscriber) })
+	spare, closeSpare := context.WithCancel(t.Context())
+	for range 100 {
+		s.check(s.subscribe(spare, subscriber))
+	}
+	s.untilRefused("subscriptions", 9000, func(int) error { return s.subscribe(t.Context(), subscriber) })
+	closeSpare() // The workloads subscribe to see their progress.
 	survives("subscriptions take the rest")
 
 	if _, err := workload.Connect(t, n.GRPC).Put(t.Context(), floodStream, client.Record{PartitionKey: "new producer"}); err != nil {
@@ -122,9 +128,9 @@ func (s *scenario) startLargeApplication(i int) error {
 	return nil
 }
 
-// subscribe opens a subscription that lasts until the test ends. Unlike the Go client, it does not retry.
-func (s *scenario) subscribe(records runnelv1.RecordServiceClient) error {
-	sub, err := records.Subscribe(s.t.Context())
+// subscribe opens a subscription that lasts until ctx ends. Unlike the Go client, it does not retry.
+func (s *scenario) subscribe(ctx context.Context, records runnelv1.RecordServiceClient) error {
+	sub, err := records.Subscribe(ctx)
 	s.check(err)
 	_ = sub.Send(&runnelv1.SubscribeRequest{Request: &runnelv1.SubscribeRequest_Start{Start: &runnelv1.SubscribeStart{ // Recv has the error
 		Stream: idleStream, Shard: firstShard, From: &runnelv1.From{Kind: runnelv1.From_KIND_LATEST}, Credit: 1 << 20,

@@ -1,0 +1,74 @@
+package node
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/stream"
+)
+
+func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, func(_ int, cfg *Config) { cfg.GRPC, cfg.Heap = testnet.Listen(t), memory.Least })
+		ctx, n := testTime(t), c.nodes[0]
+		c.create(ctx, "s", 3)
+		connect := func() *client.Client {
+			return c.client(n.Addr().GRPC, client.WithGivenNodes(), client.WithRetry(client.RetryPolicy{Attempts: 3, Base: time.Second, Max: time.Second}))
+		}
+		user := connect()
+		putToEachShard := func() {
+			for _, hashes := range stream.EvenRanges(3) {
+				if _, err := user.Put(ctx, "s", client.Record{PartitionKey: "k", ExplicitHashKey: &hashes.Start, Data: make([]byte, 1e6)}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(time.Second)
+		}
+		cache := n.memory.Share(memory.RecordCache)
+		for range 3 {
+			putToEachShard()
+		}
+		cached := cache.Used()
+
+		for _, each := range c.nodes {
+			each.memory.Share(memory.SQL).Add(each.memory.Heap())
+		}
+		if time.Sleep(time.Second); cache.Used() >= cached || cache.Excess() > 0 {
+			t.Errorf("the cache held %d bytes and still holds %d", cached, cache.Used())
+		}
+		var open []*client.Subscription
+		for {
+			sub, err := user.Subscribe(ctx, "s", stream.ShardName(0), client.Latest())
+			if err != nil {
+				if len(open) == 0 || !strings.Contains(err.Error(), "open subscriptions and no memory") {
+					t.Fatalf("after %d subscriptions: %v", len(open), err)
+				}
+				break
+			}
+			if open = append(open, sub); len(open) == 100 {
+				t.Fatal("subscriptions are not limited")
+			}
+		}
+		user = connect()
+		putToEachShard()
+		if _, err := open[0].Next(ctx); err != nil {
+			t.Error(err)
+		}
+		for _, sub := range open {
+			sub.Close()
+		}
+		if time.Sleep(time.Second); n.memory.Share(memory.Subscriptions).Used() != 0 {
+			t.Error("closed subscriptions still count")
+		}
+
+		n.memory.Share(memory.PutStreams).Add(n.memory.Heap())
+		if _, err := connect().Put(ctx, "s", client.Record{PartitionKey: "k"}); stream.CodeOf(err) != stream.CodeUnavailable || !strings.Contains(err.Error(), memory.Remedy) {
+			t.Errorf("a put on a refused stream must be safe to retry, and name the remedy: %v", err)
+		}
+	})
+}
