@@ -34,6 +34,8 @@ type pendingBlocks struct {
 	deletedBlocks []Span // Hi is nil for a single key
 
 	deferredKey, deferredValue []byte
+
+	condition func() bool // if it is set and returns false, a commit to the journal does nothing
 }
 
 type referenceSlot struct {
@@ -199,6 +201,9 @@ func (b *Batch) write(sync bool) (durable func() error, err error) {
 	case s.journaled():
 		end, err := b.commitToJournal()
 		return func() error { return s.journalFailed(s.journal.writer.Load().Sync(end)) }, err
+	}
+	s.integrity.Committing(batchOf(b).Repr())
+	switch {
 	case !sync:
 		return nil, b.failed(batchOf(b).Commit(pebble.NoSync))
 	case batchOf(b).Empty():

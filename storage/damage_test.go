@@ -16,6 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/internal/fswrap"
 )
 
 const damageRows = 200
@@ -336,7 +337,11 @@ func TestLogNeedsNoPreallocation(t *testing.T) {
 	s := open(t, Config{Dir: "data", FS: NewCrashableMem(), OnFatal: func(err error) { failed <- err }})
 	defer mustClose(t, s)
 	refused := make(chan error)
-	go func() { refused <- logFile{withoutPreallocation{}, s}.Preallocate(0, 1) }()
+	log, err := fswrap.PebbleLog(createsWithoutPreallocation{s.disk}, fswrap.LogHooks{Journaled: s.journaled, Failed: s.logFailed}).Create("1.log", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { refused <- log.Preallocate(0, 1) }()
 	select {
 	case <-refused: // Pebble goes on without
 	case err := <-failed:
@@ -379,4 +384,10 @@ func TestNoSpaceForANewLog(t *testing.T) {
 			}
 		})
 	}
+}
+
+type createsWithoutPreallocation struct{ FS }
+
+func (createsWithoutPreallocation) Create(string, vfs.DiskWriteCategory) (vfs.File, error) {
+	return withoutPreallocation{}, nil
 }

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,6 +36,9 @@ type events struct {
 	store *Store
 	log   *slog.Logger
 
+	compactionErr atomic.Pointer[error] // of the last compaction
+	stalled       atomic.Bool           // writes wait for a compaction
+
 	mu     sync.Mutex
 	errors []time.Time // of the background errors of the last ten seconds
 }
@@ -54,10 +59,13 @@ func listener(e *events) *pebble.EventListener {
 		DataCorruption:  e.corruption,
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
 			e.log.Warn("write stall: writes are waiting for the disk", "reason", i.Reason)
+			e.stalled.Store(strings.Contains(i.Reason, "L0"))
 		},
+		WriteStallEnd:   func() { e.stalled.Store(false) },
 		ManifestCreated: e.store.manifestReplaced,
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			e.store.sealManifest(i.Err)
+			e.compactionErr.Store(&i.Err)
 			e.store.prefetcher.Add(i.Output.Tables)
 			e.store.sweeper.Wake()
 		},
@@ -72,6 +80,15 @@ func listener(e *events) *pebble.EventListener {
 }
 
 func (e *events) backgroundError(err error) {
+	// A damaged table waits for its repair, unless it has stopped all writes.
+	if pebble.IsCorruptionError(err) && !e.stalled.Load() && (e.store.cfg.Replicated || e.store.integrity.Repairer() != nil) {
+		if last := e.compactionErr.Load(); last != nil && errors.Is(err, *last) {
+			e.store.scheduler.Failed() // Pebble holds its mutex
+		} else {
+			time.Sleep(time.Second) // it loads the table's statistics again at once
+		}
+		return
+	}
 	e.log.Error("a background storage operation failed", "error", err)
 	now := time.Now()
 	e.mu.Lock()
@@ -104,10 +121,11 @@ func (e *events) slow(i vfs.DiskSlowInfo) {
 
 func (e *events) corruption(i pebble.DataCorruptionInfo) {
 	err := &CorruptionError{Path: i.Path, Start: i.Bounds.Start, End: i.Bounds.End.Key, Cause: i.Details}
-	e.log.Error("data corruption on disk", "file", err.Path, "error", err.Cause)
-	if e.store.cfg.OnCorruption != nil {
-		e.store.cfg.OnCorruption(err)
+	if e.store.integrity.Repairer() != nil {
+		e.store.tables.Failed(i.Path, i.Details)
 	}
+	e.store.integrity.ReportTable(i.Path, err)
+	e.store.reportCorruption(err)
 }
 
 // Infof implements pebble.Logger. Pebble's own story is for debugging.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/storage/internal/values"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -84,12 +85,20 @@ func (e Extent) Verify() error {
 }
 
 // load reads and verifies the value, into b if that is not nil. It returns a
-// buffer even with an error. The row's key k, if known, is used for errors.
+// buffer even with an error. If the row's key k is known, a damaged value is repaired.
 func (e Extent) load(k []byte, b *valueBuffer) (*valueBuffer, error) {
 	b = b.resize(e.Len())
 	err := e.read(b.data, 0)
 	if err == nil && values.Checksum(b.data) != e.ref.Checksum {
 		err = values.Corruption("checksum mismatch")
+	}
+	if _, corrupt := errors.AsType[values.Corruption](err); corrupt && k != nil && e.s.integrity.Repairer() != nil {
+		intact, failure := e.s.integrity.Repairer().RepairValue(k)
+		if failure == nil {
+			b.data = append(b.data[:0], intact...)
+			return b, nil
+		}
+		err = fmt.Errorf("%w; %w", err, failure)
 	}
 	return b, e.failed(k, err)
 }
@@ -121,7 +130,7 @@ func (e Extent) failed(k []byte, err error) error {
 	if _, corrupt := errors.AsType[values.Corruption](err); !corrupt {
 		return fmt.Errorf("read %s: %w", path, err)
 	}
-	found := &CorruptionError{Path: path, Start: bytes.Clone(k), End: bytes.Clone(k), Cause: err}
+	found := &CorruptionError{Path: path, Start: bytes.Clone(k), End: bytes.Clone(k), Cause: damage.Mark(err, damage.ErrValue)}
 	if k == nil {
 		found.Start, _ = key.AllBlockBounds(e.group)
 		found.End = append(bytes.Clone(found.Start), 0xff)

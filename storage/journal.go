@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage/internal/fswrap"
 	"github.com/runnel-io/runnel/storage/internal/journal"
 	"github.com/runnel-io/runnel/storage/internal/values"
@@ -22,7 +23,7 @@ import (
 //   - Batches enter Pebble in journal order, each with a row that holds the end of its record.
 //     Pebble flushes whole memtables in order, so its tables always equal a prefix of the journal,
 //     and the row says which.
-//   - The journal is synced before Pebble writes to its manifest (see logFS), so the tables never
+//   - The journal is synced before Pebble writes to its manifest (see fswrap.PebbleLog), so the tables never
 //     refer to bytes that a power cut can take.
 //   - Ingest and Excise bypass the journal. They flush first, so no earlier write to their keys is
 //     ever replayed over them.
@@ -110,7 +111,7 @@ func (b *Batch) commitToJournal() (journal.Position, error) {
 	if err := s.failed.Load(); err != nil {
 		return 0, *err
 	}
-	if batchOf(b).Empty() {
+	if batchOf(b).Empty() || b.condition != nil && !b.condition() {
 		return j.applied, nil
 	}
 	// The collector adds its rows to the batch before the batch enters the journal.
@@ -118,6 +119,7 @@ func (b *Batch) commitToJournal() (journal.Position, error) {
 	for _, span := range b.deletedBlocks {
 		s.collector.NoteDeleted(b.b, span.Lo, span.Hi)
 	}
+	s.integrity.Committing(batchOf(b).Repr())
 	if err := applyAt(s, batchOf(b), w.Append(b.values, batchOf(b).Repr())); err != nil {
 		return 0, b.failed(err)
 	}
@@ -250,6 +252,24 @@ func (s *Store) checkpointAt(end func() journal.Position) error {
 func (s *Store) closeJournal() error {
 	if w := s.journal.writer.Load(); w != nil {
 		return w.Close()
+	}
+	return nil
+}
+
+// logFailed does not return if an operation of the log has failed while the
+// store is open. At the opening and at the close the error goes its way.
+func (s *Store) logFailed(err error) error {
+	if err == nil || !s.opened.Load() {
+		return err
+	}
+	s.fatal(fmt.Errorf("write the store's log: %w", asDiskFull(err)))
+	select {}
+}
+
+// syncJournal precedes each write to Pebble's manifest.
+func (s *Store) syncJournal() error {
+	if w := s.journal.writer.Load(); w != nil && !planted.On(planted.JournalBehindTables) {
+		return s.journalFailed(w.SyncAll())
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (s *Store) removePebbleLogs() error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if !isPebbleLog(name) {
+		if !fswrap.IsPebbleLog(name) {
 			continue
 		}
 		if err := s.disk.Remove(s.disk.PathJoin(s.cfg.Dir, name)); err != nil && !isNotExist(err) {
@@ -157,6 +157,9 @@ func (s *Store) replayReadOnly() error {
 func namedInJournal(err error) error {
 	if bad, ok := errors.AsType[*journal.CorruptionError](err); ok {
 		return &CorruptionError{Path: bad.Path, Cause: bad.Cause}
+	}
+	if fswrap.BadSector(err) {
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return named(err)
 }

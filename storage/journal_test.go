@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/internal/fswrap"
 )
 
 func numberedBlock(writer, n int) (k, value string) {
@@ -66,7 +67,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 				})
 			}
 			running.Wait()
-			if names, err := cfg.FS.List(cfg.Dir); err != nil || slices.ContainsFunc(names, isPebbleLog) {
+			if names, err := cfg.FS.List(cfg.Dir); err != nil || slices.ContainsFunc(names, fswrap.IsPebbleLog) {
 				t.Errorf("Pebble's logs remain in %v: %v", names, err)
 			}
 			if mem, ok := cfg.FS.(*MemFS); ok {

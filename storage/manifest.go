@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/record"
+
+	"github.com/runnel-io/runnel/storage/internal/tables"
 )
 
 // Pebble reads its list of tables (MANIFEST) up to the first record that is
@@ -57,7 +57,7 @@ func (s *Store) checkManifest(desc *pebble.DBDesc) error {
 		size = 0 // a crash came between the list's replacement and its seal
 	}
 	path := fs.PathJoin(s.cfg.Dir, current)
-	good, end, err := walkManifest(fs, path)
+	good, end, err := tables.WalkManifest(fs, path)
 	if err != nil {
 		return &CorruptionError{Path: path, Cause: err}
 	}
@@ -65,26 +65,6 @@ func (s *Store) checkManifest(desc *pebble.DBDesc) error {
 		return &CorruptionError{Path: path, Cause: fmt.Errorf("the Pebble manifest is intact only up to byte %d of %d: %w", good, size, end)}
 	}
 	return nil
-}
-
-// walkManifest reads the list up to the first record that is not intact; end is
-// what came in its place.
-func walkManifest(fs FS, path string) (good int64, end, err error) {
-	f, err := fs.Open(path)
-	if err != nil {
-		return 0, nil, err
-	}
-	r := record.NewReader(f, 0)
-	for {
-		rec, err := r.Next()
-		if err == nil {
-			_, err = io.Copy(io.Discard, rec)
-		}
-		if err != nil {
-			return good, err, f.Close()
-		}
-		good = r.Offset()
-	}
 }
 
 // startSeal begins to seal, once Pebble is open.
@@ -129,7 +109,7 @@ func (s *Store) sealWhole() error {
 	seal.mu.Lock()
 	defer seal.mu.Unlock()
 	name, path := s.manifest()
-	good, _, err := walkManifest(s.cfg.FS, path)
+	good, _, err := tables.WalkManifest(s.cfg.FS, path)
 	if err != nil {
 		return err
 	}

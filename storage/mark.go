@@ -1,25 +1,16 @@
 package storage
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/runnel-io/runnel/storage/internal/smallfile"
 )
 
 // MaxMarkBytes is the largest value of a Mark.
-const MaxMarkBytes = 464
-
-const (
-	markMagic    = "RNLM\x01"
-	markSlot     = 512 // one sector each, so that writing one never tears the other
-	markSlotBase = 4096
-	markHeader   = len(markMagic) + 8 + 2
-)
+const MaxMarkBytes = smallfile.MaxMarkBytes
 
 // Mark is a small value that is overwritten often: a file with two slots, of
 // which the older is overwritten. A Set without sync costs one write to the
@@ -55,11 +46,12 @@ func (s *Store) OpenMark(name string) (*Mark, []byte, error) {
 }
 
 // RemoveMark removes a mark that can not be opened, so that it can be made anew.
+// It also removes the files of WriteFile.
 func (s *Store) RemoveMark(name string) error {
 	if s.cfg.ReadOnly {
 		return ErrReadOnly
 	}
-	return s.disk.Remove(s.disk.PathJoin(s.cfg.Dir, name))
+	return s.smallFiles.Remove(name)
 }
 
 func readMark(fs FS, path string) (value []byte, seq uint64, err error) {
@@ -67,32 +59,11 @@ func readMark(fs FS, path string) (value []byte, seq uint64, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	for _, at := range []int{markSlotBase, markSlotBase + markSlot} {
-		if v, n, ok := parseSlot(b, at); ok && n > seq {
-			value, seq = v, n
-		}
-	}
-	// A power cut may leave zeros in the place of a first value.
-	if seq == 0 && len(bytes.Trim(b, "\x00")) > 0 {
+	value, seq, ok := smallfile.ParseMark(b)
+	if !ok {
 		return nil, 0, &CorruptionError{Path: path, Cause: errors.New("neither slot of the mark is intact")}
 	}
 	return value, seq, nil
-}
-
-func parseSlot(b []byte, at int) (value []byte, seq uint64, ok bool) {
-	if len(b) < at+markSlot {
-		return nil, 0, false
-	}
-	b = b[at : at+markSlot]
-	n := int(binary.LittleEndian.Uint16(b[len(markMagic)+8:]))
-	if string(b[:len(markMagic)]) != markMagic || n > MaxMarkBytes {
-		return nil, 0, false
-	}
-	end := markHeader + n
-	if crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:]) {
-		return nil, 0, false
-	}
-	return slices.Clone(b[markHeader:end]), binary.LittleEndian.Uint64(b[len(markMagic):]), true
 }
 
 // Set overwrites the mark; with sync it returns when that is on disk.
@@ -116,14 +87,7 @@ func (m *Mark) Set(value []byte, sync bool) error {
 
 func (m *Mark) write(value []byte, sync bool) error {
 	m.seq++
-	slot := make([]byte, markSlot)
-	b := append(slot[:0], markMagic...)
-	b = binary.LittleEndian.AppendUint64(b, m.seq)
-	b = binary.LittleEndian.AppendUint16(b, uint16(len(value)))
-	b = append(b, value...)
-	_ = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-	at := int64(markSlotBase) + int64(m.seq%2)*markSlot
-	if _, err := m.f.WriteAt(slot, at); err != nil {
+	if _, err := m.f.WriteAt(smallfile.MarkSlot(value, m.seq)); err != nil {
 		return err
 	}
 	if sync {

@@ -151,3 +151,6 @@ func TestSyncBesideSet(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The layout in docs/format/files.md.
+const markSlot, markSlotBase = 512, 4096

@@ -16,6 +16,7 @@ func options(s *Store) *pebble.Options {
 		FS:                          s.cfg.FS,
 		Lock:                        s.lock,
 		ReadOnly:                    s.cfg.ReadOnly,
+		DisableConsistencyCheck:     s.lacksTables,
 		FormatMajorVersion:          s.format,
 		MemTableSize:                uint64(s.cfg.MemtableBytes),
 		MemTableStopWritesThreshold: s.cfg.MemtableCount,

@@ -15,6 +15,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,12 +29,16 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/storage/internal/direct"
 	"github.com/runnel-io/runnel/storage/internal/fswrap"
+	"github.com/runnel-io/runnel/storage/internal/integrity"
 	"github.com/runnel-io/runnel/storage/internal/opaque"
 	"github.com/runnel-io/runnel/storage/internal/readers"
 	"github.com/runnel-io/runnel/storage/internal/scheduler"
+	"github.com/runnel-io/runnel/storage/internal/smallfile"
+	"github.com/runnel-io/runnel/storage/internal/tables"
 )
 
 // FS is the file system below a store.
@@ -76,6 +81,8 @@ type Config struct {
 	// ReadOnly changes nothing in the directory. Its lock is shared with other
 	// readers.
 	ReadOnly bool
+	// Replicated lets the store open with missing or truncated tables, because other nodes have their rows.
+	Replicated bool
 
 	// OnFatal is called at most once, when the store can no longer promise
 	// anything: a failed fsync, ENOSPC in the log (then the error matches
@@ -133,8 +140,12 @@ type Store struct {
 	watched io.Closer // ends the watch over slow operations
 
 	valueState
-	prefetcher *direct.Prefetcher
-	scheduler  *scheduler.Scheduler
+	tables      *fswrap.Tables
+	lacksTables bool // some were missing or truncated at the start
+	smallFiles  *smallfile.Dir
+	integrity   *integrity.Store
+	prefetcher  *direct.Prefetcher
+	scheduler   *scheduler.Scheduler
 
 	failed  atomic.Pointer[error] // the first fatal error
 	failing sync.Once
@@ -160,7 +171,12 @@ func Open(cfg Config) (*Store, error) {
 	s.reserve.store = s
 	s.openValues()
 	s.events, s.prefetcher = newEvents(s), direct.NewPrefetcher(s.disk, cfg.Dir, cfg.Logger)
-	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(logFS{fswrap.DurableMarkers(direct.Wrap(cfg.FS), syncDir), s}, slowAfter, nil, s.events.slow)
+	s.tables = &fswrap.Tables{FS: direct.Wrap(cfg.FS)}
+	below := fswrap.DurableMarkers(s.tables, syncDir)
+	hooks := fswrap.LogHooks{Journaled: s.journaled, SyncJournal: s.syncJournal, Failed: s.logFailed}
+	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(fswrap.PebbleLog(below, hooks), slowAfter, nil, s.events.slow)
+	s.smallFiles = &smallfile.Dir{FS: s.cfg.FS, Path: cfg.Dir, NoSync: noSync, SyncDir: syncDir}
+	s.integrity = newIntegrity(s)
 	if !cfg.ReadOnly {
 		if err := MakeDir(s.disk, cfg.Dir); err != nil {
 			return nil, errors.Join(asDiskFull(err), s.watched.Close())
@@ -224,6 +240,9 @@ func (s *Store) open() error {
 		}
 	}
 	s.db, err = s.openDB()
+	if s.lacksTables = err != nil && s.cfg.Replicated && s.tables.StandIn(s.cfg.Dir, err); s.lacksTables {
+		s.db, err = s.openDB()
+	}
 	if err != nil {
 		return fmt.Errorf("open the store in %s: %w", s.cfg.Dir, namedAtOpen(err))
 	}
@@ -297,7 +316,7 @@ func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 // named makes damage that Pebble found matchable.
 func named(err error) error {
 	if err != nil && pebble.IsCorruptionError(err) {
-		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+		return fmt.Errorf("%w: %w", ErrCorrupt, integrity.MarkTable(err))
 	}
 	return err
 }
@@ -310,21 +329,13 @@ func namedAtOpen(err error) error {
 	if errors.As(err, &place) && pebble.IsCorruptionError(err) {
 		return fmt.Errorf("%w: %s: %w", ErrCorrupt, place.ErrorDetail(), err)
 	}
-	if isNotExist(err) || errors.Is(err, pebble.ErrDBNotPristine) || err != nil && strings.Contains(err.Error(), "object size mismatch") {
+	if isNotExist(err) || fswrap.BadSector(err) || errors.Is(err, pebble.ErrDBNotPristine) || err != nil && strings.Contains(err.Error(), "object size mismatch") {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	if foreignOptions(err) {
+	if tables.ForeignOptions(err) {
 		return fmt.Errorf("%w: file OPTIONS: %w", ErrCorrupt, err)
 	}
 	return named(err)
-}
-
-// foreignOptions tells whether the store was last opened with another order of
-// keys, another way to merge, or logs elsewhere. It never is, so the file that
-// says so is damaged.
-func foreignOptions(err error) bool {
-	var elsewhere pebble.ErrMissingWALRecoveryDir
-	return errors.As(err, &elsewhere) || err != nil && strings.Contains(err.Error(), " name from file ")
 }
 
 // Err is the fatal error after which the store accepts no writes, or nil.
@@ -386,6 +397,9 @@ func (s *Store) empty() error {
 	}
 	return s.unlessFailed(func() error {
 		s.journal.background.Wait()
+		if s.integrity.Repairer() != nil { // so that the store opens even if its newest records are lost
+			return cmp.Or(s.retireIfRoom(damage.CurrentFile), dbOf(s).Flush())
+		}
 		return dbOf(s).Flush()
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage/internal/collector"
 	"github.com/runnel-io/runnel/storage/internal/tables"
 	"github.com/runnel-io/runnel/storage/internal/values"
@@ -86,6 +87,9 @@ func (t *Tables) separate(k, v []byte) ([]byte, error) {
 		return v, nil
 	}
 	ref, err := t.change.Add(k, v)
+	if r := t.s.integrity.Repairer(); r != nil && !r.Intact(k, v) && !planted.On(planted.RepairHidesLoss) {
+		ref.Checksum = ^ref.Checksum // its sender had no intact copy, so it must count as damaged here too
+	}
 	stored := make([]byte, values.RefSize)
 	ref.Put(stored)
 	return stored, err
@@ -137,6 +141,7 @@ func (s *Store) Ingest(t *Tables, empty Span) error {
 	if err := s.CheckWritable(0); err != nil {
 		return err
 	}
+	defer s.integrity.Exclude()()
 	if err := s.prepare(t.change, empty); err != nil {
 		return fmt.Errorf("ingest: %w", asDiskFull(err))
 	}
@@ -178,6 +183,7 @@ func (s *Store) ingest(t *Tables, empty Span) error {
 // read: after a range delete they might still be merged, which would fail until the store does. As with Ingest
 // nobody may write there meanwhile, and snapshots that are open can not read them any more.
 func (s *Store) Excise(spans ...Span) error {
+	defer s.integrity.Exclude()()
 	defer s.holdCompactions()() // or the flush would have them merged at once
 	change := s.collector.NewChange()
 	defer func() { _ = change.End() }() // it has no files

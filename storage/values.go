@@ -87,11 +87,14 @@ func (s *Store) commitRows(rows []collector.Row) error {
 
 func (s *Store) reportMissing(k []byte, ref values.Ref) {
 	_ = Extent{s: s, ref: ref}.failed(k, values.ErrMissing) // which reports it
+	if r := s.integrity.Repairer(); r != nil {
+		r.FileDamaged(ref.File, values.ErrMissing)
+	}
 }
 
 func (s *Store) reportCorruption(err *CorruptionError) {
 	if s.lastCorrupt.Swap(err.Path) != err.Path { // a lost file has thousands of values
-		s.cfg.Logger.Error("data corruption on disk", "file", err.Path, "error", err.Cause)
+		s.cfg.Logger.Error("data corruption on disk", "file", err.Path, "error", err.Cause.Error())
 	}
 	if s.cfg.OnCorruption != nil {
 		s.cfg.OnCorruption(err)

@@ -35,6 +35,7 @@ const (
 	formPlain  = 0
 	formSealed = 1
 	formOpened = 2 // sealed where it is stored
+	formLost   = 3 // stands for lost records
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -123,6 +124,9 @@ func ParseBlock(b []byte) (Block, error) {
 	if err == nil && block.Sealed() {
 		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is still encrypted", len(b))
 	}
+	if err == nil && block.Lost() {
+		return Block{}, Errorf(CodeCorrupt, "block of %d bytes stands for lost records", len(b))
+	}
 	return block, err
 }
 
@@ -157,7 +161,7 @@ func parse(b []byte) (block Block, err error) {
 func (b *Block) wrap(encoded []byte) error {
 	b.b, b.key = encoded, 0
 	version, form := encoded[0], encoded[1]
-	if version != blockVersion || form > formOpened || encoded[2] != 0 || encoded[3] != 0 {
+	if version != blockVersion || form > formLost || encoded[2] != 0 || encoded[3] != 0 {
 		return Errorf(CodeCorrupt, "block has unknown version %d or form %d", version, form)
 	}
 	h := &b.header
@@ -173,6 +177,9 @@ func (b *Block) wrap(encoded []byte) error {
 	}
 	if form == formSealed {
 		return b.checkSealed()
+	}
+	if form == formLost {
+		return b.checkLost()
 	}
 	return b.checkPlain()
 }
@@ -206,7 +213,7 @@ func (b Block) Header() BlockHeader { return b.header }
 func (b Block) Sealed() bool { return len(b.b) > 0 && b.b[1] == formSealed }
 
 // Encrypted reports whether the records are encrypted at rest. It remains true after DataKey.Open.
-func (b Block) Encrypted() bool { return len(b.b) > 0 && b.b[1] != formPlain }
+func (b Block) Encrypted() bool { return len(b.b) > 0 && b.b[1] != formPlain && !b.Lost() }
 
 // KeyNumber returns the number of the data key that the block is sealed with, or that DataKey.Open
 // decrypted it with. Otherwise it returns 0.
@@ -230,7 +237,7 @@ func (b Block) All() iter.Seq2[Position, Record] { return b.From(0) }
 // record.
 func (b Block) From(p Position) iter.Seq2[Position, Record] {
 	return func(yield func(Position, Record) bool) {
-		if b.Sealed() {
+		if b.Sealed() || b.Lost() {
 			return
 		}
 		at := blockHeaderSize + int(b.header.Count)*blockEntrySize

@@ -117,3 +117,13 @@ const (
 	QueueStaleHandle Bug = "queue-stale-handle" // an expired receipt handle acts on a later delivery
 	QueueSkipsClosed Bug = "queue-skips-closed" // a shard that closed before its first delivery is never read
 )
+
+// Bugs of repair.
+const (
+	RepairRevives     Bug = "repair-revives"      // a repaired value is stored although its row was deleted meanwhile
+	RepairLosesWrites Bug = "repair-loses-writes" // the repair of a table undoes the writes that ran beside it
+	RepairUnverified  Bug = "repair-unverified"   // a peer's copy is taken without checking it
+	RepairStalePeer   Bug = "repair-stale-peer"   // the rows of a table are taken from a peer that lags
+	RepairHidesLoss   Bug = "repair-hides-loss"   // a new replica takes a damaged value for intact
+	RepairErasesLast  Bug = "repair-erases-last"  // a replica is rebuilt before the leader has verified its own copy
+)

@@ -28,6 +28,7 @@ type Scheduler struct {
 	db       pebble.DBForCompaction
 	flushes  atomic.Int64 // since compactions last started
 	holders  atomic.Int64
+	backoff  atomic.Pointer[func()] // ends the hold of Failed
 	running  atomic.Int64
 	woken    chan struct{}
 	stop     chan struct{}
@@ -54,9 +55,19 @@ func (c *Scheduler) Hold() (done func()) {
 	}
 }
 
+// Failed holds compactions until the next flush. Pebble would repeat a failed compaction of level 0 at once.
+func (c *Scheduler) Failed() { c.setBackoff(new(c.Hold())) }
+
+func (c *Scheduler) setBackoff(done *func()) {
+	if earlier := c.backoff.Swap(done); earlier != nil {
+		(*earlier)()
+	}
+}
+
 // Flushed is called after each flush. A memtable that was not full ends the wait: writes have
 // stopped, or someone is waiting for space or for an ingestion.
 func (c *Scheduler) Flushed(full bool) {
+	c.setBackoff(nil)
 	if !full {
 		c.Hurry()
 		return

@@ -1,4 +1,5 @@
 // Package tables writes sorted rows and range deletions to tables that Pebble can ingest.
+// It also checks the files that list a store's tables and options.
 package tables
 
 import (

@@ -168,7 +168,7 @@ func (f *Files) openFile(file uint32) (*handle, error) {
 		return nil, ErrMissing
 	}
 	if err != nil {
-		return nil, err
+		return nil, asCorruption(err)
 	}
 	h := &handle{file: r, fd: r.Fd()}
 	info, err := r.Stat()

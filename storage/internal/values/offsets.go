@@ -115,5 +115,5 @@ func readFull(f io.ReaderAt, p []byte, off int64) error {
 	case err == nil || errors.Is(err, io.EOF):
 		return Corruption("the file is truncated")
 	}
-	return err
+	return asCorruption(err)
 }

@@ -1,18 +1,24 @@
-package storage
+package fswrap
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage/internal/journal"
 )
 
-// logFS stands below Pebble's log.
+// LogHooks connects PebbleLog to its store.
+type LogHooks struct {
+	Journaled   func() bool
+	SyncJournal func() error
+	// Failed is called with the result of each operation on Pebble's log. It may never return.
+	Failed func(error) error
+}
+
+// PebbleLog stands below Pebble's log.
 //
 // Before the switch to the journal, it unifies failures. Pebble takes some to Fatalf
 // and panics at others; in an open store both fail the store, and the caller waits
@@ -20,16 +26,19 @@ import (
 //
 // After the switch, it discards Pebble's log, which a running Pebble cannot turn off,
 // and makes Pebble's manifest wait for the journal.
+func PebbleLog(fs vfs.FS, hooks LogHooks) vfs.FS { return logFS{fs, hooks} }
+
 type logFS struct {
-	FS
-	s *Store
+	vfs.FS
+	s LogHooks
 }
 
-func (l logFS) Unwrap() FS { return l.FS }
+func (l logFS) Unwrap() vfs.FS { return l.FS }
 
-func isPebbleLog(path string) bool { return strings.HasSuffix(path, ".log") && !journal.IsFile(path) }
+// IsPebbleLog reports whether a file is one of Pebble's write-ahead logs.
+func IsPebbleLog(path string) bool { return strings.HasSuffix(path, ".log") && !journal.IsFile(path) }
 
-func (l logFS) discards(path string) bool { return l.s.journaled() && isPebbleLog(path) }
+func (l logFS) discards(path string) bool { return l.s.Journaled() && IsPebbleLog(path) }
 
 // List hides logs that a crash during the switch has left. All their batches are in tables.
 func (l logFS) List(dir string) ([]string, error) {
@@ -57,10 +66,10 @@ func (l logFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File
 }
 
 func (l logFS) file(name string, f vfs.File, err error) (vfs.File, error) {
-	if !isPebbleLog(name) {
+	if !IsPebbleLog(name) {
 		return f, err
 	}
-	if err := l.s.logFailed(err); err != nil {
+	if err := l.s.Failed(err); err != nil {
 		return nil, err
 	}
 	return logFile{f, l.s}, nil
@@ -74,35 +83,33 @@ func (discardedLog) Write(b []byte) (int, error) { return len(b), nil }
 // would be too late, because unsynced bytes can survive a power cut too.
 type manifestFile struct {
 	vfs.File
-	s *Store
+	s LogHooks
 }
 
 func (f manifestFile) Write(b []byte) (int, error) {
-	if w := f.s.journal.writer.Load(); w != nil && !planted.On(planted.JournalBehindTables) {
-		if err := w.SyncAll(); err != nil {
-			return 0, f.s.journalFailed(err)
-		}
+	if err := f.s.SyncJournal(); err != nil {
+		return 0, err
 	}
 	return f.File.Write(b)
 }
 
 type logFile struct {
 	vfs.File
-	s *Store
+	s LogHooks
 }
 
 func (f logFile) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
-	return n, f.s.logFailed(err)
+	return n, f.s.Failed(err)
 }
 
-func (f logFile) Sync() error     { return f.s.logFailed(f.File.Sync()) }
-func (f logFile) SyncData() error { return f.s.logFailed(f.File.SyncData()) }
-func (f logFile) Close() error    { return f.s.logFailed(f.File.Close()) }
+func (f logFile) Sync() error     { return f.s.Failed(f.File.Sync()) }
+func (f logFile) SyncData() error { return f.s.Failed(f.File.SyncData()) }
+func (f logFile) Close() error    { return f.s.Failed(f.File.Close()) }
 
 func (f logFile) SyncTo(length int64) (bool, error) {
 	full, err := f.File.SyncTo(length)
-	return full, f.s.logFailed(err)
+	return full, f.s.Failed(err)
 }
 
 func (f logFile) Preallocate(offset, length int64) error {
@@ -110,15 +117,5 @@ func (f logFile) Preallocate(offset, length int64) error {
 	if errors.Is(err, errors.ErrUnsupported) { // Pebble goes on without
 		return err
 	}
-	return f.s.logFailed(err)
-}
-
-// logFailed does not return if an operation of the log has failed while the
-// store is open. At the opening and at the close the error goes its way.
-func (s *Store) logFailed(err error) error {
-	if err == nil || !s.opened.Load() {
-		return err
-	}
-	s.fatal(fmt.Errorf("write the store's log: %w", asDiskFull(err)))
-	select {}
+	return f.s.Failed(err)
 }
