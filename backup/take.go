@@ -7,8 +7,10 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/tier"
 )
 
@@ -102,6 +104,19 @@ type taking struct {
 // Take makes a backup and returns its manifest. The error of an interrupted one
 // leaves nothing that counts; another Take goes on with what was written.
 func Take(ctx context.Context, from Source, to Place, o Options) (*Manifest, error) {
+	for restarts := 0; ; restarts++ {
+		m, err := takeOnce(ctx, from, to, o)
+		if err == nil || restarts == maxRestarts || !strings.Contains(err.Error(), damage.BackupReplaced) {
+			return m, err
+		}
+	}
+}
+
+// maxRestarts is how often a backup begins again because a node has replaced what it was reading. Each
+// damaged table that it meets causes one restart, which keeps the segments that are already copied.
+const maxRestarts = 64
+
+func takeOnce(ctx context.Context, from Source, to Place, o Options) (*Manifest, error) {
 	if o.Patience == 0 {
 		o.Patience = 10 * time.Minute
 	}

@@ -17,11 +17,13 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/export"
 	"github.com/runnel-io/runnel/broker/internal/fetch"
 	"github.com/runnel-io/runnel/broker/internal/ingest"
+	"github.com/runnel-io/runnel/broker/internal/repair"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/controller"
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -45,6 +47,7 @@ type Broker struct {
 	fetch       *fetch.Service
 	coordinator *coordinator.Service
 	export      *export.Service
+	repair      *repair.Service
 
 	services sync.Map // the serviceHandler of each ServiceCall
 }
@@ -70,6 +73,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 	}
 	running := b.cluster.Context()
 	b.control.Start()
+	b.repair.Start()
 	b.cluster.Go(func() { b.cleanupLoop(running) })
 	b.cluster.Go(func() { b.caps.Run(running) })
 	b.cluster.Go(func() { deliveries.New(b.cluster, b.control, b.coordinator).Run(running) })
@@ -88,7 +92,14 @@ func assemble(cfg Config, deps Deps) *Broker {
 	b.meta = metadata.New(metadata.Config{Account: b.account, Logger: b.log, Changed: func(ids []stream.StreamID) { b.control.Wake(ids) }})
 	b.cluster = cluster.New(cfg.cluster(), cluster.Deps{
 		Store: deps.Store, Host: deps.Host, Metadata: b.meta, Peers: callsOver(deps.Peers), Logger: b.log,
-		Exited: deps.Ended, OnErased: deps.OnErased,
+		Exited:          deps.Ended,
+		ReleaseMetadata: func(ctx context.Context) error { return b.repair.ReleaseMetadata(ctx) },
+		BeforeErase:     func(ctx context.Context, group uint32) error { return b.repair.BeforeErase(ctx, group) },
+		OnErased: func(group uint32) {
+			if b.repair.Erased(group); deps.OnErased != nil {
+				deps.OnErased(group)
+			}
+		},
 	})
 	b.controller = controller.New(b.cluster)
 	b.groups = shardgroup.New(b.cluster, shardgroup.Config{
@@ -114,6 +125,11 @@ func assemble(cfg Config, deps Deps) *Broker {
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)
 	b.export = export.New(b.cluster, b.control, deps.kinds(), deps.Tier)
+	b.repair = repair.New(repair.Config{
+		Groups: b.groups, Controller: b.controller, Host: deps.Host, Kinds: deps.kinds(), Tier: deps.Tier, Node: deps.Node,
+		ScrubPeriod: cmp.Or(cfg.ScrubPeriod, damage.DefaultScrubPeriod),
+	})
+	b.groups.Repair, b.export.AwaitRepair = b.repair, b.repair.Await
 	cluster.Handle(b.cluster, callService, b.handleService)
 	return b
 }
@@ -130,6 +146,9 @@ func (b *Broker) Close(ctx context.Context) error {
 
 // Cluster returns the cluster that the broker runs on, for services that add their own kinds of group.
 func (b *Broker) Cluster() *cluster.Cluster { return b.cluster }
+
+// Repair returns the part of the broker that finds and repairs damaged data.
+func (b *Broker) Repair() *repair.Service { return b.repair }
 
 // Account returns the ID of the default account.
 func (b *Broker) Account() string { return b.cfg.Account }

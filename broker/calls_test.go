@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/internal/clustertest"
 )
 
@@ -12,7 +13,12 @@ import (
 // service.call, which came later.
 // Nodes of that release run in one cluster with ours, so the files must never be regenerated.
 func TestPeerCallsKeepTheirWireFormat(t *testing.T) {
-	b := assemble(Config{}.withDefaults(), Deps{})
+	store, err := storage.Open(storage.Config{Dir: "data", FS: storage.NewCrashableMem()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = store.Close() }()
+	b := assemble(Config{}.withDefaults(), Deps{Store: store})
 	clustertest.CheckCalls(t, b.cluster, "testdata/calls", "")
 	// A forwarded read has its own gRPC method, whose response holds a Part as JSON.
 	if err := clustertest.CheckMessage("testdata/read.response", reflect.TypeFor[Part]()); err != nil {

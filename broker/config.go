@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/raftlog"
@@ -74,6 +75,10 @@ type Config struct {
 	TierLocalBytes int64
 	TierLocalAge   time.Duration
 
+	// ScrubPeriod is the time in which the node reads all of its data to find damage; 7 days. A negative
+	// period turns that off.
+	ScrubPeriod time.Duration
+
 	// TrimAfterClockJump lets the node delete expired records although its
 	// clock is more than an hour ahead of what was to be expected.
 	TrimAfterClockJump bool
@@ -118,6 +123,8 @@ type Deps struct {
 	OnCorrupt func(group uint32, err error)
 	// OnErased is called when this node's replica of a group, and any corruption in it, is erased. It may be nil.
 	OnErased func(group uint32)
+	// Node repairs what needs a restart of the process. It may be nil.
+	Node damage.Node
 	// OnPut is called with the outcome of each Put and PutOnce, but not for records that other nodes
 	// forward to this one. It must be safe for concurrent use and keep no argument. It may be nil.
 	OnPut func(name string, records []PutRecord, results []PutResult, err error)

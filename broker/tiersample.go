@@ -27,7 +27,7 @@ func SampleEvicted(r storage.Reader) (sample []tier.Ref, err error) {
 		}
 		var newest tierstate.Object
 		err = tierstate.EachEvicted(r, group, nil, func(o tierstate.Object) error {
-			if o.Last > newest.Last {
+			if o.Last > newest.Last && !o.Lost() {
 				newest = o
 			}
 			return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -22,7 +23,7 @@ func (c *Cluster) openGroups(ctx context.Context) error {
 	if err := c.openMetadata(ctx); err != nil {
 		return fmt.Errorf("open metadata group: %w", err)
 	}
-	if err := c.unfit(c.meta.Topology()); err != nil {
+	if err := c.unfit(c.meta.Topology()); err != nil || c.rebuilding.Load() {
 		return err
 	}
 	if c.Standalone() || c.cfg.Bootstrap {
@@ -61,7 +62,13 @@ func (c *Cluster) openMetadata(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	founder := c.Standalone() || c.cfg.Bootstrap
+	rebuilding, err := c.hasNodeRow(rebuildingKey)
+	if err != nil {
+		return err
+	}
+	c.rebuilding.Store(rebuilding)
+	_, incomplete := snapshot.LoadInstalled(c.deps.Store, raftlog.MetadataGroup)
+	founder := c.Standalone() || c.cfg.Bootstrap && !rebuilding && incomplete == nil
 	if !known && founder {
 		if err := c.bootstrapGroup(raftlog.MetadataGroup); err != nil {
 			return err
@@ -74,6 +81,9 @@ func (c *Cluster) openMetadata(ctx context.Context) error {
 	}
 	if err := c.openMetadataReplica(); err != nil {
 		return err
+	}
+	if reason := c.metaGroup().Status().Quarantined; reason != nil && !c.Standalone() && c.deps.ReleaseMetadata != nil {
+		return c.rebuildMetadata(ctx, reason)
 	}
 	if st := c.metaGroup().Status(); founder && st.Last == 0 && st.Applied == 0 {
 		return errMetadataLost

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster/internal/tasks"
 	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/raftlog"
@@ -53,6 +54,10 @@ type Deps struct {
 	Exited func(ctx context.Context, node string) bool
 	// OnErased is called after this node's replica of a group was removed. It may be nil.
 	OnErased func(group uint32)
+	// BeforeErase may be nil. Its error keeps a replica from being removed.
+	BeforeErase func(ctx context.Context, group uint32) error
+	// ReleaseMetadata may be nil. If it succeeds, a corrupt metadata replica is no voter, and is rebuilt.
+	ReleaseMetadata func(ctx context.Context) error
 }
 
 // Cluster is one node's part of a cluster.
@@ -72,6 +77,7 @@ type Cluster struct {
 	meta        *metadata.Machine
 	metaRaft    atomic.Pointer[raftlog.Group]
 	metaReplica metadataReplica
+	rebuilding  atomic.Bool // see rebuildingKey
 	metaTenure  tenureTracker
 	metaAge     metadataAge
 	indexRounds indexRounds
@@ -94,7 +100,7 @@ type Cluster struct {
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	tasks  tasks
+	tasks  tasks.Set
 }
 
 // New returns a Cluster that has opened nothing yet.

@@ -60,6 +60,11 @@ func (c *Cluster) hostAll(ctx context.Context) error {
 			return err
 		}
 	}
+	if c.rebuilding.Load() {
+		if err := c.finishRebuild(ctx); err != nil {
+			return err
+		}
+	}
 	errs := []error{c.deps.Store.RaiseFormat(c.meta.Topology().Version)}
 	for id := uint32(1); id <= c.meta.Founded(); id++ {
 		if c.Replica(id) != nil || ctx.Err() != nil {
@@ -123,6 +128,11 @@ func (c *Cluster) wakeHosting() {
 // leader is therefore asked after closing, when the replica can no longer become a caught-up voter. It
 // is also asked before, to avoid closing a member needlessly.
 func (c *Cluster) erase(ctx context.Context, id uint32) (err error) {
+	if c.deps.BeforeErase != nil {
+		if err := c.deps.BeforeErase(ctx, id); err != nil {
+			return err
+		}
+	}
 	c.hosting.Lock()
 	defer c.hosting.Unlock()
 	if err := c.checkNotMember(ctx, id); err != nil {

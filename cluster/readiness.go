@@ -58,6 +58,8 @@ func (c *Cluster) notReady() error {
 	switch {
 	case c.metaGroup().LeaderID() == "":
 		return errors.New("the metadata group has no leader: a majority of its nodes must be running")
+	case c.rebuilding.Load():
+		return errors.New("the metadata replica is being rebuilt from the other nodes")
 	case !t.Formed:
 		return fmt.Errorf("the cluster is forming: %d of %d nodes have joined", len(t.Nodes), t.Expect)
 	}

@@ -190,12 +190,14 @@ func (r *replica) read(ctx context.Context, f func(from storage.Reader) error) e
 	return r.readError(f(r.disk))
 }
 
-// readError converts an error from reading the replica's rows. Corruption quarantines the replica,
-// so that an intact one takes over.
+// readError converts an error from reading the replica's rows. A damaged table is repaired while the
+// caller retries. Other corruption quarantines the replica, so that an intact one takes over.
 func (r *replica) readError(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, storage.ErrReplaced), r.store.cluster.Store().Integrity().Repairs(err) && len(r.group.Raft.Members()) > 1:
+		return stream.Wrap(stream.CodeUnavailable, err, fmt.Sprintf("a table of key-value group %d is being repaired", r.group.ID))
 	case errors.Is(err, storage.ErrCorrupt):
 		if report := r.store.cfg.OnCorrupt; report != nil {
 			report(r.group.ID, err)

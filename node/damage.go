@@ -1,60 +1,66 @@
 package node
 
 import (
-	"maps"
-	"slices"
-	"sync"
+	"fmt"
 
+	"github.com/runnel-io/runnel/internal/damage"
+	"github.com/runnel-io/runnel/node/internal/setaside"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
-	"github.com/runnel-io/runnel/storage/key"
 )
 
-// damages is the first damage that was found in what is stored of each group. What is sound is served on;
-// whoever watches the node is told to look. Any goroutine may use it; the zero value has none.
-type damages struct {
-	mu sync.Mutex
-	of map[uint32]error
+func (n *Node) files() storage.FS {
+	if n.cfg.FS == nil {
+		return storage.OSFS()
+	}
+	return n.cfg.FS
 }
 
-func (d *damages) note(group uint32, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.of == nil {
-		d.of = map[uint32]error{}
+// openOrSetAside opens the store. Only a node that runs with peers may set a corrupt one aside.
+func (n *Node) openOrSetAside(cfg storage.Config) (*storage.Store, error) {
+	if n.cfg.Peer == nil {
+		return storage.Open(cfg)
 	}
-	if d.of[group] == nil {
-		d.of[group] = err
+	cfg.FS = n.files()
+	store, replicated, err := setaside.Open(cfg)
+	n.replicated = replicated
+	return store, err
+}
+
+// quarantined is called when a replica stops because it is corrupt. The node continues if it has other
+// groups to serve, or if the replica can be rebuilt. The metadata can be rebuilt only during a start.
+func (n *Node) quarantined(id raftlog.GroupID, reason error) {
+	n.log.Error("a group is quarantined", "group", id, "error", reason)
+	survives := n.replicated || n.ready.Load()
+	if id == raftlog.MetadataGroup {
+		survives = n.replicated && n.open.Load() == nil
+	}
+	if !survives {
+		n.fail(fmt.Errorf("%w: group %d is quarantined: %w", storage.ErrCorrupt, id, reason))
 	}
 }
 
-// forget is for a replica that was removed.
-func (d *damages) forget(group uint32) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.of, group)
+// replicaCorrupt is called for a key-value row that fails its own checksum.
+func (n *Node) replicaCorrupt(group uint32, err error) {
+	if b := n.open.Load(); b != nil && !damage.Physical(err) {
+		b.Repair().ReplicaDamaged(group, err)
+	}
 }
 
-// first is that of the lowest group, nil if there is none.
-func (d *damages) first() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.of) == 0 {
-		return nil
+// repairHooks implements damage.Node.
+type repairHooks struct{ n *Node }
+
+func (h repairHooks) Restart(reason error, discardStore bool) {
+	if discardStore {
+		if err := setaside.Request(h.n.files(), StoreDir(h.n.cfg.DataDir)); err != nil {
+			h.n.log.Error("cannot mark the store to be set aside", "error", err)
+		}
 	}
-	return d.of[slices.Min(slices.Collect(maps.Keys(d.of)))]
+	h.n.fail(fmt.Errorf("%w: %w; start the node again to rebuild it from the other nodes", storage.ErrCorrupt, reason))
 }
 
-// corrupted hears of damage in a file. If it concerns one group only, others take
-// over what this node has of it.
-func (n *Node) corrupted(err *storage.CorruptionError) {
-	group, ok := key.GroupOf(err.Start)
-	if last, same := key.GroupOf(err.End); !ok || !same || group != last {
-		n.damages.note(raftlog.MetadataGroup, err) // like that, it is mended only with the whole node
-		return
-	}
-	n.damages.note(group, err)
-	if b := n.open.Load(); b != nil {
-		go b.Quarantine(group, err) // the store must not be called back
+func (h repairHooks) Recovered() {
+	if found, err := setaside.Remove(h.n.files(), StoreDir(h.n.cfg.DataDir)); found {
+		h.n.log.Info("other nodes have verified their copies; removing the store that was set aside", "error", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/damage"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/storage"
@@ -212,8 +213,15 @@ func (g *gathering) join(ctx context.Context, by *nodev1.Greeting) (done bool, e
 // the metadata hear of this start before any group is opened.
 func (g *gathering) checkCluster(ctx context.Context, cluster string) error {
 	stored, err := metadata.StoredNodes(g.n.store)
-	if err != nil {
+	if roster, missing := damage.ReadRoster(g.n.store.ReadFile); missing == nil && (err != nil || len(stored) <= len(roster.Peers)) {
+		for id, addr := range roster.Peers { // the metadata is corrupt, or is being rebuilt
+			stored = append(stored, metadata.Node{ID: id, Peer: addr})
+		}
+	} else if err != nil {
 		return fmt.Errorf("%w: read the nodes of the cluster: %w", storage.ErrCorrupt, err)
+	}
+	if members := slices.DeleteFunc(slices.Clone(stored), func(m metadata.Node) bool { return m.State == metadata.NodeRemoved }); len(members) >= 3 {
+		g.n.replicated = true // also at the first start after an upgrade, which has no roster yet
 	}
 	addrs := slices.Clone(g.seeds)
 	for _, other := range stored {

@@ -5,8 +5,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -45,6 +47,9 @@ func readIdentity(store *storage.Store) (string, error) {
 // id: for data that come from elsewhere, or a cluster that goes on with this node.
 func Settle(store *storage.Store, cluster [16]byte) (id string, err error) {
 	if id, err = identity(store); err != nil {
+		return "", err
+	}
+	if err := store.RemoveMark(damage.RosterFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	m := membership{cluster: hex.EncodeToString(cluster[:]), founder: true, pledged: id}

@@ -139,13 +139,13 @@ type Node struct {
 
 	functionPeers functionsvc.Peers
 
-	failOnce sync.Once
-	failed   chan struct{} // closed when the node cannot go on
-	failure  error
-	ready    atomic.Bool // it has served
-	damages  damages
-	closing  sync.Once
-	closeErr error
+	failOnce   sync.Once
+	failed     chan struct{} // closed when the node cannot go on
+	failure    error
+	ready      atomic.Bool // it has served
+	replicated bool        // other nodes can rebuild its replicas
+	closing    sync.Once
+	closeErr   error
 }
 
 // StoreDir is where below a data directory the store is.
@@ -180,10 +180,9 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 }
 
 func (n *Node) openStore(context.Context) error {
-	store, err := storage.Open(storage.Config{
+	store, err := n.openOrSetAside(storage.Config{
 		Dir: StoreDir(n.cfg.DataDir), FS: n.cfg.FS, Logger: n.log.With("part", "storage"),
 		OnFatal: n.diskFailed, ObserveSync: n.metrics.Synced, Fault: n.cfg.Fault,
-		OnCorruption:  n.corrupted,
 		MemtableBytes: n.memory.Share(memory.Memtables).Max() / 2, BlockCacheBytes: n.memory.Share(memory.BlockCache).Max(),
 	})
 	if err != nil {
@@ -218,7 +217,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 	cfg.InFlightBytes = cmp.Or(cfg.InFlightBytes, n.memory.Share(memory.AWSRequests).Max())
 	deps := broker.Deps{
 		Store: n.store, Host: n.host, Logger: n.log.With("part", "broker"), Keys: n.cfg.Keys,
-		OnCorrupt: n.damages.note, OnErased: n.damages.forget,
+		Node:  repairHooks{n},
 		Kinds: Kinds(), Tier: n.tier.client,
 		Register: func(c *kernel.Cluster) {
 			n.hostKinds(c)
@@ -246,6 +245,9 @@ func (n *Node) openBroker(ctx context.Context) error {
 	n.broker = b
 	if err == nil {
 		n.open.Store(b)
+		if reason := b.Cluster().Raft(raftlog.MetadataGroup).Status().Quarantined; reason != nil {
+			n.quarantined(raftlog.MetadataGroup, reason) // too late for this start to rebuild it
+		}
 		n.kv.StartRelay(b.Outbox())
 	}
 	return err
@@ -268,16 +270,6 @@ var ErrDisk = errors.New("the disk failed")
 
 func (n *Node) diskFailed(err error) { n.fail(fmt.Errorf("%w: %w", ErrDisk, err)) }
 
-// quarantined hears that a group was taken out of service. Without the metadata,
-// or before it has ever served, the node is of no use; else it goes on with
-// what is sound, and Ready and the readiness check tell.
-func (n *Node) quarantined(id raftlog.GroupID, reason error) {
-	n.log.Error("a group is quarantined", "group", id, "error", reason)
-	if id == raftlog.MetadataGroup || !n.ready.Load() {
-		n.fail(fmt.Errorf("%w: group %d is quarantined: %w", storage.ErrCorrupt, id, reason))
-	}
-}
-
 // healthy returns nil if the node takes records, has caught up since its start and has met no damage, or why not.
 func (n *Node) healthy(ctx context.Context) error {
 	if n.open.Load() == nil {
@@ -286,7 +278,7 @@ func (n *Node) healthy(ctx context.Context) error {
 		}
 		return errors.New("the node has not joined a cluster yet")
 	}
-	if damage := n.damages.first(); damage != nil {
+	if damage := n.broker.Repair().Unready(); damage != nil {
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, damage)
 	}
 	if err := n.broker.Ready(ctx); err != nil {

@@ -20,9 +20,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// A replica that meets a flipped bit serves none of it and leaves its work to the others. One command
-// mends it, and its node is ready again.
-func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
+// An operator can still replace a damaged replica as a whole.
+func TestFlippedReplicaIsRebuiltOnRequest(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		c, l := startTrio(t, nil), newLedger()
@@ -44,23 +43,7 @@ func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 			}
 			return err == nil
 		}
-		testenv.Eventually(t, "it is out of service", func() bool {
-			if c.leads(ctx, victim, group) {
-				read(victim)
-			}
-			return c.replica(ctx, victim, group).Quarantined != ""
-		})
-		testenv.Eventually(t, "another leads", func() bool {
-			return slices.ContainsFunc(c.nodes[:2], func(n *Node) bool { return c.replica(ctx, n, group).State == "leader" })
-		})
-		if err := health(ctx, victim); !errors.Is(err, storage.ErrCorrupt) {
-			t.Errorf("the node says of itself: %v", err)
-		}
-		for _, n := range c.nodes {
-			testenv.Eventually(t, "the others serve everything", func() bool { return read(n) })
-		}
-		c.putNoted(ctx, l, 10, "")
-
+		testenv.Eventually(t, "another leads", func() bool { return c.leads(ctx, c.nodes[0], group) })
 		c.rebuild(ctx, victim, group)
 		if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
 			t.Fatal(err)
@@ -72,7 +55,7 @@ func TestFlippedReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 	})
 }
 
-// The same command mends a log, although it can not read where that ended.
+// A log is rebuilt without an operator, although the node cannot read where it ended.
 func TestFlippedLogIsQuarantinedAndRebuilt(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
@@ -84,13 +67,11 @@ func TestFlippedLogIsQuarantinedAndRebuilt(t *testing.T) {
 		c.restart(2) // it has caught up then
 		c.close(2)
 		flipLog(t, c.disks[2], group)
-		if err := c.start(2, c.listen(2)); !errors.Is(err, storage.ErrCorrupt) || c.nodes[2] == nil {
-			t.Fatalf("it is to run, and not be ready: %v", err)
+		if err := c.start(2, c.listen(2)); err != nil {
+			t.Fatal(err)
 		}
 		victim := c.nodes[2]
-		testenv.Eventually(t, "it is out of service", func() bool { return c.replica(ctx, victim, group).Quarantined != "" })
 		c.putNoted(ctx, l, 10, "")
-		c.rebuild(ctx, victim, group)
 		if err := victim.store.Flush(); err != nil { // the new rows meet the tables of the old
 			t.Fatal(err)
 		}
@@ -162,13 +143,12 @@ func TestReplicaThatDiffersIsQuarantined(t *testing.T) {
 		}
 		c.putNoted(ctx, l, 10_000, "")
 		victim := c.nodes[2]
-		testenv.Eventually(t, "it is out of service", func() bool { return strings.Contains(c.replica(ctx, victim, group).Quarantined, "differs") })
+		testenv.Eventually(t, "it is rebuilt", func() bool { return victim.Broker().Repair().Stats().Repairs == 1 })
 		for _, n := range c.nodes[:2] {
-			if why := c.replica(ctx, n, group).Quarantined; why != "" {
-				t.Errorf("a sound replica is out of service: %s", why)
+			if why := c.replica(ctx, n, group).Quarantined; why != "" || n.Broker().Repair().Stats().Repairs != 0 {
+				t.Errorf("an intact replica was quarantined or rebuilt: %s", why)
 			}
 		}
-		c.rebuild(ctx, victim, group)
 		testenv.Eventually(t, "it serves everything", func() bool { return c.leads(ctx, victim, group) && l.check(ctx, victim.Broker(), "s") == nil })
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/broker"
@@ -14,8 +13,8 @@ import (
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
-// All groups share the journal's files, but a corrupt value concerns one of them.
-func TestCorruptValueQuarantinesOnlyItsGroup(t *testing.T) {
+// All groups share the journal's files, but a corrupt value stops none of them.
+func TestCorruptValueIsRepairedByItsRead(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		c, l := startTrio(t, nil), newLedger()
@@ -38,34 +37,19 @@ func TestCorruptValueQuarantinesOnlyItsGroup(t *testing.T) {
 			t.Fatal(err)
 		}
 		victim := c.nodes[2]
-		serves := func() bool {
-			if !c.leads(ctx, victim, group) {
-				return false
-			}
-			err := l.check(ctx, victim.Broker(), "s")
-			if isViolation(err) {
-				t.Fatal(err)
-			}
-			return err == nil
-		}
-		var reason string
-		testenv.Eventually(t, "the replica is quarantined", func() bool {
-			serves()
-			reason = c.replica(ctx, victim, group).Quarantined
-			return reason != ""
-		})
-		if !strings.Contains(reason, "journal/0000") || !strings.Contains(reason, "at offset") {
-			t.Errorf("the reason names no file and offset: %s", reason)
+		testenv.Eventually(t, "the node leads", func() bool { return c.leads(ctx, victim, group) })
+		if err := l.check(ctx, victim.Broker(), "s"); err != nil {
+			t.Fatal(err)
 		}
 		for _, g := range c.status(ctx).Groups {
-			if reason := c.replica(ctx, victim, g.ID).Quarantined; g.ID != group && reason != "" {
-				t.Errorf("group %d is quarantined too: %s", g.ID, reason)
+			if reason := c.replica(ctx, victim, g.ID).Quarantined; reason != "" {
+				t.Errorf("group %d is quarantined: %s", g.ID, reason)
 			}
 		}
-		c.rebuild(ctx, victim, group)
-		testenv.Eventually(t, "the replica serves every record", serves)
+		c.close(0)
+		c.close(1)
 		if err := victim.store.Verify(ctx, nil, nil); err != nil {
-			t.Errorf("after the rebuild: %v", err)
+			t.Errorf("without its peers: %v", err)
 		}
 	})
 }

@@ -10,12 +10,16 @@ import (
 // Compact removes the applied entries up to index from this node's log, without waiting for the
 // thresholds of Truncation. Those count entries, which bounds the log only if commands are small.
 // A state machine with large commands calls Compact to bound its log in bytes. Entries that a
-// snapshot transfer still needs are kept. Calls must not overlap.
+// snapshot transfer still needs are kept. A call that overlaps another does nothing.
 func (g *Group) Compact(index uint64) error {
 	if err := g.enter(); err != nil {
 		return err
 	}
 	defer g.work.done()
+	if g.compacting.Swap(true) {
+		return nil
+	}
+	defer g.compacting.Store(false)
 	usual := g.raft.ReloadableConfig()
 	last := g.raft.LastIndex()
 	tight := usual

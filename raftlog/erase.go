@@ -25,13 +25,15 @@ func (h *Host) Has(id GroupID) (bool, error) {
 		return false, fmt.Errorf("look for group %d: %w", id, err)
 	}
 	has := it.First()
-	if err := errors.Join(it.Error(), it.Close()); err != nil {
+	if err := errors.Join(it.Error(), it.Close()); errors.Is(err, storage.ErrCorrupt) {
+		return true, nil
+	} else if err != nil {
 		return false, fmt.Errorf("look for group %d: %w", id, err)
 	}
 	return has, nil
 }
 
-// Erase removes the log and the state of a data group that is not open here, whole
+// Erase removes the log and the state of a group that is not open here, whole
 // or not at all. It is for a replica that its group no longer counts. Term and vote
 // stay, and where the log ended: see owed. It may be repeated.
 func (h *Host) Erase(id GroupID, sm StateMachine) error {
@@ -42,6 +44,9 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 	owed, err := h.owed(id)
 	if err != nil {
 		owed = logstore.Place{} // it is erased because it is damaged
+	}
+	if id == MetadataGroup {
+		return h.eraseMetadata(sm, owed)
 	}
 	suspect := snapshot.Suspect(h.cfg.Store, id)
 	err = logstore.Forget(h.cfg.Store, id, func(b *storage.Batch, end logstore.Place) {
@@ -62,6 +67,31 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 	}
 	h.cfg.Store.Pass(fault.Erased, id)
 	return nil
+}
+
+// eraseMetadata takes several steps. After a crash between them the replica is marked as incomplete.
+func (h *Host) eraseMetadata(sm StateMachine, owed logstore.Place) error {
+	commit := func(write func(*storage.Batch)) error {
+		b := h.cfg.Store.NewBatch()
+		defer b.Close()
+		write(b)
+		return b.Commit(true)
+	}
+	if err := snapshot.MarkIncomplete(h.cfg.Store, MetadataGroup); err != nil {
+		return err
+	}
+	err := logstore.Reset(h.logConfig(MetadataGroup, 0, func() uint64 { return 0 }), func(end logstore.Place) (uint64, error) {
+		if owed.Before(end) {
+			owed = end
+		}
+		return owed.Term, commit(func(b *storage.Batch) {
+			snapshot.PutErased(b, MetadataGroup, snapshot.State{Index: owed.Index, Term: owed.Term})
+		})
+	})
+	if err := errors.Join(err, h.cfg.Store.Excise(sm.Spans()...)); err != nil {
+		return fmt.Errorf("erase the metadata replica: %w", err)
+	}
+	return commit(func(b *storage.Batch) { snapshot.Forget(b, MetadataGroup) })
 }
 
 // excise removes what of a group has tables of its own, without reading them.

@@ -37,12 +37,13 @@ type Group struct {
 	work      inflight
 	follower  *follower
 
-	receiving atomic.Int32 // snapshots that come in, or wait to
-	damage    atomic.Pointer[error]
-	readyTerm atomic.Uint64
-	nudges    chan struct{}
-	changeMu  sync.Mutex
-	change    chan struct{} // closed and replaced with every change
+	receiving  atomic.Int32 // snapshots that come in, or wait to
+	damage     atomic.Pointer[error]
+	readyTerm  atomic.Uint64
+	compacting atomic.Bool
+	nudges     chan struct{}
+	changeMu   sync.Mutex
+	change     chan struct{} // closed and replaced with every change
 
 	opened   chan struct{}
 	stopping sync.Once

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/raftlog/internal/hclogger"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
@@ -48,7 +49,7 @@ func (g *Group) raftConfig() *raft.Config {
 	c.NoLegacyTelemetry = true
 	t := g.host.cfg.Truncation
 	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = t.Trailing, t.Threshold, t.Interval
-	c.Logger = logger{out: g.log, name: "raft"}
+	c.Logger = hclogger.New(g.log)
 	return c
 }
 

@@ -47,3 +47,20 @@ func (h *Host) Status() []GroupStatus {
 	}
 	return all
 }
+
+// Committed returns the index up to which this replica knows its log to be committed.
+func (g *Group) Committed() uint64 {
+	if r := g.started.Load(); r != nil {
+		return r.CommitIndex()
+	}
+	return 0
+}
+
+// CheckLog reads the replica's log and returns the first damage. It quarantines nothing.
+func (g *Group) CheckLog() error {
+	if err := g.enter(); err != nil {
+		return err
+	}
+	defer g.work.done()
+	return g.logs.Verify()
+}

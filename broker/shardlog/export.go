@@ -3,6 +3,7 @@ package shardlog
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/segmentscan"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -33,23 +34,16 @@ func (m *Machine) ExportOutside(r storage.Reader, kept []storage.Span, each func
 	if err != nil {
 		return fmt.Errorf("export group %d: %w", m.group, err)
 	}
-	applied := func(k, v []byte) error {
-		b, err := key.ParseBlock(k)
-		if err == nil && b.First >= state.next && !planted.On(planted.ExportUnapplied) {
-			return nil
-		}
-		return each(k, v)
-	}
 	spans := m.Spans()
 	for i, s := range spans {
-		f := each
+		scan := scan
 		if i == len(spans)-1 {
-			f = applied
+			scan = segmentscan.Applied(state.next)
 		} else if i == len(spans)-2 && planted.On(planted.WindowLost) {
 			continue
 		}
 		for _, s := range s.Without(kept) {
-			if err := scan(r, s.Lo, s.Hi, f); err != nil {
+			if err := scan(r, s.Lo, s.Hi, each); err != nil {
 				return fmt.Errorf("export group %d: %w", m.group, err)
 			}
 		}

@@ -36,6 +36,9 @@ func (h *Held) Closed(id SegmentID) bool {
 	return id.Class < classes && id.Segment < h.state.current[id.Class]
 }
 
+// Applied reports whether the entry that gave a position has been applied.
+func (h *Held) Applied(p stream.Position) bool { return p < h.state.next }
+
 // Segments lists at most limit segments behind one, by class and number.
 func (h *Held) Segments(after SegmentID, limit int) ([]SegmentInfo, error) {
 	_, hi := key.AllSegmentsBounds(h.group)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/crc64"
 
+	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -32,16 +33,29 @@ func RunStarts(value []byte) ([]stream.Position, error) { return decodeRuns(valu
 
 // Run reads the shard-segment row of a shard and a position.
 func (m *Machine) Run(id stream.ShardID, first stream.Position, value []byte) (Run, error) {
+	x, err := m.listedRun(id, first, value)
+	return x.exported(), err
+}
+
+// Locations is like Run, but returns where the run's blocks lie in their packs, and when the first
+// arrived. Before format version 5 only the packs are known.
+func (m *Machine) Locations(id stream.ShardID, first stream.Position, value []byte) (all []replay.Location, arrivalMs int64, err error) {
+	x, err := m.listedRun(id, first, value)
+	for i := range x.packs {
+		all = append(all, locate(x.packs, i))
+	}
+	return all, x.firstArrivalMs, err
+}
+
+func (m *Machine) listedRun(id stream.ShardID, first stream.Position, value []byte) (run, error) {
 	x, err := decodeRun(first, value)
 	if err != nil || !isPacked(x.segment.Class) || x.packs != nil {
-		return x.exported(), err
+		return x, err
 	}
-	_, open, err := m.readable(id)
-	if err != nil { // nobody reads it any more
-		return Run{First: first, Segment: x.segment}, nil
+	if _, open, gone := m.readable(id); gone == nil { // otherwise nobody reads it any more
+		x.packs, err = openPacks(x, open)
 	}
-	x.packs, err = openPacks(x, open)
-	return x.exported(), err
+	return x, err
 }
 
 func (x run) exported() Run {

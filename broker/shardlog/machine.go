@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/contents"
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/replay"
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/internal/tier"
@@ -33,6 +34,8 @@ type Config struct {
 	// OnCorrupt is told of every block that failed its checksum when it was
 	// read. The block is not served.
 	OnCorrupt func(error)
+	// AwaitRepair, if set, lets a read that has met damage wait for its repair.
+	AwaitRepair reread.Await
 
 	// Tier reads evicted records. If it is nil, reading them fails.
 	Tier *tier.Client

@@ -7,7 +7,9 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker/internal/replay"
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -91,9 +93,12 @@ func (m *Machine) readHistory(ctx context.Context, id stream.ShardID, l limit) (
 	if s, ok := m.Shard(id); ok {
 		q.From = max(q.From, s.FirstPosition) // skips the objects from before a reshard
 	}
-	return m.tiers().Read(ctx, q, l.records, l.bytes, func(from, last stream.Position) ([]stream.Block, error) {
-		l.from, l.last = from, last
-		return m.readStore(ctx, id, l)
+	return reread.Blocks(ctx, m.cfg.AwaitRepair, q.From, l.records, func(from stream.Position, records int) ([]stream.Block, error) {
+		q.From, l.records = from, records
+		return m.tiers().Read(ctx, q, l.records, l.bytes, func(from, last stream.Position) ([]stream.Block, error) {
+			l.from, l.last = from, last
+			return m.readStore(ctx, id, l)
+		})
 	})
 }
 
@@ -316,6 +321,8 @@ func (m *Machine) corrupt(err error) error {
 	if m.cfg.OnCorrupt != nil {
 		m.cfg.OnCorrupt(err)
 	}
-	m.log.Error("stored data is corrupt", "error", err)
+	if !damage.Physical(err) { // the store has logged that
+		m.log.Error("stored data is corrupt", "error", err)
+	}
 	return stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
 }

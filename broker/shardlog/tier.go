@@ -46,6 +46,8 @@ func (c Tier) apply(m *Machine, b *storage.Batch) (any, error) {
 			done = u.Discard(o)
 		case tierstate.Expire:
 			done = u.Expire(o, horizons)
+		case tierstate.Lose:
+			done = u.Lose(o)
 		case tierstate.Forget:
 			done = u.Forget(o, m.state.timeMs)
 		}

@@ -208,7 +208,7 @@ func (ctl *Controller) rebuildReplica(ctx context.Context, c Change) error {
 	leader, lead, ok := leaderOf(s.status, c.Group)
 	switch {
 	case c.Group == raftlog.MetadataGroup:
-		return stream.Errorf(stream.CodeInvalidArgument, "a metadata replica cannot be repaired in place; replace the node, using an empty data directory")
+		return stream.Errorf(stream.CodeInvalidArgument, "a metadata replica cannot be repaired in place; a corrupt one is rebuilt when its node starts")
 	case !ok:
 		return stream.Errorf(stream.CodeUnavailable, "group %d has no leader: its other replicas must be running", c.Group)
 	case leader == c.Node:

@@ -53,8 +53,22 @@ var (
 	ErrCorrupt = errors.New("corrupt")
 )
 
+type objectError struct {
+	name  string
+	cause error
+}
+
+func (e objectError) Error() string { return e.cause.Error() }
+func (e objectError) Unwrap() error { return e.cause }
+
+// DamagedObject returns the name of the object that err reports as missing or corrupt.
+func DamagedObject(err error) (name string, ok bool) {
+	e, ok := errors.AsType[objectError](err)
+	return e.name, ok
+}
+
 func corrupt(name string, cause error) error {
-	return stream.Errorf(stream.CodeCorrupt, "tiered object %s is %w: %v", name, ErrCorrupt, cause)
+	return stream.Errorf(stream.CodeCorrupt, "tiered object %s is %w: %v", name, objectError{name, ErrCorrupt}, cause)
 }
 
 // readError classifies a failed read. The store's own message can contain addresses and account
@@ -62,7 +76,7 @@ func corrupt(name string, cause error) error {
 func readError(name string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return stream.Errorf(stream.CodeCorrupt, "tiered object %s is %w; check that --tier-to names the same location on every node", name, ErrMissing)
+		return stream.Errorf(stream.CodeCorrupt, "tiered object %s is %w; check that --tier-to names the same location on every node", name, objectError{name, ErrMissing})
 	case errors.Is(err, errNotConfigured):
 		return err
 	case errors.Is(err, errTruncated):

@@ -27,7 +27,7 @@ func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end 
 	defer func() { err = errors.Join(err, l.release()) }()
 	rows := &rowLog{store: store, group: group}
 	l.back = rows
-	lost := l.loadStable() != nil
+	lost := l.loadStable() != nil || l.term.Load() < l.at.term || l.writes < l.at.writes
 	term := max(l.term.Load(), l.at.term)
 	end, err := rows.end(term)
 	if err != nil && !errors.Is(err, storage.ErrCorrupt) {

@@ -91,7 +91,7 @@ func (p *rowLog) read(index, applied uint64, l *raft.Log, mostBytes int) error {
 	b := entry.NewBuilder(h.size())
 	for i, it := range h.items {
 		err := p.row(b, it)
-		if errors.Is(err, storage.ErrNotFound) && index <= applied {
+		if (errors.Is(err, storage.ErrNotFound) || errors.Is(err, errOtherLength)) && index <= applied {
 			return raft.ErrLogNotFound
 		}
 		if errors.Is(err, storage.ErrNotFound) {
@@ -105,6 +105,9 @@ func (p *rowLog) read(index, applied uint64, l *raft.Log, mostBytes int) error {
 	return nil
 }
 
+// errOtherLength is no damage in an applied entry: a repair has replaced the row with what was left of it.
+var errOtherLength = errors.New("it has another length")
+
 // row copies a row into an entry and checks it.
 func (p *rowLog) row(b *entry.Builder, it item) error {
 	v, closer, err := p.store.Get(it.key)
@@ -112,7 +115,10 @@ func (p *rowLog) row(b *entry.Builder, it item) error {
 		return err
 	}
 	defer func() { _ = closer.Close() }()
-	if (uint32(len(v)) != it.length || entry.Checksum(v) != it.sum) && !planted.On(planted.IgnoreChecksum) {
+	if uint32(len(v)) != it.length && !planted.On(planted.IgnoreChecksum) {
+		return damaged("value of key %x fails its checksum: %w", it.key, errOtherLength)
+	}
+	if entry.Checksum(v) != it.sum && !planted.On(planted.IgnoreChecksum) {
 		return damaged("value of key %x fails its checksum", it.key)
 	}
 	b.AppendRow(it.key, func(dst []byte) []byte { return append(dst, v...) })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	faults "github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -74,6 +75,13 @@ func (l *Log) get(index uint64, log *raft.Log, mostBytes int) error {
 		return nil
 	}
 	err := l.readUnlessClosed(index, applied, log, mostBytes)
+	if live && index <= applied && l.cfg.Store.Integrity().Repairs(err) {
+		// Only a follower needs this entry. The library tries again, or sends a snapshot instead.
+		if faults.Salvaged(err) != nil {
+			return raft.ErrLogNotFound
+		}
+		return err
+	}
 	if live && errors.Is(err, storage.ErrCorrupt) {
 		l.cfg.OnDamage(err)
 		if index > applied {

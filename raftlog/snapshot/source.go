@@ -119,6 +119,9 @@ func (s *Store) unreadable(err error) {
 	if s.cfg.Unreadable == nil || errors.Is(err, ErrForeign) || errors.Is(err, storage.ErrClosed) || s.stopped.Err() != nil {
 		return
 	}
+	if s.cfg.Store.Integrity().Repairs(err) || errors.Is(err, storage.ErrReplaced) {
+		return // the library tries again
+	}
 	if planted.On(planted.UnreadLeader) {
 		return
 	}

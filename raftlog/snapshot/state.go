@@ -120,6 +120,18 @@ func Suspect(r storage.Reader, group uint32) bool {
 	return err != nil || s.Index != 0
 }
 
+// incomplete is the value of the row "Installed" in a replica that lacks rows. It is malformed, so that
+// every release opens the replica in quarantine.
+const incomplete = "incomplete"
+
+// MarkIncomplete durably keeps a replica that is not open from running again before it is erased.
+func MarkIncomplete(store *storage.Store, group uint32) error {
+	b := store.NewBatch()
+	defer b.Close()
+	b.Set(key.Stable(group, installedName), []byte(incomplete))
+	return b.Commit(true)
+}
+
 // LoadInstalled reads the snapshot that another node has sent last, zero if none
 // has: entries of the log up to it belong to the past.
 func LoadInstalled(r storage.Reader, group uint32) (State, error) {
@@ -136,6 +148,9 @@ func load(r storage.Reader, group uint32, name string) (State, error) {
 		return State{}, fmt.Errorf("row %s of group %d: %w", name, group, err)
 	}
 	defer func() { _ = closer.Close() }()
+	if string(v) == incomplete {
+		return State{}, fmt.Errorf("%w: the replica of group %d has lost rows and must be rebuilt", storage.ErrCorrupt, group)
+	}
 	s, err := decode(k, v)
 	if err != nil {
 		return State{}, fmt.Errorf("row %s of group %d: %w: %w", name, group, storage.ErrCorrupt, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
@@ -24,6 +25,9 @@ import (
 
 // Service is safe for concurrent use.
 type Service struct {
+	// AwaitRepair may be set before the cluster opens. It returns nil if the damage that a read has met is repaired.
+	AwaitRepair func(ctx context.Context, group uint32, failure error) error
+
 	cluster *cluster.Cluster
 	meta    *metadata.Machine
 	control *control.Service
@@ -247,7 +251,7 @@ func (svc *Service) Segments(ctx context.Context, node string, c SegmentsCall) (
 	return cluster.AtNode(ctx, svc.cluster, node, callSegments, c)
 }
 
-func (svc *Service) segments(_ context.Context, c SegmentsCall) (out []HeldSegment, err error) {
+func (svc *Service) segments(ctx context.Context, c SegmentsCall) (out []HeldSegment, err error) {
 	p, done, err := svc.pins.use(c.PinCall)
 	if err != nil {
 		return nil, err
@@ -258,7 +262,7 @@ func (svc *Service) segments(_ context.Context, c SegmentsCall) (out []HeldSegme
 	}
 	segments, err := p.kind.Segments.List(p.snap, p.group, kind.SegmentID(c.After), segmentPage)
 	if err != nil {
-		return nil, readError(err)
+		return nil, svc.failedRead(ctx, p.group, err)
 	}
 	for _, s := range segments {
 		// The response types are released API, in the terms of the first kind with segments.
@@ -304,10 +308,10 @@ func (svc *Service) rows(ctx context.Context, c RowsCall) (page HeldRows, err er
 		return errPage
 	}
 	if err := p.rows(c, each); err != nil && !errors.Is(err, errPage) {
-		if errors.Is(err, kind.ErrBadRow) {
+		if errors.Is(err, kind.ErrBadRow) && !damage.Physical(err) {
 			svc.cluster.Quarantine(p.group, err) // so that the next backup reads an intact replica
 		}
-		return HeldRows{}, readError(err)
+		return HeldRows{}, svc.failedRead(ctx, p.group, err)
 	}
 	return page, nil
 }
@@ -333,12 +337,21 @@ func parseHeldRows(raw []byte) (HeldRows, error) {
 	return page, nil
 }
 
+// failedRead waits for the repair of a damaged table. The pinned view keeps that table, so the backup
+// must then begin again.
+func (svc *Service) failedRead(ctx context.Context, group uint32, err error) error {
+	if svc.AwaitRepair != nil && svc.AwaitRepair(ctx, group, err) == nil {
+		err = storage.ErrReplaced
+	}
+	return readError(err)
+}
+
 func readError(err error) error {
 	if errors.Is(err, storage.ErrReplaced) {
-		return stream.Wrap(stream.CodeInvalidArgument, err, "the replica being backed up was replaced by a snapshot; run the backup again")
+		return stream.Wrap(stream.CodeInvalidArgument, err, damage.BackupReplaced)
 	}
 	if errors.Is(err, storage.ErrCorrupt) {
-		return stream.Wrap(stream.CodeCorrupt, err, "the replica being backed up is corrupt")
+		return stream.Wrap(stream.CodeCorrupt, err, `the replica being backed up is corrupt; "runnel cluster verify" repairs it or lists the lost records`)
 	}
 	return stream.Wrap(stream.CodeInternal, err, "read data for the backup")
 }

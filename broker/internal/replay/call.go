@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -190,10 +191,12 @@ func (r *Reader) fill(blocks []stream.Block, batch []Location, size int) (missed
 	}
 	for _, read := range started {
 		at := batch[read.index]
-		if err := read.from.ReadAt(read.into, int(at.Offset)); err != nil {
-			return 0, err
+		if err = read.from.ReadAt(read.into, int(at.Offset)); err == nil {
+			blocks[read.index], err = r.parse(read.into, at)
+		} else if damage.Physical(err) {
+			blocks[read.index], err = r.repair(read.into, at)
 		}
-		if blocks[read.index], err = r.parse(read.into, at); err != nil {
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -239,15 +242,27 @@ func (at Location) parse(encoded []byte) (stream.Block, error) {
 
 // parse is Location.parse for bytes that the pack's row led to, in which an error is corruption.
 func (r *Reader) parse(encoded []byte, at Location) (stream.Block, error) {
-	block, err := at.parse(encoded)
-	if err == nil {
+	if block, err := at.parse(encoded); err == nil {
 		return block, nil
 	}
-	err = fmt.Errorf("%w: block at position %d in the pack at position %d: %w", storage.ErrCorrupt, at.First, at.Pack, err)
-	if r.seek(at.Pack) == nil {
-		if extent, separate := r.it.Extent(); separate {
-			err = errors.Join(err, extent.Verify()) // names the file and reports it to the store
-		}
+	return r.repair(encoded, at)
+}
+
+// repair reads a block with its whole pack, which the store verifies and, if it can, repairs. The block
+// may have an intact copy even if the pack has none.
+func (r *Reader) repair(into []byte, at Location) (stream.Block, error) {
+	if err := r.seek(at.Pack); err != nil {
+		return stream.Block{}, err
 	}
-	return stream.Block{}, err
+	pack, packErr := r.it.ValueAndErr()
+	if packErr != nil {
+		pack = damage.Salvaged(packErr)
+	}
+	copy(into, pack[min(len(pack), int(at.Offset)):])
+	block, err := at.parse(into)
+	if err != nil {
+		err = fmt.Errorf("%w: block at position %d in the pack at position %d: %w", storage.ErrCorrupt, at.First, at.Pack, err)
+		return stream.Block{}, errors.Join(err, packErr)
+	}
+	return block, nil
 }

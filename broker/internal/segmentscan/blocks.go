@@ -97,10 +97,16 @@ func (r *Blocks) Indexed(at, first stream.Position, offset, size uint32) error {
 		return r.Corrupt(first, errors.New("its pack is too short"))
 	}
 	r.buf = slices.Grow(r.buf[:0], int(size))[:size]
-	if err := r.Iter.ReadValueAt(r.buf, int(offset)); err != nil {
+	if r.Iter.ReadValueAt(r.buf, int(offset)) == nil {
+		if b, err := stream.ParseStoredBlock(r.buf); err == nil && b.Header().First == first {
+			return r.emit(b)
+		}
+	}
+	v, err := r.Iter.ValueAndErr() // which repairs the pack
+	if err != nil {
 		return err
 	}
-	return r.emitEncoded(r.buf, first)
+	return r.emitEncoded(v[min(len(v), int(offset)):min(len(v), int(offset+size))], first)
 }
 
 func (r *Blocks) seek(id stream.ShardID, p stream.Position) error {

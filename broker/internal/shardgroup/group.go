@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -63,6 +64,12 @@ func (svc *Service) newMachine(id uint32) raftlog.StateMachine {
 		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Reads: svc.Reads, Logger: svc.log,
 		OnCorrupt: func(err error) { svc.ReportCorrupt(id, err) },
 		Tier:      svc.cfg.Tier,
+		AwaitRepair: func(ctx context.Context, err error) error {
+			if svc.Repair == nil {
+				return err
+			}
+			return svc.Repair.Await(ctx, id, err)
+		},
 	})
 }
 
@@ -109,10 +116,17 @@ func (g *Group) MayExpire() bool {
 	return st.Leading && !st.Asking && st.QuietFor == 0
 }
 
-// ReportCorrupt reports corruption in a group and quarantines the replica if others can take over.
+// ReportCorrupt reports corruption in a group. Unless it is a fault of bytes on the disk, which are repaired
+// in place, the replica is quarantined if others can take over.
 func (svc *Service) ReportCorrupt(id uint32, err error) {
 	if svc.cfg.OnCorrupt != nil {
 		svc.cfg.OnCorrupt(id, err)
+	}
+	if svc.Repair != nil {
+		if damage.Physical(err) {
+			return
+		}
+		svc.Repair.ReplicaDamaged(id, err)
 	}
 	svc.cluster.Quarantine(id, err)
 }

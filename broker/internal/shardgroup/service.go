@@ -37,12 +37,20 @@ type Config struct {
 	Pinned func(ctx context.Context, group uint32) bool
 }
 
+// Repair is told of the damage that reads find.
+type Repair interface {
+	Await(ctx context.Context, group uint32, failure error) error
+	ReplicaDamaged(group uint32, cause error)
+}
+
 // Service hosts this node's groups of shards. It is safe for concurrent use.
 type Service struct {
 	// Cache holds the recent blocks of all groups.
 	Cache *tailcache.Cache
 	// Reads schedules the reads of all groups that Cache cannot serve.
 	Reads *replay.Scheduler
+	// Repair may be set before the cluster opens.
+	Repair Repair
 
 	cfg     Config
 	cluster *cluster.Cluster

@@ -31,6 +31,7 @@ type shard struct {
 	firstFound   stream.Position
 	firstFoundMs int64
 	lastFound    stream.Position
+	hasLost      bool               // an operator has accepted the loss of some records
 	named        []stream.Position  // the runs that segments of packs name
 	runs         []run              // the index, by first position
 	unindexed    shardlog.SegmentID // the last segment reported as missing from the index
@@ -103,8 +104,10 @@ func (c *checker) checkBlockRow(k key.BlockKey, v []byte) {
 	var offset uint32
 	err := shardlog.EachBlock(k, v, func(own key.BlockKey, b stream.Block) {
 		c.contents.Blocks++
-		c.contents.Records += uint64(b.Header().Count)
 		s := c.shards[own.Shard]
+		if !b.Lost() {
+			c.contents.Records += uint64(b.Header().Count)
+		}
 		switch {
 		case k.IsPack() && applied:
 			if s != nil && s.runOf(own.First).meet(k.First, offset, b) { // otherwise the block was rejected, delivered or deleted
@@ -149,7 +152,11 @@ func (c *checker) checkBlock(s *shard, k key.BlockKey, b stream.Block) {
 		c.Report(kind.BadRow, c.describe(k), "the shard's index does not point to this block, so readers skip it and possibly others in the segment")
 	}
 	s.found.Blocks++
-	s.found.Records += uint64(h.Count)
+	if b.Lost() {
+		s.hasLost = true
+	} else {
+		s.found.Records += uint64(h.Count)
+	}
 	s.found.Bytes += h.Bytes
 	if s.firstFound == 0 || h.First < s.firstFound {
 		s.firstFound, s.firstFoundMs = h.First, h.ArrivedMs
@@ -178,7 +185,7 @@ func (c *checker) Finish() kind.Contents {
 // records have expired only the newest can be checked, because segments are not
 // trimmed in the order of one shard's records.
 func (c *checker) checkComplete(s *shard) {
-	if s.state.Phase == shardlog.Deleting || s.state.LastPosition == 0 {
+	if s.state.Phase == shardlog.Deleting || s.state.LastPosition == 0 || s.hasLost {
 		return
 	}
 	where := fmt.Sprintf("%s of %s", s.found.Shard, s.found.Stream)

@@ -25,7 +25,7 @@ func (objects) List(snapshot storage.Reader, group uint32, from []byte, each fun
 	}
 	for ok := it.SeekGE(from); ok; ok = it.Next() {
 		o, isObject, err := tierstate.ParseRow(group, it.Key(), it.Value())
-		if err == nil && isObject && o.State == tierstate.Evicted {
+		if err == nil && isObject && o.State == tierstate.Evicted && !o.Lost() {
 			err = each(it.Key(), o.Ref(group))
 		}
 		if err != nil {

@@ -117,6 +117,17 @@ func (u *Update) Expire(o Object, h Horizons) bool {
 	return ok
 }
 
+// Lose makes readers and backups pass over an evicted object.
+func (u *Update) Lose(o Object) bool {
+	o, ok := u.current(o)
+	if ok = ok && o.State == Evicted && !o.Lost(); ok {
+		u.remove(o)
+		o.Bytes, o.IndexBytes, o.Sum = 0, 0, 0
+		u.put(o)
+	}
+	return ok
+}
+
 // Forget records that an object was deleted at nowMs.
 func (u *Update) Forget(o Object, nowMs int64) bool {
 	o, ok := u.current(o)

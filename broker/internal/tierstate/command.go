@@ -16,6 +16,7 @@ const (
 	Discard Op = 5 // give up objects of segments that the replicas still have
 	Expire  Op = 6 // give up evicted objects that have expired by NowMs, or whose stream was deleted
 	Forget  Op = 7 // record that objects have been deleted
+	Lose    Op = 8 // let readers pass over evicted objects that are lost; needs format version 6
 )
 
 // MaxObjects is how many objects a leader puts into one command.
@@ -42,7 +43,7 @@ func (c Command) Append(dst []byte) []byte {
 // ReadCommand decodes what Append wrote. Malformed input fails r.
 func ReadCommand(r *varint.Reader) Command {
 	c := Command{Op: Op(r.Byte()), Segment: readSegment(r), NowMs: r.Int64()}
-	r.Require(c.Op >= Close && c.Op <= Forget)
+	r.Require(c.Op >= Close && c.Op <= Lose)
 	for range r.Count(minObjectBytes) {
 		c.Objects = append(c.Objects, readObject(r))
 	}

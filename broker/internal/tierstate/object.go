@@ -59,6 +59,9 @@ type Object struct {
 	Shards        ShardFilter
 }
 
+// Lost reports whether an operator has accepted the loss of an evicted object. Its row stays until it expires.
+func (o Object) Lost() bool { return o.State == Evicted && o.Bytes == 0 }
+
 // Name returns the object's name in the object store.
 func (o Object) Name(group uint32) string { return fmt.Sprintf("%x/%s", o.Owner, o.Path(group)) }
 

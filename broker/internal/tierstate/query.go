@@ -172,7 +172,7 @@ func (c *cursor) find(class uint8, q Range) bool {
 		}
 		ok = seek(lo)
 	}
-	for ok && !c.Shards.MayHave(q.Shard.Index) {
+	for ok && (c.Lost() || !c.Shards.MayHave(q.Shard.Index)) {
 		ok = inRange(c.next())
 	}
 	return ok

@@ -109,7 +109,7 @@ func history(t testing.TB, n int) *storage.Store {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	o := Object{State: Evicted, Stream: 7}
+	o := Object{State: Evicted, Stream: 7, Bytes: 1000}
 	for shard := range uint32(1000) {
 		o.Shards.add(shard)
 	}

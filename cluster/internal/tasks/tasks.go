@@ -1,17 +1,18 @@
-package cluster
+// Package tasks lets a node wait for its goroutines when it closes.
+package tasks
 
 import "sync"
 
-// tasks counts goroutines. Unlike a sync.WaitGroup, it allows Go to race with Wait, because a call in
+// Set counts goroutines. Unlike a sync.WaitGroup, it allows Go to race with Wait, because a call in
 // flight does not know that the node is closing.
-type tasks struct {
+type Set struct {
 	mu      sync.Mutex
 	running int
 	none    chan struct{} // closed when running is 0 again
 }
 
 // Go runs f in a goroutine.
-func (t *tasks) Go(f func()) {
+func (t *Set) Go(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.running++; t.running == 1 {
@@ -23,7 +24,7 @@ func (t *tasks) Go(f func()) {
 	}()
 }
 
-func (t *tasks) done() {
+func (t *Set) done() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.running--; t.running == 0 {
@@ -32,7 +33,7 @@ func (t *tasks) done() {
 }
 
 // Wait returns once the count has reached zero.
-func (t *tasks) Wait() {
+func (t *Set) Wait() {
 	t.mu.Lock()
 	none := t.none
 	t.mu.Unlock()

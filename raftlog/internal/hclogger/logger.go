@@ -1,4 +1,5 @@
-package raftlog
+// Package hclogger adapts slog to the logger of hashicorp/raft.
+package hclogger
 
 import (
 	"context"
@@ -18,7 +19,8 @@ type logger struct {
 	args []any
 }
 
-var _ hclog.Logger = logger{}
+// New returns a logger that writes to out.
+func New(out *slog.Logger) hclog.Logger { return logger{out: out, name: "raft"} }
 
 func levelOf(l hclog.Level) slog.Level {
 	switch l {

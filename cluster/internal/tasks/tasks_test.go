@@ -1,4 +1,4 @@
-package cluster
+package tasks
 
 import (
 	"sync/atomic"
@@ -8,7 +8,7 @@ import (
 // A call that began a task just as the last one ended had Close panic.
 func TestTaskMayBeginWhileAllAreWaitedFor(t *testing.T) {
 	for range 1000 {
-		var all tasks
+		var all Set
 		var ended atomic.Bool
 		last := make(chan struct{})
 		all.Go(func() {

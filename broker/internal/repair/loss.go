@@ -1,0 +1,144 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/runnel-io/runnel/broker/internal/salvage"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/damage"
+	"github.com/runnel-io/runnel/stream"
+)
+
+var errLost = errors.New("no intact copy is left")
+
+func isLost(err error) bool {
+	e, ok := errors.AsType[*damage.UnrepairedError](err)
+	return ok && e.Lost
+}
+
+// outcome collects what one attempt could not repair.
+type outcome struct {
+	accept *acceptance // may be nil
+	lost   gaps
+	groups []uint32
+}
+
+func (o *outcome) concern(group uint32) {
+	if !slices.Contains(o.groups, group) {
+		o.groups = append(o.groups, group)
+	}
+}
+
+func (o *outcome) accepts(id stream.StreamID) bool { return o.accept != nil && o.accept.stream == id }
+
+// acceptance is an operator's permission to replace a stream's lost records with placeholders.
+type acceptance struct {
+	stream   stream.StreamID
+	accepted gaps
+}
+
+type gap struct {
+	group       uint32
+	shard       stream.ShardID
+	first, last stream.Position
+	records     uint64
+}
+
+// gaps joins the consecutive blocks of each shard.
+type gaps struct {
+	all    []gap
+	latest map[stream.ShardID]int
+}
+
+func (g *gaps) add(group uint32, blocks ...salvage.Block) {
+	if g.latest == nil {
+		g.latest = map[stream.ShardID]int{}
+	}
+	for _, b := range blocks {
+		i, ok := g.latest[b.Shard]
+		if !ok || g.all[i].last != b.Previous && g.all[i].last+1 != b.First {
+			i = len(g.all)
+			g.all, g.latest[b.Shard] = append(g.all, gap{group: group, shard: b.Shard, first: b.First}), i
+		}
+		if g.all[i].last = b.Last; b.Size > 0 {
+			g.all[i].records += uint64(b.Last - b.First + 1)
+		}
+	}
+}
+
+// describe names gaps for an operator. A sequence number contains its record's arrival time, which is lost
+// too, so the bounds have the least and the greatest time.
+func (s *Service) describe(all []gap) (described []damage.Gap) {
+	for _, g := range all {
+		name, bound := fmt.Sprintf("#%d", g.shard.Stream), stream.Sequence{Shard: g.shard.Index, Position: g.first}
+		if known, ok := s.cluster.Metadata().StreamByID(g.shard.Stream); ok {
+			name = known.Name
+		}
+		if replica := s.cfg.Groups.Get(g.group); replica != nil {
+			state, _ := replica.Machine.Shard(g.shard)
+			bound.CreatedSec = state.CreatedSec
+		}
+		first := bound.String()
+		bound.Position = g.last
+		described = append(described, damage.Gap{Stream: name, Shard: g.shard.Name(), First: first, Last: bound.Gap().String(), Records: g.records})
+	}
+	return described
+}
+
+// callAccept asks a node to pass over the known losses of a stream, and returns them.
+var callAccept = cluster.Call[stream.StreamID, []damage.Gap]{Name: "repair.accept", Idempotent: true}
+
+// maxAccepted limits the gaps in one response. The log has all of them.
+const maxAccepted = 4096
+
+// AcceptLoss lets readers and backups pass over the records of a stream that are known to be lost. name is
+// the stream's full name, as in damage.Gap. Each node first looks for copies once more. AcceptLoss returns the
+// gaps that it has closed, even with an error, and may be repeated.
+func (s *Service) AcceptLoss(ctx context.Context, name string) (accepted []damage.Gap, err error) {
+	if err := s.cluster.ReadBarrier(ctx); err != nil {
+		return nil, err
+	}
+	found, ok := s.cluster.Metadata().Stream(name)
+	if !ok {
+		return nil, stream.Errorf(stream.CodeNotFound, "stream %s not found", name)
+	}
+	if err := s.placeholdersAllowed(); err != nil {
+		return nil, err
+	}
+	// One node at a time, so that the others copy its placeholders and every gap is reported once.
+	for _, node := range s.nodes() {
+		gaps, err := cluster.AtNode(ctx, s.cluster, node.node, callAccept, found.ID)
+		if accepted = append(accepted, gaps...); err != nil && node.needed {
+			return accepted, stream.Errorf(stream.CodeUnavailable, "node %s must take part, because it may have a copy; start or replace it: %v", node.node, err)
+		}
+	}
+	return accepted, nil
+}
+
+func (s *Service) handleAccept(ctx context.Context, id stream.StreamID) ([]damage.Gap, error) {
+	if err := s.cluster.ReadBarrier(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.placeholdersAllowed(); err != nil {
+		return nil, err
+	}
+	accept := &acceptance{stream: id}
+	// A placeholder takes its time from the row before it, which may be in another damaged file.
+	for open := -1; open != len(s.ledger.all()) && ctx.Err() == nil; {
+		entries := s.ledger.all()
+		open = len(entries)
+		for _, e := range entries {
+			if e.Class == ofFile || e.Class == ofTable || e.Class == ofObject {
+				_ = s.attempt(ctx, e.subject, accept) // what remains stays in the ledger
+			}
+		}
+	}
+	accepted := s.describe(accept.accepted.all)
+	for _, g := range accepted {
+		s.log.Warn("an operator has accepted the loss of records", "stream", g.Stream, "shard", g.Shard, "first", g.First, "last", g.Last)
+	}
+	return accepted[:min(len(accepted), maxAccepted)], ctx.Err()
+}

@@ -1,0 +1,221 @@
+// Package repair finds damage in a node's data and repairs it from other replicas and from tiered
+// storage. It uses the smallest remedy that works:
+//
+//	a damaged value        is fetched while its reader waits, and stored again    values.go
+//	a damaged table        is replaced in the running replica                     tables.go
+//	a quarantined replica  is erased and copied, once another one is verified     replicas.go
+//	the node's own state   is rebuilt by its next start                           restart.go
+//
+// Damage stays in a ledger until it is repaired. docs/decisions/0073-repair.md gives the reasons.
+package repair
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/runnel-io/runnel/broker/internal/salvage"
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/cluster/controller"
+	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/damage"
+	"github.com/runnel-io/runnel/internal/tier"
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Groups     *shardgroup.Service
+	Controller *controller.Controller
+	Host       *raftlog.Host
+	Kinds      kind.Set
+	Tier       *tier.Client // may be nil
+	Node       damage.Node  // may be nil
+	// ScrubPeriod is the time in which all data is read. A negative period turns the scrubber off.
+	ScrubPeriod time.Duration
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	cfg     Config
+	cluster *cluster.Cluster
+	store   *storage.Store
+	disk    damage.Store
+	log     *slog.Logger
+
+	ledger   *ledger
+	turns    map[class]chan struct{} // one attempt of each class runs at a time
+	lookups  lookups
+	rebuilds rebuilds
+	jobs     jobs
+	leaving  atomic.Bool // the node is about to restart
+
+	scrubbedBytes, fetchedBytes, repairs atomic.Int64
+}
+
+// New attaches a Service to the store and registers its peer calls. The cluster must not be open yet.
+func New(cfg Config) *Service {
+	c := cfg.Groups.Cluster()
+	s := &Service{cfg: cfg, cluster: c, store: c.Store(), disk: c.Store().Integrity(), log: c.Logger(), turns: map[class]chan struct{}{}}
+	s.ledger = loadLedger(s.store, s.log)
+	for _, of := range classes {
+		s.turns[of] = make(chan struct{}, 1)
+	}
+	cluster.Handle(c, callValue, s.handleValue)
+	cluster.Handle(c, callRows, s.handleRows)
+	cluster.Handle(c, callSettle, s.handleSettle)
+	cluster.Handle(c, callVerify, s.handleVerify)
+	cluster.Handle(c, callRetry, s.handleRetry)
+	cluster.Handle(c, callAccept, s.handleAccept)
+	cluster.Handle(c, callFindings, s.handleFindings)
+	cluster.Handle(c, callLeaving, s.handleLeaving)
+	cluster.Handle(c, callRelease, s.handleRelease)
+	c.Health().Add(s.conditions)
+	s.disk.Attach(s)
+	return s
+}
+
+// Start begins the background work, which ends when the cluster closes.
+func (s *Service) Start() {
+	ctx := s.cluster.Context()
+	for _, of := range classes {
+		s.cluster.Go(func() { s.repairLoop(ctx, of) })
+	}
+	s.cluster.Go(func() { s.ledger.saveLoop(ctx) })
+	if s.cfg.ScrubPeriod > 0 {
+		s.cluster.Go(func() { s.scrubLoop(ctx) })
+	}
+	if !s.cluster.Standalone() {
+		s.cluster.Go(func() { s.watchReplicas(ctx) })
+	}
+}
+
+// Stats returns the node's counters.
+func (s *Service) Stats() damage.Stats {
+	return damage.Stats{
+		ScrubbedBytes: s.scrubbedBytes.Load(), FetchedBytes: s.fetchedBytes.Load(), Repairs: s.repairs.Load(),
+		LastPassMs: s.ledger.progress().EndedMs,
+	}
+}
+
+// Intact implements damage.Repairer.
+func (s *Service) Intact(k, v []byte) bool { return salvage.Intact(k, v) }
+
+// FileDamaged implements damage.Repairer.
+func (s *Service) FileDamaged(file uint32, cause error) {
+	s.ledger.note(subject{Class: ofFile, Number: uint64(file)}, cause)
+}
+
+// TableDamaged implements damage.Repairer.
+func (s *Service) TableDamaged(file uint64, cause error) {
+	s.ledger.note(subject{Class: ofTable, Number: file}, cause)
+}
+
+// ReplicaDamaged records that the contents of a replica are wrong, although its files may be intact.
+func (s *Service) ReplicaDamaged(group uint32, cause error) {
+	s.ledger.note(subject{Class: ofReplica, Number: uint64(group)}, cause)
+}
+
+func (s *Service) repairLoop(ctx context.Context, of class) {
+	for {
+		next, ok := s.ledger.awaitDue(ctx, of)
+		if !ok {
+			return
+		}
+		_ = s.attempt(ctx, next, nil) // the ledger has the result
+	}
+}
+
+// errUnderWay is the result of an attempt whose repair goes on by itself.
+var errUnderWay = errors.New("the repair is under way")
+
+// attempt tries to repair one subject of the ledger, and records the result. accept may be nil.
+func (s *Service) attempt(ctx context.Context, what subject, accept *acceptance) error {
+	select {
+	case s.turns[what.Class] <- struct{}{}:
+		defer func() { <-s.turns[what.Class] }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	e, ok := s.ledger.get(what)
+	if !ok {
+		return nil
+	}
+	var err error
+	out := &outcome{accept: accept}
+	switch what.Class {
+	case ofFile:
+		err = s.repairFile(ctx, uint32(what.Number), out)
+	case ofTable:
+		err = s.repairTable(ctx, what.Number, out)
+	case ofObject:
+		err = s.repairObject(ctx, what, out)
+	case ofReplica:
+		err = s.repairReplica(ctx, e)
+	case ofNode:
+		err = s.restart(ctx, errors.New(e.Cause), what.Name == manifestName)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err == nil && len(out.lost.all) > 0 {
+		err = errLost
+	}
+	s.ledger.record(e, err, out.groups, s.describe(out.lost.all))
+	return err
+}
+
+// Await implements reread.Await.
+func (s *Service) Await(ctx context.Context, group uint32, failure error) error {
+	if name, ok := tier.DamagedObject(failure); ok {
+		s.ledger.note(subject{Class: ofObject, Number: uint64(group), Name: name}, failure)
+	}
+	if errors.Is(failure, storage.ErrReplaced) {
+		return nil
+	}
+	file, ok := damage.TableOf(failure)
+	if !ok {
+		return failure
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cluster.LeaderTimeout())
+	defer cancel()
+	e, open := s.ledger.awaitRepair(ctx, subject{Class: ofTable, Number: file}, s.alone(group))
+	if !open {
+		return nil
+	}
+	return &damage.UnrepairedError{Lost: e.Result == errLost.Error() || s.alone(group), Reason: failure.Error()}
+}
+
+// placeholdersAllowed returns an error until every node can read lost blocks.
+func (s *Service) placeholdersAllowed() error {
+	if version := s.cluster.Topology().Version; version < metadata.VersionRepair {
+		return stream.Errorf(stream.CodeInvalidArgument,
+			`passing over lost records needs format version %d, but the cluster uses version %d; upgrade every node, then run "runnel cluster finalize"`,
+			metadata.VersionRepair, version)
+	}
+	return nil
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// poll returns when done reports true.
+func poll(ctx context.Context, done func() bool) error {
+	for !done() {
+		if err := sleep(ctx, 20*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/storage/key"
+)
+
+// rebuildingKey records that the metadata replica was erased and has not caught up since. Its state
+// then runs through the cluster's past, so no data group may be created or opened by it.
+var rebuildingKey = key.Node("metadata-rebuilding")
+
+// rebuildMetadata replaces a replica that was opened in quarantine with an empty one.
+func (c *Cluster) rebuildMetadata(ctx context.Context, reason error) error {
+	if err := c.metaGroup().Close(ctx); err != nil {
+		return err
+	}
+	if err := c.deps.ReleaseMetadata(ctx); err != nil {
+		return fmt.Errorf("%w; %w", reason, err)
+	}
+	c.log.Warn("rebuilding the corrupt metadata replica from the other nodes")
+	c.rebuilding.Store(true)
+	if err := c.setNodeFlag(rebuildingKey); err != nil {
+		return err
+	}
+	if err := c.deps.Host.Erase(raftlog.MetadataGroup, c.meta); err != nil {
+		return err
+	}
+	return c.openMetadataReplica()
+}
+
+// finishRebuild returns nil once the metadata replica has caught up, and the group can lose a node again.
+func (c *Cluster) finishRebuild(ctx context.Context) error {
+	if err := c.ReadBarrier(ctx); err != nil {
+		return err
+	}
+	if members := c.metaGroup().Members(); voters(members) < 3 && !slices.Contains(members, raftlog.Member{Node: c.NodeID(), Voter: true}) {
+		return errors.New("the rebuilt metadata replica is not a voter yet")
+	}
+	batch := c.deps.Store.NewBatch()
+	defer batch.Close()
+	batch.Set(bootstrappedKey, []byte{1})
+	batch.Delete(rebuildingKey)
+	err := batch.Commit(true) // which also makes the state durable
+	c.rebuilding.Store(err != nil)
+	return err
+}
