@@ -81,7 +81,7 @@ func listener(e *events) *pebble.EventListener {
 
 func (e *events) backgroundError(err error) {
 	// A damaged table waits for its repair, unless it has stopped all writes.
-	if pebble.IsCorruptionError(err) && !e.stalled.Load() && (e.store.cfg.Replicated || e.store.integrity.Repairer() != nil) {
+	if pebble.IsCorruptionError(err) && !e.stalled.Load() {
 		if last := e.compactionErr.Load(); last != nil && errors.Is(err, *last) {
 			e.store.scheduler.Failed() // Pebble holds its mutex
 		} else {
@@ -121,9 +121,6 @@ func (e *events) slow(i vfs.DiskSlowInfo) {
 
 func (e *events) corruption(i pebble.DataCorruptionInfo) {
 	err := &CorruptionError{Path: i.Path, Start: i.Bounds.Start, End: i.Bounds.End.Key, Cause: i.Details}
-	if e.store.integrity.Repairer() != nil {
-		e.store.tables.Failed(i.Path, i.Details)
-	}
 	e.store.integrity.ReportTable(i.Path, err)
 	e.store.reportCorruption(err)
 }

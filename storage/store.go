@@ -140,7 +140,6 @@ type Store struct {
 	watched io.Closer // ends the watch over slow operations
 
 	valueState
-	tables      *fswrap.Tables
 	lacksTables bool // some were missing or truncated at the start
 	smallFiles  *smallfile.Dir
 	integrity   *integrity.Store
@@ -171,8 +170,7 @@ func Open(cfg Config) (*Store, error) {
 	s.reserve.store = s
 	s.openValues()
 	s.events, s.prefetcher = newEvents(s), direct.NewPrefetcher(s.disk, cfg.Dir, cfg.Logger)
-	s.tables = &fswrap.Tables{FS: direct.Wrap(cfg.FS)}
-	below := fswrap.DurableMarkers(s.tables, syncDir)
+	below := fswrap.DurableMarkers(fswrap.Tables(direct.Wrap(cfg.FS)), syncDir)
 	hooks := fswrap.LogHooks{Journaled: s.journaled, SyncJournal: s.syncJournal, Failed: s.logFailed}
 	s.cfg.FS, s.watched = vfs.WithDiskHealthChecks(fswrap.PebbleLog(below, hooks), slowAfter, nil, s.events.slow)
 	s.smallFiles = &smallfile.Dir{FS: s.cfg.FS, Path: cfg.Dir, NoSync: noSync, SyncDir: syncDir}
@@ -240,7 +238,7 @@ func (s *Store) open() error {
 		}
 	}
 	s.db, err = s.openDB()
-	if s.lacksTables = err != nil && s.cfg.Replicated && s.tables.StandIn(s.cfg.Dir, err); s.lacksTables {
+	if s.lacksTables = err != nil && s.cfg.Replicated && fswrap.StandIn(s.disk, s.cfg.Dir, err); s.lacksTables {
 		s.db, err = s.openDB()
 	}
 	if err != nil {

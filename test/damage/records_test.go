@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -235,4 +237,62 @@ func TestMissingTieredObject(t *testing.T) {
 		c.acceptLoss(c.within(c.lost()))
 		c.inspect()
 	})
+}
+
+func TestUploadRepairsWhatItReads(t *testing.T) {
+	dir, tierTo := t.TempDir(), ""
+	simulate(t, 3, current, func(cfg *node.Config) { cfg.TierTo, cfg.Broker.TierLocalAge = tierTo, 10*time.Second }, func(c *cluster) {
+		c.put(300)
+		c.restart(func() {
+			tierTo = dir
+			for i, m := range c.nodes {
+				m.damage(flip, 100*i+5)
+			}
+		})
+		c.awaitTier("an eviction", func(s broker.TierStats) bool { return s.EvictedBytes > 0 })
+		c.readAll()
+		c.neverQuarantined()
+	})
+}
+
+func TestScrubberResumesAfterARestart(t *testing.T) {
+	scrub := time.Duration(-1)
+	simulate(t, 1, current, func(cfg *node.Config) { cfg.Broker.ScrubPeriod = scrub }, func(c *cluster) {
+		const files, fileBytes = 16, 200 * recordBytes
+		only := c.nodes[0]
+		for range files {
+			c.put(200)
+			c.check(only.store().Integrity().Checkpoint(damage.CurrentFile))
+		}
+		scrubbed := func() int64 { return only.broker().Repair().Stats().ScrubbedBytes }
+		c.restart(func() { scrub = 10 * time.Second })
+		testenv.Eventually(c.t, "most is read", func() bool { return scrubbed() > 14*fileBytes })
+		only.stop()
+		c.start(only)
+		time.Sleep(5 * time.Second)
+		if scrubbed() == 0 || scrubbed() > 12*fileBytes || only.broker().Repair().Stats().LastPassMs == 0 {
+			c.t.Errorf("after the restart, the pass read %d of about %d bytes", scrubbed(), files*fileBytes)
+		}
+	})
+}
+
+// The segment is larger than what a table's repair replaces in one step, and its records than a page.
+func TestLargeRecordsInDamagedTables(t *testing.T) {
+	eachLayout(t, 3, nil, func(c *cluster) {
+		for range 9 {
+			c.put(10)
+			c.putLarge()
+		}
+		time.Sleep(time.Second)
+		c.damageTables(c.leader(), flip, blockSpace)
+		c.verifyWhole()
+		c.neverQuarantined()
+		c.inspect()
+	})
+}
+
+func (c *cluster) putLarge() {
+	results, err := c.leader().broker().Put(c.t.Context(), "s", []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, 1<<20-1)}})
+	c.check(err)
+	c.check(results[0].Err)
 }

@@ -2,6 +2,7 @@ package damage
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -15,12 +16,13 @@ import (
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
 )
 
 // The key spaces of docs/format/keys.md.
 const (
-	nodeSpace, logSpace, stableSpace, groupSpace, shardSpace, runSpace = 0x01, 0x02, 0x03, 0x04, 0x05, 0x08
-	metadataSpace, blockSpace, kvSpace                                 = 0x09, 0x10, 0x20
+	logSpace, stableSpace, groupSpace, shardSpace, runSpace = 0x02, 0x03, 0x04, 0x05, 0x08
+	metadataSpace, blockSpace, kvSpace                      = 0x09, 0x10, 0x20
 )
 
 const items = 100
@@ -205,5 +207,19 @@ func TestSingleNodeNeverSetsItsStoreAside(t *testing.T) {
 		}
 		c.start(only)
 		c.readAll()
+	})
+}
+
+func TestLaggingReplicaIsNoSourceForRows(t *testing.T) {
+	simulate(t, 1, current, nil, func(c *cluster) {
+		only := c.nodes[0]
+		for ahead, want := range []bool{true, false} {
+			lo, hi := key.ShardBounds(1)
+			request, err := json.Marshal(map[string]any{"Lo": lo, "Hi": hi, "Limit": 10, "Since": map[string]uint64{"Applied": only.group(1).Applied + 100*uint64(ahead)}})
+			c.check(err)
+			if _, err := only.broker().Cluster().Serve(c.t.Context(), "repair.rows", request); (err == nil) != want {
+				c.t.Errorf("asked %d entries ahead: %v", 100*ahead, err)
+			}
+		}
 	})
 }

@@ -40,7 +40,7 @@ const (
 var (
 	storagePackages = []string{"storage", "raftlog"}
 	brokerPackages  = []string{"broker", "cluster", "kv"}
-	nodePackages    = []string{"node", "backup"}
+	nodePackages    = []string{"node", "backup", "test/damage"}
 	servicePackages = []string{"service"}
 	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
 )
@@ -48,7 +48,7 @@ var (
 // plantedPackages are the packages in internal/planted/suites.txt.
 var plantedPackages = []string{
 	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi", "client/producer", "node",
-	"service/queuesvc/internal/simulation",
+	"service/queuesvc/internal/simulation", "test/damage",
 }
 
 // clientFiles returns the inputs of the client suites in the given folders of test/clients.

@@ -17,7 +17,7 @@ func (b Block) matches(encoded []byte) bool {
 	if first := block.Header().First; err != nil || first < b.First || block.Last() > b.Last {
 		return false
 	}
-	return b.Size == 0 || len(encoded) == int(b.Size)
+	return b.Size == 0 || len(encoded) == int(b.Size) && block.Header().First == b.First && block.Last() == b.Last
 }
 
 // TakeFrom finds the blocks that are intact in damaged copies of the row, or can be merged from them.

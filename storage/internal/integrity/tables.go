@@ -50,7 +50,7 @@ func fileOf(path string) uint64 {
 // MarkTable makes a corruption error of Pebble match damage.ErrTable, if Pebble has reported its table.
 func MarkTable(err error) error {
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
-		return damage.Mark(info.Details, damage.TableError(fileOf(info.Path)))
+		return damage.Mark(fmt.Errorf("%s: %w", filepath.Base(info.Path), info.Details), damage.TableError(fileOf(info.Path)))
 	}
 	return err
 }
@@ -74,7 +74,7 @@ func (s *Store) validate(path string, pace func(int) error) error {
 	if err != nil {
 		return err
 	}
-	file := pacedFile{direct.NewScanner(f), pace}
+	file := fswrap.CheckedTable(pacedFile{direct.NewScanner(f), pace})
 	readable, err := sstable.NewSimpleReadable(file)
 	if err != nil {
 		return errors.Join(err, file.Close())
