@@ -16,7 +16,8 @@ import (
 )
 
 // streamBytes is what an idle gRPC stream holds, mostly in the stacks of its two goroutines.
-const streamBytes = 20 << 10
+// Go starts goroutines with larger stacks on a busy node, where they take 25 KiB of this.
+const streamBytes = 32 << 10
 
 // Streams returns a server option that counts each open stream, and rejects those for which there is no
 // memory. It must follow the options that authenticate. Unary calls, and so operators' calls, always pass.
