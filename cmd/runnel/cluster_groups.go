@@ -130,8 +130,8 @@ func newClusterRebuild(std stdio) *cobra.Command {
 		Use:   "rebuild GROUP NODE",
 		Short: "Rebuild a node's replica of a group from the other replicas",
 		Long: `Delete a node's corrupt or stuck replica of a Raft group and copy it again from the other replicas. The node must
-not be the group's leader. The group has one replica fewer until the copy is complete. If a node's metadata replica
-is corrupt, use "runnel cluster replace" instead.`,
+not be the group's leader. The group has one replica fewer until the copy is complete. Corrupt replicas are normally
+rebuilt automatically, after another copy has been verified; try "runnel cluster verify" first.`,
 		Example: "  runnel cluster rebuild 2 4f1d",
 		Args:    groupAndNode,
 	}

@@ -13,7 +13,7 @@ var cluster = board{"runnel-cluster", "Runnel: cluster", []row{
 			[]line{{`count(max by (group) (runnel_group_leads) == 0) or vector(0)`, "groups"}},
 		},
 		{
-			"Quarantined replicas", units.Short, "A quarantined replica is corrupt and serves no requests. Run `runnel cluster rebuild`, then check that node's disk.",
+			"Quarantined replicas", units.Short, "A quarantined replica is corrupt and serves no requests. It is rebuilt automatically; if it stays, run `runnel cluster verify`. Check that node's disk.",
 			[]line{{`sum(runnel_group_quarantined)`, "replicas"}},
 		},
 		{

@@ -57,6 +57,9 @@ Exit code 7 means that corruption was found, or that the store cannot be opened.
 	return cmd
 }
 
+const repairHint = `Start the node and run "runnel cluster verify", which repairs what has another copy and names what is lost.
+If the node does not start, replace it or restore a backup.`
+
 func inspectDir(ctx context.Context, std Stdio, dir string, asJSON bool) error {
 	bar := progress.NewBar(std.Err, -1, "checking", true)
 	defer bar.Finish()
@@ -69,7 +72,7 @@ func inspectDir(ctx context.Context, std Stdio, dir string, asJSON bool) error {
 	case errors.Is(err, storage.ErrLocked):
 		return &cli.Failure{Code: cli.ExitLocked, Err: fmt.Errorf("%s is in use by another process", dir), Hint: "Stop the node first; only a stopped node's data can be inspected."}
 	case errors.Is(err, storage.ErrCorrupt):
-		return &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("the store cannot be opened: %w", err), Hint: ""}
+		return &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("the store cannot be opened: %w", err), Hint: repairHint}
 	case errors.Is(err, storage.ErrNotFound):
 		return &cli.Failure{Code: cli.ExitNotFound, Err: fmt.Errorf("%s is not a node's data directory", dir), Hint: `Specify the directory that "runnel dev" prints as "data", or the --data-dir of "runnel server".`}
 	case err != nil:
@@ -81,7 +84,7 @@ func inspectDir(ctx context.Context, std Stdio, dir string, asJSON bool) error {
 		err = printReport(std, report)
 	}
 	if err == nil && len(report.Findings) > 0 {
-		err = &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("corruption detected: %s", cli.Plural(len(report.Findings), "finding"))}
+		err = &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("corruption detected: %s", cli.Plural(len(report.Findings), "finding")), Hint: repairHint}
 	}
 	return err
 }
