@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/node/internal/capsapi"
 	"github.com/runnel-io/runnel/node/internal/doctorapi"
+	"github.com/runnel-io/runnel/node/internal/repairapi"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/service"
 )
@@ -44,6 +45,7 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
 	capsapi.Register(r, n.broker, home)
+	repairapi.Register(r, n.broker, home)
 	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
 	n.registerDisks()
 	doctorapi.Register(r, n.env(), c.vitals)

@@ -37,7 +37,7 @@ Exit code 10 means that the state of the cluster does not allow the change; the 
 	cmd.AddCommand(
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
 		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), local.ClusterRecover(std.local()),
-		newClusterResume(std),
+		newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std),
 	)
 	return cmd
 }

@@ -155,6 +155,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	b.UnlimitedConsumers = cfg.Unlimited
 	b.ShardLimit, b.TrimAfterClockJump = cfg.ShardLimit, cfg.TrimAfterClockJump
 	b.Packing = coalesce.PackingFrom(cfg.PackFrom)
+	b.ScrubPeriod = cfg.ScrubPeriod
 	nc.TierTo, b.TierLocalBytes, b.TierLocalAge = cfg.Tier.To, cfg.Tier.LocalBytes, cfg.Tier.LocalAge
 	if cfg.HTTPCert != "" {
 		nc.HTTPTLS = &awsapi.TLS{CertFile: cfg.HTTPCert, KeyFile: cfg.HTTPKey}

@@ -114,7 +114,7 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 		if strings.Contains(e.Error(), "tiered object ") { // the cause does not cross gRPC
 			return exitCorrupt, "Put an intact copy of the object back into tiered storage, for example from the bucket's version history."
 		}
-		return exitCorrupt, `The node's log identifies the corrupt data. Stop the node and run "runnel inspect" on its data directory.`
+		return exitCorrupt, `Run "runnel cluster verify", which repairs what it can and names any lost records.`
 	case stream.CodeLimitExceeded, stream.CodeThroughputExceeded:
 		if cmd.Name() == "sql" || cmd.Name() == "query" || cmd.Name() == "save" { // --quotas does not lift the limits of queries and charts
 			return exitFailed, ""

@@ -37,6 +37,7 @@ settings:
   auth: form
   log-format: json
   # services: all,-sql,-queries # see docs/operations/services.md
+  # scrub-period: 7d # or "off"; see docs/operations/repair.md
 
 # Names of Secrets of type kubernetes.io/tls. `runnel cert` creates the certificates. Nodes reload them when they change.
 tls:

@@ -60,7 +60,7 @@ func (s *scenario) damage(t *testing.T) {
 		})
 		failsWith(t, "a backup", name, func() error {
 			_, err := s.run(t, "backup", backups)
-			check(t, expect(err == nil || !strings.Contains(err.Error(), "Stop the node"), "the hint blames the node: %v", err))
+			check(t, expect(err == nil || !strings.Contains(err.Error(), "repairs what it can"), "the hint blames the node: %v", err))
 			return err
 		})
 	}
