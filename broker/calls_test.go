@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/storage"
 )
 
 // The golden messages were encoded by the types of the release with format version 3, except those

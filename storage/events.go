@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/runnel-io/runnel/storage/internal/integrity"
 )
 
 // CorruptionError is damage that was found in a file.
@@ -123,6 +125,9 @@ func (e *events) corruption(i pebble.DataCorruptionInfo) {
 	err := &CorruptionError{Path: i.Path, Start: i.Bounds.Start, End: i.Bounds.End.Key, Cause: i.Details}
 	e.store.integrity.ReportTable(i.Path, err)
 	e.store.reportCorruption(err)
+	if integrity.Cutting() {
+		e.Fatalf("cannot cut a table: %w", err)
+	}
 }
 
 // Infof implements pebble.Logger. Pebble's own story is for debugging.

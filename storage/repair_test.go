@@ -9,9 +9,12 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
+	"github.com/runnel-io/runnel/storage/internal/integrity"
 )
 
 var unpaced = damage.Scrub{Pace: func(int) error { return nil }}
@@ -98,7 +101,7 @@ func TestRewriteKeepsWritesThatRunBesideIt(t *testing.T) {
 		for _, i := range []int{1, 2} { // as if they came from a peer
 			v.must(w.Set(valueKey(2, 1, 0, i), rows[string(valueKey(2, 1, 0, i))]))
 		}
-		if next, unreadable, err := w.Keep(valueKey(2, 1, 0, 3)); err != nil || unreadable || !bytes.Equal(next, span.Hi) {
+		if next, unreadable, err := w.Keep(valueKey(2, 1, 0, 3), false); err != nil || unreadable || !bytes.Equal(next, span.Hi) {
 			t.Fatalf("Keep() = %x, %v, %v", next, unreadable, err)
 		}
 		v.remove(rows, Span{valueKey(2, 1, 0, 0), valueKey(2, 1, 0, 3)})
@@ -128,7 +131,7 @@ func TestRewriteDoesNotUndoAnExcise(t *testing.T) {
 	span := groupSpan(1, 1)
 	w := v.Integrity().Rewrite(span.Lo, span.Hi)
 	defer w.Close()
-	_, _, err := w.Keep(span.Lo)
+	_, _, err := w.Keep(span.Lo, false)
 	v.must(errors.Join(err, v.Excise(span)))
 	if err := w.Commit(span.Hi); err == nil {
 		t.Error("the rewrite was committed")
@@ -168,4 +171,29 @@ func TestSmallFilesAreRewrittenFromMemory(t *testing.T) {
 			t.Errorf("%s holds %q: %v", name, got, err)
 		}
 	}
+}
+
+func TestExciseNeverCutsATableAtItsDamage(t *testing.T) {
+	disk, cutting := NewCrashableMem(), false
+	v := &valueStore{Store: open(t, Config{Dir: "data", FS: disk}), t: t}
+	set(t, v.Store, true, "k1", "", "k2", "", "k3", "")
+	v.must(v.Flush())
+	tables, err := v.Integrity().Tables()
+	v.must(errors.Join(err, faultfs.Flip(disk, fmt.Sprintf("data/%06d.sst", tables[0].File), 20, 1)))
+	for _, span := range []Span{{[]byte("k0"), []byte("k2")}, {[]byte("k2"), []byte("k4")}} {
+		if err := v.Excise(span); !errors.Is(err, ErrCorrupt) {
+			t.Errorf("excise %q: %v", span, err)
+		}
+	}
+	v.close()
+
+	// The last line of defense depends on the names of Pebble's functions.
+	db, err := pebble.Open("data", &pebble.Options{FS: disk, DisableAutomaticCompactions: true, EventListener: &pebble.EventListener{
+		DataCorruption: func(pebble.DataCorruptionInfo) { cutting = integrity.Cutting() },
+	}})
+	v.must(err)
+	if err := db.Excise(t.Context(), pebble.KeyRange{Start: []byte("k0"), End: []byte("k2")}); err == nil && !cutting {
+		t.Error("Pebble has dropped rows unnoticed")
+	}
+	v.must(db.Close())
 }

@@ -174,6 +174,9 @@ func (s *Store) ingest(t *Tables, empty Span) error {
 	if empty.Hi == nil {
 		return dbOf(s).Ingest(context.Background(), t.w.Paths)
 	}
+	if err := s.integrity.CheckExcise(empty.Lo, empty.Hi); err != nil {
+		return err
+	}
 	defer s.snaps.void(empty)()
 	_, err := dbOf(s).IngestAndExcise(context.Background(), t.w.Paths, nil, nil, pebble.KeyRange{Start: empty.Lo, End: empty.Hi})
 	return err
@@ -191,6 +194,9 @@ func (s *Store) Excise(spans ...Span) error {
 		return fmt.Errorf("excise: %w", asDiskFull(err))
 	}
 	for _, span := range spans {
+		if err := s.integrity.CheckExcise(span.Lo, span.Hi); err != nil {
+			return fmt.Errorf("excise: %w", asKnown(err))
+		}
 		done := s.snaps.void(span)
 		err := dbOf(s).Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi})
 		done()

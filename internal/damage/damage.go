@@ -139,7 +139,8 @@ type Rewrite interface {
 	// Keep adds the local rows from a key on, until the range ends, the Rewrite is full or a table is
 	// unreadable. It returns the key at which to continue. After an unreadable table, that is from, or the
 	// last key added followed by a zero byte.
-	Keep(from []byte) (next []byte, unreadable bool, err error)
+	// With brief, it is full after one row.
+	Keep(from []byte, brief bool) (next []byte, unreadable bool, err error)
 	// Set adds a row that comes from elsewhere.
 	Set(key, value []byte) error
 	// Commit replaces the rows before end, atomically and durably.

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"github.com/runnel-io/runnel/internal/fault"
@@ -37,7 +38,7 @@ func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end 
 		end = Place{Index: l.at.index, Term: term}
 	}
 	if lost {
-		l.at = watermark{}
+		return l.forgetAll(term, end, more)
 	}
 	// First: a crash in between must not make what is left look damaged.
 	if err := l.vouch(watermark{term: l.at.term, writes: l.at.writes}, true); err != nil {
@@ -47,11 +48,24 @@ func Forget(store *storage.Store, group uint32, more func(b *storage.Batch, end 
 	b := store.NewBatch()
 	defer b.Close()
 	b.DeleteRange(key.LogBounds(group))
-	if lost {
-		b.DeleteRange(key.StableBounds(group))
-	}
 	more(b, end)
 	return b.Commit(true)
+}
+
+// forgetAll is Forget for a replica that has lost its term or vote. Only the watermark knows its term and
+// where its log ended, so that is lowered last. Until then the replica stays damaged.
+func (l *Log) forgetAll(term uint64, end Place, more func(b *storage.Batch, end Place)) error {
+	b := l.cfg.Store.NewBatch()
+	defer b.Close()
+	b.DeleteRange(key.LogBounds(l.cfg.Group))
+	b.DeleteRange(key.StableBounds(l.cfg.Group))
+	k := key.Stable(l.cfg.Group, keyTerm)
+	b.Set(k, sealStable(k, binary.BigEndian.AppendUint64(nil, term)))
+	more(b, end)
+	if err := b.Commit(true); err != nil {
+		return err
+	}
+	return l.vouch(watermark{term: term}, true)
 }
 
 // Unvouch takes back all that the watermark of a group that is not open says, before another log

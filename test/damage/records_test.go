@@ -296,3 +296,62 @@ func (c *cluster) putLarge() {
 	c.check(err)
 	c.check(results[0].Err)
 }
+
+func TestOneLossInTwoStreams(t *testing.T) {
+	simulate(t, 1, current, nil, func(c *cluster) {
+		only := c.nodes[0]
+		c.check(only.broker().CreateStream(c.t.Context(), broker.StreamSpec{Name: "other", Shards: 1}))
+		c.put(20)
+		_, err := only.broker().Put(c.t.Context(), "other", []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+		c.check(err)
+		c.damageTables(only, flip, blockSpace)
+		named := c.within(c.lost())
+		if accepted, err := only.broker().Repair().AcceptLoss(c.t.Context(), "other"); err != nil || len(accepted) > 0 {
+			c.t.Fatalf("accepted %v although the table cannot be replaced yet: %v", accepted, err)
+		}
+		c.acceptLoss(named)
+		c.inspect()
+	})
+}
+
+func TestLossDoesNotHoldUpOtherRepairsInItsTable(t *testing.T) {
+	simulate(t, 3, packs, nil, func(c *cluster) {
+		c.put(900)
+		c.restart(func() {
+			each(c.nodes, func(m *member) { m.damage(flip, 405) })
+			c.nodes[0].damage(flip, 105, 705)
+		})
+		c.lost()
+		c.operate(c.nodes[0], broker.Change{Op: broker.ChangeTransfer, Group: 1, Node: c.nodes[0].id})
+		for _, n := range []int{105, 705} {
+			b, at := c.nodes[0].broker(), c.acknowledged()[n]
+			token, err := b.Iterator(c.t.Context(), "s", stream.ShardName(at.Shard), broker.From{Kind: broker.AtPosition, Position: at.Position})
+			c.check(err)
+			if res, err := b.Read(c.t.Context(), token, 10); err != nil || len(res.Blocks) == 0 {
+				c.t.Errorf("record %d: %v", n, err)
+			}
+		}
+	})
+}
+
+func TestObjectThatOneNodeCannotSeeIsNotLost(t *testing.T) {
+	dir, links := t.TempDir(), t.TempDir()
+	mount := func(peer string) string { return filepath.Join(links, strings.ReplaceAll(peer, ":", "-")) }
+	simulate(t, 3, current, func(cfg *node.Config) {
+		cfg.TierTo, cfg.Broker.TierLocalAge = mount(cfg.Broker.Advertised.Peer), 10*time.Second
+		_ = os.Symlink(dir, cfg.TierTo) // it exists at a restart
+	}, func(c *cluster) {
+		c.put(100)
+		c.awaitTier("an eviction", func(s broker.TierStats) bool { return s.EvictedBytes > 0 })
+		blind := c.others(c.leader())[0]
+		blind.stop()
+		c.check(errors.Join(os.Remove(mount(blind.peer)), os.Mkdir(mount(blind.peer), 0o700)))
+		c.start(blind)
+		if c.verify(); !blind.reports(health.TierObjectMissing) {
+			c.t.Fatal("the node misses no object")
+		}
+		if accepted, err := blind.broker().Repair().AcceptLoss(c.t.Context(), "s"); err != nil || len(accepted) > 0 {
+			c.t.Errorf("accepted %v: %v", accepted, err)
+		}
+	})
+}

@@ -39,6 +39,7 @@ func TestSimulation(t *testing.T) {
 					c.restart(nil)
 					c.round(rng)
 				}
+				c.compareReplicas()
 				c.inspect()
 			})
 		})

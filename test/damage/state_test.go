@@ -21,8 +21,8 @@ import (
 
 // The key spaces of docs/format/keys.md.
 const (
-	logSpace, stableSpace, groupSpace, shardSpace, runSpace = 0x02, 0x03, 0x04, 0x05, 0x08
-	metadataSpace, blockSpace, kvSpace                      = 0x09, 0x10, 0x20
+	nodeSpace, logSpace, stableSpace, groupSpace, shardSpace, runSpace = 0x01, 0x02, 0x03, 0x04, 0x05, 0x08
+	metadataSpace, blockSpace, kvSpace                                 = 0x09, 0x10, 0x20
 )
 
 const items = 100
@@ -220,6 +220,21 @@ func TestLaggingReplicaIsNoSourceForRows(t *testing.T) {
 			if _, err := only.broker().Cluster().Serve(c.t.Context(), "repair.rows", request); (err == nil) != want {
 				c.t.Errorf("asked %d entries ahead: %v", 100*ahead, err)
 			}
+		}
+	})
+}
+
+func TestNodeThatCannotListItsFilesVouchesForNothing(t *testing.T) {
+	simulate(t, 3, current, nil, func(c *cluster) {
+		c.put(100)
+		time.Sleep(time.Second)
+		victim := c.nodes[0]
+		for _, m := range c.others(victim) {
+			c.damageTables(m, flip, nodeSpace)
+		}
+		victim.broker().Quarantine(1, errors.New("its state is wrong"))
+		if time.Sleep(45 * time.Second); victim.group(1).Quarantined == nil {
+			c.t.Error("the replica was erased")
 		}
 	})
 }

@@ -32,9 +32,9 @@ func (r *refill) fillBlocks(ctx context.Context, group uint32, at, end []byte) (
 		return lo, nil // this node may be able to read from there
 	}
 	hi = least(hi, end)
-	p, answers := r.fetch(ctx, group, rowsCall{Lo: at, Hi: hi, Limit: pageRows}, nil)
+	p, answers := r.fetch(ctx, group, rowsCall{Lo: at, Hi: hi, Limit: r.pageLimit()}, nil)
 	if p == nil {
-		_, silent := unanswered(answers)
+		_, silent := unanswered(ctx, r.s, answers)
 		return r.bridge(ctx, index, at, hi, silent)
 	}
 	if err := r.completePage(ctx, group, p); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // class is a kind of thing that can be damaged. The names are stored.
@@ -64,6 +65,8 @@ type entry struct {
 	Groups   []uint32     `json:"Groups,omitempty"`
 	Lost     []damage.Gap `json:"Lost,omitempty"`
 	MoreLost int          `json:"MoreLost,omitempty"`
+	// Accepted lists the streams whose loss waits for that of other streams in the same part of a table.
+	Accepted []stream.StreamID `json:"Accepted,omitempty"`
 	// Erased is set once a replica is being copied again.
 	Erased bool `json:"Erased,omitempty"`
 

@@ -24,6 +24,24 @@ type outcome struct {
 	accept *acceptance // may be nil
 	lost   gaps
 	groups []uint32
+
+	acceptedBefore []stream.StreamID
+	passed         gaps // their placeholders are not stored yet
+	postponed      bool // some placeholders cannot be stored until another stream's loss is accepted
+}
+
+// stored records that the placeholders so far are durable.
+func (o *outcome) stored() {
+	if len(o.passed.all) > 0 {
+		o.accept.accepted.join(o.passed.all...)
+	}
+	o.passed = gaps{}
+}
+
+// postpone records that the placeholders so far were dropped, so their records still cannot be passed.
+func (o *outcome) postpone() {
+	o.lost.join(o.passed.all...)
+	o.passed, o.postponed = gaps{}, o.postponed || len(o.passed.all) > 0
 }
 
 func (o *outcome) concern(group uint32) {
@@ -32,7 +50,9 @@ func (o *outcome) concern(group uint32) {
 	}
 }
 
-func (o *outcome) accepts(id stream.StreamID) bool { return o.accept != nil && o.accept.stream == id }
+func (o *outcome) accepts(id stream.StreamID) bool {
+	return o.accept != nil && (o.accept.stream == id || slices.Contains(o.acceptedBefore, id))
+}
 
 // acceptance is an operator's permission to replace a stream's lost records with placeholders.
 type acceptance struct {
@@ -44,6 +64,7 @@ type gap struct {
 	group       uint32
 	shard       stream.ShardID
 	first, last stream.Position
+	previous    stream.Position // as in salvage.Block
 	records     uint64
 }
 
@@ -54,17 +75,24 @@ type gaps struct {
 }
 
 func (g *gaps) add(group uint32, blocks ...salvage.Block) {
+	for _, b := range blocks {
+		one := gap{group: group, shard: b.Shard, first: b.First, last: b.Last, previous: b.Previous}
+		if b.Size > 0 {
+			one.records = uint64(b.Last - b.First + 1)
+		}
+		g.join(one)
+	}
+}
+
+func (g *gaps) join(more ...gap) {
 	if g.latest == nil {
 		g.latest = map[stream.ShardID]int{}
 	}
-	for _, b := range blocks {
-		i, ok := g.latest[b.Shard]
-		if !ok || g.all[i].last != b.Previous && g.all[i].last+1 != b.First {
-			i = len(g.all)
-			g.all, g.latest[b.Shard] = append(g.all, gap{group: group, shard: b.Shard, first: b.First}), i
-		}
-		if g.all[i].last = b.Last; b.Size > 0 {
-			g.all[i].records += uint64(b.Last - b.First + 1)
+	for _, next := range more {
+		if i, ok := g.latest[next.shard]; ok && (g.all[i].last == next.previous || g.all[i].last+1 == next.first) {
+			g.all[i].last, g.all[i].records = next.last, g.all[i].records+next.records
+		} else {
+			g.latest[next.shard], g.all = len(g.all), append(g.all, next)
 		}
 	}
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/tier"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -42,33 +44,94 @@ func (s *Service) eachObject(group uint32, each func(tierstate.Object) error) er
 	return nil
 }
 
-// repairObject checks an object that was found missing or corrupt. It gives up one whose records are
-// still local, so that it is uploaded again.
-func (s *Service) repairObject(ctx context.Context, what subject, out *outcome) error {
-	g := s.cfg.Groups.Get(uint32(what.Number))
-	if g == nil {
-		return nil
+// objectCall asks a replica whether it can read a whole tiered object.
+type objectCall struct {
+	Group uint32 `json:"Group"`
+	Name  string `json:"Name"`
+}
+
+var callObject = cluster.Call[objectCall, bool]{Name: "repair.object", Idempotent: true}
+
+// objectTimeout bounds the download of an object.
+const objectTimeout = 5 * time.Minute
+
+func (s *Service) handleObject(ctx context.Context, c objectCall) (intact bool, err error) {
+	o, intact, err := s.verifyObject(ctx, c)
+	if o == nil && err == nil {
+		err = stream.Errorf(stream.CodeUnavailable, "this node's replica does not list the object")
 	}
-	return s.eachObject(g.ID, func(o tierstate.Object) error {
-		if o.Name(g.ID) != what.Name {
-			return nil
+	return intact, err
+}
+
+// verifyObject downloads an object. found is nil if the group does not need it any more.
+func (s *Service) verifyObject(ctx context.Context, c objectCall) (found *tierstate.Object, intact bool, err error) {
+	err = s.eachObject(c.Group, func(o tierstate.Object) error {
+		if o.Name(c.Group) == c.Name {
+			found = &o
 		}
-		if err := tier.Verify(ctx, s.cfg.Tier, o.Ref(g.ID)); err == nil || stream.CodeOf(err) != stream.CodeCorrupt {
+		return nil
+	})
+	if found == nil || err != nil {
+		return nil, false, err
+	}
+	if err = tier.Verify(ctx, s.cfg.Tier, found.Ref(c.Group)); stream.CodeOf(err) == stream.CodeCorrupt {
+		return found, false, nil
+	}
+	return found, err == nil, err
+}
+
+// repairObject checks an object that was found missing or corrupt. It gives up one whose records are
+// intact on this node, so that it is uploaded again.
+func (s *Service) repairObject(ctx context.Context, what subject, out *outcome) error {
+	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
+	defer cancel()
+	call := objectCall{Group: uint32(what.Number), Name: what.Name}
+	g := s.cfg.Groups.Get(call.Group)
+	o, intact, err := s.verifyObject(ctx, call)
+	if g == nil || o == nil || intact || err != nil {
+		return err
+	}
+	if o.State == tierstate.Stored {
+		if err := s.readLocally(g.ID, *o); err != nil {
 			return err
 		}
-		if o.State == tierstate.Stored {
-			return s.giveUp(ctx, g.ID, tierstate.Discard, o)
-		}
-		if !out.accepts(o.Stream) {
-			out.lost.add(g.ID, contentsOf(g, o)...)
-			return nil
-		}
-		err := s.giveUp(ctx, g.ID, tierstate.Lose, o)
-		if err == nil {
-			out.accept.accepted.add(g.ID, contentsOf(g, o)...)
-		}
+		return s.giveUp(ctx, g.ID, tierstate.Discard, *o)
+	}
+	if err := s.confirmLost(ctx, call); err != nil {
 		return err
-	})
+	}
+	if !out.accepts(o.Stream) {
+		out.lost.add(g.ID, contentsOf(g, *o)...)
+		return nil
+	}
+	if err = s.giveUp(ctx, g.ID, tierstate.Lose, *o); err == nil {
+		out.passed.add(g.ID, contentsOf(g, *o)...)
+		out.stored()
+	}
+	return err
+}
+
+// readLocally reads an object's records from the store, which repairs them while the intact parts of the
+// object are still there.
+func (s *Service) readLocally(group uint32, o tierstate.Object) error {
+	snapshot := s.store.NewSnapshot()
+	err := shardlog.Regroup(snapshot, group, shardlog.SegmentID(o.Segment), o.Stream, func(stream.ShardID, stream.Block, uint64) error { return nil })
+	return errors.Join(err, snapshot.Close())
+}
+
+// confirmLost returns nil if no other replica can read an object either. This node may only lack a mount.
+func (s *Service) confirmLost(ctx context.Context, c objectCall) error {
+	for _, from := range s.sources(c.Group) {
+		if !from.needed {
+			continue
+		}
+		if intact, err := cluster.AtNode(ctx, s.cluster, from.node, callObject, c); err != nil {
+			return fmt.Errorf("node %s cannot check the object now: %w", from.node, err)
+		} else if intact {
+			return fmt.Errorf("node %s can read the object; check this node's --tier-to", from.node)
+		}
+	}
+	return nil
 }
 
 func (s *Service) giveUp(ctx context.Context, group uint32, op tierstate.Op, o tierstate.Object) error {

@@ -75,7 +75,7 @@ func (p *pass) run(ctx context.Context) error {
 	})
 	tables = slices.CompactFunc(tables, func(a, b damage.Table) bool { return a.File == b.File })
 	files, err := p.s.disk.Files(ctx)
-	if err != nil && !damage.Physical(err) {
+	if p.partial = damage.Physical(err); err != nil && !p.partial {
 		return err
 	}
 	files = slices.DeleteFunc(files, func(f damage.File) bool { return f.Number <= p.at.File })

@@ -68,6 +68,9 @@ func (s *Service) restart(ctx context.Context, reason error, losesStore bool) (e
 	if s.leaving.Load() {
 		return errRestarting
 	}
+	if !s.release(ctx, s.sources(raftlog.MetadataGroup), "") {
+		return errors.New("no other node has confirmed that its metadata is intact")
+	}
 	groups := []uint32{raftlog.MetadataGroup}
 	for _, r := range s.cluster.Replicas() {
 		if groups = append(groups, r.ID); !losesStore {
@@ -99,7 +102,7 @@ func (s *Service) noOtherLeaves(ctx context.Context) error {
 	answers, found := ask(ctx, s.sources(raftlog.MetadataGroup), func(ctx context.Context, node string) (bool, error) {
 		return cluster.AtNode(ctx, s.cluster, node, callLeaving, cluster.Empty{})
 	}, func(leaving bool) bool { return leaving })
-	if _, silent := unanswered(answers); found != nil || silent != nil {
+	if _, silent := unanswered(ctx, s, answers); found != nil || silent != nil {
 		return errors.New("the repair needs a restart, but another node is down or restarting")
 	}
 	return nil
@@ -126,10 +129,17 @@ func (s *Service) othersServe(ctx context.Context, groups ...uint32) error {
 	return nil
 }
 
-// callRelease asks the metadata leader to make sure that a node is not a voter of the metadata group.
+// callRelease asks the metadata leader to make sure that a node is not a voter of the metadata group. It
+// first reads its own metadata. With an empty name, any node does only that.
 var callRelease = cluster.Call[string, cluster.Empty]{Name: "repair.release", Idempotent: true}
 
 func (s *Service) handleRelease(ctx context.Context, node string) (cluster.Empty, error) {
+	if err := s.cluster.Metadata().Export(s.store, func(_, _ []byte) error { return ctx.Err() }); err != nil {
+		return cluster.Empty{}, stream.Wrap(stream.CodeUnavailable, err, "this node cannot read its metadata")
+	}
+	if node == "" {
+		return cluster.Empty{}, nil
+	}
 	g := s.cluster.Raft(raftlog.MetadataGroup)
 	since := g.Membership().Index
 	members, err := g.Agreed(ctx)
@@ -161,11 +171,8 @@ func (s *Service) ReleaseMetadata(ctx context.Context) error {
 	for _, node := range slices.Sorted(maps.Keys(roster.Peers)) {
 		peers = append(peers, source{node: node})
 	}
-	release := func(ctx context.Context, node string) (cluster.Empty, error) {
-		return cluster.AtNode(ctx, s.cluster, node, callRelease, s.cluster.NodeID())
-	}
 	for {
-		if _, done := ask(ctx, peers, release, func(cluster.Empty) bool { return true }); done != nil {
+		if s.release(ctx, peers, s.cluster.NodeID()) {
 			s.repairs.Add(1)
 			return nil
 		}
@@ -173,4 +180,12 @@ func (s *Service) ReleaseMetadata(ctx context.Context) error {
 			return errors.New("it is rebuilt when this node starts while a majority of the cluster runs without it")
 		}
 	}
+}
+
+// release reports whether callRelease has succeeded on one of the peers.
+func (s *Service) release(ctx context.Context, peers []source, name string) bool {
+	_, done := ask(ctx, peers, func(ctx context.Context, node string) (cluster.Empty, error) {
+		return cluster.AtNode(ctx, s.cluster, node, callRelease, name)
+	}, func(cluster.Empty) bool { return true })
+	return done != nil
 }

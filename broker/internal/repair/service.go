@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -68,6 +69,7 @@ func New(cfg Config) *Service {
 		s.turns[of] = make(chan struct{}, 1)
 	}
 	cluster.Handle(c, callValue, s.handleValue)
+	cluster.Handle(c, callObject, s.handleObject)
 	cluster.Handle(c, callRows, s.handleRows)
 	cluster.Handle(c, callSettle, s.handleSettle)
 	cluster.Handle(c, callVerify, s.handleVerify)
@@ -148,7 +150,7 @@ func (s *Service) attempt(ctx context.Context, what subject, accept *acceptance)
 		return nil
 	}
 	var err error
-	out := &outcome{accept: accept}
+	out := &outcome{accept: accept, acceptedBefore: e.Accepted}
 	switch what.Class {
 	case ofFile:
 		err = s.repairFile(ctx, uint32(what.Number), out)
@@ -163,6 +165,9 @@ func (s *Service) attempt(ctx context.Context, what subject, accept *acceptance)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if out.postponed && !slices.Contains(e.Accepted, accept.stream) {
+		s.ledger.update(what, func(e *entry) { e.Accepted = append(slices.Clip(e.Accepted), accept.stream) })
 	}
 	if err == nil && len(out.lost.all) > 0 {
 		err = errLost

@@ -1,12 +1,14 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -98,18 +100,24 @@ func ask[T any](ctx context.Context, sources []source, call func(ctx context.Con
 	return all, nil
 }
 
-// unanswered returns the error of a needed source that has failed, and whether the others, with this
-// node, are a majority.
-func unanswered[T any](all []answer[T]) (majority bool, err error) {
+// unanswered returns the error of a source that has failed and is needed or running. majority reports
+// whether the needed sources that have answered, with this node, are one.
+func unanswered[T any](ctx context.Context, s *Service, all []answer[T]) (majority bool, err error) {
 	balance := 1
 	for _, a := range all {
 		switch {
-		case !a.needed:
-		case a.err != nil:
+		case a.err != nil && (a.needed || s.responds(ctx, a.node)):
 			balance, err = balance-1, fmt.Errorf("node %s may have an intact copy, but cannot provide it now: %s", a.node, a.err.Error())
-		default:
+		case a.needed:
 			balance++
 		}
 	}
-	return balance > 0, err
+	return balance > 0 && ctx.Err() == nil, cmp.Or(err, ctx.Err())
+}
+
+func (s *Service) responds(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, commitDelay)
+	defer cancel()
+	_, err := cluster.AtNode(ctx, s.cluster, node, callLeaving, cluster.Empty{})
+	return err == nil
 }

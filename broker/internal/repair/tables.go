@@ -31,6 +31,7 @@ func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) er
 		}
 	}
 	if errors.Is(err, errLocalRows) {
+		out.groups = nil // all of them depend on these rows
 		return s.restart(ctx, fmt.Errorf("table %06d.sst is corrupt: %w", file, err), true)
 	}
 	if err == nil && len(spans) > 0 && len(out.lost.all) == 0 {
@@ -81,10 +82,13 @@ type refill struct {
 	lo, hi []byte
 	rows   damage.Rewrite
 	// marks holds, for each group, how far its replica must come before the commit.
-	marks      map[uint32]mark
-	lastKept   []byte // the last readable key before damage
-	lastKey    []byte // the last fetched row
-	lastValue  []byte
+	marks     map[uint32]mark
+	lastKept  []byte // the last readable key before damage
+	lastKey   []byte // the last fetched row
+	lastValue []byte
+	fetched   int // rows
+	// filled ends the refill after one damaged place, so that a loss does not hold up the repair of others.
+	filled     bool
 	incomplete bool // records are lost, and the table must stay until an operator accepts that
 }
 
@@ -92,17 +96,19 @@ type refill struct {
 func (r *refill) run(ctx context.Context, at []byte) (end []byte, err error) {
 	for unreadable := true; unreadable && bytes.Compare(at, r.hi) < 0; {
 		from := at
-		if at, unreadable, err = r.rows.Keep(at); unreadable && bytes.Compare(at, r.hi) < 0 {
+		if at, unreadable, err = r.rows.Keep(at, r.filled); unreadable && bytes.Compare(at, r.hi) < 0 {
 			if !bytes.Equal(at, from) {
 				r.lastKept = at[:len(at)-1]
 			}
 			at, err = r.fill(ctx, at)
+			r.filled = r.lastKey != nil || r.incomplete
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 	}
 	if at = least(at, r.hi); r.incomplete {
+		r.out.postpone()
 		return at, nil
 	}
 	for group, m := range r.marks {
@@ -110,7 +116,10 @@ func (r *refill) run(ctx context.Context, at []byte) (end []byte, err error) {
 			return nil, err
 		}
 	}
-	return at, r.rows.Commit(at)
+	if err = r.rows.Commit(at); err == nil {
+		r.out.stored()
+	}
+	return at, err
 }
 
 // reach waits until this node's replica has come to a mark.
@@ -180,7 +189,11 @@ func (r *refill) fetch(ctx context.Context, group uint32, c rowsCall, usable fun
 	return found, answers
 }
 
+// pageLimit grows with the damage, whose end is unknown, so that little is fetched beyond it.
+func (r *refill) pageLimit() int { return 2 + r.fetched/2 }
+
 func (r *refill) set(k, v []byte) error {
+	r.fetched++
 	r.lastKey, r.lastValue = k, v
 	return r.rows.Set(k, v)
 }
@@ -193,9 +206,9 @@ func (r *refill) setAll(p *page) (next []byte, err error) {
 }
 
 func (r *refill) fillState(ctx context.Context, group uint32, at, end []byte) ([]byte, error) {
-	p, answers := r.fetch(ctx, group, rowsCall{Lo: at, Hi: end, Limit: pageRows}, nil)
+	p, answers := r.fetch(ctx, group, rowsCall{Lo: at, Hi: end, Limit: r.pageLimit()}, nil)
 	if p == nil {
-		_, silent := unanswered(answers)
+		_, silent := unanswered(ctx, r.s, answers)
 		return nil, cmp.Or(silent, errNoSource)
 	}
 	return r.setAll(p)
@@ -216,7 +229,7 @@ func (r *refill) fillLog(ctx context.Context, group uint32, at, end []byte) ([]b
 		return end, nil
 	}
 	// Each replica truncates its log at its own time.
-	p, _ := r.fetch(ctx, group, rowsCall{Lo: lo, Hi: hi, Limit: pageRows}, func(p page) bool { return len(p.Keys) > 0 && bytes.Equal(p.Keys[0], lo) })
+	p, _ := r.fetch(ctx, group, rowsCall{Lo: lo, Hi: hi, Limit: r.pageLimit()}, func(p page) bool { return len(p.Keys) > 0 && bytes.Equal(p.Keys[0], lo) })
 	if p != nil {
 		return r.setAll(p)
 	}

@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/salvage"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
@@ -113,7 +115,9 @@ func (s *Service) repairFile(ctx context.Context, file uint32, out *outcome) err
 		if err != nil {
 			group, _ := key.GroupOf(k)
 			out.concern(group)
+			out.passed = gaps{}
 		}
+		out.stored()
 		if err != nil && !isLost(err) {
 			if failures = append(failures, err); len(failures) == maxFailures {
 				return err
@@ -178,16 +182,24 @@ func (s *Service) find(ctx context.Context, k, damaged []byte, out *outcome) ([]
 		return nil, &damage.UnrepairedError{Reason: err.Error()}
 	}
 	row.TakeFrom(copies)
-	majority, silent := unanswered(answers)
+	majority, silent := unanswered(ctx, s, answers)
 	value, err := s.reconstruct(ctx, row, silent, out, func() (int64, error) { return s.arrivalBefore(parsed) })
 	if err == nil {
 		return value, nil
 	}
 	failure := &damage.UnrepairedError{Lost: errors.Is(err, errLost), Reason: err.Error()}
-	if majority {
+	if majority && s.allRecognizeDamage() {
 		failure.Salvaged = row.Patch(damaged)
 	}
 	return nil, failure
+}
+
+// allRecognizeDamage reports whether a damaged value may go into a snapshot. Older releases would store it
+// as intact.
+func (s *Service) allRecognizeDamage() bool {
+	return !slices.ContainsFunc(s.cluster.Topology().Nodes, func(n metadata.Node) bool {
+		return n.ID != s.cluster.NodeID() && n.State == metadata.NodeActive && n.Supports < metadata.VersionRepair
+	})
 }
 
 // listedRow returns the blocks that the index expects in a row.
@@ -272,8 +284,6 @@ func (s *Service) reconstruct(ctx context.Context, row salvage.Row, silent error
 	if value, _ = row.Encode(ms); !salvage.Intact(row.Key.Append(nil), value) {
 		return nil, fmt.Errorf("the index of group %d does not describe the row at position %d", row.Key.Group, row.Key.First)
 	}
-	if len(missing) > 0 {
-		out.accept.accepted.add(row.Key.Group, missing...)
-	}
+	out.passed.add(row.Key.Group, missing...)
 	return value, nil
 }

@@ -34,6 +34,7 @@ const (
 	reportDelay = 500 * time.Millisecond
 	maxRunning  = 8
 	maxJobs     = 1024
+	maxPasses   = 3
 	maxIDBytes  = 64
 	// giveUpAfter is how long a verification retries repairs that make no progress. It outlasts an election.
 	giveUpAfter = 15 * time.Second
@@ -181,7 +182,7 @@ func (s *Service) verify(ctx context.Context, c verifyCall, p *pass) ([]damage.F
 	} else if err := s.awaitHosting(ctx); err != nil {
 		return nil, err
 	}
-	for {
+	for range maxPasses {
 		dropped := s.ledger.droppedReports()
 		p.at, p.partial = progress{}, false
 		err := p.run(ctx)
@@ -193,6 +194,7 @@ func (s *Service) verify(ctx context.Context, c verifyCall, p *pass) ([]damage.F
 			return findings, err
 		}
 	}
+	return nil, errors.New("a damaged table keeps the node from finding all of its data")
 }
 
 // awaitHosting waits until the groups that are assigned to this node are open. They are not while its
@@ -260,9 +262,12 @@ func (s *Service) checkReplicas(ctx context.Context, only uint32) error {
 		switch err := s.checkRows(ctx, r, recheck); {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err != nil && !damage.Physical(err):
+		case damage.Physical(err): // it is in the ledger
+		case errors.Is(err, storage.ErrCorrupt):
 			s.ReplicaDamaged(r.ID, err)
-		case err == nil && recheck:
+		case err != nil:
+			return err
+		case recheck:
 			s.ledger.record(e, nil, nil, nil)
 		}
 	}

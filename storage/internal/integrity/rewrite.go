@@ -101,18 +101,23 @@ func (w *rewrite) add(k, stored []byte) {
 	w.bytes += len(k) + len(stored) + rowOverhead
 }
 
-// Keep stops only at a readable key when the rewrite is full, because Pebble reads the row at which it
-// cuts a table.
-func (w *rewrite) Keep(from []byte) (next []byte, unreadable bool, err error) {
+// Keep stops only where all tables can be cut.
+func (w *rewrite) Keep(from []byte, brief bool) (next []byte, unreadable bool, err error) {
 	it, err := dbOf(w.s).NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: w.hi})
 	if err != nil {
 		return nil, false, err
 	}
 	defer func() { _ = it.Close() }() // returns the same error as Error
 	next = bytes.Clone(from)
-	for ok := it.First(); ok; ok = it.Next() {
-		if w.bytes >= fullBytes {
-			return bytes.Clone(it.Key()), false, nil
+	for ok, rows, nextTry := it.First(), 0, 1; ok; ok, rows = it.Next(), rows+1 {
+		if (brief || w.bytes >= fullBytes) && rows >= nextTry {
+			if w.s.CheckExcise(it.Key(), it.Key()) == nil {
+				return bytes.Clone(it.Key()), false, nil
+			}
+			nextTry = rows + min(rows, 64)
+		}
+		if w.bytes > maxBytes {
+			return nil, false, damage.ErrTooLarge
 		}
 		v, err := it.ValueAndErr()
 		if err != nil {

@@ -57,8 +57,13 @@ func MarkTable(err error) error {
 
 // CheckTable implements damage.Store.
 func (s *Store) CheckTable(t damage.Table, scrub damage.Scrub) error {
+	return readTable(s, t, scrub.Pace, (*sstable.Reader).ValidateBlockChecksums)
+}
+
+// readTable bypasses Pebble's caches and, unless pace is nil, the page cache.
+func readTable(s *Store, t damage.Table, pace func(int) error, read func(*sstable.Reader) error) error {
 	path := s.cfg.Disk.PathJoin(s.cfg.Dir, fmt.Sprintf("%06d.sst", t.File))
-	found := s.validate(path, scrub.Pace)
+	found := readFile(s, path, pace, read)
 	if !pebble.IsCorruptionError(found) && !fswrap.BadSector(found) && !errors.Is(found, fs.ErrNotExist) && !errors.Is(found, io.EOF) {
 		return found
 	}
@@ -69,12 +74,15 @@ func (s *Store) CheckTable(t damage.Table, scrub damage.Scrub) error {
 	return damage.Mark(fmt.Errorf("%s: %w", path, found), damage.ErrTable)
 }
 
-func (s *Store) validate(path string, pace func(int) error) error {
+func readFile(s *Store, path string, pace func(int) error, read func(*sstable.Reader) error) error {
 	f, err := s.cfg.Disk.Open(path)
 	if err != nil {
 		return err
 	}
-	file := fswrap.CheckedTable(pacedFile{direct.NewScanner(f), pace})
+	if pace != nil {
+		f = pacedFile{direct.NewScanner(f), pace}
+	}
+	file := fswrap.CheckedTable(f)
 	readable, err := sstable.NewSimpleReadable(file)
 	if err != nil {
 		return errors.Join(err, file.Close())
@@ -87,7 +95,7 @@ func (s *Store) validate(path string, pace func(int) error) error {
 		return err
 	}
 	defer func() { _ = r.Close() }()
-	return r.ValidateBlockChecksums()
+	return read(r)
 }
 
 type pacedFile struct {
