@@ -4,5 +4,7 @@
 // tests have the build tag faults; `make faults` runs them at a small
 // size, `make torture` at full size. docs/reliability.md says what they prove.
 //
+// The test and the benchmark of repairs also run clusters of three nodes.
+//
 // They need Linux, and root for their file systems.
 package faults

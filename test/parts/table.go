@@ -109,7 +109,7 @@ var parts = []part{
 	},
 
 	{
-		name: "faults", about: "one node: kills, power cuts, flipped bits, full disks",
+		name: "faults", about: "one node: kills, power cuts, flipped bits, full disks; three nodes: repairs",
 		command: ".ci/isolated .ci/unskipped make -o build faults", packages: []string{"test/faults"}, server: streamsOnly,
 	},
 	{
