@@ -38,8 +38,7 @@ type events struct {
 	store *Store
 	log   *slog.Logger
 
-	compactionErr atomic.Pointer[error] // of the last compaction
-	stalled       atomic.Bool           // writes wait for a compaction
+	stalled atomic.Bool // writes wait for a compaction
 
 	mu     sync.Mutex
 	errors []time.Time // of the background errors of the last ten seconds
@@ -67,7 +66,6 @@ func listener(e *events) *pebble.EventListener {
 		ManifestCreated: e.store.manifestReplaced,
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			e.store.sealManifest(i.Err)
-			e.compactionErr.Store(&i.Err)
 			e.store.prefetcher.Add(i.Output.Tables)
 			e.store.sweeper.Wake()
 		},
@@ -84,7 +82,7 @@ func listener(e *events) *pebble.EventListener {
 func (e *events) backgroundError(err error) {
 	// A damaged table waits for its repair, unless it has stopped all writes.
 	if pebble.IsCorruptionError(err) && !e.stalled.Load() {
-		if last := e.compactionErr.Load(); last != nil && errors.Is(err, *last) {
+		if integrity.Compacting() {
 			e.store.scheduler.Failed() // Pebble holds its mutex
 		} else {
 			time.Sleep(time.Second) // it loads the table's statistics again at once

@@ -70,7 +70,15 @@ func (s *Store) checkOthers() (rewritten int, err error) {
 type repairTables struct{ *Tables }
 
 func (t repairTables) SetStored(k, stored []byte) error { return t.w.Set(k, stored) }
-func (t repairTables) Prepare(lo, hi []byte) error      { return t.s.prepare(t.change, Span{lo, hi}) }
+
+// Prepare flushes only a large memtable, which would lengthen the pause. Each flush deepens level 0, and
+// the damaged table may keep that from being compacted.
+func (t repairTables) Prepare(lo, hi []byte) error {
+	if err := t.s.noteChange(t.change, Span{lo, hi}); err != nil || dbOf(t.s).Metrics().WAL.Size < 4<<20 {
+		return err
+	}
+	return t.s.Flush()
+}
 
 func (t repairTables) Separate(k, v []byte) ([]byte, error) {
 	if err := t.count(int64(len(v))); err != nil {
@@ -80,7 +88,7 @@ func (t repairTables) Separate(k, v []byte) ([]byte, error) {
 }
 
 func (t repairTables) Replace(lo, hi []byte) error {
-	// Recovery must not replay the batches since Prepare over the new tables.
+	// Recovery must not replay earlier batches over the new tables.
 	if err := errors.Join(t.Finish(), t.s.unlessFailed(t.s.Flush)); err != nil {
 		return err
 	}

@@ -159,15 +159,20 @@ func (s *Store) Ingest(t *Tables, empty Span) error {
 // could replay earlier writes over the change, and Pebble would flush while
 // nobody else can commit.
 func (s *Store) prepare(change *collector.Change, emptied ...Span) error {
-	if s.journaled() {
-		for _, span := range emptied {
-			change.Delete(span.Lo, span.Hi)
-		}
-		if err := change.Prepare(); err != nil {
-			return err
-		}
+	if err := s.noteChange(change, emptied...); err != nil {
+		return err
 	}
 	return s.Flush()
+}
+
+func (s *Store) noteChange(change *collector.Change, emptied ...Span) error {
+	if !s.journaled() {
+		return nil
+	}
+	for _, span := range emptied {
+		change.Delete(span.Lo, span.Hi)
+	}
+	return change.Prepare()
 }
 
 func (s *Store) ingest(t *Tables, empty Span) error {

@@ -1,6 +1,9 @@
 package damage
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Gap is a range of a shard's records that cannot be read.
 type Gap struct {
@@ -15,6 +18,14 @@ type Gap struct {
 
 func (g Gap) String() string {
 	return fmt.Sprintf("stream %s, %s, sequence numbers %s to %s", g.Stream, g.Shard, g.First, g.Last)
+}
+
+// AcceptCommand returns the command that lets readers pass a stream's gaps.
+func AcceptCommand(stream string) string {
+	if strings.HasPrefix(stream, "-") {
+		stream = "-- " + stream
+	}
+	return "runnel cluster accept-loss " + stream
 }
 
 // Finding is damage that is not repaired.

@@ -32,13 +32,13 @@ func (s *Service) conditions() (all []health.Condition) {
 			if more := len(e.Lost) - 1 + e.MoreLost; more > 0 {
 				c.Message += fmt.Sprintf(", and of %d more ranges", more)
 			}
-			c.Remedy = fmt.Sprintf(`Restore a backup, or let readers pass the gap with "runnel cluster accept-loss %s".`, e.Lost[0].Stream)
+			c.Remedy = fmt.Sprintf(`Restore a backup, or let readers pass the gap with "%s".`, damage.AcceptCommand(e.Lost[0].Stream))
 		}
 		if e.Class == ofObject {
 			c.Kind, c.Message, c.Remedy = health.TierObjectMissing, "an object is missing or corrupt: "+e.Cause, `Put the object back, then run "runnel cluster verify".`
 			if len(e.Lost) > 0 {
 				c.Message += "; it held " + e.Lost[0].String()
-				c.Remedy += fmt.Sprintf(` If it is gone for good, run "runnel cluster accept-loss %s".`, e.Lost[0].Stream)
+				c.Remedy += fmt.Sprintf(` If it is gone for good, run "%s".`, damage.AcceptCommand(e.Lost[0].Stream))
 			}
 		}
 		all = append(all, c)

@@ -84,7 +84,7 @@ const (
 	// maxEntries limits the ledger for each class. The next pass finds what did not fit.
 	maxEntries = 512
 	// maxGaps is how many gaps an entry lists.
-	maxGaps = 32
+	maxGaps = 64
 
 	firstRetry, lastRetry = 250 * time.Millisecond, 30 * time.Second
 	// lostRetry is long because an attempt reads the whole file, and only expiry is likely to end a loss.
@@ -208,8 +208,21 @@ func (l *ledger) record(before entry, err error, groups []uint32, lost []damage.
 		l.log.Warn("corrupt data is not repaired yet", "in", e.subject.String(), "reason", err.Error())
 		e.Result = result
 	}
-	e.Groups, e.Lost, e.MoreLost = groups, slices.Clone(lost[:min(len(lost), maxGaps)]), max(0, len(lost)-maxGaps)
+	e.Groups, e.Lost = groups, listed(lost)
+	e.MoreLost = len(lost) - len(e.Lost)
 	l.entries[e.subject] = e
+}
+
+// listed returns the first gaps, and after them the first of each further stream, because losses are accepted
+// by stream.
+func listed(lost []damage.Gap) (some []damage.Gap) {
+	named := map[string]bool{}
+	for _, g := range lost {
+		if len(some) < maxGaps/2 || len(some) < maxGaps && !named[g.Stream] {
+			some, named[g.Stream] = append(some, g), true
+		}
+	}
+	return some
 }
 
 func (l *ledger) get(what subject) (entry, bool) {

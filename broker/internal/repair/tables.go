@@ -19,15 +19,17 @@ import (
 var errLocalRows = errors.New("the table holds terms, votes or the store's own rows")
 
 // repairTable rewrites all keys of a damaged table, a few megabytes at a time, so that Pebble drops its
-// file. Only the unreadable rows are fetched.
+// file. Only the unreadable rows are fetched. Their parts come first, because readers and compactions wait
+// for them.
 func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) error {
 	spans, err := s.spansOf(file)
-	out.groups = s.groupsOf(spans)
-	for _, span := range spans {
-		for at := span.Lo; err == nil && bytes.Compare(at, span.Hi) < 0; {
-			r := &refill{s: s, out: out, lo: at, hi: span.Hi, rows: s.disk.Rewrite(at, span.Hi), marks: map[uint32]mark{}}
-			at, err = r.run(ctx, at)
-			r.rows.Close()
+	if out.groups = s.groupsOf(spans); err == nil {
+		err = s.refillAll(ctx, spans, out, true)
+	}
+	if err == nil && len(out.lost.all) == 0 {
+		var rest []storage.Span
+		if rest, err = s.spansOf(file); err == nil {
+			err = s.refillAll(ctx, rest, out, false)
 		}
 	}
 	if errors.Is(err, errLocalRows) {
@@ -36,6 +38,17 @@ func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) er
 	}
 	if err == nil && len(spans) > 0 && len(out.lost.all) == 0 {
 		s.repairs.Add(1)
+	}
+	return err
+}
+
+func (s *Service) refillAll(ctx context.Context, spans []storage.Span, out *outcome, onlyUnreadable bool) (err error) {
+	for _, span := range spans {
+		for at := span.Lo; err == nil && bytes.Compare(at, span.Hi) < 0; {
+			r := &refill{s: s, out: out, lo: at, hi: span.Hi, rows: s.disk.Rewrite(at, span.Hi), marks: map[uint32]mark{}, needed: !onlyUnreadable}
+			at, err = r.run(ctx, at)
+			r.rows.Close()
+		}
 	}
 	return err
 }
@@ -86,7 +99,8 @@ type refill struct {
 	lastKept  []byte // the last readable key before damage
 	lastKey   []byte // the last fetched row
 	lastValue []byte
-	fetched   int // rows
+	fetched   int  // rows
+	needed    bool // otherwise nothing is committed
 	// filled ends the refill after one damaged place, so that a loss does not hold up the repair of others.
 	filled     bool
 	incomplete bool // records are lost, and the table must stay until an operator accepts that
@@ -101,13 +115,13 @@ func (r *refill) run(ctx context.Context, at []byte) (end []byte, err error) {
 				r.lastKept = at[:len(at)-1]
 			}
 			at, err = r.fill(ctx, at)
-			r.filled = r.lastKey != nil || r.incomplete
+			r.needed, r.filled = true, key.IsBlock(r.lo) && (r.lastKey != nil || r.incomplete)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 	}
-	if at = least(at, r.hi); r.incomplete {
+	if at = least(at, r.hi); r.incomplete || !r.needed {
 		r.out.postpone()
 		return at, nil
 	}

@@ -20,6 +20,9 @@ func Cutting() bool {
 	return bytes.Contains(stack, []byte(".determineLeftTableBounds(")) || bytes.Contains(stack, []byte(".determineRightTableBounds("))
 }
 
+// Compacting reports whether the calling goroutine handles a failed compaction. Pebble's events do not say.
+func Compacting() bool { return bytes.Contains(debug.Stack(), []byte(".handleCompactFailure(")) }
+
 // CheckExcise returns an error, and reports the table, unless [lo, hi) can be cut out of all tables.
 func (s *Store) CheckExcise(lo, hi []byte) error {
 	tables, err := s.Tables()
