@@ -96,7 +96,7 @@ func TestFullDisks(t *testing.T) {
 				for i, n := range nodes { // at most one leads, and the others forward
 					wantPuts(t, n, aws[i], c.reason)
 				}
-				if out := must(t, "", "cluster", "status"); strings.Contains(out, "REJECTING records: the disk is full") != (c.reason != "") {
+				if out := statusOutput(t); strings.Contains(out, "REJECTING records: the disk is full") != (c.reason != "") {
 					t.Errorf("the status:\n%s", out)
 				}
 

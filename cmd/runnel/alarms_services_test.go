@@ -231,7 +231,7 @@ func TestAlarmsAreForOperators(t *testing.T) {
 		owner.expect("delivery pause payroll", exitOK)
 		n.stop()
 		startDev(t, dir, "--auth", "strict", "--local-operators", "off")
-		operator.expect("cluster status", exitOK, "payroll")
+		operator.expect("cluster status", exitInUse, "payroll")
 		for _, command := range []string{"cluster status", "doctor --look cluster", "cluster resume --dry-run"} {
 			if out := stranger.expect(command, exitFailed, "operator"); strings.Contains(out, "payroll") {
 				t.Errorf("%s shows another account's name:\n%s", command, out)

@@ -81,7 +81,7 @@ func TestEveryConditionIsReportedEverywhere(t *testing.T) {
 					wantAlertRule(t, class)
 				}
 				raised.Store([]health.Condition{})
-				if out := must(t, "", "cluster", "status"); !strings.Contains(out, ", accepting records\n") {
+				if out := statusOutput(t); !strings.Contains(out, ", accepting records\n") {
 					t.Errorf("the status without conditions:\n%s", out)
 				}
 			})
@@ -92,11 +92,18 @@ func TestEveryConditionIsReportedEverywhere(t *testing.T) {
 func wantInStatus(t *testing.T, c health.Condition, times int) {
 	t.Helper()
 	alarm := c.Message + "; " + c.Remedy
-	if out := must(t, "", "cluster", "status"); strings.Count(out, alarm) != times {
+	if out := statusOutput(t); strings.Count(out, alarm) != times {
 		t.Errorf("want %q %d times in\n%s", alarm, times, out)
 	}
 	v := clusterNow(t)
-	if len(v.Alarms) != times || !strings.HasSuffix(v.Alarms[0], alarm) || v.AcceptingRecords == (c.Kind == health.DiskFull) {
+	inAlarms := 0 // scripts wait for an empty list, which no user may prevent
+	if slices.Contains([]health.Kind{health.DiskFull, health.Damage, health.RecordsLost, health.TierObjectMissing, health.ServiceFailed}, c.Kind) {
+		inAlarms = times
+	}
+	if v.Alarms == nil || len(v.Alarms) != inAlarms || inAlarms > 0 && !strings.HasSuffix(v.Alarms[0], alarm) {
+		t.Errorf("the alarms with %s: %q", c.Kind, v.Alarms)
+	}
+	if len(v.Findings) != times || v.AcceptingRecords == (c.Kind == health.DiskFull) {
 		t.Errorf("the status with %s: %+v", c.Kind, v)
 	}
 }

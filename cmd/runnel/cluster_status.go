@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,7 +24,8 @@ actions that are pending or blocked. If the metadata group has no leader, the ou
 and is marked STALE.
 
 Alarms report what needs an operator, such as a full disk, damaged data, or a stalled trigger or queue. They do not
-affect the exit code; "runnel doctor" exits with 1 if records are at risk. A standalone node shows only its alarms.
+affect the exit code; "runnel doctor" exits with 1 if records are at risk. In JSON, "findings" has them all, and "alarms"
+omits those about users' resources. A standalone node shows only its alarms, and the exit code is 10.
 
 LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 		Example: "  runnel cluster status\n  runnel cluster status --output json | jq '.nodes[] | select(.reached | not) | .id'",
@@ -36,11 +38,12 @@ LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 		}
 		view := viewOfCluster(survey)
 		if r.json() {
-			return printJSON(r.std.out, view)
+			return cmp.Or(printJSON(r.std.out, view), survey.NoCluster)
 		}
 		state, _ := survey.State()
-		if len(view.Alarms) > 0 {
-			state += "; " + plural(len(view.Alarms), "alarm")
+		alarms, _ := survey.AlarmLines()
+		if len(alarms) > 0 {
+			state += "; " + plural(len(alarms), "alarm")
 		}
 		if view.Standalone {
 			fmt.Fprintf(r.std.out, "standalone node %s, format version %d, %s\n", view.ToldBy, view.Version, state)
@@ -50,12 +53,12 @@ LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 				return err
 			}
 		}
-		r.printList("alarms", view.Alarms)
+		r.printList("alarms", alarms)
 		r.printList("to do", view.Todo)
 		if view.Tier != nil {
-			r.printTier(view.Tier, view.Alarms)
+			r.printTier(view.Tier, alarms)
 		}
-		return nil
+		return survey.NoCluster
 	})
 }
 

@@ -11,11 +11,25 @@ import (
 	"github.com/runnel-io/runnel/internal/testnet"
 )
 
+// statusOutput runs "cluster status", and checks that its exit code fits the kind of node.
+func statusOutput(t *testing.T, flags ...string) string {
+	t.Helper()
+	o, want := call(t, "", append([]string{"cluster", "status"}, flags...)...), exitOK
+	var v clusterView
+	if strings.HasPrefix(o.out, "standalone node") || json.Unmarshal([]byte(o.out), &v) == nil && v.Standalone {
+		want = exitInUse
+	}
+	if o.code != want {
+		t.Fatalf("cluster status: %+v, want exit code %d", o, want)
+	}
+	return o.out
+}
+
 // clusterNow is the cluster as `runnel cluster status` tells it.
 func clusterNow(t *testing.T) clusterView {
 	t.Helper()
 	var v clusterView
-	if err := json.Unmarshal([]byte(must(t, "", "cluster", "status", "--output", "json")), &v); err != nil {
+	if err := json.Unmarshal([]byte(statusOutput(t, "--output", "json")), &v); err != nil {
 		t.Fatal(err)
 	}
 	return v
@@ -155,7 +169,7 @@ func TestClusterOfOneThatIsNone(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		startDev(t, t.TempDir())
-		for _, args := range [][]string{{"cluster", "drain", "4f1d"}, {"cluster", "balance"}} {
+		for _, args := range [][]string{{"cluster", "status"}, {"cluster", "status", "--output", "json"}, {"cluster", "drain", "4f1d"}, {"cluster", "balance"}} {
 			if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
 				t.Errorf("runnel %v: %+v", args, o)
 			}

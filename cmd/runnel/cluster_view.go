@@ -19,7 +19,7 @@ type clusterView struct {
 
 	Standalone       bool             `json:"standalone"`
 	AcceptingRecords bool             `json:"acceptingRecords"`
-	Findings         []doctor.Finding `json:"findings"` // Alarms in the form of "runnel doctor --json"
+	Findings         []doctor.Finding `json:"findings"` // Alarms and those of users' resources, as in "runnel doctor --json"
 }
 
 type nodeView struct {
@@ -69,13 +69,11 @@ func viewOfCluster(survey *doctor.Survey) clusterView {
 	s := &survey.Status
 	v := clusterView{
 		Cluster: s.Cluster, ToldBy: s.ToldBy, Leader: s.Leader, Stale: s.Stale, Formed: s.Formed, Version: s.Version,
-		Expected: s.Expected, Nodes: []nodeView{}, Groups: []groupView{}, Alarms: []string{}, Todo: append([]string{}, s.Todo...),
+		Expected: s.Expected, Nodes: []nodeView{}, Groups: []groupView{}, Todo: append([]string{}, s.Todo...),
 		Tier: viewOfTier(survey.Diagnosis), Standalone: survey.Diagnosis.GetStandalone(), Findings: survey.Alarms(),
 	}
 	_, v.AcceptingRecords = survey.State()
-	for _, f := range v.Findings {
-		v.Alarms = append(v.Alarms, f.Seen+"; "+f.Do)
-	}
+	_, v.Alarms = survey.AlarmLines()
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		nv := nodeView{

@@ -44,6 +44,9 @@ type Class struct {
 	// PerNode is set if a condition is about the node that reports it. Otherwise all nodes that report
 	// the same subject mean the same problem.
 	PerNode bool
+	// Tenant is set if a condition is about a user's resource. It can last as long as that user likes,
+	// so it must not hold up a script that waits for a healthy cluster.
+	Tenant bool
 }
 
 // Classes describes every kind. It must not be modified.
@@ -53,13 +56,13 @@ var Classes = []Class{
 	{Kind: RecordsLost, Check: "damage", Critical: true},
 	{Kind: TierObjectMissing, Check: "tiering", Critical: true},
 	{Kind: ServiceFailed, Check: "services", PerNode: true},
-	{Kind: StorageCap, Check: "caps"},
-	{Kind: PausedByRestore, Check: "restore"},
-	{Kind: TriggerStalled, Check: "triggers"},
-	{Kind: QueueStalled, Check: "queues"},
-	{Kind: CaptureStalled, Check: "tables"},
-	{Kind: ApplicationStalled, Check: "sql"},
-	{Kind: DeliveryStalled, Check: "delivery"},
+	{Kind: StorageCap, Check: "caps", Tenant: true},
+	{Kind: PausedByRestore, Check: "restore", Tenant: true},
+	{Kind: TriggerStalled, Check: "triggers", Tenant: true},
+	{Kind: QueueStalled, Check: "queues", Tenant: true},
+	{Kind: CaptureStalled, Check: "tables", Tenant: true},
+	{Kind: ApplicationStalled, Check: "sql", Tenant: true},
+	{Kind: DeliveryStalled, Check: "delivery", Tenant: true},
 }
 
 // Class returns the kind's row of Classes. A kind that only a newer node knows is reported as a warning.

@@ -22,6 +22,19 @@ func (s *Survey) Alarms() []Finding {
 	return append(alarms, s.unknownHealth()...)
 }
 
+// AlarmLines returns each alarm with its remedy: all of them, and those about the cluster itself.
+func (s *Survey) AlarmLines() (all, ofCluster []string) {
+	ofCluster = []string{}
+	for _, f := range s.Alarms() {
+		line := f.Seen + "; " + f.Do
+		all = append(all, line)
+		if !health.Kind(f.Kind).Class().Tenant {
+			ofCluster = append(ofCluster, line)
+		}
+	}
+	return all, ofCluster
+}
+
 // unknownHealth keeps a failed diagnosis from looking like a healthy cluster.
 func (s *Survey) unknownHealth() (all []Finding) {
 	// The first release cannot diagnose itself or other nodes, which is no reason to stop its upgrade.

@@ -20,6 +20,8 @@ type Survey struct {
 	Status client.ClusterStatus
 	// Diagnosis is nil if the node did not provide one.
 	Diagnosis *runnelv1.DiagnoseResponse
+	// NoCluster is the error with which a standalone node rejected the request for the status.
+	NoCluster error
 
 	diagnosisErr error
 }
@@ -37,6 +39,7 @@ func TakeSurvey(ctx context.Context, c *client.Client) (*Survey, error) {
 	}
 	diagnosing.Wait()
 	if s.Diagnosis.GetStandalone() {
+		s.NoCluster = err
 		status, err = standaloneStatus(s.Diagnosis), nil
 	}
 	s.Status = status
