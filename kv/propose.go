@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -31,11 +33,15 @@ func totalSize(txns [][]byte) (n int) {
 	return n
 }
 
-// checkSpace returns an error if the disk has no room for a transaction. One that only removes data
+// checkSpace returns an error if the disks have no room for a transaction. One that only removes data
 // must be possible on a full disk.
 func (r *replica) checkSpace(t *Txn) *stream.Error {
 	if len(t.Put)+len(t.Emit) == 0 {
 		return nil
+	}
+	describe := func(m raftlog.Member) (string, bool) { return m.Node, m.Voter }
+	if err := health.CheckSpace(r.store.cluster.Health().Disks(), r.group.Raft.Members, describe); err != nil {
+		return stream.Errorf(stream.CodeDiskFull, "%v; nothing was applied", err)
 	}
 	switch err := r.disk.CheckWritable(int64(t.Size())); {
 	case errors.Is(err, storage.ErrDiskFull):

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/storage"
@@ -62,6 +63,16 @@ func wantPuts(t *testing.T, n *testcluster.Node, aws, reason string) {
 	if (err == nil) != (reason == "") || !strings.Contains(fmt.Sprint(err), reason) {
 		t.Errorf("a put over gRPC returned %v, want %q", err, reason)
 	}
+	testenv.EventuallyNoError(t, "a key-value write", func() error {
+		_, err := n.KV().Commit(t.Context(), "test", kv.Txn{Emit: []kv.Event{{Stream: "s", PartitionKey: "k", Data: []byte("x")}}})
+		if got := fmt.Sprint(err); (err == nil) != (reason == "") || !strings.Contains(got, reason) {
+			return fmt.Errorf("got %s, want %q", got, reason)
+		}
+		return nil
+	})
+	if _, err := n.KV().Commit(t.Context(), "test", kv.Txn{DeleteRanges: []kv.Range{{}}}); err != nil {
+		t.Errorf("a key-value deletion: %v", err)
+	}
 }
 
 func TestFullDisks(t *testing.T) {
@@ -89,6 +100,7 @@ func TestFullDisks(t *testing.T) {
 					disks, aws = append(disks, disk), append(aws, cfg.HTTP.Addr().String())
 				})
 				mustRun(t, "stream create s", "stream create old", "delivery create d --to lake")
+				wantPuts(t, nodes[0], aws[0], "")
 				for _, disk := range disks[:c.full] {
 					disk.UsedBytes.Store(almostFull)
 				}

@@ -2,9 +2,12 @@ package health
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/runnel-io/runnel/stream"
 )
 
 // Disks records which nodes have a full disk. The write path and the DiskFull condition both read it,
@@ -66,3 +69,31 @@ func (d *Disks) Conditions() []Condition {
 
 // QuorumHasSpace reports whether a Raft group can commit without its voters whose disks are full.
 func QuorumHasSpace(voters, full int) bool { return full == 0 || voters-full > voters/2 }
+
+// CheckSpace returns CodeDiskFull unless this leader and a quorum of its group have disk space. A
+// follower cannot reject an entry: it would use up its reserve and stop. If any group needs that
+// follower for its quorum, nobody could then delete data to free space.
+func CheckSpace[Member any](d *Disks, members func() []Member, describe func(Member) (node string, voter bool)) error {
+	if d.Full() {
+		return stream.Errorf(stream.CodeDiskFull, "the disk is full")
+	}
+	peers := d.FullPeers()
+	if len(peers) == 0 {
+		return nil
+	}
+	voters, full := 0, 0
+	for _, m := range members() {
+		node, voter := describe(m)
+		if !voter {
+			continue
+		}
+		voters++
+		if slices.Contains(peers, node) {
+			full++
+		}
+	}
+	if QuorumHasSpace(voters, full) {
+		return nil
+	}
+	return stream.Errorf(stream.CodeDiskFull, "the disk is full on %d of the %d nodes that store the data", full, voters)
+}
