@@ -12,7 +12,6 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
-	"github.com/runnel-io/runnel/cmd/runnel/internal/scrape"
 	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
@@ -134,15 +133,9 @@ func wantInConsole(t *testing.T, console runnelv1.DoctorServiceClient, c health.
 
 func wantInMetrics(t *testing.T, admin string, c health.Condition) {
 	t.Helper()
-	resp, err := testnet.HTTPClient(t).Get("http://" + admin + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	metrics, err := scrape.Parse(resp.Body)
-	samples := metrics["runnel_health_conditions"]
-	if err != nil || len(samples) != len(health.Classes) {
-		t.Fatalf("got %v, %v", samples, err)
+	samples := metricsAt(t, admin)["runnel_health_conditions"]
+	if len(samples) != len(health.Classes) {
+		t.Fatalf("got %v", samples)
 	}
 	for _, s := range samples {
 		if len(s.Labels) != 1 || (s.Value == 1) != (s.Labels["kind"] == string(c.Kind)) {

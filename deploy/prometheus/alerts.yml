@@ -194,6 +194,13 @@ groups:
         annotations:
           summary: "A stream or an account has reached its storage cap. Run 'runnel cluster status'."
 
+      - alert: RunnelExpiredUnread
+        expr: max by (kind) (runnel_health_conditions{kind="expired_unread"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A storage cap has expired records before they were read. Run 'runnel cluster status'."
+
       - alert: RunnelPausedByRestore
         expr: max by (kind) (runnel_health_conditions{kind="paused_by_restore"}) > 0
         for: 15m

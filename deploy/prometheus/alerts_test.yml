@@ -266,6 +266,7 @@ tests:
       - {series: 'runnel_health_conditions{kind="tier_object_missing", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="service_failed", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="storage_cap", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="expired_unread", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="paused_by_restore", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="trigger_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="queue_stalled", instance="a"}', values: "2x70"}
@@ -296,6 +297,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: service_failed, instance: a}
             exp_annotations: {summary: "A service has failed on a. Streams are not affected. Run 'runnel cluster status'."}
+      - alertname: RunnelExpiredUnread
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: expired_unread}
+            exp_annotations: {summary: "A storage cap has expired records before they were read. Run 'runnel cluster status'."}
       - alertname: RunnelStorageCap
         eval_time: 65m
         exp_alerts:

@@ -19,6 +19,8 @@ const (
 	ServiceFailed Kind = "service_failed"
 	// StorageCap means that a stream or an account has reached its cap of stored bytes.
 	StorageCap Kind = "storage_cap"
+	// ExpiredUnread means that a cap has recently expired records that a reader had not finished.
+	ExpiredUnread Kind = "expired_unread"
 	// PausedByRestore means that a restore or a recovery has paused a resource.
 	PausedByRestore Kind = "paused_by_restore"
 	// TriggerStalled means that a trigger keeps failing, or is disabled while records wait for it.
@@ -57,6 +59,7 @@ var Classes = []Class{
 	{Kind: TierObjectMissing, Check: "tiering", Critical: true},
 	{Kind: ServiceFailed, Check: "services", PerNode: true},
 	{Kind: StorageCap, Check: "caps", Tenant: true},
+	{Kind: ExpiredUnread, Check: "caps", Tenant: true},
 	{Kind: PausedByRestore, Check: "restore", Tenant: true},
 	{Kind: TriggerStalled, Check: "triggers", Tenant: true},
 	{Kind: QueueStalled, Check: "queues", Tenant: true},

@@ -1,7 +1,11 @@
 package sqlsvc
 
 import (
+	"context"
+
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
@@ -10,6 +14,11 @@ func (s *Service) registerHealth() {
 	board := s.env.Broker.Cluster().Health()
 	board.Add(s.runner.Conditions)
 	board.AddResumer(s.manager.ResumeRestored)
+	monitor := s.env.Broker.Cluster().Supervisor().Service(supervise.SQL)
+	s.env.Broker.Caps().AddReaders(func(ctx context.Context) (readers []caps.Reader, err error) {
+		monitor.Do(func() { readers, err = s.runner.Readers(ctx) }) // a panic must not reach the broker
+		return readers, err
+	})
 }
 
 // PausedByRestore returns the applications that a restore or a recovery keeps from running in the

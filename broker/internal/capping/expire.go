@@ -11,6 +11,8 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/caps"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -31,9 +33,15 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 	var warned time.Time
 	for r := range rounds {
 		var errs []error
+		readers := sync.OnceValue(func() []caps.Reader {
+			all, err := svc.listReaders(ctx)
+			errs = append(errs, err)
+			return all
+		})
 		for _, l := range r.limits {
 			if l.expire && r.totals[l.subject].Bytes > l.bytes && svc.cluster.LeadsMetadata() {
-				errs = append(errs, svc.expireOldest(ctx, r, l))
+				err := svc.expireOldest(ctx, r, l, readers())
+				errs = append(errs, err)
 			}
 		}
 		for _, group := range svc.cluster.Groups(metadata.KindShards) {
@@ -43,14 +51,14 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 		}
 		if err := errors.Join(errs...); err != nil && ctx.Err() == nil && time.Since(warned) > warnEvery {
 			warned = time.Now()
-			svc.cluster.Logger().Warn("cannot expire records for a storage cap; will retry", "error", err)
+			svc.cluster.Logger().Warn("a step of early expiry failed; will retry", "error", err)
 		}
 	}
 }
 
 // expireOldest moves a subject towards 15/16 of its cap, and never below. It applies one cutoff time
 // to all groups, so a parent shard's records go before its children's.
-func (svc *Service) expireOldest(ctx context.Context, r round, l limit) error {
+func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers []caps.Reader) error {
 	keepBytes := l.bytes - l.bytes/16
 	excessBytes := r.totals[l.subject].Bytes - keepBytes
 	if l.scope == wholeAccount {
@@ -72,19 +80,72 @@ func (svc *Service) expireOldest(ctx context.Context, r round, l limit) error {
 	var all sync.WaitGroup
 	for i, group := range groups {
 		all.Go(func() {
+			call := expireCall{Group: group, BeforeMs: cutoffMs, Cap: l.name, OfAccount: l.scope == wholeAccount, CapBytes: l.bytes}
 			for _, s := range streams {
 				reading := readings[part{group, s.ID}]
 				hasOlder := slices.ContainsFunc(reading.Steps, func(s meter.Step) bool { return s.FromMs < cutoffMs })
-				if errs[i] == nil && hasOlder && reading.HorizonMs < cutoffMs {
-					_, errs[i] = svc.groups.Do(ctx, group, shardlog.Expire{Stream: s.ID, BeforeMs: cutoffMs}, false)
-					svc.measureSoon()
+				if hasOlder && reading.HorizonMs < cutoffMs {
+					call.Streams = append(call.Streams, s.ID)
 				}
+			}
+			if len(call.Streams) > 0 {
+				call.Readers = slices.DeleteFunc(slices.Clone(readers), func(r caps.Reader) bool { return !slices.Contains(call.Streams, r.Stream) })
+				_, errs[i] = cluster.AtLeader(ctx, svc.cluster, group, callExpire, call)
+				svc.measureSoon()
 			}
 		})
 	}
 	all.Wait()
 	return errors.Join(errs...)
 }
+
+// expireCall asks a data group's leader to expire the records that arrived before a time.
+type expireCall struct {
+	Group    uint32            `json:"Group"`
+	Streams  []stream.StreamID `json:"Streams"`
+	BeforeMs int64             `json:"BeforeMs"`
+	Readers  []caps.Reader     `json:"Readers"`
+	// Cap names the stream or account whose cap asks for it.
+	Cap       string `json:"Cap"`
+	OfAccount bool   `json:"OfAccount"`
+	CapBytes  int64  `json:"CapBytes"`
+}
+
+var callExpire = cluster.Call[expireCall, cluster.Empty]{Name: "group.expire", Idempotent: true}
+
+func (c expireCall) limit() limit {
+	if c.OfAccount {
+		return limit{subject{wholeAccount, c.Cap}, c.CapBytes, true}
+	}
+	return limit{subject{oneStream, c.Cap}, c.CapBytes, true}
+}
+
+// handleExpire expires records even if it cannot count them or check their readers, because the cap
+// protects the disks. It returns those errors afterwards.
+func (svc *Service) handleExpire(ctx context.Context, c expireCall) (cluster.Empty, error) {
+	g := svc.replica(c.Group)
+	if g == nil || !g.Coalescer.Serving() {
+		return cluster.Empty{}, cluster.ErrNoLeader
+	}
+	behind, err := g.readersBehind(ctx, c)
+	// Report first: a proposal that fails may still be applied, and a retry would find no records.
+	svc.noteOvertaken(behind, c.limit())
+	for _, id := range c.Streams {
+		if g.floorMs(id) >= c.BeforeMs { // the call is a retry
+			continue
+		}
+		bytes, countErr := g.meter.BytesBefore(id, c.BeforeMs)
+		if _, err := g.Coalescer.Do(ctx, shardlog.Expire{Stream: id, BeforeMs: c.BeforeMs}); err != nil {
+			return cluster.Empty{}, err
+		}
+		svc.expiredBytes.Add(bytes)
+		err = errors.Join(err, countErr)
+	}
+	return cluster.Empty{}, err
+}
+
+// ExpiredBytes returns the bytes that this node has expired early as a leader since it started.
+func (svc *Service) ExpiredBytes() int64 { return svc.expiredBytes.Load() }
 
 // reclaim removes the expired blocks of capped streams from the disks. They no longer count against
 // the cap, and the trimmer would keep them until the other streams of their segment expire.

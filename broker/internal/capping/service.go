@@ -31,11 +31,15 @@ type Service struct {
 	decoded atomic.Pointer[decodedSet]
 	hurry   chan struct{} // asks for the next measurement early
 
-	mu       sync.Mutex
-	replicas map[uint32]*replica
-	tallies  map[subject]*tally
-	horizons map[stream.StreamID]int64 // of capped streams, at the last measurement
-	measured chan struct{}             // closed and replaced after each measurement
+	expiredBytes atomic.Int64
+
+	mu        sync.Mutex
+	replicas  map[uint32]*replica
+	tallies   map[subject]*tally
+	horizons  map[stream.StreamID]int64 // of capped streams, at the last measurement
+	measured  chan struct{}             // closed and replaced after each measurement
+	readers   []func(context.Context) ([]caps.Reader, error)
+	overtaken map[readerOf]overtaking
 }
 
 type decodedSet struct {
@@ -45,15 +49,18 @@ type decodedSet struct {
 
 var noCaps caps.Set
 
-// New registers the service's peer call and its conditions. The cluster must not be open yet.
+// New registers the service's peer calls and its conditions. The cluster must not be open yet.
 func New(groups *shardgroup.Service, ctl *control.Service) *Service {
 	c := groups.Cluster()
 	svc := &Service{
 		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, home: groups.Account().Realm(),
 		hurry: make(chan struct{}, 1), replicas: map[uint32]*replica{}, measured: make(chan struct{}),
+		overtaken: map[readerOf]overtaking{},
 	}
 	cluster.Handle(c, callMeasure, svc.handleMeasure)
+	cluster.Handle(c, callExpire, svc.handleExpire)
 	c.Health().Add(svc.conditions)
+	c.Health().Add(svc.unreadConditions)
 	return svc
 }
 

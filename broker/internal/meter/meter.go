@@ -7,6 +7,7 @@ package meter
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -208,6 +209,21 @@ func (l *ledger) expire(machine *shardlog.Machine, horizonMs int64) (err error) 
 		}
 	}
 	return nil
+}
+
+// BytesBefore returns how much of a stream's last measured size would expire at a later horizon.
+func (m *Meter) BytesBefore(id stream.StreamID, horizonMs int64) (bytes int64, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := m.ledger(id)
+	for _, p := range slices.AppendSeq(slices.Clone(l.tiered), maps.Values(l.local)) {
+		after := *p
+		if err := after.expire(l.rows, horizonMs); err != nil {
+			return bytes, err
+		}
+		bytes += max(p.retained()-after.retained(), 0)
+	}
+	return bytes, nil
 }
 
 // Waste is a stream's expired bytes that are still in a local segment.

@@ -30,8 +30,9 @@ type server struct {
 	home   stream.Realm
 }
 
-// Register serves CapService. home is the realm of plain names.
+// Register serves CapService and the metric of early expiry. home is the realm of plain names.
 func Register(r *service.Registry, b *broker.Broker, home stream.Realm) {
+	r.Metrics().MustRegister(expiredBytesMetric(b))
 	byStream := func(_ context.Context, req *runnelv1.GetStreamSizeRequest) (string, error) {
 		return home.ARN(req.GetStream()), stream.CheckFullName(req.GetStream())
 	}

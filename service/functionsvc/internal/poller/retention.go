@@ -7,7 +7,8 @@ import "time"
 const idleCheckpointInterval = time.Hour
 
 // checkRetention reports a gap if a load has skipped positions that retention may have emptied.
-// Positions are shared with other shards, so the number of lost records is unknown.
+// Positions are shared with other shards, so the number of lost records is unknown. Early expiry is
+// left to the broker to report: its horizon soon passes the sinceMs of a lane that is merely idle.
 func (l *lane) checkRetention(end reach) {
 	s, ok := l.env.Broker.Cluster().Metadata().StreamByID(l.id.Stream)
 	if !ok || end.first <= l.next {

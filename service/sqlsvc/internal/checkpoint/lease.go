@@ -67,6 +67,16 @@ func Acquire(ctx context.Context, store *kv.Store, id string, generation int64) 
 	return l, l.commit(ctx, l.head, txn)
 }
 
+// ReadProgress returns an application's committed progress without taking its lease.
+func ReadProgress(ctx context.Context, store *kv.Store, id string) (Progress, error) {
+	item, err := store.Get(ctx, Partition(id), []byte(headKey))
+	if err != nil {
+		return Progress{}, err
+	}
+	h, err := decodeHead(item)
+	return h.Progress, err
+}
+
 // Progress returns the committed progress.
 func (l *Lease) Progress() Progress { return l.head.Progress }
 

@@ -57,6 +57,14 @@ func (c Cursor) clone() Cursor {
 	return c
 }
 
+// StreamOf returns the stream that holds a source's records, or 0 if there is none.
+func (e Env) StreamOf(from app.Resource) stream.StreamID {
+	if s, err := newReader(e, from, Cursor{}, false).lookup(); err == nil {
+		return s.ID
+	}
+	return 0
+}
+
 // Sample returns the first records that arrived at or after sinceMs, at most maxRecords and about
 // 1 MiB. If there are none, it waits for some for up to wait.
 func (e Env) Sample(ctx context.Context, from app.Resource, sinceMs int64, maxRecords int, wait time.Duration) ([]Record, error) {

@@ -1,0 +1,14 @@
+package caps
+
+import "github.com/runnel-io/runnel/stream"
+
+// Reader is the checkpoint of something that reads a stream without a consumer group.
+type Reader struct {
+	// Name is for messages, such as "SQL application totals".
+	Name   string          `json:"Name"`
+	Stream stream.StreamID `json:"Stream"`
+	// SinceMs excludes the records that arrived earlier.
+	SinceMs int64 `json:"SinceMs"`
+	// Next is the first unread position by shard index. Other shards are read from their start.
+	Next map[uint32]stream.Position `json:"Next"`
+}
