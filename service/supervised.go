@@ -19,13 +19,22 @@ import (
 // and other nodes can read this node's shards through it. It does not run and exports no metrics.
 func Supervised(env *Env, name string, s Service) Service {
 	supervisor := env.Broker.Cluster().Supervisor()
-	return &supervised{s, supervisor, supervisor.Service(name)}
+	return &supervised{service: s, supervisor: supervisor, monitor: supervisor.Service(name)}
 }
 
 type supervised struct {
-	service    Service
-	supervisor *supervise.Supervisor
-	monitor    *supervise.Monitor
+	service       Service
+	supervisor    *supervise.Supervisor
+	monitor       *supervise.Monitor
+	whileDisabled func(context.Context) // may be nil
+}
+
+// WhileDisabled sets a function that runs instead of the service's Run if the node has disabled the
+// service. It must return when its context ends.
+func (r *Registry) WhileDisabled(run func(context.Context)) {
+	if r.owner != nil {
+		r.owner.whileDisabled = run
+	}
 }
 
 func (s *supervised) Register(r *Registry) error {
@@ -37,6 +46,8 @@ func (s *supervised) Register(r *Registry) error {
 func (s *supervised) Run(ctx context.Context) error {
 	if s.monitor.Enabled() {
 		supervise.Retry(s.monitor.Context(ctx), s.service.Run)
+	} else if s.whileDisabled != nil {
+		supervise.Loop(s.monitor.Context(ctx), s.whileDisabled)
 	}
 	return nil
 }

@@ -9,13 +9,20 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/paused"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // failureLifetime ends the alarm of a shard that has recovered and has had nothing to deliver since.
 const failureLifetime = 5 * time.Minute
 
-func (s *Service) registerHealth() {
+func (s *Service) registerHealth(r *service.Registry) {
+	r.WhileDisabled(standin.WatchUnattended(s.broker, standin.Work{
+		Service: supervise.Delivery, Kind: health.DeliveryStalled, Resources: "delivery streams and channels",
+		Count: func(context.Context) (int, error) { return len(s.broker.Cluster().Metadata().Deliveries().All()), nil },
+	}))
 	board := s.broker.Cluster().Health()
 	board.Add(s.conditions)
 	board.AddResumer(s.resumeRestored)

@@ -104,7 +104,7 @@ func (s *Service) Register(r *service.Registry) error {
 		},
 	})
 	s.registerStatus(r)
-	defer s.registerHealth()                            // once s.engine is set
+	defer s.registerHealth(r)                           // once s.engine is set
 	defer callAwaitPause.Handle(s.broker, s.awaitPause) // once s.engine is set
 	if s.cfg.Buckets == nil {
 		return nil

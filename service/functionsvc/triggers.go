@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/poller"
+	"github.com/runnel-io/runnel/service/internal/standin"
 )
 
 // Triggers returns the service that runs event source mappings. It must be listed after s and after
@@ -28,7 +29,23 @@ func (t *triggers) Register(r *service.Registry) error {
 	board := t.functions.env.Broker.Cluster().Health()
 	board.Add(t.watcher.Conditions)
 	board.AddResumer(t.functions.mappings.ResumeRestored)
+	r.WhileDisabled(standin.WatchUnattended(t.functions.env.Broker, standin.Work{
+		Service: supervise.Functions, Kind: health.TriggerStalled, Resources: "triggers", Count: t.countEnabled,
+	}))
 	return t.poller.RegisterMetrics(r.Metrics())
+}
+
+func (t *triggers) countEnabled(ctx context.Context) (count int, err error) {
+	if !t.functions.env.KV.InUse() {
+		return 0, nil
+	}
+	all, err := t.functions.mappings.All(ctx)
+	for _, m := range all {
+		if m.Enabled && !m.Deleted {
+			count++
+		}
+	}
+	return count, err
 }
 
 func (t *triggers) Run(ctx context.Context) error {

@@ -7,10 +7,19 @@ import (
 	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
-func (s *Service) registerHealth() {
+func (s *Service) registerHealth(r *service.Registry) {
+	r.WhileDisabled(standin.WatchUnattended(s.env.Broker, standin.Work{
+		Service: supervise.SQL, Kind: health.ApplicationStalled, Resources: "started applications",
+		Count: func(ctx context.Context) (int, error) {
+			started, err := s.runner.Started(ctx)
+			return len(started), err
+		},
+	}))
 	board := s.env.Broker.Cluster().Health()
 	board.Add(s.runner.Conditions)
 	board.AddResumer(s.manager.ResumeRestored)

@@ -56,7 +56,7 @@ func (s *Service) Register(r *service.Registry) error {
 	r.AWS(analytics.V1(s.manager))
 	r.AWS(analytics.V2(s.manager))
 	s.registerGRPC(r)
-	s.registerHealth()
+	s.registerHealth(r)
 	return r.Metrics().Register(s.runner.Collector())
 }
 

@@ -53,12 +53,13 @@ type Appointer struct {
 	conditions atomic.Pointer[[]health.Condition]
 }
 
-// New returns an Appointer, and registers its peer call and its conditions.
+// New returns an Appointer, and registers its peer calls and its conditions.
 func New(b *broker.Broker) *Appointer {
 	a := &Appointer{broker: b}
 	a.conditions.Store(new([]health.Condition))
 	b.Cluster().Health().Add(func() []health.Condition { return *a.conditions.Load() })
 	callAppoint.Handle(b, a.serve)
+	callRuns.Handle(b, a.serveRuns)
 	return a
 }
 
