@@ -59,7 +59,11 @@ func TestLostRecordsOfAnotherAccount(t *testing.T) {
 		owner.expect(verify, exitFailed, "operator")
 		operator.expect(verify, exitCorrupt, "stream "+name+", shardId-000000000000, sequence numbers", "(1 record)")
 		operator.expect(verify+" --output json", exitCorrupt, `"intact": false`, `"stream": "`+name)
-		accept := recommended(t, operator.expect("cluster status", exitOK, "no intact copy"))
+		status := statusOutput(t, "--key", operator.keyFile)
+		if !strings.Contains(status, "no intact copy") {
+			t.Errorf("the status does not report the loss:\n%s", status)
+		}
+		accept := recommended(t, status)
 		owner.expect(accept+" --yes", exitFailed, "operator")
 		operator.expect(accept, exitUsage, "sequence numbers", "add --yes")
 		operator.expect("cluster accept-loss s --yes", exitOK, "no records of stream s are known to be lost")
