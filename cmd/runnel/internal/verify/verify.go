@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
+	"github.com/runnel-io/runnel/internal/damage"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -133,7 +134,7 @@ func verdict(nodes reports) error {
 	lost, _ := nodes.lost()
 	for i, l := range lost {
 		if i == 0 || lost[i-1].Stream != l.Stream {
-			hints = append(hints, fmt.Sprintf(`Restore a backup, or let readers pass the gap with "runnel cluster accept-loss %s".`, l.Stream))
+			hints = append(hints, fmt.Sprintf(`Restore a backup, or let readers pass the gap with "%s".`, damage.AcceptCommand(l.Stream)))
 		}
 	}
 	return &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("corrupt data remains: %s", cli.Plural(findings, "finding")), Hint: strings.Join(hints, "\n")}
