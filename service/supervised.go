@@ -47,7 +47,8 @@ func (s *supervised) Run(ctx context.Context) error {
 	if s.monitor.Enabled() {
 		supervise.Retry(s.monitor.Context(ctx), s.service.Run)
 	} else if s.whileDisabled != nil {
-		supervise.Loop(s.monitor.Context(ctx), s.whileDisabled)
+		// Like the stand-ins, this is the node's own work: a disabled service has no loops and cannot fail.
+		supervise.Loop(s.supervisor.Service(supervise.Streams).Context(ctx), s.whileDisabled)
 	}
 	return nil
 }

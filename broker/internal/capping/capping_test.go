@@ -76,7 +76,7 @@ func TestOutdatedRoundsExpireNothingMore(t *testing.T) {
 		wantLeft := func(r round, records int64) {
 			t.Helper()
 			for range 5 {
-				if err := svc.expireOldest(t.Context(), r, r.limits[0]); err != nil {
+				if err := svc.expireOldest(t.Context(), r, r.limits[0], nil); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -110,7 +110,7 @@ func TestUnreadableBlocksCountAndDoNotExpire(t *testing.T) {
 		g := svc.replica(s.OpenShards()[0].Group)
 		g.meter = meter.New(corruptBlocks{n.Cluster.Store()}, g.Machine)
 		r := overfill(n, svc, s)
-		err := svc.expireOldest(t.Context(), r, r.limits[0])
+		err := svc.expireOldest(t.Context(), r, r.limits[0], nil)
 		if size := r.sizes()[s.ID]; err != nil || size.Bytes < 2<<20 || g.floorMs(s.ID) != 0 {
 			t.Errorf("size = %+v, floor = %d, error = %v", size, g.floorMs(s.ID), err)
 		}
