@@ -112,8 +112,9 @@ func New(cfg Config) *Engine {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	small := cfg.Plan.ShareOr(memory.SmallBatches, 0) // both lanes have the same, so that a batch can move
 	share := func(use memory.Use, bytes int64) lane {
-		p := newPool(cfg.Plan.ShareOr(use, bytes))
+		p := newPool(cfg.Plan.ShareOr(use, bytes), small)
 		cfg.Plan.OnBalance(p.balance)
 		return lane{p, semaphore.NewWeighted(batchesAtOnce)}
 	}

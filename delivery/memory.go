@@ -14,19 +14,22 @@ import (
 type pool struct {
 	size int64
 	free *memory.Share
+	// small lets a shard with little traffic keep up while others queue for free.
+	small *memory.Share
 
 	mu    sync.Mutex
 	holds map[*hold]struct{} // of records that wait to be more
 }
 
-func newPool(share *memory.Share) *pool {
-	return &pool{size: share.Max(), free: share, holds: make(map[*hold]struct{})}
+func newPool(share, small *memory.Share) *pool {
+	return &pool{size: share.Max(), free: share, small: small, holds: make(map[*hold]struct{})}
 }
 
 // hold is what one batch takes of a pool. One goroutine uses it at a time.
 type hold struct {
 	of    *pool
 	taken int64 // guarded by of.mu, too
+	small int64 // taken from of.small
 	used  int64
 	// pressed hears that others need the memory: the batch is to go as it is.
 	pressed chan struct{}
@@ -34,6 +37,9 @@ type hold struct {
 
 // quantum is how much is taken at once, so that small records cost little.
 const quantum = 16 << 10
+
+// smallBytes is the size up to which a batch may use pool.small.
+const smallBytes = 64 << 10
 
 func (p *pool) hold() *hold {
 	h := &hold{of: p, pressed: make(chan struct{}, 1)}
@@ -46,12 +52,16 @@ func (p *pool) hold() *hold {
 // add takes memory if there is some. The first record may be larger than all of it, if it has all.
 func (h *hold) add(bytes int64) bool {
 	alone := h.used == 0 && h.taken == h.of.size
-	if missing := h.used + bytes - h.taken; missing > 0 && !alone {
+	if missing := h.used + bytes - h.taken - h.small; missing > 0 && !alone {
 		more := max(missing, quantum)
-		if !h.of.free.TryAcquire(more) {
+		switch {
+		case h.of.free.TryAcquire(more):
+			h.took(more)
+		case h.used+bytes <= smallBytes && h.of.small.TryAcquire(more):
+			h.small += more
+		default:
 			return false
 		}
-		h.took(more)
 	}
 	h.used += bytes
 	return true
@@ -111,7 +121,8 @@ func (h *hold) leave() {
 func (h *hold) release() {
 	h.leave()
 	h.of.free.Release(h.taken)
-	h.taken, h.used = 0, 0
+	h.of.small.Release(h.small)
+	h.taken, h.small, h.used = 0, 0, 0
 }
 
 // move has another pool keep what is taken, if it has room.

@@ -41,7 +41,7 @@ func TestBatchThatWaitedForMemoryHasManyRecords(t *testing.T) {
 		share := plan.Share(memory.Delivery)
 		share.Add(share.Max())
 		for range 3 {
-			c.put(0, "x")
+			c.put(0, strings.Repeat("x", smallBytes))
 		}
 		startPlanned(t, c, to, plan, orders(0))
 		time.Sleep(time.Minute)
@@ -49,7 +49,20 @@ func TestBatchThatWaitedForMemoryHasManyRecords(t *testing.T) {
 		synctest.Wait()
 		share.Release(share.Max())
 		if time.Sleep(time.Second); !c.delivered() {
-			t.Errorf("delivered only %q", to.contents())
+			t.Errorf("%d objects do not have all records", to.count())
+		}
+	})
+}
+
+func TestSmallBatchesDoNotQueueForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, to, plan := newMemoryCluster(t, 1), newShelf(t), memory.NewPlan(memory.Plenty, DefaultMemory)
+		plan.Share(memory.Delivery).Add(DefaultMemory)
+		c.put(0, "x")
+		startPlanned(t, c, to, plan, orders(0))
+		time.Sleep(time.Minute)
+		if held := plan.Share(memory.SmallBatches).Used(); !c.delivered() || held != 0 {
+			t.Errorf("delivered %q, and %d bytes are still held", to.contents(), held)
 		}
 	})
 }
