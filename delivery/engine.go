@@ -114,9 +114,7 @@ func New(cfg Config) *Engine {
 	}
 	small := cfg.Plan.ShareOr(memory.SmallBatches, 0) // both lanes have the same, so that a batch can move
 	share := func(use memory.Use, bytes int64) lane {
-		p := newPool(cfg.Plan.ShareOr(use, bytes), small)
-		cfg.Plan.OnBalance(p.balance)
-		return lane{p, semaphore.NewWeighted(batchesAtOnce)}
+		return lane{newPool(cfg.Plan.ShareOr(use, bytes), small), semaphore.NewWeighted(batchesAtOnce)}
 	}
 	return &Engine{
 		cfg: cfg, healthy: share(memory.Delivery, cfg.Memory/4*3), failing: share(memory.FailingDelivery, cfg.Memory/4),
@@ -126,7 +124,13 @@ func New(cfg Config) *Engine {
 }
 
 // Run delivers until ctx ends. When it returns nothing is under way any more.
-func (e *Engine) Run(ctx context.Context) { supervise.Loop(ctx, e.run) }
+func (e *Engine) Run(ctx context.Context) {
+	e.cfg.Plan.OnBalance(supervise.Func(supervise.Detach(ctx), func() {
+		e.healthy.memory.balance()
+		e.failing.memory.balance()
+	}))
+	supervise.Loop(ctx, e.run)
+}
 
 func (e *Engine) run(ctx context.Context) {
 	var running sync.WaitGroup

@@ -67,6 +67,7 @@ func TestDeliveryIsExactlyOnceAfterAPanicInAnyDependency(t *testing.T) {
 			c.put(0, "a")
 			time.AfterFunc(time.Minute, func() { c.put(0, "b") })
 			e.Run(ctx)
+			synctest.Wait() // a panic while leaving is reported after the pipeline is done
 
 			reached = p.n.Load() <= 0
 			if got := strings.Join(s.contents(), ""); got != "ab" || reached != (len(supervisor.Conditions()) == 1) {

@@ -56,8 +56,16 @@ func start(ctx context.Context, cfg *Config, program, name string) (*process, er
 		"AWS_LAMBDA_LOG_GROUP_NAME=/aws/lambda/" + name, "AWS_LAMBDA_LOG_STREAM_NAME=runnel", "AWS_REGION=" + cfg.Region, "AWS_DEFAULT_REGION=" + cfg.Region,
 	}
 	started := make(chan error)
-	supervise.Go(ctx, func() { p.run(started) })
-	if err := <-started; err != nil {
+	supervise.Go(ctx, func() {
+		defer close(p.exited)
+		defer close(started)
+		p.run(started)
+	})
+	err, sent := <-started
+	if !sent { // run has panicked
+		err = errors.New("internal error")
+	}
+	if err != nil {
 		api.Close()
 		return nil, fmt.Errorf("start the function: %w", err)
 	}
@@ -76,7 +84,6 @@ func (p *process) run(started chan<- error) {
 	}
 	p.err = p.cmd.Wait()
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // what it has started, while its number is no other's
-	close(p.exited)
 }
 
 // changed is when a program was, zero if it is not there.

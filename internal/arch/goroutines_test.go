@@ -54,7 +54,7 @@ func unsupervised(t *testing.T, path string, source any) (found []token.Position
 
 func startsUnsupervised(call *ast.CallExpr) bool {
 	starter, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || len(call.Args) == 0 || !slices.Contains([]string{"Go", "TryGo", "AfterFunc", "DoChan"}, starter.Sel.Name) {
+	if !ok || len(call.Args) == 0 || !slices.Contains([]string{"Go", "TryGo", "AfterFunc", "DoChan", "OnBalance"}, starter.Sel.Name) {
 		return false
 	}
 	task, _, _ := strings.Cut(types.ExprString(call.Args[len(call.Args)-1]), "(")

@@ -83,6 +83,9 @@ func (n *Node) Launch() {
 	if n.Process != nil && n.Running() {
 		n.t.Fatalf("the node at %s is already running", n.GRPC)
 	}
+	if n.Process != nil {
+		n.checkPanics()
+	}
 	own := []string{n.Args[0], "--data-dir", n.Dir, "--quotas", "off", "--http", n.HTTP, "--grpc", n.GRPC, "--admin", n.Admin}
 	if n.Args[0] == "server" {
 		own = append(own, "--peer", n.Peer)

@@ -60,8 +60,16 @@ func (p Program) spawn(t testing.TB, home string, args []string) *Process {
 func (p *Process) cleanUp() {
 	killed := p.killed.Load()
 	p.Kill()
+	p.checkPanics()
 	if p.t.Failed() && !killed {
 		p.t.Logf("the output of %s ends with:\n%s", p.cmd, p.LogTail())
+	}
+}
+
+// checkPanics fails the test if a node has survived a panic, which clients' retries would hide.
+func (p *Process) checkPanics() {
+	if _, details, found := strings.Cut(p.Log(), "a service panicked"); found {
+		p.t.Errorf("a service of %s panicked: %.4000s", p.cmd, details)
 	}
 }
 

@@ -110,9 +110,10 @@ func (m *Monitor) DisabledError() error {
 		"The %s service is disabled on this node. Add it to --services and restart the node, or call a node that runs it.", m.name)
 }
 
-// Report logs an unexpected error and raises the alarm. It ignores a *Panic, which has done both.
+// Report logs an unexpected error and raises the alarm. It ignores a *Panic, which has done both,
+// even if it has since become a gRPC status or has come from another node.
 func (m *Monitor) Report(err error) {
-	if !IsPanic(err) {
+	if !IsPanic(err) && !strings.Contains(err.Error(), errInternal.Error()) {
 		m.config().Logger.Error("a service failed", "service", m.Name(), "error", err)
 		m.record(err)
 	}

@@ -113,6 +113,9 @@ func Loop(ctx context.Context, f func(context.Context)) {
 // Call calls f and returns its panic as a *Panic. The scope of ctx continues.
 func Call(ctx context.Context, f func() error) error { return monitorOf(ctx).Call(f) }
 
+// Detach returns a context whose panics raise the alarm of the same service, but fail no scope.
+func Detach(ctx context.Context) context.Context { return monitorOf(ctx).Context(ctx) }
+
 // Report raises the alarm of the service that ctx belongs to.
 func Report(ctx context.Context, err error) { monitorOf(ctx).Report(err) }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
@@ -53,6 +54,13 @@ func (s *Service) Labels(realm stream.Realm, name string) kinesis.ResourceLabels
 // Policy returns the resource policy for an ARN from this node's metadata, or "" if there is no
 // such queue or it has no policy.
 func (s *Service) Policy(arn string) string {
+	// The servers also ask from goroutines of their own. After a panic, the guard must deny the call.
+	policy := "unreadable"
+	s.env.Broker.Cluster().Supervisor().Service(supervise.Queues).Do(func() { policy = s.policy(arn) })
+	return policy
+}
+
+func (s *Service) policy(arn string) string {
 	ref, err := control.ParseARN(arn)
 	if err != nil {
 		return ""

@@ -35,11 +35,15 @@ func (u *usageReporter) run(ctx context.Context, local func() []runner.Activity)
 		case <-ctx.Done():
 			return
 		}
-		u.mu.Lock() // before reading the counters, so that none are reported after their end
-		for _, a := range local() {
-			u.report(a)
-		}
-		u.mu.Unlock()
+		u.reportAll(local)
+	}
+}
+
+func (u *usageReporter) reportAll(local func() []runner.Activity) {
+	u.mu.Lock() // before reading the counters, so that none are reported after their end
+	defer u.mu.Unlock()
+	for _, a := range local() {
+		u.report(a)
 	}
 }
 

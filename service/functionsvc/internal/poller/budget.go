@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -29,13 +30,13 @@ type grant struct {
 	admitted chan struct{}
 }
 
-func newBudget(plan *memory.Plan) *budget {
+func newBudget(ctx context.Context, plan *memory.Plan) *budget {
 	b := &budget{share: plan.Share(memory.Triggers), held: map[store.Ref]int{}, waiting: map[store.Ref][]*grant{}}
-	plan.OnBalance(func() { // the share's capacity may have grown
+	plan.OnBalance(supervise.Func(ctx, func() { // the share's capacity may have grown
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.admit()
-	})
+	}))
 	return b
 }
 

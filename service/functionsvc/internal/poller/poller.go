@@ -61,9 +61,10 @@ type task struct {
 
 // New returns a Poller. It starts nothing.
 func New(env *service.Env, mappings *mapping.Registry, functions Invoker) *Poller {
+	ctx := env.Broker.Cluster().Supervisor().Service(supervise.Functions).Context(context.Background())
 	return &Poller{
 		env: env, mappings: mappings, invoker: functions, tasks: map[string]*task{},
-		budget: newBudget(env.Memory), idleCheckpoint: idleCheckpointInterval,
+		budget: newBudget(ctx, env.Memory), idleCheckpoint: idleCheckpointInterval,
 	}
 }
 
