@@ -60,6 +60,10 @@ const module = "github.com/runnel-io/runnel/"
 var critical = []string{
 	"storage.", "storage/internal/", "raftlog.", "raftlog/",
 	"broker/metadata.(*Machine).", "broker/shardlog.(*Machine).", "kv.(*machine).",
+	// These unlock without defer.
+	"broker/coalesce.", "broker/tailcache.", "broker/datakeys.",
+	"broker/internal/coordinator.", "broker/internal/export.", "broker/internal/offload.", "broker/internal/replay.",
+	"cluster.(*remoteTenures).", "kv/internal/schedule.(*keyQueue).", "internal/tier.(*Client).obtain",
 }
 
 // criticalFrame returns a critical function between the panic and the Call that recovered it, or "".
