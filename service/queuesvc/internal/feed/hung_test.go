@@ -5,13 +5,27 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/memory"
 )
 
 func TestHungReadsDoNotStallOtherQueues(t *testing.T) {
+	testHungReads(t, func(bytes int64) *Budget { return &Budget{Limit: bytes} })
+}
+
+func TestHungReadsDoNotStallOtherQueuesWhileMemoryIsShort(t *testing.T) {
+	testHungReads(t, func(bytes int64) *Budget {
+		b := &Budget{Limit: 8 * bytes}
+		b.UseShare(memory.NewShare(bytes))
+		return b
+	})
+}
+
+func testHungReads(t *testing.T, newBudget func(bytes int64) *Budget) {
 	for hung, delay := range map[int]time.Duration{1: 0, 3: 3 * slowRead} {
 		synctest.Test(t, func(t *testing.T) {
 			n, idle := open(t, 12, 100, nil)
-			budget, repaired := &Budget{Limit: 4 * int64(idle.meta.Settings().MaxRecordBytes())}, make(chan struct{})
+			budget, repaired := newBudget(4*int64(idle.meta.Settings().MaxRecordBytes())), make(chan struct{})
 			var feeds []*Feed
 			for i := range hung + 1 {
 				source := idle.source

@@ -16,10 +16,12 @@ import (
 // reports false, which happens if the read was slow and the budget has been used up meanwhile.
 func (f *Feed) reserveRead() (end func() (keep bool), ok bool) {
 	bytes := int64(f.meta.Settings().MaxRecordBytes())
-	if 2*f.reservedBytes.Load() >= f.budget.Limit || f.slowBytes.Load() >= f.budget.Limit {
+	claimed := max(2*f.reservedBytes.Load(), f.slowBytes.Load())
+	if claimed >= f.budget.Limit {
 		return nil, false // the end of a read, or its timer, schedules the next
 	}
-	if !f.budget.reserve(bytes) {
+	// Nothing announces that the capacity has grown again, so the feed must retry.
+	if claimed >= f.budget.capacity() || !f.budget.reserve(bytes) {
 		if !f.denied {
 			f.denied = true
 			f.after(budgetRetry, func() { f.denied = false })

@@ -153,7 +153,7 @@ func (f *Feed) poll(g *group) (pause time.Duration) {
 
 // keepsUp reports whether so little is buffered that a poll may bring records along.
 func (f *Feed) keepsUp() bool {
-	return !f.paused && f.aheadBytes < 2*pollBytes && f.budget.Used() < f.budget.Limit
+	return !f.paused && f.aheadBytes < 2*pollBytes && f.budget.Used() < f.budget.capacity()
 }
 
 func (f *Feed) beginPoll(g *group, interrupt context.CancelFunc) (req pollRequest, watched []*shard) {
