@@ -96,6 +96,9 @@ func notRunning(a app.Summary) error {
 }
 
 func (r *Runner) handleActivity(ctx context.Context, id string) (Activity, error) {
+	if a, ok := r.waitingActivity(id); ok {
+		return a, nil
+	}
 	s, err := r.session(id)
 	if err != nil {
 		return Activity{}, err

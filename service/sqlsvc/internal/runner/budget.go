@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
@@ -44,45 +45,65 @@ func (b *budget) resize(s *session, bytes int64) bool {
 	return more > 0
 }
 
-// compile compiles a session's code if it fits beside the applications that run already.
+// compile compiles a session's code if it fits beside the applications that run already. Its error is a
+// failure or a shortage.
 func (b *budget) compile(s *session) (*engine.Program, error) {
 	b.compiling.Lock()
 	defer b.compiling.Unlock()
+	var short *shortage
 	program, err := compile(&s.app.Definition, func(bytes int64) bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if b.total-b.sizes[s]+bytes > b.share.Capacity() {
+		if total := b.total - b.sizes[s] + bytes; total > b.share.Capacity() {
+			// A running application may have come from a node that is down for a moment.
+			if total <= b.share.Max() || s.app.Status == app.Running && bytes <= b.share.Max() {
+				short = &shortage{bytes: bytes}
+			}
 			return false
 		}
 		s.codeBytes = bytes
 		b.resize(s, bytes)
 		return true
 	})
-	if err != nil {
-		b.set(s, 0)
+	if err == nil {
+		return program, nil
 	}
-	return program, err
+	b.set(s, 0)
+	if short != nil {
+		return nil, short
+	}
+	return nil, failure{err}
+}
+
+// hasRoom reports whether another session of that size fits now.
+func (b *budget) hasRoom(bytes int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.total+bytes <= b.share.Capacity()
 }
 
 // set records the size of a session's code and state. While the node is over its limit, it stops the
 // largest application, so that one that leaks cannot stop those that happen to grow after it.
+// If other work holds the memory, that application only waits.
 func (b *budget) set(s *session, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.resize(s, bytes) {
 		return
 	}
-	// Windows fill and empty. The margin lets them refill after subscriptions have taken the rest of the pool.
-	limit := min(b.share.Capacity()+b.share.Max()/8, b.share.Max())
-	for b.total > limit {
+	for b.total > b.share.Capacity() {
 		largest := s
 		for other, size := range b.sizes {
 			if size > b.sizes[largest] {
 				largest = other
 			}
 		}
-		largest.abort(failure{fmt.Errorf("the applications on the node exceeded its limit of %d bytes of state and code, and this one was the largest, "+
-			"with %d bytes; use shorter windows or fewer keys, or %s", limit, b.sizes[largest], memory.Remedy)})
+		if limit := b.share.Max(); b.total > limit {
+			largest.abort(failure{fmt.Errorf("the applications on the node exceeded its limit of %d bytes of state and code, and this one was the largest, "+
+				"with %d bytes; use shorter windows or fewer keys, or %s", limit, b.sizes[largest], memory.Remedy)})
+		} else {
+			largest.abort(&shortage{bytes: b.sizes[largest]})
+		}
 		b.resize(largest, 0)
 	}
 }

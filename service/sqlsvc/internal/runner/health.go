@@ -2,6 +2,8 @@ package runner
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/health"
@@ -9,7 +11,7 @@ import (
 )
 
 // Conditions reports the applications that have stopped by themselves, and those on this node that
-// cannot read or write.
+// wait for memory or cannot read or write.
 func (r *Runner) Conditions() (all []health.Condition) {
 	stalled := func(k app.Key, problem, remedy string) {
 		name := r.fullName(k)
@@ -23,7 +25,10 @@ func (r *Runner) Conditions() (all []health.Condition) {
 			stalled(a.Key, "has stopped: "+a.StopReason, fmt.Sprintf(`remove the cause, then run "runnel app start %s"`, r.fullName(a.Key)))
 		}
 	}
-	for _, a := range r.Local() {
+	r.mu.Lock()
+	waiting := slices.Collect(maps.Values(r.waiting))
+	r.mu.Unlock()
+	for _, a := range append(waiting, r.Local()...) {
 		if len(a.Problems) > 0 {
 			stalled(a.Key, "is blocked: "+strings.Join(a.Problems, "; "), "remove the cause; the application then resumes automatically")
 		}

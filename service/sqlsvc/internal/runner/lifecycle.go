@@ -42,6 +42,9 @@ func (r *Runner) serve(ctx context.Context, a app.Summary) {
 		if !errors.Is(err, checkpoint.ErrFenced) && !stream.CodeOf(err).Retryable() {
 			log.Warn("cannot run a SQL application; will retry", "error", err)
 		}
+		if short, ok := errors.AsType[*shortage](err); ok {
+			r.awaitMemory(ctx, a.ID, short)
+		}
 		if time.Since(began) > time.Minute {
 			pause = 0
 		}

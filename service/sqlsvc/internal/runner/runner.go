@@ -69,6 +69,7 @@ type Runner struct {
 	mu       sync.Mutex
 	known    []app.Summary
 	sessions map[string]*session // by application ID
+	waiting  map[string]Activity // likewise; see awaitMemory
 }
 
 const callWake broker.ServiceCall[cluster.Empty, cluster.Empty] = "sql.wake"
@@ -78,7 +79,7 @@ func New(cfg Config) *Runner {
 	share := cfg.Plan.ShareOr(memory.SQL, cmp.Or(cfg.Memory, 1<<30))
 	cfg.StateLimit = min(cmp.Or(cfg.StateLimit, share.Max()), share.Max(), maxStateLimit)
 	cfg.BacklogBytes = cmp.Or(cfg.BacklogBytes, defaultBacklogBytes)
-	r := &Runner{cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}}
+	r := &Runner{cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}, waiting: map[string]Activity{}}
 	callWake.Handle(r.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
 		r.wake.notify()
 		return cluster.Empty{}, nil

@@ -83,6 +83,9 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 	if r.cfg.OnEnd != nil {
 		r.cfg.OnEnd(s.meter.snapshot())
 	}
+	if short, ok := errors.AsType[*shortage](err); ok {
+		short.activity = s.meter.snapshot()
+	}
 	if p, ok := errors.AsType[*engine.PanicError](err); ok {
 		s.log.Error("a SQL application panicked", "panic", p, "stack", string(p.Stack))
 		supervise.Report(s.ctx, p)
@@ -109,7 +112,7 @@ func (s *session) spawn(f func() error) {
 
 func (s *session) run(lease *checkpoint.Lease) (err error) {
 	if s.program, err = s.runner.budget.compile(s); err != nil {
-		return failure{err}
+		return err
 	}
 	s.runner.publish(s.app.ID, s)
 	if err := s.open(lease); err != nil {

@@ -1,0 +1,46 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/runnel-io/runnel/internal/memory"
+)
+
+// shortage ends a session whose memory other work holds for now. Unlike a failure, it does not stop
+// the application.
+type shortage struct {
+	bytes    int64    // that the session needed
+	activity Activity // when it ended
+}
+
+func (s *shortage) Error() string {
+	return fmt.Sprintf("it waits for memory for at least %d bytes of state and code; reduce the node's other work, or %s", s.bytes, memory.Remedy)
+}
+
+// awaitMemory reports an application as blocked until there is room for it or ctx ends. An earlier
+// attempt would only replay the checkpoint in vain, or displace another application.
+func (r *Runner) awaitMemory(ctx context.Context, id string, s *shortage) {
+	s.activity.Problems, s.activity.Rates, s.activity.StateBytes = []string{s.Error()}, Rates{}, 0
+	r.mu.Lock()
+	r.waiting[id] = s.activity
+	r.mu.Unlock()
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.waiting, id)
+	}()
+	for pause := backoff(0); pause.wait(ctx); {
+		if r.budget.hasRoom(s.bytes) {
+			return
+		}
+	}
+}
+
+// waitingActivity describes an application that is in awaitMemory.
+func (r *Runner) waitingActivity(id string) (a Activity, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a, ok = r.waiting[id]
+	return a, ok
+}
