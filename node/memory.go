@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"os"
 
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/internal/memory"
@@ -15,12 +16,16 @@ func (n *Node) planMemory() {
 		n.log.Warn("the heap limit is too low, and the node may exceed it; "+memory.Remedy, "limit_mib", heap>>20, "least_mib", memory.Least>>20)
 	}
 	n.memory = memory.NewPlan(heap, cmp.Or(n.cfg.Delivery.Memory, delivery.DefaultMemory))
+	if heap == memory.Plenty {
+		n.memory.AllowGrowth(memory.Spare(os.DirFS("/")))
+	}
 	n.cfg.Delivery.Memory = n.memory.Share(memory.Delivery).Max() + n.memory.Share(memory.FailingDelivery).Max()
 }
 
 // balanceMemory runs the plan until the servers stop.
 func (n *Node) balanceMemory(context.Context) error {
 	admission.RegisterMetrics(n.registry, n.memory)
+	n.broker.Cluster().Health().Add(admission.Conditions(n.memory))
 	n.memory.OnBalance(n.resizeCaches)
 	n.servers.running.Go(func() { n.memory.Run(n.servers.stopping) })
 	return nil

@@ -54,6 +54,12 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 				t.Fatal("subscriptions are not limited")
 			}
 		}
+		for began := time.Now(); time.Since(began) < 70*time.Second; time.Sleep(5 * time.Second) {
+			_, _ = user.Subscribe(t.Context(), "s", stream.ShardName(0), client.Latest())
+		}
+		if got := n.broker.Cluster().Health().Conditions(); len(got) != 1 || got[0].Kind != "memory_short" {
+			t.Errorf("after a minute of refusals, the conditions are %v", got)
+		}
 		user = connect()
 		putToEachShard()
 		if _, err := open[0].Next(ctx); err != nil {

@@ -67,7 +67,7 @@ type Config struct {
 	SnapshotBytesPerSecond int
 	PeerTLS                *peer.TLS // nil: nodes talk in the clear
 
-	// Heap is the heap limit that the node's memory plan divides; 0 is memory.Plenty.
+	// Heap is the heap limit that the node's memory plan divides; 0 is memory.Plenty, which can grow by memory.Spare.
 	Heap int64
 
 	Broker broker.Config

@@ -187,6 +187,12 @@ groups:
         annotations:
           summary: "A service has failed on {{ $labels.instance }}. Streams are not affected. Run 'runnel cluster status'."
 
+      - alert: RunnelMemoryShort
+        expr: runnel_health_conditions{kind="memory_short"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing producers or consumers for lack of memory. Run 'runnel cluster status'."
+
       - alert: RunnelStorageCap
         expr: max by (kind) (runnel_health_conditions{kind="storage_cap"}) > 0
         for: 5m

@@ -265,6 +265,7 @@ tests:
       - {series: 'runnel_health_conditions{kind="records_lost", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="tier_object_missing", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="service_failed", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="memory_short", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="storage_cap", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="expired_unread", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="paused_by_restore", instance="a"}', values: "2x70"}
@@ -302,6 +303,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: expired_unread}
             exp_annotations: {summary: "A storage cap has expired records before they were read. Run 'runnel cluster status'."}
+      - alertname: RunnelMemoryShort
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: memory_short, instance: a}
+            exp_annotations: {summary: "a keeps refusing producers or consumers for lack of memory. Run 'runnel cluster status'."}
       - alertname: RunnelStorageCap
         eval_time: 65m
         exp_alerts:

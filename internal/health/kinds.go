@@ -17,6 +17,8 @@ const (
 	TierObjectMissing Kind = "tier_object_missing"
 	// ServiceFailed means that a service has panicked or its background work has failed.
 	ServiceFailed Kind = "service_failed"
+	// MemoryShort means that this node keeps refusing puts, reads or subscriptions for lack of memory.
+	MemoryShort Kind = "memory_short"
 	// StorageCap means that a stream or an account has reached its cap of stored bytes.
 	StorageCap Kind = "storage_cap"
 	// ExpiredUnread means that a cap has recently expired records that a reader had not finished.
@@ -58,6 +60,7 @@ var Classes = []Class{
 	{Kind: RecordsLost, Check: "damage", Critical: true},
 	{Kind: TierObjectMissing, Check: "tiering", Critical: true},
 	{Kind: ServiceFailed, Check: "services", PerNode: true},
+	{Kind: MemoryShort, Check: "memory", PerNode: true},
 	{Kind: StorageCap, Check: "caps", Tenant: true},
 	{Kind: ExpiredUnread, Check: "caps", Tenant: true},
 	{Kind: PausedByRestore, Check: "restore", Tenant: true},

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
+	"sync/atomic"
 )
 
 // Plenty is the heap limit of a node whose memory is not limited. It keeps the node under 400 MiB resident.
@@ -32,10 +33,14 @@ func Heap(root fs.FS, nodes int, withChildren bool) int64 {
 // resident returns the memory of a process with that heap limit.
 func resident(heap int64) int64 { return heap / 4 * 5 }
 
+// ownsLimit is set once LimitHeap has chosen the runtime's limit.
+var ownsLimit atomic.Bool
+
 // LimitHeap sets the runtime's heap limit to Heap, unless GOMEMLIMIT is set, and returns each node's part.
 func LimitHeap(nodes int, withChildren bool) int64 {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(Heap(os.DirFS("/"), nodes, withChildren))
+		ownsLimit.Store(true)
 	}
 	return heapLimit(Heap(os.DirFS("/"), nodes, withChildren)) / int64(nodes)
 }

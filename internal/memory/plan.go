@@ -19,15 +19,15 @@ const balanceInterval = 250 * time.Millisecond
 //
 //	heap = sum of the minimums + pool
 //
-// The pool can be overdrawn for a time; see Share.Acquire, Share.Overdraw and the kind lasting. Brief
-// and buffering shares then borrow nothing until it is repaid. A Plan is safe for concurrent use.
+// The pool can be overdrawn for a time; see Share.Acquire, Share.Overdraw, requestsPart and the kind lasting.
+// The brief and buffering shares of services then borrow nothing until it is repaid. A Plan is safe for concurrent use.
 type Plan struct {
 	heap, pool int64
+	spare      int64 // see AllowGrowth
 	shares     []*Share
 
-	mu        sync.Mutex // also guards the shares
-	borrowed  int64
-	lasting   int64 // the part of borrowed that lasting shares hold
+	mu sync.Mutex // also guards the shares
+	loans
 	waiters   int
 	balancers []func()
 }
@@ -41,7 +41,7 @@ func NewPlan(heap, deliveryBytes int64) *Plan {
 	deliveryBytes = scale(deliveryBytes, min(heap, Plenty))
 	p := &Plan{heap: heap, pool: heap}
 	for use, r := range rules {
-		s := &Share{plan: p, name: r.name, kind: r.kind, min: scale(r.min*mib, heap-garbage), max: r.bound(scale(r.max*mib, heap))}
+		s := &Share{plan: p, use: Use(use), name: r.name, kind: r.kind, min: scale(r.min*mib, heap-garbage), max: r.bound(scale(r.max*mib, heap))}
 		switch use := Use(use); {
 		case use == Delivery:
 			s.max = deliveryBytes / 4 * 3
@@ -79,10 +79,18 @@ func (p *Plan) ShareOr(use Use, bytes int64) *Share {
 }
 
 // Heap returns the bytes that the plan divides.
-func (p *Plan) Heap() int64 { return p.heap }
+func (p *Plan) Heap() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.heap + p.growth()
+}
 
 // Pool returns the size of the pool.
-func (p *Plan) Pool() int64 { return p.pool }
+func (p *Plan) Pool() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pool + p.growth()
+}
 
 // Borrowed returns how much of the pool is in use.
 func (p *Plan) Borrowed() int64 {
@@ -105,6 +113,9 @@ func (p *Plan) Usage() (all []Usage) {
 	defer p.mu.Unlock()
 	for _, s := range p.shares {
 		u := Usage{Name: s.name, Min: s.min, Max: min(s.max, s.min+p.pool), Used: s.used, Shortages: s.shortages}
+		if s.kind == lasting {
+			u.Max = s.Max()
+		}
 		if s.kind == fixed {
 			u.Used = s.min
 		}
@@ -124,10 +135,12 @@ func (p *Plan) OnBalance(balance func()) {
 	p.balancers = append(p.balancers, balance)
 }
 
-// Run calls the functions of OnBalance until stop is closed.
+// Run calls the functions of OnBalance, and makes the runtime's heap limit follow the plan, until stop is closed.
 func (p *Plan) Run(stop <-chan struct{}) {
 	tick := time.NewTicker(balanceInterval)
 	defer tick.Stop()
+	var raised int64
+	defer func() { raiseHeapLimit(-raised) }()
 	for {
 		select {
 		case <-tick.C:
@@ -135,8 +148,10 @@ func (p *Plan) Run(stop <-chan struct{}) {
 			return
 		}
 		p.mu.Lock()
-		balancers := slices.Clip(p.balancers)
+		balancers, growth := slices.Clip(p.balancers), p.growth()
 		p.mu.Unlock()
+		raiseHeapLimit(growth - raised)
+		raised = growth
 		for _, balance := range balancers {
 			balance()
 		}

@@ -30,8 +30,9 @@ func TestSharesAddUpToTheLimit(t *testing.T) {
 				t.Fatalf("heap %d: the pool is %d, and was %d with less", heap, p.Pool(), smaller.Pool())
 			}
 			var held int64
-			// This is the state that a node settles in: lasting shares displace the others, and all displace the cache.
-			for _, k := range []kind{lasting, buffering, brief, fixed, cache} {
+			// This is the state that a node settles in: lasting shares displace the others, puts and reads displace
+			// batches, and all displace the cache.
+			for _, k := range []kind{lasting, brief, buffering, fixed, cache} {
 				for i, s := range p.shares {
 					if s.kind != k {
 						continue
@@ -66,7 +67,7 @@ func TestNoShareLosesItsMinimum(t *testing.T) {
 
 func TestAnEmptyShareAdmitsOneRequestOfAnySize(t *testing.T) {
 	p := NewPlan(Least, defaultDelivery)
-	fill(p.Share(SQL))
+	p.Share(SQL).Add(p.Heap())
 	if s := p.Share(Puts); s.TryAcquire(11*mib) || s.Acquire(t.Context(), 11*mib) != nil || s.Admit(1) {
 		t.Errorf("%+v", p.Usage()[Puts])
 	}
@@ -89,7 +90,7 @@ func TestCachesAndBuffersGiveWay(t *testing.T) {
 func TestFreedMemoryGoesToStreamsFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPlan(Least, defaultDelivery)
-		fill(p.Share(SQL))
+		p.Share(SQL).Add(p.Share(SQL).min + p.Pool())
 		admitted := make(chan Use, 2)
 		for _, use := range []Use{LargeItems, Puts} {
 			fill(p.Share(use))
@@ -147,7 +148,7 @@ func TestContentionLeaksNothing(t *testing.T) {
 		}
 		all.Wait()
 		for _, s := range p.shares {
-			if s.used != 0 || p.borrowed != 0 || p.lasting != 0 || p.waiters != 0 {
+			if s.used != 0 || p.loans != (loans{}) || p.waiters != 0 {
 				t.Fatalf("%s holds %d bytes; %d are borrowed, and %d wait", s.name, s.used, p.borrowed, p.waiters)
 			}
 		}

@@ -3,6 +3,7 @@ package memory
 import (
 	"container/list"
 	"context"
+	"errors"
 )
 
 // Remedy ends the message of an error that a full share causes.
@@ -12,12 +13,14 @@ const Remedy = "give the node more memory: raise its container's limit or GOMEML
 // borrowed. Waiters are served in order. It is safe for concurrent use.
 type Share struct {
 	plan     *Plan
+	use      Use
 	name     string
 	kind     kind
 	min, max int64
 
 	used      int64
 	shortages uint64
+	refusals  refusals
 	queue     list.List // of *waiter
 }
 
@@ -32,9 +35,6 @@ func NewShare(bytes int64) *Share {
 	s.plan = &Plan{heap: bytes, shares: []*Share{s}}
 	return s
 }
-
-// Max returns the most that the share may hold, however much of the pool is free.
-func (s *Share) Max() int64 { return s.max }
 
 // Used returns the bytes that the share holds.
 func (s *Share) Used() int64 {
@@ -52,16 +52,7 @@ func (s *Share) Capacity() int64 {
 }
 
 func (s *Share) capacity() int64 {
-	p := s.plan
-	free := p.pool - p.borrowed
-	switch s.kind {
-	case lasting:
-		free = p.pool - p.lasting
-	case buffering:
-		free -= p.pool / 8
-	default:
-	}
-	return min(s.max, s.min+max(0, s.borrowed()+free))
+	return min(s.max, s.min+max(0, s.borrowed()+s.plan.available(s)))
 }
 
 func (s *Share) borrowed() int64 {
@@ -92,10 +83,7 @@ func (s *Share) add(bytes int64) {
 	}
 	before := s.borrowed()
 	s.used += bytes
-	s.plan.borrowed += s.borrowed() - before
-	if s.kind == lasting {
-		s.plan.lasting += s.borrowed() - before
-	}
+	s.plan.lend(s, s.borrowed()-before)
 }
 
 // takeIf takes the bytes if ok, and otherwise counts a shortage.
@@ -104,6 +92,9 @@ func (s *Share) takeIf(ok bool, bytes int64) bool {
 		s.add(bytes)
 	} else {
 		s.shortages++
+		if s.kind == lasting || s.use == WaitingPuts { // other callers go on to wait, or settle for less
+			s.refusals.add()
+		}
 	}
 	return ok
 }
@@ -152,6 +143,9 @@ func (s *Share) Acquire(ctx context.Context, bytes int64) error {
 	default:
 		s.queue.Remove(place)
 		p.waiters--
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			s.refusals.add()
+		}
 	}
 	p.wake()
 	return ctx.Err()
