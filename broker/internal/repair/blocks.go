@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/damage"
@@ -145,7 +146,7 @@ func (r *refill) bridgeRun(ctx context.Context, run salvage.Row, previousMs int6
 
 func (r *refill) reconstruct(ctx context.Context, row salvage.Row, previousMs int64, silent error) error {
 	value, err := r.s.reconstruct(ctx, row, silent, r.out, func() (int64, error) { return previousMs, nil })
-	if errors.Is(err, errLost) {
+	if errors.Is(err, ledger.ErrLost) {
 		r.incomplete = true
 		return nil
 	}

@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/stream"
 )
-
-var errLost = errors.New("no intact copy is left")
 
 func isLost(err error) bool {
 	e, ok := errors.AsType[*damage.UnrepairedError](err)
@@ -155,12 +154,12 @@ func (s *Service) handleAccept(ctx context.Context, id stream.StreamID) ([]damag
 	}
 	accept := &acceptance{stream: id}
 	// A placeholder takes its time from the row before it, which may be in another damaged file.
-	for open := -1; open != len(s.ledger.all()) && ctx.Err() == nil; {
-		entries := s.ledger.all()
+	for open := -1; open != len(s.ledger.All()) && ctx.Err() == nil; {
+		entries := s.ledger.All()
 		open = len(entries)
 		for _, e := range entries {
-			if e.Class == ofFile || e.Class == ofTable || e.Class == ofObject {
-				_ = s.attempt(ctx, e.subject, accept) // what remains stays in the ledger
+			if e.Class == ledger.File || e.Class == ledger.Table || e.Class == ledger.Object {
+				_ = s.attempt(ctx, e.Subject, accept) // what remains stays in the ledger
 			}
 		}
 	}

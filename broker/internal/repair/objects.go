@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
@@ -82,7 +83,7 @@ func (s *Service) verifyObject(ctx context.Context, c objectCall) (found *tierst
 
 // repairObject checks an object that was found missing or corrupt. It gives up one whose records are
 // intact on this node, so that it is uploaded again.
-func (s *Service) repairObject(ctx context.Context, what subject, out *outcome) error {
+func (s *Service) repairObject(ctx context.Context, what ledger.Subject, out *outcome) error {
 	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
 	call := objectCall{Group: uint32(what.Number), Name: what.Name}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/tier"
@@ -14,19 +15,6 @@ import (
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
-
-// progress is the position of a pass. Files are numbered in the order of their creation, so a pass can
-// resume after a restart.
-type progress struct {
-	// BegunMs is when the current pass began, or the last one if Running is false.
-	BegunMs int64 `json:"BegunMs"`
-	EndedMs int64 `json:"EndedMs"`
-	Running bool  `json:"Running"`
-	// The last table, the last file of values and the last group of objects that have been checked.
-	Table uint64 `json:"Table"`
-	File  uint32 `json:"File"`
-	Group uint32 `json:"Group"`
-}
 
 const (
 	// filesPerStep share the scans of their segments.
@@ -39,7 +27,7 @@ const (
 type pass struct {
 	s     *Service
 	group uint32 // the only group to check, or 0
-	at    progress
+	at    ledger.Progress
 	// pace is called with the bytes that were read, and step whenever at has advanced. Both may be nil.
 	pace func(bytes int) error
 	step func()
@@ -110,15 +98,15 @@ func (p *pass) advanced() {
 }
 
 // found enters damage and tries to repair it at once, so that the ledger holds only what cannot be repaired.
-func (p *pass) found(ctx context.Context, what subject, cause error) {
-	p.s.ledger.note(what, cause)
+func (p *pass) found(ctx context.Context, what ledger.Subject, cause error) {
+	p.s.ledger.Note(what, cause)
 	_ = p.s.attempt(ctx, what, nil)
 }
 
 func (p *pass) checkTables(ctx context.Context, tables []damage.Table, scrub damage.Scrub) error {
 	for _, t := range tables {
 		if err := p.s.disk.CheckTable(t, scrub); damage.Physical(err) {
-			p.found(ctx, subject{Class: ofTable, Number: t.File}, err)
+			p.found(ctx, ledger.Subject{Class: ledger.Table, Number: t.File}, err)
 		} else if err != nil {
 			return err
 		}
@@ -140,7 +128,7 @@ func (p *pass) checkFiles(ctx context.Context, files []damage.File, scrub damage
 		err := p.s.disk.CheckFiles(ctx, numbers, scrub, func(file uint32, _ []byte) error {
 			if file != last {
 				last = file
-				p.found(ctx, subject{Class: ofFile, Number: uint64(file)}, errValues)
+				p.found(ctx, ledger.Subject{Class: ledger.File, Number: uint64(file)}, errValues)
 			}
 			return ctx.Err()
 		})
@@ -158,11 +146,11 @@ func (p *pass) checkFiles(ctx context.Context, files []damage.File, scrub damage
 // checkOwnFiles checks the files that hold no rows.
 func (s *Service) checkOwnFiles() error {
 	if err := s.cluster.Raft(raftlog.MetadataGroup).CheckLog(); errors.Is(err, storage.ErrCorrupt) && !damage.Physical(err) {
-		s.ledger.note(subject{Class: ofNode, Name: metadataLogName}, err)
+		s.ledger.Note(ledger.Subject{Class: ledger.Node, Name: metadataLogName}, err)
 	}
 	rewritten, err := s.disk.CheckOthers()
 	if s.repairs.Add(int64(rewritten)); errors.Is(err, storage.ErrCorrupt) {
-		s.ledger.note(subject{Class: ofNode, Name: manifestName}, err)
+		s.ledger.Note(ledger.Subject{Class: ledger.Node, Name: manifestName}, err)
 		return nil
 	}
 	return err
@@ -177,7 +165,7 @@ func (p *pass) checkObjects(ctx context.Context, scrub damage.Scrub) error {
 		}
 		err := p.s.eachObject(g.ID, func(o tierstate.Object) error {
 			if err := tier.Check(ctx, p.s.cfg.Tier, o.Ref(g.ID)); stream.CodeOf(err) == stream.CodeCorrupt {
-				p.found(ctx, subject{Class: ofObject, Number: uint64(g.ID), Name: o.Name(g.ID)}, err)
+				p.found(ctx, ledger.Subject{Class: ledger.Object, Number: uint64(g.ID), Name: o.Name(g.ID)}, err)
 			} else if err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/controller"
 	"github.com/runnel-io/runnel/internal/damage"
@@ -98,11 +99,11 @@ func (s *Service) hostsAll() bool {
 // Erased must be called when this node's replica of a group has been erased.
 func (s *Service) Erased(group uint32) {
 	s.rebuilds.of(group, func(r *rebuild) { r.vouched = time.Time{} })
-	s.ledger.update(subject{Class: ofReplica, Number: uint64(group)}, func(e *entry) { e.Erased, e.due = true, time.Time{} })
+	s.ledger.Update(ledger.Subject{Class: ledger.Replica, Number: uint64(group)}, func(e *ledger.Entry) { e.Erased, e.Due = true, time.Time{} })
 }
 
 // repairReplica takes the next step in rebuilding a replica.
-func (s *Service) repairReplica(ctx context.Context, e entry) error {
+func (s *Service) repairReplica(ctx context.Context, e ledger.Entry) error {
 	group := uint32(e.Number)
 	g := s.cluster.Raft(group)
 	switch {
@@ -159,14 +160,14 @@ func (s *Service) rebuild(ctx context.Context, group uint32, cause string) error
 		return err
 	}
 	s.rebuilds.of(group, func(r *rebuild) { r.erased = append(slices.Clip(r.erased), time.Now()) })
-	return errUnderWay
+	return ledger.ErrUnderWay
 }
 
 // replaceTables removes the damaged tables that a new replica of the group would read again. Erasing a
 // replica drops only its tables of blocks. The others may be shared with more quarantined replicas.
 func (s *Service) replaceTables(ctx context.Context, group uint32) error {
-	for _, table := range s.ledger.all() {
-		if table.Class != ofTable {
+	for _, table := range s.ledger.All() {
+		if table.Class != ledger.Table {
 			continue
 		}
 		spans, err := s.spansOf(table.Number)
@@ -182,8 +183,8 @@ func (s *Service) replaceTables(ctx context.Context, group uint32) error {
 				_ = s.awaitWholeCopy(ctx, other) // the attempt fails if it needs this
 			}
 		}
-		if err := s.attempt(ctx, table.subject, nil); err != nil {
-			return fmt.Errorf("%s must be replaced first: %w", table.subject, err)
+		if err := s.attempt(ctx, table.Subject, nil); err != nil {
+			return fmt.Errorf("%s must be replaced first: %w", table.Subject, err)
 		}
 	}
 	return nil
@@ -196,13 +197,13 @@ func (s *Service) refilled(ctx context.Context, group uint32) error {
 		return nil
 	}
 	if g == nil || !slices.Contains(voters(g.Members()), self) {
-		return errUnderWay
+		return ledger.ErrUnderWay
 	}
 	// A replica that replays the log passes through the memberships of the past.
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if members, _ := s.cluster.Members(ctx, g.LeaderID(), group); !slices.Contains(voters(members), self) {
-		return errUnderWay
+		return ledger.ErrUnderWay
 	}
 	s.repairs.Add(1)
 	return nil
@@ -292,13 +293,13 @@ func (s *Service) abandon(ctx context.Context, at []byte, in region) ([]byte, er
 var callRetry = cluster.Call[uint32, cluster.Empty]{Name: "repair.retry", Idempotent: true}
 
 func (s *Service) handleRetry(ctx context.Context, group uint32) (cluster.Empty, error) {
-	for _, e := range s.ledger.all() {
-		if !e.concerns(group) {
+	for _, e := range s.ledger.All() {
+		if !e.Concerns(group) {
 			continue
 		}
-		err := s.attempt(ctx, e.subject, nil)
-		if e, open := s.ledger.get(e.subject); open && e.concerns(group) && err != nil && !errors.Is(err, errLost) {
-			return cluster.Empty{}, stream.Errorf(stream.CodeInUse, "the leader of group %d has unrepaired damage in %s, so no replica is erased", group, e.subject)
+		err := s.attempt(ctx, e.Subject, nil)
+		if e, open := s.ledger.Get(e.Subject); open && e.Concerns(group) && err != nil && !errors.Is(err, ledger.ErrLost) {
+			return cluster.Empty{}, stream.Errorf(stream.CodeInUse, "the leader of group %d has unrepaired damage in %s, so no replica is erased", group, e.Subject)
 		}
 	}
 	return cluster.Empty{}, nil

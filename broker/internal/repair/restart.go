@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
@@ -18,7 +19,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// The subjects of class ofNode.
+// The subjects of class ledger.Node.
 const (
 	manifestName    = "the store's manifest"
 	metadataLogName = "the metadata log"
@@ -46,7 +47,7 @@ func (s *Service) updateRoster(stored []byte) []byte {
 		return stored
 	}
 	b, _ := json.Marshal(roster) // plain data
-	if bytes.Equal(b, stored) || !writeFile(s.store, damage.RosterFile, b) {
+	if bytes.Equal(b, stored) || !ledger.WriteFile(s.store, damage.RosterFile, b) {
 		return stored
 	}
 	return b

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
@@ -116,7 +117,7 @@ func (s *Service) handleRows(ctx context.Context, c rowsCall) (p page, err error
 
 // running returns this node's replica of a group, unless its state cannot be trusted.
 func (s *Service) running(group uint32) *raftlog.Group {
-	e, damaged := s.ledger.get(subject{Class: ofReplica, Number: uint64(group)})
+	e, damaged := s.ledger.Get(ledger.Subject{Class: ledger.Replica, Number: uint64(group)})
 	if g := s.cluster.Raft(group); g != nil && g.Status().Quarantined == nil && (!damaged || e.Erased) {
 		return g
 	}

@@ -3,6 +3,8 @@ package repair
 import (
 	"context"
 	"time"
+
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 )
 
 const (
@@ -18,26 +20,26 @@ const (
 func (s *Service) scrubLoop(ctx context.Context) {
 	period := s.cfg.ScrubPeriod
 	for sleep(ctx, min(startDelay, period/10)) == nil {
-		at, now := s.ledger.progress(), s.cluster.NowMs()
+		at, now := s.ledger.Progress(), s.cluster.NowMs()
 		age := time.Duration(now-at.BegunMs) * time.Millisecond // negative if the clock was set back
 		if !at.Running {
 			if 0 <= age && age < period {
 				continue
 			}
-			at, age = progress{BegunMs: now, EndedMs: at.EndedMs, Running: true}, 0
+			at, age = ledger.Progress{BegunMs: now, EndedMs: at.EndedMs, Running: true}, 0
 		}
 		// A pass aims at three quarters of the period. One that is late, after downtime, hurries only so much.
 		if err := s.scrub(ctx, at, max(period/4*3-max(age, 0), period/4)); err != nil && ctx.Err() == nil {
 			s.log.Warn("the scrubber cannot finish its pass; will retry", "error", err)
 			if age > period { // an object store that stays down must not keep the disk from being read again
-				s.ledger.setProgress(progress{EndedMs: at.EndedMs})
+				s.ledger.SetProgress(ledger.Progress{EndedMs: at.EndedMs})
 			}
 		}
 	}
 }
 
 // scrub continues a pass at the rate that finishes it within a time.
-func (s *Service) scrub(ctx context.Context, from progress, within time.Duration) error {
+func (s *Service) scrub(ctx context.Context, from ledger.Progress, within time.Duration) error {
 	p, saved := &pass{s: s, at: from}, time.Now()
 	due := time.Now() // when the bytes so far may have been read
 	p.pace = func(bytes int) error {
@@ -54,13 +56,13 @@ func (s *Service) scrub(ctx context.Context, from progress, within time.Duration
 	p.step = func() {
 		if time.Since(saved) >= min(saveProgressEvery, within/10) {
 			saved = time.Now()
-			s.ledger.setProgress(p.at)
+			s.ledger.SetProgress(p.at)
 		}
 	}
 	err := p.run(ctx)
 	if err == nil {
-		p.at = progress{BegunMs: from.BegunMs, EndedMs: s.cluster.NowMs()}
+		p.at = ledger.Progress{BegunMs: from.BegunMs, EndedMs: s.cluster.NowMs()}
 	}
-	s.ledger.setProgress(p.at)
+	s.ledger.SetProgress(p.at)
 	return err
 }

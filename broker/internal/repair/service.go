@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -50,8 +51,8 @@ type Service struct {
 	disk    damage.Store
 	log     *slog.Logger
 
-	ledger   *ledger
-	turns    map[class]chan struct{} // one attempt of each class runs at a time
+	ledger   *ledger.Ledger
+	turns    map[ledger.Class]chan struct{} // one attempt of each class runs at a time
 	lookups  lookups
 	rebuilds rebuilds
 	jobs     jobs
@@ -63,9 +64,9 @@ type Service struct {
 // New attaches a Service to the store and registers its peer calls. The cluster must not be open yet.
 func New(cfg Config) *Service {
 	c := cfg.Groups.Cluster()
-	s := &Service{cfg: cfg, cluster: c, store: c.Store(), disk: c.Store().Integrity(), log: c.Logger(), turns: map[class]chan struct{}{}}
-	s.ledger = loadLedger(s.store, s.log)
-	for _, of := range classes {
+	s := &Service{cfg: cfg, cluster: c, store: c.Store(), disk: c.Store().Integrity(), log: c.Logger(), turns: map[ledger.Class]chan struct{}{}}
+	s.ledger = ledger.Load(s.store, s.log)
+	for _, of := range ledger.Classes {
 		s.turns[of] = make(chan struct{}, 1)
 	}
 	cluster.Handle(c, callValue, s.handleValue)
@@ -86,10 +87,10 @@ func New(cfg Config) *Service {
 // Start begins the background work, which ends when the cluster closes.
 func (s *Service) Start() {
 	ctx := s.cluster.Context()
-	for _, of := range classes {
+	for _, of := range ledger.Classes {
 		s.cluster.Go(func() { s.repairLoop(ctx, of) })
 	}
-	s.cluster.Go(func() { s.ledger.saveLoop(ctx) })
+	s.cluster.Go(func() { s.ledger.SaveLoop(ctx) })
 	if s.cfg.ScrubPeriod > 0 {
 		s.cluster.Go(func() { s.scrubLoop(ctx) })
 	}
@@ -102,7 +103,7 @@ func (s *Service) Start() {
 func (s *Service) Stats() damage.Stats {
 	return damage.Stats{
 		ScrubbedBytes: s.scrubbedBytes.Load(), FetchedBytes: s.fetchedBytes.Load(), Repairs: s.repairs.Load(),
-		LastPassMs: s.ledger.progress().EndedMs,
+		LastPassMs: s.ledger.Progress().EndedMs,
 	}
 }
 
@@ -111,22 +112,22 @@ func (s *Service) Intact(k, v []byte) bool { return salvage.Intact(k, v) }
 
 // FileDamaged implements damage.Repairer.
 func (s *Service) FileDamaged(file uint32, cause error) {
-	s.ledger.note(subject{Class: ofFile, Number: uint64(file)}, cause)
+	s.ledger.Note(ledger.Subject{Class: ledger.File, Number: uint64(file)}, cause)
 }
 
 // TableDamaged implements damage.Repairer.
 func (s *Service) TableDamaged(file uint64, cause error) {
-	s.ledger.note(subject{Class: ofTable, Number: file}, cause)
+	s.ledger.Note(ledger.Subject{Class: ledger.Table, Number: file}, cause)
 }
 
 // ReplicaDamaged records that the contents of a replica are wrong, although its files may be intact.
 func (s *Service) ReplicaDamaged(group uint32, cause error) {
-	s.ledger.note(subject{Class: ofReplica, Number: uint64(group)}, cause)
+	s.ledger.Note(ledger.Subject{Class: ledger.Replica, Number: uint64(group)}, cause)
 }
 
-func (s *Service) repairLoop(ctx context.Context, of class) {
+func (s *Service) repairLoop(ctx context.Context, of ledger.Class) {
 	for {
-		next, ok := s.ledger.awaitDue(ctx, of)
+		next, ok := s.ledger.AwaitDue(ctx, of)
 		if !ok {
 			return
 		}
@@ -134,52 +135,49 @@ func (s *Service) repairLoop(ctx context.Context, of class) {
 	}
 }
 
-// errUnderWay is the result of an attempt whose repair goes on by itself.
-var errUnderWay = errors.New("the repair is under way")
-
 // attempt tries to repair one subject of the ledger, and records the result. accept may be nil.
-func (s *Service) attempt(ctx context.Context, what subject, accept *acceptance) error {
+func (s *Service) attempt(ctx context.Context, what ledger.Subject, accept *acceptance) error {
 	select {
 	case s.turns[what.Class] <- struct{}{}:
 		defer func() { <-s.turns[what.Class] }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	e, ok := s.ledger.get(what)
+	e, ok := s.ledger.Get(what)
 	if !ok {
 		return nil
 	}
 	var err error
 	out := &outcome{accept: accept, acceptedBefore: e.Accepted}
 	switch what.Class {
-	case ofFile:
+	case ledger.File:
 		err = s.repairFile(ctx, uint32(what.Number), out)
-	case ofTable:
+	case ledger.Table:
 		err = s.repairTable(ctx, what.Number, out)
-	case ofObject:
+	case ledger.Object:
 		err = s.repairObject(ctx, what, out)
-	case ofReplica:
+	case ledger.Replica:
 		err = s.repairReplica(ctx, e)
-	case ofNode:
+	case ledger.Node:
 		err = s.restart(ctx, errors.New(e.Cause), what.Name == manifestName)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if out.postponed && !slices.Contains(e.Accepted, accept.stream) {
-		s.ledger.update(what, func(e *entry) { e.Accepted = append(slices.Clip(e.Accepted), accept.stream) })
+		s.ledger.Update(what, func(e *ledger.Entry) { e.Accepted = append(slices.Clip(e.Accepted), accept.stream) })
 	}
 	if err == nil && len(out.lost.all) > 0 {
-		err = errLost
+		err = ledger.ErrLost
 	}
-	s.ledger.record(e, err, out.groups, s.describe(out.lost.all))
+	s.ledger.Record(e, err, out.groups, s.describe(out.lost.all))
 	return err
 }
 
 // Await implements reread.Await.
 func (s *Service) Await(ctx context.Context, group uint32, failure error) error {
 	if name, ok := tier.DamagedObject(failure); ok {
-		s.ledger.note(subject{Class: ofObject, Number: uint64(group), Name: name}, failure)
+		s.ledger.Note(ledger.Subject{Class: ledger.Object, Number: uint64(group), Name: name}, failure)
 	}
 	if errors.Is(failure, storage.ErrReplaced) {
 		return nil
@@ -190,11 +188,11 @@ func (s *Service) Await(ctx context.Context, group uint32, failure error) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cluster.LeaderTimeout())
 	defer cancel()
-	e, open := s.ledger.awaitRepair(ctx, subject{Class: ofTable, Number: file}, s.alone(group))
+	e, open := s.ledger.AwaitRepair(ctx, ledger.Subject{Class: ledger.Table, Number: file}, s.alone(group))
 	if !open {
 		return nil
 	}
-	return &damage.UnrepairedError{Lost: e.Result == errLost.Error() || s.alone(group), Reason: failure.Error()}
+	return &damage.UnrepairedError{Lost: e.Result == ledger.ErrLost.Error() || s.alone(group), Reason: failure.Error()}
 }
 
 // placeholdersAllowed returns an error until every node can read lost blocks.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/raftlog"
@@ -58,7 +59,7 @@ func (s *Service) refillAll(ctx context.Context, spans []storage.Span, out *outc
 func (s *Service) spansOf(file uint64) (spans []storage.Span, err error) {
 	tables, err := s.disk.Tables()
 	tables = slices.DeleteFunc(tables, func(t damage.Table) bool {
-		_, damaged := s.ledger.get(subject{Class: ofTable, Number: t.File})
+		_, damaged := s.ledger.Get(ledger.Subject{Class: ledger.Table, Number: t.File})
 		return !damaged
 	})
 	slices.SortFunc(tables, func(a, b damage.Table) int { return bytes.Compare(a.Lo, b.Lo) })

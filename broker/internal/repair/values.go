@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
@@ -187,7 +188,7 @@ func (s *Service) find(ctx context.Context, k, damaged []byte, out *outcome) ([]
 	if err == nil {
 		return value, nil
 	}
-	failure := &damage.UnrepairedError{Lost: errors.Is(err, errLost), Reason: err.Error()}
+	failure := &damage.UnrepairedError{Lost: errors.Is(err, ledger.ErrLost), Reason: err.Error()}
 	if majority && s.allRecognizeDamage() {
 		failure.Salvaged = row.Patch(damaged)
 	}
@@ -275,7 +276,7 @@ func (s *Service) reconstruct(ctx context.Context, row salvage.Row, silent error
 	missing := row.Missing()
 	if len(missing) > 0 && !out.accepts(row.Key.Shard.Stream) {
 		out.lost.add(row.Key.Group, missing...)
-		return nil, errLost
+		return nil, ledger.ErrLost
 	}
 	ms, err := previousMs()
 	if err := cmp.Or(s.placeholdersAllowed(), err); err != nil {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/raftlog"
@@ -183,14 +184,14 @@ func (s *Service) verify(ctx context.Context, c verifyCall, p *pass) ([]damage.F
 		return nil, err
 	}
 	for range maxPasses {
-		dropped := s.ledger.droppedReports()
-		p.at, p.partial = progress{}, false
+		dropped := s.ledger.DroppedReports()
+		p.at, p.partial = ledger.Progress{}, false
 		err := p.run(ctx)
 		if err == nil {
 			err = s.checkReplicas(ctx, c.Group)
 		}
 		findings := s.settle(ctx, c.Group)
-		if err := cmp.Or(err, ctx.Err()); err != nil || len(findings) > 0 || !p.partial && dropped == s.ledger.droppedReports() {
+		if err := cmp.Or(err, ctx.Err()); err != nil || len(findings) > 0 || !p.partial && dropped == s.ledger.DroppedReports() {
 			return findings, err
 		}
 	}
@@ -215,30 +216,30 @@ func (s *Service) awaitHosting(ctx context.Context) error {
 
 // settle attempts the repairs in the ledger until no more can be expected, and returns those that remain.
 func (s *Service) settle(ctx context.Context, group uint32) (findings []damage.Finding) {
-	open := func() []entry {
+	open := func() []ledger.Entry {
 		s.noteQuarantined()
-		return slices.DeleteFunc(s.ledger.all(), func(e entry) bool { return group != 0 && !e.concerns(group) })
+		return slices.DeleteFunc(s.ledger.All(), func(e ledger.Entry) bool { return group != 0 && !e.Concerns(group) })
 	}
-	lost := map[subject]bool{}
+	lost := map[ledger.Subject]bool{}
 	for progressed := time.Now(); time.Since(progressed) < giveUpAfter; {
 		retry := false
 		for _, e := range open() {
-			if lost[e.subject] {
+			if lost[e.Subject] {
 				continue
 			}
-			err := s.attempt(ctx, e.subject, nil)
-			if err == nil || errors.Is(err, errUnderWay) && s.catchingUp(uint32(e.Number)) {
+			err := s.attempt(ctx, e.Subject, nil)
+			if err == nil || errors.Is(err, ledger.ErrUnderWay) && s.catchingUp(uint32(e.Number)) {
 				progressed = time.Now()
 			}
-			lost[e.subject] = errors.Is(err, errLost) || err != nil && s.alone(raftlog.MetadataGroup)
-			retry = retry || !lost[e.subject]
+			lost[e.Subject] = errors.Is(err, ledger.ErrLost) || err != nil && s.alone(raftlog.MetadataGroup)
+			retry = retry || !lost[e.Subject]
 		}
 		if !retry || len(open()) == 0 || sleep(ctx, reportDelay) != nil {
 			break
 		}
 	}
 	for _, e := range open() {
-		findings = append(findings, e.finding())
+		findings = append(findings, finding(e))
 	}
 	return findings
 }
@@ -256,7 +257,7 @@ func (s *Service) checkReplicas(ctx context.Context, only uint32) error {
 		if only != 0 && r.ID != only || r.Raft.Status().Quarantined != nil {
 			continue
 		}
-		e, suspect := s.ledger.get(subject{Class: ofReplica, Number: uint64(r.ID)})
+		e, suspect := s.ledger.Get(ledger.Subject{Class: ledger.Replica, Number: uint64(r.ID)})
 		// A sole replica cannot be rebuilt, but its bad rows may have expired or been deleted.
 		recheck := suspect && s.alone(r.ID)
 		switch err := s.checkRows(ctx, r, recheck); {
@@ -268,7 +269,7 @@ func (s *Service) checkReplicas(ctx context.Context, only uint32) error {
 		case err != nil:
 			return err
 		case recheck:
-			s.ledger.record(e, nil, nil, nil)
+			s.ledger.Record(e, nil, nil, nil)
 		}
 	}
 	if only != 0 && s.running(only) == nil {
