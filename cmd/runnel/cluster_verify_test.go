@@ -26,7 +26,10 @@ func damageLargeRecord(t *testing.T, dir string) {
 	files, err := filepath.Glob(filepath.Join(node.StoreDir(dir), "journal", "*.log"))
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && info.Size() > int64(len(largeRecord)) {
-			if err := faultfs.Flip(storage.OSFS(), file, int64(len(largeRecord)/2), 1); err != nil {
+			// Every replica must lose the same byte, or their copies would be merged.
+			content, err := os.ReadFile(file)
+			start := max(0, strings.Index(string(content), largeRecord[:100])) // unless it is encrypted
+			if err := errors.Join(err, faultfs.Flip(storage.OSFS(), file, int64(start+len(largeRecord)/2), 1)); err != nil {
 				t.Fatal(err)
 			}
 			return

@@ -49,6 +49,7 @@ func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Reco
 	}
 	r.memoryBytes.Store(cmp.Or(memoryBytes, defaultMemory))
 	r.Meter = usage.NewMeter(home, c.Now, r.signal)
+	usage.Supervise(r.Meter, r.monitor)
 	cluster.Handle(c, callRead, supervise.Handler(r.monitor, r.serveRead))
 	cluster.Handle(c, callList, supervise.Handler(r.monitor, r.serveList))
 	return r

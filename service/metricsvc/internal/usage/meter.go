@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/firehose"
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -18,6 +19,8 @@ import (
 // Meter accumulates samples until they are drained. A call costs one map lookup and no allocation, and
 // an idle stream has no entry. It is safe for concurrent use.
 type Meter struct {
+	monitor *supervise.Monitor // may be nil
+
 	home stream.Realm
 	now  func() time.Time
 	wake func()
@@ -89,8 +92,8 @@ func oneIf(condition bool) float64 {
 	return 0
 }
 
-// StreamPut records a put into a stream through any API.
-func (m *Meter) StreamPut(name string, records []stream.PutRecord, results []stream.PutResult, err error) {
+// streamPut records a put into a stream through any API.
+func (m *Meter) streamPut(name string, records []stream.PutRecord, results []stream.PutResult, err error) {
 	var stored, bytes, throttled int
 	for i := range results {
 		if results[i].Err == nil {
@@ -110,8 +113,8 @@ func (m *Meter) StreamPut(name string, records []stream.PutRecord, results []str
 	}
 }
 
-// KinesisCall records a call of the Kinesis API.
-func (m *Meter) KinesisCall(u kinesis.Usage) {
+// kinesisCall records a call of the Kinesis API.
+func (m *Meter) kinesisCall(u kinesis.Usage) {
 	add := func(f *family, onFailure int, samples ...float64) {
 		if u.Failed {
 			samples = samples[:onFailure]
@@ -135,8 +138,8 @@ func (m *Meter) KinesisCall(u kinesis.Usage) {
 	}
 }
 
-// DeliveryPut records a put into a delivery stream.
-func (m *Meter) DeliveryPut(u firehose.Usage) {
+// deliveryPut records a put into a delivery stream.
+func (m *Meter) deliveryPut(u firehose.Usage) {
 	records, bytes, throttled := float64(u.Records), float64(u.Bytes), float64(u.Throttled)
 	if u.Records == 0 {
 		if u.Throttled > 0 {
@@ -153,8 +156,8 @@ func (m *Meter) DeliveryPut(u firehose.Usage) {
 	}
 }
 
-// DeliveryEvent records an event of the delivery engine.
-func (m *Meter) DeliveryEvent(e delivery.Event) {
+// deliveryEvent records an event of the delivery engine.
+func (m *Meter) deliveryEvent(e delivery.Event) {
 	records, bytes := float64(e.Records), float64(e.Bytes)
 	if f := steps[e.Step]; f != nil {
 		m.add(f, e.Stream, "", records, bytes)

@@ -28,8 +28,8 @@ type SQLFlow struct {
 	OkRecords, OkBytes, DroppedRecords, FailedRecords int64
 }
 
-// ApplicationFlow records a report of a SQL application. An idle application has no samples.
-func (m *Meter) ApplicationFlow(u SQLFlow) {
+// applicationFlow records a report of a SQL application. An idle application has no samples.
+func (m *Meter) applicationFlow(u SQLFlow) {
 	add := func(f *family, samples ...float64) { m.add(f, u.Application, u.ID, samples[:len(f.metrics)]...) }
 	flow, function := sqlOutput, sqlDelivery
 	if u.Input {

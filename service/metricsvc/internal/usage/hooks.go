@@ -1,0 +1,36 @@
+package usage
+
+import (
+	"github.com/runnel-io/runnel/api/awsapi/firehose"
+	"github.com/runnel-io/runnel/api/awsapi/kinesis"
+	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Supervise makes a monitor contain the panics of a Meter that is not in use yet.
+func Supervise(m *Meter, by *supervise.Monitor) { m.monitor = by }
+
+// guarded runs on the goroutines of puts and of other services, which its panic must not reach.
+func (m *Meter) guarded(add func()) {
+	if m.monitor.Enabled() {
+		m.monitor.Do(add)
+	}
+}
+
+// StreamPut records a put to a stream.
+func (m *Meter) StreamPut(name string, records []stream.PutRecord, results []stream.PutResult, err error) {
+	m.guarded(func() { m.streamPut(name, records, results, err) })
+}
+
+// KinesisCall records a call of the Kinesis API.
+func (m *Meter) KinesisCall(u kinesis.Usage) { m.guarded(func() { m.kinesisCall(u) }) }
+
+// DeliveryPut records a put to a delivery stream.
+func (m *Meter) DeliveryPut(u firehose.Usage) { m.guarded(func() { m.deliveryPut(u) }) }
+
+// DeliveryEvent records an event of the delivery engine.
+func (m *Meter) DeliveryEvent(e delivery.Event) { m.guarded(func() { m.deliveryEvent(e) }) }
+
+// ApplicationFlow records the input or output of a SQL application.
+func (m *Meter) ApplicationFlow(u SQLFlow) { m.guarded(func() { m.applicationFlow(u) }) }
