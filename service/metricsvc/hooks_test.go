@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -12,8 +13,9 @@ func TestPanicInAHookDoesNotReachThePut(t *testing.T) {
 	for _, disabled := range [][]string{nil, {supervise.Metrics}} {
 		var s supervise.Supervisor
 		s.Configure(supervise.Config{Logger: slog.New(slog.DiscardHandler), Disabled: disabled})
-		withoutMeter := &Recorder{monitor: s.Service(supervise.Metrics)}
-		withoutMeter.StreamPut("s", make([]stream.PutRecord, 1), make([]stream.PutResult, 1), nil)
+		withoutClock := &Recorder{Meter: usage.NewMeter(stream.Realm{}, nil, nil)}
+		usage.Supervise(withoutClock.Meter, s.Service(supervise.Metrics))
+		withoutClock.StreamPut("s", make([]stream.PutRecord, 1), make([]stream.PutResult, 1), nil)
 		if got := s.Conditions(); len(got) != 1-len(disabled) {
 			t.Errorf("with %v disabled: conditions %v", disabled, got)
 		}

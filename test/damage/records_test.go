@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/internal/health"
 	"github.com/runnel-io/runnel/internal/testenv"
@@ -131,10 +132,11 @@ func TestLostRecordsAreNamedAndCanBePassed(t *testing.T) {
 		if _, err := c.backUp(); stream.CodeOf(err) != stream.CodeCorrupt {
 			c.t.Fatalf("backup: %v", err)
 		}
-		if _, err := only.broker().Repair().AcceptLoss(c.t.Context(), "s"); err == nil || !strings.Contains(err.Error(), "cluster finalize") {
+		if _, err := only.broker().Repair().AcceptLoss(c.t.Context(), "s"); err == nil || !strings.Contains(err.Error(), "format version 6") {
 			c.t.Fatalf("accepted before the upgrade: %v", err)
 		}
-		c.upgrade()
+		c.layout.version = metadata.ProgramVersion // a single node raises its format when it needs to
+		c.restart(nil)
 		if !only.reports(health.RecordsLost) {
 			c.t.Fatal("the restart has cleared the alarm")
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
 	"github.com/runnel-io/runnel/stream"
@@ -132,7 +133,7 @@ func (s *Service) AcceptLoss(ctx context.Context, name string) (accepted []damag
 	if !ok {
 		return nil, stream.Errorf(stream.CodeNotFound, "stream %s not found", name)
 	}
-	if err := s.placeholdersAllowed(); err != nil {
+	if err := s.cluster.RequireVersion(ctx, metadata.VersionRepair, "passing over lost records"); err != nil {
 		return nil, err
 	}
 	// One node at a time, so that the others copy its placeholders and every gap is reported once.
