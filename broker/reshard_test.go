@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -195,7 +196,7 @@ func TestCrashWhileShardsAreForgotten(t *testing.T) {
 		var c clock
 		files := storage.NewCrashableMem()
 		f := newFaults(at + 1)
-		n := startNode(t, files, Config{Now: c.Now, fault: f.pass})
+		n := startNode(t, files, Config{Now: c.Now, fault: f.passExpiry})
 		ctx := testContext(t)
 		n.create("s", 1)
 		n.put("s", "a", "1")
@@ -231,7 +232,7 @@ func TestCrashWhileShardsAreForgotten(t *testing.T) {
 func TestRetentionChangesWhileShardsAreForgotten(t *testing.T) {
 	var c clock
 	f := newFaults(1)
-	n := startNode(t, storage.NewCrashableMem(), Config{Now: c.Now, fault: f.pass})
+	n := startNode(t, storage.NewCrashableMem(), Config{Now: c.Now, fault: f.passExpiry})
 	ctx := testContext(t)
 	n.create("s", 1)
 	n.put("s", "a", "1")
@@ -256,4 +257,12 @@ func TestRetentionChangesWhileShardsAreForgotten(t *testing.T) {
 	if list := n.shards("s", ShardFilter{}); len(list) != 2 {
 		t.Fatalf("%d shards are left", len(list))
 	}
+}
+
+// passExpiry ignores other points, because a split passes its last one after its stream has become active.
+func (f *faults) passExpiry(point string) error {
+	if !strings.HasPrefix(point, "expire") {
+		return nil
+	}
+	return f.pass(point)
 }

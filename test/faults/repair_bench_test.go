@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sync/errgroup"
 
@@ -123,9 +124,13 @@ func benchmarkVerify(b *testing.B, filled *node) {
 
 // directReadRate reads files one after the other, past the page cache, and returns MiB per second.
 func directReadRate(b *testing.B, paths []string) float64 {
-	aligned, err := syscall.Mmap(-1, 0, mib, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	// Like the scrubber, it reads into one huge page, which a virtual disk fills much faster.
+	const page = 2 * mib
+	mapped, err := syscall.Mmap(-1, 0, 2*page, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	check(b, err)
-	defer func() { check(b, syscall.Munmap(aligned)) }()
+	defer func() { check(b, syscall.Munmap(mapped)) }()
+	aligned := mapped[-uintptr(unsafe.Pointer(&mapped[0]))%page:][:page]
+	_ = syscall.Madvise(aligned, syscall.MADV_HUGEPAGE) // not every kernel has them
 	read, began := 0, time.Now()
 	for _, path := range paths {
 		f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECT, 0)
