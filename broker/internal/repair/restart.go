@@ -22,6 +22,7 @@ import (
 // The subjects of class ledger.Node.
 const (
 	manifestName    = "the store's manifest"
+	ownRowsName     = "the node's own state" // Number is the damaged table
 	metadataLogName = "the metadata log"
 )
 

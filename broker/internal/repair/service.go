@@ -159,7 +159,9 @@ func (s *Service) attempt(ctx context.Context, what ledger.Subject, accept *acce
 	case ledger.Replica:
 		err = s.repairReplica(ctx, e)
 	case ledger.Node:
-		err = s.restart(ctx, errors.New(e.Cause), what.Name == manifestName)
+		if _, damaged := s.ledger.Get(ledger.Subject{Class: ledger.Table, Number: what.Number}); damaged || what.Name != ownRowsName {
+			err = s.restart(ctx, errors.New(e.Cause), what.Name != metadataLogName)
+		}
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -35,7 +35,8 @@ func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) er
 	}
 	if errors.Is(err, errLocalRows) {
 		out.groups = nil // all of them depend on these rows
-		return s.restart(ctx, fmt.Errorf("table %06d.sst is corrupt: %w", file, err), true)
+		// A restart waits for peers to verify their tables, so it must not hold up this node's tables.
+		s.ledger.Note(ledger.Subject{Class: ledger.Node, Number: file, Name: ownRowsName}, fmt.Errorf("table %06d.sst is corrupt: %w", file, err))
 	}
 	if err == nil && len(spans) > 0 && len(out.lost.all) == 0 {
 		s.repairs.Add(1)
