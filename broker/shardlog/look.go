@@ -52,7 +52,7 @@ func (m *Machine) listedRun(id stream.ShardID, first stream.Position, value []by
 	if err != nil || !isPacked(x.segment.Class) || x.packs != nil {
 		return x, err
 	}
-	if _, open, gone := m.readable(id); gone == nil { // otherwise nobody reads it any more
+	if _, open, gone := m.readable(id); gone == nil { // otherwise the shard has been deleted
 		x.packs, err = openPacks(x, open)
 	}
 	return x, err

@@ -91,7 +91,7 @@ func hasMessage(err error, words string) bool {
 // CheckRegion returns an error unless an account may create resources in a region.
 func (s *Set) CheckRegion(of stream.Realm) error {
 	allowed := s.Accounts[of.Account].Regions
-	// Channels are stored in a realm of their own, beside that of their region.
+	// Each region stores its channels in a separate realm.
 	matches := func(region string) bool {
 		return region == of.Region || stream.Realm{Account: of.Account, Region: region}.Channels() == of
 	}

@@ -19,7 +19,7 @@ type tally struct {
 	finished int64      // the part of admitted that the next measurement will include
 }
 
-// Admission is a put that counts against caps. The zero value is that of an uncapped stream.
+// Admission is a put that counts against caps. An uncapped stream gets the zero value.
 type Admission struct {
 	svc     *Service
 	tallies []*tally

@@ -29,7 +29,7 @@ type verifyCall struct {
 var callVerify = cluster.Call[verifyCall, damage.NodeReport]{Name: "repair.verify", Idempotent: true}
 
 const (
-	// jobIdle ends a pass that nobody asks about any more.
+	// jobIdle is how long a pass continues without being polled.
 	jobIdle = time.Minute
 	// reportDelay is how long a call waits for the end of its pass.
 	reportDelay = 500 * time.Millisecond

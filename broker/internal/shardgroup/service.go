@@ -37,7 +37,7 @@ type Config struct {
 	Pinned func(ctx context.Context, group uint32) bool
 }
 
-// Repair is told of the damage that reads find.
+// Repair handles the damage that reads find.
 type Repair interface {
 	Await(ctx context.Context, group uint32, failure error) error
 	ReplicaDamaged(group uint32, cause error)

@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/internal/memory"
 )
 
-// shortage ends a session whose memory other work holds for now. Unlike a failure, it does not stop
+// shortage ends a session whose memory is temporarily in other use. Unlike a failure, it does not stop
 // the application.
 type shortage struct {
 	bytes    int64    // that the session needed

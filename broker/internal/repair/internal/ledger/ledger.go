@@ -24,8 +24,8 @@ type Class string
 
 // The classes.
 const (
-	File    Class = "file"    // Number is that of a file of values
-	Table   Class = "table"   // Number is that of a table's file
+	File    Class = "file"    // Number identifies a file of values
+	Table   Class = "table"   // Number identifies a table's file
 	Object  Class = "object"  // Number is a group, and Name one of its tiered objects
 	Replica Class = "replica" // Number is a group
 	Node    Class = "node"    // Name is a file that cannot be replaced while the node runs
@@ -69,7 +69,7 @@ type Entry struct {
 	Groups   []uint32     `json:"Groups,omitempty"`
 	Lost     []damage.Gap `json:"Lost,omitempty"`
 	MoreLost int          `json:"MoreLost,omitempty"`
-	// Accepted lists the streams whose loss waits for that of other streams in the same part of a table.
+	// Accepted lists streams whose loss is accepted, but which share the damaged part of a table with other streams.
 	Accepted []stream.StreamID `json:"Accepted,omitempty"`
 	// Erased is set once a replica is being copied again.
 	Erased bool `json:"Erased,omitempty"`
