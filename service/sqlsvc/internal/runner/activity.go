@@ -163,3 +163,23 @@ func (r *Runner) session(id string) (*session, error) {
 	}
 	return nil, stream.Errorf(stream.CodeUnavailable, "The application is starting, stopping or moving to another node.")
 }
+
+// showWaiting reports a problem for an application that is between two sessions, until done is called.
+func (r *Runner) showWaiting(id string, last Activity, problem string) (done func()) {
+	last.Problems, last.Rates, last.StateBytes = []string{problem}, Rates{}, 0
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.waiting[id] = last
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.waiting, id)
+	}
+}
+
+func (r *Runner) waitingActivity(id string) (a Activity, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a, ok = r.waiting[id]
+	return a, ok
+}

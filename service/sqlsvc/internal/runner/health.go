@@ -11,7 +11,7 @@ import (
 )
 
 // Conditions reports the applications that have stopped by themselves, and those on this node that
-// wait for memory or cannot read or write.
+// wait for memory or a restart, or cannot read or write.
 func (r *Runner) Conditions() (all []health.Condition) {
 	stalled := func(k app.Key, problem, remedy string) {
 		name := r.fullName(k)

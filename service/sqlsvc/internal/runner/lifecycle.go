@@ -23,6 +23,7 @@ func (f failure) Unwrap() error { return f.error }
 func (r *Runner) serve(ctx context.Context, a app.Summary) {
 	log := r.cfg.Logger.With("application", r.fullName(a.Key))
 	var reason string
+	var panics int // in a row
 	for pause := backoff(0); ; {
 		var err error
 		began := time.Now()
@@ -30,6 +31,16 @@ func (r *Runner) serve(ctx context.Context, a app.Summary) {
 			err = r.cfg.Apps.Stopped(ctx, a, reason)
 		} else {
 			err = r.attempt(ctx, a)
+		}
+		if time.Since(began) > time.Minute {
+			pause, panics = 0, 0
+		}
+		if p, ok := errors.AsType[*panicked](err); ok {
+			if panics++; p.starting && panics >= maxStartPanics {
+				err = failure{p}
+			} else {
+				r.awaitRestart(ctx, a.ID, p, panics)
+			}
 		}
 		if f, failed := errors.AsType[failure](err); failed {
 			reason = f.Error()
@@ -44,9 +55,6 @@ func (r *Runner) serve(ctx context.Context, a app.Summary) {
 		}
 		if short, ok := errors.AsType[*shortage](err); ok {
 			r.awaitMemory(ctx, a.ID, short)
-		}
-		if time.Since(began) > time.Minute {
-			pause = 0
 		}
 		if !pause.wait(ctx) {
 			return

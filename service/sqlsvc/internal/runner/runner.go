@@ -69,7 +69,7 @@ type Runner struct {
 	mu       sync.Mutex
 	known    []app.Summary
 	sessions map[string]*session // by application ID
-	waiting  map[string]Activity // likewise; see awaitMemory
+	waiting  map[string]Activity // likewise; see showWaiting
 }
 
 const callWake broker.ServiceCall[cluster.Empty, cluster.Empty] = "sql.wake"

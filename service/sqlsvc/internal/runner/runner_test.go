@@ -86,17 +86,14 @@ func TestLimitsStopOnlyOneApplication(t *testing.T) {
 		w.Create("other", 1)
 		other := writeTo(app.Stream, "other")
 		w.objects.Store("t", strings.Repeat("1,1\n", 20_000))
-		w.handler.respond = func(source.EventRecord) (string, string) { panic("boom") }
 		w.start("healthy", copyRows)
 		w.start("state", windowSum, other)
 		w.start("table", `SELECT STREAM s.k, t.v FROM s_001 s JOIN t ON s.k = t.k`, withTable, other)
-		w.start("panic", copyRows, writeTo(app.Function, "f"))
 		w.start("restored", copyRows, writeTo(app.Function, "f"), func(a *app.Application) { a.Run.Cluster = "original" })
 		rows := distinctKeys(5000)
 		w.Put("in", strings.Join(rows, "\n"))
 		w.wantStopped("state", "limit")
 		w.wantStopped("table", "larger than the limit of 50000 bytes")
-		w.wantStopped("panic", "internal error: boom")
 		w.wantStopped("restored", "restored from a backup")
 		if w.want("out", rows...); w.metric("failed", "state") != 1 {
 			t.Error("the failure has no metric")

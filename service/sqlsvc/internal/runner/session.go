@@ -64,7 +64,7 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 
 	r.budget.running.Add(1)
 	s.resizeBuffers(true)
-	err = s.guard(func() error { return s.run(lease) })
+	err = supervise.Call(s.ctx, func() error { return s.run(lease) })
 	s.resizeBuffers(false)
 	r.budget.running.Add(-1)
 	if s.ctx.Err() != nil {
@@ -86,28 +86,16 @@ func (r *Runner) runSession(stopping context.Context, a *app.Application, lease 
 	if short, ok := errors.AsType[*shortage](err); ok {
 		short.activity = s.meter.snapshot()
 	}
-	if p, ok := errors.AsType[*engine.PanicError](err); ok {
-		s.log.Error("a SQL application panicked", "panic", p, "stack", string(p.Stack))
-		supervise.Report(s.ctx, p)
-	}
+	err = s.markPanic(err)
 	if stopping.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-// guard turns a panic into the failure of this application alone.
-func (s *session) guard(f func() error) error {
-	err := supervise.Call(s.ctx, f)
-	if supervise.IsPanic(err) {
-		return failure{err}
-	}
-	return err
-}
-
 // spawn runs f beside the engine. The session ends when f returns.
 func (s *session) spawn(f func() error) {
-	s.helpers.Go(supervise.Func(s.ctx, func() { s.abort(s.guard(f)) }))
+	s.helpers.Go(supervise.Func(s.ctx, func() { s.abort(supervise.Call(s.ctx, f)) }))
 }
 
 func (s *session) run(lease *checkpoint.Lease) (err error) {

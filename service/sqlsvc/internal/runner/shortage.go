@@ -21,26 +21,10 @@ func (s *shortage) Error() string {
 // awaitMemory reports an application as blocked until there is room for it or ctx ends. An earlier
 // attempt would only replay the checkpoint in vain, or displace another application.
 func (r *Runner) awaitMemory(ctx context.Context, id string, s *shortage) {
-	s.activity.Problems, s.activity.Rates, s.activity.StateBytes = []string{s.Error()}, Rates{}, 0
-	r.mu.Lock()
-	r.waiting[id] = s.activity
-	r.mu.Unlock()
-	defer func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.waiting, id)
-	}()
+	defer r.showWaiting(id, s.activity, s.Error())()
 	for pause := backoff(0); pause.wait(ctx); {
 		if r.budget.hasRoom(s.bytes) {
 			return
 		}
 	}
-}
-
-// waitingActivity describes an application that is in awaitMemory.
-func (r *Runner) waitingActivity(id string) (a Activity, ok bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	a, ok = r.waiting[id]
-	return a, ok
 }
