@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -97,6 +98,10 @@ func (m *Machine) Lag(id stream.ShardID, next stream.Position, floorMs int64) (L
 
 // LagContext is like Lag, with a context as for ReadContext.
 func (m *Machine) LagContext(ctx context.Context, id stream.ShardID, next stream.Position, floorMs int64) (Lag, error) {
+	return reread.State(ctx, m.cfg.AwaitRepair, "count the records after a checkpoint", func() (Lag, error) { return m.lag(ctx, id, next, floorMs) })
+}
+
+func (m *Machine) lag(ctx context.Context, id stream.ShardID, next stream.Position, floorMs int64) (Lag, error) {
 	if lag, err := m.evictedLag(ctx, id, next, floorMs); err != nil || lag.Records > 0 {
 		return lag, err
 	}

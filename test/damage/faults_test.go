@@ -86,14 +86,14 @@ func (m *member) damage(f fault, records ...int) {
 	}
 }
 
-// tablesOf flushes a running node, and returns the beginning of each table in a key space.
+// tablesOf flushes a running node, and returns the beginning of each table that overlaps a key space.
 func (m *member) tablesOf(space byte) (found []place) {
 	m.c.t.Helper()
 	m.c.check(m.store().Flush())
 	tables, err := m.store().Integrity().Tables()
 	m.c.check(err)
 	for _, t := range tables {
-		if t.Lo[0] == space {
+		if t.Lo[0] <= space && bytes.Compare([]byte{space}, t.Hi) < 0 {
 			found = append(found, place{path: fmt.Sprintf("data/store/%06d.sst", t.File), at: 30})
 		}
 	}

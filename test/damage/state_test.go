@@ -23,6 +23,7 @@ import (
 const (
 	nodeSpace, logSpace, stableSpace, groupSpace, shardSpace, runSpace = 0x01, 0x02, 0x03, 0x04, 0x05, 0x08
 	metadataSpace, blockSpace, kvSpace                                 = 0x09, 0x10, 0x20
+	consumerGroupSpace, checkpointSpace                                = 0x0b, 0x0c
 )
 
 const items = 100

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -173,9 +174,11 @@ func (svc *Service) handleProgress(ctx context.Context, c progressCall) ([]progr
 	}
 	out := make([]progress, len(c.Shards))
 	for i, index := range c.Shards {
-		p, err := g.Machine.Checkpoint(c.Of, index)
+		p, err := reread.State(ctx, g.AwaitRepair, "read a checkpoint", func() (shardlog.Checkpoint, error) {
+			return g.Machine.Checkpoint(c.Of, index)
+		})
 		if err != nil {
-			return nil, stream.Wrap(stream.CodeInternal, err, "read a checkpoint")
+			return nil, err
 		}
 		s, _ := g.Machine.Shard(stream.ShardID{Stream: c.Of.Stream, Index: index})
 		out[i].Checkpoint, out[i].Closed = p, s.Phase == shardlog.Closed

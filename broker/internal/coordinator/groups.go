@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/stream"
@@ -199,14 +200,16 @@ type consumersCall struct {
 }
 
 // handleList lists the consumer groups that one data group coordinates.
-func (svc *Service) handleList(_ context.Context, c consumersCall) ([]ConsumerGroupInfo, error) {
+func (svc *Service) handleList(ctx context.Context, c consumersCall) ([]ConsumerGroupInfo, error) {
 	g := svc.groups.Get(c.Group)
 	if g == nil || !g.Coalescer.Serving() {
 		return nil, cluster.ErrNoLeader
 	}
-	records, err := g.Machine.ConsumerGroups(c.After, c.Limit)
+	records, err := reread.State(ctx, g.AwaitRepair, "read the consumer groups", func() ([]shardlog.GroupRecord, error) {
+		return g.Machine.ConsumerGroups(c.After, c.Limit)
+	})
 	if err != nil {
-		return nil, stream.Wrap(stream.CodeInternal, err, "read the consumer groups")
+		return nil, err
 	}
 	infos := make([]ConsumerGroupInfo, len(records))
 	for i, r := range records {

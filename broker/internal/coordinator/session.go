@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/consumergroup"
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
@@ -91,10 +92,14 @@ func (t *session) load(ctx context.Context, c groupCall, begin *stream.From) err
 		return nil
 	}
 	t.group, t.stream = nil, nil
-	record, there, err := t.data.Machine.ConsumerGroup(t.of)
+	var there bool
+	record, err := reread.State(ctx, t.data.AwaitRepair, "read the consumer group", func() (r shardlog.GroupRecord, err error) {
+		r, there, err = t.data.Machine.ConsumerGroup(t.of)
+		return r, err
+	})
 	switch {
 	case err != nil:
-		return stream.Wrap(stream.CodeInternal, err, "read the consumer group")
+		return err
 	case !there && begin == nil:
 		return errNoGroup(t.of.Name, t.svc.account.Realm().Shown(c.Stream))
 	case !there:

@@ -1,4 +1,4 @@
-// Package reread makes reads of a shard's history get past damage.
+// Package reread makes reads of a group's records and state get past damage.
 package reread
 
 import (
@@ -24,33 +24,55 @@ const maxRepairs = 32
 // read after a repair, returns the records before damage that remains, and passes over accepted losses.
 // await may be nil.
 func Blocks(ctx context.Context, await Await, from stream.Position, maxRecords int, read Read) ([]stream.Block, error) {
-	for repairs := 0; ; {
-		blocks, err := read(from, maxRecords)
-		if err == nil {
-			if !slices.ContainsFunc(blocks, stream.Block.Lost) {
-				return blocks, nil
-			}
-			from = blocks[len(blocks)-1].Last() + 1
-			if blocks = slices.DeleteFunc(slices.Clone(blocks), stream.Block.Lost); len(blocks) > 0 {
-				return blocks, nil
-			}
+	for {
+		blocks, err := retry(ctx, await, func() ([]stream.Block, error) { return read(from, maxRecords) })
+		if unrepaired, ok := errors.AsType[*damage.UnrepairedError](err); ok && unrepaired.Lost && maxRecords > 1 {
+			maxRecords = max(1, min(maxRecords, 1<<14)/8)
 			continue
 		}
-		if await != nil && repairs < maxRepairs {
-			if err = await(ctx, err); err == nil {
-				repairs++
-				continue
-			}
+		if err != nil {
+			return nil, explain(err)
 		}
-		unrepaired, ok := errors.AsType[*damage.UnrepairedError](err)
-		switch {
-		case !ok:
-			return nil, err
-		case !unrepaired.Lost:
-			return nil, stream.Wrap(stream.CodeUnavailable, err, "stored data is corrupt on this node, and has not been repaired yet")
-		case maxRecords <= 1:
-			return nil, stream.Wrap(stream.CodeCorrupt, err, `stored data is corrupt, and no intact copy is left; an operator can list the lost records with "runnel cluster verify"`)
+		if !slices.ContainsFunc(blocks, stream.Block.Lost) {
+			return blocks, nil
 		}
-		maxRecords = max(1, min(maxRecords, 1<<14)/8)
+		from = blocks[len(blocks)-1].Last() + 1
+		if blocks = slices.DeleteFunc(slices.Clone(blocks), stream.Block.Lost); len(blocks) > 0 {
+			return blocks, nil
+		}
 	}
+}
+
+// State calls read, and repeats it after a repair. The error is a *stream.Error; what names the read in
+// it if the cause has no code of its own. await may be nil.
+func State[T any](ctx context.Context, await Await, what string, read func() (T, error)) (T, error) {
+	result, err := retry(ctx, await, read)
+	err = explain(err)
+	if _, coded := errors.AsType[*stream.Error](err); err != nil && !coded {
+		err = stream.Wrap(stream.CodeInternal, err, what)
+	}
+	return result, err
+}
+
+func retry[T any](ctx context.Context, await Await, read func() (T, error)) (T, error) {
+	for repairs := 0; ; repairs++ {
+		result, err := read()
+		if err == nil || await == nil || repairs == maxRepairs {
+			return result, err
+		}
+		if err = await(ctx, err); err != nil {
+			return result, err
+		}
+	}
+}
+
+// explain converts damage that remains into an error for clients.
+func explain(err error) error {
+	switch unrepaired, ok := errors.AsType[*damage.UnrepairedError](err); {
+	case !ok:
+		return err
+	case unrepaired.Lost:
+		return stream.Wrap(stream.CodeCorrupt, err, `stored data is corrupt, and no intact copy is left; an operator can list the lost records with "runnel cluster verify"`)
+	}
+	return stream.Wrap(stream.CodeUnavailable, err, "stored data is corrupt on this node, and has not been repaired yet")
 }

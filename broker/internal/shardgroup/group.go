@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/internal/offload"
+	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -21,6 +22,8 @@ type Group struct {
 	Coalescer *coalesce.Coalescer
 	Trimmer   *coalesce.Trimmer
 	Offloader *offload.Offloader
+	// AwaitRepair is for reread.State. Reads of records wait for repairs by themselves.
+	AwaitRepair reread.Await
 
 	freshness followerFreshness
 }
@@ -62,15 +65,19 @@ func (svc *Service) Ready(ctx context.Context) error {
 func (svc *Service) newMachine(id uint32) raftlog.StateMachine {
 	return shardlog.New(shardlog.Config{
 		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Reads: svc.Reads, Logger: svc.log,
-		OnCorrupt: func(err error) { svc.ReportCorrupt(id, err) },
-		Tier:      svc.cfg.Tier,
-		AwaitRepair: func(ctx context.Context, err error) error {
-			if svc.Repair == nil {
-				return err
-			}
-			return svc.Repair.Await(ctx, id, err)
-		},
+		OnCorrupt:   func(err error) { svc.ReportCorrupt(id, err) },
+		Tier:        svc.cfg.Tier,
+		AwaitRepair: svc.awaitRepair(id),
 	})
+}
+
+func (svc *Service) awaitRepair(id uint32) reread.Await {
+	return func(ctx context.Context, err error) error {
+		if svc.Repair == nil {
+			return err
+		}
+		return svc.Repair.Await(ctx, id, err)
+	}
 }
 
 // start implements cluster.Kind.Start.
@@ -84,7 +91,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	if svc.cluster.Standalone() { // with one group, packing large blocks saves little
 		packing.Large = 0
 	}
-	g := &Group{ID: r.ID, Raft: r.Raft, Machine: r.Machine.(*shardlog.Machine)}
+	g := &Group{ID: r.ID, Raft: r.Raft, Machine: r.Machine.(*shardlog.Machine), AwaitRepair: svc.awaitRepair(r.ID)}
 	g.Coalescer = coalesce.New(coalesce.Config{
 		Group: coalesce.Raft(g.Raft), Machine: g.Machine,
 		Clock:      coalesce.NewClock(coalesce.Source{Wall: svc.cluster.Now, Elapsed: svc.cluster.Elapsed}),
