@@ -112,6 +112,10 @@ type Store interface {
 
 	// Probe reads a row without repairing it. ok is false if there is no such row.
 	Probe(key []byte) (c Copy, ok bool, err error)
+	// Hidden returns the first block row of [lo, hi) that is intact in some table, or a nil key. A damaged
+	// part of one table makes its keys unreadable in all others, because it may hold newer versions of them.
+	// So the row may be one that was deleted or overwritten.
+	Hidden(lo, hi []byte) (key, value []byte, err error)
 	// Replace durably stores a value in a new place, unless its row has changed since Probe returned old.
 	Replace(key []byte, old Copy, value []byte) error
 	// Rewrite begins to replace the rows of [lo, hi). Only one Rewrite may be open.

@@ -3,9 +3,12 @@
 package release
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
@@ -38,4 +41,28 @@ func TestReleasedDataIsRepaired(t *testing.T) {
 			released.MustRun(t, "inspect", n.Dir)
 		}
 	})
+}
+
+// The peers of the first upgraded node cannot send it a copy, so one of them must serve the read.
+func TestDamageDuringAnUpgradeStopsNoReader(t *testing.T) {
+	nodes := processes.StartCluster(t, lastRelease.program(t), 3, "--data-groups", "1")
+	m := workload.Marked{Stream: "old", Records: 40, RecordBytes: 20 << 10}
+	m.Fill(t, workload.Connect(t, nodes.Endpoint()), 1)
+	upgraded := nodes[0]
+	upgraded.Stop()
+	m.Damage(t, upgraded.Dir, 10)
+	upgraded.Program = currentProgram(t)
+	upgraded.Start()
+	testenv.EventuallyNoError(t, "the upgraded node leads", func() error {
+		if got := upgraded.CLI().Run(t, "cluster", "transfer", "1", upgraded.Peer); got.Code != 0 {
+			return fmt.Errorf("%+v", got)
+		}
+		return nil
+	})
+	records, err := workload.Records(t.Context(), workload.Connect(t, nodes.Endpoint()), m.Stream)
+	check(t, err)
+	check(t, m.Check(records))
+	if got := upgraded.CLI().Run(t, "cluster", "status"); !strings.Contains(got.Stdout, "is corrupt") {
+		t.Errorf("the read met no damage: %+v", got)
+	}
 }

@@ -112,7 +112,13 @@ func (r *refill) bridge(ctx context.Context, index salvage.Index, at, hi []byte,
 		return r.bridgeRun(ctx, rows[0], previous.ArrivedMs, silent, beyond)
 	}
 	for _, row := range rows[:n] {
-		if err := r.reconstruct(ctx, row, previous.ArrivedMs, silent); err != nil {
+		hidden, unsure := r.s.hiddenValue(ctx, row.Key)
+		if row.TakeFrom([][]byte{hidden}); len(row.Missing()) == 0 {
+			err = r.set(row.Key.Append(nil), hidden)
+		} else {
+			err = r.reconstruct(ctx, row, previous.ArrivedMs, cmp.Or(silent, unsure))
+		}
+		if err != nil {
 			return nil, err
 		}
 		previous = lastBlock(r.lastKey, r.lastValue)
@@ -135,13 +141,25 @@ func (r *refill) bridgeRun(ctx context.Context, run salvage.Row, previousMs int6
 		k := run.Key.Append(nil)
 		return after(k), r.set(k, b.Found)
 	}
+	hidden, unsure := r.s.hiddenValue(ctx, run.Key)
+	if k := run.Key.Append(nil); hidden != nil {
+		return after(k), r.set(k, hidden)
+	}
+	// No index shows whether the shard has records before its next hidden row, so they count as lost.
+	next, _, err := r.s.disk.Hidden(after(run.Key.Append(nil)), end.Append(nil))
+	if err != nil {
+		return nil, err
+	}
+	if k, ok := blockKey(next); ok {
+		b.Last = k.First - 1
+	}
 	end.First = b.First + 1 + stream.Position(sort.Search(int(b.Last-b.First), func(i int) bool {
 		k := run.Key
 		k.First += 1 + stream.Position(i)
 		return beyond(k)
 	}))
 	b.Last = min(b.Last, r.s.nextRow(end, end.First)-1)
-	return end.Append(nil), r.reconstruct(ctx, run, previousMs, silent)
+	return end.Append(nil), r.reconstruct(ctx, run, previousMs, cmp.Or(silent, unsure))
 }
 
 func (r *refill) reconstruct(ctx context.Context, row salvage.Row, previousMs int64, silent error) error {

@@ -28,6 +28,9 @@ func (s *Service) conditions() (all []health.Condition) {
 			Message: fmt.Sprintf("%s is corrupt: %s", e.Subject, finding(e).Problem),
 			Remedy:  `Start any node that is down, then run "runnel cluster verify". Check the node's disk.`,
 		}
+		if e.Result == errNoSource.Error() {
+			c.Remedy = "The table holds indexes or state, which readers cannot skip. If this lasts, restore a backup to a new cluster."
+		}
 		if len(e.Lost) > 0 {
 			c.Kind, c.Message = health.RecordsLost, fmt.Sprintf("%s is corrupt, and %v of %s", e.Subject, ledger.ErrLost, e.Lost[0])
 			if more := len(e.Lost) - 1 + e.MoreLost; more > 0 {

@@ -153,6 +153,9 @@ func (s *Service) handleAccept(ctx context.Context, id stream.StreamID) ([]damag
 	if err := s.placeholdersAllowed(); err != nil {
 		return nil, err
 	}
+	if err := s.store.Flush(); err != nil { // hidden rows are searched for only in tables
+		return nil, err
+	}
 	accept := &acceptance{stream: id}
 	// A placeholder takes its time from the row before it, which may be in another damaged file.
 	for open := -1; open != len(s.ledger.All()) && ctx.Err() == nil; {

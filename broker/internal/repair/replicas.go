@@ -69,6 +69,7 @@ func (s *Service) watchReplicas(ctx context.Context) {
 			recovered = true
 			s.cfg.Node.Recovered()
 		}
+		s.yieldToOlderNodes(ctx)
 		if s.cfg.Node != nil {
 			roster = s.updateRoster(roster)
 		}
@@ -178,10 +179,16 @@ func (s *Service) replaceTables(ctx context.Context, group uint32) error {
 		if !slices.Contains(sharing, group) || key.IsBlock(spans[0].Lo) {
 			continue
 		}
+		verified := []uint32{group}
 		for _, other := range sharing {
-			if s.cluster.Replica(other) != nil && s.running(other) == nil {
-				_ = s.awaitWholeCopy(ctx, other) // the attempt fails if it needs this
+			// After an error, the attempt fails if it needs that group.
+			if other != group && s.cluster.Replica(other) != nil && s.running(other) == nil && s.awaitWholeCopy(ctx, other) == nil {
+				verified = append(verified, other)
 			}
+		}
+		// The verifications count as one. With much data, the first would expire before the last has ended.
+		for _, each := range verified {
+			s.rebuilds.of(each, func(r *rebuild) { r.vouched = time.Now() })
 		}
 		if err := s.attempt(ctx, table.Subject, nil); err != nil {
 			return fmt.Errorf("%s must be replaced first: %w", table.Subject, err)
@@ -251,6 +258,8 @@ func (s *Service) verifyAt(ctx context.Context, node string, c verifyCall) error
 			return nil
 		case report.Error != "":
 			return fmt.Errorf("node %s cannot verify its replica of group %d: %s", node, c.Group, report.Error)
+		case report.Done && len(report.Findings[0].Lost) > 0:
+			return fmt.Errorf(`this replica may hold parts of lost records, so it is kept until "%s" is run`, damage.AcceptCommand(report.Findings[0].Lost[0].Stream))
 		case report.Done:
 			return fmt.Errorf("the replica of group %d on node %s is damaged too, so this one is kept", c.Group, node)
 		}

@@ -70,6 +70,7 @@ func New(cfg Config) *Service {
 		s.turns[of] = make(chan struct{}, 1)
 	}
 	cluster.Handle(c, callValue, s.handleValue)
+	cluster.Handle(c, callHidden, s.handleHidden)
 	cluster.Handle(c, callObject, s.handleObject)
 	cluster.Handle(c, callRows, s.handleRows)
 	cluster.Handle(c, callSettle, s.handleSettle)

@@ -116,8 +116,12 @@ func (r *refill) run(ctx context.Context, at []byte) (end []byte, err error) {
 			if !bytes.Equal(at, from) {
 				r.lastKept = at[:len(at)-1]
 			}
+			from = at
 			at, err = r.fill(ctx, at)
 			r.needed, r.filled = true, key.IsBlock(r.lo) && (r.lastKey != nil || r.incomplete)
+		}
+		if errors.Is(err, damage.ErrTooLarge) {
+			r.s.ReplicaDamaged(regionOf(from).group, err)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
@@ -173,16 +177,12 @@ func (r *refill) fill(ctx context.Context, at []byte) (next []byte, err error) {
 	}
 	switch end := least(in.end, r.hi); {
 	case in.log:
-		next, err = r.fillLog(ctx, in.group, at, end)
+		return r.fillLog(ctx, in.group, at, end)
 	case key.IsBlock(at):
-		next, err = r.fillBlocks(ctx, in.group, at, end)
+		return r.fillBlocks(ctx, in.group, at, end)
 	default:
-		next, err = r.fillState(ctx, in.group, at, end)
+		return r.fillState(ctx, in.group, at, end)
 	}
-	if errors.Is(err, damage.ErrTooLarge) {
-		r.s.ReplicaDamaged(in.group, err)
-	}
-	return next, err
 }
 
 var errNoSource = errors.New("no other replica can read the rows")
@@ -210,7 +210,9 @@ func (r *refill) pageLimit() int { return 2 + r.fetched/2 }
 
 func (r *refill) set(k, v []byte) error {
 	r.fetched++
-	r.lastKey, r.lastValue = k, v
+	if r.lastKey, r.lastValue = k, v; r.incomplete {
+		return nil // nothing will be committed
+	}
 	return r.rows.Set(k, v)
 }
 

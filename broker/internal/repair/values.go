@@ -6,12 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/damage"
@@ -193,14 +191,6 @@ func (s *Service) find(ctx context.Context, k, damaged []byte, out *outcome) ([]
 		failure.Salvaged = row.Patch(damaged)
 	}
 	return nil, failure
-}
-
-// allRecognizeDamage reports whether a damaged value may go into a snapshot. Older releases would store it
-// as intact.
-func (s *Service) allRecognizeDamage() bool {
-	return !slices.ContainsFunc(s.cluster.Topology().Nodes, func(n metadata.Node) bool {
-		return n.ID != s.cluster.NodeID() && n.State == metadata.NodeActive && n.Supports < metadata.VersionRepair
-	})
 }
 
 // listedRow returns the blocks that the index expects in a row.

@@ -131,23 +131,31 @@ func (s *Store) Probe(k []byte) (c damage.Copy, ok bool, err error) {
 	defer s.cfg.Readers.Leave()
 	defer s.cfg.Collector.Pin().Release()
 	v, ok, err := s.stored(k)
+	if ok && err == nil {
+		c, err = s.copyOf(k, v)
+	}
+	return c, ok && err == nil, err
+}
+
+// copyOf reads the value of a row, given what its table holds. The collector must be pinned.
+func (s *Store) copyOf(k, v []byte) (c damage.Copy, err error) {
 	ref, separate := values.ParseRef(v)
 	if !separate || !key.IsBlock(k) {
-		return damage.Copy{Value: v}, ok, err
+		return damage.Copy{Value: v}, nil
 	}
 	c = damage.Copy{Value: make([]byte, ref.Length), File: ref.File, Ref: v}
 	err = s.cfg.Read(ref, c.Value, 0)
 	if _, corrupt := errors.AsType[values.Corruption](err); corrupt {
 		s.readSectors(ref, c.Value)
 	} else if err != nil {
-		return damage.Copy{}, false, err
+		return damage.Copy{}, err
 	} else if values.Checksum(c.Value) != ref.Checksum {
 		err = values.Corruption("checksum mismatch")
 	}
 	if err != nil {
 		c.Err = fmt.Errorf("%s: value of %d bytes at offset %d: %w", s.cfg.Files.Path(ref.File), ref.Length, ref.Offset, err)
 	}
-	return c, true, nil
+	return c, nil
 }
 
 // readSectors reads the parts of a value that are readable, and clears the others.

@@ -1,0 +1,93 @@
+package damage
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/health"
+)
+
+// The stream "s" is between two others in the order of keys. A later table has one block, with a row of each
+// of those two, so Pebble cannot read any key of "s" once that block is damaged.
+func TestAcceptedLossKeepsTheRecordsOfOverlappingTables(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		size int
+		layout
+	}{{1, rows}, {1, current}, {3, current}} {
+		t.Run(fmt.Sprint(test.size, " ", test.name), func(t *testing.T) {
+			simulate(t, test.size, test.layout, nil, func(c *cluster) {
+				ctx, b := c.t.Context(), c.nodes[0].broker()
+				c.check(b.DeleteStream(ctx, "s", false))
+				for _, name := range []string{"before", "s", "after"} {
+					c.eventually("stream "+name, func() error { return b.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: 3}) })
+				}
+				putAround := func() {
+					for _, name := range []string{"before", "after"} {
+						_, err := b.Put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+						c.check(err)
+					}
+					time.Sleep(2 * time.Second)
+				}
+				for range 2 { // these two tables leave level 0, so the next is not compacted before it is damaged
+					c.put(50)
+					putAround()
+					each(c.nodes, func(m *member) { c.check(m.store().Flush()) })
+				}
+				putAround()
+				for _, m := range c.nodes {
+					tables := m.tablesOf(blockSpace)
+					m.inflict(flip, tables[len(tables)-1])
+				}
+				if _, err := c.read(b); err == nil {
+					c.t.Fatal("the damage hides no records")
+				}
+				if named := c.within(c.lost()); len(named) > 0 {
+					c.t.Errorf("%d intact records are reported as lost", len(named))
+				}
+				c.upgrade()
+				for _, name := range []string{"before", "s", "after"} {
+					_, err := c.nodes[0].broker().Repair().AcceptLoss(ctx, name)
+					c.check(err)
+				}
+				c.readAll()
+				c.verifyWhole()
+				c.inspect()
+			})
+		})
+	}
+}
+
+func (m *member) says(text string) error {
+	all := m.broker().Cluster().Health().Conditions()
+	if !slices.ContainsFunc(all, func(c health.Condition) bool { return strings.Contains(c.Message+" "+c.Remedy, text) }) {
+		return fmt.Errorf("no condition contains %q: %+v", text, all)
+	}
+	return nil
+}
+
+func TestRebuildWaitsUntilALossIsAccepted(t *testing.T) {
+	simulate(t, 3, current, nil, func(c *cluster) {
+		c.put(200)
+		c.restart(func() { each(c.nodes, func(m *member) { m.damage(flip, 105) }) })
+		named, victim := c.within(c.lost()), c.nodes[2]
+		victim.broker().Quarantine(1, errors.New("its state is wrong"))
+		c.eventually("the alarm", func() error { return victim.says(`kept until "runnel cluster accept-loss s"`) })
+		c.acceptLoss(named)
+		c.inspect()
+	})
+}
+
+func TestLostIndexAsksForARestore(t *testing.T) {
+	simulate(t, 1, current, nil, func(c *cluster) {
+		c.put(100)
+		c.damageTables(c.nodes[0], flip, runSpace)
+		c.lost()
+		c.check(c.nodes[0].says("restore a backup"))
+	})
+}

@@ -1,0 +1,57 @@
+//go:build integration
+
+package damage
+
+import (
+	"bytes"
+	"runtime/debug"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/node"
+)
+
+// slowScrub makes the scrubber wait before it reads a table, as if there were much data.
+type slowScrub struct {
+	vfs.FS
+	on *atomic.Bool
+}
+
+func (s slowScrub) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	if bytes.Contains(debug.Stack(), []byte(".CheckTable(")) {
+		for i := 0; i < 60 && s.on.Load(); i++ {
+			time.Sleep(time.Second)
+		}
+	}
+	return s.FS.Open(name, options...)
+}
+
+func TestSharedTableIsRebuiltAfterLongVerifications(t *testing.T) {
+	var slow atomic.Bool
+	simulate(t, 3, current, func(cfg *node.Config) { cfg.FS = slowScrub{cfg.FS, &slow} }, func(c *cluster) {
+		defer slow.Store(false)
+		c.put(100)
+		c.putItems()
+		time.Sleep(2 * time.Second)
+		each(c.nodes, func(m *member) { c.check(m.store().Flush()) })
+		victim := c.leader()
+		c.damageTables(victim, flip, groupSpace)
+		victim.kill(testenv.Rand(c.t), 100)
+		slow.Store(true)
+		c.check(victim.launch(c.t.Context()))
+		began := time.Now()
+		testenv.Within(c.t, time.Hour, "the replica is rebuilt", func() error {
+			time.Sleep(10 * time.Second)
+			return victim.group(1).Quarantined
+		})
+		if took := time.Since(began); took < 15*time.Minute {
+			c.t.Errorf("the verifications took only %v, so none of them expired", took)
+		}
+		slow.Store(false)
+		c.verifyWhole()
+	})
+}
