@@ -45,10 +45,12 @@ func (s *Service) eachObject(group uint32, each func(tierstate.Object) error) er
 	return nil
 }
 
-// objectCall asks a replica whether it can read a whole tiered object.
+// objectCall asks a node whether it can read a whole tiered object. It is a tier.Ref, so the node needs no replica.
 type objectCall struct {
-	Group uint32 `json:"Group"`
-	Name  string `json:"Name"`
+	Name       string `json:"Name"`
+	Bytes      int64  `json:"Bytes"`
+	IndexBytes uint32 `json:"IndexBytes"`
+	Sum        uint32 `json:"Sum"`
 }
 
 var callObject = cluster.Call[objectCall, bool]{Name: "repair.object", Idempotent: true}
@@ -57,28 +59,21 @@ var callObject = cluster.Call[objectCall, bool]{Name: "repair.object", Idempoten
 const objectTimeout = 5 * time.Minute
 
 func (s *Service) handleObject(ctx context.Context, c objectCall) (intact bool, err error) {
-	o, intact, err := s.verifyObject(ctx, c)
-	if o == nil && err == nil {
-		err = stream.Errorf(stream.CodeUnavailable, "this node's replica does not list the object")
+	if err = tier.Verify(ctx, s.cfg.Tier, tier.Ref(c)); stream.CodeOf(err) == stream.CodeCorrupt {
+		return false, nil
 	}
-	return intact, err
+	return err == nil, err
 }
 
-// verifyObject downloads an object. found is nil if the group does not need it any more.
-func (s *Service) verifyObject(ctx context.Context, c objectCall) (found *tierstate.Object, intact bool, err error) {
-	err = s.eachObject(c.Group, func(o tierstate.Object) error {
-		if o.Name(c.Group) == c.Name {
+// findObject returns nil if the group does not need the object any more.
+func (s *Service) findObject(group uint32, name string) (found *tierstate.Object, err error) {
+	err = s.eachObject(group, func(o tierstate.Object) error {
+		if o.Name(group) == name {
 			found = &o
 		}
 		return nil
 	})
-	if found == nil || err != nil {
-		return nil, false, err
-	}
-	if err = tier.Verify(ctx, s.cfg.Tier, found.Ref(c.Group)); stream.CodeOf(err) == stream.CodeCorrupt {
-		return found, false, nil
-	}
-	return found, err == nil, err
+	return found, err
 }
 
 // repairObject checks an object that was found missing or corrupt. It gives up one whose records are
@@ -86,10 +81,16 @@ func (s *Service) verifyObject(ctx context.Context, c objectCall) (found *tierst
 func (s *Service) repairObject(ctx context.Context, what ledger.Subject, out *outcome) error {
 	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
-	call := objectCall{Group: uint32(what.Number), Name: what.Name}
-	g := s.cfg.Groups.Get(call.Group)
-	o, intact, err := s.verifyObject(ctx, call)
-	if g == nil || o == nil || intact || err != nil {
+	g := s.cfg.Groups.Get(uint32(what.Number))
+	o, err := s.findObject(uint32(what.Number), what.Name)
+	if g == nil || o == nil || err != nil {
+		return err
+	}
+	call := objectCall(o.Ref(g.ID))
+	if intact, err := s.handleObject(ctx, call); intact || err != nil {
+		return err
+	}
+	if err := s.confirmLost(ctx, g.ID, call); err != nil {
 		return err
 	}
 	if o.State == tierstate.Stored {
@@ -97,9 +98,6 @@ func (s *Service) repairObject(ctx context.Context, what ledger.Subject, out *ou
 			return err
 		}
 		return s.giveUp(ctx, g.ID, tierstate.Discard, *o)
-	}
-	if err := s.confirmLost(ctx, call); err != nil {
-		return err
 	}
 	if !out.accepts(o.Stream) {
 		out.lost.add(g.ID, contentsOf(g, *o)...)
@@ -120,10 +118,10 @@ func (s *Service) readLocally(group uint32, o tierstate.Object) error {
 	return errors.Join(err, snapshot.Close())
 }
 
-// confirmLost returns nil if no other replica can read an object either. This node may only lack a mount.
-func (s *Service) confirmLost(ctx context.Context, c objectCall) error {
-	for _, from := range s.sources(c.Group) {
-		if !from.needed {
+// confirmLost returns nil if no other node can read an object either. This node may only lack a mount.
+func (s *Service) confirmLost(ctx context.Context, group uint32, c objectCall) error {
+	for _, from := range s.sources(group) {
+		if !from.needed && !s.responds(ctx, from.node) {
 			continue
 		}
 		if intact, err := cluster.AtNode(ctx, s.cluster, from.node, callObject, c); err != nil {

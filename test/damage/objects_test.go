@@ -1,0 +1,101 @@
+package damage
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/node"
+)
+
+// mounts gives each node its own link to one directory of tiered objects.
+type mounts struct{ dir, links string }
+
+func newMounts(t *testing.T) mounts { return mounts{t.TempDir(), t.TempDir()} }
+
+func (m mounts) of(peer string) string {
+	return filepath.Join(m.links, strings.ReplaceAll(peer, ":", "-"))
+}
+
+func (m mounts) evictAfter(age time.Duration) func(*node.Config) {
+	return func(cfg *node.Config) {
+		cfg.TierTo, cfg.Broker.TierLocalAge = m.of(cfg.Broker.Advertised.Peer), age
+		_ = os.Symlink(m.dir, cfg.TierTo) // it exists at a restart
+	}
+}
+
+// unmount restarts a node with an empty directory.
+func (m mounts) unmount(n *member) {
+	n.stop()
+	n.c.check(errors.Join(os.Remove(m.of(n.peer)), os.Mkdir(m.of(n.peer), 0o700)))
+	n.c.start(n)
+}
+
+// upload puts 100 records, and returns the path of their object.
+func (m mounts) upload(c *cluster) string {
+	c.put(100)
+	c.awaitTier("an upload", func(s broker.TierStats) bool { return s.RemoteObjects > 0 })
+	objects, err := filepath.Glob(filepath.Join(m.dir, "*/*/*/*"))
+	c.check(err)
+	return objects[0]
+}
+
+func evicted(s broker.TierStats) bool { return s.EvictedBytes > 0 }
+
+func TestNodeWithoutItsMountDiscardsNoObject(t *testing.T) {
+	m := newMounts(t)
+	simulate(t, 3, current, m.evictAfter(2*time.Minute), func(c *cluster) {
+		object, blind := m.upload(c), c.others(c.leader())[0]
+		m.unmount(blind)
+		for _, r := range c.verify() {
+			if r.Repaired > 0 || r.Whole() == (r.Node == blind.id) {
+				c.t.Errorf("node %s lacks its mount, and a report is %+v", blind.id, r)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		if _, err := os.Stat(object); err != nil || !blind.reports(health.TierObjectMissing) {
+			c.t.Errorf("want the object and an alarm: %v", err)
+		}
+	})
+}
+
+func TestObjectThatAllNodesMissIsUploadedAgain(t *testing.T) {
+	m := newMounts(t)
+	simulate(t, 3, current, m.evictAfter(time.Minute), func(c *cluster) {
+		c.check(os.Remove(m.upload(c)))
+		if c.verifyWhole() == 0 {
+			c.t.Error("nothing was repaired")
+		}
+		c.awaitTier("an eviction", evicted)
+		c.readAll()
+	})
+}
+
+func TestObjectThatANodeWithoutAReplicaCanReadIsNotLost(t *testing.T) {
+	m := newMounts(t)
+	simulate(t, 3, current, m.evictAfter(10*time.Second), func(c *cluster) {
+		object := m.upload(c)
+		c.awaitTier("an eviction", evicted)
+		c.start(c.add())
+		time.Sleep(time.Minute) // replicas move to the new node
+		for _, n := range c.nodes {
+			if n.group(1).State != "" {
+				m.unmount(n)
+			}
+		}
+		for _, lost := range []bool{false, true} {
+			if lost {
+				c.check(os.Remove(object))
+			}
+			c.verify()
+			if accepted, err := c.leader().broker().Repair().AcceptLoss(c.t.Context(), "s"); err != nil || len(accepted) > 0 != lost {
+				c.t.Fatalf("with lost = %t, accepted %v: %v", lost, accepted, err)
+			}
+		}
+	})
+}
