@@ -232,3 +232,23 @@ func TestTierCanBeTurnedOffUntilRecordsAreEvicted(t *testing.T) {
 		})
 	}
 }
+
+func TestTierDownloadsOnlyOldUploadsBeforeEviction(t *testing.T) {
+	// An index takes one request, and a whole object two. The upload reads the whole object.
+	for age, want := range map[time.Duration]int64{10 * time.Second: 3, 2 * time.Minute: 4} {
+		withTieredNode(t, Config{TierLocalAge: age}, func(t *testing.T, n *tieredNode) {
+			var reads atomic.Int64
+			n.remote.SetHook(func(_ context.Context, op tiertest.Op, _ string) error {
+				if op == tiertest.Read {
+					reads.Add(1)
+				}
+				return nil
+			})
+			n.fill(1, 10)
+			time.Sleep(age)
+			if n.after(0, "an eviction", allEvicted); reads.Load() != want {
+				t.Errorf("with a local age of %s: %d reads, want %d", age, reads.Load(), want)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package damage
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -46,6 +47,31 @@ func (m mounts) upload(c *cluster) string {
 }
 
 func evicted(s broker.TierStats) bool { return s.EvictedBytes > 0 }
+
+func TestEvictionKeepsTheLastGoodCopy(t *testing.T) {
+	t.Parallel()
+	for name, damagedLocally := range map[string]bool{"intact disk": false, "another record damaged on disk": true} {
+		t.Run(name, func(t *testing.T) {
+			m := newMounts(t)
+			simulate(t, 1, current, m.evictAfter(2*time.Minute), func(c *cluster) {
+				object := m.upload(c)
+				data, err := os.ReadFile(object)
+				c.check(err)
+				data[bytes.LastIndex(data, []byte("<record"))] ^= 1 // in the last shard
+				c.check(os.WriteFile(object, data, 0o600))
+				if damagedLocally {
+					n := 0
+					for c.acknowledged()[n].Shard != 0 {
+						n++
+					}
+					c.restart(func() { c.nodes[0].damage(flip, n) })
+				}
+				c.awaitTier("an eviction", evicted)
+				c.readAll()
+			})
+		})
+	}
+}
 
 func TestNodeWithoutItsMountDiscardsNoObject(t *testing.T) {
 	m := newMounts(t)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/tier"
@@ -31,6 +33,7 @@ type Node struct {
 	cfg NodeConfig
 	// uploadSlot admits one upload at a time, because the node's memory limit provides for one buffer.
 	uploadSlot chan struct{}
+	verifying  *semaphore.Weighted // see verifyBytes
 
 	mu           sync.Mutex
 	groups       []*Offloader
@@ -41,7 +44,7 @@ type Node struct {
 // NewNode returns a Node without groups.
 func NewNode(cfg NodeConfig) *Node {
 	cfg.ExpireEvery = cmp.Or(cfg.ExpireEvery, 30*time.Second)
-	return &Node{cfg: cfg, uploadSlot: make(chan struct{}, 1)}
+	return &Node{cfg: cfg, uploadSlot: make(chan struct{}, 1), verifying: semaphore.NewWeighted(verifyBytes)}
 }
 
 // Add returns the Offloader of a replica. It shares the budget until its Run returns.

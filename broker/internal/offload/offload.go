@@ -91,6 +91,9 @@ type progress struct {
 	failures int       // of its upload
 	seen     time.Time // when the leader found it closed
 	index    uint64    // a follower that has this entry has the whole segment
+
+	verified  time.Time // all its objects have been read back since then; zero if unknown
+	heldUntil time.Time // see holdFor
 }
 
 // backoff spaces the retries of one step, so that its failure does not hold up the others.

@@ -73,7 +73,7 @@ func (o *Offloader) pending(closed []shardlog.SegmentInfo) (pending []shardlog.S
 	for _, s := range closed {
 		p := o.tenure.closed[s.SegmentID]
 		if p == nil {
-			missing, err := o.missing(s.SegmentID)
+			missing, _, err := o.missing(s.SegmentID)
 			if err != nil {
 				return nil, err
 			}
@@ -95,26 +95,30 @@ func (o *Offloader) pending(closed []shardlog.SegmentInfo) (pending []shardlog.S
 	return pending, nil
 }
 
-// missing returns the streams of a closed segment that have no verified object.
-func (o *Offloader) missing(id shardlog.SegmentID) ([]stream.StreamID, error) {
+// missing returns the streams of a closed segment that have no verified object, and whether none has one.
+func (o *Offloader) missing(id shardlog.SegmentID) (streams []stream.StreamID, all bool, err error) {
 	objects, err := tierstate.Uploads(o.node.cfg.Store, o.group, tierstate.SegmentID(id))
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	stored := map[stream.StreamID]bool{}
 	for _, object := range objects {
 		stored[object.Stream] = object.State == tierstate.Stored
 	}
-	streams, err := o.cfg.Machine.LiveStreams(id)
-	return slices.DeleteFunc(streams, func(s stream.StreamID) bool { return stored[s] }), err
+	live, err := o.cfg.Machine.LiveStreams(id)
+	streams = slices.DeleteFunc(live, func(s stream.StreamID) bool { return stored[s] })
+	return streams, len(streams) == len(live), err
 }
 
 // uploadSegment reports whether the segment has all its objects. Whatever it announces and does not
 // commit is discarded by the next pass, on this node or on the next leader.
 func (o *Offloader) uploadSegment(ctx context.Context, id shardlog.SegmentID) (bool, error) {
-	streams, err := o.missing(id)
+	streams, all, err := o.missing(id)
 	if err != nil {
 		return false, err
+	}
+	if all {
+		o.tenure.closed[id].verified = time.Now()
 	}
 	// The first batch is one object, so that each retry during an outage abandons only one name.
 	for n := 1; len(streams) > 0; n = min(len(streams), uploadBatch) {
