@@ -52,6 +52,11 @@ func (p *Plan) available(s *Share) int64 {
 		if !s.use.ofStreams() {
 			free = min(free, p.sixteenths(servicesPart)-p.services)
 		}
+		if s.use == SQL {
+			// These never drain by themselves, so an application would wait for them for ever. Their owners
+			// drop old data once SQL has taken the memory.
+			free += p.shares[FunctionLogs].borrowed() + p.shares[Metrics].borrowed()
+		}
 	case s.kind == buffering:
 		free -= p.pool / 8
 	case s.use.ofStreams():

@@ -32,7 +32,7 @@ type Recorder struct {
 	cluster   *cluster.Cluster
 	monitor   *supervise.Monitor
 	startedMs int64
-	wake      chan struct{} // signals that there are new samples
+	wake      chan struct{} // signals that there are new samples, or that the tables must shrink
 
 	builtIn, custom series.Table
 	memoryBytes     atomic.Int64 // determines their limits
@@ -63,6 +63,9 @@ func (r *Recorder) customBytes() int64  { return r.memoryBytes.Load() / 4 }
 func (r *Recorder) balance(share *memory.Share) {
 	share.Set(r.builtIn.Status().Bytes + r.custom.Status().Bytes)
 	r.memoryBytes.Store(share.Capacity())
+	if share.Excess() > 0 {
+		r.signal() // the tables must shrink even if no samples arrive
+	}
 }
 
 func (r *Recorder) signal() {

@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
@@ -245,6 +246,28 @@ func TestExporter(t *testing.T) {
 		}
 		if got, want := len(scrape()), 3*(maxExportedBytes/len(long(0).ID)); got != want {
 			t.Errorf("%d series with long names are shown, want %d", got, want)
+		}
+	})
+}
+
+func TestIdleMetricsGiveWayToSQLAndKeepCustomData(t *testing.T) {
+	withService(t, cluster.Config{}, 0, func(t *testing.T, s *metrics) {
+		plan := memory.NewPlan(memory.Plenty, 0)
+		share, sql := plan.Share(memory.Metrics), plan.Share(memory.SQL)
+		for i := 0; s.local.builtIn.Status().Bytes < 4<<20; i++ {
+			s.local.builtIn.Add(time.Now().UnixMilli(), datum(fmt.Sprint(i), 120, 1))
+		}
+		s.local.custom.Add(time.Now().UnixMilli(), datum("unsaved", 120, 7))
+		go s.saveLoop(t.Context())
+		if s.local.balance(share); !sql.TryAcquire(sql.Max()) {
+			t.Fatalf("SQL gets %d of %d bytes", sql.Capacity(), sql.Max())
+		}
+		for range 2 {
+			s.local.balance(share)
+			time.Sleep(saveEvery)
+		}
+		if sum, _ := total(t, s, "unsaved"); sum != 7 || share.Excess() > 0 {
+			t.Errorf("the custom metric is %v, and the share holds %d bytes too many", sum, share.Excess())
 		}
 	})
 }

@@ -39,3 +39,19 @@ func TestApplicationWaitsOutAShortageOfMemory(t *testing.T) {
 		})
 	}
 }
+
+func TestApplicationDoesNotWaitForLogsAndMetrics(t *testing.T) {
+	plan := memory.NewPlan(memory.Least, 0)
+	simulate(t, Config{Plan: plan}, func(t *testing.T, w *world) {
+		for _, use := range []memory.Use{memory.FunctionLogs, memory.Metrics, memory.Crawlers} {
+			plan.Share(use).Set(plan.Share(use).Capacity())
+		}
+		rows := distinctKeys(8000)
+		w.start("a", runningSum)
+		w.Put("in", strings.Join(rows, "\n"))
+		w.want("out", rows...)
+		if plan.Share(memory.FunctionLogs).Excess() == 0 || plan.Share(memory.Metrics).Excess() == 0 {
+			t.Errorf("logs and metrics are not asked to shrink: %+v", plan.Usage())
+		}
+	})
+}
