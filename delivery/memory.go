@@ -31,6 +31,8 @@ type hold struct {
 	taken int64 // guarded by of.mu, too
 	small int64 // taken from of.small
 	used  int64
+	// backlog keeps the batch from using pool.small, where it would be cut at smallBytes.
+	backlog bool
 	// pressed hears that others need the memory: the batch is to go as it is.
 	pressed chan struct{}
 }
@@ -57,7 +59,7 @@ func (h *hold) add(bytes int64) bool {
 		switch {
 		case h.of.free.TryAcquire(more):
 			h.took(more)
-		case h.used+bytes <= smallBytes && h.of.small.TryAcquire(more):
+		case !h.backlog && h.used+bytes <= smallBytes && h.of.small.TryAcquire(more):
 			h.small += more
 		default:
 			return false

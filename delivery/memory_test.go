@@ -66,3 +66,20 @@ func TestSmallBatchesDoNotQueueForMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklogIsNotCutIntoSmallBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, to, plan := newMemoryCluster(t, 1), newShelf(t), memory.NewPlan(memory.Plenty, DefaultMemory)
+		share := plan.Share(memory.Delivery)
+		share.Add(share.Max())
+		for range 3 {
+			c.put(0, strings.Repeat("x", smallBytes/3)) // a record takes twice its size
+		}
+		startPlanned(t, c, to, plan, orders(0))
+		time.Sleep(time.Minute)
+		share.Release(share.Max())
+		if time.Sleep(time.Second); !c.delivered() || to.count() != 1 {
+			t.Errorf("got %d objects, want one with all records", to.count())
+		}
+	})
+}

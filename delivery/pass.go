@@ -193,8 +193,10 @@ func (p *pass) admit(ctx context.Context, g growth, limit int64) (bool, error) {
 			return false, nil
 		}
 	} else {
+		wanted := max(cost, p.worthWaitingFor(g, limit))
+		p.next.memory.backlog = wanted > smallBytes
 		for !p.next.memory.add(cost) {
-			if err := p.next.memory.wait(ctx, max(cost, p.worthWaitingFor(g, limit))); err != nil {
+			if err := p.next.memory.wait(ctx, wanted); err != nil {
 				return false, err
 			}
 		}
