@@ -67,7 +67,7 @@ func TestEveryConditionIsReportedEverywhere(t *testing.T) {
 				console := runnelv1.NewDoctorServiceClient(nodes[0].Client(t).ReadConn())
 				awaitAlarms(t)
 				for _, class := range health.Classes {
-					c := health.Condition{Kind: class.Kind, Subject: "x", Message: "x has " + string(class.Kind), Remedy: "mend x"}
+					c := health.Condition{Kind: class.Kind, Subject: "x", Message: "x has " + string(class.Kind), Remedy: "repair x"}
 					raised.Store([]health.Condition{c})
 					times := 1
 					if class.PerNode {

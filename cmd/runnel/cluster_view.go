@@ -17,9 +17,11 @@ type clusterView struct {
 	Todo     []string    `json:"todo"`
 	Tier     *tierView   `json:"tier,omitempty"`
 
-	Standalone       bool             `json:"standalone"`
-	AcceptingRecords bool             `json:"acceptingRecords"`
-	Findings         []doctor.Finding `json:"findings"` // Alarms and those of users' resources, as in "runnel doctor --json"
+	Standalone       bool `json:"standalone"`
+	AcceptingRecords bool `json:"acceptingRecords"`
+	// Findings lists every alarm in the format of "runnel doctor --json". Unlike Alarms, it includes
+	// the alarms about users' resources, such as a stalled queue.
+	Findings []doctor.Finding `json:"findings"`
 }
 
 type nodeView struct {
