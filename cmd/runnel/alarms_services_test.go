@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -101,6 +102,19 @@ func applyRemedy(t *testing.T, alarm doctor.Finding) {
 	awaitAlarms(t)
 }
 
+// wantReasonFromAlert runs the command that an alert rule recommends, which must print reason.
+func wantReasonFromAlert(t *testing.T, alert, args, reason string) {
+	t.Helper()
+	rules, err := os.ReadFile("../../deploy/prometheus/alerts.yml")
+	command := regexp.MustCompile(`alert: ` + alert + `\n(?:.+\n)*.*Run 'runnel ([^']+)'`).FindSubmatch(rules)
+	if command == nil {
+		t.Fatalf("%s recommends no command (%v)", alert, err)
+	}
+	if o := call(t, "", words(string(command[1])+" "+args)...); !strings.Contains(o.out, reason) {
+		t.Errorf("%s does not print %q: %+v", command[1], reason, o)
+	}
+}
+
 const (
 	putOne    = "put s --random-key"
 	selectAll = " --source s --sql ^SELECT n FROM source_sql_stream_001^ --start"
@@ -144,6 +158,7 @@ func TestDeliveryAlarms(t *testing.T) {
 		world := newOutside(t)
 		startTestNodes(t, 1, world.connect)
 		mustRun(t, "stream create s"+inEurope, "delivery create d --from s --to lake --buffer-for 0s"+inEurope, "delivery pause d"+inEurope)
+		wantReasonFromAlert(t, "RunnelDeliveryPaused", "d"+inEurope, "a user paused it")
 		applyRemedy(t, awaitAlarm(t, health.DeliveryStalled, "eu-west-1/d was paused"))
 
 		world.broken.Store(true)
@@ -165,6 +180,7 @@ func TestApplicationAlarms(t *testing.T) {
 		call(t, "", words("app create a --source s --start --sql ^SELECT COUNT(*) OVER (ROWS 9 PRECEDING) AS c FROM source_sql_stream_001^"+inEurope)...) // it may stop at once
 		mustRun(t, putOne+inEurope)
 		alarm := awaitAlarm(t, health.ApplicationStalled, "eu-west-1/a has stopped")
+		wantReasonFromAlert(t, "RunnelApplicationFailed", "a"+inEurope, "exceeded the limit")
 		n.Stop()
 		n.Restart(func(cfg *node.Config) { cfg.SQL.StateLimit = 0 })
 		awaitAlarms(t, health.ApplicationStalled)
@@ -172,6 +188,7 @@ func TestApplicationAlarms(t *testing.T) {
 
 		mustRun(t, "stream delete s"+inEurope)
 		awaitAlarm(t, health.ApplicationStalled, "is blocked")
+		wantReasonFromAlert(t, "RunnelApplicationBlocked", "a"+inEurope, "does not exist")
 		mustRun(t, "stream create s"+inEurope)
 		awaitAlarms(t)
 	})

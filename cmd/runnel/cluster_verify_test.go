@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
@@ -144,19 +145,24 @@ func TestVerifyNeedsTheNodeWithTheLastCopy(t *testing.T) {
 	})
 }
 
+func awaitEviction(t *testing.T, n *testcluster.Node) {
+	t.Helper()
+	testenv.Eventually(t, "the record is evicted", func() (evicted bool) {
+		time.Sleep(time.Second)
+		for _, s := range n.Broker().TierStats() {
+			evicted = evicted || s.EvictedBytes > 0
+		}
+		return evicted
+	})
+}
+
 func TestRemediesForAMissingTieredObject(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		tier := t.TempDir()
 		n := startTestNodes(t, 1, func(cfg *node.Config) { cfg.TierTo, cfg.Broker.TierLocalAge = tier, 10*time.Second })[0]
 		mustRun(t, "stream create s", putOne)
-		testenv.Eventually(t, "the record is evicted", func() (evicted bool) {
-			time.Sleep(time.Second)
-			for _, s := range n.Broker().TierStats() {
-				evicted = evicted || s.EvictedBytes > 0
-			}
-			return evicted
-		})
+		awaitEviction(t, n)
 		objects, err := filepath.Glob(filepath.Join(tier, "*/*/*/*"))
 		if len(objects) == 0 {
 			t.Fatalf("no object in the tier: %v", err)

@@ -333,7 +333,8 @@ func stopped(cfg *config.Node, err error) error {
 	case errors.Is(err, storage.ErrCorrupt):
 		return &failure{
 			Code: exitCorrupt, Err: fmt.Errorf("corrupt data in %s: %w", cfg.DataDir, err),
-			Hint: `Nothing was changed. Find the corruption with "runnel inspect ` + cfg.DataDir + "\", and restore the directory from a copy.",
+			Hint: "If other nodes have replicas, restart the node, which repairs it; if it exits again, replace it. " +
+				`Otherwise find the corruption with "runnel inspect ` + cfg.DataDir + `", and restore the directory from a copy.`,
 		}
 	case errors.Is(err, node.ErrOtherCluster), errors.Is(err, node.ErrRefused):
 		return &failure{Code: exitUsage, Err: err}

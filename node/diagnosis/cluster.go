@@ -81,23 +81,42 @@ func (f *Findings) nodes(s *client.ClusterStatus) {
 
 func (f *Findings) clocks(s *client.ClusterStatus) {
 	since := len(*f)
-	var worst time.Duration
+	median := medianSkew(s)
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		if !n.Reached {
 			continue
 		}
-		skew := n.ClockSkew.Abs()
-		worst = max(worst, skew)
-		seen := fmt.Sprintf("the clock of node %s is off by %d ms", n.ID, n.ClockSkew.Milliseconds())
+		skew := n.ClockSkew - median
+		seen := fmt.Sprintf("the clock of node %s is off by %d ms", n.ID, skew.Milliseconds())
 		switch {
-		case skew >= mostSkew:
+		case skew.Abs() >= mostSkew:
 			f.Add("clocks", Fail, seen+": it cannot lead groups", "fix its time synchronization; see chronyc tracking or timedatectl")
-		case skew >= worryingSkew:
+		case skew.Abs() >= worryingSkew:
 			f.Add("clocks", Warn, seen, "check its time synchronization with chronyc tracking or timedatectl")
 		}
 	}
 	f.PassIfNone(since, "clocks", "clock skew is below %d ms", worryingSkew.Milliseconds())
+}
+
+// medianSkew is the reference for all clocks, because the reporting node's own may be the wrong one.
+// With an even number of nodes, it is the middle value that is closer to that node's clock.
+func medianSkew(s *client.ClusterStatus) time.Duration {
+	var skews []time.Duration
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.Reached {
+			skews = append(skews, n.ClockSkew)
+		}
+	}
+	if len(skews) == 0 {
+		return 0
+	}
+	slices.Sort(skews)
+	low, high := skews[(len(skews)-1)/2], skews[len(skews)/2]
+	if low.Abs() < high.Abs() {
+		return low
+	}
+	return high
 }
 
 func (f *Findings) groups(s *client.ClusterStatus) {
@@ -186,7 +205,7 @@ func (f *Findings) replicas(s *client.ClusterStatus, g *client.GroupStatus, name
 		switch last := max(r.Last, r.Applied); {
 		case !here || !n.Reached:
 		case r.Quarantined != "" && g.ID == 0:
-			f.Add("replicas", Fail, fmt.Sprintf("the metadata replica of node %s is quarantined: %s", n.ID, r.Quarantined), "restart the node, which rebuilds the replica; if that fails: runnel cluster replace "+n.ID)
+			f.Add("replicas", Fail, fmt.Sprintf("the metadata replica of node %s is quarantined: %s", n.ID, r.Quarantined), `restart the node, which rebuilds a corrupt replica; if that fails, run "runnel cluster replace `+n.ID+`"`)
 		case r.Quarantined != "":
 			f.Add("replicas", Fail, fmt.Sprintf("%s on node %s is quarantined: %s", name, n.ID, r.Quarantined), `it is rebuilt automatically; "runnel cluster verify" waits for that, or says what prevents it`)
 		case counts && g.Last > last+farBehind:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/cert"
@@ -58,9 +59,13 @@ func (f *Findings) report(node string, r Report, now time.Time) {
 	}
 }
 
-// CheckExpiry adds a finding if a certificate has expired or is due for renewal.
+// CheckExpiry adds a finding if a certificate has expired or is due for renewal. what starts with
+// the flag that names the file.
 func (f *Findings) CheckExpiry(what string, at, now time.Time) {
-	const renew = `renew it with "runnel cert cluster"; the node reloads the files automatically`
+	renew := `renew it with "runnel cert cluster NAME..."; the node reloads the files automatically`
+	if flag, _, _ := strings.Cut(what, " "); strings.HasSuffix(flag, "-ca") {
+		renew = `a CA cannot be renewed: run "runnel cert cluster NAME... --cert-dir NEW_DIR", then replace the certificates of all nodes and clients together`
+	}
 	switch left := at.Sub(now); {
 	case left <= 0:
 		f.Add("certificates", Fail, fmt.Sprintf("%s expired on %s", what, at.UTC().Format(time.DateOnly)), renew)

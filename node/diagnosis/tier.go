@@ -54,7 +54,7 @@ func (f *Findings) tier(node string, r Report) {
 	}
 	if t.DamagedReads > 0 {
 		f.Add(TierCheck, Warn, fmt.Sprintf("%s has found a missing or corrupt object since it started: %s", name, cmp.Or(t.LastDamaged, seeLog)),
-			"put the object back from the store's versions or replicas, and check that no lifecycle rule deletes objects")
+			"put the object back from the store's versions or replicas, and check that no lifecycle rule deletes objects; this warning stays until the node restarts")
 	}
 	f.PassIfNone(since, TierCheck, "%s reports no failure of tiered storage", name)
 }

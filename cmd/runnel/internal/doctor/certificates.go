@@ -35,7 +35,8 @@ func (f *findings) certificates(cfg *config.Server, now time.Time) {
 		if host == "" || pair.Leaf.VerifyHostname(host) == nil {
 			continue
 		}
-		f.Add("certificates", Warn, fmt.Sprintf("--%s is not valid for %s, the host that clients connect to", c.name, host), "create a certificate for that host: runnel cert server --hosts")
+		f.Add("certificates", Warn, fmt.Sprintf("--%s is not valid for %s, the host that clients connect to", c.name, host),
+			`add the host with "runnel cert cluster NAME --hosts `+host+`"`)
 	}
 	for _, ca := range []struct{ name, file string }{{"peer-ca", cfg.PeerCA}, {"grpc-tls-client-ca", cfg.GRPCClientCA}} {
 		if ca.file == "" {
@@ -71,7 +72,7 @@ func (f *findings) signed(cfg *config.Server, now time.Time) {
 	roots.AppendCertsFromPEM(pem)
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if _, err := node.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-			f.Add("certificates", Fail, "other nodes will reject --peer-cert: "+err.Error(), `use a certificate from "runnel cert node" that is signed by --peer-ca`)
+			f.Add("certificates", Fail, "other nodes will reject --peer-cert: "+err.Error(), `use a certificate that is signed by --peer-ca; "runnel cert node NAME --out NEW_DIR" creates one`)
 			return
 		}
 	}

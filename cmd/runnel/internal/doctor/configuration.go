@@ -105,8 +105,9 @@ func short(d time.Duration) string { return d.Round(10 * time.Microsecond).Strin
 func (f *findings) cluster(cfg *config.Server) {
 	since := len(f.Findings)
 	if n := cfg.Expect; n > 0 && n < cfg.Replication {
+		odd := n - 1 + n%2 // --replication rejects even numbers
 		f.Add("settings", Warn, fmt.Sprintf("--bootstrap-expect %d is less than the replication factor %d", n, cfg.Replication),
-			fmt.Sprintf("bootstrap with %d nodes, or set --replication %d", cfg.Replication, n))
+			fmt.Sprintf("bootstrap with %d nodes, or set --replication %d", cfg.Replication, odd))
 	}
 	if n := cfg.Expect; n > 0 && n%2 == 0 {
 		f.Add("settings", Warn, fmt.Sprintf("--bootstrap-expect %d: an even number of nodes tolerates no more failures than one node fewer", n), "bootstrap the cluster with an odd number of nodes")

@@ -256,6 +256,9 @@ func TestCluster(t *testing.T) {
 		{"clocks", func(s *client.ClusterStatus) {
 			s.Nodes[1].ClockSkew, s.Nodes[2].ClockSkew = -300*time.Millisecond, time.Second
 		}, []string{"warn clocks: the clock of node b is off by -300 ms", "fail clocks: the clock of node c is off by 1000 ms"}},
+		{"the clock of the reporting node", func(s *client.ClusterStatus) {
+			s.Nodes[1].ClockSkew, s.Nodes[2].ClockSkew = -300*time.Millisecond, -300*time.Millisecond
+		}, []string{"warn clocks: the clock of node a is off by 300 ms"}},
 		{"replicas", func(s *client.ClusterStatus) {
 			s.Groups[1].Members = s.Groups[1].Members[:2]
 			s.Nodes[0].Replicas[1].Quarantined = "damage"
