@@ -3,9 +3,10 @@
 package release
 
 import (
-	"fmt"
+	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/processes"
 	"github.com/runnel-io/runnel/internal/testenv"
@@ -45,7 +46,7 @@ func TestReleasedDataIsRepaired(t *testing.T) {
 
 // The peers of the first upgraded node cannot send it a copy, so one of them must serve the read.
 func TestDamageDuringAnUpgradeStopsNoReader(t *testing.T) {
-	nodes := processes.StartCluster(t, lastRelease.program(t), 3, "--data-groups", "1")
+	nodes := processes.StartCluster(t, lastRelease.program(t), 3)
 	m := workload.Marked{Stream: "old", Records: 40, RecordBytes: 20 << 10}
 	m.Fill(t, workload.Connect(t, nodes.Endpoint()), 1)
 	upgraded := nodes[0]
@@ -54,12 +55,11 @@ func TestDamageDuringAnUpgradeStopsNoReader(t *testing.T) {
 	upgraded.Program = currentProgram(t)
 	upgraded.Start()
 	testenv.EventuallyNoError(t, "the upgraded node leads", func() error {
-		if got := upgraded.CLI().Run(t, "cluster", "transfer", "1", upgraded.Peer); got.Code != 0 {
-			return fmt.Errorf("%+v", got)
-		}
-		return nil
+		return upgraded.CLI().Run(t, "cluster", "transfer", "1", upgraded.Peer, "--wait=off").Err()
 	})
-	records, err := workload.Records(t.Context(), workload.Connect(t, nodes.Endpoint()), m.Stream)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	records, err := workload.Records(ctx, workload.Connect(t, nodes.Endpoint()), m.Stream)
 	check(t, err)
 	check(t, m.Check(records))
 	if got := upgraded.CLI().Run(t, "cluster", "status"); !strings.Contains(got.Stdout, "is corrupt") {
