@@ -76,5 +76,19 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 		if _, err := connect().Put(ctx, "s", client.Record{PartitionKey: "k"}); stream.CodeOf(err) != stream.CodeUnavailable || !strings.Contains(err.Error(), memory.Remedy) {
 			t.Errorf("a put on a refused stream must be safe to retry, and name the remedy: %v", err)
 		}
+
+		// The remedy: with more memory, the node has room for the same services and for more subscriptions.
+		c.edit = func(_ int, cfg *Config) { cfg.GRPC, cfg.Heap = testnet.Listen(t), 8*memory.Least }
+		c.restart(0)
+		n = c.nodes[0]
+		n.memory.Share(memory.SQL).Add(memory.Least)
+		user = connect()
+		for range len(open) + 1 {
+			sub, err := user.Subscribe(t.Context(), "s", stream.ShardName(0), client.Latest())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(sub.Close)
+		}
 	})
 }
