@@ -79,8 +79,8 @@ func (ctl *Controller) handleStatus(ctx context.Context, _ cluster.Empty) (Clust
 		Cluster: hex.EncodeToString(id[:]), By: ctl.cluster.NodeID(), Leader: ctl.cluster.Raft(raftlog.MetadataGroup).LeaderID(),
 		Formed: t.Formed, Version: t.Version, Expect: t.Expect, Todo: ctl.pendingWork(),
 	}
+	now := ctl.cluster.NowMs() // nodes answer at once, but the survey waits for any that hangs
 	found := ctl.cluster.Survey(ctx, t)
-	now := ctl.cluster.NowMs()
 	for _, n := range t.Nodes {
 		m := MemberStatus{Node: n}
 		m.Status, m.Reached = found[n.ID]
