@@ -407,6 +407,7 @@ func (c *Coalescer) nudge() {
 // outcome maps an error of raftlog to the catalogue.
 func outcome(err error) error {
 	switch {
+	case raftlog.MayBeStored(err): // first, because it also wraps the reason why the group stopped
 	case errors.Is(err, raftlog.ErrNotLeader):
 		return errNotLeader
 	case errors.Is(err, raftlog.ErrStopped):

@@ -407,3 +407,11 @@ func TestDoAnswers(t *testing.T) {
 		r.mu.Unlock()
 	})
 }
+
+func TestOutcomeStaysUnknownWhateverStoppedTheGroup(t *testing.T) {
+	for _, cause := range []error{raftlog.ErrStopped, raftlog.ErrQuarantined} {
+		if err := outcome(fmt.Errorf("%w: %w", raftlog.ErrUnknownOutcome, cause)); stream.CodeOf(err) != stream.CodeUnknownOutcome {
+			t.Errorf("%v: got %v", cause, err)
+		}
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // The key spaces of docs/format/keys.md.
@@ -237,5 +238,30 @@ func TestNodeThatCannotListItsFilesVouchesForNothing(t *testing.T) {
 		if time.Sleep(45 * time.Second); victim.group(1).Quarantined == nil {
 			c.t.Error("the replica was erased")
 		}
+	})
+}
+
+// The followers apply the entry at which the leader fails, so its put must not be sent again.
+func TestLeaderThatCannotApplyAPutDoesNotRejectIt(t *testing.T) {
+	simulate(t, 3, current, nil, func(c *cluster) {
+		c.put(10)
+		leader := c.leader()
+		it, err := leader.store().NewIter(key.AllSegmentShardBounds(1))
+		if c.check(err); !it.First() {
+			c.t.Fatal("no shard has a list of runs")
+		}
+		batch := leader.store().NewBatch()
+		defer batch.Close()
+		batch.Set(it.Key(), []byte{0xff}) // the shard reads it when it begins its next run
+		c.check(errors.Join(batch.Commit(true), it.Close()))
+
+		for via := c.others(leader)[0].broker(); err == nil && c.next < 12_000; {
+			err = c.putBatch(c.t.Context(), via)
+		}
+		if stream.CodeOf(err) != stream.CodeUnknownOutcome {
+			c.t.Errorf("after %d records: %v", c.next, err)
+		}
+		c.verifyWhole()
+		c.readAll()
 	})
 }
