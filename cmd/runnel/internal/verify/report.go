@@ -63,6 +63,9 @@ func rangesOf(messages []*runnelv1.LostRange) []lostRange {
 
 func (r report) checked() bool { return r.Done && r.Error == "" }
 
+// label names the node in a table. A standalone node has no ID.
+func (r report) label() string { return cmp.Or(r.Node, "standalone") }
+
 // unchecked returns an error for the first node whose result is missing.
 func (all reports) unchecked() error {
 	for _, r := range all {
@@ -99,14 +102,14 @@ func (all reports) print(w io.Writer) error {
 		} else if len(r.Findings) > 0 {
 			result = "CORRUPT"
 		}
-		t.Row(r.Node, cli.Size(r.CheckedBytes), cli.Number(r.CheckedObjects), cli.Number(r.Repaired), result)
+		t.Row(r.label(), cli.Size(r.CheckedBytes), cli.Number(r.CheckedObjects), cli.Number(r.Repaired), result)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
 	for _, r := range all {
 		if len(r.Findings) > 0 {
-			fmt.Fprintf(w, "\nnode %s:\n", r.Node)
+			fmt.Fprintf(w, "\nnode %s:\n", r.label())
 		}
 		for _, f := range r.Findings {
 			fmt.Fprintf(w, "  %s: %s\n", f.Subject, f.Problem)
