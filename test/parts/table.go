@@ -143,7 +143,7 @@ var parts = []part{
 		packages: []string{"test/function", "test/query"}, server: []string{"function", "query", "catalog", "bucket"},
 	},
 	{
-		name: "service-kills", about: "one cluster with a load on every service while nodes are killed; CI's test with a new seed, and an overload in 512 MiB",
+		name: "service-kills", about: "one cluster with a load on every service while nodes are killed; CI's test with a new seed, damaged tables, and an overload in 512 MiB",
 		command:  ".ci/isolated .ci/unskipped go test -tags grpcnotrace,faults,integration -count=1 -v $PACKAGES",
 		packages: []string{"test/services"}, server: everyService,
 	},
