@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -38,8 +36,6 @@ type events struct {
 	store *Store
 	log   *slog.Logger
 
-	stalled atomic.Bool // writes wait for a compaction
-
 	mu     sync.Mutex
 	errors []time.Time // of the background errors of the last ten seconds
 }
@@ -60,9 +56,7 @@ func listener(e *events) *pebble.EventListener {
 		DataCorruption:  e.corruption,
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
 			e.log.Warn("write stall: writes are waiting for the disk", "reason", i.Reason)
-			e.stalled.Store(strings.Contains(i.Reason, "L0"))
 		},
-		WriteStallEnd:   func() { e.stalled.Store(false) },
 		ManifestCreated: e.store.manifestReplaced,
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			e.store.sealManifest(i.Err)
@@ -80,8 +74,8 @@ func listener(e *events) *pebble.EventListener {
 }
 
 func (e *events) backgroundError(err error) {
-	// A damaged table waits for its repair, unless it has stopped all writes.
-	if pebble.IsCorruptionError(err) && !e.stalled.Load() {
+	// A damaged table waits for its repair.
+	if pebble.IsCorruptionError(err) {
 		if integrity.Compacting() {
 			e.store.scheduler.Failed() // Pebble holds its mutex
 		} else {

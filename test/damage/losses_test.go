@@ -91,3 +91,35 @@ func TestLostIndexAsksForARestore(t *testing.T) {
 		c.check(c.nodes[0].says("restore a backup"))
 	})
 }
+
+// No compaction can take the tables that are flushed on top of a damaged one in level 0.
+func TestPutsContinueWhileALossBlocksCompactions(t *testing.T) {
+	simulate(t, 1, current, nil, func(c *cluster) {
+		only := c.nodes[0]
+		c.check(only.broker().CreateStream(c.t.Context(), broker.StreamSpec{Name: "other", Shards: 1}))
+		for round := range 50 { // Pebble would stop writes after 32
+			c.put(10)
+			results, err := only.broker().Put(c.t.Context(), "other", []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+			c.check(err)
+			if c.check(results[0].Err); round == 0 {
+				c.damageTables(only, flip, blockSpace)
+			}
+			c.check(only.store().Flush())
+		}
+		c.restart(nil)
+		c.put(10)
+		named := c.within(c.lost())
+		if len(named) != 10 {
+			c.t.Errorf("the damaged table has 10 records, but the gaps name %v", named)
+		}
+		for _, name := range []string{"other", "s"} {
+			_, err := only.broker().Repair().AcceptLoss(c.t.Context(), name)
+			c.check(err)
+		}
+		if missing, err := c.read(only.broker()); err != nil || !slices.Equal(missing, named) {
+			c.t.Errorf("records %v are missing: %v", missing, err)
+		}
+		c.verifyWhole()
+		c.inspect()
+	})
+}

@@ -30,6 +30,7 @@ const (
 // cfg.Logger must be set. The bool reports whether other nodes can.
 func Open(cfg storage.Config) (_ *storage.Store, replicated bool, err error) {
 	cfg.Replicated = exists(cfg.FS, cfg.FS.PathJoin(cfg.Dir, damage.RosterFile))
+	var corrupt error
 	if !exists(cfg.FS, cfg.FS.PathJoin(cfg.Dir, requestDir)) {
 		store, err := storage.Open(cfg)
 		if err == nil && cfg.Replicated {
@@ -43,12 +44,16 @@ func Open(cfg storage.Config) (_ *storage.Store, replicated bool, err error) {
 		if !cfg.Replicated || !errors.Is(err, storage.ErrCorrupt) {
 			return nil, false, err
 		}
+		corrupt = err
 		cfg.Logger.Error("the store is corrupt and cannot be opened", "error", err)
 		if err := Request(cfg.FS, cfg.Dir); err != nil {
 			return nil, false, err
 		}
 	}
 	store, err := replace(cfg)
+	if corrupt != nil && errors.Is(err, storage.ErrLocked) {
+		return nil, false, corrupt // a store that has failed keeps its lock, so the next start sets it aside
+	}
 	if err != nil {
 		return nil, false, fmt.Errorf("set aside the corrupt store in %s: %w", cfg.Dir, err)
 	}

@@ -29,6 +29,7 @@ type Scheduler struct {
 	flushes  atomic.Int64 // since compactions last started
 	holders  atomic.Int64
 	backoff  atomic.Pointer[func()] // ends the hold of Failed
+	stall    stallLimit
 	running  atomic.Int64
 	woken    chan struct{}
 	stop     chan struct{}
@@ -55,8 +56,12 @@ func (c *Scheduler) Hold() (done func()) {
 	}
 }
 
-// Failed holds compactions until the next flush. Pebble would repeat a failed compaction of level 0 at once.
-func (c *Scheduler) Failed() { c.setBackoff(new(c.Hold())) }
+// Failed is called when a compaction has met a damaged table. It holds compactions until the next flush, because
+// Pebble would repeat one of level 0 at once, and lets writes continue without them. Pebble's mutex must be held.
+func (c *Scheduler) Failed() {
+	c.stall.lift(c.db)
+	c.setBackoff(new(c.Hold()))
+}
 
 func (c *Scheduler) setBackoff(done *func()) {
 	if earlier := c.backoff.Swap(done); earlier != nil {
@@ -65,8 +70,9 @@ func (c *Scheduler) setBackoff(done *func()) {
 }
 
 // Flushed is called after each flush. A memtable that was not full ends the wait: writes have
-// stopped, or someone is waiting for space or for an ingestion.
+// stopped, or someone is waiting for space or for an ingestion. Pebble's mutex must be held.
 func (c *Scheduler) Flushed(full bool) {
+	c.stall.restoreIfDue(c.db)
 	c.setBackoff(nil)
 	if !full {
 		c.Hurry()
