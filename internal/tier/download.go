@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 )
 
@@ -55,6 +56,9 @@ func (d *download) read(ctx context.Context, p []byte) error {
 		err = d.cause(err)
 		d.close()
 		if resumes++; resumes > maxResumes || ctx.Err() != nil {
+			if resumes > maxResumes && errors.Is(err, syscall.EIO) { // the file opens, so this is no outage
+				return corrupt(d.name, syscall.EIO)
+			}
 			return readError(d.name, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -224,17 +225,26 @@ func TestFailuresAreNamedAndNotCached(t *testing.T) {
 type breakingSource struct {
 	Source
 	after int64
+	with  error
 }
 
 func (s breakingSource) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	body, err := s.Source.OpenRange(ctx, name, offset, min(length, s.after))
-	return io.NopCloser(io.MultiReader(body, iotest.ErrReader(io.ErrUnexpectedEOF))), err
+	return io.NopCloser(io.MultiReader(body, iotest.ErrReader(s.with))), err
 }
 
 func TestABrokenDownloadIsResumedAndIsNotCorruption(t *testing.T) {
 	store, ref := uploaded(t, evenBlocks(2, 10, chunkBytes/3))
-	if err := Verify(t.Context(), breakingSource{store, chunkBytes}, ref); err != nil {
+	if err := Verify(t.Context(), breakingSource{store, chunkBytes, io.ErrUnexpectedEOF}, ref); err != nil {
 		t.Error(err)
 	}
-	wantNamed(t, Verify(t.Context(), breakingSource{store, 10}, ref), stream.CodeUnavailable)
+	wantNamed(t, Verify(t.Context(), breakingSource{store, 10, io.ErrUnexpectedEOF}, ref), stream.CodeUnavailable)
+}
+
+func TestUnreadableSectorIsDamage(t *testing.T) {
+	store, ref := uploaded(t, evenBlocks(2, 10, 100))
+	err := Verify(t.Context(), breakingSource{store, 10, syscall.EIO}, ref)
+	if name, ok := DamagedObject(err); !ok || name != ref.Name {
+		t.Errorf("got %v", err)
+	}
 }
