@@ -32,10 +32,11 @@ func (r *Runner) serve(ctx context.Context, a app.Summary) {
 		} else {
 			err = r.attempt(ctx, a)
 		}
-		if time.Since(began) > time.Minute {
+		p, hasPanicked := errors.AsType[*panicked](err)
+		if time.Since(began) > time.Minute && (!hasPanicked || !p.starting) {
 			pause, panics = 0, 0
 		}
-		if p, ok := errors.AsType[*panicked](err); ok {
+		if hasPanicked {
 			if panics++; p.starting && panics >= maxStartPanics {
 				err = failure{p}
 			} else {

@@ -19,7 +19,7 @@ const maxStartPanics = 3
 // a failure.
 type panicked struct {
 	cause    error
-	starting bool     // the session was to complete a start or an update
+	starting bool     // a start or an update is still incomplete
 	activity Activity // when it ended
 }
 
@@ -33,7 +33,7 @@ func (s *session) markPanic(err error) error {
 	} else if !supervise.IsPanic(err) {
 		return err
 	}
-	return &panicked{cause: err, starting: s.app.Status != app.Running, activity: s.meter.snapshot()}
+	return &panicked{cause: err, starting: s.app.Status != app.Running && !s.started.Load(), activity: s.meter.snapshot()}
 }
 
 // awaitRestart reports an application as blocked during the pause after its nth panic in a row.

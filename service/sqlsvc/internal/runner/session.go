@@ -36,6 +36,7 @@ type session struct {
 	abort         context.CancelCauseFunc
 	helpers       sync.WaitGroup
 	committer     *committer
+	started       atomic.Bool  // the session has completed a start or an update
 	bufferHolders atomic.Int32 // see holdBuffers
 
 	// The rest belongs to the goroutine that runs the engine.
@@ -135,7 +136,8 @@ func (s *session) run(lease *checkpoint.Lease) (err error) {
 
 func (s *session) reportStarted() {
 	for pause := backoff(0); s.app.Status != app.Running; {
-		if s.runner.cfg.Apps.Started(s.stopping, s.app.Summary) == nil || !pause.wait(s.stopping) {
+		s.started.Store(s.runner.cfg.Apps.Started(s.stopping, s.app.Summary) == nil)
+		if s.started.Load() || !pause.wait(s.stopping) {
 			return
 		}
 	}
