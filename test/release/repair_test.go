@@ -4,6 +4,7 @@ package release
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -54,15 +55,18 @@ func TestDamageDuringAnUpgradeStopsNoReader(t *testing.T) {
 	m.Damage(t, upgraded.Dir, 10)
 	upgraded.Program = currentProgram(t)
 	upgraded.Start()
-	testenv.EventuallyNoError(t, "the upgraded node leads", func() error {
-		return upgraded.CLI().Run(t, "cluster", "transfer", "1", upgraded.Peer, "--wait=off").Err()
-	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	records, err := workload.Records(ctx, workload.Connect(t, nodes.Endpoint()), m.Stream)
-	check(t, err)
-	check(t, m.Check(records))
-	if got := upgraded.CLI().Run(t, "cluster", "status"); !strings.Contains(got.Stdout, "is corrupt") {
-		t.Errorf("the read met no damage: %+v", got)
-	}
+	// Rebalancing may move the group before the read. Every read must succeed.
+	testenv.EventuallyNoError(t, "a read meets the damage", func() error {
+		if err := upgraded.CLI().Run(t, "cluster", "transfer", "1", upgraded.Peer, "--wait=off").Err(); err != nil {
+			return err
+		}
+		records, err := workload.Records(ctx, workload.Connect(t, nodes.Endpoint()), m.Stream)
+		check(t, err)
+		if check(t, m.Check(records)); !strings.Contains(upgraded.Log(), "found corrupt data") {
+			return errors.New("another node has served it")
+		}
+		return nil
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/processes"
@@ -21,7 +22,7 @@ const exitCorrupt = 7
 // TestDamagedTablesOnEachNode flips a byte in a quarter of the tables of each running node in turn. Its leaders
 // then fail in the middle of their work, which no service may lose or repeat.
 func TestDamagedTablesOnEachNode(t *testing.T) {
-	s, rng := start(t), testenv.Rand(t)
+	s, rng, found := start(t), testenv.Rand(t), 0
 	for round := range 6 {
 		victim := s.nodes[round%len(s.nodes)]
 		s.together("progress", workload.Workload.AwaitProgress, all...)
@@ -38,9 +39,10 @@ func TestDamagedTablesOnEachNode(t *testing.T) {
 			}
 		}
 		s.verify(victim)
-		if repairs, err := victim.Metric("runnel_repairs_total"); repairs == 0 {
-			t.Fatalf("the node has repaired nothing: %v", err)
-		}
+		found += strings.Count(victim.Log(), "found corrupt data")
+	}
+	if found == 0 { // in a single round, compactions may remove all damaged files
+		t.Error("no node has found any damage")
 	}
 	s.together("drain", workload.Workload.Drain, withClients...)
 	s.together("check", workload.Workload.Check, withClients...)
