@@ -61,6 +61,7 @@ type member struct {
 	links      sync.Mutex
 	process    atomic.Pointer[node.Node]
 	plug       *plug
+	held       atomic.Pointer[chan struct{}] // see holdCompactions
 }
 
 // simulate runs test on a new cluster that has the stream "s" with three shards in one group.
@@ -222,7 +223,7 @@ func (m *member) launch(ctx context.Context) error {
 	}
 	dial := testnet.Dialer(c.t)
 	cfg := node.Config{
-		DataDir: m.dir, FS: m.bad.Wrap(faultfs.LinkUnder(m.disk, &m.links)), Join: c.join, Expect: c.size, GRPC: grpc, Peer: pluggedListener{peer, p},
+		DataDir: m.dir, FS: holdingFS{m.bad.Wrap(faultfs.LinkUnder(m.disk, &m.links)), m}, Join: c.join, Expect: c.size, GRPC: grpc, Peer: pluggedListener{peer, p},
 		Dial:       func(ctx context.Context, addr string) (net.Conn, error) { return p.add(dial(ctx, addr)) },
 		Logger:     slog.New(slog.NewTextHandler(&c.log, nil)).With("at", m.name),
 		Truncation: raftlog.Truncation{Trailing: 32, Threshold: 32, Interval: 5 * time.Second},

@@ -19,11 +19,12 @@ func TestAcceptedLossKeepsTheRecordsOfOverlappingTables(t *testing.T) {
 	for _, test := range []struct {
 		size int
 		layout
-	}{{1, rows}, {1, current}, {3, current}} {
+	}{{1, rows}, {1, current}, {3, current}, {3, rows}} {
 		t.Run(fmt.Sprint(test.size, " ", test.name), func(t *testing.T) {
 			simulate(t, test.size, test.layout, nil, func(c *cluster) {
 				ctx, b := c.t.Context(), c.nodes[0].broker()
 				c.check(b.DeleteStream(ctx, "s", false))
+				time.Sleep(2 * time.Second) // until its shards are gone, so that the new streams are placed alike
 				for _, name := range []string{"before", "s", "after"} {
 					c.eventually("stream "+name, func() error { return b.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: 3}) })
 				}
@@ -34,15 +35,20 @@ func TestAcceptedLossKeepsTheRecordsOfOverlappingTables(t *testing.T) {
 					}
 					time.Sleep(2 * time.Second)
 				}
-				for range 2 { // these two tables leave level 0, so the next is not compacted before it is damaged
-					c.put(50)
-					putAround()
-					each(c.nodes, func(m *member) { c.check(m.store().Flush()) })
-				}
+				putAround()
+				c.put(50)
+				time.Sleep(2 * time.Second)
+				each(c.nodes, func(m *member) { c.check(m.store().Flush()) })
 				putAround()
 				for _, m := range c.nodes {
+					release := m.holdCompactions()
 					tables := m.tablesOf(blockSpace)
 					m.inflict(flip, tables[len(tables)-1])
+					release()
+				}
+				if test.size > 1 { // the node that accepts a loss first has no copy of its own
+					first := slices.MinFunc(c.nodes, func(a, b *member) int { return strings.Compare(a.id, b.id) })
+					c.damageTables(first, lostFile, blockSpace)
 				}
 				if _, err := c.read(b); err == nil {
 					c.t.Fatal("the damage hides no records")

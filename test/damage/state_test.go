@@ -53,6 +53,7 @@ func (c *cluster) readItems(via *member) error {
 
 func (c *cluster) damageTables(m *member, f fault, space byte) {
 	c.t.Helper()
+	defer m.holdCompactions()()
 	tables := m.tablesOf(space)
 	if len(tables) == 0 {
 		c.t.Fatalf("node %s has no table in space %#x", m.name, space)

@@ -146,13 +146,8 @@ func (r *refill) bridgeRun(ctx context.Context, run salvage.Row, previousMs int6
 		return after(k), r.set(k, hidden)
 	}
 	// No index shows whether the shard has records before its next hidden row, so they count as lost.
-	next, _, err := r.s.disk.Hidden(after(run.Key.Append(nil)), end.Append(nil))
-	if err != nil {
-		return nil, err
-	}
-	if k, ok := blockKey(next); ok {
-		b.Last = k.First - 1
-	}
+	next, err := r.s.nextHidden(ctx, run.Key, end)
+	b.Last, unsure = next-1, cmp.Or(unsure, err)
 	end.First = b.First + 1 + stream.Position(sort.Search(int(b.Last-b.First), func(i int) bool {
 		k := run.Key
 		k.First += 1 + stream.Position(i)
@@ -194,6 +189,18 @@ func (r *refill) previous(at []byte, from key.BlockKey) (h stream.BlockHeader, e
 		return h, err
 	}
 	return lastBlock(k, v), closer.Close()
+}
+
+// gapStart moves a table's first key back to just after the shard's previous row, where each block is a row.
+// All replicas then put a placeholder at the same key, although their tables begin at different ones.
+func (s *Service) gapStart(first []byte) []byte {
+	if k, ok := blockKey(first); ok && !k.IsPack() {
+		lo, _ := key.BlockBounds(k.Group, k.Class, k.Segment, k.Shard)
+		if previous := s.keyBefore(lo, first); previous != nil {
+			return after(previous)
+		}
+	}
+	return first
 }
 
 // keyBefore returns the last key of [lo, hi), or nil if there is none or it is unreadable.

@@ -1,48 +1,65 @@
 package repair
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/storage/key"
+	"github.com/runnel-io/runnel/stream"
 )
 
-// callHidden asks for a node's damage.Store.Hidden value of a key. The response is empty if it has none.
-var callHidden = cluster.Call[[]byte, cluster.Raw]{Name: "repair.hidden", Idempotent: true}
+// hiddenCall asks for the value of a node's first damage.Store.Hidden row in [Lo, Hi). The response is empty
+// if it has none.
+type hiddenCall struct {
+	Lo []byte `json:"Lo"`
+	Hi []byte `json:"Hi"`
+}
 
-func (s *Service) handleHidden(_ context.Context, k []byte) (cluster.Raw, error) {
-	_, value, err := s.disk.Hidden(k, after(k))
+var callHidden = cluster.Call[hiddenCall, cluster.Raw]{Name: "repair.hidden", Idempotent: true}
+
+func (s *Service) handleHidden(_ context.Context, c hiddenCall) (cluster.Raw, error) {
+	k, value, err := s.disk.Hidden(c.Lo, c.Hi)
 	if err != nil || !key.IsBlock(k) || !s.Intact(k, value) {
 		return nil, err
 	}
 	return value, nil
 }
 
+// hiddenCopies returns the response of each replica, and an error if one has not responded.
+func (s *Service) hiddenCopies(ctx context.Context, group uint32, c hiddenCall) (copies [][]byte, err error) {
+	replicas := slices.DeleteFunc(s.sources(group), func(from source) bool { return !from.needed })
+	answers, _ := ask(ctx, append(replicas, source{s.cluster.NodeID(), true}), func(ctx context.Context, node string) ([]byte, error) {
+		return cluster.AtNode(ctx, s.cluster, node, callHidden, c)
+	}, func([]byte) bool { return false })
+	for _, a := range answers {
+		copies = append(copies, a.value)
+	}
+	_, err = unanswered(ctx, s, answers)
+	return copies, err
+}
+
 // hiddenValue returns the value of a row that no replica can read only because a damaged table overlaps its
 // own, or nil. A majority must agree on it: one replica's version may be the entry of a deposed leader.
 func (s *Service) hiddenValue(ctx context.Context, k key.BlockKey) ([]byte, error) {
-	own, err := s.handleHidden(ctx, k.Append(nil))
-	if err != nil {
-		return nil, err
+	copies, err := s.hiddenCopies(ctx, k.Group, hiddenCall{k.Append(nil), after(k.Append(nil))})
+	votes := map[string]int{}
+	for _, value := range copies {
+		if votes[string(value)]++; len(value) > 0 && 2*votes[string(value)] > len(copies) {
+			return value, nil
+		}
 	}
-	replicas := slices.DeleteFunc(s.sources(k.Group), func(from source) bool { return !from.needed })
-	copies := [][]byte{}
-	agreed := func(value []byte) bool {
-		copies = append(copies, value)
-		same := slices.DeleteFunc(slices.Clone(copies), func(other []byte) bool { return !bytes.Equal(other, value) })
-		return len(value) > 0 && 2*len(same) > len(replicas)+1
+	return nil, err
+}
+
+// nextHidden returns the position of the first hidden row after k on any replica, or that of end. It is for
+// the layout in which each block is a row.
+func (s *Service) nextHidden(ctx context.Context, k, end key.BlockKey) (stream.Position, error) {
+	copies, err := s.hiddenCopies(ctx, k.Group, hiddenCall{after(k.Append(nil)), end.Append(nil)})
+	for _, value := range copies {
+		if b, err := stream.ParseStoredBlock(value); err == nil && b.Header().First > k.First {
+			end.First = min(end.First, b.Header().First)
+		}
 	}
-	if agreed(own) {
-		return own, nil
-	}
-	answers, found := ask(ctx, replicas, func(ctx context.Context, node string) ([]byte, error) {
-		return cluster.AtNode(ctx, s.cluster, node, callHidden, k.Append(nil))
-	}, agreed)
-	if found != nil {
-		return *found, nil
-	}
-	_, silent := unanswered(ctx, s, answers)
-	return nil, silent
+	return end.First, err
 }

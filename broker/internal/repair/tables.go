@@ -46,7 +46,7 @@ func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) er
 
 func (s *Service) refillAll(ctx context.Context, spans []storage.Span, out *outcome, onlyUnreadable bool) (err error) {
 	for _, span := range spans {
-		for at := span.Lo; err == nil && bytes.Compare(at, span.Hi) < 0; {
+		for at := s.gapStart(span.Lo); err == nil && bytes.Compare(at, span.Hi) < 0; {
 			r := &refill{s: s, out: out, lo: at, hi: span.Hi, rows: s.disk.Rewrite(at, span.Hi), marks: map[uint32]mark{}, needed: !onlyUnreadable}
 			at, err = r.run(ctx, at)
 			r.rows.Close()
@@ -120,8 +120,9 @@ func (r *refill) run(ctx context.Context, at []byte) (end []byte, err error) {
 			at, err = r.fill(ctx, at)
 			r.needed, r.filled = true, key.IsBlock(r.lo) && (r.lastKey != nil || r.incomplete)
 		}
-		if errors.Is(err, damage.ErrTooLarge) {
-			r.s.ReplicaDamaged(regionOf(from).group, err)
+		// A rebuild needs a whole peer. Without one, it would only hold up the repair of other tables.
+		if group := regionOf(from).group; errors.Is(err, damage.ErrTooLarge) && !r.s.alone(group) && !r.incomplete && r.out.accept == nil {
+			r.s.ReplicaDamaged(group, err)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
