@@ -223,7 +223,7 @@ func (m *member) launch(ctx context.Context) error {
 	}
 	dial := testnet.Dialer(c.t)
 	cfg := node.Config{
-		DataDir: m.dir, FS: holdingFS{m.bad.Wrap(faultfs.LinkUnder(m.disk, &m.links)), m}, Join: c.join, Expect: c.size, GRPC: grpc, Peer: pluggedListener{peer, p},
+		DataDir: m.dir, FS: faultfs.HookReads(m.bad.Wrap(faultfs.LinkUnder(m.disk, &m.links)), m.compactionHook), Join: c.join, Expect: c.size, GRPC: grpc, Peer: pluggedListener{peer, p},
 		Dial:       func(ctx context.Context, addr string) (net.Conn, error) { return p.add(dial(ctx, addr)) },
 		Logger:     slog.New(slog.NewTextHandler(&c.log, nil)).With("at", m.name),
 		Truncation: raftlog.Truncation{Trailing: 32, Threshold: 32, Interval: 5 * time.Second},

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"runtime/debug"
 	"strings"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // holdCompactions makes compactions wait before their next read. Otherwise one could replace a new table
@@ -19,29 +17,14 @@ func (m *member) holdCompactions() (release func()) {
 	}
 }
 
-type holdingFS struct {
-	vfs.FS
-	m *member
-}
-
-func (h holdingFS) Unwrap() vfs.FS { return h.FS }
-
-func (h holdingFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	f, err := h.FS.Open(name, options...)
-	if err != nil || !strings.HasSuffix(name, ".sst") {
-		return f, err
+// compactionHook is for faultfs.HookReads.
+func (m *member) compactionHook(path string) (reading func()) {
+	if !strings.HasSuffix(path, ".sst") {
+		return nil
 	}
-	return holdingFile{f, h.m}, nil
-}
-
-type holdingFile struct {
-	vfs.File
-	m *member
-}
-
-func (f holdingFile) ReadAt(p []byte, off int64) (int, error) {
-	if released := f.m.held.Load(); released != nil && bytes.Contains(debug.Stack(), []byte(".compact1(")) {
-		<-*released
+	return func() {
+		if released := m.held.Load(); released != nil && bytes.Contains(debug.Stack(), []byte(".compact1(")) {
+			<-*released
+		}
 	}
-	return f.File.ReadAt(p, off)
 }

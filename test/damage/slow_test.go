@@ -9,30 +9,26 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
 // slowScrub makes the scrubber wait before it reads a table, as if there were much data.
-type slowScrub struct {
-	vfs.FS
-	on *atomic.Bool
-}
-
-func (s slowScrub) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	if bytes.Contains(debug.Stack(), []byte(".CheckTable(")) {
-		for i := 0; i < 60 && s.on.Load(); i++ {
-			time.Sleep(time.Second)
+func slowScrub(on *atomic.Bool) func(string) func() {
+	return func(string) func() {
+		if bytes.Contains(debug.Stack(), []byte(".CheckTable(")) {
+			for i := 0; i < 60 && on.Load(); i++ {
+				time.Sleep(time.Second)
+			}
 		}
+		return nil
 	}
-	return s.FS.Open(name, options...)
 }
 
 func TestSharedTableIsRebuiltAfterLongVerifications(t *testing.T) {
 	var slow atomic.Bool
-	simulate(t, 3, current, func(cfg *node.Config) { cfg.FS = slowScrub{cfg.FS, &slow} }, func(c *cluster) {
+	simulate(t, 3, current, func(cfg *node.Config) { cfg.FS = faultfs.HookReads(cfg.FS, slowScrub(&slow)) }, func(c *cluster) {
 		defer slow.Store(false)
 		c.put(100)
 		c.putItems()
