@@ -52,8 +52,8 @@ func (s *Service) hiddenValue(ctx context.Context, k key.BlockKey) ([]byte, erro
 	return nil, err
 }
 
-// nextHidden returns the position of the first hidden row after k on any replica, or that of end. It is for
-// the layout in which each block is a row.
+// nextHidden returns the position of the first hidden row between k and end on any replica, or end.First if
+// there is none. It applies only to the layout in which each block is a row.
 func (s *Service) nextHidden(ctx context.Context, k, end key.BlockKey) (stream.Position, error) {
 	copies, err := s.hiddenCopies(ctx, k.Group, hiddenCall{after(k.Append(nil)), end.Append(nil)})
 	for _, value := range copies {

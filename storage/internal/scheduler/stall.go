@@ -11,8 +11,8 @@ import (
 // liftFor outlasts the five minutes for which Pebble avoids a table that has failed a compaction.
 const liftFor = 10 * time.Minute
 
-// stallLimit controls the depth of level 0 at which Pebble stops writes until a compaction has ended. While a
-// damaged table fails the compactions, that would stop writes for good, including those of its repair.
+// stallLimit controls the depth of level 0 at which Pebble pauses writes until a compaction succeeds. If a
+// damaged table makes every compaction fail, the pause never ends, and it also blocks the table's repair.
 //
 // Pebble's mutex guards it.
 type stallLimit struct {
