@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -65,7 +64,7 @@ func (r *Run) fill(ctx context.Context) error {
 	batch := max(1, min(fillBatch, fillBytes/max(1, r.cfg.Sizes.Max())))
 	err := load.Run(filling, load.Config{
 		Putter: r.cfg.Service.Putter(r.stream), Recorder: f, Callers: fillers, Batch: batch,
-		Source: load.Prepare(fillers, batch, r.cfg.Keys, r.cfg.Sizes, false, rand.Uint64()),
+		Source: r.fillSource(fillers, batch),
 	})
 	if err != nil {
 		return err
@@ -114,52 +113,6 @@ func (f *filled) failed(err error) {
 }
 
 func (f *filled) Missed(time.Time, time.Duration, int64, int64) {}
-
-// together puts, and has readers follow.
-func (r *Run) together(ctx context.Context) error {
-	return r.onStream(ctx, func(ctx context.Context) error {
-		source := r.prepare(true)
-		reading, stop := context.WithCancel(context.WithoutCancel(ctx))
-		defer stop()
-		var readers errgroup.Group
-		readers.Go(func() error {
-			defer stop()
-			return r.readers(reading, func(ctx context.Context, from load.Reader, shard string) error {
-				return from.Read(ctx, shard, load.From{Newest: r.cfg.Stream != ""}, func(c *load.Chunk) error {
-					r.received(c)
-					return nil
-				})
-			})
-		})
-		puts := r.loadOf(source, putting{r.put})
-		puts.Preparer, _ = puts.Putter.(load.Preparer)
-		err := r.measure(func() error { return load.Run(ctx, puts) })
-		r.drain(reading)
-		stop()
-		return errors.Join(err, readers.Wait())
-	})
-}
-
-// drainPatience is how long the last records may be on their way to readers while nothing comes.
-const drainPatience = 3 * time.Second
-
-// drain waits until every reader has everything, or nothing comes any more.
-func (r *Run) drain(ctx context.Context) {
-	r.say("waiting for readers")
-	t := time.NewTicker(20 * time.Millisecond)
-	defer t.Stop()
-	read, since := r.read.Records(), time.Now()
-	for read < r.put.Records()*int64(r.cfg.Readers) && time.Since(since) < drainPatience {
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return
-		}
-		if now := r.read.Records(); now != read {
-			read, since = now, time.Now()
-		}
-	}
-}
 
 // readers has every shard read by as many as there are to be, until all have ended, one has failed, or ctx ends.
 func (r *Run) readers(ctx context.Context, read func(ctx context.Context, from load.Reader, shard string) error) error {
@@ -214,7 +167,7 @@ func (r *Run) received(c *load.Chunk) {
 		if r.put == nil {
 			continue
 		}
-		at, stamped := load.StampOf(rec.Data)
+		at, stamped := r.dueTime(rec.Data)
 		if !stamped {
 			continue
 		}

@@ -3,7 +3,6 @@ package scenario
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/load"
@@ -39,11 +38,6 @@ func (r *Run) throughProducer(ctx context.Context, source load.Source) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
 	defer cancel()
 	return errors.Join(err, leave(ctx))
-}
-
-func (r *Run) prepare(stamped bool) *load.Prepared {
-	r.say("generating records")
-	return load.Prepare(r.cfg.Callers, r.cfg.Batch, r.cfg.Keys, r.cfg.Sizes, stamped, rand.Uint64())
 }
 
 // puts puts until the time is over.

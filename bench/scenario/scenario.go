@@ -7,9 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
@@ -70,34 +67,25 @@ type Config struct {
 	ReceiveBatch int // the most records in one receive from a queue
 
 	Setup []figures.Setting // for the report
+
+	Measuring
 }
 
-// Run is one run of a scenario. Its methods may be called by any number of goroutines.
-type Run struct {
-	cfg    Config
-	load   string
-	stream string
-
-	put, read *figures.Meter // nil: nobody does
-	checked   *figures.Checked
-	phase     atomic.Pointer[string]
-
-	mu           sync.Mutex
-	began, ended time.Time // of the part that is measured
+// scenario is one kind of load.
+type scenario struct {
+	run         func(*Run, context.Context) error
+	puts, reads bool // which meters it has
 }
-
-// ErrBroken tells that a promise was broken: the report says which.
-var ErrBroken = errors.New("verification failed: records were lost, duplicated, changed or reordered")
 
 // scenarios are what there is, by name.
-var scenarios = map[string]func(*Run, context.Context) error{
-	"produce": (*Run).produce,
-	"consume": (*Run).consume,
-	"fanout":  (*Run).together,
-	"mixed":   (*Run).together,
-	"queue":   (*Run).queue,
-	"verify":  (*Run).verify,
-	"soak":    (*Run).soak,
+var scenarios = map[string]scenario{
+	"produce": {run: (*Run).produce, puts: true},
+	"consume": {run: (*Run).consume, reads: true},
+	"fanout":  {run: (*Run).together, puts: true, reads: true},
+	"mixed":   {run: (*Run).together, puts: true, reads: true},
+	"queue":   {run: (*Run).queue, puts: true, reads: true},
+	"verify":  {run: (*Run).verify, puts: true, reads: true},
+	"soak":    {run: (*Run).soak, puts: true, reads: true},
 }
 
 // mostPrepared bounds what the batches of all callers take.
@@ -105,7 +93,8 @@ const mostPrepared = 1 << 30
 
 // New prepares a run of the scenario of that name.
 func New(name string, cfg Config) (*Run, error) {
-	if scenarios[name] == nil {
+	s, known := scenarios[name]
+	if !known {
 		return nil, fmt.Errorf("unknown scenario %q", name)
 	}
 	if _, can := cfg.Service.(Producing); cfg.Producer != nil && (!can || name != "produce" || cfg.Batch != 1) {
@@ -121,116 +110,5 @@ func New(name string, cfg Config) (*Run, error) {
 		return nil, fmt.Errorf("%d callers with a batch of %d records each need %d MiB, but the limit is %d MiB; lower --callers, --batch or the record size",
 			cfg.Callers, cfg.Batch, least>>20, mostPrepared>>20)
 	}
-	r := &Run{cfg: cfg, load: name, stream: cfg.Stream}
-	if name != "consume" {
-		r.put = figures.NewMeter()
-	}
-	if name != "produce" {
-		r.read = figures.NewMeter()
-	}
-	r.say("starting")
-	return r, nil
-}
-
-// Do runs the scenario until its time is over or ctx ends. There is a report, of what was measured, unless the
-// load did not begin.
-func (r *Run) Do(ctx context.Context) (*figures.Report, error) {
-	err := scenarios[r.load](r, ctx)
-	if r.began.IsZero() {
-		return nil, err
-	}
-	return r.report(ctx.Err() != nil), err
-}
-
-// measure does what is measured, and notes how long that takes.
-func (r *Run) measure(do func() error) error {
-	r.mu.Lock()
-	if r.began.IsZero() {
-		r.began = time.Now()
-	}
-	r.mu.Unlock()
-	r.say("loading %s", r.stream)
-	err := do()
-	r.mu.Lock()
-	r.ended = time.Now()
-	r.mu.Unlock()
-	return err
-}
-
-// Progress is how far a run is.
-type Progress struct {
-	Phase     string
-	Elapsed   time.Duration  // since the load began
-	Put, Read *figures.Rates // since the last call; nil: nobody does
-}
-
-// Progress tells how far the run is. One goroutine calls it.
-func (r *Run) Progress() Progress {
-	p := Progress{Phase: *r.phase.Load()}
-	now := time.Now()
-	r.mu.Lock()
-	began := r.began
-	r.mu.Unlock()
-	if began.IsZero() {
-		return p
-	}
-	p.Elapsed = now.Sub(began)
-	rates := func(m *figures.Meter) *figures.Rates {
-		if m == nil {
-			return nil
-		}
-		v := m.Since(began, now)
-		return &v
-	}
-	p.Put, p.Read = rates(r.put), rates(r.read)
-	return p
-}
-
-func (r *Run) report(interrupted bool) *figures.Report {
-	out := &figures.Report{
-		Format: figures.Format, Load: r.load, Setup: r.cfg.Setup, Began: r.began, Seconds: r.ended.Sub(r.began).Seconds(),
-		Processes: 1, Interrupted: interrupted, Checked: r.checked,
-	}
-	if r.put != nil {
-		out.Put = r.put.Flow()
-	}
-	if r.read != nil {
-		out.Read = r.read.Flow()
-	}
-	return out
-}
-
-// cleanUp bounds what is done when all is over, or was interrupted.
-const cleanUp = 30 * time.Second
-
-// onStream does something on the stream that was named, or on one of its own that is deleted afterwards: but not
-// if a promise was broken, for then people want to see it.
-func (r *Run) onStream(ctx context.Context, do func(context.Context) error) error {
-	if r.cfg.Stream != "" {
-		if _, err := r.cfg.Service.Shards(ctx, r.cfg.Stream); err != nil {
-			return err
-		}
-		return do(ctx)
-	}
-	r.stream = r.cfg.NamePrefix + fmt.Sprintf("bench-%s-%08x", r.load, rand.Uint32())
-	r.say("creating %s", r.stream)
-	if err := r.cfg.Service.Create(ctx, r.stream, r.cfg.Shards); err != nil {
-		return fmt.Errorf("create %s: %w", r.stream, err)
-	}
-	err := do(ctx)
-	if errors.Is(err, ErrBroken) {
-		return fmt.Errorf("%w; stream %s was kept for inspection", err, r.stream)
-	}
-	r.say("deleting %s", r.stream)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
-	defer cancel()
-	if derr := r.cfg.Service.Delete(ctx, r.stream); derr != nil {
-		err = errors.Join(err, fmt.Errorf("delete %s: %w", r.stream, derr))
-	}
-	return err
-}
-
-func (r *Run) say(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	r.phase.Store(&text)
+	return newRun(name, s, cfg), nil
 }

@@ -1,88 +1,33 @@
-package main
+package benchcmd
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
-	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/textfile"
 )
-
-// benchFiles are where a report is written to, beside standard output.
-type benchFiles []*benchFile
-
-type benchFile struct {
-	name, usage string
-	write       func(*figures.Report, io.Writer) error
-	path        string
-	file        *os.File
-}
-
-func (b *benchFiles) add(s *config.Settings) {
-	*b = benchFiles{
-		{name: "json", usage: "write the report as JSON to `FILE`, for bench compare and bench merge", write: (*figures.Report).WriteJSON},
-		{name: "csv", usage: "write the report's time series as CSV to `FILE`", write: (*figures.Report).WriteCSV},
-		{name: "html", usage: "write the report as an HTML page with charts to `FILE`", write: (*figures.Report).WriteHTML},
-	}
-	for _, f := range *b {
-		s.Add(config.Setting{Name: f.name, Usage: f.usage, Parse: optional(&f.path)})
-	}
-}
-
-func (b benchFiles) has(name string) bool {
-	for _, f := range b {
-		if f.name == name {
-			return true
-		}
-	}
-	return false
-}
-
-// create makes the files before there is anything to lose.
-func (b benchFiles) create() (err error) {
-	for _, f := range b {
-		if f.path == "" {
-			continue
-		}
-		if f.file, err = os.Create(f.path); err != nil {
-			return usage("--%s: %w", f.name, err)
-		}
-	}
-	return nil
-}
-
-func (b benchFiles) write(r *figures.Report) error {
-	var errs []error
-	for _, f := range b {
-		if f.file == nil {
-			continue
-		}
-		if err := errors.Join(f.write(r, f.file), f.file.Close()); err != nil {
-			errs = append(errs, fmt.Errorf("write %s: %w", f.path, err))
-		}
-	}
-	return errors.Join(errs...)
-}
 
 func readReport(path string) (*figures.Report, error) {
 	const maxReport = 256 << 20 // a soak of several days has a point for every second
-	text, err := readJSON(path, maxReport)
+	text, err := textfile.ReadFile(path, maxReport)
 	if err != nil {
-		return nil, &failure{Code: exitUsage, Err: err}
+		return nil, &cli.Failure{Code: cli.ExitUsage, Err: err}
+	}
+	if err := textfile.CheckJSON(text); err != nil {
+		return nil, cli.Usage("%s: %w", path, err)
 	}
 	r, err := figures.Read(bytes.NewReader(text))
 	if err != nil {
-		return nil, usage("%s: %w", path, err)
+		return nil, cli.Usage("%s: %w", path, err)
 	}
 	return r, nil
 }
 
-func newBenchCompare(std stdio) *cobra.Command {
+func newCompare(std Stdio) *cobra.Command {
 	return &cobra.Command{
 		Use:   "compare A B",
 		Short: "Compare two reports side by side",
@@ -92,7 +37,7 @@ that differ.`,
   runnel bench produce --json after.json && runnel bench compare before.json after.json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return usage("specify two reports")
+				return cli.Usage("specify two reports")
 			}
 			return nil
 		},
@@ -105,14 +50,14 @@ that differ.`,
 			if err != nil {
 				return err
 			}
-			return figures.Compare(std.out, a, b)
+			return figures.Compare(std.Out, a, b)
 		},
 	}
 }
 
-func newBenchMerge(std stdio) *cobra.Command {
+func newMerge(std Stdio) *cobra.Command {
 	s := &config.Settings{}
-	var files benchFiles
+	var files reportFiles
 	files.add(s)
 	cmd := &cobra.Command{
 		Use:   "merge REPORT...",
@@ -123,14 +68,14 @@ the percentiles cover all requests.`,
   for i in 1 2 3; do runnel bench produce --stream load --json $i.json & done; wait`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("specify the reports to merge")
+				return cli.Usage("specify the reports to merge")
 			}
 			return nil
 		},
 	}
 	s.Bind(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(sources(cmd), config.Known()...); err != nil {
+		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
 			return err
 		}
 		var reports []*figures.Report
@@ -143,7 +88,7 @@ the percentiles cover all requests.`,
 		}
 		all, err := figures.Merge(reports...)
 		if err != nil {
-			return usage("%w", err)
+			return cli.Usage("%w", err)
 		}
 		if err := files.create(); err != nil {
 			return err
@@ -151,7 +96,7 @@ the percentiles cover all requests.`,
 		if err := files.write(all); err != nil {
 			return err
 		}
-		return all.Text(std.out)
+		return all.Text(std.Out)
 	}
 	return cmd
 }

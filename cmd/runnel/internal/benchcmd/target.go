@@ -1,0 +1,105 @@
+package benchcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"os"
+	"strings"
+
+	"github.com/runnel-io/runnel/bench/overaws"
+	"github.com/runnel-io/runnel/bench/overgrpc"
+	"github.com/runnel-io/runnel/bench/scenario"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// target holds the settings that say how the service is reached.
+type target struct {
+	protocol    string
+	http        string
+	http2       bool
+	http2Push   bool
+	connections int
+}
+
+// targetSettings adds the settings that select the stream and the protocol.
+func (b *bench) targetSettings() {
+	s := b.settings
+	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: use Runnel's gRPC API, or the AWS API with JSON or CBOR encoding", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
+	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
+	s.Add(config.Setting{Name: "http2", Usage: "`on|off`: use HTTP/2 for all AWS API requests", Default: "off", Bool: true, Parse: config.Switch(&b.http2)})
+	s.Add(config.Setting{Name: "http2-push", Usage: "`on|off`: use HTTP/2 for SubscribeToShard even without --http2", Default: "off", Bool: true, Parse: config.Switch(&b.http2Push)})
+	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections per node for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
+	s.Add(config.Setting{Name: "stream", Usage: "`NAME` of an existing stream to use (default: a temporary stream)", Parse: cli.AnyText(&b.run.Stream)})
+	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards in the temporary stream", Default: "4", Parse: config.Int(&b.run.Shards, 1, 10_000)})
+	s.Check(func() error {
+		if b.run.Stream == "" {
+			return nil
+		}
+		return stream.CheckFullName(b.run.Stream)
+	})
+}
+
+// service connects to what is loaded.
+func (b *bench) service() (scenario.Service, func() error, error) {
+	if b.protocol == "grpc" {
+		opts, err := b.remote.Credentials()
+		if err != nil {
+			return nil, nil, err
+		}
+		s, err := overgrpc.New(b.remote.Config().Endpoint, b.connections, opts...)
+		if err != nil {
+			return nil, nil, cli.Usage("endpoint: %w", err)
+		}
+		return s, s.Close, nil
+	}
+	return b.overAWS()
+}
+
+func (b *bench) overAWS() (scenario.Service, func() error, error) {
+	keyID, secret, sessionToken, err := b.remote.AccessKey()
+	if err != nil {
+		return nil, nil, err
+	}
+	url, scheme := b.http, "http://"
+	var secure *tls.Config
+	if b.remote.Config().CA != "" {
+		if secure, err = b.remote.TLS(); err != nil {
+			return nil, nil, err
+		}
+		scheme = "https://"
+	}
+	if !strings.Contains(url, "://") {
+		url = scheme + url
+	}
+	s, err := overaws.New(overaws.Config{
+		TLS:      secure,
+		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.remote.Region(), os.Getenv("AWS_REGION")),
+		AccessKeyID: keyID, SecretAccessKey: secret, SessionToken: sessionToken,
+	})
+	if err != nil {
+		return nil, nil, cli.Usage("--http: %w", err)
+	}
+	return s, s.Close, nil
+}
+
+// useRegion applies --region to stream names. The AWS protocol has the region in its signatures.
+func (b *bench) useRegion(ctx context.Context) error {
+	if b.protocol != "grpc" || b.remote.Region() == "" {
+		return nil
+	}
+	c, err := b.remote.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if b.run.NamePrefix, err = b.remote.NamePrefix(ctx, c); err != nil {
+		return err
+	}
+	if b.run.Stream != "" && !strings.Contains(b.run.Stream, "/") {
+		b.run.Stream = b.run.NamePrefix + b.run.Stream
+	}
+	return nil
+}
