@@ -31,12 +31,13 @@ func WithConcurrency(n int) Option { return func(c *config) { c.concurrency = n 
 func WithPrefetch(n int) Option { return func(c *config) { c.prefetch = n } }
 
 // WithVisibility overrides the queue's visibility timeout, from 1 s to 12 h. The worker extends the
-// timeout while it holds a record, so d only sets how soon the records of a crashed worker return.
+// timeout while it holds a record, so d sets how soon the records of a crashed worker return. If no
+// extension succeeds for 90 % of d, as in an outage, the handler's context is canceled with ErrLost.
 func WithVisibility(d time.Duration) Option { return func(c *config) { c.visibility = &d } }
 
 // WithTimeout limits the time for one delivery. After d, the handler's context is canceled and the
 // worker stops extending the visibility timeout, so that a stuck handler cannot keep its record
-// forever. A prefetched record is also extended for d at most while it waits for a handler.
+// forever. A prefetched record that has waited d for a handler is released.
 // The default is 15 minutes; 0 means no limit.
 func WithTimeout(d time.Duration) Option { return func(c *config) { c.timeout = d } }
 
@@ -48,7 +49,8 @@ func WithBackoff(base, most time.Duration) Option {
 }
 
 // WithGrace sets how long running handlers may continue after Work's context ends, before their own
-// contexts are canceled. The default is 10 s.
+// contexts are canceled. Their records stay hidden meanwhile; a handler whose record cannot be kept
+// hidden is canceled earlier. The default is 10 s.
 func WithGrace(d time.Duration) Option { return func(c *config) { c.grace = d } }
 
 // WithPacked passes records to the handler as they are stored, without deaggregating or

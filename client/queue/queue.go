@@ -10,7 +10,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Queue refers to a queue by name. It holds no resources and is safe for concurrent use.
+// Queue refers to a queue by name. It holds no resources and is safe for concurrent use. If the queue
+// is deleted and created again, later calls use the new queue, which rejects the old receipt handles.
 type Queue struct{ source }
 
 // New returns the queue with a name, an ACCOUNT/REGION/NAME or an ARN. It does not check that the

@@ -8,7 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -39,13 +42,19 @@ func (w *worker) consume(ctx, handling context.Context) error {
 	callCtx, cancel := outlive(ctx, stopTimeout)
 	defer cancel()
 	connected := context.AfterFunc(ctx, cancel) // there is nothing to release until the stream is open
+	if w.queueID != "" {
+		callCtx = metadata.AppendToOutgoingContext(callCtx, wire.QueueID, w.queueID)
+	}
 	call, err := w.queue.api.ConsumeQueue(callCtx)
 	connected()
 	if err != nil {
 		return err
 	}
-	received := w.received
-	sender.Go(func() { w.grant(call, received, ctx.Done(), callCtx.Done()) })
+	received, credits := w.received, &creditLog{}
+	sender.Go(func() { w.grant(call, received, credits, ctx.Done(), callCtx.Done()) })
+	if header, _ := call.Header(); len(header[wire.QueueID]) > 0 { // Recv returns any error
+		w.queueID = header[wire.QueueID][0]
+	}
 	for {
 		resp, err := call.Recv()
 		if errors.Is(err, io.EOF) {
@@ -54,11 +63,11 @@ func (w *worker) consume(ctx, handling context.Context) error {
 		if err != nil {
 			return err
 		}
-		now, visibility := time.Now(), time.Duration(resp.GetVisibilityTimeoutSeconds())*time.Second
+		visibility := time.Duration(resp.GetVisibilityTimeoutSeconds()) * time.Second
 		for _, m := range resp.GetRecords() {
-			j := &job{record: recordOf(m), visibility: visibility, extended: now}
+			j := &job{record: recordOf(m), visibility: visibility}
 			j.ctx, j.cancel = context.WithCancelCause(handling)
-			w.hold(j, now)
+			w.leases.add(j, credits.use())
 			w.received++
 			w.waiting <- j
 		}
@@ -67,13 +76,14 @@ func (w *worker) consume(ctx, handling context.Context) error {
 
 // grant starts a stream and sends it credit whenever jobs finish. granted begins as the number of
 // records that earlier streams delivered, because their unused credit ended with them.
-func (w *worker) grant(call runnelv1.QueueService_ConsumeQueueClient, granted int64, stopping, ended <-chan struct{}) {
+func (w *worker) grant(call runnelv1.QueueService_ConsumeQueueClient, granted int64, credits *creditLog, stopping, ended <-chan struct{}) {
 	start := &runnelv1.ConsumeQueueRequest_Start{Queue: w.queue.name}
 	if w.visibility != nil {
 		start.VisibilityTimeoutSeconds = new(ceilSeconds(*w.visibility))
 	}
 	for {
 		if credit := int64(cap(w.waiting)) + w.finished.Load() - granted; credit > 0 || start != nil {
+			credits.add(credit)
 			if call.Send(&runnelv1.ConsumeQueueRequest{Start: start, Credit: uint32(credit)}) != nil {
 				return // Recv returns the reason
 			}
@@ -88,4 +98,40 @@ func (w *worker) grant(call runnelv1.QueueService_ConsumeQueueClient, granted in
 			return
 		}
 	}
+}
+
+// creditLog remembers when the unused credit of a stream was sent. A record's visibility timeout
+// cannot have begun before its credit was sent, whereas its arrival may have been delayed for any
+// time. It is safe for concurrent use.
+type creditLog struct {
+	mu     sync.Mutex
+	grants []creditGrant // oldest first
+}
+
+type creditGrant struct {
+	records int64
+	sent    time.Time
+}
+
+// add must be called before the credit is sent.
+func (l *creditLog) add(records int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if records > 0 {
+		l.grants = append(l.grants, creditGrant{records, time.Now()})
+	}
+}
+
+// use removes the credit of one record and returns when it was sent, or zero if there is none.
+func (l *creditLog) use() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.grants) == 0 {
+		return time.Time{}
+	}
+	oldest := &l.grants[0]
+	if oldest.records--; oldest.records == 0 {
+		l.grants = l.grants[1:]
+	}
+	return oldest.sent
 }

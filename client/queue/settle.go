@@ -38,6 +38,8 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 				batch = append(batch, s)
 			case <-tick.C:
 				extend = true
+			case <-w.leases.urgent:
+				extend = true
 			}
 		}
 		// A full batch blocks the handlers, which bounds memory. A stopping worker must not block.
@@ -45,7 +47,7 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 			batch = append(batch, <-w.results)
 		}
 		if extend {
-			batch = w.appendExtensions(batch)
+			batch = w.leases.appendDue(batch)
 		}
 		var err error
 		if batch, err = w.round(ctx, batch); err == nil {
@@ -69,20 +71,6 @@ func closed(c <-chan struct{}) bool {
 	default:
 		return false
 	}
-}
-
-// appendExtensions extends the jobs that have used a third of their timeout. The rest of it leaves
-// time for retries during a leader change.
-func (w *worker) appendExtensions(batch []settlement) []settlement {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	now := time.Now()
-	for j, since := range w.held {
-		if now.Sub(j.extended) >= j.visibility/3 && (w.timeout == 0 || now.Sub(since) < w.timeout) {
-			batch = append(batch, settlement{j, hide(j.visibility), true})
-		}
-	}
-	return batch
 }
 
 // round makes one concurrent call per distinct action. It returns the results to send again, and
@@ -129,13 +117,13 @@ func (w *worker) send(ctx context.Context, group []settlement) (failed []settlem
 	}
 	for i, s := range group {
 		switch {
+		case errs[i] == nil && s.extension:
+			w.leases.renew(s.job, began)
 		case errs[i] == nil:
-			s.job.extended = began
 		case transient(errs[i]):
 			failed, err = append(failed, s), errs[i]
 		default:
-			w.stopExtending(s.job)
-			s.job.cancel(ErrLost)
+			w.leases.end(s.job, ErrLost)
 			w.report(&RecordError{s.job.record, fmt.Errorf("%w: %w", ErrLost, errs[i])})
 		}
 	}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/internal/supervise"
@@ -37,6 +39,7 @@ type session struct {
 	call  runnelv1.QueueService_ConsumeQueueServer
 	start *runnelv1.ConsumeQueueRequest_Start
 	ref   control.Ref
+	id    string // of the queue; another queue of the same name ends the session
 
 	credit   atomic.Int64
 	granted  chan struct{} // signals new credit
@@ -77,7 +80,7 @@ func (c *session) run(first *runnelv1.ConsumeQueueRequest) error {
 	defer c.senders.Wait()
 	defer end(nil)
 	c.end = end
-	if _, _, err := c.queue(ctx); err != nil {
+	if err := c.bind(ctx); err != nil {
 		return err
 	}
 	requests := make(chan *runnelv1.ConsumeQueueRequest)
@@ -160,16 +163,49 @@ func (c *session) apply(req *runnelv1.ConsumeQueueRequest) ([]*runnelv1.QueueFai
 	if err := grpcapi.Authorize(ctx, settleAction(req), c.ref.ARN()); err != nil {
 		return nil, err
 	}
-	q, err := c.serving(ctx, c.start)
+	q, err := c.current(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return c.settle(ctx, q, req.GetSettlement())
 }
 
+// bind ties the session to the queue that the client expects, or else to the one that has the name now,
+// and sends that queue's ID to the client.
+func (c *session) bind(ctx context.Context) error {
+	if ids := metadata.ValueFromIncomingContext(ctx, wire.QueueID); len(ids) > 0 {
+		c.id = ids[0]
+	}
+	q, _, err := c.queue(ctx)
+	if err != nil {
+		return err
+	}
+	c.id = idText(q.ID)
+	return c.call.SendHeader(metadata.Pairs(wire.QueueID, c.id))
+}
+
+func idText(id uint64) string { return strconv.FormatUint(id, 16) }
+
+// current returns the current definition of the session's queue.
+func (c *session) current(ctx context.Context) (dispatch.Queue, error) {
+	q, err := c.serving(ctx, c.start)
+	if err != nil || c.id == "" || c.id == idText(q.ID) {
+		return q, err
+	}
+	// This node may still know an earlier queue of that name. Describe waits until it is up to date.
+	latest, err := c.Queues.Describe(ctx, c.ref)
+	if err != nil {
+		return q, err
+	}
+	if c.id != idText(latest.ID) {
+		return q, stream.Errorf(stream.CodeNotFound, "queue %s was deleted, and another queue has its name now; restart the worker to use that one", c.ref.Name)
+	}
+	return latest.Dispatch(), nil
+}
+
 // queue returns the queue's current definition and the session's visibility timeout.
 func (c *session) queue(ctx context.Context) (q dispatch.Queue, timeout time.Duration, err error) {
-	if q, err = c.serving(ctx, c.start); err != nil {
+	if q, err = c.current(ctx); err != nil {
 		return q, 0, err
 	}
 	timeout = *cmp.Or(optionalSeconds(c.start.VisibilityTimeoutSeconds), &q.Visibility)
@@ -198,19 +234,18 @@ func (c *session) push(ctx context.Context) error {
 
 // deliver waits for up to limit records and sends them.
 func (c *session) deliver(ctx context.Context, limit int) error {
-	q, err := c.serving(ctx, c.start)
+	q, timeout, err := c.queue(ctx)
 	if err != nil {
 		return err
 	}
 	records, err := c.Queues.Records.Receive(ctx, q, dispatch.ReceiveRequest{
-		Limit: limit, MaxBytes: receiveBytes, Wait: dispatch.MaxWait, Visibility: optionalSeconds(c.start.VisibilityTimeoutSeconds),
+		Limit: limit, MaxBytes: receiveBytes, Wait: dispatch.MaxWait, Visibility: &timeout,
 	})
 	if err != nil {
 		return err
 	}
 	defer func() { c.release(ctx, q, false, records) }()
 	c.credit.Add(-int64(len(records)))
-	_, timeout, err := c.queue(ctx) // it may have been updated during the wait
 	for err == nil && ctx.Err() == nil && len(records) > 0 {
 		n := min(len(records), int(cmp.Or(c.start.GetLimit(), dispatch.MaxBatch)))
 		err = c.send(&runnelv1.ConsumeQueueResponse{Records: recordMessages(records[:n]), VisibilityTimeoutSeconds: uint32(timeout / time.Second)})
