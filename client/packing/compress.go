@@ -27,9 +27,10 @@ var codec = sync.OnceValues(func() (*zstd.Encoder, *zstd.Decoder) {
 })
 
 // Compress compresses data with zstd and adds a marker that Decompress recognizes. It returns data
-// unchanged if compression would not make it smaller.
+// unchanged if compression would not make it smaller, unless data itself begins with the marker.
+// Data of more than stream.MaxRecordBytes is also returned unchanged, because Decompress rejects it.
 func Compress(data []byte) []byte {
-	if len(data) <= len(mark) {
+	if len(data) <= len(mark) || len(data) > stream.MaxRecordBytes {
 		return data
 	}
 	enc, _ := codec()
@@ -42,7 +43,7 @@ func Compress(data []byte) []byte {
 
 // Decompress reverses Compress. Data without the marker is returned unchanged, even if it is zstd.
 func Decompress(data []byte) ([]byte, error) {
-	if !bytes.HasPrefix(data, mark) {
+	if len(data) <= len(mark) || !bytes.HasPrefix(data, mark) { // Compress never returns the marker alone
 		return data, nil
 	}
 	_, dec := codec()

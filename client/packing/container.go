@@ -115,9 +115,11 @@ func Split(data []byte) (records []stream.Record, ok bool) {
 	records = make([]stream.Record, 0, recordCount)
 	_ = fields(message, func(num protowire.Number, _ uint64, b []byte) {
 		if num == recordList && ok {
-			var r stream.Record
-			r, ok = decodeRecord(b, keys)
-			records = append(records, r)
+			var key uint64
+			var data []byte
+			if key, data, ok = decodeRecord(b, keyCount); ok {
+				records = append(records, stream.Record{PartitionKey: keys[key], Data: data})
+			}
 		}
 	})
 	if !ok {
@@ -141,21 +143,17 @@ func measure(message []byte) (keys, records int, ok bool) {
 	return keys, records, ok && err == nil && records > 0 && max(keys, records) <= mostPacked
 }
 
-func decodeRecord(message []byte, keys []string) (r stream.Record, ok bool) {
-	place := uint64(0)
+// decodeRecord returns a record's data and the index of its key in a table of keyCount keys.
+func decodeRecord(message []byte, keyCount int) (key uint64, data []byte, ok bool) {
 	err := fields(message, func(num protowire.Number, v uint64, b []byte) {
 		switch num {
 		case keyIndex:
-			place = v
+			key = v
 		case recordData:
-			r.Data = b
+			data = b
 		}
 	})
-	if err != nil || place >= uint64(len(keys)) {
-		return r, false
-	}
-	r.PartitionKey = keys[place]
-	return r, true
+	return key, data, err == nil && key < uint64(keyCount)
 }
 
 var errMalformed = errors.New("malformed message")
@@ -187,17 +185,23 @@ func fields(msg []byte, each func(num protowire.Number, v uint64, b []byte)) err
 	return nil
 }
 
-// Count returns the number of records in a container without allocating them, or 0 if data is
-// not a container.
+// Count returns the number of records in a container without allocating them, or 0 if Split
+// would reject data.
 func Count(data []byte) int {
 	message, ok := messageOf(data)
 	if !ok {
 		return 0
 	}
-	if _, records, ok := measure(message); ok {
-		return records
+	keys, records, ok := measure(message)
+	_ = fields(message, func(num protowire.Number, _ uint64, b []byte) { // measure has checked it
+		if num == recordList && ok {
+			_, _, ok = decodeRecord(b, keys)
+		}
+	})
+	if !ok {
+		return 0
 	}
-	return 0
+	return records
 }
 
 // messageOf returns the message of a container whose checksum matches.

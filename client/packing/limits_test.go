@@ -21,3 +21,31 @@ func TestSplitLimitsKeys(t *testing.T) {
 		t.Error("a container with too many keys was split")
 	}
 }
+
+func TestCountAgreesWithSplit(t *testing.T) {
+	for message, want := range map[string]int{
+		"\x0a\x01k\x1a\x00\x1a\x00": 2,
+		"\x0a\x01k\x1a\x02\x08\x01": 0, // the second key of one
+		"\x0a\x01k\x1a\x01\x08":     0, // a truncated record
+		"\x0a\x01k":                 0,
+	} {
+		sum := md5.Sum([]byte(message))
+		data := slices.Concat(magic, []byte(message), sum[:])
+		if records, _ := Split(data); Count(data) != want || len(records) != want {
+			t.Errorf("%q: Count is %d and Split returns %d records, want %d", message, Count(data), len(records), want)
+		}
+	}
+	if n := Count([]byte("text")); n != 0 {
+		t.Errorf("an ordinary record counts as %d", n)
+	}
+}
+
+func TestSplitLimitsRecords(t *testing.T) {
+	for records, fits := range map[int]bool{mostPacked: true, mostPacked + 1: false} {
+		message := []byte("\x0a\x01k" + strings.Repeat("\x1a\x00", records))
+		sum := md5.Sum(message)
+		if _, ok := Split(slices.Concat(magic, message, sum[:])); ok != fits {
+			t.Errorf("%d records: ok is %v", records, ok)
+		}
+	}
+}
