@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// refusing is a broker whose puts and subscriptions fail when a test wants it.
+// refusing is a broker whose puts fail when a test wants it.
 type refusing struct {
 	*broker.Broker
 
@@ -39,24 +39,35 @@ func (r refusing) put(store func() ([]broker.PutResult, error)) ([]broker.PutRes
 	return nil, err
 }
 
-func (r refusing) SubscribeOn(ctx context.Context, name, shard string, from broker.From, t broker.Terms) (*broker.Subscription, error) {
-	if err := r.refuse("Subscribe"); err != nil {
-		return nil, err
-	}
-	return r.Broker.SubscribeOn(ctx, name, shard, from, t)
-}
-
 // forClients is what the gRPC server serves, and options of it.
 func (n *Node) forClients() (grpcapi.Broker[*broker.Subscription], []grpc.ServerOption) {
 	refuse := n.cfg.Refuse
 	if refuse == nil {
 		return n.broker, nil
 	}
-	return refusing{n.broker, refuse}, []grpc.ServerOption{grpc.ChainUnaryInterceptor(
-		func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-			if err := refuse(path.Base(info.FullMethod)); err != nil {
-				return nil, wire.Status(err)
+	return refusing{n.broker, refuse}, []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(refuseUnary(refuse)), grpc.ChainStreamInterceptor(refuseStream(refuse)),
+	}
+}
+
+// refuseUnary runs the handler despite an error with CodeUnknownOutcome, which stands for a lost response.
+func refuseUnary(refuse func(call string) error) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		err := refuse(path.Base(info.FullMethod))
+		if err == nil || stream.CodeOf(err) == stream.CodeUnknownOutcome {
+			if resp, failed := handler(ctx, req); err == nil || failed != nil {
+				return resp, failed
 			}
-			return handler(ctx, req)
-		})}
+		}
+		return nil, wire.Status(err)
+	}
+}
+
+func refuseStream(refuse func(call string) error) grpc.StreamServerInterceptor {
+	return func(server any, call grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+		if err := refuse(path.Base(info.FullMethod)); err != nil {
+			return wire.Status(err)
+		}
+		return handler(server, call)
+	}
 }

@@ -19,10 +19,11 @@ type fault struct {
 //
 //	node.Fail("Put", 3, stream.Errorf(stream.CodeThroughputExceeded, "slow down"))
 //
-// method is a gRPC method name, such as DescribeStream. "Put" matches every method that stores
-// records, and each batch counts as one call. With stream.CodeUnknownOutcome the node stores the
-// records and then returns the error, which simulates a lost response. The client retries retryable
-// errors as usual, so the code under test may not see every failure.
+// method is a gRPC method name, such as DescribeStream. A streaming method, such as Subscribe or
+// ConsumeQueue, fails when it starts. "Put" matches every method that puts records into a stream, and
+// each batch counts as one call. With stream.CodeUnknownOutcome the node stores the records, or runs
+// the unary method, and then returns the error, which simulates a lost response. The client retries
+// retryable errors as usual, so the code under test may not see every failure.
 func (n *Node) Fail(method string, times int, err error) {
 	n.faults.mu.Lock()
 	defer n.faults.mu.Unlock()
