@@ -4,25 +4,112 @@ import (
 	"encoding/csv"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 )
 
-// WriteCSV writes a row for each span of each flow, times in microseconds.
+// csvColumns may only grow at the end, because scripts select columns by number.
+var csvColumns = []string{
+	"time", "seconds", "flow", "records", "bytes", "failed", "p50_us", "p99_us", "highest_us",
+	"rejected", "unknown", "not_sent", "rejected_p50_us", "rejected_p99_us", "lag", "unread", "retried",
+	"rate", "shards", "threshold", "result", "detail",
+}
+
+// csvRow holds the cells of a row by their column.
+type csvRow map[string]string
+
+// WriteCSV writes a row for each span of each flow, times in microseconds. Rows for the totals,
+// the verdicts and a search follow; the column "flow" tells the kinds of rows apart.
 func (r *Report) WriteCSV(w io.Writer) error {
-	out := csv.NewWriter(w)
-	_ = out.Write([]string{"time", "seconds", "flow", "records", "bytes", "failed", "p50_us", "p99_us", "highest_us"}) // Error tells
+	var rows []csvRow
 	for _, f := range r.flows() {
-		for i, s := range f.Spans {
-			row := []string{time.Unix(f.First+int64(i)*f.Span, 0).UTC().Format(time.RFC3339), strconv.FormatInt(f.Span, 10), f.name}
-			for _, n := range []int64{
-				s.Records, s.Bytes, s.Failed,
-				s.Latency.At(0.5).Microseconds(), s.Latency.At(0.99).Microseconds(), s.Latency.At(1).Microseconds(),
-			} {
-				row = append(row, strconv.FormatInt(n, 10))
-			}
-			_ = out.Write(row)
+		rows = append(rows, f.csvRows()...)
+	}
+	for _, t := range r.Totals {
+		rows = append(rows, csvRow{"flow": "total", "result": integer(t.Value), "detail": asText(t.Name)})
+	}
+	for _, v := range r.Verdicts {
+		rows = append(rows, csvRow{"flow": "threshold", "threshold": v.Threshold, "result": result(v.Passed), "detail": v.Observed})
+	}
+	if r.Search != nil {
+		rows = append(rows, r.Search.csvRows()...)
+	}
+	out := csv.NewWriter(w)
+	_ = out.Write(csvColumns) // Error tells
+	for _, row := range rows {
+		cells := make([]string, len(csvColumns))
+		for i, column := range csvColumns {
+			cells[i] = row[column]
 		}
+		_ = out.Write(cells)
 	}
 	out.Flush()
 	return out.Error()
 }
+
+func (f namedFlow) csvRows() (rows []csvRow) {
+	for i, s := range f.Spans {
+		t := s.summary()
+		last := i == len(f.Spans)-1
+		if last { // these are known only at the end, and so each column adds up to the flow's total
+			t.Unread = f.Unread
+		}
+		row := t.csvRow(f.name, time.Unix(f.First+int64(i)*f.Span, 0))
+		if last && f.Retried > 0 {
+			row["retried"] = integer(f.Retried)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func (s *Search) csvRows() (rows []csvRow) {
+	for _, step := range s.Steps {
+		first := len(rows)
+		rows = append(rows, step.Put.csvRow("step put", step.Began))
+		if step.Read != nil {
+			rows = append(rows, step.Read.csvRow("step read", step.Began))
+		}
+		for _, row := range rows[first:] {
+			row["rate"] = decimal(step.Rate)
+			row["result"], row["threshold"], _ = strings.Cut(step.outcome(), " ")
+		}
+	}
+	row := csvRow{"flow": "search", "rate": decimal(s.Rate), "result": s.Limit, "detail": strings.Join(s.conclusions(), " ")}
+	if s.Shards != nil && s.Shards.Needed > 0 {
+		row["shards"] = strconv.Itoa(s.Shards.Needed)
+	}
+	return append(rows, row)
+}
+
+func (t Summary) csvRow(flow string, at time.Time) csvRow {
+	var accepted Percentiles
+	if t.Latency != nil {
+		accepted = *t.Latency
+	}
+	row := csvRow{
+		"time": at.UTC().Format(time.RFC3339), "seconds": decimal(t.Seconds), "flow": flow,
+		"records": integer(t.Records), "bytes": integer(t.Bytes), "failed": integer(t.Rejected + t.Unknown),
+		"p50_us": integer(accepted.P50), "p99_us": integer(accepted.P99), "highest_us": integer(accepted.Max),
+		"rejected": integer(t.Rejected), "unknown": integer(t.Unknown), "not_sent": integer(t.Missed), "unread": integer(t.Unread),
+	}
+	if p := t.RejectedLatency; p != nil {
+		row["rejected_p50_us"], row["rejected_p99_us"] = integer(p.P50), integer(p.P99)
+	}
+	if t.Lag != nil {
+		row["lag"] = integer(*t.Lag)
+	}
+	return row
+}
+
+// asText keeps a spreadsheet from taking a cell for a formula. A merged report's names come from files.
+func asText(cell string) string {
+	if cell != "" && strings.ContainsRune("=+-@\t\r", rune(cell[0])) {
+		return "'" + cell
+	}
+	return cell
+}
+
+func integer(n int64) string { return strconv.FormatInt(n, 10) }
+
+func decimal(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }

@@ -21,13 +21,24 @@ type Report struct {
 	Load        string    `json:"load"` // produce, consume ...
 	Setup       []Setting `json:"setup"`
 	Began       time.Time `json:"began"`
-	Seconds     float64   `json:"seconds"`
+	Seconds     float64   `json:"seconds"`   // of the load; each flow has its own time for its rates
 	Processes   int       `json:"processes"` // whose figures these are
 	Interrupted bool      `json:"interrupted,omitempty"`
 
 	Put     *Flow    `json:"put,omitempty"`
 	Read    *Flow    `json:"read,omitempty"`
 	Checked *Checked `json:"checked,omitempty"`
+	Totals  []Total  `json:"totals,omitempty"`
+
+	Verdicts []Verdict `json:"verdicts,omitempty"`
+	// Search is set if the report is that of one step of a search: the best, or else the last.
+	Search *Search `json:"search,omitempty"`
+}
+
+// Total is a count that only some loads have, such as the checkpoints of a consumer group.
+type Total struct {
+	Name  string `json:"name"`
+	Value int64  `json:"value"`
 }
 
 // Setting is one thing that the load was told.
@@ -86,5 +97,28 @@ func Read(from io.Reader) (*Report, error) {
 			return nil, err
 		}
 	}
+	if r.Seconds < 0 || r.Seconds > maxSeconds {
+		return nil, fmt.Errorf("the report is corrupt: its load lasted %g seconds", r.Seconds)
+	}
+	r.Put, r.Read = r.upgraded(r.Put), r.upgraded(r.Read)
 	return &r, nil
+}
+
+// maxSeconds is a century, which a time.Duration can hold.
+const maxSeconds = 100 * 365 * 24 * 3600
+
+// upgraded fills in what can be derived for a flow of an older release, which has no time of its own.
+func (r *Report) upgraded(f *Flow) *Flow {
+	if f == nil || f.Seconds > 0 || r.Seconds == 0 {
+		return f
+	}
+	f = r.timed(f)
+	f.Legacy, f.Rejected, f.Unknown = true, 0, 0
+	for code, n := range f.Errors {
+		f.classify(code, n)
+	}
+	if n := len(f.Spans); n > 0 && f.Missed > 0 {
+		f.Spans[n-1].Missed = f.Missed
+	}
+	return f
 }

@@ -23,22 +23,91 @@ type figure struct {
 	text  string
 }
 
-// figures are those of one flow.
-func (f *Flow) figures(seconds float64) []figure {
-	seconds = max(seconds, 1e-3)
-	rate, bytes := float64(f.Records)/seconds, float64(f.Bytes)/seconds
+func counted(name string, n int64) figure { return figure{name, float64(n), whole(n)} }
+
+// figures are those of one flow. Every format shows all of them.
+func (f namedFlow) figures() []figure {
+	megabytes := f.Rate(f.Bytes) / 1e6
 	all := []figure{
-		{"records", float64(f.Records), Grouped(float64(f.Records))},
-		{"records/s", rate, Grouped(rate)},
-		{"MB/s", bytes / 1e6, fmt.Sprintf("%.1f", bytes/1e6)},
-		{"calls/s", float64(f.Calls) / seconds, Grouped(float64(f.Calls) / seconds)},
+		counted("records", f.Records),
+		{"records/s", f.Rate(f.Records), Grouped(f.Rate(f.Records))},
+		{"MB/s", megabytes, fmt.Sprintf("%.2f", megabytes)},
+		{"calls/s", f.Rate(f.Calls), Grouped(f.Rate(f.Calls))},
+		{"counted for", f.Seconds, Took(time.Duration(f.Seconds * float64(time.Second)))},
 	}
-	if f.Latency.Count() == 0 {
+	if f.Latency.Count() > 0 {
+		for _, s := range shares {
+			all = append(all, latency(s.name, &f.Latency, s.of))
+		}
+	}
+	return append(all, f.failures()...)
+}
+
+func latency(name string, h *Histogram, share float64) figure {
+	at := h.At(share)
+	return figure{name, at.Seconds(), Took(at)}
+}
+
+// failures are the figures of all that was not stored or not read.
+func (f namedFlow) failures() (all []figure) {
+	kind := func(name string, total int64, unknown bool, h *Histogram) {
+		all = append(all, counted(name, total))
+		for _, code := range slices.Sorted(maps.Keys(f.Errors)) {
+			if outcomeUnknown(code) == unknown {
+				all = append(all, counted(name+": "+code, f.Errors[code]))
+			}
+		}
+		if h != nil {
+			all = append(all, latency(name+" p50", h, 0.5), latency(name+" p99", h, 0.99))
+		}
+	}
+	optional := func(name string, n int64) {
+		if n > 0 {
+			all = append(all, counted(name, n))
+		}
+	}
+	if f.name == "put" {
+		kind("rejected", f.Rejected, false, f.RejectedLatency)
+		kind("unknown outcome", f.Unknown, true, f.UnknownLatency)
+		all = append(all, counted("scheduled but not sent", f.Missed))
+		optional("partly stored calls", f.Partial)
+		optional("retried by the producer", f.Retried)
 		return all
 	}
-	for _, s := range shares {
-		at := f.Latency.At(s.of)
-		all = append(all, figure{s.name, at.Seconds(), Took(at)})
+	if !f.Legacy || f.Rejected > 0 { // otherwise they were not counted
+		kind("rejected calls", f.Rejected, false, f.RejectedLatency)
+	}
+	if f.Unknown > 0 {
+		kind("unanswered calls", f.Unknown, true, f.UnknownLatency)
+	}
+	if f.Lag != nil {
+		all = append(all, counted("highest lag", *f.Lag), counted("unread at the end", f.Unread))
+	}
+	return all
+}
+
+// warnings returns what a reader of the rates and latencies must not overlook.
+func (f namedFlow) warnings() (all []string) {
+	total, what := f.Records+f.Rejected+f.Unknown+f.Missed, "records"
+	if f.name == "read" {
+		total, what = f.Calls+f.Rejected+f.Unknown, "calls"
+	}
+	warn := func(n int64, text string) {
+		if n > 0 {
+			all = append(all, fmt.Sprintf("%s of %s %s (%.3g %%) %s.", whole(n), whole(total), what, 100*float64(n)/float64(total), text))
+		}
+	}
+	warn(f.Rejected, "were rejected")
+	warn(f.Unknown, "have an unknown outcome")
+	warn(f.Missed, "were scheduled but not sent")
+	if f.Unread > 0 {
+		all = append(all, fmt.Sprintf("The drain did not finish: %s records were not read, and the latency does not include them.", whole(f.Unread)))
+	}
+	switch {
+	case f.Legacy && f.name == "read":
+		all = append(all, "An older release measured this. It did not count throttled reads or unread records.")
+	case f.Legacy && len(f.Errors) > 0:
+		all = append(all, "An older release measured this. Its latency includes the calls that failed.")
 	}
 	return all
 }
@@ -46,14 +115,14 @@ func (f *Flow) figures(seconds float64) []figure {
 // flows are the flows that the report has, with what their latency is.
 func (r *Report) flows() (all []namedFlow) {
 	if r.Put != nil {
-		all = append(all, namedFlow{"put", "measured from a call's scheduled time to its response", r.Put})
+		all = append(all, namedFlow{"put", "measured from a call's scheduled time to its response, without the calls that failed entirely", r.timed(r.Put)})
 	}
 	if r.Read != nil {
 		latency := "measured from a put's scheduled time to the record's arrival at the reader"
 		if r.Put == nil {
 			latency = "measured from a read request to its response"
 		}
-		all = append(all, namedFlow{"read", latency, r.Read})
+		all = append(all, namedFlow{"read", latency, r.timed(r.Read)})
 	}
 	return all
 }
@@ -68,25 +137,57 @@ type namedFlow struct {
 func (r *Report) Text(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s for %s%s\n", r.Load, Took(time.Duration(r.Seconds*float64(time.Second))), r.circumstances())
+	if r.Search != nil {
+		section(&b, "search", r.Search.table(), r.Search.conclusions())
+	}
 	for _, f := range r.flows() {
-		fmt.Fprintf(&b, "\n%s\n", f.name)
-		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-		for _, g := range f.figures(r.Seconds) {
-			fmt.Fprintf(t, "  %s\t%s\n", g.name, g.text)
-		}
-		for _, code := range slices.Sorted(maps.Keys(f.Errors)) {
-			fmt.Fprintf(t, "  rejected: %s\t%s\n", code, Grouped(float64(f.Errors[code])))
-		}
-		if f.Missed > 0 {
-			fmt.Fprintf(t, "  scheduled but not sent\t%s\n", Grouped(float64(f.Missed)))
-		}
-		_ = t.Flush() // a strings.Builder takes everything
+		section(&b, f.name, rowsOf(f.figures()), f.warnings())
+	}
+	if len(r.Totals) > 0 {
+		section(&b, "totals", rowsOf(r.totals()), nil)
 	}
 	if r.Checked != nil {
 		r.Checked.text(&b, r.ruledOut())
 	}
+	if len(r.Verdicts) > 0 {
+		section(&b, "thresholds", r.verdictRows(), nil)
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func (r *Report) totals() (all []figure) {
+	for _, t := range r.Totals {
+		all = append(all, counted(t.Name, t.Value))
+	}
+	return all
+}
+
+func rowsOf(all []figure) (rows [][]string) {
+	for _, g := range all {
+		rows = append(rows, []string{g.name, g.text})
+	}
+	return rows
+}
+
+// section writes a heading, a table and sentences.
+func section(b *strings.Builder, heading string, rows [][]string, sentences []string) {
+	fmt.Fprintf(b, "\n%s\n", heading)
+	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	for _, row := range rows {
+		fmt.Fprintf(t, "  %s\n", strings.Join(row, "\t"))
+	}
+	_ = t.Flush() // a strings.Builder takes everything
+	for _, s := range sentences {
+		fmt.Fprintf(b, "  %s\n", s)
+	}
+}
+
+func (r *Report) verdictRows() (rows [][]string) {
+	for _, v := range r.Verdicts {
+		rows = append(rows, []string{v.Threshold, v.Observed, result(v.Passed)})
+	}
+	return rows
 }
 
 func (r *Report) circumstances() string {
@@ -123,58 +224,6 @@ func (c *Checked) text(b *strings.Builder, ruledOut string) {
 	}
 }
 
-// Compare writes the figures of two reports beside each other, and the ratio of b to a.
-func Compare(w io.Writer, a, b *Report) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "FIGURE\tA\tB\tB / A")
-	for _, s := range differences(a, b) {
-		fmt.Fprintln(t, s)
-	}
-	others := map[string]namedFlow{}
-	for _, f := range b.flows() {
-		others[f.name] = f
-	}
-	for _, f := range a.flows() {
-		other, both := others[f.name]
-		if !both {
-			continue
-		}
-		theirs := map[string]figure{}
-		for _, g := range other.figures(b.Seconds) {
-			theirs[g.name] = g
-		}
-		for _, g := range f.figures(a.Seconds) {
-			o, both := theirs[g.name]
-			if !both {
-				continue
-			}
-			ratio := "-"
-			if g.value != 0 {
-				ratio = fmt.Sprintf("%.2f", o.value/g.value)
-			}
-			fmt.Fprintf(t, "%s %s\t%s\t%s\t%s\n", f.name, g.name, g.text, o.text, ratio)
-		}
-	}
-	return t.Flush()
-}
-
-// differences are the settings in which two reports are not alike, as rows.
-func differences(a, b *Report) (rows []string) {
-	if a.Load != b.Load {
-		rows = append(rows, "load\t"+a.Load+"\t"+b.Load+"\t")
-	}
-	theirs := map[string]string{}
-	for _, s := range b.Setup {
-		theirs[s.Name] = s.Value
-	}
-	for _, s := range a.Setup {
-		if theirs[s.Name] != s.Value {
-			rows = append(rows, s.Name+"\t"+s.Value+"\t"+theirs[s.Name]+"\t")
-		}
-	}
-	return rows
-}
-
 // Took is a time in the unit that suits it.
 func Took(d time.Duration) string {
 	switch s := d.Seconds(); {
@@ -187,6 +236,8 @@ func Took(d time.Duration) string {
 	}
 	return fmt.Sprintf("%d µs", d.Microseconds())
 }
+
+func whole(n int64) string { return Grouped(float64(n)) }
 
 // Grouped is a whole number with commas.
 func Grouped(v float64) string {

@@ -25,6 +25,7 @@ func sample() *Report {
 	}
 	m.Add(Sample{At: began.Add(9 * time.Second), Calls: 1, Failed: map[string]int64{"ThroughputExceeded": 3}, Latency: time.Millisecond, Times: 1})
 	m.Missed(began.Add(10*time.Second), 250*time.Millisecond, 1, 2)
+	m.Cover(began, began.Add(10*time.Second))
 	return &Report{
 		Format: Format, Load: "verify", Setup: []Setting{{"keys", "zipf"}, {"rate", "40"}}, Began: began, Seconds: 10, Processes: 1,
 		Put: m.Flow(),
@@ -61,7 +62,7 @@ func TestForms(t *testing.T) {
 		"report.html": func(b *bytes.Buffer) error { return r.WriteHTML(b) },
 		"compare.txt": func(b *bytes.Buffer) error {
 			other := sample()
-			other.Seconds, other.Setup[1].Value = 5, "80"
+			other.Put.Seconds, other.Setup[1].Value = 5, "80"
 			return Compare(b, r, other)
 		},
 	} {
@@ -110,7 +111,7 @@ func TestReadAndMerge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if both.Put.Records != 800 || both.Put.Latency.Count() != 404 || both.Seconds != 15 || both.Processes != 2 ||
+	if both.Put.Records != 800 || both.Put.Latency.Count() != 402 || both.Put.RejectedLatency.Count() != 2 || both.Seconds != 15 || both.Processes != 2 ||
 		both.Checked.Broken["lost"] != 2 || both.Setup[0].Value != "zipf | hot" {
 		t.Errorf("merged to %d records, %d times, %v s, %+v", both.Put.Records, both.Put.Latency.Count(), both.Seconds, both.Setup)
 	}

@@ -5,16 +5,46 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/runnel-io/runnel/stream"
 )
 
 // Flow is what was put, or what was read.
 type Flow struct {
-	Calls   int64            `json:"calls"`
-	Records int64            `json:"records"`
-	Bytes   int64            `json:"bytes"`            // of data and keys
-	Errors  map[string]int64 `json:"errors,omitempty"` // records that were refused, by the code of the error
-	Missed  int64            `json:"missed,omitempty"` // records that were due when the load ended, and never put
-	Latency Histogram        `json:"latency"`          // of calls that were put; of records that were read, since they were due to be put
+	// Seconds is the time in which the flow was counted, by which its rates are divided. For puts it
+	// lasts until the last response, and for reads until the end of the drain.
+	Seconds float64 `json:"seconds"`
+
+	Calls   int64 `json:"calls"` // all puts, or the reads that succeeded
+	Records int64 `json:"records"`
+	Bytes   int64 `json:"bytes"` // of data and keys
+
+	// Errors counts the records of puts, or the read requests, that failed, by the code of the error.
+	// Each of them is either Rejected or has an Unknown outcome.
+	Errors   map[string]int64 `json:"errors,omitempty"`
+	Rejected int64            `json:"rejected"`
+	Unknown  int64            `json:"unknown"`
+	Missed   int64            `json:"missed,omitempty"`  // records that were due when the load ended, and never put
+	Partial  int64            `json:"partial,omitempty"` // calls that stored only some of their records
+	Retried  int64            `json:"retried,omitempty"` // how often a producer sent a record again
+
+	// Lag is the highest number of stored records that readers had yet to read, counted once for each
+	// reader. It is nil if the load does not measure it. Unread is that number at the end of the drain.
+	Lag    *int64 `json:"lag,omitempty"`
+	Unread int64  `json:"unread,omitempty"`
+
+	// Latency is that of the calls that stored at least one record, and of those never sent, which
+	// count with the time that they waited. For records that were read, it runs from their put's
+	// scheduled time. The other two are of calls that failed entirely, and are nil without any.
+	Latency         Histogram  `json:"latency"`
+	RejectedLatency *Histogram `json:"rejectedLatency,omitempty"`
+	UnknownLatency  *Histogram `json:"unknownLatency,omitempty"`
+	// BusySeconds is the sum of the puts' times from sending to the response.
+	BusySeconds float64 `json:"busySeconds,omitempty"`
+
+	// Legacy marks figures of an older release, which counted failed calls in Latency and did not
+	// count throttled reads or lag.
+	Legacy bool `json:"legacy,omitempty"`
 
 	// Time falls into spans of so many seconds, a power of two, which begin at multiples of it since 1970. When
 	// there are too many, two become one.
@@ -28,11 +58,17 @@ type Flow struct {
 
 // Span is the part of a flow in some seconds.
 type Span struct {
+	Period
 	Records int64     `json:"records"`
 	Bytes   int64     `json:"bytes"`
-	Failed  int64     `json:"failed,omitempty"`
+	Failed  int64     `json:"failed,omitempty"` // rejected, or with an unknown outcome
+	Unknown int64     `json:"unknown,omitempty"`
+	Missed  int64     `json:"missed,omitempty"`
+	Lag     *int64    `json:"lag,omitempty"`
 	Latency Histogram `json:"latency"`
 	Shards  []int64   `json:"shards,omitempty"` // records of each group of shards
+
+	RejectedLatency *Histogram `json:"rejectedLatency,omitempty"`
 }
 
 const (
@@ -85,10 +121,23 @@ func (s *Span) add(o *Span) {
 	s.Records += o.Records
 	s.Bytes += o.Bytes
 	s.Failed += o.Failed
+	s.Unknown += o.Unknown
+	s.Missed += o.Missed
+	s.Lag = higher(s.Lag, o.Lag)
+	s.join(o.Period)
+	s.RejectedLatency = merged(s.RejectedLatency, o.RejectedLatency)
 	s.Latency.merge(o.Latency)
 	for i, n := range o.Shards {
 		s.shard(i, n)
 	}
+}
+
+// higher returns the higher of two optional numbers. They are never modified, so they can be shared.
+func higher(a, b *int64) *int64 {
+	if a == nil || b != nil && *b > *a {
+		return b
+	}
+	return a
 }
 
 func (s *Span) shard(group int, records int64) {
@@ -125,6 +174,20 @@ func (f *Flow) fail(code string, records int64) {
 	f.Errors[code] += records
 }
 
+// classify counts failures as rejected or as unknown.
+func (f *Flow) classify(code string, n int64) {
+	if outcomeUnknown(code) {
+		f.Unknown += n
+	} else {
+		f.Rejected += n
+	}
+}
+
+// outcomeUnknown reports whether a call that failed with the code may still have taken effect.
+func outcomeUnknown(code string) bool {
+	return code == stream.CodeUnknownOutcome.String() || code == stream.CodeInternal.String() || code == stream.CodeForgotten.String()
+}
+
 // merge adds another flow of the same time.
 func (f *Flow) merge(o *Flow) {
 	o = o.clone() // which is brought to the same spans and groups
@@ -141,14 +204,26 @@ func (f *Flow) merge(o *Flow) {
 	f.Records += o.Records
 	f.Bytes += o.Bytes
 	f.Missed += o.Missed
+	f.Rejected += o.Rejected
+	f.Unknown += o.Unknown
+	f.Partial += o.Partial
+	f.Retried += o.Retried
+	f.Unread += o.Unread
+	f.BusySeconds += o.BusySeconds
+	f.Lag = higher(f.Lag, o.Lag)
+	f.Legacy = f.Legacy || o.Legacy
+	f.RejectedLatency, f.UnknownLatency = merged(f.RejectedLatency, o.RejectedLatency), merged(f.UnknownLatency, o.UnknownLatency)
 	f.Latency.merge(o.Latency)
 	for code, n := range o.Errors {
 		f.fail(code, n)
 	}
-	f.begin(o.First)
+	if len(o.Spans) > 0 {
+		f.begin(o.First)
+	}
 	for i, s := range o.Spans {
 		f.span(time.Unix(o.First+int64(i)*o.Span, 0)).add(s)
 	}
+	f.sumSeconds()
 }
 
 // begin makes the flow begin no later than the time.
@@ -179,11 +254,13 @@ func (f *Flow) clone() *Flow {
 	}
 	c.Latency = newHistogram(exact)
 	c.Latency.merge(f.Latency)
+	c.RejectedLatency, c.UnknownLatency = merged(nil, f.RejectedLatency), merged(nil, f.UnknownLatency)
 	c.Spans = make([]*Span, len(f.Spans))
 	for i, s := range f.Spans {
 		d := *s
 		d.Latency, d.Shards = newHistogram(rough), slices.Clone(s.Shards)
 		d.Latency.merge(s.Latency)
+		d.RejectedLatency = merged(nil, s.RejectedLatency)
 		c.Spans[i] = &d
 	}
 	return &c
@@ -196,6 +273,7 @@ func (f *Flow) check() error {
 	}
 	power := func(n int64) bool { return n > 0 && n&(n-1) == 0 && n < 1<<32 }
 	sound := f.Latency.h != nil && power(f.Span) && power(f.Group) && len(f.Spans) <= maxSpans && f.First&(f.Span-1) == 0
+	sound = sound && f.Seconds >= 0 && f.Seconds <= maxSeconds
 	for _, s := range f.Spans {
 		sound = sound && s != nil && s.Latency.h != nil && len(s.Shards) <= maxGroups
 	}

@@ -29,6 +29,22 @@ func (h Histogram) add(d time.Duration, n int64) {
 // merge adds the counts of another, of the same digits.
 func (h Histogram) merge(o Histogram) { h.h.Merge(o.h) }
 
+// merged adds o to h and returns h, which it creates if necessary. Both may be nil.
+func merged(h, o *Histogram) *Histogram {
+	if o != nil {
+		h = orNew(h, int(o.h.SignificantFigures()))
+		h.merge(*o)
+	}
+	return h
+}
+
+func orNew(h *Histogram, digits int) *Histogram {
+	if h == nil {
+		return new(newHistogram(digits))
+	}
+	return h
+}
+
 // Count is how many times there are.
 func (h Histogram) Count() int64 { return h.h.TotalCount() }
 

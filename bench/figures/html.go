@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,19 +19,31 @@ var pageStyle string
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{bufio.NewWriter(w)}
 	p.head(r)
+	if len(r.Verdicts) > 0 {
+		p.add("<h2>Thresholds</h2>\n")
+		p.table([]string{"threshold", "observed", "result"}, r.verdictRows())
+	}
+	if r.Search != nil {
+		p.search(r)
+	}
 	if r.Checked != nil {
 		p.checked(r.Checked, r.ruledOut())
 	}
 	for _, f := range r.flows() {
-		p.add("<h2>%s</h2>\n<dl>", f.name)
-		for _, g := range f.figures(r.Seconds) {
-			p.add("<div><dt>%s</dt><dd>%s</dd></div>", g.name, g.text)
+		p.add("<h2>%s</h2>\n", f.name)
+		for _, warning := range f.warnings() {
+			p.add("<p class=\"bad\">%s</p>\n", warning)
 		}
-		p.add("</dl>\n<p>Latency is %s.</p>\n", f.latency)
-		for _, l := range []plot{r.throughput(f.Flow), f.latencies(), f.percentiles()} {
+		p.figures(f.figures())
+		p.add("<p>Latency is %s.</p>\n", f.latency)
+		for _, l := range []plot{f.throughput(), f.rejectedCalls(), f.lags(), f.latencies(), f.percentiles()} {
 			p.plot(l)
 		}
 		p.heat(f.heatMap())
+	}
+	if len(r.Totals) > 0 {
+		p.add("<h2>Totals</h2>\n")
+		p.figures(r.totals())
 	}
 	p.add("</html>\n")
 	return p.Flush()
@@ -82,12 +95,56 @@ func (p page) checked(c *Checked, ruledOut string) {
 	p.add("\n")
 }
 
+func (p page) figures(all []figure) {
+	p.add("<dl>")
+	for _, g := range all {
+		p.add("<div><dt>%s</dt><dd>%s</dd></div>", g.name, g.text)
+	}
+	p.add("</dl>\n")
+}
+
+func (p page) search(r *Report) {
+	p.add("<h2>Search</h2>\n")
+	for _, sentence := range r.Search.conclusions() {
+		p.add("<p class=\"answer\">%s</p>\n", sentence)
+	}
+	p.plot(r.searchPlot("put", func(s *Step) *Summary { return &s.Put }))
+	p.plot(r.searchPlot("read", func(s *Step) *Summary { return s.Read }))
+	rows := r.Search.table()
+	p.table(rows[0], rows[1:])
+}
+
+func (p page) table(header []string, rows [][]string) {
+	p.add("<div class=\"scroll\"><table>\n<tr>")
+	for _, text := range header {
+		p.add("<th>%s</th>", text)
+	}
+	for _, row := range rows {
+		p.add("</tr>\n<tr>")
+		for _, text := range row {
+			if strings.HasPrefix(text, result(false)) {
+				p.add("<td class=\"bad\">%s</td>", text)
+			} else {
+				p.add("<td>%s</td>", text)
+			}
+		}
+	}
+	p.add("</tr>\n</table></div>\n")
+}
+
+// plot draws a plot, unless it has no lines.
 func (p page) plot(l plot) {
+	if len(l.Lines) == 0 {
+		return
+	}
 	p.add("<h3>%s</h3>\n", l.Title)
 	if len(l.Lines) > 1 {
 		p.add("<p class=\"key\">")
 		for i, line := range l.Lines {
 			p.add("<span class=\"k%d\">%s</span>", i, line.Name)
+		}
+		if len(l.Dots) > 0 {
+			p.add("<span class=\"bad\">○ failed step</span>")
 		}
 		p.add("</p>")
 	}
@@ -101,7 +158,20 @@ func (p page) plot(l plot) {
 	for i, line := range l.Lines {
 		p.add("<path class=\"l%d\" d=\"%s\"/>\n", i, line.Path)
 	}
+	p.marks(l)
 	p.add("</svg>\n")
+}
+
+func (p page) marks(l plot) {
+	for _, y := range l.Limits {
+		p.add("<line class=\"limit\" x1=\"64\" x2=\"664\" y1=\"%[1]v\" y2=\"%[1]v\"/><text x=\"68\" y=\"%[1]v\" dy=\"-3\">%[2]s</text>\n", y.At, y.Text)
+	}
+	if x := l.Found; x != nil {
+		p.add("<line class=\"limit\" x1=\"%[1]v\" x2=\"%[1]v\" y1=\"12\" y2=\"192\"/><text x=\"%[1]v\" y=\"8\" text-anchor=\"middle\">%[2]s</text>\n", x.At, x.Text)
+	}
+	for _, d := range l.Dots {
+		p.add("<circle class=\"%s\" cx=\"%v\" cy=\"%v\" r=\"3\"><title>%s</title></circle>\n", d.Class, d.X, d.Y, d.Text)
+	}
 }
 
 func (p page) heat(h heatMap) {

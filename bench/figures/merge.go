@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
 // Merge makes one report of those of several processes that loaded together. Histograms are added, so
-// percentiles are those of all calls. What was set differently is told with every value.
+// percentiles are those of all calls. What was set differently is told with every value. Time in which
+// several processes counted is taken once. Verdicts are not carried over, because the figures change.
 func Merge(reports ...*Report) (*Report, error) {
 	if len(reports) == 0 {
 		return nil, errors.New("no reports to merge")
@@ -19,6 +21,9 @@ func Merge(reports ...*Report) (*Report, error) {
 		if r.Load != all.Load {
 			return nil, fmt.Errorf("cannot merge a %q report with a %q report; all reports must come from the same bench command", all.Load, r.Load)
 		}
+		if r.Search != nil {
+			return nil, errors.New("cannot merge the report of a search; run each process at a fixed --rate")
+		}
 		if r.Began.Before(all.Began) {
 			all.Began = r.Began
 		}
@@ -27,8 +32,8 @@ func Merge(reports ...*Report) (*Report, error) {
 		}
 		all.Processes += r.Processes
 		all.Interrupted = all.Interrupted || r.Interrupted
-		all.set(r.Setup)
-		all.Put, all.Read = joined(all.Put, r.Put), joined(all.Read, r.Read)
+		all.Put, all.Read = joined(all.Put, r.timed(r.Put)), joined(all.Read, r.timed(r.Read))
+		all.addTotals(r.Totals)
 		if r.Checked != nil {
 			if all.Checked == nil {
 				all.Checked = &Checked{}
@@ -36,6 +41,7 @@ func Merge(reports ...*Report) (*Report, error) {
 			all.Checked.Add(r.Checked)
 		}
 	}
+	all.Setup = mergedSetup(reports)
 	all.Seconds = ended.Sub(all.Began).Seconds()
 	return all, nil
 }
@@ -44,17 +50,43 @@ func (r *Report) ended() time.Time {
 	return r.Began.Add(time.Duration(r.Seconds * float64(time.Second)))
 }
 
-// set adds settings to those that are there.
-func (r *Report) set(setup []Setting) {
-	for _, s := range setup {
-		i := slices.IndexFunc(r.Setup, func(have Setting) bool { return have.Name == s.Name })
-		switch {
-		case i < 0:
-			r.Setup = append(r.Setup, s)
-		case r.Setup[i].Value != s.Value:
-			r.Setup[i].Value += " | " + s.Value
+func (r *Report) addTotals(totals []Total) {
+	for _, t := range totals {
+		if i := slices.IndexFunc(r.Totals, func(have Total) bool { return have.Name == t.Name }); i >= 0 {
+			r.Totals[i].Value += t.Value
+		} else {
+			r.Totals = append(r.Totals, t)
 		}
 	}
+}
+
+// mergedSetup returns each setting of any report, with its distinct values.
+func mergedSetup(reports []*Report) (all []Setting) {
+	for _, r := range reports {
+		for _, s := range r.Setup {
+			if indexOf(all, s.Name) < 0 {
+				all = append(all, Setting{Name: s.Name})
+			}
+		}
+	}
+	for i := range all {
+		var values []string
+		for _, r := range reports {
+			value := unset
+			if at := indexOf(r.Setup, all[i].Name); at >= 0 {
+				value = r.Setup[at].Value
+			}
+			if !slices.Contains(values, value) {
+				values = append(values, value)
+			}
+		}
+		all[i].Value = strings.Join(values, " | ")
+	}
+	return all
+}
+
+func indexOf(setup []Setting, name string) int {
+	return slices.IndexFunc(setup, func(s Setting) bool { return s.Name == name })
 }
 
 func joined(a, b *Flow) *Flow {

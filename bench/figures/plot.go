@@ -18,6 +18,15 @@ type plot struct {
 	Title string
 	Lines []line
 	X, Y  []tick
+
+	Dots   []dot
+	Limits []tick // horizontal lines
+	Found  *tick  // a vertical line
+}
+
+type dot struct {
+	X, Y        float64
+	Class, Text string
 }
 
 type line struct {
@@ -41,6 +50,11 @@ func (s scale) up(v float64) float64 {
 	return math.Round(10*(plotTop+plotHeight*(1-s.part(v)))) / 10
 }
 
+// across is how far right a value stands, in pixels from the left of the picture.
+func (s scale) across(v float64) float64 {
+	return math.Round(10*(plotLeft+plotWidth*s.part(v))) / 10
+}
+
 func (s scale) part(v float64) float64 {
 	if s.log {
 		return max(0, math.Log10(max(v, leastTime)/leastTime)/math.Log10(s.top/leastTime))
@@ -51,8 +65,8 @@ func (s scale) part(v float64) float64 {
 // leastTime is where a logarithmic axis of seconds begins.
 const leastTime = 1e-5
 
-// ticks are those of an axis that is to reach up to most.
-func ticks(most float64, text func(float64) string) (scale, []tick) {
+// linear returns an axis that reaches up to most, and the round values to mark on it.
+func linear(most float64) (scale, []float64) {
 	step := math.Pow(10, math.Floor(math.Log10(max(most, 1e-9))))
 	for _, finer := range []float64{0.2, 0.5, 1, 2} {
 		if most/(step*finer) <= 5 {
@@ -61,9 +75,19 @@ func ticks(most float64, text func(float64) string) (scale, []tick) {
 		}
 	}
 	s := scale{top: step * max(1, math.Ceil(most/step))}
-	var all []tick
+	var marks []float64
 	for v := 0.0; v <= s.top*1.001; v += step {
-		all = append(all, tick{s.up(v), text(v)})
+		marks = append(marks, v)
+	}
+	return s, marks
+}
+
+// ticks are those of an axis of counts that is to reach up to most.
+func ticks(most float64) (scale, []tick) {
+	s, marks := linear(max(most, 5)) // so that the marks are whole numbers
+	var all []tick
+	for _, v := range marks {
+		all = append(all, tick{s.up(v), Grouped(v)})
 	}
 	return s, all
 }
@@ -83,18 +107,32 @@ func shortTime(seconds float64) string {
 	return d.String()
 }
 
-// path is a line through the values, evenly over the width.
-func path(values []float64, s scale) string {
-	var b strings.Builder
-	for i, v := range values {
-		x := plotLeft + plotWidth*(float64(i)+0.5)/float64(len(values))
-		verb := "L"
-		if i == 0 {
-			verb = "M"
-		}
-		fmt.Fprintf(&b, "%s%.1f %.1f", verb, x, s.up(v))
+// pen draws the path of a line.
+type pen struct {
+	strings.Builder
+	down bool
+}
+
+func (p *pen) to(x, y float64) {
+	if !p.down { // the segment without length shows a single point
+		fmt.Fprintf(p, "M%.1f %.1fh0", x, y)
+	} else {
+		fmt.Fprintf(p, "L%.1f %.1f", x, y)
 	}
-	return b.String()
+	p.down = true
+}
+
+// path is a line through the values, evenly over the width. It has a gap where a value is NaN.
+func path(values []float64, s scale) string {
+	var p pen
+	for i, v := range values {
+		if math.IsNaN(v) {
+			p.down = false
+			continue
+		}
+		p.to(plotLeft+plotWidth*(float64(i)+0.5)/float64(len(values)), s.up(v))
+	}
+	return p.String()
 }
 
 // seconds are the ticks of the time since the beginning.
@@ -108,25 +146,76 @@ func (f *Flow) seconds() []tick {
 	return all
 }
 
-// loaded is how many seconds of a span the load lasted: the first and the last are seldom whole.
-func (r *Report) loaded(f *Flow, span int) float64 {
-	begin := float64(f.First + int64(span)*f.Span)
-	began := float64(r.Began.UnixNano()) / 1e9
-	const least = 0.1 // the last answers come a little later
-	return max(least, min(begin+float64(f.Span), began+r.Seconds)-max(begin, began))
+// series is a value for each span, or NaN for a span without one.
+type series struct {
+	name   string
+	values []float64
 }
 
-func (r *Report) throughput(f *Flow) plot {
-	values, most := make([]float64, len(f.Spans)), 0.0
+func (f *Flow) rates(name string, count func(*Span) int64) series {
+	values := make([]float64, len(f.Spans))
 	for i, s := range f.Spans {
-		values[i] = float64(s.Records) / r.loaded(f, i)
-		most = max(most, values[i])
+		if values[i] = f.spanRate(i, count); s.Seconds == 0 {
+			values[i] = math.NaN()
+		}
 	}
-	s, y := ticks(most, Grouped)
-	return plot{Title: "Records per second", X: f.seconds(), Y: y, Lines: []line{{"records/s", path(values, s)}}}
+	return series{name, values}
+}
+
+// overTime plots series on a linear axis.
+func (f *Flow) overTime(title string, all ...series) plot {
+	most := 0.0
+	for _, s := range all {
+		for _, v := range s.values {
+			if v > most { // false for NaN
+				most = v
+			}
+		}
+	}
+	y, marks := ticks(most)
+	p := plot{Title: title, X: f.seconds(), Y: marks}
+	for _, s := range all {
+		p.Lines = append(p.Lines, line{s.name, path(s.values, y)})
+	}
+	return p
+}
+
+func (f namedFlow) throughput() plot {
+	all := []series{f.rates("stored", func(s *Span) int64 { return s.Records })}
+	if f.name == "put" && f.Rejected > 0 {
+		all = append(all, f.rates("rejected", func(s *Span) int64 { return s.Failed - s.Unknown }))
+	}
+	if f.name == "put" && f.Unknown > 0 {
+		all = append(all, f.rates("unknown outcome", func(s *Span) int64 { return s.Unknown }))
+	}
+	return f.overTime("Records per second", all...)
+}
+
+// rejectedCalls is a plot of its own, because reads fail by the call and not by the record.
+func (f namedFlow) rejectedCalls() plot {
+	if f.name == "put" || len(f.Errors) == 0 {
+		return plot{}
+	}
+	return f.overTime("Failed calls per second", f.rates("failed", func(s *Span) int64 { return s.Failed }))
+}
+
+func (f *Flow) lags() plot {
+	if f.Lag == nil {
+		return plot{}
+	}
+	values := make([]float64, len(f.Spans))
+	for i, s := range f.Spans {
+		if values[i] = math.NaN(); s.Lag != nil {
+			values[i] = float64(*s.Lag)
+		}
+	}
+	return f.overTime("Lag in records", series{"lag", values})
 }
 
 func (f *Flow) latencies() plot {
+	if f.Latency.Count() == 0 {
+		return plot{}
+	}
 	s, y := decades(f.Latency.At(1).Seconds())
 	p := plot{Title: "Latency over time", X: f.seconds(), Y: y}
 	for _, share := range shares {
@@ -135,7 +224,9 @@ func (f *Flow) latencies() plot {
 		}
 		values := make([]float64, len(f.Spans))
 		for i, span := range f.Spans {
-			values[i] = span.Latency.At(share.of).Seconds()
+			if values[i] = span.Latency.At(share.of).Seconds(); span.Latency.Count() == 0 {
+				values[i] = math.NaN()
+			}
 		}
 		p.Lines = append(p.Lines, line{share.name, path(values, s)})
 	}
@@ -146,17 +237,30 @@ func (f *Flow) latencies() plot {
 // one nine more.
 func (f *Flow) percentiles() plot {
 	const nines, steps = 5, 100
-	s, y := decades(f.Latency.At(1).Seconds())
-	values := make([]float64, steps)
-	for i := range values {
-		slower := math.Pow(10, -nines*(float64(i)+0.5)/steps)
-		values[i] = f.Latency.At(1 - slower).Seconds()
+	if f.Latency.Count() == 0 {
+		return plot{}
 	}
-	x := []tick{{plotLeft, "0 %"}}
+	slowest := f.Latency.At(1)
+	if f.RejectedLatency != nil {
+		slowest = max(slowest, f.RejectedLatency.At(1))
+	}
+	s, y := decades(slowest.Seconds())
+	curve := func(name string, h *Histogram) line {
+		values := make([]float64, steps)
+		for i := range values {
+			slower := math.Pow(10, -nines*(float64(i)+0.5)/steps)
+			values[i] = h.At(1 - slower).Seconds()
+		}
+		return line{name, path(values, s)}
+	}
+	p := plot{Title: "Latency by percentile", X: []tick{{plotLeft, "0 %"}}, Y: y, Lines: []line{curve("accepted", &f.Latency)}}
 	for n, text := range []string{"90 %", "99 %", "99.9 %", "99.99 %", "99.999 %"} {
-		x = append(x, tick{plotLeft + plotWidth*float64(n+1)/nines, text})
+		p.X = append(p.X, tick{plotLeft + plotWidth*float64(n+1)/nines, text})
 	}
-	return plot{Title: "Latency by percentile", X: x, Y: y, Lines: []line{{"latency", path(values, s)}}}
+	if f.RejectedLatency != nil {
+		p.Lines = append(p.Lines, curve("rejected", f.RejectedLatency))
+	}
+	return p
 }
 
 // heatMap shows which shards had the records, and when.
@@ -177,11 +281,19 @@ const rowHeight = 12
 
 func (f *Flow) heatMap() heatMap {
 	h := heatMap{X: f.seconds()}
-	most, groups := int64(1), 0
-	for _, s := range f.Spans {
+	rate := func(span, group int) float64 {
+		return f.spanRate(span, func(s *Span) int64 {
+			if group >= len(s.Shards) {
+				return 0
+			}
+			return s.Shards[group]
+		})
+	}
+	most, groups := 1e-9, 0
+	for i, s := range f.Spans {
 		groups = max(groups, len(s.Shards))
-		for _, n := range s.Shards {
-			most = max(most, n)
+		for g := range s.Shards {
+			most = max(most, rate(i, g))
 		}
 	}
 	h.Height = float64(groups * rowHeight)
@@ -198,8 +310,8 @@ func (f *Flow) heatMap() heatMap {
 			}
 			h.Cells = append(h.Cells, cell{
 				X: math.Round(100*(plotLeft+float64(i)*width)) / 100, Y: float64(g * rowHeight), W: math.Round(100*width)/100 + 0.1, H: rowHeight,
-				Heat: math.Round(100*float64(n)/float64(most)) / 100,
-				Text: fmt.Sprintf("%s: %s records/s", f.shards(g), Grouped(float64(n)/float64(f.Span))),
+				Heat: math.Round(100*rate(i, g)/most) / 100,
+				Text: fmt.Sprintf("%s: %s records/s", f.shards(g), Grouped(rate(i, g))),
 			})
 		}
 	}

@@ -69,6 +69,7 @@ type Call struct {
 	Err     error
 	Ended   time.Time
 	Latency time.Duration // since it was due, or without a rate since it began
+	Took    time.Duration // since it was sent
 }
 
 // Recorder is told what came of the load, by any number of callers at a time.

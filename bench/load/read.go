@@ -56,7 +56,7 @@ func (p poller) Read(ctx context.Context, shard string, from From, take func(*Ch
 			}
 			continue
 		}
-		c, next, err := p.pages.Page(ctx, iterator)
+		c, next, err := p.page(ctx, iterator)
 		switch {
 		case err != nil && stream.CodeOf(err) == stream.CodeExpiredIterator:
 			iterator = ""

@@ -208,17 +208,18 @@ func (r *run) put(ctx context.Context, caller int, b *Batch, since time.Time) er
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Timeout)
 	defer cancel()
 	c := Call{Caller: caller, Batch: b}
+	sent := time.Now()
 	c.Results, c.Err = r.Putter.Put(ctx, b)
-	return r.ended(&c, since)
+	return r.ended(&c, since, sent)
 }
 
 // ended tells of a call that has its answer, and gives the error by which to judge it.
-func (r *run) ended(c *Call, since time.Time) error {
+func (r *run) ended(c *Call, since, sent time.Time) error {
 	if c.Results == nil && c.Err == nil {
 		c.Err = stream.Errorf(stream.CodeInternal, "the put returned no result")
 	}
 	c.Ended = time.Now()
-	c.Latency = c.Ended.Sub(since)
+	c.Latency, c.Took = c.Ended.Sub(since), c.Ended.Sub(sent)
 	r.Recorder.Ended(c)
 	if c.Err == nil && len(c.Results) > 0 {
 		return c.Results[0].Err

@@ -60,11 +60,12 @@ func (r *run) send(ctx context.Context, place int, due, since time.Time, free ch
 		due = time.Now()
 	}
 	b := r.Source.Next(place, due)
+	sent := time.Now()
 	if r.Pace.Rate == 0 {
-		since = time.Now()
+		since = sent
 	}
 	r.Sender.Send(ctx, b, func(results []client.PutResult, err error) {
-		failed := r.ended(&Call{Caller: place, Batch: b, Results: results, Err: err}, since)
+		failed := r.ended(&Call{Caller: place, Batch: b, Results: results, Err: err}, since, sent)
 		if failed != nil && r.Pace.Rate == 0 {
 			time.AfterFunc(rand.N(longestPause), func() { free <- place })
 			return

@@ -25,28 +25,38 @@ func (r *Run) consume(ctx context.Context) error {
 				return err
 			}
 		}
-		return r.measure(func() error {
-			if r.cfg.Duration > 0 {
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(ctx, r.cfg.Duration)
-				defer cancel()
-			}
-			return r.readers(ctx, func(ctx context.Context, from load.Reader, shard string) error {
-				for {
-					err := from.Read(ctx, shard, load.From{}, func(c *load.Chunk) error {
-						r.received(c)
-						if c.CaughtUp {
-							return errEnough
-						}
-						return nil
-					})
-					if err != nil && !errors.Is(err, errEnough) {
-						return err
-					}
-				}
-			})
-		})
+		return r.measure(func() error { return r.replay(ctx) })
 	})
+}
+
+// replay reads until the time is over. The read meter's time ends then, before subscribers have left.
+func (r *Run) replay(ctx context.Context) error {
+	began := time.Now()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if r.cfg.Duration > 0 {
+		// A deadline would reach the server, and come back as a failed read.
+		defer time.AfterFunc(r.cfg.Duration, cancel).Stop()
+	}
+	ended := make(chan time.Time, 1)
+	context.AfterFunc(ctx, func() { ended <- time.Now() })
+	err := r.readers(ctx, func(ctx context.Context, from load.Reader, shard string) error {
+		for {
+			err := from.Read(ctx, shard, load.From{}, func(c *load.Chunk) error {
+				r.received(c)
+				if c.CaughtUp {
+					return errEnough
+				}
+				return nil
+			})
+			if err != nil && !errors.Is(err, errEnough) {
+				return err
+			}
+		}
+	})
+	cancel()
+	r.read.Cover(began, <-ended)
+	return err
 }
 
 const (
@@ -156,15 +166,23 @@ func (r *Run) reader(ctx context.Context, number int) (load.Reader, func(context
 	return from, leave, err
 }
 
+// readFailed counts a read request that failed.
+func (r *Run) readFailed(err error, took time.Duration) {
+	if r.counting.Load() {
+		r.failedReads.Add(1)
+		r.read.Add(figures.Sample{At: time.Now(), Failed: map[string]int64{stream.CodeOf(err).String(): 1}, Latency: took, Times: 1})
+	}
+}
+
 // received counts what a reader got. The latency is that of the read, or of each record if it tells when it was due.
 func (r *Run) received(c *load.Chunk) {
-	now := time.Now()
+	now, counting := time.Now(), r.counting.Load()
 	s := figures.Sample{At: now, Calls: 1}
 	var due time.Time
 	for rec := range c.Records {
 		s.Bytes += int64(len(rec.Data) + len(rec.PartitionKey))
 		s.Shards = count(s.Shards, rec.Sequence.Shard)
-		if r.put == nil {
+		if r.put == nil || !counting {
 			continue
 		}
 		at, stamped := r.dueTime(rec.Data)
@@ -179,6 +197,8 @@ func (r *Run) received(c *load.Chunk) {
 		s.Times++
 	}
 	switch {
+	case !counting: // the records were still iterated, which moves the reader on
+		return
 	case s.Times > 0:
 		s.Latency = now.Sub(due)
 	case r.put == nil && c.Took > 0:

@@ -3,27 +3,57 @@ package scenario
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // together puts, and has readers follow.
 func (r *Run) together(ctx context.Context) error {
 	return r.onStream(ctx, func(ctx context.Context) error {
-		return r.putAndFollow(ctx, following{
-			putter: r.cfg.Service.Putter(r.stream), source: r.prepare(true), copies: r.cfg.Readers,
-			read: func(ctx context.Context) error {
-				return r.readers(ctx, func(ctx context.Context, from load.Reader, shard string) error {
-					return from.Read(ctx, shard, load.From{Newest: r.cfg.Stream != ""}, func(c *load.Chunk) error {
-						r.received(c)
-						return nil
-					})
-				})
-			},
-		})
+		shards, err := r.cfg.Service.Shards(ctx, r.stream)
+		if err != nil {
+			return err
+		}
+		ready := make(chan struct{})
+		f := following{putter: r.cfg.Service.Putter(r.stream), source: r.prepare(true), copies: r.cfg.Readers, ready: ready}
+		f.backlog = &backlog{shards: map[uint32]*shardBacklog{}}
+		if !r.cfg.Push {
+			f.delay = r.cfg.Idle
+		}
+		var starting atomic.Int64
+		starting.Store(int64(len(shards) * r.cfg.Readers))
+		started := func() {
+			if starting.Add(-1) == 0 {
+				close(ready)
+			}
+		}
+		f.read = func(ctx context.Context) error {
+			return r.readers(ctx, func(ctx context.Context, from load.Reader, shard string) error {
+				return r.followShard(ctx, from, shard, f.backlog, sync.OnceFunc(started))
+			})
+		}
+		return r.putAndFollow(ctx, f)
+	})
+}
+
+// followShard reads a shard as it grows, and calls started once it can miss no new record.
+func (r *Run) followShard(ctx context.Context, from load.Reader, shard string, b *backlog, started func()) error {
+	defer started()
+	track := func(*load.Chunk) {}
+	if index, err := stream.ParseShardName(shard); err == nil {
+		track = b.reader(index)
+	}
+	return from.Read(ctx, shard, load.From{Newest: r.cfg.Stream != ""}, func(c *load.Chunk) error {
+		track(c)
+		r.received(c)
+		started()
+		return nil
 	})
 }
 
@@ -33,11 +63,19 @@ type following struct {
 	source load.Source // of stamped records
 	// read passes what arrives to Run.received until its context ends, and then returns nil.
 	read func(context.Context) error
+	// ready, if not nil, is closed when the readers have started. The puts wait for it.
+	ready <-chan struct{}
 	// copies is how often each stored record is expected to arrive.
 	copies int
 	// delay is how long records may be held back on purpose, as by a buffer. The drain allows for it.
 	delay time.Duration
+	// backlog, if not nil, gives a lag that records of other writers do not distort.
+	backlog *backlog
 }
+
+// startTimeout is how long the puts wait for readers to start. Records that a later reader misses
+// are reported as unread.
+const startTimeout = 30 * time.Second
 
 // putAndFollow puts records for the configured time while f.read runs, and then waits for the
 // records that are still on their way. It measures rates, latency and lag.
@@ -49,32 +87,103 @@ func (r *Run) putAndFollow(ctx context.Context, f following) error {
 		defer stop()
 		return f.read(reading)
 	})
-	puts := r.loadOf(f.source, putting{r.put})
+	if f.ready != nil {
+		r.say("starting readers")
+		select {
+		case <-f.ready:
+		case <-time.After(startTimeout):
+		case <-reading.Done():
+		case <-ctx.Done():
+		}
+	}
+	var recorder load.Recorder = putting{r.put}
+	if f.backlog != nil {
+		recorder = observed{recorder, f.backlog.stored}
+	}
+	puts := r.loadOf(f.source, recorder)
 	puts.Putter = f.putter
 	puts.Preparer, _ = f.putter.(load.Preparer)
+	lag := func() int64 {
+		unread := max(0, r.put.Records()*int64(f.copies)-r.read.Records())
+		if f.backlog != nil {
+			unread = max(unread, f.backlog.unread())
+		}
+		return unread
+	}
+
+	began, stopSampling := time.Now(), r.sampleLag(lag)
 	err := r.measure(func() error { return load.Run(ctx, puts) })
-	r.drain(reading, f)
+	r.drain(ctx, reading.Done(), lag, f.delay)
+	r.counting.Store(false)
+	stopSampling()
+	ended := time.Now()
 	stop()
-	return errors.Join(err, readers.Wait())
+	err = errors.Join(err, readers.Wait())
+	r.read.Cover(began, ended)
+	return err
 }
 
-// drainPatience is how long the last records may be on their way to readers while nothing comes.
-const drainPatience = 3 * time.Second
+const lagInterval = 100 * time.Millisecond
 
-// drain waits until every reader has everything, or nothing comes any more.
-func (r *Run) drain(ctx context.Context, f following) {
+// sampleLag notes the lag regularly, and a last time when stop is called.
+func (r *Run) sampleLag(lag func() int64) (stop func()) {
+	done := make(chan struct{})
+	var sampling sync.WaitGroup
+	sampling.Go(func() {
+		t := time.NewTicker(lagInterval)
+		defer t.Stop()
+		for running := true; running; {
+			select {
+			case <-t.C:
+			case <-done:
+				running = false
+			}
+			r.read.Lag(time.Now(), lag())
+		}
+	})
+	return func() { close(done); sampling.Wait() }
+}
+
+const (
+	// drainSilence is how long the drain waits while the lag does not shrink.
+	drainSilence = 3 * time.Second
+	// throttledSilence replaces it while reads fail: one large read blocks its shard for five
+	// seconds, and readers take turns.
+	throttledSilence = 30 * time.Second
+)
+
+// drain waits until the lag is zero or has stopped shrinking, the readers have ended, or the drain
+// timeout has passed. The end of ctx ends the drain, unless it has already ended the load.
+func (r *Run) drain(ctx context.Context, readersEnded <-chan struct{}, lag func() int64, delay time.Duration) {
 	r.say("waiting for readers")
+	if ctx.Err() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
+	if r.cfg.DrainTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.cfg.DrainTimeout+delay)
+		defer cancel()
+	}
 	t := time.NewTicker(20 * time.Millisecond)
 	defer t.Stop()
-	read, since := r.read.Records(), time.Now()
-	for read < r.put.Records()*int64(f.copies) && time.Since(since) < f.delay+drainPatience {
+	left, since, failures := lag(), time.Now(), r.failedReads.Load()
+	for left > 0 {
+		silence := drainSilence
+		if r.failedReads.Load() != failures {
+			silence = throttledSilence
+		}
+		if time.Since(since) >= delay+silence {
+			return
+		}
 		select {
 		case <-t.C:
+		case <-readersEnded:
+			return
 		case <-ctx.Done():
 			return
 		}
-		if now := r.read.Records(); now != read {
-			read, since = now, time.Now()
+		if now := lag(); now != left {
+			left, since, failures = now, time.Now(), r.failedReads.Load()
 		}
 	}
 }

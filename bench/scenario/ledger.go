@@ -172,6 +172,13 @@ func (l *ledger) acknowledged(numbers []int, results []error) {
 	}
 }
 
+// unacknowledged returns the number of stored records that no receiver has acknowledged.
+func (l *ledger) unacknowledged() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.backlog
+}
+
 func (l *ledger) callFailed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

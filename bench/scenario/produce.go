@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -29,15 +30,16 @@ func (r *Run) throughProducer(ctx context.Context, source load.Source) error {
 	if err != nil {
 		return err
 	}
-	err = r.measure(func() error {
-		return load.Run(ctx, load.Config{
-			Sender: to, Source: source, Recorder: putting{r.put},
-			Callers: r.cfg.Callers, Batch: 1, Pace: r.cfg.Pace, Duration: r.cfg.Duration,
-		})
-	})
+	puts := r.loadOf(source, putting{r.put})
+	puts.Putter, puts.Sender = nil, to
+	err = r.measure(func() error { return load.Run(ctx, puts) })
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
 	defer cancel()
-	return errors.Join(err, leave(ctx))
+	err = errors.Join(err, leave(ctx))
+	if p, ok := to.(interface{ Summary() producer.Summary }); ok {
+		r.retried = int64(p.Summary().Retries)
+	}
+	return err
 }
 
 // puts puts until the time is over.
@@ -46,17 +48,31 @@ func (r *Run) puts(ctx context.Context, source load.Source, recorder load.Record
 }
 
 func (r *Run) loadOf(source load.Source, recorder load.Recorder) load.Config {
+	if r.cfg.OnPut != nil {
+		recorder = observed{recorder, r.cfg.OnPut}
+	}
 	return load.Config{
 		Putter: r.cfg.Service.Putter(r.stream), Source: source, Recorder: recorder,
 		Callers: r.cfg.Callers, Batch: r.cfg.Batch, Pace: r.cfg.Pace, Duration: r.cfg.Duration,
 	}
 }
 
+// observed is a recorder that also passes each call to a function.
+type observed struct {
+	load.Recorder
+	observe func(*load.Call)
+}
+
+func (o observed) Ended(c *load.Call) {
+	o.observe(c)
+	o.Recorder.Ended(c)
+}
+
 // putting counts puts.
 type putting struct{ *figures.Meter }
 
 func (p putting) Ended(c *load.Call) {
-	s := figures.Sample{At: c.Ended, Calls: 1, Latency: c.Latency, Times: 1}
+	s := figures.Sample{At: c.Ended, Calls: 1, Latency: c.Latency, Times: 1, Busy: c.Took}
 	if c.Results == nil {
 		s.Failed = map[string]int64{stream.CodeOf(c.Err).String(): int64(len(c.Batch.Records))}
 		p.Add(s)

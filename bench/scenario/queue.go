@@ -83,18 +83,22 @@ func (r *Run) loadQueue(ctx context.Context, q load.Queue) error {
 		// Puts are cheaper than deliveries, so without a limit they would only grow the backlog.
 		l.limitBacklog(loading, 4*int64(r.cfg.Readers*r.cfg.ReceiveBatch))
 	}
+	began, stopSampling := time.Now(), r.sampleLag(l.unacknowledged)
 	err := r.measure(func() error {
 		if r.cfg.Duration > 0 {
 			defer time.AfterFunc(r.cfg.Duration, stopPuts).Stop() // releases callers that wait for room
 		}
-		if err := load.Run(loading, puts); err != nil {
-			return err
-		}
-		r.say("draining the queue")
-		return l.waitDrained(receiving)
+		return load.Run(loading, puts)
 	})
+	if err == nil {
+		r.say("draining the queue")
+		err = l.waitDrained(receiving)
+	}
+	stopSampling()
+	ended := r.noteEnd() // the time of a queue's report includes the drain
 	stopReceivers()
 	err = errors.Join(err, receivers.Wait())
+	r.read.Cover(began, ended)
 	checked := l.report(err == nil)
 	if len(checked.Broken) > 0 {
 		r.checked, err = checked, errors.Join(ErrBroken, err)

@@ -67,9 +67,13 @@ func (r *Run) check(ctx context.Context) error {
 	defer stop()
 	var watchers sync.WaitGroup
 	watchers.Go(func() { r.watch(watching, c.Checker) })
+	began := time.Now()
 	err := r.measure(func() error { return r.puts(loading, c, c) })
+	r.counting.Store(false)
+	ended := time.Now()
 	stop()
 	watchers.Wait()
+	r.read.Cover(began, ended)
 	if err != nil {
 		return err
 	}

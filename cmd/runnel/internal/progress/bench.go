@@ -81,9 +81,17 @@ func (v *liveView) show(p scenario.Progress) {
 }
 
 func ratesLine(r *figures.Rates) string {
-	text := fmt.Sprintf("%s/s, %.1f MB/s, p50 %s, p99 %s", figures.Grouped(r.Records), r.Bytes/1e6, figures.Took(r.Median), figures.Took(r.P99))
-	if r.Failed > 0 {
-		text += fmt.Sprintf(", %s failed so far", figures.Grouped(float64(r.Failed)))
+	text := fmt.Sprintf("%s/s, %.1f MB/s", figures.Grouped(r.Records), r.Bytes/1e6)
+	if r.P99 > 0 {
+		text += fmt.Sprintf(", p50 %s, p99 %s", figures.Took(r.Median), figures.Took(r.P99))
+	}
+	for _, c := range []struct {
+		count  int64
+		format string
+	}{{r.Failed - r.Unknown, ", %s rejected so far"}, {r.Unknown, ", %s unknown so far"}, {r.Lag, ", lag %s"}} {
+		if c.count > 0 {
+			text += fmt.Sprintf(c.format, figures.Grouped(float64(c.count)))
+		}
 	}
 	return text
 }
