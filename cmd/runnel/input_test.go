@@ -111,9 +111,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		key := must(t, "", "key", "create", "--output", "json", "--policy", saved(t, "policy.json", asPowerShell(everything)))
 		conf := fmt.Sprintf("key = \"%s\" # mine\noutput = table\nshards = 4\n", saved(t, "key.json", asPowerShell(key)))
 		must(t, "", "tail", "s", "--no-follow", "--config", saved(t, "runnel.conf", asPowerShell(conf)))
-		if _, err := readSizes(saved(t, "sizes", asPowerShell("100 1\n\n200 3\n")), 0); err != nil {
-			t.Error(err)
-		}
+		must(t, "", "bench", "produce", "--duration", "1ms", "--sizes", saved(t, "sizes", asPowerShell("100 1\n\n200 3\n")))
 	})
 }
 

@@ -6,11 +6,15 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/bench/scenario"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
 	"github.com/runnel-io/runnel/internal/config"
 )
 
@@ -23,6 +27,10 @@ type bench struct {
 	target
 	run   scenario.Config
 	files reportFiles
+
+	thresholds []threshold.Threshold
+	search     bool
+	searchMax  float64
 }
 
 func newLoad(std Stdio, remote Remote, l loadCommand) *cobra.Command {
@@ -32,9 +40,21 @@ func newLoad(std Stdio, remote Remote, l loadCommand) *cobra.Command {
 	b.settings.Add(config.Setting{Name: "duration", Usage: "`DURATION` of the run; 0s runs until Ctrl-C", Default: l.duration, Parse: config.Duration(&b.run.Duration, 0, 10*365*24*time.Hour)})
 	b.recordSettings()
 	l.settings(b)
+	if b.traits().Puts {
+		b.searchSettings()
+	}
+	if b.traits().Lag && l.name != "queue" { // a queue is always drained, to verify it
+		b.drainSettings()
+	}
+	limits := addThresholds(b.settings)
+	b.settings.Check(func() (err error) {
+		b.thresholds, err = limits.parse(b.traits())
+		return err
+	})
 	b.files.add(b.settings)
 	cmd := &cobra.Command{Use: l.name, Short: l.short, Long: l.long, Example: l.example, Args: cobra.NoArgs}
 	b.settings.Bind(cmd)
+	limits.allowRepeats(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := b.settings.Load(cli.Sources(cmd), config.Known()...); err != nil {
 			return err
@@ -42,6 +62,30 @@ func newLoad(std Stdio, remote Remote, l loadCommand) *cobra.Command {
 		return b.do(cmd.Context())
 	}
 	return cmd
+}
+
+func (b *bench) traits() scenario.Traits { return scenario.TraitsOf(b.load, b.run) }
+
+// withOptions is a Remote whose gRPC clients have further options.
+type withOptions struct {
+	Remote
+	more []client.Option
+}
+
+func (r withOptions) Credentials() ([]client.Option, error) {
+	opts, err := r.Remote.Credentials()
+	return append(opts, r.more...), err
+}
+
+// clientOptions returns the options that the load's gRPC clients need beside their credentials.
+func (b *bench) clientOptions(ctx context.Context) (opts []client.Option) {
+	if b.traits().Pollers > 0 {
+		opts = append(opts, client.WithHooks(load.ReadHook()))
+	}
+	if dial := cli.NetworkOf(ctx).Dial; dial != nil {
+		opts = append(opts, client.WithDialOptions(grpc.WithContextDialer(dial)))
+	}
+	return opts
 }
 
 // setup is what the report says of the settings: all that were not left alone, and the protocol.
@@ -58,6 +102,7 @@ func (b *bench) do(ctx context.Context) error {
 	if err := b.useRegion(ctx); err != nil {
 		return err
 	}
+	b.remote = withOptions{b.remote, b.clientOptions(ctx)}
 	service, done, err := b.service()
 	if err != nil {
 		return err
@@ -71,9 +116,12 @@ func (b *bench) do(ctx context.Context) error {
 	if err := b.files.create(); err != nil {
 		return err
 	}
-	stop := progress.WatchLoad(b.std.Err, run)
-	result, err := run.Do(ctx)
-	stop()
+	var result *figures.Report
+	if b.search {
+		result, err = b.runSearch(ctx)
+	} else if result, err = b.watch(ctx, run); result != nil {
+		result.Verdicts = threshold.Judge(result, b.thresholds)
+	}
 	if result == nil {
 		if err != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -84,6 +132,12 @@ func (b *bench) do(ctx context.Context) error {
 		return errors.Join(err, werr)
 	}
 	return outcome(result, err)
+}
+
+// watch does a run and shows its progress.
+func (b *bench) watch(ctx context.Context, run *scenario.Run) (*figures.Report, error) {
+	defer progress.WatchLoad(b.std.Err, run)()
+	return run.Do(ctx)
 }
 
 func (b *bench) publish(r *figures.Report) error {
@@ -106,5 +160,5 @@ func outcome(r *figures.Report, err error) error {
 	case r.Put != nil && r.Put.Records == 0 && len(r.Put.Errors) > 0:
 		return &cli.Failure{Code: cli.ExitFailed, Err: errors.New("no record was stored"), Hint: "See the errors in the report."}
 	}
-	return nil
+	return verdictOutcome(r)
 }

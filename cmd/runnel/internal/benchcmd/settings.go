@@ -60,6 +60,11 @@ func (b *bench) pollSettings() {
 	s.Add(config.Setting{Name: "idle", Usage: "`DURATION` between polls of a reader that has caught up", Default: "200ms", Parse: config.Duration(&run.Idle, 0, time.Minute)})
 }
 
+// drainSettings adds the setting of a load that waits for its readers at the end.
+func (b *bench) drainSettings() {
+	b.settings.Add(config.Setting{Name: "drain-timeout", Usage: "maximum `DURATION` to wait for readers after the last put; 0s waits while they make progress", Default: "0s", Parse: config.Duration(&b.run.DrainTimeout, 0, 24*time.Hour)})
+}
+
 // receiverSettings adds the settings of a queue's receivers.
 func (b *bench) receiverSettings() {
 	s, run := b.settings, &b.run

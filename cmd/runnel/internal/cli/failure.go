@@ -18,6 +18,7 @@ const (
 	ExitPartial     = 8 // put: some lines were not stored
 	ExitNotFound    = 9 // no such stream or shard
 	ExitInUse       = 10
+	ExitThreshold   = 11 // bench: a threshold was not met
 	ExitInterrupted = 130
 )
 

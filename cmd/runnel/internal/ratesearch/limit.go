@@ -1,0 +1,64 @@
+package ratesearch
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// saturated is the utilization, of processors or of callers, from which they hold the load back.
+	saturated = 0.85
+	// unstrained is how much slower than at its best a server may respond and still count as having
+	// capacity left.
+	unstrained = 1.5
+)
+
+// responseTime returns the mean time from sending a put to its response, in seconds. Unlike the
+// latency, it excludes the wait for a caller.
+func responseTime(put *figures.Flow) float64 { return put.BusySeconds / float64(max(1, put.Calls)) }
+
+// limit names and explains what made the lowest failed step fail.
+func (s *search) limit() (limit, reason string) {
+	if s.failed == nil {
+		return "maximum", "No step failed up to --search-max, so a higher rate may pass."
+	}
+	st, put := s.failed, s.failed.report.Put
+	failed := fmt.Sprintf("%s records/s failed %s.", figures.Grouped(st.Rate), strings.Join(threshold.Failed(st.Verdicts), ", "))
+	// By Little's law, this is the mean number of calls under way, as a part of the callers.
+	callersBusy := put.BusySeconds/put.Seconds/float64(s.Load.Callers) >= saturated
+	serverUnstrained := s.best != nil && responseTime(put) <= unstrained*s.fastest
+	switch {
+	case st.throttled():
+		return "quota", failed + " The shards' quota is the limit: add shards, or run the node with --quotas off."
+	case st.CPU >= saturated:
+		return "generator", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: it used %.0f %% of its processors. "+
+			"Raise --batch, or load from more machines.", 100*st.CPU)
+	case serverUnstrained && callersBusy:
+		return "callers", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: all %d callers were busy, "+
+			"but responses were about as fast as at lower rates. Raise --callers or --batch.", s.Load.Callers)
+	case serverUnstrained && !sentInTime(put, st.Rate).Passed:
+		return "generator", failed + " The generator is the limit, and the server may take more: it fell behind its schedule, " +
+			"but responses were about as fast as at lower rates. Raise --batch, or load from more machines."
+	case callersBusy:
+		return "server", failed + " The server is the limit at this concurrency: its responses slowed until all callers were busy."
+	}
+	return "server", failed + " The server is the limit."
+}
+
+// throttled reports whether quotas explain the step's failure.
+func (st *step) throttled() bool {
+	failed := func(prefixes ...string) bool {
+		return slices.ContainsFunc(st.Verdicts, func(v figures.Verdict) bool {
+			return !v.Passed && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(v.Threshold, p) })
+		})
+	}
+	mostlyThrottled := func(f *figures.Flow) bool {
+		return f != nil && 2*f.Errors[stream.CodeThroughputExceeded.String()] > f.Rejected
+	}
+	return failed("put.rejected", "put.failed") && mostlyThrottled(st.report.Put) || failed("read.") && mostlyThrottled(st.report.Read)
+}

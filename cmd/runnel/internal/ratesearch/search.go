@@ -1,0 +1,191 @@
+// Package ratesearch finds the highest rate at which a load meets its thresholds, names what limits
+// that rate, and computes how many shards it needs under the quotas.
+package ratesearch
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/bench/scenario"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
+)
+
+// Config describes a search.
+type Config struct {
+	// Load is the configuration of each step. Its rate is that of the first.
+	Load       scenario.Config
+	Traits     scenario.Traits
+	Max        float64 // the highest rate to try
+	Thresholds []threshold.Threshold
+
+	// Run runs one step, and returns what scenario.Run.Do returns.
+	Run func(context.Context, scenario.Config) (*figures.Report, error)
+	// Finished is called after each step.
+	Finished func(figures.Step)
+	// CPUTime returns the processor time that this process has used.
+	CPUTime func() time.Duration
+}
+
+const (
+	// precision ends the search: the lowest rate that failed is at most this much above the result.
+	precision = 0.05
+	// keptUp is the part of its scheduled rate that a step must send.
+	keptUp = 0.95
+)
+
+// step is a finished run. Its report is kept only while it can become the result.
+type step struct {
+	figures.Step
+	report *figures.Report
+	keys   *keySample
+}
+
+type search struct {
+	Config
+	limits  []threshold.Threshold // that each step must meet
+	steps   []figures.Step
+	best    *step   // the highest that passed
+	failed  *step   // the lowest that failed
+	fastest float64 // the lowest mean response time of a step that passed, in seconds
+}
+
+// Run searches: it doubles the rate until a step fails, or lowers it until one passes, and then
+// bisects. It returns the report of the best step, or of the last if none passed, with its verdicts
+// and the search. The report is nil only if no load began. The end of ctx ends the search early,
+// which is not an error.
+func Run(ctx context.Context, cfg Config) (*figures.Report, error) {
+	s := &search{Config: cfg, limits: stepLimits(cfg.Thresholds, cfg.Traits), fastest: math.Inf(1)}
+	for rate := min(cfg.Load.Pace.Rate, cfg.Max); rate > 0; rate = s.nextRate() {
+		st, err := s.run(ctx, rate)
+		if err != nil || ctx.Err() != nil {
+			return s.endEarly(ctx, st, err)
+		}
+		s.steps = append(s.steps, st.Step)
+		if st.Passed {
+			s.best, s.fastest = st, min(s.fastest, responseTime(st.report.Put))
+		} else {
+			s.failed = st
+		}
+		cfg.Finished(st.Step)
+	}
+	limit, reason := s.limit()
+	return s.result(s.shown(), limit, reason), nil
+}
+
+// stepLimits returns the thresholds of each step. A minimum rate applies only to the result, or the
+// first steps would fail for being slow. Defaults keep a step from passing on the latency of the few
+// records that got through.
+func stepLimits(thresholds []threshold.Threshold, traits scenario.Traits) []threshold.Threshold {
+	limits := slices.DeleteFunc(slices.Clone(thresholds), threshold.Threshold.IsRate)
+	byDefault := func(text string, unless ...string) {
+		if slices.ContainsFunc(limits, func(t threshold.Threshold) bool { return slices.Contains(unless, t.Metric()) }) {
+			return
+		}
+		if parsed, err := threshold.Parse(text, traits); err == nil { // otherwise the load does not measure it
+			limits = append(limits, parsed...)
+		}
+	}
+	byDefault("put.rejected<=0.1%", "put.rejected", "put.failed")
+	byDefault("put.unknown<=0.1%", "put.unknown", "put.failed")
+	byDefault("read.unread<=0", "read.unread")
+	return limits
+}
+
+// run runs and judges one step. The step is nil if its load did not begin.
+func (s *search) run(ctx context.Context, rate float64) (*step, error) {
+	cfg, keys, cpu := s.Load, newKeySample(), &cpuWatch{used: s.CPUTime}
+	cfg.Pace = load.Pace{Rate: rate}
+	cfg.OnPut = func(c *load.Call) {
+		keys.add(c)
+		cpu.sample(c.Ended)
+	}
+	if cfg.DrainTimeout == 0 {
+		cfg.DrainTimeout = cfg.Duration
+	}
+	r, err := s.Run(ctx, cfg)
+	if r == nil {
+		return nil, err
+	}
+	st := &step{report: r, keys: keys, Step: figures.Step{Rate: rate, Began: r.Began, Put: r.Put.Summary(), CPU: cpu.share()}}
+	if r.Read != nil {
+		st.Read = new(r.Read.Summary())
+	}
+	st.Verdicts = append(threshold.Judge(r, s.limits), sentInTime(r.Put, rate))
+	st.Passed = len(threshold.Failed(st.Verdicts)) == 0
+	return st, err
+}
+
+// sentInTime judges whether the load was really offered at its rate.
+func sentInTime(put *figures.Flow, rate float64) figures.Verdict {
+	share := 100 * put.Rate(put.Records+put.Rejected+put.Unknown) / rate
+	return figures.Verdict{
+		Threshold: fmt.Sprintf("sent>=%g%%", 100*keptUp), Limit: 100 * keptUp, Unit: "percent",
+		Value: &share, Observed: fmt.Sprintf("%.1f %%", share), Passed: share >= 100*keptUp,
+	}
+}
+
+// nextRate returns the rate of the next step, a whole number, or 0 if the search is over.
+func (s *search) nextRate() float64 {
+	switch {
+	case s.failed == nil && s.best.Rate >= s.Max:
+		return 0
+	case s.failed == nil:
+		return min(math.Ceil(2*s.best.Rate), s.Max)
+	case s.best == nil && s.failed.Rate <= 1:
+		return 0
+	case s.best == nil:
+		return max(1, math.Floor(s.failed.Rate/4))
+	}
+	low, high := s.best.Rate, s.failed.Rate
+	middle := math.Floor((low + high) / 2)
+	if high <= low*(1+precision) || middle <= low {
+		return 0
+	}
+	return middle
+}
+
+// shown returns the step whose report is the result.
+func (s *search) shown() *step {
+	if s.best != nil {
+		return s.best
+	}
+	return s.failed
+}
+
+// endEarly returns the result after an interruption or an error in the step last, which may be nil.
+func (s *search) endEarly(ctx context.Context, last *step, err error) (*figures.Report, error) {
+	shown, reason := s.shown(), "The search was interrupted, so a higher rate may pass."
+	if last == nil && shown != nil && ctx.Err() != nil {
+		err = nil // it was interrupted between two loads
+	}
+	if err != nil {
+		reason = "A step ended with an error, so a higher rate may pass."
+	}
+	// A violation must not disappear behind an earlier step.
+	if shown == nil || last != nil && last.report.Checked != nil && len(last.report.Checked.Broken) > 0 {
+		shown = last
+	}
+	if shown == nil {
+		return nil, err
+	}
+	r := s.result(shown, "unknown", reason)
+	r.Interrupted = ctx.Err() != nil
+	return r, err
+}
+
+func (s *search) result(shown *step, limit, reason string) *figures.Report {
+	r := shown.report
+	r.Search = &figures.Search{Limit: limit, Reason: reason, Steps: s.steps}
+	rates := slices.DeleteFunc(slices.Clone(s.Thresholds), func(t threshold.Threshold) bool { return !t.IsRate() })
+	r.Verdicts = slices.Concat(shown.Verdicts, threshold.Judge(r, rates))
+	if shown == s.best {
+		r.Search.Rate = shown.Rate
+		r.Search.Shards = shown.keys.sizing(shown.Rate, s.Traits.Pollers, s.Load.Idle)
+	}
+	return r
+}
