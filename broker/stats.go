@@ -5,11 +5,13 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/offload"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // ShardStats lists the counters of all shards of this node, in no order.
 func (b *Broker) ShardStats() []ShardStats {
 	var out []ShardStats
+	listed := map[stream.ShardID]bool{}
 	for _, g := range b.groups.All() {
 		serving := g.Coalescer.Serving()
 		for _, st := range g.Machine.Stats() {
@@ -25,6 +27,18 @@ func (b *Broker) ShardStats() []ShardStats {
 				StreamName: s.Name, ID: st.ID, Open: sh.Phase == metadata.Open, Leads: serving, InRecords: st.InRecords, InBytes: st.InBytes,
 				OutRecords: st.OutRecords, OutBytes: st.OutBytes, Monitored: control.MetricNames(s.Settings().Metrics),
 			}
+			b.throttle.AddStats(&one)
+			out, listed[st.ID] = append(out, one), true
+		}
+	}
+	return append(out, b.forwardedShardStats(listed)...)
+}
+
+// forwardedShardStats lists the shards of which this node has no replica, but has paced a subscription.
+func (b *Broker) forwardedShardStats(listed map[stream.ShardID]bool) (out []ShardStats) {
+	for _, id := range b.throttle.Delayed() {
+		if s, ok := b.meta.StreamByID(id.Stream); ok && !listed[id] {
+			one := ShardStats{StreamName: s.Name, ID: id}
 			b.throttle.AddStats(&one)
 			out = append(out, one)
 		}

@@ -35,7 +35,7 @@ func (c core) Register(r *service.Registry) error {
 	}))
 	s := r.GRPC(grpcapi.BuiltinRules(home))
 	served, _ := n.forClients()
-	grpcapi.Register(s, served, grpcapi.Config{Stopping: n.servers.stopping, Trace: n.cfg.Trace, Memory: n.memory})
+	grpcapi.Register(s, served, grpcapi.Config{Stopping: n.servers.stopping, Trace: n.cfg.Trace, Memory: n.memory, LimitSubscriptions: n.cfg.LimitSubscriptions})
 	if c := n.broker.Cluster(); c.Standalone() {
 		grpcapi.RegisterStandalone(s, c.Finalize)
 	} else {

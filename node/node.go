@@ -56,6 +56,9 @@ type Config struct {
 	NoConsole bool
 	// NoLocalOperators makes callers on the node's machine need a certificate or key for operator calls.
 	NoLocalOperators bool
+	// LimitSubscriptions holds each anonymous subscription on GRPC to 2 MiB/s, also without Broker.Quotas.
+	// It does not apply to the node's own services.
+	LimitSubscriptions bool
 	// Peer is where other nodes reach this one. nil: it is alone for ever.
 	Peer net.Listener
 	// Join are addresses of other nodes, or this one, to look for a cluster at.

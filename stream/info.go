@@ -98,7 +98,8 @@ type ShardStats struct {
 	OutRecords     uint64
 	OutBytes       uint64
 	WriteThrottles uint64   // throttled records
-	ReadThrottles  uint64   // throttled calls
+	ReadThrottles  uint64   // rejected polls, and delayed reads of anonymous subscriptions
+	ReadDelayMs    int64    // how long subscriptions had to wait for their rate limits
 	IteratorAgeMs  int64    // gauge: lag of the last read, or 0 if there was none recently
 	Monitored      []string // enabled shard-level metrics
 }

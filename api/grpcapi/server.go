@@ -75,6 +75,8 @@ type Config struct {
 	Memory *memory.Plan
 	// ForServices says that the callers are the node's own services, which have their own shares of Memory.
 	ForServices bool
+	// LimitSubscriptions holds each subscription without a registered consumer to 2 MiB/s.
+	LimitSubscriptions bool
 }
 
 func (c Config) putMemory(use memory.Use) flow.PutMemory {

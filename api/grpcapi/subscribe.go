@@ -85,6 +85,7 @@ func (p *pusher[S]) run(ctx context.Context) error {
 func (p *pusher[S]) begin(ctx context.Context) error {
 	place, placeErr := from(p.start.GetFrom())
 	terms, termsErr := termsOf(p.start)
+	terms.LimitAnonymous = p.service.cfg.LimitSubscriptions
 	if err := firstOf(stream.CheckFullName(p.start.GetStream()), checkShard(p.start.GetShard()), placeErr, termsErr); err != nil {
 		return err
 	}

@@ -149,7 +149,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 	}
 	nc.DataDir, nc.Pprof, nc.CORSOrigins = cfg.DataDir, cfg.Pprof, cfg.CORSOrigins
 	nc.NoConsole, nc.NoLocalOperators, nc.Version = !cfg.Console, !cfg.LocalOperators, buildVersion()
-	nc.DisabledServices = cfg.DisabledServices
+	nc.DisabledServices, nc.LimitSubscriptions = cfg.DisabledServices, cfg.LimitSubscriptions
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited
@@ -266,10 +266,6 @@ func advertise(nc *node.Config) {
 
 func announce(std stdio, cfg *config.Node, n *node.Node, d time.Duration) {
 	addr := n.Addr()
-	quotas := "on, as in Kinesis"
-	if !cfg.Quotas {
-		quotas = "off"
-	}
 	fmt.Fprintf(std.out, "runnel %s, node %s\n", buildVersion(), n.ID())
 	t := newTable(std.out)
 	t.Row("  AWS", awsURL(cfg, addr.HTTP), "boto3, the AWS CLI and SDKs; "+credentials(cfg.Auth))
@@ -279,10 +275,21 @@ func announce(std stdio, cfg *config.Node, n *node.Node, d time.Duration) {
 		t.Row("  peer", addr.Peer, "other nodes")
 	}
 	t.Row("  data", home(cfg.DataDir), "kept between runs")
-	t.Row("  quotas", quotas)
+	t.Row("  quotas", describeQuotas(cfg))
 	_ = t.Flush() // a closed standard output must not stop the node
 	announceConsole(std, cfg, addr.HTTP)
 	fmt.Fprintf(std.out, "ready after %s\n", took(d))
+}
+
+func describeQuotas(cfg *config.Node) string {
+	quotas := "on, as in Kinesis"
+	if !cfg.Quotas {
+		quotas = "off"
+	}
+	if cfg.LimitSubscriptions {
+		quotas += " (subscriptions limited to 2 MiB/s)"
+	}
+	return quotas
 }
 
 // awsURL is the endpoint for clients of the AWS protocol.

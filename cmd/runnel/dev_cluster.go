@@ -158,11 +158,7 @@ func closeAll(nodes []*node.Node) error {
 }
 
 func announceCluster(std stdio, cfg *config.Dev, nodes []*node.Node, d time.Duration) {
-	quotas := "on, as in Kinesis"
-	if !cfg.Quotas {
-		quotas = "off"
-	}
-	fmt.Fprintf(std.out, "runnel %s, %d nodes, quotas %s, data in %s\n", buildVersion(), len(nodes), quotas, home(cfg.DataDir))
+	fmt.Fprintf(std.out, "runnel %s, %d nodes, quotas %s, data in %s\n", buildVersion(), len(nodes), describeQuotas(&cfg.Node), home(cfg.DataDir))
 	t := newTable(std.out, "NODE", "AWS", "GRPC", "ADMIN")
 	for _, n := range nodes {
 		addr := n.Addr()

@@ -34,6 +34,7 @@ resources:
 # Settings of `runnel server`, named as in runnel.conf. `runnel server --help` lists them.
 settings:
   quotas: "on"
+  # limit-subscriptions: "on" # 2 MiB/s per shard for each anonymous gRPC subscription; see docs/quotas.md
   auth: form
   log-format: json
   # services: all,-sql,-queries # see docs/operations/services.md

@@ -48,7 +48,7 @@ var consumers = board{"runnel-consumers", "Runnel: consumers", []row{
 			[]line{{`sum by (stream) (rate(runnel_shard_out_bytes_total` + ofStreams + `[1m]))`, "{{stream}}"}},
 		},
 		{
-			"Throttled reads", units.RequestsPerSecond, "Polling consumers share 2 MiB and five calls per second per shard. Use enhanced fan-out or a consumer group, or add shards.",
+			"Throttled reads", units.RequestsPerSecond, "Polling consumers share 2 MiB and five calls per second per shard. Use enhanced fan-out or a consumer group, or add shards. With --limit-subscriptions, the delayed reads of gRPC subscriptions count too.",
 			[]line{{`sum by (stream) (rate(runnel_shard_read_throttled_calls_total` + ofStreams + `[1m]))`, "{{stream}}"}},
 		},
 	}},

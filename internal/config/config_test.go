@@ -158,3 +158,20 @@ func TestDistance(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitSubscriptions(t *testing.T) {
+	for name, tc := range map[string]struct {
+		file string
+		env  map[string]string
+		args []string
+	}{
+		"default":  {},
+		"file":     {file: "limit-subscriptions = on\n"},
+		"variable": {env: map[string]string{"RUNNEL_LIMIT_SUBSCRIPTIONS": "on"}},
+		"flag":     {args: []string{"--limit-subscriptions"}},
+	} {
+		if d, err := load(t, tc.file, tc.env, tc.args...); err != nil || d.LimitSubscriptions != (name != "default") {
+			t.Errorf("%s: got %v, %v", name, d.LimitSubscriptions, err)
+		}
+	}
+}

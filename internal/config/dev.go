@@ -25,6 +25,8 @@ type Node struct {
 	LifecycleDelay time.Duration // how long CREATING, UPDATING and DELETING last at least
 	ShardLimit     int           // open shards of the account
 
+	LimitSubscriptions bool // anonymous gRPC subscriptions have a rate limit too
+
 	Region, Account string // of callers who name no others
 
 	Auth     string // off, form or strict
@@ -98,6 +100,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	s.Add(Setting{
 		Name: "unlimited-consumers", Usage: "`on|off`: let enhanced fan-out consumers on gRPC ask to exceed 2 MiB/s per shard", Default: "off", Bool: true,
 		Parse: Switch(&d.Unlimited),
+	})
+	s.Add(Setting{
+		Name: "limit-subscriptions", Usage: "`on|off`: hold each anonymous gRPC subscription, as used by consumer groups and runnel tail, to 2 MiB/s per shard, even with --quotas off",
+		Default: "off", Bool: true, Parse: Switch(&d.LimitSubscriptions),
 	})
 	s.Add(Setting{
 		Name: "lifecycle-delay", Usage: "minimum `DURATION` of the CREATING, UPDATING and DELETING states", Default: "0s",

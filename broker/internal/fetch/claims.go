@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/quota"
 	"github.com/runnel-io/runnel/cluster"
@@ -19,8 +20,6 @@ const (
 	ClaimEvery = time.Second
 	// claimLife is how long the leader keeps a claim that is not renewed.
 	claimLife = 10 * time.Second
-	// consumerBytes is a registered consumer's limit per shard and second.
-	consumerBytes = 2 << 20
 )
 
 // claimKey identifies a shard and consumer, which have at most one subscription at a time.
@@ -132,14 +131,13 @@ func (svc *Service) handleClaim(ctx context.Context, c claimCall) (claimResult, 
 	return svc.claims.take(c, term, svc.cluster.Now()), nil
 }
 
-// heldClaim is a subscription's side of its claim, with its rate limit.
+// heldClaim is a subscription's side of its claim.
 type heldClaim struct {
 	svc   *Service
 	of    metadata.Resource
 	call  claimCall
 	group uint32
 	asked time.Time
-	pace  quota.Bucket
 }
 
 // SubscribeConsumer implements broker.Broker.SubscribeConsumer, which documents it.
@@ -164,14 +162,14 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 		Key:      claimKey{Shard: s.r.Shard.ID, Consumer: c.Name, Created: c.CreatedSec},
 		claimant: claimant{Token: rand.Text(), Holder: t.Holder, Attempt: t.Attempt}, Begin: true,
 	}}
-	if svc.throttle.Enabled() && !t.Unlimited {
-		h.pace = quota.NewBucket(consumerBytes, consumerBytes, svc.cluster.Now())
-	}
 	if err := h.ask(ctx); err != nil {
 		return nil, err
 	}
 	h.call.Begin = false
 	s.claim = h
+	if svc.throttle.Enabled() && !t.Unlimited {
+		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{Name: c.Name, CreatedSec: c.CreatedSec})
+	}
 	return s, nil
 }
 
@@ -221,7 +219,7 @@ func (h *heldClaim) ask(ctx context.Context) error {
 	return nil
 }
 
-// renew renews the claim if that is due, and waits for the rate limit.
+// renew renews the claim if that is due.
 func (h *heldClaim) renew(ctx context.Context) error {
 	if h.svc.cluster.Now().Sub(h.asked) >= ClaimEvery {
 		if _, err := h.svc.activeConsumer(ctx, h.of); err != nil {
@@ -234,26 +232,7 @@ func (h *heldClaim) renew(ctx context.Context) error {
 			h.asked = h.svc.cluster.Now() // without a leader, no other subscription can take over
 		}
 	}
-	wait := h.pace.Wait(h.svc.cluster.Now())
-	if wait == 0 {
-		return nil
-	}
-	select {
-	case <-time.After(wait):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-h.svc.cluster.Context().Done():
-		return cluster.ErrStopping
-	}
-}
-
-// Rest returns how long the consumer's rate limit will delay Next.
-func (s *Subscription) Rest() time.Duration {
-	if s.claim == nil {
-		return 0
-	}
-	return s.claim.pace.Wait(s.svc.cluster.Now())
+	return nil
 }
 
 // release releases the claim in the background. If that fails, the claim expires.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -22,6 +23,9 @@ type Subscription struct {
 	behind bool // stored records may follow next
 	closed bool
 	claim  *heldClaim // of a registered consumer
+
+	pace    *throttle.Pace // nil: no rate limit
+	charges []charge       // of the last read
 
 	maxStale     time.Duration // 0: only the leader is read
 	fromFollower bool          // a local follower served the last part
@@ -42,6 +46,8 @@ type Terms struct {
 	// Unlimited removes the consumer's rate limit. It fails with CodeAccessDenied unless the node allows
 	// that.
 	Unlimited bool
+	// LimitAnonymous holds a subscription without a Consumer to the rate of one, even if quotas are off.
+	LimitAnonymous bool
 	// MaxStale allows a local follower to serve, as long as it is known to have every record older than
 	// this.
 	MaxStale time.Duration
@@ -78,11 +84,17 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 		return nil, err
 	}
 	s.maxStale = t.MaxStale
+	if t.Consumer == "" && t.LimitAnonymous {
+		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{})
+	}
 	return s, nil
 }
 
 // Rewind moves the subscription back to an earlier position.
-func (s *Subscription) Rewind(to stream.Position) { s.next, s.behind = min(s.next, to), true }
+func (s *Subscription) Rewind(to stream.Position) {
+	s.refund(to)
+	s.next, s.behind = min(s.next, to), true
+}
 
 // Next waits for new records and returns whole blocks of at most maxBytes in total, or one larger
 // block. At the end of a closed shard it returns an event with Ended and Children set, on every call.
@@ -101,13 +113,14 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 				return stream.SubscriptionEvent{}, err
 			}
 		}
+		if err := s.awaitPace(ctx); err != nil {
+			return stream.SubscriptionEvent{}, err
+		}
 		p, err := s.read(ctx, maxBytes)
 		if err != nil {
 			return stream.SubscriptionEvent{}, err
 		}
-		if s.claim != nil {
-			s.claim.pace.Spend(s.svc.cluster.Now(), float64(p.Bytes))
-		}
+		s.chargePart(p)
 		s.next, s.shard, s.behind = p.Next, p.Shard, p.MillisBehind > 0
 		if p.Records > 0 || p.Ended {
 			return s.event(p), nil
@@ -361,6 +374,7 @@ func (s *Subscription) Close() {
 	if s.claim != nil && !s.closed {
 		s.claim.release()
 	}
+	s.pace.Close()
 	s.closed = true
 }
 

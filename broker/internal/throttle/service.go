@@ -1,5 +1,5 @@
-// Package throttle enforces each shard's read and write quotas on the node that leads it, and counts
-// throttled requests. Its state is in memory only.
+// Package throttle enforces each shard's read and write quotas on the node that leads it, paces
+// subscriptions on the node that serves them, and counts throttled requests. Its state is in memory only.
 package throttle
 
 import (
@@ -82,6 +82,7 @@ func (svc *Service) AddStats(stats *stream.ShardStats) {
 	if v, ok := svc.shards.m.Load(stats.ID); ok {
 		rt := v.(*shardState)
 		stats.WriteThrottles, stats.ReadThrottles = rt.writeThrottles.Load(), rt.readThrottles.Load()
+		stats.ReadDelayMs = time.Duration(rt.readDelay.Load()).Milliseconds()
 		stats.IteratorAgeMs = rt.behindMs(svc.cluster.Elapsed())
 	}
 }

@@ -17,6 +17,7 @@ type shardTable struct{ m sync.Map }
 type shardState struct {
 	writeThrottles atomic.Uint64
 	readThrottles  atomic.Uint64
+	readDelay      atomic.Int64 // nanoseconds that subscriptions had to wait
 	ageMs          atomic.Int64 // lag of the last read
 	readAt         atomic.Int64 // monotonic time of that read
 
@@ -24,6 +25,8 @@ type shardState struct {
 	write    *quota.Write  // nil before the first charge
 	read     *quota.Read   // likewise
 	iterator *quota.Bucket // likewise
+
+	allowances allowances // of subscriptions
 }
 
 // readerGone is how long after the last read the iterator age drops to 0.

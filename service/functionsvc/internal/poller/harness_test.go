@@ -78,11 +78,11 @@ type world struct {
 	denied   string // an action
 }
 
-func simulate(t *testing.T, test func(*world)) {
+func simulate(t *testing.T, test func(*world), change ...func(*broker.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, buckets: t.TempDir(), handlers: map[string]handler{"f": succeed}}
 		began := time.Now()
-		w.Node = testbroker.Start(t, func(c *broker.Config) { *c = c.WithClock(w.now, func() time.Duration { return w.now().Sub(began) }) })
+		w.Node = testbroker.Start(t, append(change, func(c *broker.Config) { *c = c.WithClock(w.now, func() time.Duration { return w.now().Sub(began) }) })...)
 		w.owner = &auth.Caller{Realm: testbroker.Home, AccessKeyID: "key", User: "ann"}
 		w.Create("s", 1)
 		w.Must(os.Mkdir(filepath.Join(w.buckets, "failures"), 0o700))

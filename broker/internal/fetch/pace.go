@@ -1,0 +1,56 @@
+package fetch
+
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// charge is what a subscription was charged for one block.
+type charge struct {
+	last  stream.Position
+	bytes int
+}
+
+// Rest returns how long the subscription's rate limit will delay Next.
+func (s *Subscription) Rest() time.Duration { return s.pace.Wait() }
+
+// awaitPace waits until the rate limit allows a read.
+func (s *Subscription) awaitPace(ctx context.Context) error {
+	for wait := s.pace.Wait(); wait > 0; wait = s.pace.Wait() {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-s.svc.cluster.Context().Done():
+			return cluster.ErrStopping
+		}
+	}
+	return nil
+}
+
+// chargePart charges a read, and remembers its blocks for refund.
+func (s *Subscription) chargePart(p Part) {
+	if s.pace == nil || len(p.Blocks) == 0 {
+		return
+	}
+	s.pace.Charge(p.Bytes)
+	s.charges = append(s.charges[:0], charge{p.Blocks[0].Last, p.Bytes})
+	for _, b := range p.Blocks[1:] { // only the first block can be partial
+		bytes := int(b.Block.Header().Bytes)
+		s.charges[0].bytes -= bytes
+		s.charges = append(s.charges, charge{b.Last, bytes})
+	}
+}
+
+// refund takes back the charges for the blocks of the last read that will be read again from a position.
+func (s *Subscription) refund(from stream.Position) {
+	bytes := 0
+	for n := len(s.charges); n > 0 && s.charges[n-1].last >= from; n-- {
+		bytes += s.charges[n-1].bytes
+		s.charges = s.charges[:n-1]
+	}
+	s.pace.Charge(-bytes)
+}
