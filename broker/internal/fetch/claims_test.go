@@ -170,7 +170,7 @@ func TestUnlimitedConsumers(t *testing.T) {
 			clustertest.WantCode(t, err, stream.CodeAccessDenied, "--unlimited-consumers")
 			continue
 		}
-		if err != nil || !sub.claim.pace.Unlimited() {
+		if err != nil || sub.pace != nil {
 			t.Fatalf("it has a rate: %v", err)
 		}
 		sub.Close()
