@@ -21,8 +21,8 @@ const deliveryPutExample = "runnel delivery put NAME"
 func newDeliveryPut(std stdio) *cobra.Command {
 	r := newRemote(std)
 	r.retries = progress.NewRetryNotice(std.err, "runnel delivery put")
-	var in recordInput
-	in.add(r.settings)
+	var in feed.Input
+	in.Add(r.settings)
 	cmd := &cobra.Command{
 		Use: "put NAME [FILE|-]", Short: "Put lines, CSV rows or JSON documents into a delivery stream",
 		Long: `Put the records of a file, or of standard input, into a delivery stream. Each record ends with a line feed, so that delivered
@@ -39,7 +39,7 @@ objects have one record per line. A record whose response is lost is sent again,
 	}
 	return r.bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		file := fileArgument(args)
-		format, err := in.formatOf(file, "", std.err)
+		format, err := in.FormatOf(file, "", std.err)
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ objects have one record per line. A record whose response is lost is sent again,
 		defer input.Close()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		put, err := r.putBatches(ctx, c, args[0], feed.Batches(ctx, input, format, maxDeliveryRecord-len("\n"), int64(in.skip)))
+		put, err := r.putBatches(ctx, c, args[0], feed.Batches(ctx, input, format, maxDeliveryRecord-len("\n"), int64(in.Skip)))
 		if err == nil || put > 0 {
 			r.say("%s stored", plural(put, "line"))
 		}
@@ -62,7 +62,7 @@ objects have one record per line. A record whose response is lost is sent again,
 			err = cmp.Or(context.Cause(ctx), err)
 			code, hint = classify(cmd, err)
 		}
-		return &failure{Code: code, Err: err, Hint: strings.TrimSpace(hint + resumeHint(int64(in.skip)+put) + in.formatHint(err))}
+		return &failure{Code: code, Err: err, Hint: strings.TrimSpace(hint + resumeHint(int64(in.Skip)+put) + in.FormatHint(err))}
 	})
 }
 

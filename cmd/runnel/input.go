@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"syscall"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
-	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/textfile"
 )
 
@@ -26,21 +24,7 @@ func fileArgument(args []string) string {
 
 // open opens a file, or standard input for "-". length is -1 if it is unknown.
 func (r *remote) open(name string) (input io.ReadCloser, length int64, err error) {
-	if name == "-" {
-		return io.NopCloser(r.std.in), -1, nil
-	}
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, 0, usage("%w", err)
-	}
-	length = -1
-	switch info, err := file.Stat(); {
-	case err == nil && info.IsDir():
-		return nil, 0, errors.Join(usage("%s is a directory; specify a file", name), file.Close())
-	case err == nil && info.Mode().IsRegular():
-		length = info.Size()
-	}
-	return file, length, nil
+	return feed.Open(name, r.std.in)
 }
 
 // openRecords is open for the input of a command that puts records. An argument that names no file
@@ -96,69 +80,6 @@ func readJSON(name string, limit int) ([]byte, error) {
 
 const recordInputHelp = `A record is a line. In a .csv file it is a row, and in a pretty-printed .json file a document or an element of an array; --format
 overrides this. The input may be gzip-compressed, UTF-8 or UTF-16, with any line ends. Blank lines are skipped. --raw turns all of this off.`
-
-// recordInput holds the settings that split the input of put and delivery put into records.
-type recordInput struct {
-	format   string
-	raw      bool
-	skip     int
-	fromName bool // the file name chose the format
-}
-
-func (in *recordInput) add(s *config.Settings) {
-	s.Add(config.Setting{
-		Name: "format", Usage: "`FORMAT` of the input: lines, json (documents or an array), csv, or auto to choose by the file name",
-		Default: "auto", Parse: config.OneOf(&in.format, "auto", "lines", "json", "csv"),
-	})
-	s.Add(config.Setting{
-		Name: "raw", Usage: "`on|off`: split the input at line feeds only, and keep every other byte and every blank line",
-		Default: "off", Bool: true, Parse: config.Switch(&in.raw),
-	})
-	s.Add(config.Setting{
-		Name: "skip-records", Usage: "leave out the first `COUNT` records: a CSV header, or those that an interrupted run stored",
-		Default: "0", Parse: config.Int(&in.skip, 0, math.MaxInt),
-	})
-}
-
-// formatOf chooses the format of a file. keyField is the path of --key-field, if it is set.
-func (in *recordInput) formatOf(file, keyField string, notes io.Writer) (feed.Format, error) {
-	switch {
-	case in.raw && (in.format == "json" || in.format == "csv"):
-		return 0, usage("--raw reads lines; it cannot be combined with --format %s", in.format)
-	case keyField != "" && in.format == "csv":
-		return 0, usage("--key-field needs JSON; with --format csv use --partition-key or --random-key")
-	case in.raw:
-		return feed.Raw, nil
-	case in.format == "lines":
-		return feed.Lines, nil
-	case in.format == "csv":
-		return feed.CSV, nil
-	case feed.IndexesArray(keyField):
-		return feed.JSONKeepArrays, nil
-	case in.format == "json":
-		return feed.JSON, nil
-	case keyField != "":
-		return feed.JSONObjects, nil
-	}
-	format := feed.FormatOfFile(file, notes)
-	in.fromName = format != feed.Lines
-	return format, nil
-}
-
-// formatHint explains how to read input that err rejected because of an assumed format.
-func (in *recordInput) formatHint(err error) string {
-	var input *feed.InputError
-	var line *feed.LineError
-	switch {
-	case fromNode(err) || !errors.As(err, &input) && !errors.As(err, &line):
-		return ""
-	case in.fromName:
-		return "\nThe file name selected the format. To put each line as it is, use --format lines or --raw."
-	case input != nil && !in.raw:
-		return "\nTo put the bytes of each line unchanged, use --raw."
-	}
-	return ""
-}
 
 func resumeHint(done int64) string {
 	if done == 0 {

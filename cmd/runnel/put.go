@@ -27,7 +27,7 @@ type put struct {
 	keyField string
 	random   bool
 	skipBad  bool
-	input    recordInput
+	input    feed.Input
 }
 
 func newPut(std stdio) *cobra.Command {
@@ -41,7 +41,7 @@ func newPut(std stdio) *cobra.Command {
 		Name: "skip-bad", Usage: "`on|off`: report and skip invalid or oversized records instead of stopping",
 		Default: "off", Bool: true, Parse: config.Switch(&p.skipBad),
 	})
-	p.input.add(s)
+	p.input.Add(s)
 	s.Check(p.oneKey)
 	cmd := &cobra.Command{
 		Use:     "put STREAM [FILE|-]",
@@ -113,7 +113,7 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 		return usage("%w", err)
 	}
 	file := fileArgument(args)
-	format, err := p.input.formatOf(file, p.keyField, p.std.err)
+	format, err := p.input.FormatOf(file, p.keyField, p.std.err)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 		return err
 	}
 	f := feed.New(feed.Config{
-		Input: input, Format: format, Skip: int64(p.input.skip), Key: key, Sender: sender{prod}, MaxBytes: info.MaxRecordBytes,
+		Input: input, Format: format, Skip: int64(p.input.Skip), Key: key, Sender: sender{prod}, MaxBytes: info.MaxRecordBytes,
 		SkipBad: p.skipBad, OnSkip: p.skipped, GraceAfterStop: graceAfterStop,
 	})
 	begun := time.Now()
@@ -188,14 +188,14 @@ func (p *put) outcome(sum feed.Summary, err error) error {
 	if sum.StoredTo == 0 {
 		hint = "Stored from the start of the input: " + plural(sum.Done, "record")
 	}
-	if later := sum.Records + sum.Skipped + int64(p.input.skip) - sum.Done; later > 0 {
+	if later := sum.Records + sum.Skipped + int64(p.input.Skip) - sum.Done; later > 0 {
 		hint += fmt.Sprintf(", and %s after the first missing one", plural(later, "record"))
 	}
 	hint += "."
 	if open := sum.Unanswered + sum.Failed; open > 0 {
 		hint += fmt.Sprintf("\nThe outcome of %s is unknown.", plural(open, "record"))
 	}
-	hint += resumeHint(sum.Done) + p.input.formatHint(err)
+	hint += resumeHint(sum.Done) + p.input.FormatHint(err)
 	var signal *interrupted
 	var bad *feed.LineError
 	switch {

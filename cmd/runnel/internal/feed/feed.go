@@ -179,13 +179,7 @@ func (f *Feed) one(ctx context.Context, in Record) error {
 	f.mu.Lock()
 	f.sum.Read = max(in.Line, in.LastLine)
 	f.mu.Unlock()
-	var r stream.Record
-	if in.Err == nil {
-		var err error
-		if r, err = f.record(in.Text); err != nil {
-			in.Err = &LineError{in.Line, err}
-		}
-	}
+	r := in.withKey(f.cfg.Key, f.cfg.MaxBytes)
 	if in.Err != nil {
 		if !f.cfg.SkipBad {
 			return in.Err
@@ -202,16 +196,21 @@ func (f *Feed) one(ctx context.Context, in Record) error {
 	return nil
 }
 
-func (f *Feed) record(text []byte) (stream.Record, error) {
-	key, err := f.cfg.Key(text)
+// withKey returns the record with its partition key. It sets in.Err if the record has no key, or
+// is too large with it.
+func (in *Record) withKey(keyOf Keyer, maxBytes int) stream.Record {
+	if in.Err != nil {
+		return stream.Record{}
+	}
+	key, err := keyOf(in.Text)
+	r := stream.Record{PartitionKey: key, Data: in.Text}
+	if err == nil && r.Size() > maxBytes {
+		err = fmt.Errorf("the record has %d bytes including its partition key; the stream's limit is %d", r.Size(), maxBytes)
+	}
 	if err != nil {
-		return stream.Record{}, err
+		in.Err = &LineError{in.Line, err}
 	}
-	r := stream.Record{PartitionKey: key, Data: text}
-	if r.Size() > f.cfg.MaxBytes {
-		return r, fmt.Errorf("the record has %d bytes including its partition key; the stream's limit is %d", r.Size(), f.cfg.MaxBytes)
-	}
-	return r, nil
+	return r
 }
 
 func (f *Feed) skip(in Record) {
