@@ -83,7 +83,7 @@ func (a *action) perKey() (emitter, span) {
 	size.most++                    // as in oneOf
 	return func(dst []byte, s *State) []byte {
 		outside := s.random
-		s.random.Seed(mix(s.keyHash()), block)
+		s.random = mix(s.keyHash() ^ block)
 		dst = body.append(dst, s)
 		s.random = outside
 		return dst

@@ -2,7 +2,6 @@ package recordgen
 
 import (
 	"math/bits"
-	"math/rand/v2"
 	"time"
 )
 
@@ -13,7 +12,7 @@ type State struct {
 	Time   time.Time // for {{time}}
 	Key    string    // for {{key}} and {{perkey}}; at most MaxKeyBytes
 
-	random rand.PCG
+	random uint64
 
 	// Consecutive records mostly fall into one second, which is formatted only once.
 	second     int64
@@ -21,15 +20,19 @@ type State struct {
 }
 
 // NewState returns a State whose random numbers follow from seed.
-func NewState(seed uint64) *State {
-	s := &State{}
-	s.random.Seed(seed, mix(seed))
-	return s
+func NewState(seed uint64) *State { return &State{random: mix(seed)} }
+
+// draw returns 64 random bits. It is wyrand, which takes one multiplication. States start at random
+// places in its cycle of 2^64 numbers, so they do not repeat each other's UUIDs.
+func (s *State) draw() uint64 {
+	s.random += 0xa0761d6478bd642f
+	high, low := bits.Mul64(s.random, s.random^0xe7037ed1a0b428db)
+	return high ^ low
 }
 
 // below returns a random number from 0 to n-1. Its bias is at most n in 2^64.
 func (s *State) below(n uint64) uint64 {
-	high, _ := bits.Mul64(s.random.Uint64(), n)
+	high, _ := bits.Mul64(s.draw(), n)
 	return high
 }
 

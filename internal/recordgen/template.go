@@ -65,7 +65,8 @@ func Parse(text string, kind Kind, limit int) (*Template, error) {
 // MaxBytes returns an upper bound on the size of the output.
 func (t *Template) MaxBytes() int { return t.maxBytes }
 
-// Append appends the output for the record that s describes.
+// Append appends the output for the record that s describes. It may also overwrite some of the
+// spare capacity of dst.
 func (t *Template) Append(dst []byte, s *State) []byte { return t.body.append(dst, s) }
 
 // Error is a fault in a template.
@@ -96,13 +97,13 @@ type piece struct {
 type sequence []step
 
 type step struct {
-	text string
+	text literal
 	emit emitter // nil in a last step that has only text
 }
 
 func (q sequence) append(dst []byte, s *State) []byte {
 	for i := range q {
-		dst = append(dst, q[i].text...)
+		dst = q[i].text.append(dst)
 		if q[i].emit != nil {
 			dst = q[i].emit(dst, s)
 		}
@@ -118,12 +119,12 @@ func join(pieces []piece) (q sequence, size span) {
 		size.most += p.size.most
 		text.WriteString(p.text)
 		if p.emit != nil {
-			q = append(q, step{text.String(), p.emit})
+			q = append(q, step{newLiteral(text.String()), p.emit})
 			text.Reset()
 		}
 	}
 	if text.Len() > 0 {
-		q = append(q, step{text: text.String()})
+		q = append(q, step{text: newLiteral(text.String())})
 	}
 	return q, size
 }

@@ -33,14 +33,14 @@ const (
 	// maxFloat and maxDecimals keep a decimal number, without its point, below maxInt.
 	maxFloat    = 1e12
 	maxDecimals = 6
-	// maxDigits is the length of the longest int64 or uint64.
+	// maxDigits is the length of the longest int64.
 	maxDigits = 20
 )
 
 func digits(v int64) int { return len(strconv.FormatInt(v, 10)) }
 
 func compileChoice(a *action) (emitter, span) {
-	var texts []string
+	var texts []literal
 	var shares weights
 	size := span{least: math.MaxInt32}
 	for first := true; first || a.more(); first = false {
@@ -48,25 +48,25 @@ func compileChoice(a *action) (emitter, span) {
 		if arg.weight != nil {
 			weight = a.integerOf(*arg.weight, 1, maxWeight)
 		}
-		texts, shares = append(texts, arg.text), shares.add(weight)
+		texts, shares = append(texts, newLiteral(arg.text)), shares.add(weight)
 		size = span{min(size.least, len(arg.text)), max(size.most, len(arg.text))}
 	}
-	return func(dst []byte, s *State) []byte { return append(dst, texts[shares.pick(s)]...) }, size
+	return func(dst []byte, s *State) []byte { return texts[shares.pick(s)].append(dst) }, size
 }
 
 func compileCounter(a *action) (emitter, span) {
-	first := uint64(1)
+	first := int64(1)
 	if a.more() {
-		first = uint64(a.integer(0, maxInt))
+		first = a.integer(0, maxInt)
 	}
-	return func(dst []byte, s *State) []byte { return strconv.AppendUint(dst, first+s.Number, 10) }, span{1, maxDigits}
+	return func(dst []byte, s *State) []byte { return appendInt(dst, first+int64(s.Number)) }, span{1, maxDigits}
 }
 
 func compileInt(a *action) (emitter, span) {
 	least := a.integer(-maxInt, maxInt)
 	most := a.integer(least, maxInt)
 	return func(dst []byte, s *State) []byte {
-		return strconv.AppendInt(dst, least+int64(s.below(uint64(most-least)+1)), 10)
+		return appendInt(dst, least+int64(s.below(uint64(most-least)+1)))
 	}, span{1, max(digits(least), digits(most))}
 }
 
@@ -74,7 +74,7 @@ func compileSkewed(a *action) (emitter, span) {
 	least := a.integer(-maxInt, maxInt)
 	most := a.integer(least, maxInt)
 	return func(dst []byte, s *State) []byte {
-		return strconv.AppendInt(dst, least+int64(s.skewed(uint64(most-least)+1)), 10)
+		return appendInt(dst, least+int64(s.skewed(uint64(most-least)+1)))
 	}, span{1, max(digits(least), digits(most))}
 }
 
@@ -82,7 +82,7 @@ func compileSkewed(a *action) (emitter, span) {
 // 0, 1-2, 3-6, 7-14 and so on, and then a number in it, which approximates Zipf's law.
 func (s *State) skewed(n uint64) uint64 {
 	for {
-		rank, rest := bits.Mul64(s.random.Uint64(), uint64(bits.Len64(n)))
+		rank, rest := bits.Mul64(s.draw(), uint64(bits.Len64(n)))
 		if v := 1<<rank | rest>>(64-rank); v <= n {
 			return v - 1
 		}
@@ -113,16 +113,8 @@ func compileFloat(a *action) (emitter, span) {
 		if v < 0 {
 			dst, v = append(dst, '-'), -v
 		}
-		return appendFraction(strconv.AppendInt(dst, v/unit, 10), v%unit, unit)
+		return appendFraction(appendInt(dst, v/unit), uint32(v%unit), decimals)
 	}, span{3, max(digits(least), digits(most)) + decimals + 2}
-}
-
-// appendFraction appends v/unit, which is below 1, from its decimal point on. unit is a power of ten.
-func appendFraction(dst []byte, v, unit int64) []byte {
-	point := len(dst)
-	dst = strconv.AppendInt(dst, unit+v, 10) // the leading 1 keeps the zeros
-	dst[point] = '.'
-	return dst
 }
 
 func compileKey(*action) (emitter, span) {
@@ -139,9 +131,9 @@ func compileTime(a *action) (emitter, span) {
 	}
 	switch format.text {
 	case "iso":
-		return isoTime(time.Microsecond)
+		return isoTime(6)
 	case "iso-ms":
-		return isoTime(time.Millisecond)
+		return isoTime(3)
 	case "unix":
 		return unix(time.Time.Unix)
 	case "unix-ms":
@@ -153,29 +145,18 @@ func compileTime(a *action) (emitter, span) {
 	return nil, span{}
 }
 
-// isoTime generates the time in UTC as RFC 3339 text.
-func isoTime(resolution time.Duration) (emitter, span) {
+// isoTime generates the time in UTC as RFC 3339 text, with so many decimals of a second.
+func isoTime(decimals int) (emitter, span) {
 	const layout = "2006-01-02T15:04:05"
-	unit := int64(time.Second / resolution)
-	size := len(layout) + digits(unit) + len("Z")
+	resolution := uint32(math.Pow10(9 - decimals)) // in nanoseconds
+	size := len(layout) + len(".") + decimals + len("Z")
 	return func(dst []byte, s *State) []byte {
 		if second := s.Time.Unix(); second != s.second || s.secondText == nil {
 			s.second, s.secondText = second, s.Time.UTC().AppendFormat(s.secondText[:0], layout)
 		}
-		fraction := int64(s.Time.Nanosecond()) / int64(resolution)
-		return append(appendFraction(append(dst, s.secondText...), fraction, unit), 'Z')
+		fraction := uint32(s.Time.Nanosecond()) / resolution
+		return append(appendFraction(append(dst, s.secondText...), fraction, decimals), 'Z')
 	}, span{size, size}
-}
-
-// hexDigits returns the eight hexadecimal digits of v, one in each byte.
-func hexDigits(v uint32) uint64 {
-	const ones = 0x0101010101010101
-	x := uint64(v)
-	x = (x | x<<16) & 0x0000ffff0000ffff
-	x = (x | x<<8) & 0x00ff00ff00ff00ff
-	x = (x | x<<4) & (0x0f * ones)
-	isLetter := (x + 6*ones) >> 4 & ones
-	return x + '0'*ones + isLetter*('a'-'0'-10)
 }
 
 func compileHex(a *action) (emitter, span) {
@@ -183,7 +164,7 @@ func compileHex(a *action) (emitter, span) {
 	return func(dst []byte, s *State) []byte {
 		end := len(dst) + s.between(least, most)
 		for len(dst) < end {
-			v := s.random.Uint64()
+			v := s.draw()
 			dst = binary.BigEndian.AppendUint64(dst, hexDigits(uint32(v)))
 			dst = binary.BigEndian.AppendUint64(dst, hexDigits(uint32(v>>32)))
 		}
@@ -195,8 +176,8 @@ func compileHex(a *action) (emitter, span) {
 func compileUUID(*action) (emitter, span) {
 	const size = len("xxxxxxxx-xxxx-4xxx-xxxx-xxxxxxxxxxxx")
 	return func(dst []byte, s *State) []byte {
-		high := s.random.Uint64()&^(0xf<<12) | 4<<12 // the version
-		low := s.random.Uint64()>>2 | 1<<63          // the variant
+		high := s.draw()&^(0xf<<12) | 4<<12 // the version
+		low := s.draw()>>2 | 1<<63          // the variant
 		second, third := hexDigits(uint32(high)), hexDigits(uint32(low>>32))
 		dst = slices.Grow(dst, size)[:len(dst)+size]
 		text := (*[size]byte)(dst[len(dst)-size:])
@@ -218,7 +199,7 @@ func compileLetters(a *action) (emitter, span) {
 		var random, letter uint64
 		for i := range s.between(least, most) {
 			if i%perDraw == 0 {
-				random = s.random.Uint64()
+				random = s.draw()
 			}
 			letter, random = bits.Mul64(random, 26)
 			dst = append(dst, 'a'+byte(letter))
@@ -229,13 +210,14 @@ func compileLetters(a *action) (emitter, span) {
 
 func compileWords(a *action) (emitter, span) {
 	least, most := a.count()
+	words := wordLiterals()
 	longest := len(slices.MaxFunc(vocabulary, func(a, b string) int { return len(a) - len(b) }))
 	return func(dst []byte, s *State) []byte {
 		for i := range s.between(least, most) {
 			if i > 0 {
 				dst = append(dst, ' ')
 			}
-			dst = append(dst, vocabulary[s.skewed(uint64(len(vocabulary)))]...)
+			dst = words[s.skewed(uint64(len(words)))].append(dst)
 		}
 		return dst
 	}, span{least, most * (longest + 1)}

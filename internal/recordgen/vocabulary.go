@@ -1,6 +1,17 @@
 package recordgen
 
-import "strings"
+import (
+	"strings"
+	"sync"
+)
+
+// wordLiterals returns the vocabulary in the form in which it is written.
+var wordLiterals = sync.OnceValue(func() (all []literal) {
+	for _, word := range vocabulary {
+		all = append(all, newLiteral(word))
+	}
+	return all
+})
 
 // vocabulary holds the words of {{words}}. Earlier words are drawn more often.
 var vocabulary = strings.Fields(`
