@@ -61,7 +61,20 @@ func ParseKeys(text string) (Keys, error) {
 	return nil, fmt.Errorf("unknown key distribution %q; use uniform, zipf or hot", text)
 }
 
-func keyOf(n uint64) string { return "key-" + strconv.FormatUint(n, 36) }
+// keyOf returns "key-" and n in base 36. It is several times faster than strconv, which matters to
+// a source that makes a key for each record: it divides by a constant, and allocates once.
+func keyOf(n uint64) string {
+	const prefix, digits = "key-", "0123456789abcdefghijklmnopqrstuvwxyz"
+	var text [len(prefix) + 13]byte
+	start := len(text)
+	for more := true; more; more = n > 0 {
+		start--
+		text[start], n = digits[n%36], n/36
+	}
+	start -= len(prefix)
+	copy(text[start:], prefix)
+	return string(text[start:])
+}
 
 type uniform uint64
 

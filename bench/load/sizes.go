@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sort"
@@ -22,6 +23,17 @@ type Sizes struct {
 
 // Fixed is one size for all.
 func Fixed(bytes int) Sizes { return Sizes{[]int{bytes}, []float64{1}} }
+
+// Histogram returns the sizes of a set of records. counts has the number of records of each size,
+// and must not be empty.
+func Histogram(counts map[int]int) Sizes {
+	s, total := Sizes{bytes: slices.Sorted(maps.Keys(counts))}, 0
+	for _, size := range s.bytes {
+		total += counts[size]
+		s.upTo = append(s.upTo, float64(total))
+	}
+	return s
+}
 
 // maxSizes bounds how long a histogram may be.
 const maxSizes = 100_000

@@ -38,6 +38,9 @@ func New(addr string, connections int, opts ...client.Option) (*Service, error) 
 // Close ends all calls.
 func (s *Service) Close() error { return errors.Join(s.puts.Close(), s.rest.Close()) }
 
+// Client returns the client of all calls but puts. Close closes it.
+func (s *Service) Client() *client.Client { return s.rest }
+
 // Create makes a stream and returns when it can be used.
 func (s *Service) Create(ctx context.Context, name string, shards int) error {
 	if err := s.rest.CreateStream(ctx, name, client.StreamSpec{Shards: shards}); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/producer"
 )
 
@@ -43,6 +44,12 @@ type Service interface {
 	Records
 }
 
+// nativeService is a Service that uses Runnel's own client.
+type nativeService interface {
+	Client() *client.Client
+	DeliveryPutter(name string) load.Putter
+}
+
 // Config is what a scenario is told.
 type Config struct {
 	Service Service
@@ -58,13 +65,19 @@ type Config struct {
 	Duration time.Duration // 0: until the context ends
 	Keys     load.Keys
 	Sizes    load.Sizes
+	// Source, if set, returns a source that replaces the random records. Its payloads are put
+	// unchanged, and Sizes must describe them. queue, verify and soak do not accept one.
+	Source func(callers, batch int) load.Source
 
-	Readers int           // of each shard, or of the queue
+	Readers int           // of each shard, or of the queue; for group, its members
 	Push    bool          // they subscribe
 	Idle    time.Duration // how long they rest when there is nothing new, if they ask
 	Fill    int64         // bytes that are put first into a stream of its own that is only read
 
 	ReceiveBatch int // the most records in one receive from a queue
+
+	Checkpoints time.Duration // the interval between a group's checkpoints; 0: after every batch
+	Delivery    Delivery
 
 	Setup []figures.Setting // for the report
 
@@ -75,17 +88,21 @@ type Config struct {
 type scenario struct {
 	run         func(*Run, context.Context) error
 	puts, reads bool // which meters it has
+	ownPayloads bool // it checks each record by what it wrote into the payload
+	native      bool // it needs a nativeService
 }
 
 // scenarios are what there is, by name.
 var scenarios = map[string]scenario{
-	"produce": {run: (*Run).produce, puts: true},
-	"consume": {run: (*Run).consume, reads: true},
-	"fanout":  {run: (*Run).together, puts: true, reads: true},
-	"mixed":   {run: (*Run).together, puts: true, reads: true},
-	"queue":   {run: (*Run).queue, puts: true, reads: true},
-	"verify":  {run: (*Run).verify, puts: true, reads: true},
-	"soak":    {run: (*Run).soak, puts: true, reads: true},
+	"produce":  {run: bySource((*Run).produce, (*Run).produceCustom), puts: true},
+	"consume":  {run: (*Run).consume, reads: true},
+	"fanout":   {run: bySource((*Run).together, (*Run).followCustom), puts: true, reads: true},
+	"mixed":    {run: bySource((*Run).together, (*Run).followCustom), puts: true, reads: true},
+	"group":    {run: (*Run).group, puts: true, reads: true, native: true},
+	"delivery": {run: (*Run).delivery, puts: true, reads: true, native: true},
+	"queue":    {run: (*Run).queue, puts: true, reads: true, ownPayloads: true},
+	"verify":   {run: (*Run).verify, puts: true, reads: true, ownPayloads: true},
+	"soak":     {run: (*Run).soak, puts: true, reads: true, ownPayloads: true},
 }
 
 // mostPrepared bounds what the batches of all callers take.
@@ -102,6 +119,15 @@ func New(name string, cfg Config) (*Run, error) {
 	}
 	if _, can := cfg.Service.(Queuing); name == "queue" && (!can || cfg.Readers < 1 || cfg.ReceiveBatch < 1) {
 		return nil, errors.New("the queue scenario requires a service with queues, at least one reader, and a ReceiveBatch of at least 1")
+	}
+	if _, can := cfg.Service.(nativeService); s.native && !can {
+		return nil, fmt.Errorf("the %s load requires --protocol grpc", name)
+	}
+	if s.ownPayloads && cfg.Source != nil {
+		return nil, fmt.Errorf("the %s scenario writes its own payloads in order to check them, and does not accept a Source", name)
+	}
+	if name == "group" && cfg.Readers < 1 || name == "delivery" && cfg.Delivery.Buckets == nil {
+		return nil, errors.New("the group scenario requires at least one reader, and the delivery scenario requires Delivery.Buckets")
 	}
 	if name == "soak" && cfg.Stream != "" {
 		return nil, errors.New("soak creates a new stream for each round and does not accept --stream; use verify for an existing stream")
