@@ -59,12 +59,7 @@ func (r *remote) readAll(name string) (string, error) {
 	return string(text), nil
 }
 
-func inputName(name string) string {
-	if name == "-" {
-		return "standard input"
-	}
-	return name
-}
+func inputName(name string) string { return feed.Name(name) }
 
 // readJSON returns the text of a file that holds one valid JSON value.
 func readJSON(name string, limit int) ([]byte, error) {

@@ -1,7 +1,5 @@
 package benchcmd
 
-import ()
-
 // loadCommand describes the command of one load. Its name is that of a scenario.
 type loadCommand struct {
 	name, short, long, example string
@@ -25,6 +23,7 @@ them. Latency is then measured per record, until it is acknowledged.`,
 		example: `  runnel bench produce
   runnel bench produce --rate max --batch 500 --callers 16 --html report.html
   runnel bench produce --producer --rate max --callers 20000 --linger 5ms
+  runnel bench produce --samples orders.jsonl --key-field customer.id
   runnel bench produce --protocol cbor --rate 20000 --ramp 1m --keys zipf --duration 5m`,
 	},
 	{
@@ -62,7 +61,37 @@ its arrival at each subscriber. Over the AWS API, the subscribers use enhanced f
 		long: `Put records while readers follow the end of the stream. Reports the latency from each record's scheduled put to its
 arrival at each reader.`,
 		example: `  runnel bench mixed --rate 2000 --readers 2
+  runnel bench mixed --template order.json --key-template 'user-{{skewed 1 5000}}'
   runnel bench mixed --push --keys hot:0.8`,
+	},
+	{
+		name: "group", short: "Measure end-to-end latency through a consumer group", duration: "30s",
+		settings: func(b *bench) {
+			b.putSettings()
+			b.groupSettings()
+		},
+		long: `Put records while the members of a temporary consumer group share the shards and store checkpoints. They use the Go
+client's consumer package. Reports the latency from each record's scheduled put to its first arrival at a handler.
+
+Duplicates are counted, and are normal after a node has failed. If the group skips a stored record, the exit code is 7.`,
+		example: `  runnel bench group --events
+  runnel bench group --shards 16 --members 4 --rate 10000 --batch 50
+  runnel bench group --samples orders.jsonl --key-field customer.id --checkpoint-every 0s`,
+	},
+	{
+		name: "delivery", short: "Measure the time until records are in a bucket", duration: "30s",
+		settings: func(b *bench) {
+			b.putSettings()
+			b.deliverySettings()
+		},
+		long: `Put records while a delivery stream writes them to a bucket, and read its objects. Reports the latency from each
+record's scheduled put until a listing of the bucket shows its object. Each record ends with a line feed.
+
+The stream, the delivery stream and the bucket are temporary, unless you name existing ones. With --delivery, the test
+records stay in that delivery stream's bucket. If the nodes write to an object store, name it with --object-store.`,
+		example: `  runnel bench delivery --events --compression GZIP
+  runnel bench delivery --direct --buffer-for 0s
+  runnel bench delivery --delivery archive --samples orders.jsonl --duration 10m`,
 	},
 	{
 		name: "queue", short: "Measure and verify a queue: put, receive and acknowledge", duration: "30s",

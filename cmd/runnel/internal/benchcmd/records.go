@@ -28,6 +28,7 @@ func (b *bench) recordSettings() {
 		run.Sizes, err = readSizes(sizesFile, size)
 		return err
 	})
+	b.workloadSettings()
 }
 
 func readSizes(file string, size int) (load.Sizes, error) {

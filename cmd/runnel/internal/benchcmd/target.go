@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/tls"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/bench/overaws"
 	"github.com/runnel-io/runnel/bench/overgrpc"
 	"github.com/runnel-io/runnel/bench/scenario"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/workload"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -22,13 +24,15 @@ type target struct {
 	http2       bool
 	http2Push   bool
 	connections int
+
+	records *workload.Workload // nil for random payloads with the keys of --keys
 }
 
 // targetSettings adds the settings that select the stream and the protocol.
 func (b *bench) targetSettings() {
 	s := b.settings
 	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: use Runnel's gRPC API, or the AWS API with JSON or CBOR encoding", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
-	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
+	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor, and for the buckets of bench delivery", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
 	s.Add(config.Setting{Name: "http2", Usage: "`on|off`: use HTTP/2 for all AWS API requests", Default: "off", Bool: true, Parse: config.Switch(&b.http2)})
 	s.Add(config.Setting{Name: "http2-push", Usage: "`on|off`: use HTTP/2 for SubscribeToShard even without --http2", Default: "off", Bool: true, Parse: config.Switch(&b.http2Push)})
 	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections per node for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
@@ -59,30 +63,44 @@ func (b *bench) service() (scenario.Service, func() error, error) {
 }
 
 func (b *bench) overAWS() (scenario.Service, func() error, error) {
-	keyID, secret, sessionToken, err := b.remote.AccessKey()
+	cfg, err := b.awsConfig(b.http)
 	if err != nil {
 		return nil, nil, err
 	}
-	url, scheme := b.http, "http://"
+	s, err := overaws.New(cfg)
+	if err != nil {
+		return nil, nil, cli.Usage("--http: %w", err)
+	}
+	return s, s.Close, nil
+}
+
+// awsConfig returns how to reach the AWS API at an address or URL.
+func (b *bench) awsConfig(url string) (overaws.Config, error) {
+	keyID, secret, sessionToken, err := b.remote.AccessKey()
+	if err != nil {
+		return overaws.Config{}, err
+	}
+	scheme := "http://"
 	var secure *tls.Config
 	if b.remote.Config().CA != "" {
 		if secure, err = b.remote.TLS(); err != nil {
-			return nil, nil, err
+			return overaws.Config{}, err
 		}
 		scheme = "https://"
 	}
 	if !strings.Contains(url, "://") {
 		url = scheme + url
 	}
-	s, err := overaws.New(overaws.Config{
+	return overaws.Config{
 		TLS:      secure,
 		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.remote.Region(), os.Getenv("AWS_REGION")),
 		AccessKeyID: keyID, SecretAccessKey: secret, SessionToken: sessionToken,
-	})
-	if err != nil {
-		return nil, nil, cli.Usage("--http: %w", err)
-	}
-	return s, s.Close, nil
+	}, nil
+}
+
+// given reports whether a setting was chosen in any way, even if its flag repeats the default.
+func (b *bench) given(name string) bool {
+	return b.settings.FromFlag(name) || slices.ContainsFunc(b.settings.Chosen(), func(s *config.Setting) bool { return s.Name == name })
 }
 
 // useRegion applies --region to stream names. The AWS protocol has the region in its signatures.
@@ -98,8 +116,10 @@ func (b *bench) useRegion(ctx context.Context) error {
 	if b.run.NamePrefix, err = b.remote.NamePrefix(ctx, c); err != nil {
 		return err
 	}
-	if b.run.Stream != "" && !strings.Contains(b.run.Stream, "/") {
-		b.run.Stream = b.run.NamePrefix + b.run.Stream
+	for _, name := range []*string{&b.run.Stream, &b.run.Delivery.Name} {
+		if *name != "" && !strings.Contains(*name, "/") {
+			*name = b.run.NamePrefix + *name
+		}
 	}
 	return nil
 }

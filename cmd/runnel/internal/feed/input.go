@@ -30,6 +30,14 @@ func Open(name string, stdin io.Reader) (input io.ReadCloser, length int64, err 
 	return file, length, nil
 }
 
+// Name returns what messages call the input that Open opens.
+func Name(name string) string {
+	if name == "-" {
+		return "standard input"
+	}
+	return name
+}
+
 // Input holds the settings that split a command's input into records.
 type Input struct {
 	format   string
