@@ -119,7 +119,8 @@ func (r *run) atRate(ctx context.Context, caller int) {
 		n := r.next.Add(1) - 1
 		due := r.due(n)
 		woken := r.wait(ctx, due.Add(-ahead))
-		if end, known := r.end(ctx); known && !(time.Now().Before(end) && due.Before(end)) {
+		// A caller that was waiting for its call makes it, even if its timer rang after the end.
+		if end, known := r.end(ctx); known && !(due.Before(end) && (woken || time.Now().Before(end))) {
 			if due.Before(end) {
 				r.Recorder.Missed(end, end.Sub(due), 1, int64(r.Batch))
 			}

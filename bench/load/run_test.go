@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -150,6 +151,39 @@ func TestManyMissedCallsAreToldTogether(t *testing.T) {
 			}
 			if mean := l.missedTime / time.Duration(l.missedCalls); (mean - c.mean).Abs() > c.mean/500 {
 				t.Errorf("they waited %v on average, not %v", mean, c.mean)
+			}
+		})
+	}
+}
+
+// lateTimers is a context that delays every wait but the first by a second, like an overloaded machine.
+type lateTimers struct {
+	context.Context
+	calls atomic.Int64
+}
+
+func (c *lateTimers) Done() <-chan struct{} {
+	if c.calls.Add(1) > 1 {
+		time.Sleep(time.Second)
+	}
+	return nil
+}
+
+type instantSender struct{}
+
+func (instantSender) Send(_ context.Context, b *Batch, done func([]client.PutResult, error)) {
+	done(make([]client.PutResult, len(b.Records)), nil)
+}
+
+// The target is not to blame for a timer that rings after the end, so no record counts as unsent.
+func TestLateTimerLeavesNothingUnsent(t *testing.T) {
+	for _, cfg := range []Config{{Putter: &slow{takes: func(int) time.Duration { return ms }}}, {Sender: instantSender{}}} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &ledger{}
+			cfg.Callers, cfg.Batch, cfg.Pace, cfg.Duration = 10, 1, Pace{Rate: 100}, 100*ms
+			cfg.Source, cfg.Recorder = Prepare(cfg.Callers, 1, uniform(10), Fixed(10), false, 1), l
+			if err := Run(&lateTimers{Context: context.Background()}, cfg); err != nil || len(l.latencies) != 10 || l.missedCalls != 0 {
+				t.Errorf("%d sent and %d missed, %v", len(l.latencies), l.missedCalls, err)
 			}
 		})
 	}

@@ -36,8 +36,10 @@ func (r *run) toSender(ctx context.Context) {
 				woken = time.Now()
 			}
 		}
+		// What only waited for this goroutine's timer is sent, even if that rang after the end.
+		ready := r.Pace.Rate > 0 && !due.After(woken) && len(free) > 0
 		place := <-free
-		if end, known := r.end(ctx); known && !time.Now().Before(end) {
+		if end, known := r.end(ctx); known && !time.Now().Before(end) && !(ready && due.Before(end)) {
 			if r.Pace.Rate > 0 && due.Before(end) {
 				r.Recorder.Missed(end, end.Sub(due), 1, int64(r.Batch))
 			}
