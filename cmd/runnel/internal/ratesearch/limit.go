@@ -31,7 +31,9 @@ func (s *search) limit() (limit, reason string) {
 	failed := fmt.Sprintf("%s records/s failed %s.", figures.Grouped(st.Rate), strings.Join(threshold.Failed(st.Verdicts), ", "))
 	// By Little's law, this is the mean number of calls under way, as a part of the callers.
 	callersBusy := put.BusySeconds/put.Seconds/float64(s.Load.Callers) >= saturated
-	serverUnstrained := s.best != nil && responseTime(put) <= unstrained*s.fastest
+	serverUnstrained := s.best != nil && !slices.ContainsFunc(s.steps, func(other *step) bool {
+		return other.Passed && responseTime(put) > unstrained*responseTime(other.report.Put)
+	})
 	switch {
 	case st.throttled():
 		return "quota", failed + " The shards' quota is the limit: add shards, or run the node with --quotas off."
@@ -57,8 +59,22 @@ func (st *step) throttled() bool {
 			return !v.Passed && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(v.Threshold, p) })
 		})
 	}
-	mostlyThrottled := func(f *figures.Flow) bool {
-		return f != nil && 2*f.Errors[stream.CodeThroughputExceeded.String()] > f.Rejected
-	}
-	return failed("put.rejected", "put.failed") && mostlyThrottled(st.report.Put) || failed("read.") && mostlyThrottled(st.report.Read)
+	read := st.report.Read
+	return failed(quotaVerdict) || st.retriedAtQuota() ||
+		failed("put.rejected", "put.failed") && mostlyThrottled(st.report.Put) ||
+		failed("read.") && mostlyThrottled(read) && 10*read.Rejected > read.Calls // a few are normal
+}
+
+// writesThrottled reports whether the step has shown that the write quota is enforced.
+func (st *step) writesThrottled() bool { return mostlyThrottled(st.report.Put) || st.retriedAtQuota() }
+
+func mostlyThrottled(f *figures.Flow) bool {
+	return f != nil && 2*f.Errors[stream.CodeThroughputExceeded.String()] > f.Rejected
+}
+
+// retriedAtQuota recognizes a throttled producer, which retries instead of failing: its busiest
+// shard took about its quota, plus at most the burst of one second.
+func (st *step) retriedAtQuota() bool {
+	put := st.report.Put
+	return put.Retried > 0 && st.quotaUsed > saturated && st.quotaUsed < 1.1+1/put.Seconds
 }

@@ -38,20 +38,23 @@ const (
 	keptUp = 0.95
 )
 
-// step is a finished run. Its report is kept only while it can become the result.
+// step is a finished run.
 type step struct {
 	figures.Step
 	report *figures.Report
-	keys   *keySample
+	sizing *figures.Sizing
+	// quotaUsed is the part of its write quota that the busiest shard took.
+	quotaUsed float64
+	// doubted marks a failure that a second run at the same rate has to confirm. It sets no bound.
+	doubted bool
 }
 
 type search struct {
 	Config
-	limits  []threshold.Threshold // that each step must meet
-	steps   []figures.Step
-	best    *step   // the highest that passed
-	failed  *step   // the lowest that failed
-	fastest float64 // the lowest mean response time of a step that passed, in seconds
+	limits []threshold.Threshold // that each step must meet
+	steps  []*step
+	best   *step // the highest that passed
+	failed *step // the lowest that failed
 }
 
 // Run searches: it doubles the rate until a step fails, or lowers it until one passes, and then
@@ -59,22 +62,50 @@ type search struct {
 // and the search. The report is nil only if no load began. The end of ctx ends the search early,
 // which is not an error.
 func Run(ctx context.Context, cfg Config) (*figures.Report, error) {
-	s := &search{Config: cfg, limits: stepLimits(cfg.Thresholds, cfg.Traits), fastest: math.Inf(1)}
+	s := &search{Config: cfg, limits: stepLimits(cfg.Thresholds, cfg.Traits)}
 	for rate := min(cfg.Load.Pace.Rate, cfg.Max); rate > 0; rate = s.nextRate() {
 		st, err := s.run(ctx, rate)
 		if err != nil || ctx.Err() != nil {
 			return s.endEarly(ctx, st, err)
 		}
-		s.steps = append(s.steps, st.Step)
-		if st.Passed {
-			s.best, s.fastest = st, min(s.fastest, responseTime(st.report.Put))
-		} else {
-			s.failed = st
-		}
+		s.add(st)
 		cfg.Finished(st.Step)
 	}
 	limit, reason := s.limit()
 	return s.result(s.shown(), limit, reason), nil
+}
+
+// add adds a step and updates the bounds of the search.
+func (s *search) add(st *step) {
+	// One stall can break a latency limit at any rate, and would end the search far too low.
+	if repeated := len(s.steps) > 0 && s.steps[len(s.steps)-1].doubted; !st.Passed && !repeated {
+		st.doubted = !st.throttled() && sentInTime(st.report.Put, st.Rate).Passed
+	}
+	s.steps = append(s.steps, st)
+	// A shard allows a burst of one second, so a short step can pass at a rate that its stream cannot
+	// sustain. Once a step has shown that quotas are enforced, such steps fail, earlier ones too.
+	enforced := slices.ContainsFunc(s.steps, (*step).writesThrottled)
+	s.best, s.failed = nil, nil
+	for _, st := range s.steps {
+		if st.Passed && enforced && st.quotaUsed > 1 {
+			st.Passed, st.Verdicts = false, append(st.Verdicts, shareVerdict(quotaVerdict, 100, 100*st.quotaUsed))
+		}
+		if !st.Passed && !st.doubted && (s.failed == nil || st.Rate < s.failed.Rate) {
+			s.failed = st
+		}
+	}
+	for _, st := range s.steps {
+		if st.Passed && (s.failed == nil || st.Rate < s.failed.Rate) && (s.best == nil || st.Rate > s.best.Rate) {
+			s.best = st
+		}
+	}
+}
+
+const quotaVerdict = "quota<=100%"
+
+// shareVerdict returns a verdict in percent, which has failed unless the caller says otherwise.
+func shareVerdict(name string, limit, percent float64) figures.Verdict {
+	return figures.Verdict{Threshold: name, Limit: limit, Unit: "percent", Value: &percent, Observed: fmt.Sprintf("%.1f %%", percent)}
 }
 
 // stepLimits returns the thresholds of each step. A minimum rate applies only to the result, or the
@@ -111,27 +142,31 @@ func (s *search) run(ctx context.Context, rate float64) (*step, error) {
 	if r == nil {
 		return nil, err
 	}
-	st := &step{report: r, keys: keys, Step: figures.Step{Rate: rate, Began: r.Began, Put: r.Put.Summary(), CPU: cpu.share()}}
+	st := &step{report: r, quotaUsed: keys.quotaUsed(r.Put.Rate(r.Put.Records)), Step: figures.Step{Rate: rate, Began: r.Began, Put: r.Put.Summary(), CPU: cpu.share()}}
 	if r.Read != nil {
 		st.Read = new(r.Read.Summary())
 	}
 	st.Verdicts = append(threshold.Judge(r, s.limits), sentInTime(r.Put, rate))
 	st.Passed = len(threshold.Failed(st.Verdicts)) == 0
+	if st.Passed {
+		st.sizing = keys.sizing(rate, s.Traits.Pollers, cfg.Idle)
+	}
 	return st, err
 }
 
 // sentInTime judges whether the load was really offered at its rate.
 func sentInTime(put *figures.Flow, rate float64) figures.Verdict {
 	share := 100 * put.Rate(put.Records+put.Rejected+put.Unknown) / rate
-	return figures.Verdict{
-		Threshold: fmt.Sprintf("sent>=%g%%", 100*keptUp), Limit: 100 * keptUp, Unit: "percent",
-		Value: &share, Observed: fmt.Sprintf("%.1f %%", share), Passed: share >= 100*keptUp,
-	}
+	v := shareVerdict(fmt.Sprintf("sent>=%g%%", 100*keptUp), 100*keptUp, share)
+	v.Passed = share >= v.Limit
+	return v
 }
 
 // nextRate returns the rate of the next step, a whole number, or 0 if the search is over.
 func (s *search) nextRate() float64 {
-	switch {
+	switch last := s.steps[len(s.steps)-1]; {
+	case last.doubted:
+		return last.Rate
 	case s.failed == nil && s.best.Rate >= s.Max:
 		return 0
 	case s.failed == nil:
@@ -180,12 +215,14 @@ func (s *search) endEarly(ctx context.Context, last *step, err error) (*figures.
 
 func (s *search) result(shown *step, limit, reason string) *figures.Report {
 	r := shown.report
-	r.Search = &figures.Search{Limit: limit, Reason: reason, Steps: s.steps}
+	r.Search = &figures.Search{Limit: limit, Reason: reason}
+	for _, st := range s.steps {
+		r.Search.Steps = append(r.Search.Steps, st.Step)
+	}
 	rates := slices.DeleteFunc(slices.Clone(s.Thresholds), func(t threshold.Threshold) bool { return !t.IsRate() })
 	r.Verdicts = slices.Concat(shown.Verdicts, threshold.Judge(r, rates))
 	if shown == s.best {
-		r.Search.Rate = shown.Rate
-		r.Search.Shards = shown.keys.sizing(shown.Rate, s.Traits.Pollers, s.Load.Idle)
+		r.Search.Rate, r.Search.Shards = shown.Rate, shown.sizing
 	}
 	return r
 }

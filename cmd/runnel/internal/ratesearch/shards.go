@@ -29,12 +29,16 @@ func (t *traffic) add(o traffic) { t.records, t.bytes = t.records+o.records, t.b
 type keySample struct {
 	seen atomic.Int64
 
-	mu    sync.Mutex
-	keys  map[string]traffic
-	total traffic
+	mu            sync.Mutex
+	keys          map[string]traffic
+	total         traffic
+	stored        map[uint32]traffic // by shard, if the server's sequence numbers name it
+	storedRecords float64
 }
 
-func newKeySample() *keySample { return &keySample{keys: map[string]traffic{}} }
+func newKeySample() *keySample {
+	return &keySample{keys: map[string]traffic{}, stored: map[uint32]traffic{}}
+}
 
 // add counts rejected records too: leaving them out would hide a hot key.
 func (k *keySample) add(c *load.Call) {
@@ -50,7 +54,24 @@ func (k *keySample) add(c *load.Call) {
 		t.add(one)
 		k.keys[r.PartitionKey] = t
 		k.total.add(one)
+		if i < len(c.Results) && c.Results[i].Err == nil && c.Results[i].Sequence.Position > 0 {
+			shard := c.Results[i].Sequence.Shard
+			t = k.stored[shard]
+			t.add(one)
+			k.stored[shard] = t
+			k.storedRecords++
+		}
 	}
+}
+
+// quotaUsed returns the part of its write quota that the busiest shard took, given the rate at
+// which records were stored.
+func (k *keySample) quotaUsed(rate float64) (most float64) {
+	d := demand{quota: quota.Kinesis(), scale: rate / k.storedRecords}
+	for _, t := range k.stored {
+		most = max(most, d.shards(t))
+	}
+	return most
 }
 
 // demand converts sampled traffic to the number of shards that it fills at a rate.
