@@ -19,12 +19,12 @@ var pageStyle string
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{bufio.NewWriter(w)}
 	p.head(r)
+	if r.Search != nil {
+		p.search(r)
+	}
 	if len(r.Verdicts) > 0 {
 		p.add("<h2>Thresholds</h2>\n")
 		p.table([]string{"threshold", "observed", "result"}, r.verdictRows())
-	}
-	if r.Search != nil {
-		p.search(r)
 	}
 	if r.Checked != nil {
 		p.checked(r.Checked, r.ruledOut())

@@ -41,8 +41,8 @@ type tick struct {
 
 // scale puts values on an axis.
 type scale struct {
-	top float64
-	log bool
+	top    float64
+	bottom float64 // of a logarithmic axis; 0 for a linear one
 }
 
 // up is how high a value stands, in pixels from the top of the picture.
@@ -56,13 +56,13 @@ func (s scale) across(v float64) float64 {
 }
 
 func (s scale) part(v float64) float64 {
-	if s.log {
-		return max(0, math.Log10(max(v, leastTime)/leastTime)/math.Log10(s.top/leastTime))
+	if s.bottom > 0 {
+		return math.Log10(max(v, s.bottom)/s.bottom) / math.Log10(s.top/s.bottom)
 	}
 	return v / s.top
 }
 
-// leastTime is where a logarithmic axis of seconds begins.
+// leastTime is the lowest start of a logarithmic axis of seconds.
 const leastTime = 1e-5
 
 // linear returns an axis that reaches up to most, and the round values to mark on it.
@@ -93,10 +93,11 @@ func ticks(most float64) (scale, []tick) {
 }
 
 // decades are the ticks of an axis of times.
-func decades(most float64) (scale, []tick) {
-	s := scale{top: math.Pow(10, math.Ceil(math.Log10(max(most, 2*leastTime)))), log: true}
+func decades(least, most float64) (scale, []tick) {
+	s := scale{bottom: math.Pow(10, math.Floor(math.Log10(max(least, leastTime))))}
+	s.top = math.Pow(10, math.Ceil(math.Log10(max(most, 2*s.bottom))))
 	var all []tick
-	for v := leastTime; v <= s.top*1.001; v *= 10 {
+	for v := s.bottom; v <= s.top*1.001; v *= 10 {
 		all = append(all, tick{s.up(v), shortTime(v)})
 	}
 	return s, all
@@ -216,7 +217,7 @@ func (f *Flow) latencies() plot {
 	if f.Latency.Count() == 0 {
 		return plot{}
 	}
-	s, y := decades(f.Latency.At(1).Seconds())
+	s, y := decades(leastTime, f.Latency.At(1).Seconds())
 	p := plot{Title: "Latency over time", X: f.seconds(), Y: y}
 	for _, share := range shares {
 		if share.name == "p90" || share.name == "p99.9" {
@@ -244,7 +245,7 @@ func (f *Flow) percentiles() plot {
 	if f.RejectedLatency != nil {
 		slowest = max(slowest, f.RejectedLatency.At(1))
 	}
-	s, y := decades(slowest.Seconds())
+	s, y := decades(leastTime, slowest.Seconds())
 	curve := func(name string, h *Histogram) line {
 		values := make([]float64, steps)
 		for i := range values {

@@ -23,15 +23,16 @@ func (r *Report) searchPlot(flow string, summary func(*Step) *Summary) plot {
 	limits := slices.DeleteFunc(slices.Clone(r.Verdicts), func(v Verdict) bool {
 		return v.Unit != "seconds" || !strings.HasPrefix(v.Threshold, flow+".")
 	})
-	slowest := 0.0
+	fastest, slowest := longest.Seconds(), 0.0
 	for _, s := range steps {
+		fastest = min(fastest, float64(summary(&s).Latency.P50)/microsPerSecond)
 		slowest = max(slowest, float64(summary(&s).Latency.P99)/microsPerSecond)
 	}
 	for _, v := range limits {
-		slowest = max(slowest, min(v.Limit, longest.Seconds()))
+		fastest, slowest = min(fastest, v.Limit), max(slowest, min(v.Limit, longest.Seconds()))
 	}
 	var y scale
-	y, p.Y = decades(slowest)
+	y, p.Y = decades(fastest, slowest)
 	x, marks := linear(steps[len(steps)-1].Rate)
 	for _, v := range marks {
 		p.X = append(p.X, tick{x.across(v), Grouped(v)})
