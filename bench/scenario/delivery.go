@@ -39,8 +39,9 @@ type Buckets interface {
 const (
 	// maxWaitingLines bounds the memory of a match by content to about 600 MB.
 	maxWaitingLines = 4_000_000
-	// deliveryFailover is how long the shards of a failed node wait for another one to deliver them.
-	deliveryFailover = 30 * time.Second
+	// deliveryFailover is how long the shards of a failed node can wait for another one: their leases
+	// last 30 seconds, and the successor learns of them with its next heartbeat.
+	deliveryFailover = 45 * time.Second
 )
 
 // delivery puts records and times them until their objects are in the bucket.

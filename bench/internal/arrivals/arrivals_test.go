@@ -161,3 +161,20 @@ func TestByContentWaitsForTheResponse(t *testing.T) {
 		<-done
 	})
 }
+
+// A put with an unknown outcome was stored, and its sample is waiting only in another shard. That
+// must not move the rest of the object to that shard.
+func TestByContentAfterAnUnknownOutcome(t *testing.T) {
+	var s script
+	m, object := NewByContent(&s, noLimit), ""
+	for n := range 100 {
+		s.put(t, m.Puts, script{data: fmt.Sprintln(99 - n), sequence: at(1, stream.Position(n))})
+		if object += fmt.Sprintln(n); n != 10 {
+			s.put(t, m.Puts, script{data: fmt.Sprintln(n), sequence: at(0, stream.Position(n))})
+		}
+	}
+	found, _, err := m.Read(t.Context(), []byte(object), time.Now())
+	if right := len(slices.DeleteFunc(found, func(a Arrival) bool { return a.Shard != 0 })); err != nil || right != 99 {
+		t.Errorf("%d of 99 records were found in their shard: %v", right, err)
+	}
+}

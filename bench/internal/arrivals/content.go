@@ -113,7 +113,7 @@ func (m *ByContent) Read(ctx context.Context, content []byte, seen time.Time) (f
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var shard uint32
-	offset, chosen := 0, false
+	offset, certain := 0, 0 // certain is how many more waiting lines agree with the choice of shard
 	for line := range bytes.Lines(content) {
 		hash, rest := maphash.Bytes(m.seed, line), content[offset:]
 		offset += len(line)
@@ -123,9 +123,12 @@ func (m *ByContent) Read(ctx context.Context, content []byte, seen time.Time) (f
 			}
 			continue
 		}
-		if !chosen || m.waiting[shardLine{shard, hash}] == nil {
-			shard, chosen = m.shardOf(hash, rest), true
+		switch waiting := len(m.waiting[shardLine{shard, hash}]); {
+		case waiting == m.total[hash]: // no other shard has this line
+		case waiting == 0 || certain <= 0:
+			shard, certain = m.shardOf(hash, rest)
 		}
+		certain--
 		key := shardLine{shard, hash}
 		if m.waiting[key][0].due.After(seen) { // it only looks like a record that was put later
 			others++
@@ -136,23 +139,21 @@ func (m *ByContent) Read(ctx context.Context, content []byte, seen time.Time) (f
 	return found, others, nil
 }
 
-// shardOf returns the shard from which content most likely comes. first is the hash of its first
-// line, which is waiting in some shard. Of equally likely shards, it takes the one that has waited longest.
-func (m *ByContent) shardOf(first uint64, content []byte) (best uint32) {
-	longest, oldest := 0, time.Time{}
+// shardOf returns the shard from which content most likely comes, and how many lines are waiting
+// there in the same order. first is the hash of the first line, which is waiting in some shard. Of
+// equally likely shards, it takes the one that has waited longest.
+func (m *ByContent) shardOf(first uint64, content []byte) (best uint32, longest int) {
+	var oldest time.Time
 	for _, shard := range m.shards {
 		queue := m.waiting[shardLine{shard, first}]
 		if queue == nil {
 			continue
 		}
-		if len(queue) == m.total[first] {
-			return shard
-		}
 		if n := m.inOrder(shard, bytes.Lines(content)); n > longest || n == longest && queue[0].due.Before(oldest) {
 			best, longest, oldest = shard, n, queue[0].due
 		}
 	}
-	return best
+	return best, longest
 }
 
 // inOrder returns how many of the first lines are waiting in a shard in that order.
