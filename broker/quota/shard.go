@@ -79,6 +79,17 @@ func (w *Write) TakeAll(now time.Time, records, size int) bool {
 	return true
 }
 
+// Overdraw charges records of size bytes even if the shard cannot afford them, unless it is in debt
+// already. Nothing passes until the debt is paid, so the average rates hold.
+func (w *Write) Overdraw(now time.Time, records, size int) bool {
+	if !w.takeBytes(now, 0) || w.records.Level(now) < 0 {
+		return false
+	}
+	w.records.Spend(now, float64(records))
+	w.bytes.Spend(now, float64(size))
+	return true
+}
+
 func (w *Write) takeBytes(now time.Time, n float64) bool {
 	if w.bytes.Unlimited() {
 		return true

@@ -22,7 +22,7 @@ type shardState struct {
 	readAt         atomic.Int64 // monotonic time of that read
 
 	mu       sync.Mutex
-	write    *quota.Write  // nil before the first charge
+	write    *fairWrite    // nil before the first charge
 	read     *quota.Read   // likewise
 	iterator *quota.Bucket // likewise
 
@@ -74,25 +74,24 @@ func (rt *shardState) chargeWrite(now time.Time, fresh bool, records []stream.Pu
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.write == nil {
-		w := quota.NewWrite(quota.Kinesis(), now)
+		rt.write = newFairWrite(quota.Kinesis(), now)
 		if !fresh {
-			w.Halve()
+			rt.write.Halve()
 		}
-		rt.write = &w
 	}
 	if whole {
 		bytes := 0
 		for _, i := range which {
 			bytes += len(records[i].Data) + len(records[i].PartitionKey)
 		}
-		if !rt.write.TakeAll(now, len(which), bytes) {
+		if !rt.write.admit(now, len(which), bytes) {
 			rt.writeThrottles.Add(uint64(len(which)))
 			return 0
 		}
 		return len(which)
 	}
 	for n, i := range which {
-		if !rt.write.Take(now, len(records[i].Data)+len(records[i].PartitionKey)) {
+		if !rt.write.admit(now, 1, len(records[i].Data)+len(records[i].PartitionKey)) {
 			rt.writeThrottles.Add(uint64(len(which) - n))
 			return n
 		}
