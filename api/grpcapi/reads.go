@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/connection"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -58,12 +59,12 @@ func whenSent(ctx context.Context, l *loan) {
 // untilSent has a loan last until its answer is on the wire, which the function that it
 // returns tells, or the connection is closed. That of a client who takes too long is.
 func (l *loan) untilSent(ctx context.Context) (sent func()) {
-	c := connOf(ctx)
+	c := connection.Of(ctx)
 	if c == nil || l.returned() {
 		return l.back
 	}
 	late := time.AfterFunc(l.patience(), func() { _ = c.Close() }) // there is nothing to do about a failure
-	alone := context.AfterFunc(c.open, func() {
+	alone := context.AfterFunc(c.Open, func() {
 		late.Stop()
 		l.back()
 	})
