@@ -21,6 +21,9 @@ type Once struct {
 	// Age is the time since the batch was first sent, or 0 on the first attempt. The shard uses it
 	// to distinguish a new batch from a retry whose deduplication state has expired.
 	Age time.Duration
+	// CreatedSec is the CreatedSec of the shard's sequence numbers. Unless it is 0, the batch fails
+	// with CodeNotFound in a newer stream of the same name, whose shards may have other key ranges.
+	CreatedSec int64
 }
 
 // Check returns an error if Producer or Sequence is zero, or Age is negative.

@@ -114,6 +114,17 @@ type SubscriptionEvent struct {
 	// Ended means that the shard is closed and fully read. Reading continues in Children.
 	Ended    bool
 	Children []ChildShard
+	// Expired describes the records that expired before Blocks, if the subscription asked for that.
+	Expired ExpiredRange
+}
+
+// ExpiredRange describes records of a shard that expired before a reader got to them: those with
+// From <= position < Next. The zero value stands for none.
+type ExpiredRange struct {
+	From Position `json:"From"`
+	Next Position `json:"Next"`
+	// Certain is false if the range has been removed from disk, so that it may have had no records.
+	Certain bool `json:"Certain"`
 }
 
 // Records iterates over the records in order.

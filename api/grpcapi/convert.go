@@ -106,7 +106,7 @@ func shardMessage(s *broker.ShardInfo) *runnelv1.Shard {
 	m := &runnelv1.Shard{
 		Id: s.ID.Name(), Index: s.ID.Index, StartHash: hashMessage(s.Range.Start), EndHash: hashMessage(s.Range.End),
 		Start: sequenceMessage(s.Start), Closed: s.Closed, OpenedMs: s.OpenedMs, ClosedMs: s.ClosedMs,
-		Parent: shardName(s.Parent), AdjacentParent: shardName(s.AdjacentParent), Stale: s.Stale,
+		Parent: shardName(s.Parent), AdjacentParent: shardName(s.AdjacentParent), Stale: s.Stale, StreamId: uint64(s.ID.Stream),
 	}
 	if s.Closed {
 		m.End = sequenceMessage(s.End)

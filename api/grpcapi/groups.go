@@ -63,7 +63,8 @@ func checkMember(id, label string) error {
 func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatRequest) (*runnelv1.HeartbeatResponse, error) {
 	beat := broker.Heartbeat{
 		Member: req.GetMember(), Label: req.GetLabel(), Leave: req.GetLeave(), Start: broker.From{Kind: broker.TrimHorizon},
-		Session: time.Duration(orElse(req.GetSessionMs(), uint32(broker.DefaultGroupSession.Milliseconds()))) * time.Millisecond,
+		Session:  time.Duration(orElse(req.GetSessionMs(), uint32(broker.DefaultGroupSession.Milliseconds()))) * time.Millisecond,
+		StreamID: stream.StreamID(req.GetStreamId()), Sequence: req.GetSequence(), Release: time.Duration(req.GetReleaseMs()) * time.Millisecond,
 	}
 	var startErr error
 	if req.GetStart() != nil {
@@ -85,7 +86,10 @@ func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatReq
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	resp := &runnelv1.HeartbeatResponse{NextMs: clamp(int(leases.Next.Milliseconds())), Generation: leases.Generation}
+	resp := &runnelv1.HeartbeatResponse{
+		NextMs: clamp(int(leases.Next.Milliseconds())), Generation: leases.Generation,
+		StreamId: uint64(leases.StreamID), ReleaseMs: uint32(leases.Release.Milliseconds()),
+	}
 	for _, l := range leases.Leases {
 		resp.Leases = append(resp.Leases, leaseMessage(l))
 	}
@@ -106,7 +110,7 @@ func leaseMessage(l broker.GroupLease) *runnelv1.Lease {
 	if l.Next > 0 {
 		at = &runnelv1.From{Kind: runnelv1.From_KIND_AT_POSITION, Position: uint64(l.Next)}
 	}
-	return &runnelv1.Lease{Shard: stream.ShardName(l.Shard), Epoch: l.Epoch, From: at, Note: l.Note}
+	return &runnelv1.Lease{Shard: stream.ShardName(l.Shard), Epoch: l.Epoch, From: at, Note: l.Note, Unread: l.Unread, ExpiredParents: l.ExpiredParents}
 }
 
 func (s *groupService) Checkpoint(ctx context.Context, req *runnelv1.CheckpointRequest) (*runnelv1.CheckpointResponse, error) {

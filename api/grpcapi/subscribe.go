@@ -102,13 +102,16 @@ func (p *pusher[S]) begin(ctx context.Context) error {
 	p.sub, p.at, p.shard = sub, begins.Next, begins.Shard.ID.Index
 	p.credit.Add(p.start.GetCredit())
 	return p.grpc.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Started{
-		Started: &runnelv1.SubscribeStarted{CreatedSec: begins.Shard.Start.CreatedSec, Shard: begins.Shard.ID.Index, Next: uint64(p.at)},
+		Started: &runnelv1.SubscribeStarted{
+			CreatedSec: begins.Shard.Start.CreatedSec, Shard: p.shard, Next: uint64(p.at), StreamId: uint64(begins.Shard.ID.Stream),
+		},
 	}})
 }
 
 // termsOf is what a subscriber asks for beside the place.
 func termsOf(m *runnelv1.SubscribeStart) (broker.Terms, error) {
 	t := broker.Terms{MaxStale: time.Duration(m.GetMaxStaleMs()) * time.Millisecond}
+	t.StreamID, t.ReportExpired = stream.StreamID(m.GetStreamId()), m.GetReportExpired()
 	c := m.GetConsumer()
 	if c == nil {
 		return t, nil
@@ -323,6 +326,9 @@ func (p *pusher[S]) forget() {
 func (p *pusher[S]) sendAll(ctx context.Context, m *pushed) (lags bool, err error) {
 	blocks := m.Blocks
 	lags = m.MillisBehind > lagsFrom
+	if err := p.sendExpired(m); err != nil {
+		return false, err
+	}
 	for len(blocks) > 0 {
 		n, bytes := fitting(blocks, p.credit.Left())
 		if n == 0 {
@@ -352,6 +358,21 @@ func (p *pusher[S]) sendAll(ctx context.Context, m *pushed) (lags bool, err erro
 		}})
 	}
 	return lags, nil
+}
+
+// sendExpired reports the records that expired before those of m, if there are any.
+func (p *pusher[S]) sendExpired(m *pushed) error {
+	if m.Expired.Next == 0 {
+		return nil
+	}
+	p.at = m.Expired.Next
+	err := p.grpc.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Expired{
+		Expired: &runnelv1.SubscribeExpired{From: uint64(m.Expired.From), Next: uint64(p.at), Certain: m.Expired.Certain},
+	}})
+	if err != nil || len(m.Blocks) > 0 || m.Ended {
+		return err
+	}
+	return p.send(nil, m.MillisBehind, m.SubscriptionEvent, m.loan) // the subscriber may have caught up
 }
 
 // fitting is how many of the blocks go into one message and the credit.

@@ -1,6 +1,7 @@
 package consumergroup
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -19,6 +20,7 @@ type Shard struct {
 type Member struct {
 	ID, Label string
 	Session   time.Duration // how long it may be silent
+	Release   time.Duration // how long it may keep a revoked shard, if that is longer than Session
 	JoinedMs  int64
 	HeardMs   int64 // when it last said something
 }
@@ -32,6 +34,7 @@ type Lease struct {
 	Next     stream.Position
 	Finished bool
 	Note     []byte
+	Unread   bool // the shard is newer than the group and has no checkpoint
 }
 
 // Held names a lease.
@@ -50,8 +53,9 @@ type Group struct {
 
 type member struct {
 	Member
-	heard time.Duration
-	owns  map[uint32]*lease
+	heard    time.Duration
+	sequence uint64 // of its latest heartbeat
+	owns     map[uint32]*lease
 }
 
 type lease struct {
@@ -142,21 +146,37 @@ func (g *Group) release(l *lease) {
 	g.plan = nil
 }
 
-// Holds is told what a member still works on. What it does not name is free, and so is
-// what it should have given back a session ago. The answer is what became free.
+// Order records the sequence number of a member's heartbeat. It returns a positive number for a new or
+// unnumbered heartbeat, 0 for a repeated one, and a negative number for one that was overtaken.
+func (g *Group) Order(id string, sequence uint64) int {
+	m := g.members[id]
+	if m == nil || sequence == 0 {
+		return 1
+	}
+	order := cmp.Compare(sequence, m.sequence)
+	m.sequence = max(m.sequence, sequence)
+	return order
+}
+
+// Holds takes the leases that a member still works on. It frees and returns the member's other
+// shards, and those that the member has kept too long after they were revoked. If the member numbers
+// its heartbeats, a lease with an earlier epoch still holds its shard: after a reset, a handler may be
+// running under it.
 func (g *Group) Holds(id string, held []Held, now time.Duration) (back []uint32) {
 	m := g.members[id]
 	if m == nil {
 		return nil
 	}
-	holds := make(map[Held]bool, len(held))
+	holds := make(map[uint32]bool, len(held))
 	for _, h := range held {
-		holds[h] = true
+		if l := m.owns[h.Shard]; l != nil && (h.Epoch == l.Epoch || m.sequence > 0) {
+			holds[h.Shard] = true
+		}
 	}
 	for _, shard := range slices.Sorted(maps.Keys(m.owns)) {
 		l := m.owns[shard]
-		overdue := l.called && now-l.since > m.Session
-		if l.told && !holds[Held{shard, l.Epoch}] || overdue {
+		overdue := l.called && now-l.since > max(m.Session, m.Release)
+		if l.told && !holds[shard] || overdue {
 			g.release(l)
 			back = append(back, shard)
 		}
@@ -254,6 +274,16 @@ func (g *Group) finished(index uint32) bool {
 func (g *Group) Done(index uint32) bool {
 	s, there := g.shards[index]
 	return g.finished(index) || (!there || s.Expired) && g.Owner(index) == ""
+}
+
+// ExpiredParents returns the parents of a shard that have expired and are not known to be finished.
+func (g *Group) ExpiredParents(index uint32) (expired []uint32) {
+	for _, p := range g.shards[index].Parents {
+		if s, there := g.shards[p]; (!there || s.Expired) && !g.finished(p) {
+			expired = append(expired, p)
+		}
+	}
+	return expired
 }
 
 // Owner is the member that has a shard, "" if there is none.

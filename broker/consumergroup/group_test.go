@@ -252,3 +252,24 @@ func TestExpiredParents(t *testing.T) {
 		t.Fatal("a child waits for a parent that is no more")
 	}
 }
+
+// A member keeps a revoked shard for its release timeout, also under an epoch from before a reset.
+func TestARevokedShardStaysUntilTheReleaseTimeout(t *testing.T) {
+	g := New()
+	g.SetShards([]Shard{{Index: 0}, {Index: 1}})
+	slow := Member{ID: "slow", Session: 10 * time.Second, Release: time.Minute}
+	g.Join(slow, 0)
+	g.Order("slow", 1)
+	g.Join(Member{ID: "other", Session: time.Hour}, 0)
+	g.Learn(Lease{Shard: 0, Epoch: 3, Owner: "slow"}, true)
+	g.Learn(Lease{Shard: 1, Epoch: 4, Owner: "slow"}, true)
+	if d := g.For("slow", 0); len(d.Keep) != 1 {
+		t.Fatalf("it keeps %+v", d.Keep)
+	}
+	beforeReset := []Held{{0, 1}, {1, 2}}
+	for at, want := range []int{0, 0, 1} {
+		if back := g.Holds("slow", beforeReset, time.Duration(at)*31*time.Second); len(back) != want {
+			t.Errorf("after %d s, shards %v are free", at*31, back)
+		}
+	}
+}

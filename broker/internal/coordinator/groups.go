@@ -33,6 +33,11 @@ type Heartbeat struct {
 	Leave   bool          `json:"Leave"`
 	Session time.Duration `json:"Session"` // session timeout
 	Start   stream.From   `json:"Start"`   // starting position, if this heartbeat creates the group
+
+	// group.proto describes these. Their zero values keep the behavior of members that predate them.
+	StreamID stream.StreamID `json:"StreamID,omitzero"`
+	Sequence uint64          `json:"Sequence,omitzero"`
+	Release  time.Duration   `json:"Release,omitzero"`
 }
 
 // HeldLease names a lease.
@@ -47,6 +52,9 @@ type GroupLease struct {
 	Epoch uint64          `json:"Epoch"`
 	Next  stream.Position `json:"Next"` // 0: from the horizon
 	Note  []byte          `json:"Note"`
+
+	Unread         bool     `json:"Unread,omitzero"`         // the shard is newer than the group and has no checkpoint
+	ExpiredParents []string `json:"ExpiredParents,omitzero"` // of an unread shard, unless they are known to be finished
 }
 
 // GroupLeases holds all shards assigned to a member.
@@ -54,6 +62,9 @@ type GroupLeases struct {
 	Leases     []GroupLease  `json:"Leases"`
 	Next       time.Duration `json:"Next"` // until the next heartbeat
 	Generation uint64        `json:"Generation"`
+
+	StreamID stream.StreamID `json:"StreamID,omitzero"`
+	Release  time.Duration   `json:"Release,omitzero"` // how long the member may keep a revoked shard
 }
 
 // ConsumerGroupInfo summarizes a consumer group.
@@ -114,7 +125,7 @@ func coordinatedBy(of shardlog.ConsumerGroup, founding uint32) uint32 {
 // atCoordinator runs a call on a consumer group's coordinator. All such calls are idempotent, so an
 // unknown outcome is reported as retryable.
 func atCoordinator[A any](ctx context.Context, svc *Service, call cluster.Call[groupCall, A], name, group string, c groupCall) (answer A, err error) {
-	s, err := svc.groups.StreamNamed(ctx, name)
+	s, err := svc.groups.StreamNamedWithID(ctx, name, c.Beat.StreamID)
 	if err != nil {
 		return answer, err
 	}

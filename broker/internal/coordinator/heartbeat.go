@@ -33,7 +33,12 @@ func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeas
 	if err := t.join(c.Beat); err != nil {
 		return GroupLeases{}, err
 	}
-	t.learnFinished(ctx, t.group.Holds(c.Beat.Member, held(c.Beat.Held), t.now))
+	switch order := t.group.Order(c.Beat.Member, c.Beat.Sequence); {
+	case order < 0:
+		return GroupLeases{}, stream.Errorf(stream.CodeUnavailable, "a later heartbeat of member %s has already arrived", c.Beat.Member)
+	case order > 0: // a retry does not list the leases that its first attempt was granted
+		t.learnFinished(ctx, t.group.Holds(c.Beat.Member, held(c.Beat.Held), t.now))
+	}
 	return t.assign(ctx, c.Beat)
 }
 
@@ -49,7 +54,10 @@ func held(leases []HeldLease) []consumergroup.Held {
 
 // join adds or refreshes a member, subject to the limit on members.
 func (t *session) join(beat Heartbeat) error {
-	m := consumergroup.Member{ID: beat.Member, Label: beat.Label, Session: beat.Session, JoinedMs: t.svc.cluster.NowMs(), HeardMs: t.svc.cluster.NowMs()}
+	m := consumergroup.Member{
+		ID: beat.Member, Label: beat.Label, Session: beat.Session, Release: beat.Release,
+		JoinedMs: t.svc.cluster.NowMs(), HeardMs: t.svc.cluster.NowMs(),
+	}
 	if t.group.Size() >= MaxGroupMembers && !t.group.Has(m.ID) {
 		return stream.Errorf(stream.CodeLimitExceeded, "Consumer group %s has %d members, which is the limit.", t.of.Name, MaxGroupMembers)
 	}
@@ -125,14 +133,24 @@ func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, erro
 		duty = t.group.For(beat.Member, t.now)
 		again = again || duty.Waiting || len(duty.Take) > 0 // finished shards may have unblocked their children
 	}
-	out := GroupLeases{Generation: t.record.Generation, Next: beat.Session / 3}
+	out := GroupLeases{Generation: t.record.Generation, Next: beat.Session / 3, StreamID: t.of.Stream, Release: max(beat.Session, beat.Release)}
 	if again {
 		out.Next = min(out.Next, retryHeartbeat)
 	}
 	for _, l := range duty.Keep {
-		out.Leases = append(out.Leases, GroupLease{Shard: l.Shard, Epoch: l.Epoch, Next: l.Next, Note: l.Note})
+		out.Leases = append(out.Leases, t.describeLease(l))
 	}
 	return out, nil
+}
+
+func (t *session) describeLease(l consumergroup.Lease) GroupLease {
+	out := GroupLease{Shard: l.Shard, Epoch: l.Epoch, Next: l.Next, Note: l.Note, Unread: l.Unread}
+	if l.Unread {
+		for _, parent := range t.group.ExpiredParents(l.Shard) {
+			out.ExpiredParents = append(out.ExpiredParents, stream.ShardName(parent))
+		}
+	}
+	return out
 }
 
 const (
@@ -175,9 +193,14 @@ func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consume
 			t.backoffUntil[group] = t.svc.cluster.Elapsed() + leaseBackoff
 		}
 		for i := range a.Checkpoints {
-			if a.Checkpoints[i].Refused == nil {
-				t.learn(&a.Checkpoints[i].Checkpoint, true)
+			p := &a.Checkpoints[i].Checkpoint
+			if a.Checkpoints[i].Refused != nil {
+				continue
 			}
+			if to.ID != "" && !t.group.Has(p.Owner.ID) { // a lease that this coordinator could not read when it started
+				t.restoreOwner(p)
+			}
+			t.learn(p, true)
 		}
 		return err
 	})

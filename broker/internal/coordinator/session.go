@@ -142,18 +142,24 @@ func (t *session) restoreLeases(known []progress) {
 		if p.Epoch == 0 {
 			continue
 		}
-		if o := p.Owner; o.ID != "" && !p.Finished {
-			t.group.Join(consumergroup.Member{
-				ID: o.ID, Label: o.Label, Session: time.Duration(o.SessionMs) * time.Millisecond, JoinedMs: o.JoinedMs, HeardMs: t.svc.cluster.NowMs(),
-			}, t.now)
-		}
+		t.restoreOwner(p)
 		t.learn(p, true)
+	}
+}
+
+// restoreOwner makes the holder of a stored lease a member, because it may still be working.
+func (t *session) restoreOwner(p *shardlog.Checkpoint) {
+	if o := p.Owner; o.ID != "" && !p.Finished {
+		t.group.Join(consumergroup.Member{
+			ID: o.ID, Label: o.Label, Session: time.Duration(o.SessionMs) * time.Millisecond, JoinedMs: o.JoinedMs, HeardMs: t.svc.cluster.NowMs(),
+		}, t.now)
 	}
 }
 
 // learn records a stored checkpoint. ownerKnows is false if its owner has yet to hear of the lease.
 func (t *session) learn(p *shardlog.Checkpoint, ownerKnows bool) {
 	lease := consumergroup.Lease{Shard: p.Shard, Epoch: p.Epoch, Owner: p.Owner.ID, Next: p.Next, Finished: p.Finished, Note: p.Note}
+	lease.Unread = p.SavedMs == 0 && p.Next == 0 // creating a group sets SavedMs in the shards that exist
 	t.group.Learn(lease, ownerKnows)
 	if lease.Owner == "" || lease.Finished {
 		delete(t.stored, p.Shard)

@@ -88,6 +88,11 @@ type ReadRequest struct {
 	Wait       bool // wait for records until the context ends
 	Stale      bool // any replica may serve it: the group has no leader
 	follower   bool // a follower may serve it: the caller has checked its freshness
+
+	// ReportExpired asks for Part.Expired. UnreadSinceMs is Part.UnreadSinceMs of the reader's previous
+	// read, or 0.
+	ReportExpired bool
+	UnreadSinceMs int64
 }
 
 // Part is the result of one read of a shard. Its records alias memory shared with other readers and
@@ -104,6 +109,10 @@ type Part struct {
 	Children     []stream.ChildShard `json:"Children"`
 	Stale        bool                `json:"Stale"`     // this replica may lack later records
 	Forwarded    bool                `json:"Forwarded"` // served by the leader on another node
+
+	// These are set only for ReadRequest.ReportExpired.
+	Expired       stream.ExpiredRange `json:"Expired,omitzero"`
+	UnreadSinceMs int64               `json:"UnreadSinceMs,omitzero"` // no record from Next on arrived earlier
 }
 
 // read reads from the leader of the shard's group or, if it has been leaderless for a while, from any
@@ -169,13 +178,14 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 		if p.Stale = req.Stale; p.Stale { // there may be more records
 			p.MillisBehind = max(p.MillisBehind, 1)
 		}
-		if p.Records > 0 || p.Ended || !req.Wait {
+		if p.hasNews() || !req.Wait {
 			if req.Charge {
 				svc.throttle.PayRead(r, p.Bytes)
 			}
 			svc.recordRead(r, g, p)
 			return p, nil
 		}
+		req.UnreadSinceMs = p.UnreadSinceMs
 		if err := svc.waitFor(ctx, r, g, p.Next); err != nil {
 			return Part{}, err
 		}
@@ -225,6 +235,11 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	fill(&p, blocks, req.From, req.MaxRecords, req.MaxBytes)
 	svc.finishPart(r, &p, st, g.Coalescer)
+	if req.ReportExpired {
+		if err := findExpired(ctx, g, st, knownMs, req, &p); err != nil {
+			return Part{}, svc.readError(r, err)
+		}
+	}
 	return p, nil
 }
 

@@ -31,6 +31,9 @@ type Subscription struct {
 	fromFollower bool          // a local follower served the last part
 	asOf         time.Duration // that follower's freshness, on the monotonic clock
 	forwarded    bool          // another node served it
+
+	reportExpired bool
+	unreadSinceMs int64 // no record from next on arrived earlier
 }
 
 // Terms are the options of a subscription. The zero value reads from the leader, without a registered
@@ -51,6 +54,11 @@ type Terms struct {
 	// MaxStale allows a local follower to serve, as long as it is known to have every record older than
 	// this.
 	MaxStale time.Duration
+	// StreamID, unless it is 0, makes the subscription fail with CodeNotFound if the name belongs to
+	// another stream.
+	StreamID stream.StreamID
+	// ReportExpired sets SubscriptionEvent.Expired, also in events without records.
+	ReportExpired bool
 }
 
 // Subscribe starts reading a shard at a position. It charges no read quota.
@@ -73,6 +81,14 @@ func (svc *Service) Subscribe(ctx context.Context, name, shard string, from stre
 
 // SubscribeOn is Subscribe with options.
 func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from stream.From, t Terms) (*Subscription, error) {
+	if t.StreamID != 0 {
+		if _, err := svc.groups.StreamNamedWithID(ctx, name, t.StreamID); err != nil {
+			return nil, err
+		}
+	}
+	if t.ReportExpired && from.Kind == stream.TrimHorizon { // what has expired by now was not asked for
+		from.Kind, from.TimestampMs = stream.AtTimestamp, 0
+	}
 	begin := svc.Subscribe
 	if t.Consumer != "" {
 		begin = func(ctx context.Context, name, shard string, from stream.From) (*Subscription, error) {
@@ -83,7 +99,11 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 	if err != nil {
 		return nil, err
 	}
-	s.maxStale = t.MaxStale
+	if t.StreamID != 0 && s.r.Stream.ID != t.StreamID { // this node had not heard of the deletion
+		s.Close()
+		return nil, svc.groups.Replaced(name)
+	}
+	s.maxStale, s.reportExpired = t.MaxStale, t.ReportExpired
 	if t.Consumer == "" && t.LimitAnonymous {
 		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{})
 	}
@@ -93,7 +113,7 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 // Rewind moves the subscription back to an earlier position.
 func (s *Subscription) Rewind(to stream.Position) {
 	s.refund(to)
-	s.next, s.behind = min(s.next, to), true
+	s.next, s.behind, s.unreadSinceMs = min(s.next, to), true, 0
 }
 
 // Next waits for new records and returns whole blocks of at most maxBytes in total, or one larger
@@ -122,7 +142,8 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 		}
 		s.chargePart(p)
 		s.next, s.shard, s.behind = p.Next, p.Shard, p.MillisBehind > 0
-		if p.Records > 0 || p.Ended {
+		s.unreadSinceMs = p.UnreadSinceMs
+		if p.hasNews() {
 			return s.event(p), nil
 		}
 		if p.Stale { // there is no leader to wait for
@@ -139,17 +160,19 @@ const newLeaderTimeout = 2500 * time.Millisecond
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true}
+	req.ReportExpired, req.UnreadSinceMs = s.reportExpired, s.unreadSinceMs
 	if s.behind {
-		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.Records > 0 || p.Ended || p.Stale {
+		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.hasNews() || p.Stale {
 			return p, err
 		}
 		s.behind = false
 	}
 	p, here := s.readLocal(ctx, req)
 	switch {
-	case here && (p.Records > 0 || p.Ended):
+	case here && p.hasNews():
 		return p, nil
 	case here && ctx.Err() != nil:
+		s.unreadSinceMs = p.UnreadSinceMs
 		return Part{}, ctx.Err()
 	case here:
 		return s.await(ctx, p)
@@ -275,11 +298,12 @@ func (s *Subscription) poll(ended context.Context, req ReadRequest) (Part, error
 	defer cancel()
 	p, err := s.readFromLeader(ctx, req)
 	switch {
-	case err != nil || p.Records > 0 || p.Ended:
+	case err != nil || p.hasNews():
 		return p, err
 	case p.Stale: // only a leader knows whether there are more
 		return Part{}, cluster.ErrNoLeader
 	}
+	s.unreadSinceMs = p.UnreadSinceMs
 	return Part{}, ended.Err()
 }
 
@@ -296,6 +320,7 @@ func (s *Subscription) event(p Part) stream.SubscriptionEvent {
 	return stream.SubscriptionEvent{
 		Shard: s.shard, Blocks: p.Blocks, Continuation: s.continuation(), Next: s.next,
 		MillisBehind: p.MillisBehind, StaleMs: s.staleMs(), Forwarded: s.forwarded, Ended: p.Ended, Children: p.Children,
+		Expired: p.Expired,
 	}
 }
 

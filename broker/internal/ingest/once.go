@@ -30,7 +30,7 @@ func (svc *Service) putOnce(ctx context.Context, name string, once stream.Once, 
 	}
 	results, err := svc.put(ctx, name, &once, records, local)
 	if err == nil && results[0].Err != nil && stream.CodeOf(results[0].Err) == stream.CodeNotFound {
-		why := svc.whyGone(ctx, name, once.Shard, results[0].Err)
+		why := svc.whyGone(ctx, name, &once, results[0].Err)
 		for i := range results {
 			results[i].Err = why
 		}
@@ -40,7 +40,8 @@ func (svc *Service) putOnce(ctx context.Context, name string, once stream.Once, 
 
 // whyGone distinguishes an expired shard from one whose stream was deleted. The group knows neither,
 // but the shard map keeps an expired shard a little longer.
-func (svc *Service) whyGone(ctx context.Context, name string, index uint32, notFound error) error {
+func (svc *Service) whyGone(ctx context.Context, name string, once *stream.Once, notFound error) error {
+	index := once.Shard
 	if err := svc.cluster.ReadBarrier(ctx); err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func (svc *Service) whyGone(ctx context.Context, name string, index uint32, notF
 	if !ok || s.Status == metadata.Deleting || index >= s.NextShard {
 		return notFound
 	}
-	if sh, ok := s.Shard(index); ok && sh.Phase != metadata.Closed { // it belongs to a newer stream with that name
+	if sh, ok := s.Shard(index); ok && (sh.Phase != metadata.Closed || otherShard(sh, once)) { // it belongs to a newer stream with that name
 		return notFound
 	}
 	return errExpired(index)
@@ -70,7 +71,7 @@ func forward(ctx context.Context, to Peer, name string, once *stream.Once, recor
 // other shards.
 func (p *put) routeOnce(ctx context.Context, s *metadata.Stream) {
 	p.dropBatches()
-	sh, err := p.svc.shardOnce(ctx, s, p.once.Shard)
+	sh, err := p.svc.shardOnce(ctx, s, p.once)
 	if err == nil && !s.Settings().ScatterKeys {
 		for i := range p.keys {
 			if !sh.Range.Contains(p.keys[i]) {
@@ -91,13 +92,14 @@ func (p *put) routeOnce(ctx context.Context, s *metadata.Stream) {
 }
 
 // shardOnce finds a shard, open or closed.
-func (svc *Service) shardOnce(ctx context.Context, s *metadata.Stream, index uint32) (*metadata.Shard, error) {
+func (svc *Service) shardOnce(ctx context.Context, s *metadata.Stream, once *stream.Once) (*metadata.Shard, error) {
+	index := once.Shard
 	find := func() (*metadata.Shard, bool) {
 		if now, ok := svc.meta.StreamByID(s.ID); ok {
 			s = now
 		}
 		sh, ok := s.Shard(index)
-		return sh, ok && sh.Phase != metadata.Planned
+		return sh, ok && sh.Phase != metadata.Planned && !otherShard(sh, once)
 	}
 	sh, ok := find()
 	if !ok && !svc.cluster.Standalone() { // the local metadata may be stale
@@ -109,12 +111,29 @@ func (svc *Service) shardOnce(ctx context.Context, s *metadata.Stream, index uin
 	switch {
 	case ok:
 		return sh, nil
+	case sh != nil && otherShard(sh, once):
+		return nil, svc.groups.Replaced(s.Name)
 	case sh != nil:
 		return nil, stream.Errorf(stream.CodeUnavailable, "shard %s is not open yet", stream.ShardName(index))
 	case index < s.NextShard:
 		return nil, errExpired(index)
 	}
 	return nil, stream.Errorf(stream.CodeNotFound, "shard %s not found", stream.ShardName(index))
+}
+
+// isRepeated reports whether a batch is the retry of an idempotent batch that is stored. It adds no
+// records, so its producer learns the outcome even if the shard is at its quota.
+func (p *put) isRepeated(batch *shardBatch) bool {
+	if p.once == nil {
+		return false
+	}
+	_, stored, _ := batch.group.Machine.FindOnce(batch.id, p.once, len(batch.which))
+	return stored
+}
+
+// otherShard reports whether a batch is for the shard with the same index in another stream.
+func otherShard(sh *metadata.Shard, once *stream.Once) bool {
+	return once.CreatedSec != 0 && sh.CreatedSec != once.CreatedSec
 }
 
 func errShardClosed(id stream.ShardID) error {

@@ -418,7 +418,7 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 			sh, _ = s.Shard(batch.id.Index)
 		}
 		n := p.svc.throttle.ChargeWrite(now, sh, batch.group, p.records, batch.which, p.once != nil)
-		if n < len(batch.which) {
+		if n < len(batch.which) && !p.isRepeated(batch) {
 			p.fail(batch.which[n:], p.svc.account.ShardRateExceeded(batch.id.Index, s.Name))
 			for _, r := range batch.which[n:] {
 				batch.bytes -= len(p.records[r].Data) + len(p.records[r].PartitionKey)

@@ -27,6 +27,27 @@ func (svc *Service) StreamNamed(ctx context.Context, name string) (*metadata.Str
 	return s, nil
 }
 
+// StreamNamedWithID is StreamNamed for a caller that has used the name before. Unless id is 0, it fails
+// with CodeNotFound if the name now belongs to another stream.
+func (svc *Service) StreamNamedWithID(ctx context.Context, name string, id stream.StreamID) (*metadata.Stream, error) {
+	s, err := svc.StreamNamed(ctx, name)
+	if err == nil && id != 0 && s.ID != id && !svc.cluster.Standalone() { // the caller may know a newer stream than this node
+		if err := svc.cluster.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+		s, err = svc.StreamNamed(ctx, name)
+	}
+	if err == nil && id != 0 && s.ID != id {
+		return nil, svc.Replaced(name)
+	}
+	return s, err
+}
+
+// Replaced returns the error for a caller whose stream has been deleted and created again.
+func (svc *Service) Replaced(name string) error {
+	return stream.Errorf(stream.CodeNotFound, "Stream %s was deleted; the stream that now has its name is a different one.", svc.account.Realm().Shown(name))
+}
+
 // Recreated reports whether the name of s now belongs to a newer stream. Call it when a data group does
 // not know s, before reporting that no stream has that name: this node's metadata may lag.
 func (svc *Service) Recreated(ctx context.Context, s *metadata.Stream) (bool, error) {

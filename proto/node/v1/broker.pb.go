@@ -121,16 +121,19 @@ func (x *CallResponse) GetBody() []byte {
 }
 
 type ReadRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stream        uint64                 `protobuf:"varint,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	From          uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
-	MaxRecords    uint32                 `protobuf:"varint,4,opt,name=max_records,json=maxRecords,proto3" json:"max_records,omitempty"`
-	MaxBytes      uint32                 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
-	Whole         bool                   `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`
-	Charge        bool                   `protobuf:"varint,7,opt,name=charge,proto3" json:"charge,omitempty"`
-	Wait          bool                   `protobuf:"varint,8,opt,name=wait,proto3" json:"wait,omitempty"`
-	Stale         bool                   `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Stream     uint64                 `protobuf:"varint,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	Shard      uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	From       uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	MaxRecords uint32                 `protobuf:"varint,4,opt,name=max_records,json=maxRecords,proto3" json:"max_records,omitempty"`
+	MaxBytes   uint32                 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	Whole      bool                   `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`
+	Charge     bool                   `protobuf:"varint,7,opt,name=charge,proto3" json:"charge,omitempty"`
+	Wait       bool                   `protobuf:"varint,8,opt,name=wait,proto3" json:"wait,omitempty"`
+	Stale      bool                   `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
+	// See broker.ReadRequest.
+	ReportExpired bool  `protobuf:"varint,10,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
+	UnreadSinceMs int64 `protobuf:"varint,11,opt,name=unread_since_ms,json=unreadSinceMs,proto3" json:"unread_since_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +229,20 @@ func (x *ReadRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ReadRequest) GetReportExpired() bool {
+	if x != nil {
+		return x.ReportExpired
+	}
+	return false
+}
+
+func (x *ReadRequest) GetUnreadSinceMs() int64 {
+	if x != nil {
+		return x.UnreadSinceMs
+	}
+	return 0
 }
 
 type ReadResponse struct {
@@ -797,7 +814,7 @@ const file_node_v1_broker_proto_rawDesc = "" +
 	"\x06method\x18\x01 \x01(\tR\x06method\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\"\"\n" +
 	"\fCallResponse\x12\x12\n" +
-	"\x04body\x18\x01 \x01(\fR\x04body\"\xe5\x01\n" +
+	"\x04body\x18\x01 \x01(\fR\x04body\"\xb4\x02\n" +
 	"\vReadRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\x04R\x06stream\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
@@ -808,7 +825,10 @@ const file_node_v1_broker_proto_rawDesc = "" +
 	"\x05whole\x18\x06 \x01(\bR\x05whole\x12\x16\n" +
 	"\x06charge\x18\a \x01(\bR\x06charge\x12\x12\n" +
 	"\x04wait\x18\b \x01(\bR\x04wait\x12\x14\n" +
-	"\x05stale\x18\t \x01(\bR\x05stale\"U\n" +
+	"\x05stale\x18\t \x01(\bR\x05stale\x12%\n" +
+	"\x0ereport_expired\x18\n" +
+	" \x01(\bR\rreportExpired\x12&\n" +
+	"\x0funread_since_ms\x18\v \x01(\x03R\runreadSinceMs\"U\n" +
 	"\fReadResponse\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\fR\x04part\x121\n" +
 	"\x06blocks\x18\x02 \x03(\v2\x19.runnel.node.v1.ReadBlockR\x06blocks\"K\n" +

@@ -41,7 +41,16 @@ type HeartbeatRequest struct {
 	SessionMs uint32 `protobuf:"varint,7,opt,name=session_ms,json=sessionMs,proto3" json:"session_ms,omitempty"`
 	// The starting position for shards with no checkpoint and no finished parents. The default is the
 	// trim horizon. It applies only if this heartbeat creates the group.
-	Start         *From `protobuf:"bytes,8,opt,name=start,proto3" json:"start,omitempty"`
+	Start *From `protobuf:"bytes,8,opt,name=start,proto3" json:"start,omitempty"`
+	// The stream_id of the previous response. If set, the heartbeat fails with ERROR_CODE_NOT_FOUND
+	// after the stream was deleted, even if a new stream has its name.
+	StreamId uint64 `protobuf:"varint,9,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	// Numbers the member's heartbeats from 1; a retry keeps its number. If set, a heartbeat that was
+	// delayed or repeated cannot release a lease that was granted after it was sent.
+	Sequence uint64 `protobuf:"varint,10,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// How long the member may keep a revoked shard while it sends heartbeats. The session timeout is
+	// the minimum and the default.
+	ReleaseMs     uint32 `protobuf:"varint,11,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -132,6 +141,27 @@ func (x *HeartbeatRequest) GetStart() *From {
 	return nil
 }
 
+func (x *HeartbeatRequest) GetStreamId() uint64 {
+	if x != nil {
+		return x.StreamId
+	}
+	return 0
+}
+
+func (x *HeartbeatRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *HeartbeatRequest) GetReleaseMs() uint32 {
+	if x != nil {
+		return x.ReleaseMs
+	}
+	return 0
+}
+
 // HeldLease identifies a lease.
 type HeldLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -193,7 +223,10 @@ type HeartbeatResponse struct {
 	// The delay before the next heartbeat. Send it sooner after finishing or releasing a shard.
 	NextMs uint32 `protobuf:"varint,2,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
 	// Increases whenever members or shards change.
-	Generation    uint64 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint64 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	StreamId   uint64 `protobuf:"varint,4,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	// How long the coordinator lets the member keep a revoked shard. 0 means the session timeout.
+	ReleaseMs     uint32 `protobuf:"varint,5,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -249,6 +282,20 @@ func (x *HeartbeatResponse) GetGeneration() uint64 {
 	return 0
 }
 
+func (x *HeartbeatResponse) GetStreamId() uint64 {
+	if x != nil {
+		return x.StreamId
+	}
+	return 0
+}
+
+func (x *HeartbeatResponse) GetReleaseMs() uint32 {
+	if x != nil {
+		return x.ReleaseMs
+	}
+	return 0
+}
+
 // Lease is the right to checkpoint a shard. It lasts until it is released, it expires or the group
 // is reset.
 type Lease struct {
@@ -259,9 +306,14 @@ type Lease struct {
 	// Where to start reading.
 	From *From `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
 	// The note stored with the last checkpoint.
-	Note          []byte `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Note []byte `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	// True if the shard is newer than the group and has no checkpoint. All of its records are then
+	// meant for the group, including those that have expired.
+	Unread bool `protobuf:"varint,5,opt,name=unread,proto3" json:"unread,omitempty"`
+	// The parents of an unread shard that expired, and that the group is not known to have finished.
+	ExpiredParents []string `protobuf:"bytes,6,rep,name=expired_parents,json=expiredParents,proto3" json:"expired_parents,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
@@ -318,6 +370,20 @@ func (x *Lease) GetFrom() *From {
 func (x *Lease) GetNote() []byte {
 	if x != nil {
 		return x.Note
+	}
+	return nil
+}
+
+func (x *Lease) GetUnread() bool {
+	if x != nil {
+		return x.Unread
+	}
+	return false
+}
+
+func (x *Lease) GetExpiredParents() []string {
+	if x != nil {
+		return x.ExpiredParents
 	}
 	return nil
 }
@@ -1207,7 +1273,7 @@ var File_runnel_v1_group_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_group_proto_rawDesc = "" +
 	"\n" +
-	"\x15runnel/v1/group.proto\x12\trunnel.v1\x1a\x15runnel/v1/error.proto\x1a\x16runnel/v1/record.proto\"\xf4\x01\n" +
+	"\x15runnel/v1/group.proto\x12\trunnel.v1\x1a\x15runnel/v1/error.proto\x1a\x16runnel/v1/record.proto\"\xcc\x02\n" +
 	"\x10HeartbeatRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -1217,21 +1283,31 @@ const file_runnel_v1_group_proto_rawDesc = "" +
 	"\x05leave\x18\x06 \x01(\bR\x05leave\x12\x1d\n" +
 	"\n" +
 	"session_ms\x18\a \x01(\rR\tsessionMs\x12%\n" +
-	"\x05start\x18\b \x01(\v2\x0f.runnel.v1.FromR\x05start\"7\n" +
+	"\x05start\x18\b \x01(\v2\x0f.runnel.v1.FromR\x05start\x12\x1b\n" +
+	"\tstream_id\x18\t \x01(\x04R\bstreamId\x12\x1a\n" +
+	"\bsequence\x18\n" +
+	" \x01(\x04R\bsequence\x12\x1d\n" +
+	"\n" +
+	"release_ms\x18\v \x01(\rR\treleaseMs\"7\n" +
 	"\tHeldLease\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"v\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xb2\x01\n" +
 	"\x11HeartbeatResponse\x12(\n" +
 	"\x06leases\x18\x01 \x03(\v2\x10.runnel.v1.LeaseR\x06leases\x12\x17\n" +
 	"\anext_ms\x18\x02 \x01(\rR\x06nextMs\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\x04R\n" +
-	"generation\"l\n" +
+	"generation\x12\x1b\n" +
+	"\tstream_id\x18\x04 \x01(\x04R\bstreamId\x12\x1d\n" +
+	"\n" +
+	"release_ms\x18\x05 \x01(\rR\treleaseMs\"\xad\x01\n" +
 	"\x05Lease\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12#\n" +
 	"\x04from\x18\x03 \x01(\v2\x0f.runnel.v1.FromR\x04from\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\fR\x04note\"\x97\x01\n" +
+	"\x04note\x18\x04 \x01(\fR\x04note\x12\x16\n" +
+	"\x06unread\x18\x05 \x01(\bR\x06unread\x12'\n" +
+	"\x0fexpired_parents\x18\x06 \x03(\tR\x0eexpiredParents\"\x97\x01\n" +
 	"\x11CheckpointRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +

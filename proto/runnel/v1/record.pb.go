@@ -178,7 +178,10 @@ type Once struct {
 	// The shard index: 7 for shardId-000000000007.
 	Shard uint32 `protobuf:"varint,4,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The milliseconds since the first attempt, rounded up; 0 on the first attempt.
-	AgeMs         uint64 `protobuf:"varint,5,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	AgeMs uint64 `protobuf:"varint,5,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	// The shard's creation time, from its starting sequence number. If set, the batch fails with
+	// NOT_FOUND in a newer stream of the same name, whose shards may have other key ranges.
+	CreatedSec    int64 `protobuf:"varint,6,opt,name=created_sec,json=createdSec,proto3" json:"created_sec,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -244,6 +247,13 @@ func (x *Once) GetShard() uint32 {
 func (x *Once) GetAgeMs() uint64 {
 	if x != nil {
 		return x.AgeMs
+	}
+	return 0
+}
+
+func (x *Once) GetCreatedSec() int64 {
+	if x != nil {
+		return x.CreatedSec
 	}
 	return 0
 }
@@ -1225,7 +1235,12 @@ type SubscribeStart struct {
 	Consumer *SubscribeConsumer `protobuf:"bytes,5,opt,name=consumer,proto3" json:"consumer,omitempty"`
 	// Lets a follower serve the subscription while it is at most this many milliseconds behind. With
 	// 0, only the shard's leader serves it.
-	MaxStaleMs    uint32 `protobuf:"varint,6,opt,name=max_stale_ms,json=maxStaleMs,proto3" json:"max_stale_ms,omitempty"`
+	MaxStaleMs uint32 `protobuf:"varint,6,opt,name=max_stale_ms,json=maxStaleMs,proto3" json:"max_stale_ms,omitempty"`
+	// If set, the call fails with NOT_FOUND unless the name still belongs to the stream with this ID.
+	// Set it when resuming, because a position means nothing in a recreated stream.
+	StreamId uint64 `protobuf:"varint,7,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	// Asks for an expired message whenever the subscription skips records that have expired.
+	ReportExpired bool `protobuf:"varint,8,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1300,6 +1315,20 @@ func (x *SubscribeStart) GetMaxStaleMs() uint32 {
 		return x.MaxStaleMs
 	}
 	return 0
+}
+
+func (x *SubscribeStart) GetStreamId() uint64 {
+	if x != nil {
+		return x.StreamId
+	}
+	return 0
+}
+
+func (x *SubscribeStart) GetReportExpired() bool {
+	if x != nil {
+		return x.ReportExpired
+	}
+	return false
 }
 
 // SubscribeConsumer identifies a registered enhanced fan-out consumer, which has one subscription
@@ -1431,6 +1460,7 @@ type SubscribeResponse struct {
 	//	*SubscribeResponse_Blocks
 	//	*SubscribeResponse_Starved
 	//	*SubscribeResponse_End
+	//	*SubscribeResponse_Expired
 	Response      isSubscribeResponse_Response `protobuf_oneof:"response"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1509,6 +1539,15 @@ func (x *SubscribeResponse) GetEnd() *SubscribeEnd {
 	return nil
 }
 
+func (x *SubscribeResponse) GetExpired() *SubscribeExpired {
+	if x != nil {
+		if x, ok := x.Response.(*SubscribeResponse_Expired); ok {
+			return x.Expired
+		}
+	}
+	return nil
+}
+
 type isSubscribeResponse_Response interface {
 	isSubscribeResponse_Response()
 }
@@ -1532,6 +1571,11 @@ type SubscribeResponse_End struct {
 	End *SubscribeEnd `protobuf:"bytes,4,opt,name=end,proto3,oneof"`
 }
 
+type SubscribeResponse_Expired struct {
+	// Sent before the blocks that follow the expired records, and only with report_expired.
+	Expired *SubscribeExpired `protobuf:"bytes,5,opt,name=expired,proto3,oneof"`
+}
+
 func (*SubscribeResponse_Started) isSubscribeResponse_Response() {}
 
 func (*SubscribeResponse_Blocks) isSubscribeResponse_Response() {}
@@ -1540,12 +1584,15 @@ func (*SubscribeResponse_Starved) isSubscribeResponse_Response() {}
 
 func (*SubscribeResponse_End) isSubscribeResponse_Response() {}
 
+func (*SubscribeResponse_Expired) isSubscribeResponse_Response() {}
+
 type SubscribeStarted struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	CreatedSec int64                  `protobuf:"varint,1,opt,name=created_sec,json=createdSec,proto3" json:"created_sec,omitempty"`
 	Shard      uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The starting position. Resume here if the call fails before the first block.
 	Next          uint64 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`
+	StreamId      uint64 `protobuf:"varint,4,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1601,6 +1648,76 @@ func (x *SubscribeStarted) GetNext() uint64 {
 	return 0
 }
 
+func (x *SubscribeStarted) GetStreamId() uint64 {
+	if x != nil {
+		return x.StreamId
+	}
+	return 0
+}
+
+// SubscribeExpired reports that the records with from <= position < next expired before they were sent.
+type SubscribeExpired struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	From  uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
+	// The position at which the subscription continues.
+	Next uint64 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`
+	// False if the range was removed from disk, so that the server cannot see whether it had records.
+	Certain       bool `protobuf:"varint,3,opt,name=certain,proto3" json:"certain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscribeExpired) Reset() {
+	*x = SubscribeExpired{}
+	mi := &file_runnel_v1_record_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscribeExpired) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscribeExpired) ProtoMessage() {}
+
+func (x *SubscribeExpired) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_record_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscribeExpired.ProtoReflect.Descriptor instead.
+func (*SubscribeExpired) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *SubscribeExpired) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *SubscribeExpired) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *SubscribeExpired) GetCertain() bool {
+	if x != nil {
+		return x.Certain
+	}
+	return false
+}
+
 type SubscribeBlocks struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty in a keepalive message, which is sent while the shard is idle.
@@ -1620,7 +1737,7 @@ type SubscribeBlocks struct {
 
 func (x *SubscribeBlocks) Reset() {
 	*x = SubscribeBlocks{}
-	mi := &file_runnel_v1_record_proto_msgTypes[22]
+	mi := &file_runnel_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1749,7 @@ func (x *SubscribeBlocks) String() string {
 func (*SubscribeBlocks) ProtoMessage() {}
 
 func (x *SubscribeBlocks) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[22]
+	mi := &file_runnel_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1762,7 @@ func (x *SubscribeBlocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeBlocks.ProtoReflect.Descriptor instead.
 func (*SubscribeBlocks) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SubscribeBlocks) GetBlocks() []*Block {
@@ -1693,7 +1810,7 @@ type SubscribeStarved struct {
 
 func (x *SubscribeStarved) Reset() {
 	*x = SubscribeStarved{}
-	mi := &file_runnel_v1_record_proto_msgTypes[23]
+	mi := &file_runnel_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1822,7 @@ func (x *SubscribeStarved) String() string {
 func (*SubscribeStarved) ProtoMessage() {}
 
 func (x *SubscribeStarved) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[23]
+	mi := &file_runnel_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1835,7 @@ func (x *SubscribeStarved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeStarved.ProtoReflect.Descriptor instead.
 func (*SubscribeStarved) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SubscribeStarved) GetNeeded() uint64 {
@@ -1737,7 +1854,7 @@ type SubscribeEnd struct {
 
 func (x *SubscribeEnd) Reset() {
 	*x = SubscribeEnd{}
-	mi := &file_runnel_v1_record_proto_msgTypes[24]
+	mi := &file_runnel_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1866,7 @@ func (x *SubscribeEnd) String() string {
 func (*SubscribeEnd) ProtoMessage() {}
 
 func (x *SubscribeEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[24]
+	mi := &file_runnel_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1879,7 @@ func (x *SubscribeEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEnd.ProtoReflect.Descriptor instead.
 func (*SubscribeEnd) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SubscribeEnd) GetChildren() []*ChildShard {
@@ -1780,13 +1897,15 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\bPutEntry\x12#\n" +
 	"\rpartition_key\x18\x01 \x01(\tR\fpartitionKey\x12>\n" +
 	"\x11explicit_hash_key\x18\x02 \x01(\v2\x12.runnel.v1.HashKeyR\x0fexplicitHashKey\x12\x12\n" +
-	"\x04data\x18\x03 \x01(\fR\x04data\"\x81\x01\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\"\xa2\x01\n" +
 	"\x04Once\x12\x1a\n" +
 	"\bproducer\x18\x01 \x01(\fR\bproducer\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x1a\n" +
 	"\bsequence\x18\x03 \x01(\x04R\bsequence\x12\x14\n" +
 	"\x05shard\x18\x04 \x01(\rR\x05shard\x12\x15\n" +
-	"\x06age_ms\x18\x05 \x01(\x04R\x05ageMs\"d\n" +
+	"\x06age_ms\x18\x05 \x01(\x04R\x05ageMs\x12\x1f\n" +
+	"\vcreated_sec\x18\x06 \x01(\x03R\n" +
+	"createdSec\"d\n" +
 	"\tPutResult\x12/\n" +
 	"\bsequence\x18\x01 \x01(\v2\x13.runnel.v1.SequenceR\bsequence\x12&\n" +
 	"\x05error\x18\x02 \x01(\v2\x10.runnel.v1.ErrorR\x05error\"W\n" +
@@ -1859,7 +1978,7 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x10SubscribeRequest\x121\n" +
 	"\x05start\x18\x01 \x01(\v2\x19.runnel.v1.SubscribeStartH\x00R\x05start\x121\n" +
 	"\x05grant\x18\x02 \x01(\v2\x19.runnel.v1.SubscribeGrantH\x00R\x05grantB\t\n" +
-	"\arequest\"\xd7\x01\n" +
+	"\arequest\"\x9b\x02\n" +
 	"\x0eSubscribeStart\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12#\n" +
@@ -1867,26 +1986,34 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x06credit\x18\x04 \x01(\x04R\x06credit\x128\n" +
 	"\bconsumer\x18\x05 \x01(\v2\x1c.runnel.v1.SubscribeConsumerR\bconsumer\x12 \n" +
 	"\fmax_stale_ms\x18\x06 \x01(\rR\n" +
-	"maxStaleMs\"w\n" +
+	"maxStaleMs\x12\x1b\n" +
+	"\tstream_id\x18\a \x01(\x04R\bstreamId\x12%\n" +
+	"\x0ereport_expired\x18\b \x01(\bR\rreportExpired\"w\n" +
 	"\x11SubscribeConsumer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06holder\x18\x02 \x01(\tR\x06holder\x12\x18\n" +
 	"\aattempt\x18\x03 \x01(\rR\aattempt\x12\x1c\n" +
 	"\tunlimited\x18\x04 \x01(\bR\tunlimited\"&\n" +
 	"\x0eSubscribeGrant\x12\x14\n" +
-	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"\xf4\x01\n" +
+	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"\xad\x02\n" +
 	"\x11SubscribeResponse\x127\n" +
 	"\astarted\x18\x01 \x01(\v2\x1b.runnel.v1.SubscribeStartedH\x00R\astarted\x124\n" +
 	"\x06blocks\x18\x02 \x01(\v2\x1a.runnel.v1.SubscribeBlocksH\x00R\x06blocks\x127\n" +
 	"\astarved\x18\x03 \x01(\v2\x1b.runnel.v1.SubscribeStarvedH\x00R\astarved\x12+\n" +
-	"\x03end\x18\x04 \x01(\v2\x17.runnel.v1.SubscribeEndH\x00R\x03endB\n" +
+	"\x03end\x18\x04 \x01(\v2\x17.runnel.v1.SubscribeEndH\x00R\x03end\x127\n" +
+	"\aexpired\x18\x05 \x01(\v2\x1b.runnel.v1.SubscribeExpiredH\x00R\aexpiredB\n" +
 	"\n" +
-	"\bresponse\"]\n" +
+	"\bresponse\"z\n" +
 	"\x10SubscribeStarted\x12\x1f\n" +
 	"\vcreated_sec\x18\x01 \x01(\x03R\n" +
 	"createdSec\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\x04R\x04next\"\xad\x01\n" +
+	"\x04next\x18\x03 \x01(\x04R\x04next\x12\x1b\n" +
+	"\tstream_id\x18\x04 \x01(\x04R\bstreamId\"T\n" +
+	"\x10SubscribeExpired\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +
+	"\acertain\x18\x03 \x01(\bR\acertain\"\xad\x01\n" +
 	"\x0fSubscribeBlocks\x12(\n" +
 	"\x06blocks\x18\x01 \x03(\v2\x10.runnel.v1.BlockR\x06blocks\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12#\n" +
@@ -1921,7 +2048,7 @@ func file_runnel_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_runnel_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_runnel_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_runnel_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_runnel_v1_record_proto_goTypes = []any{
 	(From_Kind)(0),              // 0: runnel.v1.From.Kind
 	(*PutEntry)(nil),            // 1: runnel.v1.PutEntry
@@ -1946,59 +2073,61 @@ var file_runnel_v1_record_proto_goTypes = []any{
 	(*SubscribeGrant)(nil),      // 20: runnel.v1.SubscribeGrant
 	(*SubscribeResponse)(nil),   // 21: runnel.v1.SubscribeResponse
 	(*SubscribeStarted)(nil),    // 22: runnel.v1.SubscribeStarted
-	(*SubscribeBlocks)(nil),     // 23: runnel.v1.SubscribeBlocks
-	(*SubscribeStarved)(nil),    // 24: runnel.v1.SubscribeStarved
-	(*SubscribeEnd)(nil),        // 25: runnel.v1.SubscribeEnd
-	(*HashKey)(nil),             // 26: runnel.v1.HashKey
-	(*Sequence)(nil),            // 27: runnel.v1.Sequence
-	(*Error)(nil),               // 28: runnel.v1.Error
+	(*SubscribeExpired)(nil),    // 23: runnel.v1.SubscribeExpired
+	(*SubscribeBlocks)(nil),     // 24: runnel.v1.SubscribeBlocks
+	(*SubscribeStarved)(nil),    // 25: runnel.v1.SubscribeStarved
+	(*SubscribeEnd)(nil),        // 26: runnel.v1.SubscribeEnd
+	(*HashKey)(nil),             // 27: runnel.v1.HashKey
+	(*Sequence)(nil),            // 28: runnel.v1.Sequence
+	(*Error)(nil),               // 29: runnel.v1.Error
 }
 var file_runnel_v1_record_proto_depIdxs = []int32{
-	26, // 0: runnel.v1.PutEntry.explicit_hash_key:type_name -> runnel.v1.HashKey
-	27, // 1: runnel.v1.PutResult.sequence:type_name -> runnel.v1.Sequence
-	28, // 2: runnel.v1.PutResult.error:type_name -> runnel.v1.Error
+	27, // 0: runnel.v1.PutEntry.explicit_hash_key:type_name -> runnel.v1.HashKey
+	28, // 1: runnel.v1.PutResult.sequence:type_name -> runnel.v1.Sequence
+	29, // 2: runnel.v1.PutResult.error:type_name -> runnel.v1.Error
 	1,  // 3: runnel.v1.PutRecordRequest.record:type_name -> runnel.v1.PutEntry
-	27, // 4: runnel.v1.PutRecordResponse.sequence:type_name -> runnel.v1.Sequence
+	28, // 4: runnel.v1.PutRecordResponse.sequence:type_name -> runnel.v1.Sequence
 	1,  // 5: runnel.v1.PutRecordsRequest.records:type_name -> runnel.v1.PutEntry
 	2,  // 6: runnel.v1.PutRecordsRequest.once:type_name -> runnel.v1.Once
 	3,  // 7: runnel.v1.PutRecordsResponse.results:type_name -> runnel.v1.PutResult
 	1,  // 8: runnel.v1.PutStreamRequest.records:type_name -> runnel.v1.PutEntry
 	2,  // 9: runnel.v1.PutStreamRequest.once:type_name -> runnel.v1.Once
 	3,  // 10: runnel.v1.PutStreamResponse.results:type_name -> runnel.v1.PutResult
-	28, // 11: runnel.v1.PutStreamResponse.error:type_name -> runnel.v1.Error
+	29, // 11: runnel.v1.PutStreamResponse.error:type_name -> runnel.v1.Error
 	0,  // 12: runnel.v1.From.kind:type_name -> runnel.v1.From.Kind
 	10, // 13: runnel.v1.GetIteratorRequest.from:type_name -> runnel.v1.From
 	13, // 14: runnel.v1.ReadRecordsResponse.blocks:type_name -> runnel.v1.Block
 	16, // 15: runnel.v1.ReadRecordsResponse.children:type_name -> runnel.v1.ChildShard
-	26, // 16: runnel.v1.ChildShard.start_hash:type_name -> runnel.v1.HashKey
-	26, // 17: runnel.v1.ChildShard.end_hash:type_name -> runnel.v1.HashKey
+	27, // 16: runnel.v1.ChildShard.start_hash:type_name -> runnel.v1.HashKey
+	27, // 17: runnel.v1.ChildShard.end_hash:type_name -> runnel.v1.HashKey
 	18, // 18: runnel.v1.SubscribeRequest.start:type_name -> runnel.v1.SubscribeStart
 	20, // 19: runnel.v1.SubscribeRequest.grant:type_name -> runnel.v1.SubscribeGrant
 	10, // 20: runnel.v1.SubscribeStart.from:type_name -> runnel.v1.From
 	19, // 21: runnel.v1.SubscribeStart.consumer:type_name -> runnel.v1.SubscribeConsumer
 	22, // 22: runnel.v1.SubscribeResponse.started:type_name -> runnel.v1.SubscribeStarted
-	23, // 23: runnel.v1.SubscribeResponse.blocks:type_name -> runnel.v1.SubscribeBlocks
-	24, // 24: runnel.v1.SubscribeResponse.starved:type_name -> runnel.v1.SubscribeStarved
-	25, // 25: runnel.v1.SubscribeResponse.end:type_name -> runnel.v1.SubscribeEnd
-	13, // 26: runnel.v1.SubscribeBlocks.blocks:type_name -> runnel.v1.Block
-	16, // 27: runnel.v1.SubscribeEnd.children:type_name -> runnel.v1.ChildShard
-	4,  // 28: runnel.v1.RecordService.PutRecord:input_type -> runnel.v1.PutRecordRequest
-	6,  // 29: runnel.v1.RecordService.PutRecords:input_type -> runnel.v1.PutRecordsRequest
-	8,  // 30: runnel.v1.RecordService.PutStream:input_type -> runnel.v1.PutStreamRequest
-	11, // 31: runnel.v1.RecordService.GetIterator:input_type -> runnel.v1.GetIteratorRequest
-	14, // 32: runnel.v1.RecordService.ReadRecords:input_type -> runnel.v1.ReadRecordsRequest
-	17, // 33: runnel.v1.RecordService.Subscribe:input_type -> runnel.v1.SubscribeRequest
-	5,  // 34: runnel.v1.RecordService.PutRecord:output_type -> runnel.v1.PutRecordResponse
-	7,  // 35: runnel.v1.RecordService.PutRecords:output_type -> runnel.v1.PutRecordsResponse
-	9,  // 36: runnel.v1.RecordService.PutStream:output_type -> runnel.v1.PutStreamResponse
-	12, // 37: runnel.v1.RecordService.GetIterator:output_type -> runnel.v1.GetIteratorResponse
-	15, // 38: runnel.v1.RecordService.ReadRecords:output_type -> runnel.v1.ReadRecordsResponse
-	21, // 39: runnel.v1.RecordService.Subscribe:output_type -> runnel.v1.SubscribeResponse
-	34, // [34:40] is the sub-list for method output_type
-	28, // [28:34] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	24, // 23: runnel.v1.SubscribeResponse.blocks:type_name -> runnel.v1.SubscribeBlocks
+	25, // 24: runnel.v1.SubscribeResponse.starved:type_name -> runnel.v1.SubscribeStarved
+	26, // 25: runnel.v1.SubscribeResponse.end:type_name -> runnel.v1.SubscribeEnd
+	23, // 26: runnel.v1.SubscribeResponse.expired:type_name -> runnel.v1.SubscribeExpired
+	13, // 27: runnel.v1.SubscribeBlocks.blocks:type_name -> runnel.v1.Block
+	16, // 28: runnel.v1.SubscribeEnd.children:type_name -> runnel.v1.ChildShard
+	4,  // 29: runnel.v1.RecordService.PutRecord:input_type -> runnel.v1.PutRecordRequest
+	6,  // 30: runnel.v1.RecordService.PutRecords:input_type -> runnel.v1.PutRecordsRequest
+	8,  // 31: runnel.v1.RecordService.PutStream:input_type -> runnel.v1.PutStreamRequest
+	11, // 32: runnel.v1.RecordService.GetIterator:input_type -> runnel.v1.GetIteratorRequest
+	14, // 33: runnel.v1.RecordService.ReadRecords:input_type -> runnel.v1.ReadRecordsRequest
+	17, // 34: runnel.v1.RecordService.Subscribe:input_type -> runnel.v1.SubscribeRequest
+	5,  // 35: runnel.v1.RecordService.PutRecord:output_type -> runnel.v1.PutRecordResponse
+	7,  // 36: runnel.v1.RecordService.PutRecords:output_type -> runnel.v1.PutRecordsResponse
+	9,  // 37: runnel.v1.RecordService.PutStream:output_type -> runnel.v1.PutStreamResponse
+	12, // 38: runnel.v1.RecordService.GetIterator:output_type -> runnel.v1.GetIteratorResponse
+	15, // 39: runnel.v1.RecordService.ReadRecords:output_type -> runnel.v1.ReadRecordsResponse
+	21, // 40: runnel.v1.RecordService.Subscribe:output_type -> runnel.v1.SubscribeResponse
+	35, // [35:41] is the sub-list for method output_type
+	29, // [29:35] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_record_proto_init() }
@@ -2017,6 +2146,7 @@ func file_runnel_v1_record_proto_init() {
 		(*SubscribeResponse_Blocks)(nil),
 		(*SubscribeResponse_Starved)(nil),
 		(*SubscribeResponse_End)(nil),
+		(*SubscribeResponse_Expired)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2024,7 +2154,7 @@ func file_runnel_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_record_proto_rawDesc), len(file_runnel_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

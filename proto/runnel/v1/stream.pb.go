@@ -522,6 +522,8 @@ type Shard struct {
 	AdjacentParent *string `protobuf:"bytes,9,opt,name=adjacent_parent,json=adjacentParent,proto3,oneof" json:"adjacent_parent,omitempty"`
 	OpenedMs       int64   `protobuf:"varint,10,opt,name=opened_ms,json=openedMs,proto3" json:"opened_ms,omitempty"`
 	ClosedMs       int64   `protobuf:"varint,11,opt,name=closed_ms,json=closedMs,proto3" json:"closed_ms,omitempty"`
+	// The ID of the shard's stream. A stream that is deleted and created again has another ID.
+	StreamId uint64 `protobuf:"varint,12,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	// See Stream.stale.
 	Stale         bool `protobuf:"varint,15,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -631,6 +633,13 @@ func (x *Shard) GetOpenedMs() int64 {
 func (x *Shard) GetClosedMs() int64 {
 	if x != nil {
 		return x.ClosedMs
+	}
+	return 0
+}
+
+func (x *Shard) GetStreamId() uint64 {
+	if x != nil {
+		return x.StreamId
 	}
 	return 0
 }
@@ -1813,7 +1822,7 @@ const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x1f\n" +
 	"\varrived_sec\x18\x03 \x01(\x03R\n" +
 	"arrivedSec\x12\x14\n" +
-	"\x05shard\x18\x04 \x01(\rR\x05shard\"\xb3\x03\n" +
+	"\x05shard\x18\x04 \x01(\rR\x05shard\"\xd0\x03\n" +
 	"\x05Shard\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x121\n" +
@@ -1827,7 +1836,8 @@ const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\x0fadjacent_parent\x18\t \x01(\tH\x01R\x0eadjacentParent\x88\x01\x01\x12\x1b\n" +
 	"\topened_ms\x18\n" +
 	" \x01(\x03R\bopenedMs\x12\x1b\n" +
-	"\tclosed_ms\x18\v \x01(\x03R\bclosedMs\x12\x14\n" +
+	"\tclosed_ms\x18\v \x01(\x03R\bclosedMs\x12\x1b\n" +
+	"\tstream_id\x18\f \x01(\x04R\bstreamId\x12\x14\n" +
 	"\x05stale\x18\x0f \x01(\bR\x05staleB\t\n" +
 	"\a_parentB\x12\n" +
 	"\x10_adjacent_parent\"\x9d\x02\n" +

@@ -11,7 +11,7 @@ import (
 )
 
 // Field numbers of Once.
-const onceProducer, onceEpoch, onceSequence, onceShard, onceAge = 1, 2, 3, 4, 5
+const onceProducer, onceEpoch, onceSequence, onceShard, onceAge, onceCreated = 1, 2, 3, 4, 5, 6
 
 // ageMs rounds up: a batch that was put before is never as young as a new one.
 func ageMs(o *stream.Once) uint64 {
@@ -24,7 +24,7 @@ func fromAgeMs(ms uint64) time.Duration {
 
 func onceSize(o *stream.Once) int {
 	n := sizeBytesField(len(o.Producer))
-	for _, v := range [...]uint64{o.Epoch, o.Sequence, uint64(o.Shard), ageMs(o)} {
+	for _, v := range [...]uint64{o.Epoch, o.Sequence, uint64(o.Shard), ageMs(o), uint64(o.CreatedSec)} {
 		if v != 0 {
 			n += 1 + protowire.SizeVarint(v)
 		}
@@ -39,7 +39,8 @@ func appendOnce(b []byte, o *stream.Once) []byte {
 	b = appendVarintField(b, onceEpoch, o.Epoch)
 	b = appendVarintField(b, onceSequence, o.Sequence)
 	b = appendVarintField(b, onceShard, uint64(o.Shard))
-	return appendVarintField(b, onceAge, ageMs(o))
+	b = appendVarintField(b, onceAge, ageMs(o))
+	return appendVarintField(b, onceCreated, uint64(o.CreatedSec))
 }
 
 func parseOnce(msg []byte, o *stream.Once) error {
@@ -57,6 +58,8 @@ func parseOnce(msg []byte, o *stream.Once) error {
 			o.Shard = uint32(f.v)
 		case f.is(onceAge, protowire.VarintType):
 			o.Age = fromAgeMs(f.v)
+		case f.is(onceCreated, protowire.VarintType):
+			o.CreatedSec = int64(f.v)
 		}
 		return nil
 	})
@@ -69,5 +72,6 @@ func ToOnce(m *runnelv1.Once) (o stream.Once, err error) {
 	}
 	copy(o.Producer[:], m.GetProducer())
 	o.Epoch, o.Sequence, o.Shard, o.Age = m.GetEpoch(), m.GetSequence(), m.GetShard(), fromAgeMs(m.GetAgeMs())
+	o.CreatedSec = m.GetCreatedSec()
 	return o, nil
 }

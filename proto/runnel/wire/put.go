@@ -20,7 +20,7 @@ const (
 	maxVarint                       = 10
 	putHeadSize                     = 2*(1+maxVarint) + 2*stream.MaxNameBytes
 	maxTrace                        = 128 // of a traceparent; one of today has 55 bytes
-	putOnceSize                     = 2 + 2 + len(stream.ProducerID{}) + 4*(1+maxVarint)
+	putOnceSize                     = 2 + 2 + len(stream.ProducerID{}) + 5*(1+maxVarint)
 )
 
 // PutEntry is a PutEntry message. HasHash tells that Hash was given.

@@ -1,0 +1,32 @@
+package fetch
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/shardlog"
+)
+
+// inFlightMs is how long a record may take from getting its arrival time to being readable.
+const inFlightMs = 10_000
+
+// findExpired sets p.Expired and p.UnreadSinceMs for a read that saw the shard in state st at nowMs.
+// Almost every read skips positions, which belong to other shards. The store is searched only if
+// the reader's next record can be older than the horizon.
+func findExpired(ctx context.Context, g *shardgroup.Group, st shardlog.ShardState, nowMs int64, req ReadRequest, p *Part) (err error) {
+	next := p.Next
+	if len(p.Blocks) > 0 {
+		next = p.Blocks[0].First
+	}
+	if next > req.From && max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < st.HorizonMs(nowMs) {
+		p.Expired, err = g.Machine.ExpiredBetween(ctx, st.ID, req.From, next)
+	}
+	p.UnreadSinceMs = max(req.UnreadSinceMs, p.ArrivedMs)
+	if p.Next > st.LastPosition {
+		p.UnreadSinceMs = max(p.UnreadSinceMs, nowMs-inFlightMs)
+	}
+	return err
+}
+
+// hasNews reports whether a subscriber must be sent the part.
+func (p *Part) hasNews() bool { return p.Records > 0 || p.Ended || p.Expired.Next != 0 }
