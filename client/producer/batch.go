@@ -1,6 +1,8 @@
 package producer
 
 import (
+	"bytes"
+
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/stream"
@@ -11,12 +13,13 @@ const containerBytes = 50 << 10
 
 // batch is records as they are sent, some of them in containers.
 type batch struct {
-	records []*pending
-	sent    []client.Record
-	places  []place // of the records
-	once    stream.Once
-	unsure  bool   // an attempt may have stored it
-	since   moment // when the first of those began
+	records  []*pending
+	sent     []client.Record
+	places   []place // of the records
+	once     stream.Once
+	detached bool   // sent shares no memory with the callers' records
+	unsure   bool   // an attempt may have stored it
+	since    moment // when the first of those began
 }
 
 // place is where a record went.
@@ -77,6 +80,20 @@ func (b *batch) put(records []*pending) {
 	}
 	// It goes where its first record belongs; its key is there because there must be one.
 	b.sent = append(b.sent, client.Record{PartitionKey: "a", ExplicitHashKey: &records[0].hash, Data: packing.Join(inner)})
+}
+
+// detach copies what the batch has of the callers' memory.
+func (b *batch) detach() {
+	if b.detached {
+		return
+	}
+	b.detached = true
+	for i := range b.sent {
+		r := &b.sent[i]
+		if r.Data = bytes.Clone(r.Data); r.ExplicitHashKey != nil {
+			r.ExplicitHashKey = new(*r.ExplicitHashKey)
+		}
+	}
 }
 
 // result is that of a record, of the results of what was sent.

@@ -30,10 +30,12 @@ type Config struct {
 	// which is also the maximum, is 512 KiB.
 	BatchBytes int
 	// Linger is how long a partial batch waits for more records. It trades latency for larger
-	// batches at low rates; under load, batches fill up without it. The default is 0.
+	// batches at low rates; under load, batches fill up without it. A batch waits for at most half of
+	// Timeout. The default is 0.
 	Linger time.Duration
-	// Timeout is how long the producer retries a record, measured from Put, before failing it. The
-	// default is 2 minutes.
+	// Timeout is how long the producer tries to store a record that Put has accepted, including the
+	// time behind other records. The result of a late record follows within a tenth of Timeout, but
+	// at least 100 ms and at most 1 s. The default is 2 minutes.
 	Timeout time.Duration
 
 	// AtLeastOnce disables deduplication, so a lost response can cause duplicates. In return, the

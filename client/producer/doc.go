@@ -19,6 +19,16 @@
 // unconfirmed. It fails with stream.CodeForgotten if the shard's deduplication state has expired,
 // which normally takes an hour without a connection.
 //
+// # Throttling
+//
+// When a shard is at its quota, its lanes send smaller batches until the shard takes them, so the
+// producer gets a share of the shard next to other writers.
+//
+// # Recreated streams
+//
+// Like client.Client.Put, a producer writes to whichever stream has its name. Records fail with
+// stream.CodeNotFound while there is none, and then go to the shards of the new stream.
+//
 // # Permissions
 //
 // When the cluster enforces policies, a producer needs permission to put records and to list

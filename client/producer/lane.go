@@ -1,20 +1,11 @@
 package producer
 
 import (
-	"context"
 	"crypto/sha256"
-	"math/rand/v2"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
-)
-
-// The pause before what was refused is sent again is random below a limit that
-// doubles from the first to the second of these.
-const (
-	firstPause   = 20 * time.Millisecond
-	longestPause = time.Second
 )
 
 // pending is a record without an answer.
@@ -26,6 +17,7 @@ type pending struct {
 	round    *round
 	attempts int
 	alone    bool // it is sent alone: something was wrong with it or with its neighbours
+	unsure   bool // an attempt may have stored it
 }
 
 // lane sends the records of some keys of a shard, one batch at a time. It has a goroutine
@@ -36,14 +28,16 @@ type lane struct {
 	id    stream.ProducerID // a shard knows it as a producer of its own
 	wake  chan struct{}     // there is reason not to linger
 
-	unsure *batch // it may be stored: nothing else is sent before that is known
+	unsure  *batch // it may be stored: nothing else is sent before that is known
+	backoff backoff
 
 	// Under the producer's lock.
 	queue   []*pending
 	bytes   int
 	running bool
-	urgent  bool // do not linger
-	left    bool // its keys belong to others
+	urgent  bool  // do not linger
+	left    bool  // its keys belong to others
+	failure error // of the last attempt, unless that made progress
 }
 
 func newLane(p *Producer, sh *shard, n int) *lane {
@@ -66,6 +60,7 @@ func (l *lane) add(r *pending) {
 	case !l.running:
 		l.running = true
 		l.p.wg.Go(l.run)
+		l.p.startSweeps()
 	case l.full():
 		l.signal()
 	}
@@ -89,7 +84,6 @@ func (l *lane) full() bool {
 
 // run sends until there is nothing left, or all that is left is others'.
 func (l *lane) run() {
-	pause := firstPause
 	for {
 		l.linger()
 		if l.p.ctx.Err() != nil {
@@ -97,24 +91,43 @@ func (l *lane) run() {
 			return
 		}
 		b, ask := l.take()
-		progress := false
+		var failure error
 		switch {
 		case ask:
-			progress = l.ask()
+			failure = l.ask()
 		case b == nil:
 			return
 		case l.p.cfg.AtLeastOnce:
-			progress = l.send(b)
+			failure = l.send(b)
 		default:
-			progress = l.sendOnce(b)
+			failure = l.sendOnce(b)
 		}
-		if progress {
-			pause = firstPause
-			continue
+		if failure != nil || l.failure != nil { // only this goroutine writes it
+			l.p.mu.Lock()
+			l.failure = failure
+			l.p.mu.Unlock()
 		}
-		l.sleep(time.Duration(rand.Int64N(int64(pause))) + 1)
-		pause = min(2*pause, longestPause)
+		if failure == nil {
+			l.backoff.succeed()
+		} else {
+			l.pause(failure)
+		}
 	}
+}
+
+// pause waits before the next attempt.
+func (l *lane) pause(failure error) {
+	if l.unsure != nil {
+		l.failLate(failure)
+	}
+	if l.unsure == nil {
+		sleep(l.p.ctx, l.backoff.pause())
+		return
+	}
+	ctx, cancel := l.bound(l.unsure)
+	defer cancel()
+	sleep(ctx, l.backoff.pause())
+	l.failLate(failure)
 }
 
 // linger waits for more unless a batch is full.
@@ -126,7 +139,7 @@ func (l *lane) linger() {
 		l.p.mu.Lock()
 		wait := time.Duration(0)
 		if len(l.queue) > 0 && !l.full() && !l.urgent && !l.shard.left {
-			wait = time.Until(l.queue[0].since.Add(l.p.cfg.Linger))
+			wait = time.Until(l.queue[0].since.Add(min(l.p.cfg.Linger, l.p.cfg.Timeout/2)))
 		}
 		l.p.mu.Unlock()
 		if wait <= 0 {
@@ -163,8 +176,12 @@ func (l *lane) take() (b *batch, ask bool) {
 	if !l.p.cfg.AtLeastOnce && (l.shard.closed || !l.shard.known) {
 		return nil, true
 	}
-	b, n := pack(l.queue, &l.p.cfg)
-	b.once = stream.Once{Shard: l.shard.index, Producer: l.id, Epoch: l.p.cfg.Epoch, Sequence: l.p.sequence.Add(1)}
+	next := l.queue
+	if most := l.backoff.records; most > 0 && !l.p.cfg.AtLeastOnce {
+		next = next[:min(most, len(next))]
+	}
+	b, n := pack(next, &l.p.cfg)
+	b.once = stream.Once{Shard: l.shard.index, CreatedSec: l.shard.createdSec, Producer: l.id, Epoch: l.p.cfg.Epoch, Sequence: l.p.sequence.Add(1)}
 	clear(l.queue[:n])
 	l.queue = l.queue[n:]
 	for _, r := range b.records {
@@ -173,7 +190,7 @@ func (l *lane) take() (b *batch, ask bool) {
 	return b, false
 }
 
-// putBack queues records before all others, but for those that were tried for too long.
+// putBack queues records before all others, and fails those that are late.
 func (l *lane) putBack(records []*pending, why error) {
 	var late []*pending
 	l.p.mu.Lock()
@@ -193,26 +210,11 @@ func (l *lane) putBack(records []*pending, why error) {
 	l.p.fail(late, why)
 }
 
-func (p *Producer) late(r *pending) bool { return time.Since(r.since) >= p.cfg.Timeout }
-
-// drop takes records off the queue: all, or those that were tried for too long.
-func (l *lane) drop(all bool) (dropped []*pending) {
-	l.p.mu.Lock()
-	defer l.p.mu.Unlock()
-	n := 0
-	for n < len(l.queue) && (all || l.p.late(l.queue[n])) {
-		l.bytes -= l.queue[n].record.Size()
-		n++
-	}
-	dropped, l.queue = l.queue[:n:n], l.queue[n:]
-	return dropped
-}
-
 // giveUp answers all records of a producer that is closed.
 func (l *lane) giveUp() {
 	if b := l.unsure; b != nil {
 		l.unsure = nil
-		l.p.fail(b.records, stream.Wrap(stream.CodeUnknownOutcome, ErrClosed, "the record may have been stored"))
+		l.p.fail(b.records, unknown(ErrClosed))
 	}
 	l.p.mu.Lock()
 	dropped := l.queue
@@ -221,37 +223,33 @@ func (l *lane) giveUp() {
 	l.p.fail(dropped, errClosed())
 }
 
-// ask learns which shards there are, and tells whether the lane may go on.
-func (l *lane) ask() bool {
+// ask learns which shards there are. It returns an error if the lane must wait and ask again.
+func (l *lane) ask() error {
 	p := l.p
-	p.learning.Lock()
-	defer p.learning.Unlock()
+	p.learning <- struct{}{}
+	defer func() { <-p.learning }()
 	p.mu.Lock()
 	left := l.shard.left // another lane has asked
 	p.mu.Unlock()
 	if left {
-		return true
+		return nil
 	}
 	infos, err := p.client.ListShards(p.ctx, p.stream, client.ShardFilter{Kind: client.FilterAtLatest})
 	if code := stream.CodeOf(err); err != nil && !code.Retryable() && code != stream.CodeInUse { // that is being created
-		p.fail(l.drop(true), err)
-		return true
-	}
-	if err == nil {
 		p.mu.Lock()
-		p.shards.learn(infos)
-		left = l.shard.left
+		dropped := l.queue
+		l.queue, l.bytes = nil, 0
 		p.mu.Unlock()
-		err = stream.Errorf(stream.CodeUnavailable, "the shard is being resharded")
+		p.fail(dropped, err)
+		return nil
 	}
-	if !left {
-		p.fail(l.drop(false), err)
+	if err != nil {
+		return err
 	}
-	return left
-}
-
-func (l *lane) sleep(d time.Duration) {
-	ctx, cancel := context.WithTimeout(l.p.ctx, d)
-	defer cancel()
-	<-ctx.Done()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.shards.learn(infos); l.shard.left {
+		return nil
+	}
+	return stream.Errorf(stream.CodeUnavailable, "the shard is being resharded")
 }

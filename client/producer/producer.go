@@ -23,12 +23,13 @@ type Producer struct {
 
 	bytes, records *semaphore.Weighted // of the buffer
 
-	learning sync.Mutex // one asks for the shards
+	learning chan struct{} // holds a token while a lane asks for the shards
 
-	mu      sync.Mutex
-	shards  shards
-	refusal error // why no more records are taken
-	rounds  rounds
+	mu       sync.Mutex
+	shards   shards
+	refusal  error // why no more records are taken
+	rounds   rounds
+	sweeping bool // a goroutine fails the records that are late
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -54,7 +55,7 @@ func New(c *client.Client, streamName string, cfg Config) (*Producer, error) {
 		_, _ = rand.Read(cfg.ID[:]) // never fails
 	}
 	p := &Producer{
-		client: c, stream: streamName, cfg: cfg,
+		client: c, stream: streamName, cfg: cfg, learning: make(chan struct{}, 1),
 		bytes: semaphore.NewWeighted(cfg.BufferBytes), records: semaphore.NewWeighted(int64(cfg.BufferRecords)),
 	}
 	p.shards.begin(p)
@@ -133,6 +134,9 @@ func (p *Producer) answer(records []*pending, result func(i int) Result) {
 	for i, r := range records {
 		res := result(i)
 		res.Attempts = r.attempts
+		if r.unsure && res.Err != nil && !uncertain(res.Err) { // the error is about the last attempt only
+			res.Err = unknown(res.Err)
+		}
 		size := int64(r.record.Size())
 		bytes += size
 		if res.Err == nil {

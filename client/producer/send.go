@@ -12,6 +12,7 @@ const (
 	sendAgain                // the same batch: it may be stored
 	packAgain                // it is certainly not stored; its records may go with others
 	sendApart                // one of its records is refused, and takes the others along
+	relist                   // it is not stored; the stream is gone, or has been recreated with other shards
 	closed                   // it is not stored, and its shard takes no more
 )
 
@@ -25,6 +26,8 @@ func judge(b *batch, err error) verdict {
 		return sendAgain // an error speaks of its own attempt, and not of those before it
 	case code.Retryable():
 		return packAgain
+	case code == stream.CodeNotFound && !b.unsure:
+		return relist
 	case code == stream.CodeValidation && !b.unsure && len(b.records) > 1:
 		return sendApart
 	case code == stream.CodeInvalidArgument && !b.unsure && !b.records[0].alone: // the shards may be others
@@ -33,8 +36,8 @@ func judge(b *batch, err error) verdict {
 	return over
 }
 
-// sendOnce sends a batch, and tells whether something became of it.
-func (l *lane) sendOnce(b *batch) (progress bool) {
+// sendOnce makes one attempt to store a batch. It returns an error if the lane must pause.
+func (l *lane) sendOnce(b *batch) error {
 	began := now()
 	if b.unsure {
 		b.once.Age = max(b.since.to(began), 1)
@@ -42,49 +45,56 @@ func (l *lane) sendOnce(b *batch) (progress bool) {
 	for _, r := range b.records {
 		r.attempts++
 	}
-	results, err := l.p.client.PutOnce(l.p.ctx, l.p.stream, b.once, b.sent)
+	ctx, cancel := l.bound(b)
+	results, err := l.p.client.PutOnce(ctx, l.p.stream, b.once, b.sent)
+	cancel()
 	l.unsure = nil
 	if err == nil {
 		l.p.answer(b.records, func(i int) Result { return b.result(results, i) })
-		return true
+		return nil
+	}
+	if stream.CodeOf(err) == stream.CodeThroughputExceeded {
+		l.backoff.throttle(b)
 	}
 	switch judge(b, err) {
 	case sendAgain:
 		if !b.unsure {
 			b.unsure, b.since = true, began
-		}
-		if l.p.late(b.records[len(b.records)-1]) {
-			l.p.fail(b.records, unknown(err))
-			return false
+			b.markUnsure(true)
 		}
 		l.unsure = b
 		l.p.retries.Add(uint64(len(b.records)))
-		return false
+		return err
 	case packAgain:
 		l.putBack(b.records, err)
-		return false
+		return err
 	case sendApart:
-		l.sendApart(b, err)
+		for _, r := range b.records {
+			r.alone = true
+		}
+		l.putBack(b.records, err)
+		if stream.CodeOf(err) == stream.CodeInvalidArgument { // a server that does not check the shard's creation time
+			l.p.forgetShards()
+		}
+	case relist:
+		l.putBack(b.records, err)
+		l.p.forgetShards()
+		return err
 	case closed:
 		l.p.mu.Lock()
 		l.shard.closed = true
 		l.p.mu.Unlock()
-		l.putBack(b.records, err)
+		b.markUnsure(false)
+		l.putBack(b.records, stream.Wrap(stream.CodeUnavailable, err, "the shard is being resharded"))
 	case over:
 		l.end(b, err)
 	}
-	return true
+	return nil
 }
 
-// sendApart finds the record that is to blame: each goes alone. Or the stream is another one
-// than it was, with other shards.
-func (l *lane) sendApart(b *batch, err error) {
+func (b *batch) markUnsure(unsure bool) {
 	for _, r := range b.records {
-		r.alone = true
-	}
-	l.putBack(b.records, err)
-	if stream.CodeOf(err) == stream.CodeInvalidArgument {
-		l.p.forgetShards()
+		r.unsure = unsure
 	}
 }
 
@@ -93,14 +103,8 @@ func (l *lane) end(b *batch, err error) {
 	switch stream.CodeOf(err) {
 	case stream.CodeFenced:
 		l.p.refuse(err)
-	case stream.CodeForgotten:
 	case stream.CodeNotFound: // there may be another stream of the name soon
 		l.p.forgetShards()
-		fallthrough
-	default:
-		if b.unsure {
-			err = unknown(err)
-		}
 	}
 	l.p.fail(b.records, err)
 }
@@ -111,14 +115,23 @@ func (p *Producer) forgetShards() {
 	p.shards.forget()
 }
 
+// uncertain reports whether an error tells the caller that the record may have been stored.
+func uncertain(err error) bool {
+	code := stream.CodeOf(err)
+	return code == stream.CodeUnknownOutcome || code == stream.CodeForgotten
+}
+
 func unknown(err error) error {
 	return stream.Wrap(stream.CodeUnknownOutcome, err, "the record may have been stored")
 }
 
 // send sends a batch whose records may be stored twice. Once a record is refused, later ones
 // of its key are, too: so they keep their order.
-func (l *lane) send(b *batch) (progress bool) {
-	results, err := l.p.client.PutBatch(l.p.ctx, l.p.stream, b.sent)
+// It returns an error if the lane must pause.
+func (l *lane) send(b *batch) error {
+	ctx, cancel := l.bound(b)
+	results, err := l.p.client.PutBatch(ctx, l.p.stream, b.sent)
+	cancel()
 	var over, again []*pending
 	var ends []Result
 	for i, r := range b.records {
@@ -127,15 +140,20 @@ func (l *lane) send(b *batch) (progress bool) {
 		if len(results) > 0 {
 			res = b.result(results, i)
 		}
-		if res.Err != nil && stream.CodeOf(res.Err).Retryable() && !l.p.late(r) {
+		r.unsure = r.unsure || res.Err != nil && (uncertain(res.Err) || stream.CodeOf(res.Err) == stream.CodeInternal)
+		if res.Err != nil && stream.CodeOf(res.Err).Retryable() {
 			again, err = append(again, r), res.Err
 			continue
 		}
 		over, ends = append(over, r), append(ends, res)
 	}
 	l.p.answer(over, func(i int) Result { return ends[i] })
-	if len(again) > 0 {
-		l.putBack(again, err)
+	if len(again) == 0 {
+		return nil
 	}
-	return len(again) == 0
+	if stream.CodeOf(err) == stream.CodeThroughputExceeded {
+		l.backoff.throttle(b)
+	}
+	l.putBack(again, err)
+	return err
 }

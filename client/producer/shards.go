@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -12,9 +13,10 @@ import (
 
 // shard takes the records of a range of keys.
 type shard struct {
-	index uint32
-	keys  stream.HashRange
-	lanes []*lane
+	index      uint32
+	createdSec int64 // distinguishes it from the shard with its index in a recreated stream
+	keys       stream.HashRange
+	lanes      []*lane
 	// known tells that there is such a shard. The first of all is none: it has every
 	// key until the shards are known.
 	known bool
@@ -35,7 +37,15 @@ type shards struct {
 	p       *Producer
 	open    []*shard // in order, without gaps
 	leaving []*shard // have keys yet; those that left first come first
-	newest  int64    // highest index that was ever open: a list without it is out of date
+	newest  age      // of the newest list that was learned: an older one is out of date
+}
+
+// age orders the lists of open shards. Both maxima grow with each reshard. The indexes of a recreated
+// stream start again, but its creation times are later than all of its predecessor's.
+type age struct{ createdSec, index int64 }
+
+func (a age) compare(b age) int {
+	return cmp.Or(cmp.Compare(a.createdSec, b.createdSec), cmp.Compare(a.index, b.index))
 }
 
 func (s *shards) begin(p *Producer) {
@@ -45,7 +55,7 @@ func (s *shards) begin(p *Producer) {
 
 // forget begins anew, with what is there.
 func (s *shards) forget() {
-	s.newest = -1
+	s.newest = age{}
 	s.replace([]*shard{s.newShard(0, everyKey)})
 }
 
@@ -84,9 +94,9 @@ func (s *shards) laneOf(k stream.HashKey) *lane {
 // newest shard may: a long list is told in pieces, and if shards are merged meanwhile it has the
 // parents beside their child.
 func (s *shards) learn(infos []client.ShardInfo) bool {
-	newest := int64(-1)
+	var newest age
 	for _, info := range infos {
-		newest = max(newest, int64(info.Index))
+		newest = age{max(newest.createdSec, info.Start.CreatedSec), max(newest.index, int64(info.Index))}
 	}
 	known := make(map[uint32]*shard, len(s.open))
 	for _, sh := range s.open {
@@ -94,15 +104,15 @@ func (s *shards) learn(infos []client.ShardInfo) bool {
 			known[sh.index] = sh
 		}
 	}
-	if len(infos) == 0 || newest < s.newest || newest == s.newest && sameShards(known, infos) {
+	if len(infos) == 0 || newest.compare(s.newest) < 0 || newest == s.newest && sameShards(known, infos) {
 		return false
 	}
 	s.newest = newest
 	next := make([]*shard, len(infos))
 	for i, info := range infos {
-		if next[i] = known[info.Index]; next[i] == nil {
+		if next[i] = known[info.Index]; next[i] == nil || next[i].createdSec != info.Start.CreatedSec {
 			next[i] = s.newShard(info.Index, info.Range)
-			next[i].known = true
+			next[i].known, next[i].createdSec = true, info.Start.CreatedSec
 		}
 	}
 	slices.SortFunc(next, func(a, b *shard) int { return a.keys.Start.Compare(b.keys.Start) })
