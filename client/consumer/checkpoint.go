@@ -202,6 +202,9 @@ func (r *reader) answered(p client.ShardCheckpoint, err error) bool {
 	}
 	each(r.c.cfg.hooks, func(h CheckpointHook) { h.OnCheckpoint(p.Shard, p.Next, err) })
 	if err != nil {
+		if stream.CodeOf(err) == stream.CodeAccessDenied { // with a new lease, the same records would come again
+			r.c.fail(err)
+		}
 		r.lose(err)
 		return true
 	}

@@ -36,6 +36,10 @@ type Consumer struct {
 	most    int // records in one call of it
 	working context.Context
 
+	// Only the goroutine of Run uses these.
+	heartbeats  uint64    // sent so far
+	unconfirmed time.Time // when the first heartbeat since the last response was sent
+
 	changed chan struct{} // a shard has ended
 	dirty   chan struct{} // somebody waits for a checkpoint
 	failed  chan error    // why the member can not go on
@@ -44,6 +48,7 @@ type Consumer struct {
 	mu       sync.Mutex
 	ran      bool
 	stopping bool
+	streamID stream.StreamID    // 0 before the first heartbeat; only the goroutine of Run changes it
 	readers  map[string]*reader // by shard
 	idle     chan struct{}      // closed when the last of them has ended while stopping
 	reading  sync.WaitGroup
@@ -74,8 +79,9 @@ var ErrRan = errors.New("consumer: Run was already called; create a new Consumer
 // leaves the group and returns nil.
 //
 // Run returns an error only if it cannot continue: a *HandlerError, or a *stream.Error, for example
-// if the stream was deleted or the group is full (stream.CodeLimitExceeded). A cluster outage is
-// not an error; Run waits until the cluster is back.
+// if the group is full (stream.CodeLimitExceeded) or the stream was deleted (stream.CodeNotFound,
+// even if a new stream has its name). A cluster outage is not an error; Run waits until the cluster
+// is back, and a HeartbeatHook sees the failures.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error) error {
 	return c.RunBatches(ctx, 1, func(ctx context.Context, records []Record) error { return handle(ctx, records[0]) })
 }
@@ -102,6 +108,7 @@ func (c *Consumer) RunBatches(ctx context.Context, most int, handle func(context
 	c.leave()
 	end()
 	keeping.Wait()
+	c.gate.session.stop()
 	return err
 }
 

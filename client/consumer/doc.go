@@ -36,18 +36,24 @@
 // when Run returns, so a clean handover or shutdown causes no duplicates.
 //
 // If a member crashes, or cannot reach the cluster for longer than its session timeout
-// ([WithSession]), other members process the records after its last checkpoint again. A member
-// whose session has expired may still be handling one record while its successor starts. It can no
-// longer store checkpoints, and its handler's context is canceled with a stream.CodeFenced error as
-// the cause.
+// ([WithSession]), other members process the records after its last checkpoint again. Records that
+// expire before the group gets to them are skipped; see [OnExpired].
 //
 // If the handler only starts asynchronous work, use [WithManualCheckpoints]. A record then counts
 // as processed only after a call to [Record.Checkpoint]. A dead-lettered record counts as processed
 // once all earlier records do.
 //
+// # One handler per shard
+//
+// A handler's context ends before another member can get its shard. When no heartbeat has
+// succeeded for almost the session timeout, the consumer cancels its handlers with a
+// stream.CodeFenced error as the cause, and starts no others. If it turns out to still own the
+// shard, the interrupted record is handled again. A handler that ignores its context, or whose
+// process is frozen, can still overlap with its successor, but its checkpoints are rejected.
+//
 // # Handler errors
 //
-// If the handler returns an error, the record is retried with exponential backoff ([WithRetry])
+// If the handler returns an error or panics, the record is retried with exponential backoff ([WithRetry])
 // while later records of the shard wait. After the last attempt, Run returns a [*HandlerError].
 // With [WithDeadLetters], the record is written to a dead-letter stream instead, and the shard
 // continues.

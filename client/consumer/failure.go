@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
@@ -41,22 +42,44 @@ func (p *poison) Unwrap() error { return p.error }
 func (r *reader) attempt(records []Record) error {
 	cfg := &r.c.cfg
 	for n := 1; ; n++ {
-		ctx, done := cfg.hooks.handling(r.working, records)
-		err := r.c.handle(ctx, records)
-		done(err)
+		ctx := r.enter()
+		if ctx == nil {
+			return errAsked
+		}
+		err := r.call(ctx, records)
 		if err == nil {
 			return nil
 		}
-		if r.working.Err() != nil {
-			return errAsked
+		if cause := context.Cause(ctx); errors.Is(cause, errGrace) {
+			return cause
+		} else if cause != nil { // not the record's fault
+			n--
+			continue
 		}
 		if _, hopeless := errors.AsType[*poison](err); hopeless || n == cfg.attempts {
 			return r.giveUp(records, n, err)
 		}
-		if !sleep(r.reading, pauseBelow(min(cfg.max, cfg.base<<min(n-1, 20)))) || !r.c.gate.pass(r.reading, r.lease.Shard) {
+		pause := cfg.max
+		if cfg.base <= cfg.max>>(n-1) {
+			pause = cfg.base << (n - 1)
+		}
+		if !sleep(r.reading, pauseBelow(pause)) {
 			return errAsked
 		}
 	}
+}
+
+// call runs the handler once, and turns a panic into an error.
+func (r *reader) call(ctx context.Context, records []Record) (err error) {
+	ctx, done := r.c.cfg.hooks.handling(ctx, records)
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the handler panicked: %v\n%s", p, debug.Stack())
+		}
+		done(err)
+	}()
+	err = errGoexit
+	return r.c.handle(ctx, records)
 }
 
 // giveUp puts records where they do not hold up others, or ends Run.

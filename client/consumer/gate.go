@@ -3,16 +3,16 @@ package consumer
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // gate holds up who wants to handle a record: while the program has paused its shard, and
 // while the member has not heard from the cluster for so long that others may have it.
 type gate struct {
+	session session
+
 	mu      sync.Mutex
 	all     bool            // paused, but for
 	except  map[string]bool // these, of which the contrary is true
-	sure    time.Time       // until then all leases are the member's
 	changed chan struct{}   // closed when any of it changes
 }
 
@@ -48,20 +48,21 @@ func (g *gate) paused(shard string) bool {
 	return g.all != g.except[shard]
 }
 
-// pass waits until the next record of the shard may be handled. It is false if ctx ends.
-func (g *gate) pass(ctx context.Context, shard string) bool {
+// pass waits until the next record of the shard may be handled, and returns the session's term. It
+// returns nil if ctx ends.
+func (g *gate) pass(ctx context.Context, shard string) (term context.Context) {
 	for {
 		g.mu.Lock()
-		open := g.all == g.except[shard] && time.Now().Before(g.sure)
+		open := g.all == g.except[shard]
 		changed := g.changed
 		g.mu.Unlock()
-		if open {
-			return ctx.Err() == nil
+		if term = g.session.current(); open && term != nil && ctx.Err() == nil {
+			return term
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return false
+			return nil
 		}
 	}
 }

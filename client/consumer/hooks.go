@@ -7,9 +7,13 @@ import (
 )
 
 // A Hook observes a consumer, for metrics, tracing or logging. It implements one or more of
-// AssignHook, ReleaseHook, HandleHook, CheckpointHook and DeadLetterHook. Hooks are called
-// synchronously from several goroutines, so they must be fast and safe for concurrent use.
+// HeartbeatHook, AssignHook, ReleaseHook, HandleHook, CheckpointHook and DeadLetterHook. Hooks are
+// called synchronously from several goroutines, so they must be fast and safe for concurrent use.
 type Hook any
+
+// HeartbeatHook is called with the result of each heartbeat. Run does not return during an outage,
+// so use it to report a member that cannot reach the cluster, even one that owns no shard.
+type HeartbeatHook interface{ OnHeartbeat(err error) }
 
 // AssignHook is called when a shard is assigned to the consumer.
 type AssignHook interface{ OnAssign(shard string) }

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -51,14 +52,25 @@ func (c *Consumer) beat(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.patience())
 	defer cancel()
 	held, sent := c.held(), time.Now()
+	if c.unconfirmed.IsZero() {
+		c.unconfirmed = sent
+	}
+	c.heartbeats++
 	a, err := c.groups.Heartbeat(ctx, c.stream, client.Heartbeat{
 		Group: c.group, Member: c.id, Label: c.cfg.label, Held: held, Session: c.cfg.session, Start: c.cfg.start,
+		StreamID: c.streamID, Sequence: c.heartbeats, Release: c.cfg.releaseTimeout(),
 	})
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		each(c.cfg.hooks, func(h HeartbeatHook) { h.OnHeartbeat(err) })
+	}
 	if err != nil {
 		return pauseBelow(500 * time.Millisecond), err
 	}
-	c.gate.change(func() { c.gate.sure = sent.Add(c.cfg.session) })
-	c.assign(held, a.Leases)
+	// A missing lease may have been revoked in a response that was lost.
+	c.assign(held, a, c.unconfirmed)
+	c.unconfirmed = time.Time{}
+	// This comes last, so that after a lapse no handler starts on a shard that has been lost.
+	c.gate.change(func() { c.gate.session.extend(sent.Add(safePart(c.cfg.session))) })
 	return a.Next, nil
 }
 
@@ -78,12 +90,14 @@ func (c *Consumer) held() []client.HeldLease {
 	return held
 }
 
-// assign begins and ends the reading of shards. held is what the cluster was told.
-func (c *Consumer) assign(held []client.HeldLease, leases []client.Lease) {
+// assign begins and ends the reading of shards. held is what the cluster was told. A lease that is
+// missing for the first time was revoked no earlier than revoked.
+func (c *Consumer) assign(held []client.HeldLease, a client.Leases, revoked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	wanted := make(map[string]bool, len(leases))
-	for _, l := range leases {
+	c.streamID = cmp.Or(c.streamID, a.StreamID)
+	wanted := make(map[string]bool, len(a.Leases))
+	for _, l := range a.Leases {
 		wanted[l.Shard] = true
 		r := c.readers[l.Shard]
 		switch {
@@ -99,7 +113,7 @@ func (c *Consumer) assign(held []client.HeldLease, leases []client.Lease) {
 	for shard, r := range c.readers {
 		if !wanted[shard] {
 			r.then = nil
-			r.giveBack()
+			r.revoke(revoked, safePart(max(c.cfg.session, a.Release)))
 		}
 	}
 }
@@ -155,7 +169,7 @@ func (c *Consumer) leave() {
 	ctx, cancel := context.WithTimeout(c.working, c.patience())
 	defer cancel()
 	// If this fails the cluster gives the shards away when the session is over.
-	_, _ = c.groups.Heartbeat(ctx, c.stream, client.Heartbeat{Group: c.group, Member: c.id, Leave: true, Session: c.cfg.session})
+	_, _ = c.groups.Heartbeat(ctx, c.stream, client.Heartbeat{Group: c.group, Member: c.id, Leave: true, Session: c.cfg.session, StreamID: c.streamID})
 }
 
 func pauseBelow(most time.Duration) time.Duration { return rand.N(most) + time.Millisecond }

@@ -23,6 +23,7 @@ type config struct {
 	deadLetters string
 	packed      bool
 	hooks       hooks
+	onExpired   func(client.Expired)
 }
 
 func defaults() config {
@@ -57,7 +58,9 @@ func WithLabel(label string) Option { return func(o *config) { o.label = label }
 func WithCredit(bytes int) Option { return func(o *config) { o.credit = bytes } }
 
 // WithGrace sets how long a running handler may continue after its shard is revoked or Run's
-// context is canceled. After that, the handler's context is canceled. The default is 10 s.
+// context is canceled. After that, the handler's context is canceled. The consumer keeps the shard
+// meanwhile, so a long grace period delays rebalancing. A server that cannot wait longer than the
+// session timeout shortens it to that. The default is 10 s.
 func WithGrace(d time.Duration) Option { return func(o *config) { o.grace = d } }
 
 // WithCheckpoints sets the interval between checkpoints. A shorter interval means fewer duplicates
@@ -86,6 +89,17 @@ func WithDeadLetters(name string) Option { return func(o *config) { o.deadLetter
 // WithPacked passes records to the handler as they are stored, without deaggregating or
 // decompressing them. Use it to forward records unchanged.
 func WithPacked() Option { return func(o *config) { o.packed = true } }
+
+// OnExpired calls report when records that the group had not processed have expired, because of the
+// stream's retention or a storage cap. It is called before the handler gets the records that follow
+// them, from several goroutines, and like a record it may come again after a crash. Records that had
+// expired when the group first read their shard are not reported, unless the shard is newer than the
+// group. By default, expired records are skipped silently.
+func OnExpired(report func(client.Expired)) Option { return func(o *config) { o.onExpired = report } }
+
+// releaseTimeout is how long the member asks to keep a revoked shard: for the handler's grace period,
+// and for the last checkpoint and heartbeat.
+func (c *config) releaseTimeout() time.Duration { return min(c.grace, 24*24*time.Hour) + c.session }
 
 func (c *config) validate(name, group string) error {
 	errs := []error{stream.CheckFullName(name)}

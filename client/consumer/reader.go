@@ -12,15 +12,23 @@ import (
 
 // reader reads one shard by one lease, in a goroutine of its own.
 type reader struct {
-	c     *Consumer
-	lease client.Lease
-	then  *client.Lease // the shard's next, when this one has ended. Guarded by c.mu
+	c        *Consumer
+	lease    client.Lease
+	streamID stream.StreamID
+	then     *client.Lease // the shard's next, when this one has ended. Guarded by c.mu
 
-	reading context.Context // ends when the shard is asked back
-	stop    context.CancelFunc
-	working context.Context // of handlers: ends when the lease is lost, or the grace is over
-	lose    context.CancelCauseFunc
-	asked   sync.Once
+	reading   context.Context // ends when the shard is asked back
+	stop      context.CancelFunc
+	working   context.Context // ends when the lease is lost or released
+	lose      context.CancelCauseFunc
+	handling  context.Context // also ends when the grace period is over
+	interrupt context.CancelCauseFunc
+	asked     sync.Once
+
+	revoked time.Time // see revoke
+	release time.Duration
+
+	term, inTerm context.Context // the session's term and the handlers' context in it; see enter
 
 	mu       sync.Mutex
 	done     mark
@@ -30,36 +38,35 @@ type reader struct {
 	settled  chan struct{} // closed when a checkpoint was stored, or a record was said to be done
 	behind   time.Duration // of the last batch that came
 	came     time.Time     // when it did; zero: all of it is handled
+	heard    time.Time     // when it began to wait for the next batch
 
 	count uint64 // of records that have come. Only the reader's goroutine asks
 }
 
 func newReader(c *Consumer, l client.Lease) *reader {
-	r := &reader{c: c, lease: l, settled: make(chan struct{})}
+	r := &reader{c: c, lease: l, streamID: c.streamID, heard: time.Now(), settled: make(chan struct{})}
 	r.working, r.lose = context.WithCancelCause(c.working)
+	r.handling, r.interrupt = context.WithCancelCause(r.working)
 	r.reading, r.stop = context.WithCancel(r.working)
 	return r
 }
 
-// errAsked ends the reading of a shard that is asked back.
-var errAsked = errors.New("the shard is being released")
-
-// errGrace ends a handler that took too long then.
-var errGrace = errors.New("the shard is being released and the handler's grace period has expired")
-
-// giveBack lets the handler finish what it is at.
-func (r *reader) giveBack() {
-	r.asked.Do(func() {
-		r.stop()
-		signal(r.c.dirty) // what is done must not wait for a handler that takes its time
-		late := time.AfterFunc(r.c.cfg.grace, func() { r.lose(errGrace) })
-		context.AfterFunc(r.working, func() { late.Stop() })
-	})
+func (r *reader) run() {
+	err := errGoexit
+	defer func() { r.end(err) }()
+	each(r.c.cfg.hooks, func(h AssignHook) { h.OnAssign(r.lease.Shard) })
+	err = r.read()
 }
 
-func (r *reader) run() {
-	each(r.c.cfg.hooks, func(h AssignHook) { h.OnAssign(r.lease.Shard) })
-	err := r.read()
+// errGoexit ends Run if a handler ends the goroutine of its shard, as testing.T.FailNow does.
+var errGoexit = errors.New("consumer: the handler called runtime.Goexit")
+
+// end stores the last checkpoint and releases the shard. err is the result of read.
+func (r *reader) end(err error) {
+	if errors.Is(err, errGoexit) {
+		r.c.fail(err)
+		r.giveBack()
+	}
 	if err != nil {
 		if unstored := r.store(r.working); errors.Is(err, errAsked) {
 			err = unstored
@@ -103,16 +110,40 @@ func (r *reader) begin(at stream.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.done.next, r.stored.Next = at, at
+	if r.c.cfg.onExpired != nil && r.lease.From.Position() == 0 {
+		r.stored.Next = 0 // store the position, so that the next owner notices what expires after it
+	}
 }
 
 // subscribe begins to read, however long it takes until there is a server that lets it.
 func (r *reader) subscribe() (*client.Subscription, error) {
+	from := r.lease.From
+	opts := []client.SubscribeOption{client.WithCredit(r.c.cfg.credit), client.WithIdle(), client.WithStreamID(r.streamID)}
+	if report := r.c.cfg.onExpired; report != nil {
+		opts = append(opts, client.OnExpired(r.expired))
+		if r.lease.Unread {
+			from = client.AtPosition(1)
+		}
+		for _, parent := range r.lease.ExpiredParents {
+			report(client.Expired{Stream: r.c.stream, Shard: parent, From: 1, Next: stream.MaxPosition})
+		}
+	}
 	for {
-		sub, err := r.c.client.Subscribe(r.reading, r.c.stream, r.lease.Shard, r.lease.From,
-			client.WithCredit(r.c.cfg.credit), client.WithIdle())
+		sub, err := r.c.client.Subscribe(r.reading, r.c.stream, r.lease.Shard, from, opts...)
 		if err == nil || hopeless(err) || !sleep(r.reading, pauseBelow(time.Second)) {
 			return sub, err
 		}
+	}
+}
+
+// expired reports records that have expired. The checkpoint moves past them if all earlier records
+// are processed, so that the next owner does not report them again.
+func (r *reader) expired(e client.Expired) {
+	r.c.cfg.onExpired(e)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.done.count == r.count {
+		r.done.next = max(r.done.next, e.Next)
 	}
 }
 
@@ -151,9 +182,6 @@ func (r *reader) handleBatch(b *client.Batch) error {
 
 // process has records handled, when it may, and notes that they are done.
 func (r *reader) process(records []Record) error {
-	if !r.c.gate.pass(r.reading, r.lease.Shard) {
-		return errAsked
-	}
 	if err := r.attempt(records); err != nil {
 		return err
 	}
@@ -185,11 +213,15 @@ func (r *reader) arrived(b *client.Batch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if b == nil {
-		r.came = time.Time{}
+		r.came, r.heard = time.Time{}, time.Now()
 		return
 	}
 	r.behind, r.came = time.Duration(b.MillisBehind)*time.Millisecond, time.Now()
 }
+
+// longestSilence is how long a reader may hear nothing and still count as current. A server sends a
+// message every five seconds, even for an idle shard.
+const longestSilence = 7 * time.Second
 
 func (r *reader) progress(now time.Time) ShardProgress {
 	r.mu.Lock()
@@ -197,6 +229,8 @@ func (r *reader) progress(now time.Time) ShardProgress {
 	p := ShardProgress{Shard: r.lease.Shard, Next: r.done.next, Behind: r.behind}
 	if !r.came.IsZero() {
 		p.Behind += now.Sub(r.came)
+	} else if silent := now.Sub(r.heard); silent > longestSilence {
+		p.Behind += silent
 	}
 	return p
 }
