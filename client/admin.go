@@ -28,7 +28,7 @@ func (c *Client) look(ctx context.Context, attempt func(context.Context) error) 
 
 // unary makes one attempt of a call that any node may take.
 func (c *Client) unary(ctx context.Context, attempt func(context.Context) error, mapped func(error) error) error {
-	guide := c.routing.guide.Load()
+	guide := c.routing.currentGuide()
 	err := c.open(ctx, attempt, mapped)
 	if unserved(err) {
 		c.routing.failed(guide)
@@ -48,6 +48,7 @@ func (c *Client) open(ctx context.Context, attempt func(context.Context) error, 
 		return closedError()
 	}
 	err := mapped(attempt(ctx))
+	c.routing.discover()
 	if code := stream.CodeOf(err); err != nil && code.Retryable() && c.ctx.Err() != nil {
 		return stream.Wrap(code, ErrClosed, "no response was received")
 	}
@@ -110,8 +111,10 @@ func (c *Client) ListStreams(ctx context.Context, after string, limit int) (info
 }
 
 // ListShards returns all shards of a stream that match the filter, ordered by index. It fetches
-// every page.
+// every page, and starts again if the stream is recreated between two pages.
 func (c *Client) ListShards(ctx context.Context, name string, filter ShardFilter) ([]ShardInfo, error) {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
 	var shards []ShardInfo
 	var after *uint32
 	for {
@@ -123,6 +126,10 @@ func (c *Client) ListShards(ctx context.Context, name string, filter ShardFilter
 		})
 		if err != nil {
 			return nil, err
+		}
+		if page := resp.GetShards(); after != nil && (len(page) == 0 || stream.StreamID(page[0].GetStreamId()) != shards[0].StreamID) {
+			shards, after = nil, nil
+			continue
 		}
 		for _, s := range resp.GetShards() {
 			shards = append(shards, shardInfo(s))

@@ -62,7 +62,10 @@ func (c *call) fail(err *stream.Error) {
 }
 
 // A waiter gets exactly one reply, which never blocks the sender.
-type waiter struct{ done chan reply }
+type waiter struct {
+	done  chan reply
+	timer *time.Timer // stopped unless a Put waits for it
+}
 
 type reply struct {
 	one     wire.PutResult
@@ -70,4 +73,8 @@ type reply struct {
 	err     *stream.Error
 }
 
-func newWaiter() any { return &waiter{done: make(chan reply, 1)} }
+func newWaiter() any {
+	w := &waiter{done: make(chan reply, 1), timer: time.NewTimer(time.Hour)}
+	w.timer.Stop()
+	return w
+}

@@ -47,7 +47,7 @@ func shardInfo(m *runnelv1.Shard) ShardInfo {
 		ID: m.GetId(), Index: m.GetIndex(), Range: hashRange(m.GetStartHash(), m.GetEndHash()),
 		Start: sequence(m.GetStart()), End: sequence(m.GetEnd()), Closed: m.GetClosed(),
 		Parent: m.GetParent(), AdjacentParent: m.GetAdjacentParent(),
-		Opened: timeOf(m.GetOpenedMs()), ClosedAt: timeOf(m.GetClosedMs()), Stale: m.GetStale(),
+		Opened: timeOf(m.GetOpenedMs()), ClosedAt: timeOf(m.GetClosedMs()), Stale: m.GetStale(), StreamID: stream.StreamID(m.GetStreamId()),
 	}
 }
 

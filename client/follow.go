@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 
@@ -26,7 +27,7 @@ type Follower struct {
 	client *Client
 	name   string
 	opts   []SubscribeOption
-	until  bool
+	cfg    subscribing
 
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -34,7 +35,8 @@ type Follower struct {
 	wg      sync.WaitGroup
 
 	mu       sync.Mutex
-	parents  map[string][]string // of every shard that is known
+	parents  map[string][]string  // of every shard that is known
+	listed   map[string]ShardInfo // what is known about them; of some, only the range
 	started  map[string]bool
 	finished map[string]bool
 	running  int
@@ -42,7 +44,8 @@ type Follower struct {
 
 // Follow starts reading every shard of a stream at from. A sequence number is only meaningful
 // together with WithShards and a single shard. Batches of different shards are interleaved. The
-// Follower runs until ctx is canceled or Close is called.
+// Follower runs until ctx is canceled or Close is called. If the stream is deleted, Next fails with
+// stream.CodeNotFound, even if a new stream has taken its name.
 //
 // WithCredit sets the credit per shard. By default, four times DefaultCredit is divided among the
 // initial shards, with at least 64 KiB each.
@@ -51,16 +54,26 @@ func (c *Client) Follow(ctx context.Context, name string, from From, opts ...Sub
 	for _, o := range opts {
 		o(&cfg)
 	}
-	known, roots, err := c.roots(ctx, name, from, cfg.shards)
+	shards, err := c.ListShards(ctx, name, from.filter())
 	if err != nil {
 		return nil, err
+	}
+	roots := cfg.shards
+	if len(roots) == 0 {
+		roots = rootsOf(shards)
+	}
+	if cfg.streamID == 0 && len(shards) > 0 {
+		cfg.streamID = shards[0].StreamID
 	}
 	if cfg.credit == 0 {
 		opts = append(slices.Clone(opts), WithCredit(max(4*DefaultCredit/max(1, len(roots)), 64<<10)))
 	}
 	f := &Follower{
-		client: c, name: name, until: cfg.untilCaughtUp, opts: append(slices.Clone(opts), WithIdle()),
-		batches: make(chan *Batch), parents: known, started: map[string]bool{}, finished: map[string]bool{},
+		client: c, name: name, cfg: cfg, opts: append(slices.Clone(opts), WithIdle(), WithStreamID(cfg.streamID)), batches: make(chan *Batch),
+		parents: map[string][]string{}, listed: map[string]ShardInfo{}, started: map[string]bool{}, finished: map[string]bool{},
+	}
+	if err := f.remember(shards); err != nil {
+		return nil, err
 	}
 	f.ctx, f.cancel = context.WithCancelCause(ctx)
 	f.mu.Lock()
@@ -74,24 +87,30 @@ func (c *Client) Follow(ctx context.Context, name string, from From, opts ...Sub
 	return f, nil
 }
 
-// roots lists the shards that can be read from the place, and those among them
-// that are not behind a parent.
-func (c *Client) roots(ctx context.Context, name string, from From, only []string) (map[string][]string, []string, error) {
-	shards, err := c.ListShards(ctx, name, from.filter())
-	if err != nil {
-		return nil, nil, err
-	}
+// rootsOf returns the shards that have no parent in the list.
+func rootsOf(shards []ShardInfo) (roots []string) {
 	known := lineage(shards)
-	if len(only) > 0 {
-		return known, only, nil
-	}
-	var roots []string
 	for _, s := range shards {
 		if !slices.ContainsFunc(known[s.ID], func(p string) bool { _, is := known[p]; return is }) {
 			roots = append(roots, s.ID)
 		}
 	}
-	return known, roots, nil
+	return roots
+}
+
+// remember adds a list of shards to the known ones. It fails if the list is that of another stream.
+func (f *Follower) remember(shards []ShardInfo) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range shards {
+		created := f.listed[s.ID].Start.CreatedSec
+		if created != 0 && created != s.Start.CreatedSec || s.StreamID != 0 && f.cfg.streamID != 0 && s.StreamID != f.cfg.streamID {
+			return errReplaced(f.name)
+		}
+		f.listed[s.ID] = s
+	}
+	maps.Copy(f.parents, lineage(shards))
+	return nil
 }
 
 func lineage(shards []ShardInfo) map[string][]string {
@@ -160,8 +179,14 @@ func (f *Follower) read(id string, from From) error {
 		return err
 	}
 	defer sub.Close()
+	f.mu.Lock()
+	sub.of.createdSec = f.listed[id].Start.CreatedSec
+	f.mu.Unlock()
 	for {
 		b, err := sub.Next(f.ctx)
+		if stream.CodeOf(err) == stream.CodeNotFound && f.cfg.onExpired != nil {
+			return f.skipExpired(id, sub.Position(), err)
+		}
 		if err != nil {
 			return err
 		}
@@ -175,7 +200,7 @@ func (f *Follower) read(id string, from From) error {
 		switch {
 		case b.Ended:
 			return f.finish(id, b.Children)
-		case f.until && b.MillisBehind == 0:
+		case f.cfg.untilCaughtUp && b.MillisBehind == 0:
 			return nil
 		}
 	}
@@ -191,7 +216,7 @@ func (f *Follower) finish(id string, children []Child) error {
 	f.finished[id] = true
 	for _, c := range children {
 		if !slices.ContainsFunc(c.Parents, f.unread) {
-			f.start(c.ID, Horizon())
+			f.start(c.ID, shardStart)
 		}
 	}
 	return nil
@@ -204,6 +229,9 @@ func (f *Follower) learn(children []Child) error {
 	unknown := false
 	for _, c := range children {
 		f.parents[c.ID] = c.Parents
+		if _, listed := f.listed[c.ID]; !listed {
+			f.listed[c.ID] = ShardInfo{ID: c.ID, Range: c.Range}
+		}
 		for _, p := range c.Parents {
 			_, known := f.parents[p]
 			unknown = unknown || !known
@@ -217,12 +245,7 @@ func (f *Follower) learn(children []Child) error {
 	if err != nil {
 		return err
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for id, parents := range lineage(shards) {
-		f.parents[id] = parents
-	}
-	return nil
+	return f.remember(shards)
 }
 
 // shards lists all shards, however long it takes until there is a server that does.

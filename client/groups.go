@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"math"
 	"time"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -21,6 +22,14 @@ type Heartbeat struct {
 	// Start is the starting position for shards without a checkpoint. It applies only if this
 	// heartbeat creates the group.
 	Start From
+	// StreamID is that of the previous response, or 0. If it is set, the heartbeat fails with
+	// stream.CodeNotFound after the stream was deleted, even if a new stream has its name.
+	StreamID stream.StreamID
+	// Sequence numbers the member's heartbeats from 1. If it is set, a delayed heartbeat cannot
+	// release a lease that was granted after it was sent.
+	Sequence uint64
+	// Release is how long the member may keep a revoked shard. The minimum and default is Session.
+	Release time.Duration
 }
 
 // HeldLease identifies a lease by shard and epoch.
@@ -35,14 +44,20 @@ type Lease struct {
 	HeldLease
 	From From   // where to start reading
 	Note []byte // note stored with the last checkpoint
+	// Unread is true if the shard is newer than the group and has no checkpoint. ExpiredParents then
+	// lists its parents that expired, unless the group is known to have finished them.
+	Unread         bool
+	ExpiredParents []string
 }
 
 // Leases is the response to a heartbeat. It lists every shard assigned to the member, which must
 // release any other lease that it holds.
 type Leases struct {
 	Leases     []Lease
-	Next       time.Duration // delay before the next heartbeat
-	Generation uint64        // increases whenever members or shards change
+	Next       time.Duration   // delay before the next heartbeat
+	Generation uint64          // increases whenever members or shards change
+	StreamID   stream.StreamID // for the next heartbeat; older servers leave it 0
+	Release    time.Duration   // how long the member may keep a revoked shard; 0 means the session timeout
 }
 
 // ShardCheckpoint is a lease holder's progress in one shard.
@@ -100,6 +115,7 @@ func (c *Client) Heartbeat(ctx context.Context, name string, h Heartbeat) (Lease
 	req := &runnelv1.HeartbeatRequest{
 		Stream: name, Group: h.Group, Member: h.Member, Label: h.Label, Leave: h.Leave,
 		SessionMs: count(int(h.Session.Milliseconds())), Start: h.Start.message(),
+		StreamId: uint64(h.StreamID), Sequence: h.Sequence, ReleaseMs: uint32(min(max(h.Release.Milliseconds(), 0), math.MaxInt32)),
 	}
 	for _, l := range h.Held {
 		req.Held = append(req.Held, &runnelv1.HeldLease{Shard: l.Shard, Epoch: l.Epoch})
@@ -109,9 +125,15 @@ func (c *Client) Heartbeat(ctx context.Context, name string, h Heartbeat) (Lease
 		resp, err = c.consumerGroups().Heartbeat(ctx, req)
 		return err
 	})
-	out := Leases{Next: time.Duration(resp.GetNextMs()) * time.Millisecond, Generation: resp.GetGeneration()}
+	out := Leases{
+		Next: time.Duration(resp.GetNextMs()) * time.Millisecond, Generation: resp.GetGeneration(),
+		StreamID: stream.StreamID(resp.GetStreamId()), Release: time.Duration(resp.GetReleaseMs()) * time.Millisecond,
+	}
 	for _, l := range resp.GetLeases() {
-		out.Leases = append(out.Leases, Lease{HeldLease{l.GetShard(), l.GetEpoch()}, fromMessage(l.GetFrom()), l.GetNote()})
+		out.Leases = append(out.Leases, Lease{
+			HeldLease: HeldLease{l.GetShard(), l.GetEpoch()}, From: fromMessage(l.GetFrom()), Note: l.GetNote(),
+			Unread: l.GetUnread(), ExpiredParents: l.GetExpiredParents(),
+		})
 	}
 	return out, err
 }
@@ -180,7 +202,8 @@ func (c *Client) ResetGroup(ctx context.Context, name, group string, to From, sh
 }
 
 // DeleteGroup deletes a consumer group and its checkpoints. It fails if the group has live members,
-// unless force is set; their next heartbeats then create the group again.
+// unless force is set; their next heartbeats then create the group again, and until then two of
+// them may work on one shard.
 func (c *Client) DeleteGroup(ctx context.Context, name, group string, force bool) error {
 	return c.change(ctx, func(ctx context.Context) error {
 		_, err := c.consumerGroups().DeleteGroup(ctx, &runnelv1.DeleteGroupRequest{Stream: name, Group: group, Force: force})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -83,15 +84,15 @@ func (hs hooks) unary(ctx context.Context, method string, req, reply any, cc *gr
 	return err
 }
 
-// putOne makes one attempt of a Put.
-func (c *Client) putOne(ctx context.Context, name string, e *wire.PutEntry) (stream.Sequence, error) {
+// putOne makes one attempt of a Put, which ends at the deadline unless that is zero.
+func (c *Client) putOne(ctx context.Context, name string, e *wire.PutEntry, deadline time.Time) (stream.Sequence, error) {
 	l := c.laneOf(name, e)
 	l = l.node.sharedLane(wire.EntrySize(e), l)
 	if len(c.cfg.hooks) == 0 {
-		return l.putOne(ctx, name, e)
+		return l.putOne(ctx, name, e, deadline)
 	}
 	ctx, done := c.cfg.hooks.begin(ctx, Call{Method: "Put", Stream: name, Records: 1, Bytes: len(e.PartitionKey) + len(e.Data)})
-	seq, err := l.putOne(ctx, name, e)
+	seq, err := l.putOne(ctx, name, e, deadline)
 	done(err)
 	return seq, err
 }

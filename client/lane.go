@@ -49,16 +49,25 @@ func newLane(c *Client, node *endpoint, conn grpc.ClientConnInterface) *lane {
 }
 
 // putOne joins the record to the message that is being filled and waits.
-func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry) (stream.Sequence, error) {
+func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry, deadline time.Time) (stream.Sequence, error) {
 	if size := wire.EntrySize(e); size > sharedBytes {
+		ctx, cancel := until(ctx, deadline)
+		defer cancel()
 		return l.putAlone(ctx, name, e, size)
 	}
 	w := l.waiters.Get().(*waiter)
 	if err := l.share(ctx, name, e, w); err != nil {
 		return stream.Sequence{}, err
 	}
+	var late <-chan time.Time
+	if !deadline.IsZero() {
+		w.timer.Reset(time.Until(deadline))
+		late = w.timer.C
+	}
+	why := context.DeadlineExceeded
 	select {
 	case r := <-w.done:
+		w.timer.Stop()
 		l.waiters.Put(w)
 		switch {
 		case r.err != nil:
@@ -67,9 +76,12 @@ func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry) (strea
 			return stream.Sequence{}, r.one.Err
 		}
 		return r.one.Sequence, nil
-	case <-ctx.Done(): // the record goes its way without us
-		return stream.Sequence{}, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "stopped waiting for the response; the put may have been stored")
+	case <-late:
+	case <-ctx.Done():
+		why = ctx.Err()
 	}
+	// The record stays in its message, which other callers share.
+	return stream.Sequence{}, stream.Wrap(stream.CodeUnknownOutcome, why, "stopped waiting for the response; the put may have been stored")
 }
 
 // putAlone sends a large record as a message of its own, which can be taken back until

@@ -42,7 +42,7 @@ func (c *Client) PutOnce(ctx context.Context, name string, once stream.Once, rec
 		*buf = wire.AppendEntry(*buf, &entries[i])
 	}
 	var results []PutResult
-	err = c.once(ctx, bytes, func(ctx context.Context) error {
+	err = c.onlyAttempt(ctx, bytes, func(ctx context.Context) error {
 		ctx, done := c.cfg.hooks.begin(ctx, Call{Method: "Put", Stream: name, Records: len(records), Bytes: bytes})
 		sent, err := l.begin(ctx, name, &once, buf, len(entries))
 		var got []wire.PutResult

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -23,20 +24,27 @@ func (c *Client) Put(ctx context.Context, name string, r Record) (stream.Sequenc
 	if err := r.Check(); err != nil {
 		return stream.Sequence{}, err
 	}
+	// A context with a timeout would cost more than the rest of a put that succeeds.
+	var deadline time.Time
+	if _, has := ctx.Deadline(); !has && c.cfg.timeout > 0 {
+		deadline = time.Now().Add(c.cfg.timeout)
+	}
 	e := entry(&r)
-	seq, err := c.putOne(ctx, name, &e)
+	seq, err := c.putOne(ctx, name, &e, deadline)
 	if err == nil {
 		c.budget.success()
 		return seq, nil
 	}
 	// The way of a refused put needs timers and closures; it is not the usual one.
+	ctx, cancel := until(ctx, deadline)
+	defer cancel()
 	first := true
 	err = c.do(ctx, r.Size(), func(ctx context.Context) error {
 		if first {
 			first = false
 			return err
 		}
-		seq, err = c.putOne(ctx, name, &e)
+		seq, err = c.putOne(ctx, name, &e, time.Time{})
 		return err
 	})
 	return seq, err
@@ -98,7 +106,7 @@ func (c *Client) PutBatch(ctx context.Context, name string, records []Record) ([
 		all[i] = i
 	}
 	results := make([]PutResult, len(records))
-	err = c.once(ctx, bytes, func(ctx context.Context) error { return c.attempt(ctx, name, records, all, results) })
+	err = c.onlyAttempt(ctx, bytes, func(ctx context.Context) error { return c.attempt(ctx, name, records, all, results) })
 	return results, err
 }
 

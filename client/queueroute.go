@@ -13,9 +13,6 @@ import (
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
-// nodesOnly stands for a stream's name in routing.ask, to learn the nodes without any shard map.
-const nodesOnly = ""
-
 // avoidQueueNode is how long a queue's calls go through other nodes after its own has failed one.
 const avoidQueueNode = 5 * time.Second
 

@@ -34,7 +34,7 @@ func (p RetryPolicy) validate() error {
 // pause is how long to wait before attempt n, the first retry being 1.
 func (p RetryPolicy) pause(n int) time.Duration {
 	top := p.Max
-	if n < 20 && p.Base<<(n-1) < top {
+	if n < 20 && p.Base <= top>>(n-1) {
 		top = p.Base << (n - 1)
 	}
 	return time.Duration(rand.Int64N(int64(top)) + 1)
@@ -100,6 +100,24 @@ func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFu
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeout(ctx, c.cfg.timeout)
+}
+
+// until returns ctx with a deadline, unless that is zero.
+func until(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
+	if deadline.IsZero() {
+		return ctx, func() {}
+	}
+	return context.WithDeadline(ctx, deadline)
+}
+
+// onlyAttempt runs a call that is not retried. WithTimeout may allow it less than WithAttemptTimeout.
+func (c *Client) onlyAttempt(ctx context.Context, bytes int, attempt func(context.Context) error) error {
+	if c.cfg.timeout < c.attemptTimeout(bytes) {
+		var cancel context.CancelFunc
+		ctx, cancel = c.bounded(ctx)
+		defer cancel()
+	}
+	return c.once(ctx, bytes, attempt)
 }
 
 // sendRate is at least how many bytes a second go over a line that is worth waiting for.

@@ -41,7 +41,8 @@ type routing struct {
 	maps  atomic.Pointer[map[string]*shardMap]
 	turn  atomic.Uint32 // of any
 
-	queues queueRoutes
+	queues    queueRoutes
+	discovery discovery
 
 	mu      sync.Mutex
 	members map[string]*endpoint // by address, the seeds too
@@ -79,7 +80,7 @@ func newRouting(c *Client, seeds []*endpoint, learns bool) *routing {
 }
 
 // next is the lane of a call that any node may take.
-func (r *routing) next() *lane { return r.guide.Load().next() }
+func (r *routing) next() *lane { return r.currentGuide().next() }
 
 // any is the lane of a call that each node serves from what it has itself: that of one with
 // which there is a connection, in turn.
@@ -121,10 +122,18 @@ func (r *routing) to(leader *endpoint) *lane {
 // failed hears that a node did not take what it was to take: another one does from now
 // on, if there is a connection with one or none with this one.
 func (r *routing) failed(e *endpoint) {
+	if !r.replaceGuide(e) {
+		r.discovery.suspect.Store(&suspect{e, time.Now().Add(suspectFor)})
+	}
+}
+
+// replaceGuide makes another node the guide if e is. It returns false if e stays only because no other
+// node is connected yet.
+func (r *routing) replaceGuide(e *endpoint) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed || r.guide.Load() != e || len(r.members) == 1 {
-		return
+		return true
 	}
 	addrs := slices.Sorted(maps.Keys(r.members))
 	at := slices.Index(addrs, e.addr) + 1
@@ -140,6 +149,7 @@ func (r *routing) failed(e *endpoint) {
 		}
 	}
 	r.guide.Store(next)
+	return next != e
 }
 
 // ask has somebody ask for the leaders of a stream soon.
@@ -188,11 +198,12 @@ func (r *routing) lookUp(names []string) (news bool) {
 	names = slices.DeleteFunc(names, func(name string) bool { return name == nodesOnly })
 	ctx, cancel := context.WithTimeout(r.client.ctx, lookPatience)
 	defer cancel()
-	guide := r.guide.Load()
+	guide := r.currentGuide()
 	resp, err := runnelv1.NewClusterServiceClient(guide.next().conn).GetTopology(ctx, &runnelv1.GetTopologyRequest{Streams: names})
 	if err != nil {
-		return r.notTold(names, err)
+		return r.notTold(guide, names, err)
 	}
+	r.postponeDiscovery(rediscoverEvery)
 	nodes := r.meet(resp)
 	r.queues.setNodes(resp.GetNodes(), nodes)
 	known := maps.Clone(*r.maps.Load())
@@ -212,11 +223,13 @@ func (r *routing) lookUp(names []string) (news bool) {
 }
 
 // notTold takes an error for an answer: a node that runs alone has no leaders to tell of.
-func (r *routing) notTold(names []string, err error) (news bool) {
+func (r *routing) notTold(asked *endpoint, names []string, err error) (news bool) {
 	if stream.CodeOf(wire.FromStatus(err)).Retryable() {
-		r.failed(r.guide.Load())
+		r.failed(asked)
+		r.postponeDiscovery(0) // the next call that succeeds may be the last before the node fails
 		return false
 	}
+	r.postponeDiscovery(rediscoverEvery)
 	known := maps.Clone(*r.maps.Load())
 	for _, name := range names {
 		known[name] = &shardMap{}

@@ -92,15 +92,12 @@ func (s serviceConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, metho
 	var opened grpc.ClientStream
 	var node *endpoint
 	err := s.c.look(ctx, func(context.Context) (err error) { // the stream must outlive the attempt's context
-		node = s.c.routing.guide.Load()
+		node = s.c.routing.currentGuide()
 		opened, err = node.next().conn.NewStream(ctx, desc, method, opts...)
 		return err
 	})
 	if err != nil {
 		return nil, err
-	}
-	if method == runnelv1.QueueService_ConsumeQueue_FullMethodName {
-		s.c.routing.ask(nodesOnly) // a worker must be able to outlive the only node that it was given
 	}
 	return serviceStream{opened, ctx, s.c, node}, nil
 }
@@ -116,6 +113,9 @@ func (s serviceStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	if errors.Is(err, io.EOF) {
 		return err
+	}
+	if err == nil {
+		s.c.routing.discover()
 	}
 	if err = wire.FromStatus(err); unserved(err) && s.ctx.Err() == nil {
 		s.c.routing.failed(s.node) // the next stream goes to another node

@@ -27,6 +27,8 @@ type subscribing struct {
 	consumer      string
 	unlimited     bool
 	maxStale      time.Duration
+	streamID      stream.StreamID // 0 until it is known
+	onExpired     func(Expired)
 }
 
 // WithCredit sets the flow-control window: the maximum bytes of unread records, in flight or
@@ -73,7 +75,8 @@ type Subscription struct {
 
 // Subscribe reads a shard starting at from; the server pushes records as they are stored. If the
 // connection or the node is lost, the subscription reconnects indefinitely and resumes at the next
-// record. It runs until ctx is canceled or Close is called.
+// record. It runs until ctx is canceled or Close is called. If the stream is deleted, Next fails with
+// stream.CodeNotFound, even if a new stream has taken its name.
 func (c *Client) Subscribe(ctx context.Context, name, shard string, from From, opts ...SubscribeOption) (*Subscription, error) {
 	s, err := c.subscription(ctx, name, shard, from, opts)
 	if err != nil {
@@ -136,8 +139,13 @@ func (s *Subscription) Next(ctx context.Context) (*Batch, error) {
 
 // tryConnect is connect for who tries again by himself.
 func (s *Subscription) tryConnect(ctx context.Context) error {
+	call, began := s.begin(), time.Now()
+	defer context.AfterFunc(ctx, func() { s.interrupt(call) })()
 	err := s.connect()
-	if ctx.Err() == nil && s.ctx.Err() == nil {
+	if errors.Is(err, context.Canceled) && s.ctx.Err() == nil && ctx.Err() != nil {
+		err = stream.Errorf(stream.CodeUnavailable, "the subscription did not start within %v", time.Since(began).Round(time.Millisecond))
+	}
+	if s.ctx.Err() == nil {
 		s.unserved(err)
 	}
 	return err
@@ -213,12 +221,19 @@ func (s *Subscription) try() (*Batch, error) {
 	case *runnelv1.SubscribeResponse_Starved:
 		need := max(int(min(r.Starved.GetNeeded(), maxReceive)), s.opts.credit)
 		return nil, wire.FromStatus(s.grant(need - s.granted))
+	case *runnelv1.SubscribeResponse_Expired:
+		s.from = AtPosition(stream.Position(r.Expired.GetNext()))
+		if s.opts.onExpired != nil {
+			s.opts.onExpired(Expired{
+				Stream: s.name, Shard: s.shard, From: stream.Position(r.Expired.GetFrom()), Next: s.from.position, Certain: r.Expired.GetCertain(),
+			})
+		}
 	case *runnelv1.SubscribeResponse_End:
 		s.ended = true
 		s.disconnect()
 		return &Batch{Shard: s.shard, shard: s.of, Ended: true, Children: children(r.End.GetChildren())}, nil
 	}
-	return nil, nil // a message of a newer server
+	return nil, nil // it may be a message of a newer server
 }
 
 // silentFor is after how long a subscriber who hears nothing, not even that there is nothing
@@ -358,10 +373,18 @@ func (s *Subscription) start(ctx context.Context) (runnelv1.RecordService_Subscr
 	if started == nil {
 		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: the subscription did not begin with a started message")
 	}
-	s.of = shardOf{started.GetCreatedSec(), started.GetShard()}
+	// The creation time covers servers that ignore the stream's ID, and a new cluster at the same address.
+	if s.of.createdSec != 0 && s.of.createdSec != started.GetCreatedSec() {
+		return nil, errReplaced(s.name)
+	}
+	s.of, s.opts.streamID = shardOf{started.GetCreatedSec(), started.GetShard()}, stream.StreamID(started.GetStreamId())
 	s.from = AtPosition(stream.Position(started.GetNext()))
 	s.granted = s.opts.credit
 	return push, nil
+}
+
+func errReplaced(name string) error {
+	return stream.Errorf(stream.CodeNotFound, "stream %s was deleted; the stream that now has its name is a different one", name)
 }
 
 func (s *Subscription) disconnect() {

@@ -28,6 +28,34 @@ func FromReplicas(maxStale time.Duration) SubscribeOption {
 	return func(s *subscribing) { s.maxStale = maxStale }
 }
 
+// WithStreamID makes Subscribe or Follow fail with stream.CodeNotFound unless the name still belongs
+// to the stream with this ID, from StreamInfo.ID. Use it to resume at a saved position, which means
+// nothing in a recreated stream. By default, they read the stream that has the name when they start.
+func WithStreamID(id stream.StreamID) SubscribeOption {
+	return func(s *subscribing) { s.streamID = id }
+}
+
+// Expired describes records that retention or a storage cap removed before the reader got to them.
+type Expired struct {
+	Stream, Shard string
+	// The records had positions from From up to, but not including, Next. Positions have gaps, so the
+	// difference is not a count. Next is stream.MaxPosition if a closed shard has expired as a whole.
+	From, Next stream.Position
+	// Certain is false if the range has left the cluster's disks, which cannot tell any more whether
+	// it had records. A reader that was absent while an idle shard got its first record after more
+	// than the retention period may then have missed nothing.
+	Certain bool
+}
+
+// OnExpired calls report when a subscription skips records that expired unread, before Next returns
+// the records that follow them. Records that had expired when reading began at Horizon are not
+// reported. Follow calls report from several goroutines, and continues with the descendants of a
+// shard that has expired as a whole. By default, expired records are skipped silently, and such a
+// shard fails the read with stream.CodeNotFound.
+func OnExpired(report func(Expired)) SubscribeOption {
+	return func(s *subscribing) { s.onExpired = report }
+}
+
 func (s *subscribing) check() error {
 	switch {
 	case s.credit <= 0:
@@ -44,6 +72,7 @@ func (s *subscribing) check() error {
 func (s *Subscription) startMessage() *runnelv1.SubscribeStart {
 	m := &runnelv1.SubscribeStart{
 		Stream: s.name, Shard: s.shard, From: s.from.message(), Credit: uint64(s.opts.credit), MaxStaleMs: uint32(s.opts.maxStale.Milliseconds()),
+		StreamId: uint64(s.opts.streamID), ReportExpired: s.opts.onExpired != nil,
 	}
 	if s.opts.consumer == "" {
 		return m

@@ -66,6 +66,8 @@ type ShardInfo struct {
 	Opened         time.Time
 	ClosedAt       time.Time // zero while the shard is open
 	Stale          bool      // see StreamInfo.Stale
+	// StreamID distinguishes streams that have had the same name. Older servers leave it 0.
+	StreamID stream.StreamID
 }
 
 // FilterKind selects the shards that ListShards returns.

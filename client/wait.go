@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -21,13 +22,16 @@ func (c *Client) WaitActive(ctx context.Context, name string) (StreamInfo, error
 	})
 }
 
-// WaitDeleted waits until the named stream no longer exists.
+// WaitDeleted waits until the named stream no longer exists. It also returns if a new stream takes
+// the name meanwhile.
 func (c *Client) WaitDeleted(ctx context.Context, name string) error {
-	_, err := c.waitFor(ctx, name, func(_ StreamInfo, err error) (bool, error) {
+	var first stream.StreamID
+	_, err := c.waitFor(ctx, name, func(info StreamInfo, err error) (bool, error) {
 		if stream.CodeOf(err) == stream.CodeNotFound && err != nil {
 			return true, nil
 		}
-		return false, err
+		first = cmp.Or(first, info.ID)
+		return err == nil && info.ID > first, err
 	})
 	return err
 }

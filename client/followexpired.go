@@ -1,0 +1,57 @@
+package client
+
+import (
+	"slices"
+
+	"github.com/runnel-io/runnel/stream"
+)
+
+// shardStart is where a child shard is read from. Unlike Horizon, it counts expired records as unread.
+var shardStart = AtPosition(1)
+
+// skipExpired handles a shard that was not found at position from. If it has expired, the follower
+// reports that and continues with the oldest descendants that are left. Otherwise it fails with notFound.
+func (f *Follower) skipExpired(id string, from stream.Position, notFound error) error {
+	f.mu.Lock()
+	gone, known := f.listed[id]
+	f.mu.Unlock()
+	if !known || f.cfg.streamID == 0 { // without the ID, a recreated stream looks the same
+		return notFound
+	}
+	shards, err := f.shards()
+	if err == nil {
+		err = f.remember(shards)
+	}
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(shards, func(s ShardInfo) bool { return s.ID == id }) {
+		return notFound
+	}
+	f.cfg.onExpired(Expired{Stream: f.name, Shard: id, From: from, Next: stream.MaxPosition})
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.finished[id] = true
+	// The generations in between may have expired too, so descendants are found by their key ranges.
+	for _, s := range shards {
+		if overlap(s.Range, gone.Range) && !f.awaitsOlder(s, shards) {
+			f.start(s.ID, shardStart)
+		}
+	}
+	return nil
+}
+
+// awaitsOlder reports whether an older shard with some of the keys of s is still to be read. Another
+// goroutine then starts s later. f.mu is held.
+func (f *Follower) awaitsOlder(s ShardInfo, remaining []ShardInfo) bool {
+	older := func(id string) bool { return id < s.ID && !f.finished[id] && overlap(f.listed[id].Range, s.Range) }
+	for id := range f.started {
+		if older(id) {
+			return true
+		}
+	}
+	return len(f.cfg.shards) == 0 && slices.ContainsFunc(remaining, func(o ShardInfo) bool { return older(o.ID) })
+}
+
+func overlap(a, b stream.HashRange) bool { return a.Contains(b.Start) || b.Contains(a.Start) }
