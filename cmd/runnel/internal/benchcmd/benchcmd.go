@@ -46,9 +46,14 @@ func New(std Stdio, newRemote func() Remote) *cobra.Command {
 		Long: `Generate load on a node or cluster and report throughput and latency. Without --stream, a run creates a temporary
 stream and deletes it at the end. Ctrl-C stops the load and still prints the report.
 
+With --threshold, a run that misses a limit on latency, rejections, rate or lag exits with code 11. --search finds the
+highest rate that meets the thresholds, and the number of shards that it needs.
+
 To generate load from several processes or machines, give them the same --stream and combine their reports with
 "runnel bench merge".`,
 		Example: `  runnel bench produce
+  runnel bench mixed --threshold 'read.p99<500ms, put.failed<0.1%'
+  runnel bench produce --search --threshold 'put.p99<20ms' --html search.html
   runnel bench verify --duration 5m
   runnel bench compare before.json after.json`,
 	}

@@ -16,11 +16,24 @@ const (
 	// unstrained is how much slower than at its best a server may respond and still count as having
 	// capacity left.
 	unstrained = 1.5
+	// Callers are the limit if probeFactor times as many pass, or send probeGain times as fast.
+	probeFactor = 4
+	probeGain   = 1.2
 )
 
 // responseTime returns the mean time from sending a put to its response, in seconds. Unlike the
 // latency, it excludes the wait for a caller.
 func responseTime(put *figures.Flow) float64 { return put.BusySeconds / float64(max(1, put.Calls)) }
+
+// callersSuspect reports whether the lowest failed step may have failed for lack of callers.
+func (s *search) callersSuspect() bool {
+	if s.failed == nil || s.failed.throttled() || s.failed.CPU >= saturated {
+		return false
+	}
+	// By Little's law, this is the mean number of calls under way, as a part of the callers.
+	put := s.failed.report.Put
+	return put.BusySeconds/put.Seconds/float64(s.Load.Callers) >= saturated
+}
 
 // limit names and explains what made the lowest failed step fail.
 func (s *search) limit() (limit, reason string) {
@@ -29,8 +42,6 @@ func (s *search) limit() (limit, reason string) {
 	}
 	st, put := s.failed, s.failed.report.Put
 	failed := fmt.Sprintf("%s records/s failed %s.", figures.Grouped(st.Rate), strings.Join(threshold.Failed(st.Verdicts), ", "))
-	// By Little's law, this is the mean number of calls under way, as a part of the callers.
-	callersBusy := put.BusySeconds/put.Seconds/float64(s.Load.Callers) >= saturated
 	serverUnstrained := s.best != nil && !slices.ContainsFunc(s.steps, func(other *step) bool {
 		return other.Passed && responseTime(put) > unstrained*responseTime(other.report.Put)
 	})
@@ -40,14 +51,16 @@ func (s *search) limit() (limit, reason string) {
 	case st.CPU >= saturated:
 		return "generator", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: it used %.0f %% of its processors. "+
 			"Raise --batch, or load from more machines.", 100*st.CPU)
-	case serverUnstrained && callersBusy:
-		return "callers", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: all %d callers were busy, "+
-			"but responses were about as fast as at lower rates. Raise --callers or --batch.", s.Load.Callers)
+	case s.probe != nil && (s.probe.Passed || sentRate(s.probe.report.Put) >= probeGain*sentRate(put)):
+		return "callers", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: every caller was busy, "+
+			"and %d instead of %d did better at that rate. Raise --callers or --batch.", probeFactor*s.Load.Callers, s.Load.Callers)
+	case s.probe != nil:
+		return "server", failed + fmt.Sprintf(" The server is the limit: %d callers did no better than %d.", probeFactor*s.Load.Callers, s.Load.Callers)
+	case s.callersSuspect():
+		return "unknown", failed + " All callers were busy, and a load with more of them could not start."
 	case serverUnstrained && !sentInTime(put, st.Rate).Passed:
 		return "generator", failed + " The generator is the limit, and the server may take more: it fell behind its schedule, " +
 			"but responses were about as fast as at lower rates. Raise --batch, or load from more machines."
-	case callersBusy:
-		return "server", failed + " The server is the limit at this concurrency: its responses slowed until all callers were busy."
 	}
 	return "server", failed + " The server is the limit."
 }

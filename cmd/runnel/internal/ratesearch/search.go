@@ -36,6 +36,8 @@ const (
 	precision = 0.05
 	// keptUp is the part of its scheduled rate that a step must send.
 	keptUp = 0.95
+	// overloaded is the part below which a failure needs no confirmation.
+	overloaded = 0.8
 )
 
 // step is a finished run.
@@ -55,6 +57,7 @@ type search struct {
 	steps  []*step
 	best   *step // the highest that passed
 	failed *step // the lowest that failed
+	probe  *step // the rate of failed with more callers; nil if that was not tried
 }
 
 // Run searches: it doubles the rate until a step fails, or lowers it until one passes, and then
@@ -64,12 +67,20 @@ type search struct {
 func Run(ctx context.Context, cfg Config) (*figures.Report, error) {
 	s := &search{Config: cfg, limits: stepLimits(cfg.Thresholds, cfg.Traits)}
 	for rate := min(cfg.Load.Pace.Rate, cfg.Max); rate > 0; rate = s.nextRate() {
-		st, err := s.run(ctx, rate)
+		st, err := s.run(ctx, rate, cfg.Load.Callers)
 		if err != nil || ctx.Err() != nil {
 			return s.endEarly(ctx, st, err)
 		}
 		s.add(st)
 		cfg.Finished(st.Step)
+	}
+	if s.callersSuspect() {
+		// Busy callers look the same whether they are too few or the server is slow; only more of them
+		// can tell. If that load cannot begin, as when its batches do not fit into memory, the question stays open.
+		var err error
+		if s.probe, err = s.run(ctx, s.failed.Rate, probeFactor*cfg.Load.Callers); s.probe != nil && err != nil || ctx.Err() != nil {
+			return s.endEarly(ctx, s.probe, err)
+		}
 	}
 	limit, reason := s.limit()
 	return s.result(s.shown(), limit, reason), nil
@@ -77,9 +88,9 @@ func Run(ctx context.Context, cfg Config) (*figures.Report, error) {
 
 // add adds a step and updates the bounds of the search.
 func (s *search) add(st *step) {
-	// One stall can break a latency limit at any rate, and would end the search far too low.
+	// One stall can fail a step at any rate, and would end the search far too low.
 	if repeated := len(s.steps) > 0 && s.steps[len(s.steps)-1].doubted; !st.Passed && !repeated {
-		st.doubted = !st.throttled() && sentInTime(st.report.Put, st.Rate).Passed
+		st.doubted = !st.throttled() && sentRate(st.report.Put) >= overloaded*st.Rate
 	}
 	s.steps = append(s.steps, st)
 	// A shard allows a burst of one second, so a short step can pass at a rate that its stream cannot
@@ -128,9 +139,9 @@ func stepLimits(thresholds []threshold.Threshold, traits scenario.Traits) []thre
 }
 
 // run runs and judges one step. The step is nil if its load did not begin.
-func (s *search) run(ctx context.Context, rate float64) (*step, error) {
+func (s *search) run(ctx context.Context, rate float64, callers int) (*step, error) {
 	cfg, keys, cpu := s.Load, newKeySample(), &cpuWatch{used: s.CPUTime}
-	cfg.Pace = load.Pace{Rate: rate}
+	cfg.Pace, cfg.Callers = load.Pace{Rate: rate}, callers
 	cfg.OnPut = func(c *load.Call) {
 		keys.add(c)
 		cpu.sample(c.Ended)
@@ -154,9 +165,11 @@ func (s *search) run(ctx context.Context, rate float64) (*step, error) {
 	return st, err
 }
 
+func sentRate(put *figures.Flow) float64 { return put.Rate(put.Records + put.Rejected + put.Unknown) }
+
 // sentInTime judges whether the load was really offered at its rate.
 func sentInTime(put *figures.Flow, rate float64) figures.Verdict {
-	share := 100 * put.Rate(put.Records+put.Rejected+put.Unknown) / rate
+	share := 100 * sentRate(put) / rate
 	v := shareVerdict(fmt.Sprintf("sent>=%g%%", 100*keptUp), 100*keptUp, share)
 	v.Passed = share >= v.Limit
 	return v

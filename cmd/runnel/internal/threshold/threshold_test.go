@@ -3,7 +3,7 @@ package threshold
 import (
 	"errors"
 	"fmt"
-	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -153,7 +153,6 @@ func FuzzParse(f *testing.F) {
 	for _, c := range faults {
 		f.Add(c.list)
 	}
-	r := report()
 	f.Fuzz(func(t *testing.T, list string) {
 		parsed, err := Parse(list, mixed)
 		if err != nil {
@@ -167,7 +166,10 @@ func FuzzParse(f *testing.F) {
 			texts = append(texts, fmt.Sprint(threshold))
 		}
 		again, err := Parse(strings.Join(texts, ","), mixed)
-		if err != nil || !reflect.DeepEqual(Judge(r, parsed), Judge(r, again)) {
+		same := func(a, b Threshold) bool {
+			return a.Metric() == b.Metric() && a.orEqual == b.orEqual && a.limit == b.limit && a.unit == b.unit
+		}
+		if err != nil || !slices.EqualFunc(parsed, again, same) {
 			t.Fatalf("%q became %q: %v", list, texts, err)
 		}
 	})
