@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/queue"
+	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // untilCanceled is a handler that sends its context and waits for it to end.
@@ -167,6 +170,27 @@ func TestPrefetchedRecordIsReleasedAfterTheTimeout(t *testing.T) {
 		}
 		if time.Sleep(10 * time.Second); calls.Load() != 1 {
 			t.Error("the worker handled a record that another one holds")
+		}
+	})
+}
+
+func TestHandlerOfAnExpiredRecordIsCanceled(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		node := clienttest.Start(t)
+		f := &fixture{t: t, ctx: t.Context(), c: node.Client()}
+		f.create()
+		f.put(1)
+		started := make(chan context.Context, 2)
+		w := f.work(f.c, untilCanceled(started), queue.WithConcurrency(1))
+		handling := <-started
+		node.Advance(25 * time.Hour)
+		time.Sleep(40 * time.Second)
+		errs := w.recordErrors()
+		if context.Cause(handling) != queue.ErrLost || len(errs) != 1 || stream.CodeOf(errs[0]) != stream.CodeNotFound {
+			t.Errorf("the handler's context has the cause %v, and the worker reported %v", context.Cause(handling), errs)
+		}
+		if s := f.stats(); s.Expired != 1 || s.InFlight != 0 {
+			t.Errorf("got %+v", s)
 		}
 	})
 }
