@@ -1,0 +1,93 @@
+//go:build release
+
+package release
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/processes"
+)
+
+// BenchmarkClientRates compares the Go client of the working tree with that of the last release. Both
+// use nodes of the working tree, and take turns. It then lets two equal producers share a throttled shard.
+//
+//	go test -tags grpcnotrace,release -run '^$' -bench ClientRates ./test/release
+func BenchmarkClientRates(b *testing.B) {
+	if *rateRounds < 1 {
+		b.Fatalf("-rates.rounds must be at least 1, got %d", *rateRounds)
+	}
+	server := currentProgram(b)
+	clients := [2]processes.Program{clientLoad(b, lastRelease.source(b)), clientLoad(b, root)}
+	for b.Loop() {
+		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "\nmedian records/s\treleased\tcurrent\tratio\tratio of the client's CPU time per record\tratio in each round")
+		for _, load := range []string{"producer", "consumer", "put"} {
+			var rates, costs [2][]float64
+			for round := range *rateRounds {
+				for _, which := range []int{round % 2, 1 - round%2} {
+					n := startWithStream(b, server, "8", "--quotas", "off")
+					rate, cost := runClientLoad(b, clients[which], n, load, *rateDuration)
+					rates[which], costs[which] = append(rates[which], rate), append(costs[which], cost)
+					n.Kill()
+					check(b, os.RemoveAll(n.Dir))
+				}
+			}
+			old, new := median(rates[0]), median(rates[1])
+			fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.3f\t%.3f\t", load, old, new, new/old, median(costs[1])/median(costs[0]))
+			for round := range rates[0] {
+				fmt.Fprintf(table, "%.3f ", rates[1][round]/rates[0][round])
+			}
+			fmt.Fprintln(table)
+		}
+		check(b, table.Flush())
+		for range *rateRounds {
+			fmt.Printf("parts of a shard's quota that two equal producers get: %.2f\n", shareShard(b, server, clients[1]))
+		}
+	}
+}
+
+// clientLoad builds ./clientload with the client of a source tree.
+func clientLoad(b *testing.B, tree string) processes.Program {
+	source, err := filepath.Abs("clientload/main.go")
+	check(b, err)
+	binary := filepath.Join(b.TempDir(), "clientload")
+	_, err = runGo(tree, "build", "-o", binary, source)
+	check(b, err)
+	return processes.Program{Binary: binary}
+}
+
+func startWithStream(t testing.TB, server processes.Program, shards string, flags ...string) *processes.Node {
+	n := processes.StartDev(t, server, flags...)
+	n.CLI().MustRun(t, "stream", "create", "s", "--shards", shards)
+	return n
+}
+
+// runClientLoad returns the records per second, and the client's CPU time per record.
+func runClientLoad(b *testing.B, p processes.Program, n *processes.Node, load string, d time.Duration) (rate, cost float64) {
+	result := p.Run(b, n.GRPC, "s", load, d.String())
+	if _, err := fmt.Sscan(result.Stdout, &rate, &cost); err != nil {
+		b.Errorf("%s: %v: %v", load, err, result.Err())
+	}
+	return rate, cost
+}
+
+func shareShard(b *testing.B, server, p processes.Program) (shares [2]float64) {
+	const quota = 1000 // records per second
+	n := startWithStream(b, server, "1", "--quotas", "on")
+	defer n.Kill()
+	var both sync.WaitGroup
+	for i := range shares {
+		both.Go(func() {
+			rate, _ := runClientLoad(b, p, n, "producer", 3**rateDuration)
+			shares[i] = rate / quota
+		})
+	}
+	both.Wait()
+	return shares
+}
