@@ -60,6 +60,7 @@ class Shard(threading.Thread):
 
     def read(self, place):
         start = record_pb2.SubscribeStart(stream=self.member.stream, shard=self.lease.shard, credit=1 << 20, **{"from": place})
+        start.stream_id = self.member.stream_id
         requests = queue.SimpleQueue()
         requests.put(record_pb2.SubscribeRequest(start=start))
         self.call = self.member.records.Subscribe(iter(requests.get, None))
@@ -81,6 +82,8 @@ class Shard(threading.Thread):
             return response.starved.needed
         elif kind == "blocks":
             for position, key, data in (r for block in response.blocks.blocks for r in records(block)):
+                if time.monotonic() > self.member.owns_until:  # the shard may have a new owner
+                    self.asked.set()
                 if self.asked.is_set():
                     return 0
                 self.member.handle(key, data)
@@ -108,6 +111,7 @@ class Member:
         self.groups, self.records = group_pb2_grpc.GroupServiceStub(channel), record_pb2_grpc.RecordServiceStub(channel)
         self.stream, self.group, self.handle, self.id = stream, group, handle, str(uuid.uuid4())
         self.shards, self.changed, self.failed = {}, threading.Event(), None
+        self.stream_id, self.sequence, self.owns_until = 0, 0, 0
 
     def call(self, method, request, **fields):
         return getattr(self.groups, method)(request(stream=self.stream, group=self.group, member=self.id, **fields), timeout=3)
@@ -128,8 +132,10 @@ class Member:
     def beat(self):
         """Says what the member reads, hears what it is to read, and returns when to do so again."""
         held = [(s.lease.shard, s.lease.epoch) for s in list(self.shards.values())]
+        self.sequence, sent = self.sequence + 1, time.monotonic()
         try:
-            answer = self.call("Heartbeat", group_pb2.HeartbeatRequest, held=[group_pb2.HeldLease(shard=s, epoch=e) for s, e in held])
+            leases = [group_pb2.HeldLease(shard=s, epoch=e) for s, e in held]
+            answer = self.call("Heartbeat", group_pb2.HeartbeatRequest, held=leases, stream_id=self.stream_id, sequence=self.sequence)
         except grpc.RpcError as error:
             if error.code() not in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED):
                 raise
@@ -138,6 +144,7 @@ class Member:
         for shard in list(self.shards.values()):
             if leased.get(shard.lease.shard) != shard.lease.epoch:
                 shard.give_back()
+        self.stream_id, self.owns_until = answer.stream_id, sent + 9  # a little less than the default session timeout
         for lease in answer.leases:
             if lease.shard not in self.shards and (lease.shard, lease.epoch) not in held:  # else it has just ended
                 self.shards[lease.shard] = Shard(self, lease)
