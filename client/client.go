@@ -85,12 +85,15 @@ func New(addr string, opts ...Option) (*Client, error) {
 }
 
 // Over returns a client that uses an existing gRPC connection. The connection must use wire.Codec,
-// and the caller must close it after closing the client. WithTLS and WithKey have no effect on it;
-// to sign calls, dial with Signer.
+// and the caller must close it after closing the client. WithTLS, WithKey, WithConnections and
+// WithDialOptions have no effect on it; to sign calls, dial with Signer.
 func Over(conn grpc.ClientConnInterface, opts ...Option) (*Client, error) {
 	c, err := newClient(opts)
 	if err != nil {
 		return nil, err
+	}
+	if len(c.cfg.hooks) > 0 {
+		conn = hookedConn{conn, c.cfg.hooks}
 	}
 	e := &endpoint{}
 	e.lanes = []*lane{newLane(c, e, conn)}

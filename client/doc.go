@@ -27,8 +27,8 @@
 //
 // # Clusters
 //
-// The client needs the address of one running node. It discovers the others and sends writes and
-// reads directly to each shard's leader. If it cannot reach a leader, another node forwards the
+// The client needs the address of one running node. Any call discovers the others. Writes and reads
+// go directly to each shard's leader. If it cannot reach a leader, another node forwards the
 // request. See [New] and [WithGivenNodes].
 //
 // # Reading
@@ -36,7 +36,7 @@
 // [Client.Subscribe] streams one shard. [Client.Follow] streams all shards, and reads parents
 // before their children after a reshard. Both reconnect after a transient failure and resume at the
 // next record. [AsConsumer] reads as an enhanced fan-out consumer, and [FromReplicas] spreads
-// subscriptions across replicas:
+// subscriptions across replicas. [OnExpired] reports records that expired unread:
 //
 //	f, err := c.Follow(ctx, "clicks", client.Latest(), client.FromReplicas(5*time.Second))
 //	for {

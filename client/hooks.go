@@ -19,7 +19,7 @@ type Hook any
 
 // CallHook is called before each attempt of a call, including retries and each request that PutMany
 // sends. The attempt uses the returned context. If done is not nil, it is called with the attempt's
-// error.
+// error. Subscriptions and other streaming reads are not calls.
 type CallHook interface {
 	OnCall(ctx context.Context, c Call) (_ context.Context, done func(error))
 }
@@ -82,6 +82,21 @@ func (hs hooks) unary(ctx context.Context, method string, req, reply any, cc *gr
 	err := call(ctx, method, req, reply, cc, opts...)
 	done(wire.FromStatus(err))
 	return err
+}
+
+// hookedConn reports unary calls on a connection that the client has not dialed, and so cannot give an
+// interceptor.
+type hookedConn struct {
+	grpc.ClientConnInterface
+
+	hooks hooks
+}
+
+func (h hookedConn) Invoke(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
+	invoke := func(ctx context.Context, method string, req, reply any, _ *grpc.ClientConn, opts ...grpc.CallOption) error {
+		return h.ClientConnInterface.Invoke(ctx, method, req, reply, opts...)
+	}
+	return h.hooks.unary(ctx, method, req, reply, nil, invoke, opts...)
 }
 
 // putOne makes one attempt of a Put, which ends at the deadline unless that is zero.

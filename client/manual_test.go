@@ -3,8 +3,10 @@ package client_test
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -36,6 +38,33 @@ func TestManualCodeCompiles(t *testing.T) {
 	for _, block := range blocks {
 		if !strings.Contains(normalize(source), normalize(block[1])) {
 			t.Errorf("this block of docs/go-client.md is not in manual_test.go:\n%s", block[1])
+		}
+	}
+}
+
+func TestPromisesNameExistingTests(t *testing.T) {
+	page, err := os.ReadFile("../docs/client-promises.md")
+	must(t, err)
+	declared, declaration := map[string]bool{}, regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	for _, tree := range []string{"client", "api/grpcapi", "broker", "cmd/runnel", "node", "service", "test/release"} {
+		must(t, filepath.WalkDir(filepath.Join("..", tree), func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			source, err := os.ReadFile(path)
+			for _, match := range declaration.FindAllSubmatch(source, -1) {
+				declared[string(match[1])] = true
+			}
+			return err
+		}))
+	}
+	names := regexp.MustCompile("`(Test\\w+)`").FindAllSubmatch(page, -1)
+	if len(names) == 0 {
+		t.Fatal("docs/client-promises.md names no test")
+	}
+	for _, name := range names {
+		if !declared[string(name[1])] {
+			t.Errorf("docs/client-promises.md names %s, which does not exist", name[1])
 		}
 	}
 }
@@ -93,6 +122,13 @@ var _ = func(ctx context.Context, c *client.Client, bill func(context.Context, s
 	return billing.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 		return bill(ctx, r.PartitionKey, r.Data)
 	})
+}
+
+var _ = func(c *client.Client) (*consumer.Consumer, error) {
+	billing, err := consumer.New(c, "orders", "billing", consumer.OnExpired(func(e client.Expired) {
+		log.Printf("%s: positions %d to %d expired unread (certain: %v)", e.Shard, e.From, e.Next, e.Certain)
+	}))
+	return billing, err
 }
 
 var _ = func(ctx context.Context, c *client.Client) error {

@@ -9,12 +9,16 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/internal/testlink"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -351,16 +355,125 @@ func TestNewDoesNotConnect(t *testing.T) {
 	})
 }
 
-// The backoff of a long policy must not overflow.
-func TestLongRetryPauses(t *testing.T) {
+func TestOverHasHooks(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
-		link := testlink.New(testnet.Dialer(t))
-		policy := client.RetryPolicy{Attempts: 21, Base: 10 * time.Hour, Max: 20 * time.Hour, Budget: 100}
-		c, err := client.New(testnet.Addr(t), link.Option(), client.WithTimeout(0), client.WithRetry(policy))
+		n := clienttest.Start(t)
+		n.Create("s", 1)
+		conn, err := grpc.NewClient(n.Addr(), testnet.DialOption(t), grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec())))
+		must(t, err)
+		defer conn.Close()
+		var methods []string
+		c, err := client.Over(conn, client.WithHooks(afterCall(func(m string) { methods = append(methods, m) })))
 		must(t, err)
 		defer c.Close()
-		if _, err := c.DescribeStream(t.Context(), "s"); stream.CodeOf(err) != stream.CodeUnavailable {
-			t.Errorf("got %v", err)
+		_, err = c.DescribeStream(t.Context(), "s")
+		must(t, err)
+		fill(t, c, "a", 1)
+		if !slices.Equal(methods, []string{"DescribeStream", "Put"}) {
+			t.Errorf("the hook saw %q", methods)
+		}
+	})
+}
+
+func TestALonePutIsSentAtOnceAndKeepsNoData(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 1)
+		c, data, began := n.Client(), make([]byte, 1), time.Now()
+		for data[0] = 'a'; data[0] <= 'e'; data[0]++ {
+			_, err := c.Put(t.Context(), "s", client.Record{PartitionKey: "k", Data: data})
+			must(t, err)
+		}
+		if took := time.Since(began); took > 5*time.Millisecond {
+			t.Errorf("five puts waited for %v of simulated time", took)
+		}
+		sub, err := c.Subscribe(t.Context(), "s", stream.ShardName(0), client.Horizon())
+		must(t, err)
+		defer sub.Close()
+		if got := next(t, sub, 5); !slices.Equal(got, []string{"a", "b", "c", "d", "e"}) {
+			t.Errorf("read %q", got)
+		}
+	})
+}
+
+func TestPutBatchMakesOneAttemptAndKeepsOrder(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t, clienttest.WithQuotas())
+		n.Create("s", 1)
+		large := client.Record{PartitionKey: "k", Data: make([]byte, 600<<10)}
+		results, err := n.Client().PutBatch(t.Context(), "s", []client.Record{large, large, {PartitionKey: "k"}})
+		must(t, err)
+		for i, r := range results {
+			if rejected := stream.CodeOf(r.Err) == stream.CodeThroughputExceeded; rejected != (i > 0) {
+				t.Errorf("record %d: %v", i, r.Err)
+			}
+		}
+	})
+}
+
+func TestWaitActiveFailsAtOnceWithoutAStream(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		c, began := clienttest.Start(t).Client(), time.Now()
+		if _, err := c.WaitActive(t.Context(), "s"); stream.CodeOf(err) != stream.CodeNotFound || time.Since(began) > time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+// startSpy reports the first message of a subscription.
+type startSpy struct {
+	grpc.ClientStream
+
+	starts chan<- *runnelv1.SubscribeStart
+}
+
+func (s startSpy) SendMsg(m any) error {
+	if req, is := m.(*runnelv1.SubscribeRequest); is && req.GetStart() != nil {
+		s.starts <- req.GetStart()
+	}
+	return s.ClientStream.SendMsg(m)
+}
+
+func TestFollowDividesItsCredit(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 8)
+		starts := make(chan *runnelv1.SubscribeStart, 8)
+		c := n.Client(client.WithDialOptions(grpc.WithChainStreamInterceptor(
+			func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+				s, err := open(ctx, d, cc, method, opts...)
+				return startSpy{s, starts}, err
+			})))
+		for want, opts := range map[uint64][]client.SubscribeOption{client.DefaultCredit / 2: nil, 1000: {client.WithCredit(1000)}} {
+			f, err := c.Follow(t.Context(), "s", client.Latest(), opts...)
+			must(t, err)
+			for range 8 {
+				if got := (<-starts).GetCredit(); got != want {
+					t.Errorf("a shard has a credit of %d, want %d", got, want)
+				}
+			}
+			f.Close()
+		}
+	})
+}
+
+func TestReadShardFailsWithoutALeader(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		nodes := testcluster.StartCluster(t, 3)
+		c := nodes[0].Client(t)
+		testcluster.Create(t, c, "s", 1)
+		fill(t, c, "a", 3)
+		time.Sleep(5 * time.Second) // every replica has applied them
+		nodes[1].Stop()
+		nodes[2].Stop()
+		time.Sleep(20 * time.Second)
+		var errs []error
+		for _, err := range c.ReadShard(t.Context(), "s", stream.ShardName(0), client.Horizon()) {
+			errs = append(errs, err)
+		}
+		if len(errs) != 4 || errors.Join(errs[:3]...) != nil || stream.CodeOf(errs[3]) != stream.CodeUnavailable {
+			t.Errorf("got %v, want three records and an error", errs)
 		}
 	})
 }

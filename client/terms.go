@@ -11,8 +11,8 @@ import (
 // AsConsumer reads as a registered enhanced fan-out consumer, which has a dedicated 2 MiB/s per
 // shard. A consumer can have one subscription per shard. A new subscription replaces one that is
 // more than five seconds old, and the old one ends with stream.CodeInUse. A subscription that loses
-// its connection can reconnect immediately. By default, subscriptions are anonymous and have no
-// rate limit.
+// its connection can reconnect immediately. By default, subscriptions are anonymous, and have no
+// rate limit unless the node runs with --limit-subscriptions.
 func AsConsumer(name string) SubscribeOption { return func(s *subscribing) { s.consumer = name } }
 
 // Unlimited removes the rate limit of AsConsumer. If the server does not allow that, the

@@ -44,8 +44,10 @@ type Config struct {
 	// Aggregate.
 	AtLeastOnce bool
 	// ID and Epoch fence a predecessor that may still be running. Start the replacement with the
-	// same ID and Lanes and a higher Epoch: each shard rejects the old producer's batches once the
-	// new one has written to it. Never reuse an ID and Epoch pair. By default, the ID is random.
+	// same ID and Lanes and a higher Epoch. Once the new producer has written a key to a shard, the
+	// shard rejects that key, and the others of its lane, from the old one, which then stops with
+	// stream.CodeFenced. With one lane, any write fences the whole shard. Never reuse an ID and
+	// Epoch pair. By default, the ID is random.
 	ID    stream.ProducerID
 	Epoch uint64
 

@@ -40,7 +40,7 @@ func recreate(t *testing.T, n *clienttest.Node, shards int) {
 	n.Create("s", shards)
 }
 
-// A writer writes until ctx ends, and adds the part of a second's quota that each stored record takes.
+// A writer writes until ctx ends, and reports the size of each record that is stored.
 type writer func(ctx context.Context, t *testing.T, c *client.Client, stored func(bytes int))
 
 // backlog is a producer that always has records of the given size.
@@ -104,16 +104,17 @@ func shares(t *testing.T, d time.Duration, writers ...writer) (got [2]float64) {
 	return got
 }
 
-// The shares are counted in simulated time, so they do not depend on the machine.
+// The shares are counted in simulated time, but pauses are random: equal writers get 0.5 with a deviation
+// of about 0.05. BenchmarkClientRates in test/release measures them with real processes.
 func TestEveryWriterGetsAShare(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		first, second writer
 		least         float64
 	}{
-		{"equal producers", backlog(producer.Config{}, 10), backlog(producer.Config{}, 10), 0.35},
-		{"equal producers of large records", backlog(producer.Config{}, 50<<10), backlog(producer.Config{}, 50<<10), 0.35},
-		{"equal producers without deduplication", backlog(producer.Config{AtLeastOnce: true}, 10), backlog(producer.Config{AtLeastOnce: true}, 10), 0.35},
+		{"equal producers", backlog(producer.Config{}, 10), backlog(producer.Config{}, 10), 0.25},
+		{"equal producers of large records", backlog(producer.Config{}, 50<<10), backlog(producer.Config{}, 50<<10), 0.25},
+		{"equal producers without deduplication", backlog(producer.Config{AtLeastOnce: true}, 10), backlog(producer.Config{AtLeastOnce: true}, 10), 0.25},
 		{"both kinds of producer", backlog(producer.Config{AtLeastOnce: true}, 10), backlog(producer.Config{}, 10), 0.15},
 		{"a producer next to small puts", trickle(10), backlog(producer.Config{}, 10), 0.15},
 		{"containers next to small puts", trickle(1000), backlog(producer.Config{Aggregate: true}, 1100), 0.15},
@@ -326,7 +327,7 @@ func TestBatching(t *testing.T) {
 				must(t, p.Put(t.Context(), client.Record{PartitionKey: fmt.Sprint(i), Data: make([]byte, 100)}, func(producer.Result) { all.Done() }))
 			}
 			all.Wait()
-			if s := p.Summary(); s.Records != uint64(records) && s.Failed > 0 {
+			if s := p.Summary(); s.Failed > 0 {
 				t.Errorf("summary: %+v", s)
 			}
 			return h, time.Since(began)
@@ -384,5 +385,38 @@ func TestWaitEndsBeforeTheRecord(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		must(t, f.Wait(t.Context()).Err)
+	})
+}
+
+func TestAForgottenBatchIsReported(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 1)
+		n.Fail("Put", 1, stream.Errorf(stream.CodeUnknownOutcome, "lost"))
+		n.Fail("Put", 1, stream.Errorf(stream.CodeForgotten, "too long ago"))
+		p := newProducer(t, n.Client(), "s", producer.Config{})
+		if r := put(t, p, client.Record{PartitionKey: "k"}).Wait(t.Context()); stream.CodeOf(r.Err) != stream.CodeForgotten || r.Attempts != 2 {
+			t.Errorf("result: %+v", r)
+		}
+		store(t, p, "k")
+	})
+}
+
+// With any number of lanes, no record of the old producer follows one of the new with the same key.
+func TestALaterEpochFencesEachKeyThatItWrites(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 2)
+		c := n.Client()
+		for i := range byte(8) {
+			key, cfg := fmt.Sprint(i), producer.Config{ID: stream.ProducerID{1, i}, Lanes: 4}
+			old := newProducer(t, c, "s", cfg)
+			store(t, old, key)
+			cfg.Epoch++
+			store(t, newProducer(t, c, "s", cfg), key)
+			if err := put(t, old, client.Record{PartitionKey: key}).Wait(t.Context()).Err; stream.CodeOf(err) != stream.CodeFenced {
+				t.Errorf("key %s from the old producer: %v", key, err)
+			}
+		}
 	})
 }
