@@ -90,6 +90,10 @@ func TestBenchWorkloads(t *testing.T) {
 		t.Errorf("the template gave %q", got)
 	}
 
+	if got := firstBatch("text", "--template", workloadFile(t, "t.txt", " a\n{{counter}} \n \n"), "--partition-key", "k"); got[0] != "k= a\n1 " {
+		t.Errorf("a template with a blank last line gave %q", got)
+	}
+
 	// These are set for runnel put, and must not change a load without samples.
 	setenv(t, "RUNNEL_PARTITION_KEY", "for-put")
 	setenv(t, "RUNNEL_FORMAT", "csv")

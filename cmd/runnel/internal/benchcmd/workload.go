@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,9 @@ var checkingLoads = []string{"queue", "verify", "soak"}
 // putSettingNames are the settings that bench shares with runnel put. The environment and the
 // configuration file may have them for that command, so there they count only with --samples.
 var putSettingNames = []string{"format", "raw", "skip-records", "skip-bad", "key-field", "partition-key", "random-key"}
+
+// blankEnd matches the last line feed of a template and any blank lines after it, which editors add.
+var blankEnd = regexp.MustCompile(`\n[ \t\n]*$`)
 
 // workloadChoice holds the settings that replace the random records.
 type workloadChoice struct {
@@ -216,7 +220,7 @@ func (w *workloadChoice) readTemplate() (*recordgen.Template, error) {
 	var t *recordgen.Template
 	text, err := textfile.ReadAll(file, maxTemplateBytes)
 	if err == nil {
-		t, err = recordgen.Parse(strings.TrimRight(string(text), "\n"), kind, w.maxPayloadBytes())
+		t, err = recordgen.Parse(string(blankEnd.ReplaceAll(text, nil)), kind, w.maxPayloadBytes())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--template: %s: %w", feed.Name(w.template), err)
