@@ -97,15 +97,17 @@ func (b *memoryBucket) Open(_ context.Context, name string) (io.ReadCloser, erro
 }
 
 func (b *memoryBucket) Remove(_ context.Context, name string) error {
+	time.Sleep(time.Second)
 	b.change(func() { b.names = slices.DeleteFunc(b.names, func(n string) bool { return n == name }) })
 	return nil
 }
 
-// Slow reads and an outage must neither lose an object, nor delay the time at which the next is seen.
+// Slow reads, slower removals and an outage must neither lose an object, nor delay the time at which
+// the next is seen. Removals must not delay the reads either.
 func TestWatcher(t *testing.T) {
 	for _, tidy := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			const count = tidyAbove + 20
+			const count = tidyAbove + 100
 			folder := "p/" + time.Now().UTC().Format("2006/01/02/15/")
 			b := &memoryBucket{names: []string{folder + "d-old"}}
 			existing := slices.Clone(b.names)
@@ -129,8 +131,8 @@ func TestWatcher(t *testing.T) {
 			}()
 			err = w.Run(ctx, func(_ context.Context, o Object) error {
 				b.change(func() {
-					if at, ok := written[string(o.Content)]; !ok || o.Seen.Before(at) || o.Seen.Sub(at) > listEvery {
-						t.Errorf("%s was written at %v and seen at %v", o.Content, at, o.Seen)
+					if at, ok := written[string(o.Content)]; !ok || o.Seen.Before(at) || o.Seen.Sub(at) > listEvery || time.Since(at) > 5*time.Second {
+						t.Errorf("%s was written at %v, seen at %v and read at %v", o.Content, at, o.Seen, time.Now())
 					}
 					delete(written, string(o.Content))
 				})

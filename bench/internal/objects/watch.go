@@ -24,7 +24,7 @@ const (
 	maxExisting = 5000
 	// tidyAbove is the length of a listing at which a Watcher that may remove objects begins to.
 	// Removing them earlier would add work to the store that is being measured.
-	tidyAbove = 500
+	tidyAbove = 200
 	// failureTimeout is how long the bucket may fail before the watch does. Nodes may be restarting.
 	failureTimeout = 2 * time.Minute
 	retryEvery     = 250 * time.Millisecond
@@ -90,25 +90,43 @@ func (w *Watcher) Run(ctx context.Context, found func(context.Context, Object) e
 		defer close(listings)
 		return w.poll(running, listings)
 	})
+	// So has removing, which is slow, so that it does not hold up reading and show as lag.
+	removals := make(chan []string)
 	group.Go(func() error {
-		var read []string
-		for l := range listings {
-			if err := each(running, l.names, func(ctx context.Context, name string) error { return w.read(ctx, name, l.at, found) }); err != nil {
-				return err
-			}
-			// The newest objects stay: removing a folder's last one would race with the next delivery.
-			if w.tidy && l.long {
-				_ = each(running, read, w.bucket.Remove) // what is left is removed after the run
-				read = nil
-			}
-			if w.tidy {
-				read = append(read, l.names...)
-			}
+		for names := range removals {
+			_ = each(running, names, w.bucket.Remove) // what is left is removed after the run
 		}
 		return nil
 	})
+	group.Go(func() error {
+		defer close(removals)
+		return w.readListings(running, listings, removals, found)
+	})
 	if err := group.Wait(); ctx.Err() == nil {
 		return err
+	}
+	return nil
+}
+
+// readListings reads the objects of each listing, and offers those that it has read for removal.
+func (w *Watcher) readListings(ctx context.Context, listings <-chan listing, removals chan<- []string, found func(context.Context, Object) error) error {
+	var read []string
+	for l := range listings {
+		if err := each(ctx, l.names, func(ctx context.Context, name string) error { return w.read(ctx, name, l.at, found) }); err != nil {
+			return err
+		}
+		if !w.tidy {
+			continue
+		}
+		if l.long {
+			select {
+			case removals <- read:
+				read = nil
+			default: // the last ones are still being removed
+			}
+		}
+		// The newest objects stay: removing a folder's last one would race with the next delivery.
+		read = append(read, l.names...)
 	}
 	return nil
 }
