@@ -19,7 +19,7 @@ func (r *Report) searchPlot(flow string, summary func(*Step) *Summary) plot {
 	if len(steps) == 0 {
 		return p
 	}
-	slices.SortFunc(steps, func(a, b Step) int { return cmp.Compare(a.Rate, b.Rate) })
+	slices.SortStableFunc(steps, func(a, b Step) int { return cmp.Compare(a.Rate, b.Rate) })
 	limits := slices.DeleteFunc(slices.Clone(r.Verdicts), func(v Verdict) bool {
 		return v.Unit != "seconds" || !strings.HasPrefix(v.Threshold, flow+".")
 	})
@@ -39,7 +39,7 @@ func (r *Report) searchPlot(flow string, summary func(*Step) *Summary) plot {
 	}
 	for i, name := range []string{"p50", "p99"} {
 		var pen pen
-		for _, s := range steps {
+		for n, s := range steps {
 			l := summary(&s).Latency
 			took := time.Duration([]int64{l.P50, l.P99}[i]) * time.Microsecond
 			d := dot{X: x.across(s.Rate), Y: y.up(took.Seconds()), Class: fmt.Sprintf("l%d", i)}
@@ -47,7 +47,9 @@ func (r *Report) searchPlot(flow string, summary func(*Step) *Summary) plot {
 			if !s.Passed {
 				d.Class = "failed"
 			}
-			pen.to(d.X, d.Y)
+			if n+1 == len(steps) || steps[n+1].Rate != s.Rate { // of two runs at a rate, the second decides
+				pen.to(d.X, d.Y)
+			}
 			p.Dots = append(p.Dots, d)
 		}
 		p.Lines = append(p.Lines, line{name, pen.String()})
