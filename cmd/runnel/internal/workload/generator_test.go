@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -25,35 +27,38 @@ import (
 const batch = stream.MaxPutRecords
 
 // BenchmarkGenerator compares the rate at which "runnel bench produce --events" puts into a server
-// that discards records with the best rate of a real node. The ratio must be at least 3, or the
-// tester would measure itself.
+// that discards records with the best rate of a real node. The goal is a ratio of 3, so that the
+// tester does not measure itself.
 //
-// The node gets prepared random records of the events' size as well, which leave it the most
-// processor time, and its best rate of all settings counts.
+// The node also gets prepared random records of the events' size, which leave it more processor time.
+// generator/node uses its best rate of all, and generator/node-events its best rate with the events.
 func BenchmarkGenerator(b *testing.B) {
 	runnel := processes.Runnel(b)
-	var generator, node float64
+	stub := runnel.With("RUNNEL_ENDPOINT=" + startStub(b))
+	nodeRate := func(flags string) float64 {
+		dev := processes.StartDev(b, runnel, "--quotas", "off") // a new one has no compactions pending
+		defer dev.Kill()
+		return rate(b, dev.CLI(), flags)
+	}
+	var generator, events, random float64
 	for b.Loop() {
-		stub := runnel.With("RUNNEL_ENDPOINT=" + startStub(b))
-		for _, callers := range []string{"4", "16", "64"} {
-			generator = max(generator, rate(b, stub, "--stream discarded --events --callers "+callers))
-			for _, flags := range []string{"--events --shards 4", "--size 527 --shards 4", "--size 527 --shards 1"} {
-				dev := processes.StartDev(b, runnel, "--quotas", "off") // a new one has no compactions pending
-				node = max(node, rate(b, dev.CLI(), flags+" --callers "+callers))
-				dev.Kill()
-			}
+		for _, callers := range []string{" --callers 4", " --callers 16", " --callers 64"} {
+			generator = max(generator, rate(b, stub, "--events --stream discarded"+callers))
+			events = max(events, nodeRate("--events"+callers))
+			random = max(random, nodeRate("--size 527"+callers), nodeRate("--size 527 --shards 1"+callers))
 		}
 	}
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(generator, "generator-records/s")
-	b.ReportMetric(node, "node-records/s")
-	b.ReportMetric(generator/node, "generator/node")
+	b.ReportMetric(max(events, random), "node-records/s")
+	b.ReportMetric(generator/max(events, random), "generator/node")
+	b.ReportMetric(generator/events, "generator/node-events")
 }
 
 // rate returns the records per second that a load at full speed stores.
 func rate(b *testing.B, runnel processes.Program, flags string) float64 {
 	b.Helper()
-	out := runnel.MustRun(b, strings.Fields(fmt.Sprintf("bench produce --rate max --batch %d --duration 3s --output json %s", batch, flags))...)
+	out := runnel.MustRun(b, strings.Fields(fmt.Sprintf("bench produce --rate max --batch %d --duration 5s --output json %s", batch, flags))...)
 	report, err := figures.Read(strings.NewReader(out))
 	if err != nil {
 		b.Fatal(err)
@@ -84,7 +89,8 @@ func startStub(b *testing.B) (addr string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	server := grpc.NewServer(append(grpcapi.Options(), grpc.ForceServerCodecV2(discarding{wire.Codec(), results.Materialize()}))...)
+	codec := discarding{wire.Codec(), results.Materialize()}
+	server := grpc.NewServer(append(grpcapi.Options(), grpc.ForceServerCodecV2(codec), experimental.BufferPool(&unclearedPool{}))...)
 	runnelv1.RegisterRecordServiceServer(server, stub{})
 	runnelv1.RegisterStreamServiceServer(server, stub{})
 	go func() { _ = server.Serve(l) }()
@@ -107,6 +113,20 @@ func (stub) PutStream(puts grpc.BidiStreamingServer[runnelv1.PutStreamRequest, r
 		}
 	}
 }
+
+// unclearedPool reuses buffers without clearing them, which is a third of the stub's work with
+// gRPC's own pool. The stub shares the processors with the generator.
+type unclearedPool struct{ pool sync.Pool }
+
+func (p *unclearedPool) Get(length int) *[]byte {
+	if b, ok := p.pool.Get().(*[]byte); ok && cap(*b) >= length {
+		*b = (*b)[:length]
+		return b
+	}
+	return new(make([]byte, length))
+}
+
+func (p *unclearedPool) Put(b *[]byte) { p.pool.Put(b) }
 
 // putID is the encoded ID of a put, which is the first field of the request and of the response.
 type putID []byte
