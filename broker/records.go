@@ -140,6 +140,12 @@ func (b *Broker) ReadShard(ctx context.Context, at Place, sinceMs int64, maxByte
 	return b.fetch.ReadShard(ctx, at, sinceMs, maxBytes)
 }
 
+// ReadUnread is ReadShard that also sets Part.Expired. unreadSinceMs is a time before which no record
+// from the place on arrived, or 0; it saves a search of the store.
+func (b *Broker) ReadUnread(ctx context.Context, at Place, sinceMs, unreadSinceMs int64, maxBytes int) (Part, error) {
+	return b.fetch.ReadUnread(ctx, at, sinceMs, unreadSinceMs, maxBytes)
+}
+
 type (
 	// ExtentsRequest asks where the records of a stream are in one group.
 	ExtentsRequest = fetch.ExtentsRequest

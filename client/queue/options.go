@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"time"
+
+	"github.com/runnel-io/runnel/client"
 )
 
 // maxWindow limits concurrency, and prefetch.
@@ -17,6 +19,7 @@ type config struct {
 	base, most            time.Duration
 	packed                bool
 	onError               func(error)
+	onExpired             func(client.Expired)
 }
 
 // An Option configures Queue.Work.
@@ -61,6 +64,12 @@ func WithPacked() Option { return func(c *config) { c.packed = true } }
 // for one record, or a transient error of the cluster. It is called by one goroutine at a time and
 // must not block. By default, errors are logged with slog.Warn.
 func WithErrors(f func(error)) Option { return func(c *config) { c.onError = f } }
+
+// OnExpired calls report, which must not block, within seconds after the queue finds that records
+// have expired before their first delivery. Every worker with this option gets each report, and may
+// get it again after a reconnection. Stats.Expired counts the records that expire after a delivery.
+// By default, only the node logs a warning.
+func OnExpired(report func(client.Expired)) Option { return func(c *config) { c.onExpired = report } }
 
 func newConfig(name string, opts []Option) (config, error) {
 	c := config{

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/runnel-io/runnel/client"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -63,6 +64,11 @@ func (w *worker) consume(ctx, handling context.Context) error {
 		if err != nil {
 			return err
 		}
+		for _, e := range resp.GetExpired() {
+			w.onExpired(client.Expired{
+				Stream: e.GetStream(), Shard: e.GetShard(), From: stream.Position(e.GetFrom()), Next: stream.Position(e.GetNext()), Certain: e.GetCertain(),
+			})
+		}
 		visibility := time.Duration(resp.GetVisibilityTimeoutSeconds()) * time.Second
 		for _, m := range resp.GetRecords() {
 			j := &job{record: recordOf(m), visibility: visibility}
@@ -77,7 +83,7 @@ func (w *worker) consume(ctx, handling context.Context) error {
 // grant starts a stream and sends it credit whenever jobs finish. granted begins as the number of
 // records that earlier streams delivered, because their unused credit ended with them.
 func (w *worker) grant(call runnelv1.QueueService_ConsumeQueueClient, granted int64, credits *creditLog, stopping, ended <-chan struct{}) {
-	start := &runnelv1.ConsumeQueueRequest_Start{Queue: w.queue.name}
+	start := &runnelv1.ConsumeQueueRequest_Start{Queue: w.queue.name, ReportExpired: w.onExpired != nil}
 	if w.visibility != nil {
 		start.VisibilityTimeoutSeconds = new(ceilSeconds(*w.visibility))
 	}

@@ -100,6 +100,15 @@ func (svc *Service) tick(ctx context.Context, g *shardgroup.Group) error {
 
 // ReadShard implements broker.Broker.ReadShard, which documents it.
 func (svc *Service) ReadShard(ctx context.Context, at Place, sinceMs int64, maxBytes int) (Part, error) {
+	return svc.readShard(ctx, at, sinceMs, ReadRequest{MaxBytes: maxBytes})
+}
+
+// ReadUnread implements broker.Broker.ReadUnread, which documents it.
+func (svc *Service) ReadUnread(ctx context.Context, at Place, sinceMs, unreadSinceMs int64, maxBytes int) (Part, error) {
+	return svc.readShard(ctx, at, sinceMs, ReadRequest{MaxBytes: maxBytes, ReportExpired: true, UnreadSinceMs: unreadSinceMs})
+}
+
+func (svc *Service) readShard(ctx context.Context, at Place, sinceMs int64, req ReadRequest) (Part, error) {
 	r, err := svc.groups.ShardByID(ctx, at.Shard)
 	if err == nil && at.Next == 0 && sinceMs > 0 {
 		// The leader rejects a time that is in its future, as this node's present may be.
@@ -109,7 +118,8 @@ func (svc *Service) ReadShard(ctx context.Context, at Place, sinceMs int64, maxB
 	if err != nil {
 		return Part{}, err
 	}
-	p, err := svc.read(ctx, r, ReadRequest{From: max(at.Next, 1), MaxRecords: stream.MaxReadRecords, MaxBytes: maxBytes, Whole: true})
+	req.From, req.MaxRecords, req.Whole = max(at.Next, 1), stream.MaxReadRecords, true
+	p, err := svc.read(ctx, r, req)
 	for len(p.Blocks) > 0 && p.Blocks[0].Block.Header().ArrivedMs < sinceMs {
 		p.Blocks = p.Blocks[1:]
 	}

@@ -1433,13 +1433,14 @@ func (x *ConsumeQueueRequest) GetSettlementId() uint64 {
 	return 0
 }
 
-// ConsumeQueueResponse holds either records or the result of a settlement.
+// ConsumeQueueResponse holds records, the result of a settlement, or reports of expired records.
 type ConsumeQueueResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Records []*QueueRecord         `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// The visibility timeout with which records were received.
-	VisibilityTimeoutSeconds uint32                        `protobuf:"varint,2,opt,name=visibility_timeout_seconds,json=visibilityTimeoutSeconds,proto3" json:"visibility_timeout_seconds,omitempty"`
-	Settled                  *ConsumeQueueResponse_Settled `protobuf:"bytes,3,opt,name=settled,proto3" json:"settled,omitempty"`
+	VisibilityTimeoutSeconds uint32                          `protobuf:"varint,2,opt,name=visibility_timeout_seconds,json=visibilityTimeoutSeconds,proto3" json:"visibility_timeout_seconds,omitempty"`
+	Settled                  *ConsumeQueueResponse_Settled   `protobuf:"bytes,3,opt,name=settled,proto3" json:"settled,omitempty"`
+	Expired                  []*ConsumeQueueResponse_Expired `protobuf:"bytes,4,rep,name=expired,proto3" json:"expired,omitempty"`
 	unknownFields            protoimpl.UnknownFields
 	sizeCache                protoimpl.SizeCache
 }
@@ -1495,6 +1496,13 @@ func (x *ConsumeQueueResponse) GetSettled() *ConsumeQueueResponse_Settled {
 	return nil
 }
 
+func (x *ConsumeQueueResponse) GetExpired() []*ConsumeQueueResponse_Expired {
+	if x != nil {
+		return x.Expired
+	}
+	return nil
+}
+
 type ConsumeQueueRequest_Start struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Queue string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -1502,8 +1510,11 @@ type ConsumeQueueRequest_Start struct {
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Overrides the queue's visibility timeout for the records of this stream.
 	VisibilityTimeoutSeconds *uint32 `protobuf:"varint,3,opt,name=visibility_timeout_seconds,json=visibilityTimeoutSeconds,proto3,oneof" json:"visibility_timeout_seconds,omitempty"`
-	unknownFields            protoimpl.UnknownFields
-	sizeCache                protoimpl.SizeCache
+	// Asks for reports of records that expired before the queue delivered them. Every stream that asks
+	// gets each report, within seconds, and a new stream gets those of the last minute.
+	ReportExpired bool `protobuf:"varint,4,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConsumeQueueRequest_Start) Reset() {
@@ -1555,6 +1566,13 @@ func (x *ConsumeQueueRequest_Start) GetVisibilityTimeoutSeconds() uint32 {
 		return *x.VisibilityTimeoutSeconds
 	}
 	return 0
+}
+
+func (x *ConsumeQueueRequest_Start) GetReportExpired() bool {
+	if x != nil {
+		return x.ReportExpired
+	}
+	return false
 }
 
 type ConsumeQueueResponse_Settled struct {
@@ -1616,6 +1634,83 @@ func (x *ConsumeQueueResponse_Settled) GetError() *Error {
 		return x.Error
 	}
 	return nil
+}
+
+// The fields mean the same as in SubscribeExpired.
+type ConsumeQueueResponse_Expired struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stream        string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	Shard         string                 `protobuf:"bytes,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	From          uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	Next          uint64                 `protobuf:"varint,4,opt,name=next,proto3" json:"next,omitempty"`
+	Certain       bool                   `protobuf:"varint,5,opt,name=certain,proto3" json:"certain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConsumeQueueResponse_Expired) Reset() {
+	*x = ConsumeQueueResponse_Expired{}
+	mi := &file_runnel_v1_queue_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConsumeQueueResponse_Expired) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConsumeQueueResponse_Expired) ProtoMessage() {}
+
+func (x *ConsumeQueueResponse_Expired) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_queue_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConsumeQueueResponse_Expired.ProtoReflect.Descriptor instead.
+func (*ConsumeQueueResponse_Expired) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_queue_proto_rawDescGZIP(), []int{22, 1}
+}
+
+func (x *ConsumeQueueResponse_Expired) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *ConsumeQueueResponse_Expired) GetShard() string {
+	if x != nil {
+		return x.Shard
+	}
+	return ""
+}
+
+func (x *ConsumeQueueResponse_Expired) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *ConsumeQueueResponse_Expired) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *ConsumeQueueResponse_Expired) GetCertain() bool {
+	if x != nil {
+		return x.Certain
+	}
+	return false
 }
 
 var File_runnel_v1_queue_proto protoreflect.FileDescriptor
@@ -1722,27 +1817,35 @@ const file_runnel_v1_queue_proto_rawDesc = "" +
 	"settlement\x18\x02 \x01(\v2\x1a.runnel.v1.QueueSettlementR\n" +
 	"settlement\"Q\n" +
 	"\x1aSettleQueueRecordsResponse\x123\n" +
-	"\bfailures\x18\x01 \x03(\v2\x17.runnel.v1.QueueFailureR\bfailures\"\xe2\x02\n" +
+	"\bfailures\x18\x01 \x03(\v2\x17.runnel.v1.QueueFailureR\bfailures\"\x89\x03\n" +
 	"\x13ConsumeQueueRequest\x12:\n" +
 	"\x05start\x18\x01 \x01(\v2$.runnel.v1.ConsumeQueueRequest.StartR\x05start\x12\x16\n" +
 	"\x06credit\x18\x02 \x01(\rR\x06credit\x12:\n" +
 	"\n" +
 	"settlement\x18\x03 \x01(\v2\x1a.runnel.v1.QueueSettlementR\n" +
 	"settlement\x12#\n" +
-	"\rsettlement_id\x18\x04 \x01(\x04R\fsettlementId\x1a\x95\x01\n" +
+	"\rsettlement_id\x18\x04 \x01(\x04R\fsettlementId\x1a\xbc\x01\n" +
 	"\x05Start\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12A\n" +
-	"\x1avisibility_timeout_seconds\x18\x03 \x01(\rH\x00R\x18visibilityTimeoutSeconds\x88\x01\x01B\x1d\n" +
-	"\x1b_visibility_timeout_seconds\"\xd7\x02\n" +
+	"\x1avisibility_timeout_seconds\x18\x03 \x01(\rH\x00R\x18visibilityTimeoutSeconds\x88\x01\x01\x12%\n" +
+	"\x0ereport_expired\x18\x04 \x01(\bR\rreportExpiredB\x1d\n" +
+	"\x1b_visibility_timeout_seconds\"\x95\x04\n" +
 	"\x14ConsumeQueueResponse\x120\n" +
 	"\arecords\x18\x01 \x03(\v2\x16.runnel.v1.QueueRecordR\arecords\x12<\n" +
 	"\x1avisibility_timeout_seconds\x18\x02 \x01(\rR\x18visibilityTimeoutSeconds\x12A\n" +
-	"\asettled\x18\x03 \x01(\v2'.runnel.v1.ConsumeQueueResponse.SettledR\asettled\x1a\x8b\x01\n" +
+	"\asettled\x18\x03 \x01(\v2'.runnel.v1.ConsumeQueueResponse.SettledR\asettled\x12A\n" +
+	"\aexpired\x18\x04 \x03(\v2'.runnel.v1.ConsumeQueueResponse.ExpiredR\aexpired\x1a\x8b\x01\n" +
 	"\aSettled\x12#\n" +
 	"\rsettlement_id\x18\x01 \x01(\x04R\fsettlementId\x123\n" +
 	"\bfailures\x18\x02 \x03(\v2\x17.runnel.v1.QueueFailureR\bfailures\x12&\n" +
-	"\x05error\x18\x03 \x01(\v2\x10.runnel.v1.ErrorR\x05error2\x89\x06\n" +
+	"\x05error\x18\x03 \x01(\v2\x10.runnel.v1.ErrorR\x05error\x1ay\n" +
+	"\aExpired\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\x04R\x04from\x12\x12\n" +
+	"\x04next\x18\x04 \x01(\x04R\x04next\x12\x18\n" +
+	"\acertain\x18\x05 \x01(\bR\acertain2\x89\x06\n" +
 	"\fQueueService\x12L\n" +
 	"\vCreateQueue\x12\x1d.runnel.v1.CreateQueueRequest\x1a\x1e.runnel.v1.CreateQueueResponse\x12R\n" +
 	"\rDescribeQueue\x12\x1f.runnel.v1.DescribeQueueRequest\x1a .runnel.v1.DescribeQueueResponse\x12I\n" +
@@ -1771,7 +1874,7 @@ func file_runnel_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_runnel_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_runnel_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_runnel_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_runnel_v1_queue_proto_goTypes = []any{
 	(QueueSettlement_Action)(0),          // 0: runnel.v1.QueueSettlement.Action
 	(*Queue)(nil),                        // 1: runnel.v1.Queue
@@ -1800,13 +1903,14 @@ var file_runnel_v1_queue_proto_goTypes = []any{
 	nil,                                  // 24: runnel.v1.CreateQueueRequest.TagsEntry
 	(*ConsumeQueueRequest_Start)(nil),    // 25: runnel.v1.ConsumeQueueRequest.Start
 	(*ConsumeQueueResponse_Settled)(nil), // 26: runnel.v1.ConsumeQueueResponse.Settled
-	(*From)(nil),                         // 27: runnel.v1.From
-	(*Sequence)(nil),                     // 28: runnel.v1.Sequence
-	(*Error)(nil),                        // 29: runnel.v1.Error
+	(*ConsumeQueueResponse_Expired)(nil), // 27: runnel.v1.ConsumeQueueResponse.Expired
+	(*From)(nil),                         // 28: runnel.v1.From
+	(*Sequence)(nil),                     // 29: runnel.v1.Sequence
+	(*Error)(nil),                        // 30: runnel.v1.Error
 }
 var file_runnel_v1_queue_proto_depIdxs = []int32{
-	27, // 0: runnel.v1.Queue.from:type_name -> runnel.v1.From
-	27, // 1: runnel.v1.CreateQueueRequest.from:type_name -> runnel.v1.From
+	28, // 0: runnel.v1.Queue.from:type_name -> runnel.v1.From
+	28, // 1: runnel.v1.CreateQueueRequest.from:type_name -> runnel.v1.From
 	2,  // 2: runnel.v1.CreateQueueRequest.settings:type_name -> runnel.v1.QueueSettings
 	24, // 3: runnel.v1.CreateQueueRequest.tags:type_name -> runnel.v1.CreateQueueRequest.TagsEntry
 	1,  // 4: runnel.v1.CreateQueueResponse.queue:type_name -> runnel.v1.Queue
@@ -1814,41 +1918,42 @@ var file_runnel_v1_queue_proto_depIdxs = []int32{
 	1,  // 6: runnel.v1.ListQueuesResponse.queues:type_name -> runnel.v1.Queue
 	2,  // 7: runnel.v1.UpdateQueueRequest.settings:type_name -> runnel.v1.QueueSettings
 	1,  // 8: runnel.v1.UpdateQueueResponse.queue:type_name -> runnel.v1.Queue
-	28, // 9: runnel.v1.QueueRecord.sequence:type_name -> runnel.v1.Sequence
+	29, // 9: runnel.v1.QueueRecord.sequence:type_name -> runnel.v1.Sequence
 	15, // 10: runnel.v1.ReceiveQueueRecordsResponse.records:type_name -> runnel.v1.QueueRecord
 	0,  // 11: runnel.v1.QueueSettlement.action:type_name -> runnel.v1.QueueSettlement.Action
-	29, // 12: runnel.v1.QueueFailure.error:type_name -> runnel.v1.Error
+	30, // 12: runnel.v1.QueueFailure.error:type_name -> runnel.v1.Error
 	18, // 13: runnel.v1.SettleQueueRecordsRequest.settlement:type_name -> runnel.v1.QueueSettlement
 	19, // 14: runnel.v1.SettleQueueRecordsResponse.failures:type_name -> runnel.v1.QueueFailure
 	25, // 15: runnel.v1.ConsumeQueueRequest.start:type_name -> runnel.v1.ConsumeQueueRequest.Start
 	18, // 16: runnel.v1.ConsumeQueueRequest.settlement:type_name -> runnel.v1.QueueSettlement
 	15, // 17: runnel.v1.ConsumeQueueResponse.records:type_name -> runnel.v1.QueueRecord
 	26, // 18: runnel.v1.ConsumeQueueResponse.settled:type_name -> runnel.v1.ConsumeQueueResponse.Settled
-	19, // 19: runnel.v1.ConsumeQueueResponse.Settled.failures:type_name -> runnel.v1.QueueFailure
-	29, // 20: runnel.v1.ConsumeQueueResponse.Settled.error:type_name -> runnel.v1.Error
-	3,  // 21: runnel.v1.QueueService.CreateQueue:input_type -> runnel.v1.CreateQueueRequest
-	5,  // 22: runnel.v1.QueueService.DescribeQueue:input_type -> runnel.v1.DescribeQueueRequest
-	7,  // 23: runnel.v1.QueueService.ListQueues:input_type -> runnel.v1.ListQueuesRequest
-	9,  // 24: runnel.v1.QueueService.UpdateQueue:input_type -> runnel.v1.UpdateQueueRequest
-	11, // 25: runnel.v1.QueueService.DeleteQueue:input_type -> runnel.v1.DeleteQueueRequest
-	13, // 26: runnel.v1.QueueService.GetQueueStats:input_type -> runnel.v1.GetQueueStatsRequest
-	16, // 27: runnel.v1.QueueService.ReceiveQueueRecords:input_type -> runnel.v1.ReceiveQueueRecordsRequest
-	20, // 28: runnel.v1.QueueService.SettleQueueRecords:input_type -> runnel.v1.SettleQueueRecordsRequest
-	22, // 29: runnel.v1.QueueService.ConsumeQueue:input_type -> runnel.v1.ConsumeQueueRequest
-	4,  // 30: runnel.v1.QueueService.CreateQueue:output_type -> runnel.v1.CreateQueueResponse
-	6,  // 31: runnel.v1.QueueService.DescribeQueue:output_type -> runnel.v1.DescribeQueueResponse
-	8,  // 32: runnel.v1.QueueService.ListQueues:output_type -> runnel.v1.ListQueuesResponse
-	10, // 33: runnel.v1.QueueService.UpdateQueue:output_type -> runnel.v1.UpdateQueueResponse
-	12, // 34: runnel.v1.QueueService.DeleteQueue:output_type -> runnel.v1.DeleteQueueResponse
-	14, // 35: runnel.v1.QueueService.GetQueueStats:output_type -> runnel.v1.GetQueueStatsResponse
-	17, // 36: runnel.v1.QueueService.ReceiveQueueRecords:output_type -> runnel.v1.ReceiveQueueRecordsResponse
-	21, // 37: runnel.v1.QueueService.SettleQueueRecords:output_type -> runnel.v1.SettleQueueRecordsResponse
-	23, // 38: runnel.v1.QueueService.ConsumeQueue:output_type -> runnel.v1.ConsumeQueueResponse
-	30, // [30:39] is the sub-list for method output_type
-	21, // [21:30] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	27, // 19: runnel.v1.ConsumeQueueResponse.expired:type_name -> runnel.v1.ConsumeQueueResponse.Expired
+	19, // 20: runnel.v1.ConsumeQueueResponse.Settled.failures:type_name -> runnel.v1.QueueFailure
+	30, // 21: runnel.v1.ConsumeQueueResponse.Settled.error:type_name -> runnel.v1.Error
+	3,  // 22: runnel.v1.QueueService.CreateQueue:input_type -> runnel.v1.CreateQueueRequest
+	5,  // 23: runnel.v1.QueueService.DescribeQueue:input_type -> runnel.v1.DescribeQueueRequest
+	7,  // 24: runnel.v1.QueueService.ListQueues:input_type -> runnel.v1.ListQueuesRequest
+	9,  // 25: runnel.v1.QueueService.UpdateQueue:input_type -> runnel.v1.UpdateQueueRequest
+	11, // 26: runnel.v1.QueueService.DeleteQueue:input_type -> runnel.v1.DeleteQueueRequest
+	13, // 27: runnel.v1.QueueService.GetQueueStats:input_type -> runnel.v1.GetQueueStatsRequest
+	16, // 28: runnel.v1.QueueService.ReceiveQueueRecords:input_type -> runnel.v1.ReceiveQueueRecordsRequest
+	20, // 29: runnel.v1.QueueService.SettleQueueRecords:input_type -> runnel.v1.SettleQueueRecordsRequest
+	22, // 30: runnel.v1.QueueService.ConsumeQueue:input_type -> runnel.v1.ConsumeQueueRequest
+	4,  // 31: runnel.v1.QueueService.CreateQueue:output_type -> runnel.v1.CreateQueueResponse
+	6,  // 32: runnel.v1.QueueService.DescribeQueue:output_type -> runnel.v1.DescribeQueueResponse
+	8,  // 33: runnel.v1.QueueService.ListQueues:output_type -> runnel.v1.ListQueuesResponse
+	10, // 34: runnel.v1.QueueService.UpdateQueue:output_type -> runnel.v1.UpdateQueueResponse
+	12, // 35: runnel.v1.QueueService.DeleteQueue:output_type -> runnel.v1.DeleteQueueResponse
+	14, // 36: runnel.v1.QueueService.GetQueueStats:output_type -> runnel.v1.GetQueueStatsResponse
+	17, // 37: runnel.v1.QueueService.ReceiveQueueRecords:output_type -> runnel.v1.ReceiveQueueRecordsResponse
+	21, // 38: runnel.v1.QueueService.SettleQueueRecords:output_type -> runnel.v1.SettleQueueRecordsResponse
+	23, // 39: runnel.v1.QueueService.ConsumeQueue:output_type -> runnel.v1.ConsumeQueueResponse
+	31, // [31:40] is the sub-list for method output_type
+	22, // [22:31] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_queue_proto_init() }
@@ -1868,7 +1973,7 @@ func file_runnel_v1_queue_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_queue_proto_rawDesc), len(file_runnel_v1_queue_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1231,7 +1231,8 @@ type SubscribeStart struct {
 	From   *From                  `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
 	// The initial credit, in bytes of encoded blocks.
 	Credit uint64 `protobuf:"varint,4,opt,name=credit,proto3" json:"credit,omitempty"`
-	// The enhanced fan-out consumer. If unset, the subscription is anonymous and has no rate limit.
+	// The enhanced fan-out consumer. If unset, the subscription is anonymous and has no rate limit,
+	// unless the node runs with --limit-subscriptions.
 	Consumer *SubscribeConsumer `protobuf:"bytes,5,opt,name=consumer,proto3" json:"consumer,omitempty"`
 	// Lets a follower serve the subscription while it is at most this many milliseconds behind. With
 	// 0, only the shard's leader serves it.

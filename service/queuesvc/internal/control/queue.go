@@ -114,7 +114,7 @@ type Queue struct {
 func (q *Queue) Dispatch() dispatch.Queue {
 	realm, _ := path.Split(q.Stream) // a queue is in the realm of its stream
 	return dispatch.Queue{
-		ID: q.ID, Name: realm + q.Name, Stream: q.StreamID, StartMs: q.TimestampMs, After: q.After,
+		ID: q.ID, Name: realm + q.Name, Stream: q.StreamID, StartMs: q.TimestampMs, After: q.After, CreatedMs: q.CreatedMs,
 		Visibility: time.Duration(q.VisibilitySeconds) * time.Second, MaxReceives: q.MaxReceiveCount,
 	}
 }

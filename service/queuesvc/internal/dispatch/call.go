@@ -52,6 +52,9 @@ func (d *dispatcher) call(ctx context.Context, r request) (response, error) {
 	if d.handleKey == nil {
 		return response{}, d.stopped
 	}
+	if r.op == opExpired {
+		return response{expired: d.expired.recent()}, nil
+	}
 	codec := handleCodec{key: d.handleKey}
 	c.receipts, c.outcomes = make([]ledger.Receipt, len(r.handles)), make([]ledger.Outcome, len(r.handles))
 	for i, handle := range r.handles {

@@ -40,6 +40,7 @@ type dispatcher struct {
 
 	receiveCalls, otherCalls atomic.Int32
 	wakeup                   chan struct{}
+	expired                  expiredLog
 
 	mu       sync.Mutex
 	inbox    []*call

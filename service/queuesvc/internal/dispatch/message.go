@@ -22,6 +22,7 @@ const (
 	opRestore
 	opRelease
 	opStats
+	opExpired
 )
 
 // request is a call to a queue's dispatcher.
@@ -42,6 +43,7 @@ type response struct {
 	records  []Record
 	outcomes []ledger.Outcome
 	stats    Stats
+	expired  []Expired
 }
 
 func newRequest(op operation, q Queue, dead bool, handles []string) request {
@@ -105,7 +107,7 @@ func decodeRequest(b []byte) (r request, _ error) {
 		return time.Duration(in.AtMost(uint64(limit.Milliseconds()))) * time.Millisecond
 	}
 	in.Require(in.Byte() == messageVersion)
-	r.op, r.lane = operation(in.AtMost(uint64(opStats))), ledger.Lane(in.AtMost(uint64(ledger.Dead)))
+	r.op, r.lane = operation(in.AtMost(uint64(opExpired))), ledger.Lane(in.AtMost(uint64(ledger.Dead)))
 	r.id, r.name = in.Uint64(), in.Text()
 	r.limit, r.maxBytes, r.wait = int(in.AtMost(MaxBatch)), int(in.AtMost(MaxBatchBytes)), duration(MaxWait)
 	r.timeouts = make([]time.Duration, in.AtMost(MaxBatch))
@@ -125,8 +127,11 @@ func decodeRequest(b []byte) (r request, _ error) {
 }
 
 func (r *response) encode(op operation) ([]byte, error) {
-	if op == opStats {
+	switch op {
+	case opStats:
 		return json.Marshal(r.stats)
+	case opExpired:
+		return json.Marshal(r.expired)
 	}
 	size := 2 + len(r.outcomes)
 	for i := range r.records {
@@ -147,12 +152,16 @@ func (r *response) encode(op operation) ([]byte, error) {
 
 // decodeResponse returns a response whose data aliases b.
 func decodeResponse(to *request, b []byte) (response, error) {
-	if to.op == opStats {
-		var stats Stats
-		if json.Unmarshal(b, &stats) != nil {
+	if to.op == opStats || to.op == opExpired {
+		var r response
+		into := any(&r.stats)
+		if to.op == opExpired {
+			into = &r.expired
+		}
+		if json.Unmarshal(b, into) != nil {
 			return response{}, errMessage
 		}
-		return response{stats: stats}, nil
+		return r, nil
 	}
 	in := varint.NewReader(b)
 	r := response{records: make([]Record, in.AtMost(uint64(to.limit))), outcomes: make([]ledger.Outcome, len(to.handles))}

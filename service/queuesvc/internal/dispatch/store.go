@@ -66,7 +66,7 @@ func (d *dispatcher) loadSource() error {
 	if err != nil {
 		return err
 	}
-	d.source = feed.Source{Broker: d.m.cfg.Broker, Stream: q.Stream, StartMs: q.StartMs}
+	d.source = feed.Source{Broker: d.m.cfg.Broker, Stream: q.Stream, StartMs: q.StartMs, CreatedMs: q.CreatedMs, OnExpired: d.noteExpired}
 	d.source.Start, err = feed.ParseStart(q.After)
 	return err
 }

@@ -26,9 +26,10 @@ const (
 
 // Queue is what delivery needs of a queue's definition.
 type Queue struct {
-	ID     uint64 // never reused
-	Name   string // full name; see stream.Realm
-	Stream stream.StreamID
+	ID        uint64 // never reused
+	Name      string // full name; see stream.Realm
+	Stream    stream.StreamID
+	CreatedMs int64
 	// StartMs excludes the records that arrived earlier. It is 0 unless the queue starts at a timestamp.
 	StartMs int64
 	// After, a result of Manager.Latest, excludes the records that the stream had at that time.

@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -20,9 +19,11 @@ const (
 
 // shard is the read-ahead of one shard.
 type shard struct {
-	index uint32
-	group *group
-	next  stream.Position // of the next read
+	index         uint32
+	group         *group
+	next          stream.Position // of the next read
+	unreadSinceMs int64           // no record from next on arrived earlier
+	probed        bool            // noteIdle has had it read
 
 	behind bool // there is something to read at next; otherwise the group's poll watches the shard
 	ended  bool
@@ -96,7 +97,7 @@ func (f *Feed) rewind(s *shard) {
 	for _, c := range s.buffer {
 		f.holdAhead(-c.bytes)
 	}
-	s.buffer, s.readBytes = nil, minReadBytes
+	s.buffer, s.readBytes, s.unreadSinceMs = nil, minReadBytes, 0
 	f.enqueue(s)
 }
 
@@ -128,7 +129,7 @@ func (f *Feed) schedule() {
 
 func (f *Feed) readNext(s *shard) bool {
 	g, from, size, retry := s.group, s.next, f.readSize(s), s.ahead.err != nil
-	read := func(ctx context.Context) (*Chunk, error) { return f.source.read(ctx, s.index, from, size) }
+	read := f.newRecords(s, size)
 	done := func(c *Chunk) {
 		g.reads--
 		g.retrying = g.retrying && !retry
@@ -169,6 +170,7 @@ func (f *Feed) store(s *shard, c *Chunk) {
 		return
 	}
 	s.next, s.behind, s.ended = c.next, c.more, c.ended
+	f.noteRead(s, c)
 	if len(c.records) == 0 {
 		return
 	}

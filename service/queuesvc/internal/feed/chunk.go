@@ -34,10 +34,11 @@ type Chunk struct {
 	from, next stream.Position
 	records    []Record
 	bytes      int64
-	readMs     int64 // wall clock
-	more       bool  // the shard has later records
-	ended      bool  // the shard is closed and has no later records
-	used       bool  // Reread has returned the chunk
+	readMs     int64               // wall clock
+	more       bool                // the shard has later records
+	ended      bool                // the shard is closed and has no later records
+	used       bool                // Reread has returned the chunk
+	expired    stream.ExpiredRange // before its records, if the read asked for that
 }
 
 // Covers reports whether the chunk knows about a position.
@@ -70,16 +71,27 @@ func (s Source) readExpired(ctx context.Context, index uint32, from stream.Posit
 	if err != nil || next <= sh.End {
 		return nil, cmp.Or(err, notFound)
 	}
-	return &Chunk{shard: index, from: from, next: next, readMs: s.nowMs(), ended: true}, nil
+	c := &Chunk{shard: index, from: from, next: next, readMs: s.nowMs(), ended: true}
+	if 0 < from && from <= sh.End {
+		c.expired = stream.ExpiredRange{From: from, Next: sh.End + 1, Certain: true}
+	}
+	return c, nil
 }
 
 func (s Source) read(ctx context.Context, index uint32, from stream.Position, maxBytes int) (*Chunk, error) {
+	return s.readWith(ctx, index, from, func() (broker.Part, error) {
+		return s.Broker.ReadShard(ctx, broker.Place{Shard: s.shardID(index), Next: from}, s.StartMs, maxBytes)
+	})
+}
+
+// readWith makes a chunk of the result of read, which reads a shard from a position.
+func (s Source) readWith(ctx context.Context, index uint32, from stream.Position, read func() (broker.Part, error)) (*Chunk, error) {
 	if s.beforeRead != nil {
 		if err := s.beforeRead(ctx, index); err != nil {
 			return nil, err
 		}
 	}
-	part, err := s.Broker.ReadShard(ctx, broker.Place{Shard: s.shardID(index), Next: from}, s.StartMs, maxBytes)
+	part, err := read()
 	if stream.CodeOf(err) == stream.CodeNotFound {
 		return s.readExpired(ctx, index, from, err)
 	}
@@ -88,7 +100,7 @@ func (s Source) read(ctx context.Context, index uint32, from stream.Position, ma
 	}
 	c := &Chunk{
 		shard: index, from: from, next: part.Next, records: make([]Record, 0, part.Records), readMs: s.nowMs(),
-		bytes: int64(part.Records) * recordBytes, more: part.MillisBehind > 0, ended: part.Ended,
+		bytes: int64(part.Records) * recordBytes, more: part.MillisBehind > 0, ended: part.Ended, expired: part.Expired,
 	}
 	for _, b := range part.Blocks {
 		block, arrivedMs := b.Block, b.Block.Header().ArrivedMs

@@ -20,6 +20,10 @@ type Source struct {
 	Stream  stream.StreamID
 	StartMs int64 // excludes records that arrived earlier
 	Start   Start
+	// CreatedMs is when the queue was created. OnExpired, if set, gets the new records that expired
+	// before they were read; it is called under the feed's lock.
+	CreatedMs int64
+	OnExpired func(Expired)
 
 	beforeRead func(ctx context.Context, shard uint32) error // lets tests fail or delay reads
 }

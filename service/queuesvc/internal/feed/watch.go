@@ -121,6 +121,7 @@ func (f *Feed) poll(g *group) (pause time.Duration) {
 		<-ctx.Done()
 		return 0
 	}
+	beganMs := f.source.nowMs()
 	results, err := f.source.poll(ctx, req)
 	if ctx.Err() != nil && len(results) == 0 {
 		return 0
@@ -132,14 +133,22 @@ func (f *Feed) poll(g *group) (pause time.Duration) {
 	if err != nil || f.ctx.Err() != nil {
 		return pollRetry
 	}
+	readable := make(map[int]bool, len(results))
 	for _, r := range results {
 		s := watched[r.place]
-		if r.chunk != nil && s.watched() && s.next == r.chunk.from && f.keepsUp() {
+		readable[r.place] = true
+		if r.chunk != nil && s.watched() && s.next == r.chunk.from && s.caughtUpAt(beganMs) && f.keepsUp() {
 			f.store(s, r.chunk)
 		} else {
 			s.behind = true
 		}
 		f.enqueue(s)
+	}
+	horizonMs := f.source.Broker.Caps().HorizonMs(f.meta, beganMs)
+	for i, s := range watched {
+		if !readable[i] && s.watched() && s.next == req.Places[i].Next {
+			f.noteIdle(s, beganMs, horizonMs)
+		}
 	}
 	if f.schedule(); g.reads == 0 {
 		return 0

@@ -86,6 +86,9 @@ func (c *session) run(first *runnelv1.ConsumeQueueRequest) error {
 	requests := make(chan *runnelv1.ConsumeQueueRequest)
 	supervise.Go(c.call.Context(), func() { end(c.read(ctx, requests)) }) // not awaited: only the handler's return interrupts Recv
 	c.senders.Go(supervise.Func(c.call.Context(), func() { end(c.push(ctx)) }))
+	if c.start.GetReportExpired() {
+		c.senders.Go(supervise.Func(c.call.Context(), func() { end(c.pushExpired(ctx)) }))
+	}
 	for req := first; ; {
 		if err := c.accept(req); err != nil {
 			return err
