@@ -165,3 +165,17 @@ func TestBenchRejectsWorkloadsBeforeTheLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestBenchRecords(t *testing.T) {
+	t.Parallel()
+	if out := must(t, "n={{counter}}\n", "bench", "records", "--template", "-", "--count", "2"); out != "n=1\nn=2\n" {
+		t.Errorf("a template gave %q", out)
+	}
+	out := must(t, "a<\n\xff\n", "bench", "records", "--samples", "-", "--raw", "--partition-key", "k", "--count", "2", "--output", "json")
+	if want := `{"partitionKey":"k","data":"a<"}` + "\n" + `{"partitionKey":"k","dataBase64":"/w=="}` + "\n"; out != want {
+		t.Errorf("samples gave %q", out)
+	}
+	if out := must(t, "", "bench", "records", "--size", "10"); len(out) != 5*11 {
+		t.Errorf("five random payloads are %q", out)
+	}
+}

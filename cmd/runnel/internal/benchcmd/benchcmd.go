@@ -60,6 +60,6 @@ To generate load from several processes or machines, give them the same --stream
 	for _, l := range loads {
 		cmd.AddCommand(newLoad(std, newRemote(), l))
 	}
-	cmd.AddCommand(newCompare(std), newMerge(std))
+	cmd.AddCommand(newRecords(std), newCompare(std), newMerge(std))
 	return cmd
 }
