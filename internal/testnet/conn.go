@@ -105,6 +105,12 @@ type conn struct {
 	local, remote *net.TCPAddr
 }
 
+// newConns returns the two sides of a connection between a and b.
+func newConns(a, b *net.TCPAddr) (atA, atB *conn) {
+	up, down := newPipe(), newPipe()
+	return &conn{in: down, out: up, local: a, remote: b}, &conn{in: up, out: down, local: b, remote: a}
+}
+
 func (c *conn) LocalAddr() net.Addr  { return c.local }
 func (c *conn) RemoteAddr() net.Addr { return c.remote }
 

@@ -46,18 +46,26 @@ func (n *network) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, opError("dial", to, err)
 	}
+	dialed, _, err := n.connect(to.IP, to)
+	if err != nil {
+		return nil, err
+	}
+	return dialed, nil
+}
+
+// connect returns both sides of a new connection, of which the listener will accept the second.
+func (n *network) connect(from net.IP, to *net.TCPAddr) (dialed, accepted *conn, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l := n.listeners[to.String()]
 	if l == nil {
-		return nil, opError("dial", to, syscall.ECONNREFUSED)
+		return nil, nil, opError("dial", to, syscall.ECONNREFUSED)
 	}
-	from := &net.TCPAddr{IP: to.IP, Port: firstClientPort + n.dialed%firstClientPort}
+	dialed, accepted = newConns(&net.TCPAddr{IP: from, Port: firstClientPort + n.dialed%firstClientPort}, to)
 	n.dialed++
-	up, down := newPipe(), newPipe()
-	l.backlog = append(l.backlog, &conn{in: up, out: down, local: to, remote: from})
+	l.backlog = append(l.backlog, accepted)
 	l.changed.Signal()
-	return &conn{in: down, out: up, local: from, remote: to}, nil
+	return dialed, accepted, nil
 }
 
 type listener struct {

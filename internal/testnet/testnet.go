@@ -3,6 +3,7 @@
 // A goroutine that waits for a real socket stops the clock of a testing/synctest bubble, so Simulate
 // gives each bubble a network in memory. The other functions take the test and use that network, or
 // loopback TCP if the test is not simulated. One test harness therefore serves both kinds of test.
+// A test that needs delays, partitions or crashes uses a Fabric instead.
 //
 // Simulated time passes only while every goroutine of the test is blocked on a channel, a timer or
 // this network. A test hangs if it waits for a child process, if it loops without sleeping, or if a
