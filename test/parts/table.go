@@ -40,7 +40,7 @@ const (
 var (
 	storagePackages = []string{"storage", "raftlog"}
 	brokerPackages  = []string{"broker", "cluster", "kv"}
-	nodePackages    = []string{"node", "backup", "test/damage"}
+	nodePackages    = []string{"node", "backup", "test/damage", "test/clientsim"}
 	servicePackages = []string{"service"}
 	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
 )
@@ -48,7 +48,7 @@ var (
 // plantedPackages are the packages in internal/planted/suites.txt.
 var plantedPackages = []string{
 	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi", "client/producer", "node",
-	"service/queuesvc/internal/simulation", "test/damage",
+	"service/queuesvc/internal/simulation", "test/damage", "test/clientsim",
 }
 
 // clientFiles returns the inputs of the client suites in the given folders of test/clients.
@@ -98,6 +98,10 @@ var parts = []part{
 		name: "simulation-state", about: "the same for the key-value store, queues and bare Raft groups",
 		command:  "make simulation SIM_PACKAGE='kv service/queuesvc/internal/simulation raftlog'",
 		packages: []string{"kv", "service/queuesvc/internal/simulation", "raftlog", "internal/seeded"},
+	},
+	{
+		name: "simulation-clients", about: "the same for the Go client's producer, consumer, follower and queue worker, against whole nodes",
+		command: "make simulation SIM_PACKAGE=test/clientsim", packages: []string{"test/clientsim", "internal/seeded"},
 	},
 	{
 		name: "planted-1", about: "half of the deliberate bugs, each of which a test must catch",
