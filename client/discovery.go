@@ -3,6 +3,8 @@ package client
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/planted"
 )
 
 // nodesOnly stands for a stream's name in routing.ask, to learn the nodes without any shard map.
@@ -32,7 +34,7 @@ type suspect struct {
 
 // discover requests the list of nodes in the background, unless the list is recent.
 func (r *routing) discover() {
-	if !r.learns {
+	if !r.learns || planted.On(planted.ClientNoDiscovery) {
 		return
 	}
 	due, now := r.discovery.due.Load(), time.Now()

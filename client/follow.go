@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -215,7 +216,10 @@ func (f *Follower) finish(id string, children []Child) error {
 	defer f.mu.Unlock()
 	f.finished[id] = true
 	for _, c := range children {
-		if !slices.ContainsFunc(c.Parents, f.unread) {
+		if planted.On(planted.FollowerSkipsMerged) && len(c.Parents) > 1 {
+			continue
+		}
+		if !slices.ContainsFunc(c.Parents, f.unread) || planted.On(planted.FollowerEarlyChild) {
 			f.start(c.ID, shardStart)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/planted"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -279,7 +280,9 @@ func (s *Subscription) batch(m *runnelv1.SubscribeBlocks) (*Batch, error) {
 	for _, blk := range m.GetBlocks() {
 		s.granted -= len(blk.GetEncoded())
 	}
-	s.from = AtPosition(next)
+	if !planted.On(planted.FollowerRepeats) {
+		s.from = AtPosition(next)
+	}
 	if s.strayed = m.GetForwarded() && s.opts.maxStale == 0; s.strayed {
 		s.client.routing.forwarded(s.at)
 	}
@@ -351,6 +354,9 @@ func (s *Subscription) connect() error {
 }
 
 func (s *Subscription) start(ctx context.Context) (runnelv1.RecordService_SubscribeClient, error) {
+	if planted.On(planted.FollowerAnyStream) {
+		s.of.createdSec, s.opts.streamID = 0, 0
+	}
 	l := s.client.routing.reader(s.at)
 	if s.opts.maxStale > 0 {
 		l = s.client.routing.any(s.name)

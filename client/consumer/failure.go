@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -75,6 +76,9 @@ func (r *reader) call(ctx context.Context, records []Record) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("the handler panicked: %v\n%s", p, debug.Stack())
+			if planted.On(planted.ConsumerSkipsPanic) {
+				err = nil
+			}
 		}
 		done(err)
 	}()

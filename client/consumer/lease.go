@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -71,6 +72,9 @@ func (r *reader) enter() context.Context {
 	r.inTerm, cancel = context.WithCancelCause(r.handling)
 	if r.c.cfg.manual {
 		cancel = r.lose
+	}
+	if planted.On(planted.ConsumerOutlivesLease) {
+		term = context.Background()
 	}
 	stop := context.AfterFunc(term, func() { cancel(errLapsed) })
 	context.AfterFunc(r.inTerm, func() { stop() })

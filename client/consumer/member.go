@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -95,7 +96,9 @@ func (c *Consumer) held() []client.HeldLease {
 func (c *Consumer) assign(held []client.HeldLease, a client.Leases, revoked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.streamID = cmp.Or(c.streamID, a.StreamID)
+	if !planted.On(planted.ConsumerAnyStream) {
+		c.streamID = cmp.Or(c.streamID, a.StreamID)
+	}
 	wanted := make(map[string]bool, len(a.Leases))
 	for _, l := range a.Leases {
 		wanted[l.Shard] = true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -139,7 +140,9 @@ func (r *reader) subscribe() (*client.Subscription, error) {
 // expired reports records that have expired. The checkpoint moves past them if all earlier records
 // are processed, so that the next owner does not report them again.
 func (r *reader) expired(e client.Expired) {
-	r.c.cfg.onExpired(e)
+	if !planted.On(planted.ConsumerHidesExpiry) {
+		r.c.cfg.onExpired(e)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.done.count == r.count {
@@ -203,7 +206,7 @@ func (r *reader) finish(end stream.Position) error {
 		}
 	}
 	r.mu.Lock()
-	r.done.next, r.finished = max(r.done.next, end), true
+	r.done.next, r.finished = max(r.done.next, end), !planted.On(planted.ConsumerNeverFinishes)
 	r.mu.Unlock()
 	return r.store(r.working)
 }

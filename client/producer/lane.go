@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -177,7 +178,7 @@ func (l *lane) take() (b *batch, ask bool) {
 		return nil, true
 	}
 	next := l.queue
-	if most := l.backoff.records; most > 0 && !l.p.cfg.AtLeastOnce {
+	if most := l.backoff.records; most > 0 && !l.p.cfg.AtLeastOnce && !planted.On(planted.ProducerStarves) {
 		next = next[:min(most, len(next))]
 	}
 	b, n := pack(next, &l.p.cfg)
@@ -202,6 +203,9 @@ func (l *lane) putBack(records []*pending, why error) {
 		}
 		queue = append(queue, r)
 		l.bytes += r.record.Size()
+	}
+	if planted.On(planted.ProducerRequeuesLast) {
+		queue, l.queue = l.queue, queue
 	}
 	l.queue = append(queue, l.queue...)
 	l.urgent = true // they have lingered

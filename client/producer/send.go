@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -18,6 +19,10 @@ const (
 
 func judge(b *batch, err error) verdict {
 	switch code := stream.CodeOf(err); {
+	case code == stream.CodeShardClosed && planted.On(planted.ProducerMissesReshard):
+		return packAgain
+	case code == stream.CodeUnknownOutcome && planted.On(planted.ProducerResendsAsNew):
+		return packAgain
 	case code == stream.CodeShardClosed:
 		return closed
 	case code == stream.CodeFenced, code == stream.CodeForgotten:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -25,7 +26,7 @@ func (p *Producer) late(r *pending) bool { return time.Since(r.since) >= p.cfg.T
 
 // startSweeps makes sure that sweeps run. The producer's lock is held.
 func (p *Producer) startSweeps() {
-	if !p.sweeping {
+	if !p.sweeping && !planted.On(planted.ProducerNoSweep) {
 		p.sweeping = true
 		p.wg.Go(func() {
 			for sleep(p.ctx, p.cfg.sweepInterval()) && p.sweep() {
@@ -84,6 +85,10 @@ func (l *lane) bound(b *batch) (context.Context, context.CancelFunc) {
 // records that have a result.
 func (l *lane) failLate(why error) {
 	b := l.unsure
+	if planted.On(planted.ProducerHidesDoubt) {
+		b.markUnsure(false)
+		why = errTimeout
+	}
 	var late, waiting []*pending
 	var places []place
 	for i, r := range b.records {

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/runnel-io/runnel/client/packing"
+	"github.com/runnel-io/runnel/internal/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -72,6 +73,10 @@ func (w *worker) process(j *job) {
 // retry reports a handler's failure, and hides its record for the backoff.
 func (w *worker) retry(j *job, err error) {
 	w.report(&RecordError{j.record, err})
+	if planted.On(planted.WorkerAcksFailure) {
+		w.finish(j, acknowledge)
+		return
+	}
 	w.finish(j, hide(backoff(w.base, w.most, j.record.Receives)))
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/planted"
 )
 
 // job is a record that the worker has received.
@@ -58,7 +60,11 @@ func (l *leases) add(j *job, earliest time.Time) {
 	} else {
 		left -= j.since.Sub(earliest)
 	}
-	j.lapse = time.AfterFunc(left, func() { j.cancel(ErrLost) })
+	j.lapse = time.AfterFunc(left, func() {
+		if !planted.On(planted.WorkerOutlivesLease) {
+			j.cancel(ErrLost)
+		}
+	})
 	l.held[j] = struct{}{}
 }
 
@@ -123,6 +129,7 @@ func (l *leases) appendDue(batch []settlement) []settlement {
 			l.endLocked(j, nil)
 			batch = append(batch, settlement{job: j, action: release})
 		case timedOut && (j.confirmed == nil || closed(j.confirmed)): // a stuck handler must not keep its record
+		case planted.On(planted.WorkerNeverExtends) && j.started && (j.confirmed == nil || closed(j.confirmed)):
 		case j.due(now):
 			batch = append(batch, settlement{j, hide(j.visibility), true})
 		}

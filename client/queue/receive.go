@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/planted"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -52,6 +53,9 @@ func (w *worker) consume(ctx, handling context.Context) error {
 		return err
 	}
 	received, credits := w.received, &creditLog{}
+	if planted.On(planted.WorkerLosesCredit) && received > 0 {
+		received += int64(cap(w.waiting))
+	}
 	sender.Go(func() { w.grant(call, received, credits, ctx.Done(), callCtx.Done()) })
 	if header, _ := call.Header(); len(header[wire.QueueID]) > 0 { // Recv returns any error
 		w.queueID = header[wire.QueueID][0]

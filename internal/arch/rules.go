@@ -157,9 +157,16 @@ var rules = []rule{
 		applies: func(p string) bool { return under(p, "client") && p != "client/clienttest" },
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
-			return !mine || under(o, "client", "stream", "proto/runnel")
+			return !mine || under(o, "client", "stream", "proto/runnel", "internal/planted")
 		},
 		planted: planted{"client", self + "broker"},
+	},
+	{
+		name:    "planted bugs bring no dependency",
+		why:     "the client imports internal/planted, so it is compiled into users' programs",
+		applies: func(p string) bool { return p == "internal/planted" },
+		allows:  func(imp string) bool { return imp == "os" }, // only with the tag planted
+		planted: planted{"internal/planted", "testing"},
 	},
 	{
 		name:    "the node for tests is for tests",

@@ -127,3 +127,39 @@ const (
 	RepairHidesLoss   Bug = "repair-hides-loss"   // a new replica takes a damaged value for intact
 	RepairErasesLast  Bug = "repair-erases-last"  // a replica is rebuilt before the leader has verified its own copy
 )
+
+// Bugs of the Go client's producer.
+const (
+	ProducerResendsAsNew  Bug = "producer-resends-as-new" // a batch whose outcome is unknown is sent again as a new batch
+	ProducerHidesDoubt    Bug = "producer-hides-doubt"    // a record that times out in such a batch is reported as not stored
+	ProducerRequeuesLast  Bug = "producer-requeues-last"  // rejected records are queued behind later ones
+	ProducerNoSweep       Bug = "producer-no-sweep"       // records that wait in a queue do not time out
+	ProducerMissesReshard Bug = "producer-misses-reshard" // a batch is sent to a closed shard again and again
+	ProducerStarves       Bug = "producer-starves"        // a throttled batch neither shrinks nor gets credit from its shard
+)
+
+// Bugs of the Go client's consumer.
+const (
+	ConsumerOutlivesLease Bug = "consumer-outlives-lease" // handlers keep running after the session has lapsed
+	ConsumerSkipsPanic    Bug = "consumer-skips-panic"    // a handler's panic counts as a success
+	ConsumerHidesExpiry   Bug = "consumer-hides-expiry"   // records that expired unread are not reported
+	ConsumerAnyStream     Bug = "consumer-any-stream"     // a member continues in a stream that was recreated
+	ConsumerNeverFinishes Bug = "consumer-never-finishes" // a closed shard is not reported as finished, so its children wait
+	ClientNoDiscovery     Bug = "client-no-discovery"     // a client that only sends heartbeats never learns the other nodes
+)
+
+// Bugs of the Go client's follower and its subscriptions.
+const (
+	FollowerEarlyChild  Bug = "follower-early-child"  // a merged shard is read when only one of its parents is finished
+	FollowerRepeats     Bug = "follower-repeats"      // a subscription reconnects at its first position
+	FollowerAnyStream   Bug = "follower-any-stream"   // a subscription reconnects to a stream that was recreated
+	FollowerSkipsMerged Bug = "follower-skips-merged" // a merged shard is never read
+)
+
+// Bugs of the Go client's queue worker.
+const (
+	WorkerAcksFailure   Bug = "worker-acks-failure"   // a record is acknowledged although its handler failed
+	WorkerOutlivesLease Bug = "worker-outlives-lease" // a handler keeps running after its visibility timeout
+	WorkerNeverExtends  Bug = "worker-never-extends"  // the timeout of a running handler is not extended, so a long job never ends
+	WorkerLosesCredit   Bug = "worker-loses-credit"   // a new stream does not get the credit that the last one left unused
+)

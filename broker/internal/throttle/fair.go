@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/internal/planted"
 )
 
 // fairWrite is a shard's write quota, shared between writes of different sizes. A write is a record,
@@ -35,7 +36,7 @@ func (w *fairWrite) admit(now time.Time, records, bytes int) bool {
 	seconds := max(float64(records)/w.limits.WriteRecords, float64(bytes)/w.limits.WriteBytes)
 	cost := time.Duration(seconds * float64(time.Second))
 	since := &w.rejectedAt[min(bits.Len64(uint64(cost/(2*time.Millisecond))), sizeClasses-1)]
-	overtaken := *since != 0 && w.used+1-*since >= cost
+	overtaken := *since != 0 && w.used+1-*since >= cost && !planted.On(planted.ProducerStarves)
 	if w.TakeAll(now, records, bytes) || overtaken && w.Overdraw(now, records, bytes) {
 		w.used, *since = w.used+cost, 0
 		return true
