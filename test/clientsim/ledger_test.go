@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -197,6 +198,10 @@ func (l *ledger) learnParents(info client.ShardInfo) {
 			l.parents[child] = append(l.parents[child], shard{child.incarnation, index})
 		}
 	}
+}
+
+func (l *ledger) descends(s, ancestor shard) bool {
+	return slices.ContainsFunc(l.parents[s], func(p shard) bool { return p == ancestor || l.descends(p, ancestor) })
 }
 
 // checkWrites checks that rejected records are absent, and that the records of each key are stored in order.

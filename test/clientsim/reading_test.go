@@ -111,6 +111,7 @@ func (g *reading) extend(t *trail, r *record) error {
 	case reported && !g.ledger.mayHaveExpired(r):
 		return fmt.Errorf("%s has reported %v as expired, but it is retained", g.reader, r)
 	case reported:
+	case !processed && g.ledger.mayHaveExpired(r) && g.reportedByLineage(r.at.shard):
 	case !processed && t.latest == nil && g.ledger.mayHaveExpired(r):
 		// The reader began at the oldest retained record, which may have been a later one.
 	case !processed:
@@ -123,4 +124,13 @@ func (g *reading) extend(t *trail, r *record) error {
 		t.latest = r
 	}
 	return nil
+}
+
+// reportedByLineage reports whether an ancestor or a descendant of s was reported as having expired as a
+// whole. When several generations expire, the cluster forgets them, so a reader cannot name them all.
+func (g *reading) reportedByLineage(s shard) bool {
+	return slices.ContainsFunc(g.expired, func(e span) bool {
+		other := shard{s.incarnation, e.shard}
+		return e.end == stream.MaxPosition && (g.ledger.descends(s, other) || g.ledger.descends(other, s))
+	})
 }
