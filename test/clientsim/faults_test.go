@@ -82,7 +82,8 @@ func (w *world) endure(least, most time.Duration) {
 	w.wait(0, least/2)
 	switch w.rng.IntN(6) {
 	case 0:
-		w.note("a consumer and a worker restart")
+		w.note("a producer, a consumer and a worker restart")
+		pick(w.rng, w.writers...).restart()
 		pick(w.rng, w.group.members...).restart()
 		pick(w.rng, w.pool.workers...).restart()
 	case 1, 2, 3:
@@ -190,6 +191,9 @@ func (w *world) partitionClients() error {
 
 // loseResponses lets the requests of producers and workers arrive, but not their responses.
 func (w *world) loseResponses() error {
+	if w.rng.IntN(2) == 0 {
+		w.writers[1].restart() // its records then wait for the list of shards
+	}
 	hosts := []*testnet.Host{pick(w.rng, w.pool.workers...).host}
 	for _, p := range w.writers {
 		hosts = append(hosts, p.host)
@@ -281,10 +285,11 @@ func (w *world) recreate() error {
 	if err = errors.Join(err, l.audit()); err != nil {
 		return err
 	}
-	for _, p := range []program{pick(w.rng, w.writers[:3]...).program, pick(w.rng, w.followers...).program, w.group.busiest().program} {
+	for _, p := range []program{pick(w.rng, w.writers[:3]...).program, pick(w.rng, w.followers[1:]...).program, w.group.busiest().program} {
 		w.note("%s misses the recreation", p.name)
 		w.cutOff(p.host, w.anyCut(), w.servers...)
 	}
+	w.cutOff(w.followers[0].host, testnet.Rejecting, w.servers...)
 	w.locked(func() { l.changes++ })
 	err = within("the stream is deleted", func(ctx context.Context) error {
 		if err := w.admin.DeleteStream(ctx, l.name); err != nil && !wraps(err, stream.CodeNotFound) {
@@ -295,13 +300,16 @@ func (w *world) recreate() error {
 	if err != nil {
 		return err
 	}
+	shards := pick(w.rng, slices.DeleteFunc([]int{1, 2, 3, 4}, func(n int) bool { return n == old.OpenShards })...)
 	var birth int64 // sequence numbers tell the incarnations apart only by the second in which their shard was created
 	w.locked(func() {
 		birth = max(l.newestShard, w.now().Unix()) + 1
 		l.births = append(l.births, birth)
+		if every := len(l.parents) + 1; every <= 12 && w.rng.IntN(2) == 0 {
+			shards = every // the name of each old shard exists again
+		}
 	})
 	time.Sleep(time.Unix(birth, 0).Sub(w.now()))
-	shards := pick(w.rng, slices.DeleteFunc([]int{1, 2, 3, 4}, func(n int) bool { return n == old.OpenShards })...)
 	w.note("the stream had %d shards, and is created with %d", old.OpenShards, shards)
 	err = w.create(l.name, client.StreamSpec{Shards: shards})
 	w.wait(time.Second, 3*time.Second) // the new stream gets records, and all nodes learn of it
@@ -309,7 +317,7 @@ func (w *world) recreate() error {
 	return err
 }
 
-// expire advances the nodes' clocks by the retention period while the group and two followers are behind.
+// expire advances the nodes' clocks by the retention period while most readers are behind.
 func (w *world) expire() error {
 	// The readers must have begun, or they would owe no report.
 	time.Sleep(2 * time.Second)
@@ -322,6 +330,9 @@ func (w *world) expire() error {
 		} else {
 			w.cutOff(m.host, testnet.Rejecting, w.servers...)
 		}
+	}
+	for _, k := range w.pool.workers {
+		w.cutOff(k.host, testnet.Rejecting, w.servers...)
 	}
 	w.endure(3*time.Second, 5*time.Second)
 	if err := errors.Join(w.orders.audit(), w.jobs.audit()); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/simcluster"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -73,9 +74,7 @@ func (f *follower) drain(ctx context.Context, source *client.Follower) error {
 			}
 			busy = time.Until(f.busyTo)
 		})
-		if busy > 0 {
-			sleep(ctx, busy)
-		}
+		sleep(ctx, max(busy, simcluster.UpTo(f.rng, 40*time.Millisecond)))
 	}
 }
 

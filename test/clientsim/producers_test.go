@@ -21,6 +21,7 @@ const (
 // writer is a program that puts a few records per second through a producer. No two writers share a key.
 type writer struct {
 	program
+	restartable
 	w      *world
 	ledger *ledger
 	cfg    producer.Config
@@ -44,9 +45,11 @@ func (w *world) startWriter(l *ledger, cfg producer.Config) {
 	p := &writer{program: w.newProgram(fmt.Sprint("producer ", len(w.writers))), w: w, ledger: l, cfg: cfg, bursts: make(chan int, 1)}
 	w.writers = append(w.writers, p)
 	w.programs.Go(func() {
-		if err := p.produce(w.writing); err != nil {
-			w.locked(func() { w.violate("%s: %w", p.name, err) })
-		}
+		p.repeat(w.writing, func(ctx context.Context) {
+			if err := p.produce(ctx); err != nil {
+				w.locked(func() { w.violate("%s: %w", p.name, err) })
+			}
+		})
 	})
 }
 

@@ -72,7 +72,7 @@ func (w *world) startPool() {
 func (k *worker) work(ctx context.Context) {
 	err := queue.New(k.client, queueName).Work(ctx, k.handle,
 		queue.WithConcurrency(k.concurrency), queue.WithPrefetch(pick(k.rng, 0, 8)),
-		queue.WithBackoff(time.Second, 2*time.Second), queue.WithErrors(func(error) {}))
+		queue.WithBackoff(time.Second, 2*time.Second), queue.WithErrors(func(error) {}), queue.OnExpired(k.pool.onExpired))
 	// A worker that stops during a fault may be unable to store its last results.
 	if ctx.Err() == nil || err != nil && !stream.CodeOf(err).Retryable() {
 		k.pool.w.locked(func() { k.pool.w.violate("%s has stopped: %v", k.name, err) })
@@ -170,6 +170,19 @@ func (p *pool) intercept(ctx context.Context, method string, req, resp any, conn
 		}
 	}
 	return err
+}
+
+// onExpired checks that a report is true. A queue does not promise one for every expired record.
+func (p *pool) onExpired(e client.Expired) {
+	index, err := stream.ParseShardName(e.Shard)
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	p.w.counts["expiry reports of workers"]++
+	for _, r := range p.w.jobs.records {
+		if r.at != nil && (err != nil || (span{index, e.From, e.Next}).contains(r) && !p.w.jobs.mayHaveExpired(r)) {
+			p.w.violate("a worker has reported %+v as expired, but %v is retained", e, r)
+		}
+	}
 }
 
 func (p *pool) allDone() error {
