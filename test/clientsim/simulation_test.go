@@ -56,7 +56,7 @@ func checkEffects(t *testing.T, total tally, worlds int) {
 		"handler failures": 50, "handler panics": 50, "handlers canceled": 4, "records handled again": 4,
 		"expiry reports of followers": 5, "followers ended by a deletion": 10,
 		"expiry reports of consumers": 5, "consumers ended by a deletion": 5,
-		"jobs acknowledged": 1000, "jobs redelivered": 50, "job handlers canceled": 4,
+		"jobs acknowledged": 1000, "jobs redelivered": 50, "job handlers canceled": 4, "expiry reports of workers": 4,
 	}
 	for _, f := range faults {
 		perTenWorlds["fault: "+f.name] = 8
