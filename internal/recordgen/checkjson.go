@@ -4,24 +4,52 @@ import (
 	"encoding/json"
 	"errors"
 	"sort"
+	"strings"
 	"time"
 )
 
 const (
-	// checkedRecords is how many records checkJSON generates, unless they could exceed checkedBytes.
+	// checkedRecords is how many records tryJSON generates, unless they could exceed checkedBytes.
 	checkedRecords = 1000
 	checkedBytes   = 16 << 20
 )
 
-// checkJSON generates some records, and reports the piece at which one stops being JSON. It finds
-// the usual mistakes, such as missing quotes, but can miss one in an alternative that is very rare.
+// notJSON begins the message of a failed trial.
+const notJSON = "the output is not JSON"
+
+// ParseJSON is like Parse for the kind JSON, but takes the keys of its trial records from key.
+// Whether the output is JSON can depend on them, as in {"id": {{key}}}.
+func ParseJSON(text string, limit int, key func(*State) string) (*Template, error) {
+	_, err := Parse(text, JSON, limit)
+	if fault, ok := errors.AsType[*Error](err); ok && !strings.HasPrefix(fault.Message, notJSON) {
+		return nil, err
+	}
+	p := &parser{text: text, kind: JSON, limit: limit}
+	pieces, _, err := p.pieces(0)
+	if err != nil {
+		return nil, err
+	}
+	body, size := join(pieces)
+	if err := p.tryJSON(pieces, size, key); err != nil {
+		return nil, err
+	}
+	return &Template{body: body, maxBytes: size.most}, nil
+}
+
+// checkJSON is tryJSON with keys that are words.
 func (p *parser) checkJSON(pieces []piece, size span) error {
+	return p.tryJSON(pieces, size, func(s *State) string { return "key-" + vocabulary[s.Number%uint64(len(vocabulary))] })
+}
+
+// tryJSON generates some records, and reports the piece at which one stops being JSON. It finds
+// the usual mistakes, such as missing quotes, but can miss one in an alternative that is very rare.
+func (p *parser) tryJSON(pieces []piece, size span, key func(*State) string) error {
 	s := NewState(1)
 	s.Time = time.Unix(1_800_000_000, 0)
 	var out []byte
 	ends := make([]int, len(pieces)) // of each piece's output
 	for s.Number = 0; s.Number < uint64(min(checkedRecords, 1+checkedBytes/(size.most+len(pieces)))); s.Number++ {
-		out, s.Key = out[:0], "key-"+vocabulary[s.Number%uint64(len(vocabulary))]
+		out, s.Key = out[:0], key(s)
 		for i, piece := range pieces {
 			if out = append(out, piece.text...); piece.emit != nil {
 				out = piece.emit(out, s)
@@ -38,7 +66,7 @@ func (p *parser) checkJSON(pieces []piece, size span) error {
 		if pieces[i].emit == nil {
 			offset += max(at-(ends[i]-len(pieces[i].text)), 0)
 		}
-		return p.errorAt(offset, "the output is not JSON: %v, at the end of %q", syntax, out[max(at-40, 0):min(at+1, len(out))])
+		return p.errorAt(offset, notJSON+": %v, at the end of %q", syntax, out[max(at-40, 0):min(at+1, len(out))])
 	}
 	return nil
 }
