@@ -27,10 +27,12 @@ func result(passed bool) string {
 // Search is the course and the result of a search for the highest rate that meets the thresholds.
 type Search struct {
 	Rate float64 `json:"rate"` // in records per second; 0 if no step passed
-	// Limit names what prevents a higher rate: server, quota, callers, generator, maximum or unknown.
+	// Limit names what prevents a higher rate: server, quota, callers, generator, readers, maximum or unknown.
 	Limit  string `json:"limit"`
 	Reason string `json:"reason"` // explains Limit in a sentence
 	Steps  []Step `json:"steps"`  // in the order in which they ran
+	// Warning says why Rate may not be sustainable, if there is a reason to doubt it.
+	Warning string `json:"warning,omitempty"`
 	// Shards is nil if no step passed, or if the load does not put into shards.
 	Shards *Sizing `json:"shards,omitempty"`
 }
@@ -107,6 +109,9 @@ func (s *Search) conclusions() []string {
 	all := []string{"No rate met the thresholds.", s.Reason}
 	if s.Rate > 0 {
 		all[0] = fmt.Sprintf("The highest rate that met the thresholds is %s records/s. The figures below are of that step.", Grouped(s.Rate))
+	}
+	if s.Warning != "" {
+		all = append(all, s.Warning)
 	}
 	if s.Shards != nil {
 		all = append(all, s.Shards.Notes...)

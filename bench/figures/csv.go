@@ -2,7 +2,10 @@ package figures
 
 import (
 	"encoding/csv"
+	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,7 +22,7 @@ var csvColumns = []string{
 type csvRow map[string]string
 
 // WriteCSV writes a row for each span of each flow, times in microseconds. Rows for the totals,
-// the verdicts and a search follow; the column "flow" tells the kinds of rows apart.
+// the check, the verdicts and a search follow; the column "flow" tells the kinds of rows apart.
 func (r *Report) WriteCSV(w io.Writer) error {
 	var rows []csvRow
 	for _, f := range r.flows() {
@@ -28,11 +31,15 @@ func (r *Report) WriteCSV(w io.Writer) error {
 	for _, t := range r.Totals {
 		rows = append(rows, csvRow{"flow": "total", "result": integer(t.Value), "detail": asText(t.Name)})
 	}
+	rows = append(rows, r.csvMarks()...)
+	if r.Checked != nil {
+		rows = append(rows, r.Checked.csvRows()...)
+	}
 	for _, v := range r.Verdicts {
 		rows = append(rows, csvRow{"flow": "threshold", "threshold": v.Threshold, "result": result(v.Passed), "detail": v.Observed})
 	}
 	if r.Search != nil {
-		rows = append(rows, r.Search.csvRows()...)
+		rows = append(rows, r.Search.csvRows(r.Read != nil && r.Read.FailuresUncounted)...)
 	}
 	out := csv.NewWriter(w)
 	_ = out.Write(csvColumns) // Error tells
@@ -47,6 +54,34 @@ func (r *Report) WriteCSV(w io.Writer) error {
 	return out.Error()
 }
 
+// omitFailures empties the cells of failures that were not counted. The column "failed" stays a
+// number, because released scripts add it up.
+func (row csvRow) omitFailures() { row["rejected"], row["unknown"] = "", "" }
+
+// csvMarks returns the rows that say why the figures may be incomplete.
+func (r *Report) csvMarks() (rows []csvRow) {
+	if r.Interrupted {
+		rows = append(rows, csvRow{"flow": "interrupted"})
+	}
+	for _, f := range r.flows() {
+		if f.Legacy {
+			rows = append(rows, csvRow{"flow": "older release", "result": f.name, "detail": f.legacyCaveat()})
+		}
+	}
+	return rows
+}
+
+func (c *Checked) csvRows() []csvRow {
+	rows := []csvRow{{
+		"flow": "checked", "result": result(len(c.Broken) == 0),
+		"detail": fmt.Sprintf("%d records acknowledged, %d rejected, %d with unknown outcome; %d read", c.Acknowledged, c.Refused, c.Unknown, c.Served),
+	}}
+	for _, kind := range slices.Sorted(maps.Keys(c.Broken)) {
+		rows = append(rows, csvRow{"flow": "violation", "result": strconv.Itoa(c.Broken[kind]), "detail": asText(kind)})
+	}
+	return rows
+}
+
 func (f namedFlow) csvRows() (rows []csvRow) {
 	for i, s := range f.Spans {
 		t := s.summary()
@@ -55,6 +90,9 @@ func (f namedFlow) csvRows() (rows []csvRow) {
 			t.Unread = f.Unread
 		}
 		row := t.csvRow(f.name, time.Unix(f.First+int64(i)*f.Span, 0))
+		if !f.countsFailures() {
+			row.omitFailures()
+		}
 		if last && f.Retried > 0 {
 			row["retried"] = integer(f.Retried)
 		}
@@ -63,12 +101,16 @@ func (f namedFlow) csvRows() (rows []csvRow) {
 	return rows
 }
 
-func (s *Search) csvRows() (rows []csvRow) {
+func (s *Search) csvRows(readFailuresUncounted bool) (rows []csvRow) {
 	for _, step := range s.Steps {
 		first := len(rows)
 		rows = append(rows, step.Put.csvRow("step put", step.Began))
 		if step.Read != nil {
-			rows = append(rows, step.Read.csvRow("step read", step.Began))
+			row := step.Read.csvRow("step read", step.Began)
+			if readFailuresUncounted {
+				row.omitFailures()
+			}
+			rows = append(rows, row)
 		}
 		for _, row := range rows[first:] {
 			row["rate"] = decimal(step.Rate)

@@ -74,7 +74,7 @@ func (f namedFlow) failures() (all []figure) {
 		optional("retried by the producer", f.Retried)
 		return all
 	}
-	if !f.Legacy || f.Rejected > 0 { // otherwise they were not counted
+	if f.countsFailures() {
 		kind("rejected calls", f.Rejected, false, f.RejectedLatency)
 	}
 	if f.Unknown > 0 {
@@ -84,6 +84,11 @@ func (f namedFlow) failures() (all []figure) {
 		all = append(all, counted("highest lag", *f.Lag), counted("unread at the end", f.Unread))
 	}
 	return all
+}
+
+// countsFailures reports whether the flow's count of failures means anything.
+func (f namedFlow) countsFailures() bool {
+	return f.name == "put" || f.Rejected > 0 || !f.Legacy && !f.FailuresUncounted
 }
 
 // warnings returns what a reader of the rates and latencies must not overlook.
@@ -103,13 +108,21 @@ func (f namedFlow) warnings() (all []string) {
 	if f.Unread > 0 {
 		all = append(all, fmt.Sprintf("The drain did not finish: %s records were not read, and the latency does not include them.", whole(f.Unread)))
 	}
-	switch {
-	case f.Legacy && f.name == "read":
-		all = append(all, "An older release measured this. It did not count throttled reads or unread records.")
-	case f.Legacy && len(f.Errors) > 0:
-		all = append(all, "An older release measured this. Its latency includes the calls that failed.")
+	if caveat := f.legacyCaveat(); caveat != "" {
+		all = append(all, caveat)
 	}
 	return all
+}
+
+// legacyCaveat returns what is wrong with figures of an older release, or "".
+func (f namedFlow) legacyCaveat() string {
+	switch {
+	case f.Legacy && f.name == "read":
+		return "An older release measured this. It did not count throttled reads or unread records."
+	case f.Legacy && len(f.Errors) > 0:
+		return "An older release measured this. Its latency includes the calls that failed."
+	}
+	return ""
 }
 
 // flows are the flows that the report has, with what their latency is.

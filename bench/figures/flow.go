@@ -28,6 +28,10 @@ type Flow struct {
 	Partial  int64            `json:"partial,omitempty"` // calls that stored only some of their records
 	Retried  int64            `json:"retried,omitempty"` // how often a producer sent a record again
 
+	// FailuresUncounted marks readers that do not report failed requests, so that Rejected and Unknown
+	// say nothing about them.
+	FailuresUncounted bool `json:"failuresUncounted,omitempty"`
+
 	// Lag is the highest number of stored records that readers had yet to read, counted once for each
 	// reader. It is nil if the load does not measure it. Unread is that number at the end of the drain.
 	Lag    *int64 `json:"lag,omitempty"`
@@ -212,6 +216,7 @@ func (f *Flow) merge(o *Flow) {
 	f.BusySeconds += o.BusySeconds
 	f.Lag = higher(f.Lag, o.Lag)
 	f.Legacy = f.Legacy || o.Legacy
+	f.FailuresUncounted = f.FailuresUncounted || o.FailuresUncounted
 	f.RejectedLatency, f.UnknownLatency = merged(f.RejectedLatency, o.RejectedLatency), merged(f.UnknownLatency, o.UnknownLatency)
 	f.Latency.merge(o.Latency)
 	for code, n := range o.Errors {

@@ -209,7 +209,7 @@ func TestReportOfTheRelease(t *testing.T) {
 		t.Errorf("merged: %d rejected in %v s", all.Put.Rejected, all.Put.Seconds)
 	}
 	for format, text := range formats(t, all) {
-		if format != "JSON" && format != "CSV" && !strings.Contains(text, "Its latency includes the calls that failed") {
+		if format != "JSON" && !strings.Contains(text, "Its latency includes the calls that failed") {
 			t.Errorf("%s does not warn:\n%s", format, text)
 		}
 	}
@@ -259,5 +259,31 @@ func TestNamesStayTextInCSV(t *testing.T) {
 	r := &Report{Totals: []Total{{"=1+1", 1}}}
 	if text := written(t, r.WriteCSV); !strings.HasSuffix(text, ",'=1+1\n") {
 		t.Errorf("got %s", text)
+	}
+}
+
+func TestViolationsAndInterruptionAppearInEveryFormat(t *testing.T) {
+	r := troubled()
+	r.Interrupted, r.Checked = true, &Checked{Broken: map[string]int{"lost": 731}}
+	for format, text := range formats(t, r) {
+		if !strings.Contains(text, "731") || !strings.Contains(strings.ToLower(text), "interrupted") {
+			t.Errorf("%s lacks the violations or the interruption:\n%s", format, text)
+		}
+	}
+}
+
+func TestUncountedFailuresAreNotShownAsZero(t *testing.T) {
+	r := steady([2]int{0, 2000})
+	r.Put, r.Read = nil, r.Put
+	r.Read.FailuresUncounted = true
+	r = mustMerge(t, r)
+	for _, text := range []string{written(t, r.Text), written(t, r.WriteHTML)} {
+		if strings.Contains(text, "rejected calls") {
+			t.Errorf("the report counts rejected calls:\n%s", text)
+		}
+	}
+	rows, err := csv.NewReader(strings.NewReader(written(t, r.WriteCSV))).ReadAll()
+	if err != nil || rows[1][slices.Index(rows[0], "rejected")] != "" {
+		t.Errorf("got %v, %v", rows, err)
 	}
 }

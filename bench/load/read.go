@@ -51,7 +51,7 @@ func (p poller) Read(ctx context.Context, shard string, from From, take func(*Ch
 	for ctx.Err() == nil {
 		if iterator == "" {
 			var err error
-			if iterator, err = p.pages.Iterator(ctx, shard, from); err != nil && !bearable(ctx, err) {
+			if iterator, err = p.iterator(ctx, shard, from); err != nil && !bearable(ctx, err) {
 				return err
 			}
 			continue

@@ -36,6 +36,25 @@ func (s *Service) active(ctx context.Context, operation, description, status str
 	}
 }
 
+// MaxRecordBytes returns a stream's limit on the data and key of a record.
+func (s *Service) MaxRecordBytes(ctx context.Context, name string) (int, error) {
+	limit := stream.DefaultMaxRecordBytes // a server that does not report the limit has no other
+	err := s.ask(ctx, "DescribeStreamSummary", func(w writer) { field(w, "StreamName", name) }, func(r reader, member string) {
+		if member != "StreamDescriptionSummary" {
+			r.skip()
+			return
+		}
+		r.each(func(name string) {
+			if name == "MaxRecordSizeInKiB" {
+				limit = int(r.number()) << 10
+				return
+			}
+			r.skip()
+		})
+	})
+	return limit, err
+}
+
 // Delete deletes a stream and its consumers.
 func (s *Service) Delete(ctx context.Context, name string) error {
 	return s.ask(ctx, "DeleteStream", func(w writer) { field(w, "StreamName", name) }, nil)

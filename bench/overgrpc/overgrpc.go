@@ -50,6 +50,12 @@ func (s *Service) Create(ctx context.Context, name string, shards int) error {
 	return err
 }
 
+// MaxRecordBytes returns a stream's limit on the data and key of a record.
+func (s *Service) MaxRecordBytes(ctx context.Context, name string) (int, error) {
+	info, err := s.rest.DescribeStream(ctx, name)
+	return info.MaxRecordBytes, err
+}
+
 // Delete deletes a stream.
 func (s *Service) Delete(ctx context.Context, name string) error {
 	return s.rest.DeleteStream(ctx, name)

@@ -170,7 +170,11 @@ func (r *Run) reader(ctx context.Context, number int) (load.Reader, func(context
 func (r *Run) readFailed(err error, took time.Duration) {
 	if r.counting.Load() {
 		r.failedReads.Add(1)
-		r.read.Add(figures.Sample{At: time.Now(), Failed: map[string]int64{stream.CodeOf(err).String(): 1}, Latency: took, Times: 1})
+		kind := stream.CodeOf(err).String()
+		if errors.Is(err, load.ErrIterator) {
+			kind += " (iterator)"
+		}
+		r.read.Add(figures.Sample{At: time.Now(), Failed: map[string]int64{kind: 1}, Latency: took, Times: 1})
 	}
 }
 

@@ -133,15 +133,6 @@ func (r *Run) addArrivals(all []arrivals.Arrival, counted bool) {
 	}
 }
 
-// undo runs a step of the cleanup, even if the run was interrupted, and adds its failure to *err.
-func undo(ctx context.Context, err *error, what string, step func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
-	defer cancel()
-	if failure := step(ctx); failure != nil {
-		*err = errors.Join(*err, fmt.Errorf("%s: %w", what, failure))
-	}
-}
-
 // pollUntil calls done until it returns true or an error, or ctx ends.
 func pollUntil(ctx context.Context, every time.Duration, done func() (bool, error)) error {
 	for {

@@ -84,7 +84,7 @@ func (r *Run) loadDelivery(ctx context.Context, d client.Delivery, bucket destin
 			return nil
 		}
 		err := r.putAndFollow(ctx, following{
-			putter: m.To(putter), source: m, copies: 1, delay: d.Bucket.BufferFor + deliveryFailover,
+			putter: m.To(putter), source: m, copies: 1, delay: d.Bucket.BufferFor, failover: deliveryFailover,
 			read: func(ctx context.Context) error { return watcher.Run(ctx, found) },
 		})
 		r.counts = []figures.Total{

@@ -97,8 +97,10 @@ func (r *Run) onTemporaryDelivery(ctx context.Context, source string) (err error
 		}
 		return deleteDelivery(ctx, c, name)
 	})
-	d, err := awaitDelivering(ctx, c, name)
-	if err != nil {
+	activating, cancel := withGrace(ctx)
+	defer cancel()
+	d, err := awaitDelivering(activating, c, name)
+	if err != nil || ctx.Err() != nil {
 		return err
 	}
 	return r.loadDelivery(ctx, d, bucket, true)

@@ -69,6 +69,8 @@ type following struct {
 	copies int
 	// delay is how long records may be held back on purpose, as by a buffer. The drain allows for it.
 	delay time.Duration
+	// failover is how long the readers may stall when a node fails. The drain allows for that too.
+	failover time.Duration
 	// backlog, if not nil, gives a lag that records of other writers do not distort.
 	backlog *backlog
 }
@@ -113,7 +115,9 @@ func (r *Run) putAndFollow(ctx context.Context, f following) error {
 
 	began, stopSampling := time.Now(), r.sampleLag(lag)
 	err := r.measure(func() error { return load.Run(ctx, puts) })
-	r.drain(ctx, reading.Done(), lag, f.delay)
+	loaded := time.Now()
+	r.drain(ctx, reading.Done(), lag, f.delay+f.failover)
+	r.drained(loaded, f.delay)
 	r.counting.Store(false)
 	stopSampling()
 	ended := time.Now()
@@ -121,6 +125,13 @@ func (r *Run) putAndFollow(ctx context.Context, f following) error {
 	err = errors.Join(err, readers.Wait())
 	r.read.Cover(began, ended)
 	return err
+}
+
+// drained reports the end of a drain that began at a time.
+func (r *Run) drained(began time.Time, delay time.Duration) {
+	if r.cfg.OnDrain != nil {
+		r.cfg.OnDrain(time.Since(began), delay)
+	}
 }
 
 const lagInterval = 100 * time.Millisecond

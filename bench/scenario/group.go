@@ -99,7 +99,7 @@ func (r *Run) loadGroup(ctx context.Context, limit arrivals.Limit) (err error) {
 	}
 	assigned := g.assignments.Load()
 	err = r.putAndFollow(loading, following{
-		putter: m.To(r.cfg.Service.Putter(r.stream)), source: m, copies: 1, delay: groupSession,
+		putter: m.To(r.cfg.Service.Putter(r.stream)), source: m, copies: 1, failover: groupSession,
 		read: func(ctx context.Context) error { // the members are running already
 			select {
 			case <-ctx.Done():

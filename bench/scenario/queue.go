@@ -55,11 +55,7 @@ func (r *Run) queue(ctx context.Context) error {
 		if errors.Is(err, ErrBroken) {
 			return fmt.Errorf("%w; queue %s was kept", err, name)
 		}
-		deleting, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
-		defer cancel()
-		if derr := q.Delete(deleting); derr != nil {
-			err = errors.Join(err, fmt.Errorf("delete queue %s: %w", name, derr))
-		}
+		undo(ctx, &err, "delete queue "+name, q.Delete)
 		return err
 	})
 }
@@ -92,7 +88,9 @@ func (r *Run) loadQueue(ctx context.Context, q load.Queue) error {
 	})
 	if err == nil {
 		r.say("draining the queue")
+		loaded := time.Now()
 		err = l.waitDrained(receiving)
+		r.drained(loaded, 0)
 	}
 	stopSampling()
 	ended := r.noteEnd() // the time of a queue's report includes the drain

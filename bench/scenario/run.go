@@ -1,10 +1,10 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +20,9 @@ type Measuring struct {
 	DrainTimeout time.Duration
 	// OnPut, if not nil, is called for each measured put that has ended, by many goroutines at once.
 	OnPut func(*load.Call)
+	// OnDrain, if not nil, is told how long the readers went on after the last put, and how long the
+	// load holds records back by design, as in a buffer or between polls.
+	OnDrain func(took, delay time.Duration)
 }
 
 // Traits says what a scenario does and measures.
@@ -27,7 +30,10 @@ type Traits struct {
 	Puts, Reads bool
 	ReadLatency bool
 	Lag         bool
-	Pollers     int // readers that share each shard's read quota
+	// ReadFailures is false for subscribers, consumer groups and delivery streams, which recover from
+	// failed reads without reporting them.
+	ReadFailures bool
+	Pollers      int // readers that share each shard's read quota
 }
 
 // TraitsOf returns the traits of a scenario with a configuration. An unknown scenario has none.
@@ -36,10 +42,12 @@ func TraitsOf(name string, cfg Config) Traits {
 	t := Traits{Puts: s.puts, Reads: s.reads, ReadLatency: s.reads, Lag: s.puts && s.reads}
 	switch name {
 	case "verify", "soak": // their records have no stamps, and they read back instead of draining
-		t.ReadLatency, t.Lag, t.Pollers = false, false, 1
+		t.ReadLatency, t.Lag, t.ReadFailures, t.Pollers = false, false, true, 1
+	case "queue":
+		t.ReadFailures = true
 	case "consume", "mixed", "fanout":
 		if !cfg.Push {
-			t.Pollers = cfg.Readers
+			t.ReadFailures, t.Pollers = true, cfg.Readers
 		} else if !s.puts {
 			t.ReadLatency = false // nothing is requested
 		}
@@ -90,7 +98,7 @@ func newRun(name string, s scenario, cfg Config) *Run {
 func (r *Run) Do(ctx context.Context) (*figures.Report, error) {
 	err := scenarios[r.load].run(r, load.ObserveFailedReads(ctx, r.readFailed))
 	if r.began.IsZero() {
-		return nil, err
+		return nil, cmp.Or(err, context.Cause(ctx))
 	}
 	return r.report(ctx.Err() != nil), err
 }
@@ -172,38 +180,9 @@ func (r *Run) report(interrupted bool) *figures.Report {
 	}
 	if r.read != nil {
 		out.Read = r.read.Flow()
+		out.Read.FailuresUncounted = !TraitsOf(r.load, r.cfg).ReadFailures
 	}
 	return out
-}
-
-// cleanUp bounds what is done when all is over, or was interrupted.
-const cleanUp = 30 * time.Second
-
-// onStream does something on the stream that was named, or on one of its own that is deleted afterwards: but not
-// if a promise was broken, for then people want to see it.
-func (r *Run) onStream(ctx context.Context, do func(context.Context) error) error {
-	if r.cfg.Stream != "" {
-		if _, err := r.cfg.Service.Shards(ctx, r.cfg.Stream); err != nil {
-			return err
-		}
-		return do(ctx)
-	}
-	r.stream = r.cfg.NamePrefix + fmt.Sprintf("bench-%s-%08x", r.load, rand.Uint32())
-	r.say("creating %s", r.stream)
-	if err := r.cfg.Service.Create(ctx, r.stream, r.cfg.Shards); err != nil {
-		return fmt.Errorf("create %s: %w", r.stream, err)
-	}
-	err := do(ctx)
-	if errors.Is(err, ErrBroken) {
-		return fmt.Errorf("%w; stream %s was kept for inspection", err, r.stream)
-	}
-	r.say("deleting %s", r.stream)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
-	defer cancel()
-	if derr := r.cfg.Service.Delete(ctx, r.stream); derr != nil {
-		err = errors.Join(err, fmt.Errorf("delete %s: %w", r.stream, derr))
-	}
-	return err
 }
 
 func (r *Run) say(format string, args ...any) {
