@@ -2,14 +2,19 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/node/testcluster"
+	"github.com/runnel-io/runnel/objectstore"
 )
 
 // countedLoads put batches of 1.2 MB into one shard, so that the quota always rejects a part. Their
@@ -38,6 +43,8 @@ func TestBenchMatchesTheNodesCounters(t *testing.T) {
 					n.checkLoads()
 					if protocol == "grpc" {
 						n.checkProducer()
+						n.checkGroup()
+						n.checkDelivery()
 					} else { // a replay that nothing throttles would stop the simulated clock
 						n.checkConsume(protocol)
 						n.checkConsume("grpc")
@@ -58,13 +65,27 @@ type countedNode struct {
 	t            *testing.T
 	admin, flags string
 	quotas       bool
+	node         *testcluster.Node
+	store        string // the directory of its buckets
 }
 
 func startCountedNode(t *testing.T, protocol string, quotas bool) *countedNode {
 	t.Helper()
 	aws, admin := testnet.Listen(t), testnet.Listen(t)
-	startTestNodes(t, 1, func(cfg *node.Config) { cfg.HTTP, cfg.Admin, cfg.Broker.Quotas = aws, admin, quotas })
-	return &countedNode{t, admin.Addr().String(), fmt.Sprintf("--protocol %s --http %s", protocol, aws.Addr()), quotas}
+	buckets, err := objectstore.Open(t.Context(), objectstore.Config{Location: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Mkdir(filepath.Join(buckets.Dir(), "lake"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	nodes := startTestNodes(t, 1, func(cfg *node.Config) {
+		cfg.HTTP, cfg.Admin, cfg.Broker.Quotas, cfg.Delivery.Buckets = aws, admin, quotas, buckets.Bucket
+	})
+	return &countedNode{
+		t: t, admin: admin.Addr().String(), flags: fmt.Sprintf("--protocol %s --http %s", protocol, aws.Addr()),
+		quotas: quotas, node: nodes[0], store: buckets.Dir(),
+	}
 }
 
 // bench runs a load, and checks that no flow is counted for longer than the command ran.
@@ -133,13 +154,17 @@ func (n *countedNode) checkLoads() {
 }
 
 func (n *countedNode) checkThrottledReads(stream string, read *figures.Flow, readers int64) {
-	if testnet.Simulated(n.t) {
-		n.want(stream, "read_throttled_calls", read.Rejected, readers)
-	} else if counted := n.counter(stream, "read_throttled_calls"); counted < read.Rejected || read.Rejected < counted/2 {
-		// On a busy machine, one reader can be throttled many times while the other starts.
-		n.t.Errorf("%s: the report has %d throttled reads, and the node %d", stream, read.Rejected, counted)
+	if subscribes := stream == "fanout" || stream == "group"; read.FailuresUncounted != subscribes {
+		n.t.Errorf("%s: failed reads are marked as uncounted: %v", stream, read.FailuresUncounted)
 	}
-	if want := n.quotas && stream != "fanout"; (read.Rejected > 0) != want && (testnet.Simulated(n.t) || !want) {
+	polls := read.Rejected - read.Errors["ThroughputExceeded (iterator)"] // the shard's counter has only polls
+	if testnet.Simulated(n.t) {
+		n.want(stream, "read_throttled_calls", polls, readers)
+	} else if counted := n.counter(stream, "read_throttled_calls"); counted < polls || polls < counted/2 {
+		// On a busy machine, one reader can be throttled many times while the other starts.
+		n.t.Errorf("%s: the report has %d throttled reads, and the node %d", stream, polls, counted)
+	}
+	if want := n.quotas && !read.FailuresUncounted; (read.Rejected > 0) != want && (testnet.Simulated(n.t) || !want) {
 		n.t.Errorf("%s: %d reads were throttled", stream, read.Rejected)
 	}
 }
@@ -154,6 +179,17 @@ func (n *countedNode) checkConsume(protocol string) {
 	n.want(stream, "out_records", r.Read.Records, 2*n.counter(stream, "in_records"))
 	n.want(stream, "out_bytes", r.Read.Bytes, 2*n.counter(stream, "in_bytes"))
 	n.checkThrottledReads(stream, r.Read, 2)
+	if protocol == "json" { // only the AWS API counts requests for iterators
+		var counted int64
+		for _, s := range metricsAt(n.t, n.admin)["runnel_aws_requests_total"] {
+			if s.Labels["operation"] == "GetShardIterator" && s.Labels["code"] != "OK" {
+				counted += int64(s.Value)
+			}
+		}
+		if reported := r.Read.Errors["ThroughputExceeded (iterator)"]; counted < reported || counted > reported+2 {
+			n.t.Errorf("consume: the report has %d throttled requests for an iterator, and the node %d", reported, counted)
+		}
+	}
 	if r.Read.Records == 0 || r.Read.Seconds < 2 {
 		n.t.Errorf("consume read %d records in %v s", r.Read.Records, r.Read.Seconds)
 	}
@@ -168,5 +204,48 @@ func (n *countedNode) checkProducer() {
 	// 4 MB need more than two seconds of the quota, after the burst.
 	if p := r.Put; p.Records != 40 || (p.Retried > 0) != n.quotas || n.quotas && p.Seconds < 2.5 {
 		n.t.Errorf("the producer stored %d records with %d retries in %v s", p.Records, p.Retried, p.Seconds)
+	}
+}
+
+// checkGroup exceeds the quota with small records, which fit into a member's flow-control window.
+// The node counts records again that it had to hold back for lack of credit.
+func (n *countedNode) checkGroup() {
+	must(n.t, "", "stream", "create", "group", "--shards", "1")
+	r := n.bench("group --stream group --duration 1s --rate 2400 --batch 400 --size 20")
+	n.want("group", "in_records", r.Put.Records, 0)
+	n.want("group", "in_bytes", r.Put.Bytes, 0)
+	n.want("group", "write_throttled_records", r.Put.Rejected, 0)
+	n.want("group", "out_records", r.Read.Records, 0)
+	n.want("group", "out_bytes", r.Read.Bytes, 0)
+	n.checkThrottledReads("group", r.Read, 0)
+	if r.Put.Records+r.Put.Rejected != 2400 || (r.Put.Rejected > 0) != n.quotas || r.Read.Records != r.Put.Records || r.Read.Unread != 0 {
+		n.t.Errorf("group: put %+v, read %+v", r.Put.Summary(), r.Read.Summary())
+	}
+}
+
+// checkDelivery loads an existing delivery stream, whose counters outlast the load.
+func (n *countedNode) checkDelivery() {
+	t, c := n.t, n.node.Client(n.t)
+	must(t, "", "stream", "create", "source", "--shards", "1")
+	if err := c.CreateDelivery(t.Context(), "archive", "source", client.Bucket{Name: "lake", BufferMiB: 1, BufferFor: time.Second}); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(2 * time.Second) // of simulated time, in which it becomes active
+	r := n.bench("delivery --delivery archive --duration 1s --rate 24 --batch 12 --size 100000 --object-store " + n.store)
+	n.want("source", "in_records", r.Put.Records, 0)
+	n.want("source", "in_bytes", r.Put.Bytes, 0)
+	n.want("source", "write_throttled_records", r.Put.Rejected, 0)
+	if r.Put.Records+r.Put.Rejected != 24 || (r.Put.Rejected > 0) != n.quotas || r.Read.Records != r.Put.Records || r.Read.Bytes != r.Put.Bytes || !r.Read.FailuresUncounted {
+		t.Errorf("delivery: put %+v, read %+v", r.Put.Summary(), r.Read.Summary())
+	}
+	reported := map[string]int64{"records": r.Read.Records}
+	for _, total := range r.Totals {
+		reported[total.Name] = total.Value
+	}
+	metrics := metricsAt(t, n.admin)
+	for figure, name := range map[string]string{"records": "records", "objects": "batches", "bytes before compression": "bytes"} {
+		if counted := metrics["runnel_delivery_"+name+"_total"]; len(counted) != 1 || int64(counted[0].Value) != reported[figure] {
+			t.Errorf("delivery: the report has %d %s, and the node %v", reported[figure], figure, counted)
+		}
 	}
 }

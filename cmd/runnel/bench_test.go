@@ -51,7 +51,9 @@ func TestBench(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &r); err != nil || r.Checked == nil || r.Checked.Acknowledged == 0 || len(r.Checked.Broken) != 0 {
 		t.Errorf("%v, verify found %+v", err, r.Checked)
 	}
-	if out := must(t, "", "bench", "merge", path("a.json"), path("a.json"), "--json", path("b.json")); !strings.Contains(out, "2 processes") {
+	// The twin is another process that did the same at the same time.
+	editReport(t, path("a.json"), path("twin.json"), func(r *figures.Report) { r.Began = r.Began.Add(time.Nanosecond) })
+	if out := must(t, "", "bench", "merge", path("a.json"), path("twin.json"), "--json", path("b.json")); !strings.Contains(out, "2 processes") {
 		t.Errorf("merged:\n%s", out)
 	}
 	if out := must(t, "", "bench", "compare", path("a.json"), path("b.json")); !strings.Contains(out, "put records/s") || !strings.Contains(out, "2.00") {

@@ -125,8 +125,11 @@ func TestBenchDelivery(t *testing.T) {
 
 func TestBenchRejectsWorkloadsBeforeTheLoad(t *testing.T) {
 	t.Parallel()
-	startDev(t, filepath.Join(t.TempDir(), "data"))
+	dev := startDev(t, filepath.Join(t.TempDir(), "data"))
+	must(t, "", "stream", "create", "small", "--shards", "1")
+	large := strings.Repeat("x", 2_000_000)
 	files := strings.NewReplacer(
+		"ID", workloadFile(t, "id.json", `{"id": {{key}}}`),
 		"QUOTES", workloadFile(t, "t.json", "{\n  \"at\": {{time}}\n}"),
 		"CSV", workloadFile(t, "s.csv", "a\n\"open\n"),
 	)
@@ -134,7 +137,24 @@ func TestBenchRejectsWorkloadsBeforeTheLoad(t *testing.T) {
 		{"produce --template -", "a\nb {{int 1}}", "--template: standard input: line 2, column 3: an argument is missing"},
 		{"produce --template QUOTES", "", "t.json: line 2, column 9: the output is not JSON"},
 		{"produce --template -", "{{repeat 9999}}{{hex 999}}{{end}}", "line 1, column 1: the output can exceed the limit of 1048320 bytes"},
-		{"produce --template - --batch 500", "{{hex 1000000}}", "the limit is 1024 MiB"},
+		{"produce --template - --batch 10 --callers 500", "{{hex 1000000}}", "the limit is 1024 MiB"},
+		{"produce --template - --batch 500", "{{letters 30000}}", "--template: standard input: records 1 to 350 have"},
+		{"produce --samples - --batch 12", "a\n" + strings.Repeat(large[:1_000_000]+"\n", 11), "records 1 to 12 have"},
+		{"produce --samples - --stream small", "a\nb\n" + large, "standard input: line 3"},
+		{"produce --samples - --stream small --protocol json --http " + dev.aws, "a\nb\n" + large, "standard input: line 3"},
+		{"produce --template - --stream small", "{{hex 999999}}{{hex 999999}}", "the limit of 1048320 bytes"},
+		{"produce --size 2000000 --stream small --threshold put.failed<=0", "", "the stream's limit is 1048576"},
+		{"group --size 30000 --batch 500", "", "lower --batch"},
+		{"produce --template ID", "", "id.json: line 1, column 8: the output is not JSON"},
+		{"produce --events --partition-key a\"b", "", "--events cannot use these keys"},
+		{"produce --samples=", "", "--samples: the value is empty"},
+		{"produce --template=", "", "--template: the value is empty"},
+		{"produce --key-template=", "", "--key-template: the value is empty"},
+		{"produce --partition-key=", "", "--partition-key: the value is empty"},
+		{"produce --samples - --key-field=", "a", "--key-field: the value is empty"},
+		{"delivery --delivery=", "", "--delivery: the value is empty"},
+		{"delivery --direct --keys hot", "", "--keys has no effect"},
+		{"delivery --direct --template - --random-key", "{{counter}}", "--random-key has no effect"},
 		{"produce --template {{uuid}}", "", "--template takes a file name"},
 		{"mixed --key-template k{{hex}}", "", "--key-template: line 1, column 2: an argument is missing"},
 		{"produce --samples -", "\n\n", "standard input: there are no records"},
@@ -174,6 +194,10 @@ func TestBenchRecords(t *testing.T) {
 	out := must(t, "a<\n\xff\n", "bench", "records", "--samples", "-", "--raw", "--partition-key", "k", "--count", "2", "--output", "json")
 	if want := `{"partitionKey":"k","data":"a<"}` + "\n" + `{"partitionKey":"k","dataBase64":"/w=="}` + "\n"; out != want {
 		t.Errorf("samples gave %q", out)
+	}
+	numbered := workloadFile(t, "id.json", `{"id": {{key}}}`)
+	if out := must(t, "", "bench", "records", "--template", numbered, "--key-template", "{{int 7 7}}", "--count", "1"); out != `{"id": 7}`+"\n" {
+		t.Errorf("a numeric key gave %q", out)
 	}
 	if out := must(t, "", "bench", "records", "--size", "10"); len(out) != 5*11 {
 		t.Errorf("five random payloads are %q", out)

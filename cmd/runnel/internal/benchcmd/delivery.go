@@ -56,8 +56,5 @@ func (b *bench) checkDelivery() error {
 	if d.To.BufferFor%time.Second != 0 {
 		return fmt.Errorf("--buffer-for: %v is not a whole number of seconds", d.To.BufferFor)
 	}
-	if b.records != nil && b.records.Constant() {
-		return errors.New("all payloads are equal, so the load cannot tell which record is in which object; use different samples, or {{counter}} in a template")
-	}
-	return nil
+	return b.rejectEmpty("delivery", "bucket", "object-store")
 }

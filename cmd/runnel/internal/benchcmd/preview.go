@@ -36,6 +36,9 @@ samples, or to write test data.`,
 			if err := b.settings.Load(cli.Sources(cmd), config.Known()...); err != nil {
 				return err
 			}
+			if err := b.workload.read(defaultLimits); err != nil {
+				return cli.Usage("%w", err)
+			}
 			return b.printRecords(cmd.Context(), count, output == "json")
 		},
 	}

@@ -2,9 +2,13 @@ package benchcmd
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -86,13 +90,9 @@ reports.`,
 		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
 			return err
 		}
-		var reports []*figures.Report
-		for _, path := range args {
-			r, err := readReport(path)
-			if err != nil {
-				return err
-			}
-			reports = append(reports, r)
+		reports, err := readDistinct(std, args)
+		if err != nil {
+			return err
 		}
 		all, err := figures.Merge(reports...)
 		if err != nil {
@@ -103,7 +103,16 @@ reports.`,
 			return cli.Usage("%w", err)
 		}
 		all.Verdicts = threshold.Judge(all, thresholds)
-		if err := files.create(); err != nil {
+		strict := len(thresholds) > 0
+		var inputs usedFiles
+		for _, path := range args {
+			inputs.addPath("a report to merge", path)
+		}
+		// Without thresholds, --json may replace an input, whose figures it contains: scripts add up reports that way.
+		if replaced, err := os.Stat(files.path("json")); err == nil && !strict {
+			inputs = slices.DeleteFunc(inputs, func(f usedFile) bool { return os.SameFile(f.info, replaced) })
+		}
+		if err := files.create(std, strict, inputs); err != nil {
 			return err
 		}
 		if err := files.write(all); err != nil {
@@ -112,9 +121,57 @@ reports.`,
 		if err := all.Text(std.Out); err != nil {
 			return err
 		}
-		return verdictOutcome(all)
+		return mergedOutcome(all, reports)
 	}
 	return cmd
+}
+
+// readDistinct reads reports, and leaves out those that repeat an earlier one, which would double its rates.
+func readDistinct(std Stdio, paths []string) (reports []*figures.Report, _ error) {
+	first := map[[sha256.Size]byte]string{}
+	for _, path := range paths {
+		r, err := readReport(path)
+		if err != nil {
+			return nil, err
+		}
+		hash := sha256.New()
+		if err := r.WriteJSON(hash); err != nil {
+			return nil, err
+		}
+		sum := [sha256.Size]byte(hash.Sum(nil))
+		if earlier, repeated := first[sum]; repeated {
+			fmt.Fprintf(std.Err, "warning: %s is the same report as %s, and counts only once\n", path, earlier)
+			continue
+		}
+		first[sum], reports = path, append(reports, r)
+	}
+	return reports, nil
+}
+
+// mergedOutcome returns the error for the exit code of a merge, which only thresholds make a judgment.
+func mergedOutcome(all *figures.Report, parts []*figures.Report) error {
+	switch err := verdictOutcome(all); {
+	case len(all.Verdicts) == 0:
+		return nil
+	case all.Checked != nil && len(all.Checked.Broken) > 0:
+		return &cli.Failure{Code: cli.ExitCorrupt, Err: scenario.ErrBroken}
+	case err == nil && slices.ContainsFunc(parts, endedEarly):
+		return &cli.Failure{Code: cli.ExitThreshold, Err: errors.New("a load was interrupted, so it has not shown that the thresholds hold")}
+	default:
+		return err
+	}
+}
+
+// endedEarly reports whether a load was interrupted although it had a duration.
+func endedEarly(r *figures.Report) bool {
+	var text string
+	if i := slices.IndexFunc(r.Setup, func(s figures.Setting) bool { return s.Name == "duration" }); i >= 0 {
+		text = r.Setup[i].Value
+	} else if i := slices.IndexFunc(loads, func(l loadCommand) bool { return l.name == r.Load }); i >= 0 {
+		text = loads[i].duration
+	}
+	duration, err := time.ParseDuration(text)
+	return r.Interrupted && (err != nil || duration > 0)
 }
 
 // mergedThresholds returns those of the setting or else those of the reports, which are all of one load.

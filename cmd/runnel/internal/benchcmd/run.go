@@ -1,8 +1,10 @@
 package benchcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,6 +29,9 @@ type bench struct {
 	target
 	run   scenario.Config
 	files reportFiles
+
+	workload  *workloadChoice
+	sizesFile string
 
 	thresholds []threshold.Threshold
 	search     bool
@@ -109,11 +114,14 @@ func (b *bench) do(ctx context.Context) error {
 	}
 	defer func() { _ = done() }() // it has nothing to lose
 	b.run.Service, b.run.Setup = service, b.setup()
+	if err := b.prepareRecords(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
 	run, err := scenario.New(b.load, b.run)
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
-	if err := b.files.create(); err != nil {
+	if err := b.files.create(b.std, b.strict(), b.inputs()); err != nil {
 		return err
 	}
 	var result *figures.Report
@@ -123,15 +131,34 @@ func (b *bench) do(ctx context.Context) error {
 		result.Verdicts = threshold.Judge(result, b.thresholds)
 	}
 	if result == nil {
-		if err != nil && ctx.Err() != nil {
-			return context.Cause(ctx)
+		if errors.Is(err, scenario.ErrCleanup) {
+			return errors.Join(context.Cause(ctx), err)
 		}
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	if werr := b.publish(result); werr != nil {
 		return errors.Join(err, werr)
 	}
-	return outcome(result, err)
+	if err := outcome(result, err); err != nil {
+		return err
+	}
+	if result.Interrupted && b.run.Duration > 0 && (b.search || len(b.thresholds) > 0) {
+		return &cli.Failure{Code: cli.ExitInterrupted, Err: errors.New("the load was interrupted, so it has not shown that the thresholds hold")}
+	}
+	return nil
+}
+
+// inputs returns the files that the load's records come from.
+func (b *bench) inputs() (all usedFiles) {
+	all.addPath("the file of --sizes", b.sizesFile)
+	for flag, path := range map[string]string{"--samples": b.workload.samples, "--template": b.workload.template} {
+		if path != "-" {
+			all.addPath("the file of "+flag, path)
+		} else if file, ok := b.std.In.(*os.File); ok {
+			all.addOpen("the standard input of "+flag, file)
+		}
+	}
+	return all
 }
 
 // watch does a run and shows its progress.

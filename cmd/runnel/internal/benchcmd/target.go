@@ -99,8 +99,11 @@ func (b *bench) awsConfig(url string) (overaws.Config, error) {
 }
 
 // given reports whether a setting was chosen in any way, even if its flag repeats the default.
-func (b *bench) given(name string) bool {
-	return b.settings.FromFlag(name) || slices.ContainsFunc(b.settings.Chosen(), func(s *config.Setting) bool { return s.Name == name })
+func (b *bench) given(name string) bool { return b.settings.FromFlag(name) || b.isChosen(name) }
+
+// isChosen reports whether a setting differs from its default.
+func (b *bench) isChosen(name string) bool {
+	return slices.ContainsFunc(b.settings.Chosen(), func(s *config.Setting) bool { return s.Name == name })
 }
 
 // useRegion applies --region to stream names. The AWS protocol has the region in its signatures.

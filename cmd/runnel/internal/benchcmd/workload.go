@@ -3,6 +3,7 @@ package benchcmd
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -29,6 +30,14 @@ var checkingLoads = []string{"queue", "verify", "soak"}
 // configuration file may have them for that command, so there they count only with --samples.
 var putSettingNames = []string{"format", "raw", "skip-records", "skip-bad", "key-field", "partition-key", "random-key"}
 
+var (
+	keySettingNames    = []string{"keys", "key-template", "key-field", "partition-key", "random-key"}
+	customSettingNames = []string{"samples", "template", "events", "key-template", "partition-key", "random-key"}
+)
+
+// keyAction matches the actions of a template whose output depends on the key.
+var keyAction = regexp.MustCompile(`\{\{\s*(per)?key\b`)
+
 // blankEnd matches the last line feed of a template and any blank lines after it, which editors add.
 var blankEnd = regexp.MustCompile(`\n[ \t\n]*$`)
 
@@ -43,11 +52,16 @@ type workloadChoice struct {
 
 	input   feed.Input
 	skipBad bool
+
+	// These are set by read.
+	limits          putLimits
+	templateUsesKey bool
 }
 
 // workloadSettings adds the settings that take payloads and keys from samples or templates.
 func (b *bench) workloadSettings() {
 	w, s := &workloadChoice{bench: b}, b.settings
+	b.workload = w
 	add := func(set config.Setting) {
 		if slices.Contains(checkingLoads, b.load) { // the flag exists so that the error can say why
 			placeholder := strings.Split(set.Usage, "`")[1]
@@ -66,7 +80,7 @@ func (b *bench) workloadSettings() {
 		add(config.Setting{Name: "skip-bad", Usage: "`on|off`: report and skip invalid or oversized samples instead of stopping", Default: "off", Bool: true, Parse: config.Switch(&w.skipBad)})
 		w.input.Add(s)
 	}
-	s.Check(w.apply)
+	s.Check(w.check)
 }
 
 // chosen returns the flags of those settings that the user has chosen for this command.
@@ -82,10 +96,13 @@ func (w *workloadChoice) chosen(names ...string) (flags []string) {
 
 // check rejects a setting that the load would ignore.
 func (w *workloadChoice) check() error {
+	if err := w.rejectEmpty("samples", "template", "key-template", "key-field", "partition-key"); err != nil {
+		return err
+	}
 	payloads := w.chosen("samples", "template", "events")
 	sizes := w.chosen("size", "sizes")
-	keys := w.chosen("keys", "key-template", "key-field", "partition-key", "random-key")
-	custom := w.chosen("samples", "template", "events", "key-template", "partition-key", "random-key")
+	keys := w.chosen(keySettingNames...)
+	custom := w.chosen(customSettingNames...)
 	forSamples := w.chosen("format", "raw", "skip-records", "skip-bad")
 	if len(sizes) == 0 && w.settings.FromFlag("size") {
 		sizes = []string{"--size"}
@@ -109,11 +126,13 @@ func (w *workloadChoice) check() error {
 	return nil
 }
 
-// apply reads the files and sets the source of the load, if any setting asks for one.
-func (w *workloadChoice) apply() (err error) {
-	if err := w.check(); err != nil {
-		return err
-	}
+// custom reports whether any setting replaces the random records or their keys.
+func (w *workloadChoice) custom() bool { return len(w.chosen(customSettingNames...)) > 0 }
+
+// read reads the files and sets the source of the load, if any setting asks for one. It runs once the
+// limits of the stream are known, so that an oversized record is reported with its position.
+func (w *workloadChoice) read(limits putLimits) (err error) {
+	w.limits = limits
 	records := &workload.Workload{Sizes: w.run.Sizes, Keys: w.run.Keys}
 	if records.KeyTemplate, err = w.parseKeyTemplate(); err != nil {
 		return err
@@ -124,16 +143,41 @@ func (w *workloadChoice) apply() (err error) {
 			records.Keys = nil
 		}
 	case w.template != "":
-		records.Template, err = w.readTemplate()
+		records.Template, err = w.readTemplate(trialKeys(records))
 	case w.events:
-		records.Template = recordgen.Events()
+		if records.Template, err = recordgen.ParseJSON(recordgen.EventsText, w.maxPayloadBytes(), trialKeys(records)); err != nil {
+			return fmt.Errorf("--events cannot use these keys: the built-in template: %w", err)
+		}
 	case records.KeyTemplate == nil:
+		return w.checkKeysAreUsed()
+	}
+	if err != nil {
+		return err
+	}
+	w.records, w.run.Source, w.run.Sizes = records, records.Source, records.PayloadSizes()
+	return w.checkKeysAreUsed()
+}
+
+// trialKeys returns a generator of the keys that a template will be given.
+func trialKeys(records *workload.Workload) func(*recordgen.State) string {
+	if t := records.KeyTemplate; t != nil {
+		return func(s *recordgen.State) string { return string(t.Append(nil, s)) }
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	return func(*recordgen.State) string { return records.Keys.Key(random) }
+}
+
+// checkKeysAreUsed rejects a flag for keys that are neither sent nor part of the payloads.
+func (w *workloadChoice) checkKeysAreUsed() error {
+	if !w.limits.direct || w.events || w.templateUsesKey {
 		return nil
 	}
-	if err == nil {
-		w.records, w.run.Source, w.run.Sizes = records, records.Source, records.PayloadSizes()
+	for _, flag := range w.chosen(keySettingNames...) {
+		if w.settings.FromFlag(strings.TrimPrefix(flag, "--")) {
+			return fmt.Errorf("%s has no effect: direct puts into a delivery stream have no partition keys", flag)
+		}
 	}
-	return err
+	return nil
 }
 
 // parseKeyTemplate returns the template of the keys, or nil if they have another origin.
@@ -158,10 +202,7 @@ func (w *workloadChoice) parseKeyTemplate() (*recordgen.Template, error) {
 
 // maxPayloadBytes returns the size of the largest payload that the load can put with any key.
 func (w *workloadChoice) maxPayloadBytes() int {
-	if w.run.Stream == "" { // a temporary stream has the default limit
-		return stream.DefaultMaxRecordBytes - recordgen.MaxKeyBytes
-	}
-	return stream.MaxRecordBytes - recordgen.MaxKeyBytes
+	return w.limits.recordBytes - recordgen.MaxKeyBytes
 }
 
 func (w *workloadChoice) readSamples() ([]stream.Record, error) {
@@ -205,7 +246,7 @@ func (w *workloadChoice) samplesHint(err error) string {
 	return w.input.FormatHint(err)
 }
 
-func (w *workloadChoice) readTemplate() (*recordgen.Template, error) {
+func (w *workloadChoice) readTemplate(keys func(*recordgen.State) string) (*recordgen.Template, error) {
 	file, _, err := feed.Open(w.template, w.std.In)
 	if err != nil && strings.Contains(w.template, "{{") {
 		return nil, errors.New("--template takes a file name; to give the text, pipe it in: echo 'TEXT' | runnel bench " + w.load + " --template -")
@@ -213,14 +254,16 @@ func (w *workloadChoice) readTemplate() (*recordgen.Template, error) {
 		return nil, fmt.Errorf("--template: %w", err)
 	}
 	defer file.Close()
-	kind := recordgen.Text
-	if extensions := strings.Split(strings.ToLower(filepath.Base(w.template)), ".")[1:]; slices.Contains(extensions, "json") {
-		kind = recordgen.JSON
-	}
 	var t *recordgen.Template
-	text, err := textfile.ReadAll(file, maxTemplateBytes)
-	if err == nil {
-		t, err = recordgen.Parse(string(blankEnd.ReplaceAll(text, nil)), kind, w.maxPayloadBytes())
+	content, err := textfile.ReadAll(file, maxTemplateBytes)
+	text := string(blankEnd.ReplaceAll(content, nil))
+	w.templateUsesKey = keyAction.MatchString(text)
+	switch extensions := strings.Split(strings.ToLower(filepath.Base(w.template)), ".")[1:]; {
+	case err != nil:
+	case slices.Contains(extensions, "json"):
+		t, err = recordgen.ParseJSON(text, w.maxPayloadBytes(), keys)
+	default:
+		t, err = recordgen.Parse(text, recordgen.Text, w.maxPayloadBytes())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--template: %s: %w", feed.Name(w.template), err)

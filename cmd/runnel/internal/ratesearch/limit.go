@@ -51,6 +51,8 @@ func (s *search) limit() (limit, reason string) {
 	case st.CPU >= saturated:
 		return "generator", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: it used %.0f %% of its processors. "+
 			"Raise --batch, or load from more machines.", 100*st.CPU)
+	case st.onlyReadersBehind():
+		return "readers", failed + " The reads are the limit: the puts met their thresholds, but the readers fell behind."
 	case s.probe != nil && (s.probe.Passed || sentRate(s.probe.report.Put) >= probeGain*sentRate(put)):
 		return "callers", failed + fmt.Sprintf(" The generator is the limit, and the server may take more: every caller was busy, "+
 			"and %d instead of %d did better at that rate. Raise --callers or --batch.", probeFactor*s.Load.Callers, s.Load.Callers)
@@ -65,21 +67,30 @@ func (s *search) limit() (limit, reason string) {
 	return "server", failed + " The server is the limit."
 }
 
-// throttled reports whether quotas explain the step's failure.
-func (st *step) throttled() bool {
-	failed := func(prefixes ...string) bool {
-		return slices.ContainsFunc(st.Verdicts, func(v figures.Verdict) bool {
-			return !v.Passed && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(v.Threshold, p) })
-		})
-	}
-	read := st.report.Read
-	return failed(quotaVerdict) || st.retriedAtQuota() ||
-		failed("put.rejected", "put.failed") && mostlyThrottled(st.report.Put) ||
-		failed("read.") && mostlyThrottled(read) && 10*read.Rejected > read.Calls // a few are normal
+// onlyReadersBehind reports whether the step's drain was too long, although its puts passed.
+func (st *step) onlyReadersBehind() bool {
+	return st.failedAny(drainVerdict) && !st.failedAny("put.", "sent")
 }
 
-// writesThrottled reports whether the step has shown that the write quota is enforced.
-func (st *step) writesThrottled() bool { return mostlyThrottled(st.report.Put) || st.retriedAtQuota() }
+// failedAny reports whether the step failed a threshold that starts with one of the prefixes.
+func (st *step) failedAny(prefixes ...string) bool {
+	return slices.ContainsFunc(st.Verdicts, func(v figures.Verdict) bool {
+		return !v.Passed && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(v.Threshold, p) })
+	})
+}
+
+// throttled reports whether quotas explain the step's failure.
+func (st *step) throttled() bool {
+	read := st.report.Read
+	return st.failedAny(quotaVerdict) || st.retriedAtQuota() ||
+		st.failedAny("put.rejected", "put.failed") && mostlyThrottled(st.report.Put) ||
+		st.failedAny("read.", drainVerdict) && mostlyThrottled(read) && 10*read.Rejected > read.Calls // a few are normal
+}
+
+// showsQuotas reports whether the step has shown that the quotas are enforced.
+func (st *step) showsQuotas() bool {
+	return mostlyThrottled(st.report.Put) || mostlyThrottled(st.report.Read) || st.retriedAtQuota()
+}
 
 func mostlyThrottled(f *figures.Flow) bool {
 	return f != nil && 2*f.Errors[stream.CodeThroughputExceeded.String()] > f.Rejected

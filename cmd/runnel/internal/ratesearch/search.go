@@ -4,6 +4,7 @@ package ratesearch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -38,14 +39,16 @@ const (
 	keptUp = 0.95
 	// overloaded is the part below which a failure needs no confirmation.
 	overloaded = 0.8
+	// drainMargin is the time that the last records may take to arrive even if the readers keep up.
+	drainMargin = 200 * time.Millisecond
 )
 
 // step is a finished run.
 type step struct {
 	figures.Step
 	report *figures.Report
-	sizing *figures.Sizing
-	// quotaUsed is the part of its write quota that the busiest shard took.
+	keyed  bool // its records had keys, and so went to the shards of a stream
+	// quotaUsed is the part of its write or read quota that the busiest shard needs.
 	quotaUsed float64
 	// doubted marks a failure that a second run at the same rate has to confirm. It sets no bound.
 	doubted bool
@@ -78,7 +81,8 @@ func Run(ctx context.Context, cfg Config) (*figures.Report, error) {
 		// Busy callers look the same whether they are too few or the server is slow; only more of them
 		// can tell. If that load cannot begin, as when its batches do not fit into memory, the question stays open.
 		var err error
-		if s.probe, err = s.run(ctx, s.failed.Rate, probeFactor*cfg.Load.Callers); s.probe != nil && err != nil || ctx.Err() != nil {
+		s.probe, err = s.run(ctx, s.failed.Rate, probeFactor*cfg.Load.Callers)
+		if s.probe != nil && err != nil || errors.Is(err, scenario.ErrCleanup) || ctx.Err() != nil {
 			return s.endEarly(ctx, s.probe, err)
 		}
 	}
@@ -95,7 +99,7 @@ func (s *search) add(st *step) {
 	s.steps = append(s.steps, st)
 	// A shard allows a burst of one second, so a short step can pass at a rate that its stream cannot
 	// sustain. Once a step has shown that quotas are enforced, such steps fail, earlier ones too.
-	enforced := slices.ContainsFunc(s.steps, (*step).writesThrottled)
+	enforced := slices.ContainsFunc(s.steps, (*step).showsQuotas)
 	s.best, s.failed = nil, nil
 	for _, st := range s.steps {
 		if st.Passed && enforced && st.quotaUsed > 1 {
@@ -140,11 +144,16 @@ func stepLimits(thresholds []threshold.Threshold, traits scenario.Traits) []thre
 
 // run runs and judges one step. The step is nil if its load did not begin.
 func (s *search) run(ctx context.Context, rate float64, callers int) (*step, error) {
-	cfg, keys, cpu := s.Load, newKeySample(), &cpuWatch{used: s.CPUTime}
+	cfg, shards, cpu := s.Load, newShardUse(), &cpuWatch{used: s.CPUTime}
 	cfg.Pace, cfg.Callers = load.Pace{Rate: rate}, callers
 	cfg.OnPut = func(c *load.Call) {
-		keys.add(c)
+		shards.add(c)
 		cpu.sample(c.Ended)
+	}
+	var drain []figures.Verdict
+	// A limit on read.unread says how much backlog the user accepts.
+	if !slices.ContainsFunc(s.Thresholds, func(t threshold.Threshold) bool { return t.Metric() == "read.unread" }) {
+		cfg.OnDrain = func(took, delay time.Duration) { drain = append(drain, drainedInTime(took, delay, cfg.Duration)) }
 	}
 	if cfg.DrainTimeout == 0 {
 		cfg.DrainTimeout = cfg.Duration
@@ -153,15 +162,15 @@ func (s *search) run(ctx context.Context, rate float64, callers int) (*step, err
 	if r == nil {
 		return nil, err
 	}
-	st := &step{report: r, quotaUsed: keys.quotaUsed(r.Put.Rate(r.Put.Records)), Step: figures.Step{Rate: rate, Began: r.Began, Put: r.Put.Summary(), CPU: cpu.share()}}
+	st := &step{
+		Step:   figures.Step{Rate: rate, Began: r.Began, Put: r.Put.Summary(), CPU: cpu.share()},
+		report: r, keyed: shards.keyed, quotaUsed: shards.quotaUsed(r.Put.Rate(r.Put.Records), s.Traits.Pollers),
+	}
 	if r.Read != nil {
 		st.Read = new(r.Read.Summary())
 	}
-	st.Verdicts = append(threshold.Judge(r, s.limits), sentInTime(r.Put, rate))
+	st.Verdicts = append(slices.Concat(threshold.Judge(r, s.limits), drain), sentInTime(r.Put, rate))
 	st.Passed = len(threshold.Failed(st.Verdicts)) == 0
-	if st.Passed {
-		st.sizing = keys.sizing(rate, s.Traits.Pollers, cfg.Idle)
-	}
 	return st, err
 }
 
@@ -173,6 +182,18 @@ func sentInTime(put *figures.Flow, rate float64) figures.Verdict {
 	v := shareVerdict(fmt.Sprintf("sent>=%g%%", 100*keptUp), 100*keptUp, share)
 	v.Passed = share >= v.Limit
 	return v
+}
+
+const drainVerdict = "drain<="
+
+// drainedInTime judges whether the readers kept up. Those that fall behind by a part of the rate need
+// that part of the step to catch up, beyond the delay that the load has by design.
+func drainedInTime(took, delay, step time.Duration) figures.Verdict {
+	limit := (delay + drainMargin + time.Duration((1-keptUp)*float64(step))).Round(time.Millisecond)
+	return figures.Verdict{
+		Threshold: drainVerdict + limit.String(), Limit: limit.Seconds(), Unit: "seconds",
+		Value: new(took.Seconds()), Observed: figures.Took(took), Passed: took <= limit,
+	}
 }
 
 // nextRate returns the rate of the next step, a whole number, or 0 if the search is over.
@@ -208,7 +229,7 @@ func (s *search) shown() *step {
 // endEarly returns the result after an interruption or an error in the step last, which may be nil.
 func (s *search) endEarly(ctx context.Context, last *step, err error) (*figures.Report, error) {
 	shown, reason := s.shown(), "The search was interrupted, so a higher rate may pass."
-	if last == nil && shown != nil && ctx.Err() != nil {
+	if last == nil && shown != nil && ctx.Err() != nil && !errors.Is(err, scenario.ErrCleanup) {
 		err = nil // it was interrupted between two loads
 	}
 	if err != nil {
@@ -234,8 +255,17 @@ func (s *search) result(shown *step, limit, reason string) *figures.Report {
 	}
 	rates := slices.DeleteFunc(slices.Clone(s.Thresholds), func(t threshold.Threshold) bool { return !t.IsRate() })
 	r.Verdicts = slices.Concat(shown.Verdicts, threshold.Judge(r, rates))
-	if shown == s.best {
-		r.Search.Rate, r.Search.Shards = shown.Rate, shown.sizing
+	if shown != s.best {
+		return r
+	}
+	r.Search.Rate = shown.Rate
+	if !shown.keyed {
+		return r
+	}
+	r.Search.Shards = drawSample(s.Load, shown.Rate, s.Traits.Pollers).sizing(shown.Rate, s.Traits.Pollers, s.Load.Idle)
+	if shown.quotaUsed > 1 {
+		r.Search.Warning = fmt.Sprintf("Warning: at this rate, the busiest shard needs %.1f %% of its quota. A node with quotas allows that only in a burst. "+
+			"Unless it runs with --quotas off, add shards or search again with a longer --duration.", 100*shown.quotaUsed)
 	}
 	return r
 }

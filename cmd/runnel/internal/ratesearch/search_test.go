@@ -3,6 +3,7 @@ package ratesearch
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"runtime"
 	"strings"
 	"sync"
@@ -161,11 +162,9 @@ func TestViolationEndsTheSearchAndIsShown(t *testing.T) {
 }
 
 func sampleOf(key func(i int) string, size int) *keySample {
-	k := newKeySample()
+	k := &keySample{keys: map[string]traffic{}}
 	for i := range 20_000 {
-		r := client.Record{PartitionKey: key(i)}
-		r.Data = make([]byte, size-len(r.PartitionKey))
-		k.add(&load.Call{Batch: &load.Batch{Records: []client.Record{r}}})
+		k.add(key(i), size-len(key(i)))
 	}
 	return k
 }
@@ -196,7 +195,57 @@ func TestSizing(t *testing.T) {
 			t.Errorf("%s: got %+v", name, s)
 		}
 	}
-	if s := sampleOf(func(int) string { return "" }, 10).sizing(5000, 0, 0); s != nil {
-		t.Errorf("records without keys need %+v", s)
+}
+
+// fixedKey gives every record the same key.
+type fixedKey string
+
+func (k fixedKey) Key(*rand.Rand) string { return string(k) }
+
+// Forty records of 100 KB per second fill four shards to 95 %, which the step's 80 records cannot show.
+func TestSizingIgnoresTheChanceInAShortStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 3 {
+			cfg := configOf(t, &server{}, "")
+			cfg.Load.Sizes, cfg.Load.Pace.Rate, cfg.Max = load.Fixed(100_000), 40, 40
+			if r, err := Run(t.Context(), cfg); err != nil || r.Search.Shards.Needed != 4 || len(r.Search.Shards.Notes) != 1 {
+				t.Fatalf("got %+v, %v", r.Search.Shards, err)
+			}
+		}
+	})
+}
+
+func TestRecordsWithoutKeysNeedNoShards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := configOf(t, &server{}, "")
+		cfg.Load.Keys, cfg.Max = fixedKey(""), 20
+		if r, err := Run(t.Context(), cfg); err != nil || r.Search.Rate != 20 || r.Search.Shards != nil {
+			t.Errorf("got %+v, %v", r.Search, err)
+		}
+	})
+}
+
+// stuckCreation is a server on which the second stream never becomes active.
+type stuckCreation struct {
+	*server
+	created int
+}
+
+func (s *stuckCreation) Create(ctx context.Context, _ string, _ int) error {
+	if s.created++; s.created > 1 {
+		<-ctx.Done()
 	}
+	return ctx.Err()
+}
+
+func TestInterruptedSearchNamesTheStreamThatItLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		cfg := configOf(t, nil, "")
+		cfg.Load.Service = &stuckCreation{server: &server{}}
+		if r, err := Run(ctx, cfg); r.Search.Rate != 20 || !errors.Is(err, scenario.ErrCleanup) || !strings.Contains(err.Error(), "bench-produce-") {
+			t.Errorf("got %+v, %v", r.Search, err)
+		}
+	})
 }

@@ -4,75 +4,19 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
-	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/broker/quota"
 	"github.com/runnel-io/runnel/stream"
 )
 
-const (
-	// sampledRecords bounds the memory and the time that sampling takes from a step.
-	sampledRecords = 200_000
-	maxShards      = 100_000
-)
+const maxShards = 100_000
 
 // traffic is an amount of records, and of their data and keys.
 type traffic struct{ records, bytes float64 }
 
 func (t *traffic) add(o traffic) { t.records, t.bytes = t.records+o.records, t.bytes+o.bytes }
-
-// keySample counts the first records of a step by partition key. add is safe for concurrent use.
-type keySample struct {
-	seen atomic.Int64
-
-	mu            sync.Mutex
-	keys          map[string]traffic
-	total         traffic
-	stored        map[uint32]traffic // by shard, if the server's sequence numbers name it
-	storedRecords float64
-}
-
-func newKeySample() *keySample {
-	return &keySample{keys: map[string]traffic{}, stored: map[uint32]traffic{}}
-}
-
-// add counts rejected records too: leaving them out would hide a hot key.
-func (k *keySample) add(c *load.Call) {
-	if k.seen.Load() >= sampledRecords {
-		return
-	}
-	k.seen.Add(int64(len(c.Batch.Records)))
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for i := range c.Batch.Records {
-		r := &c.Batch.Records[i]
-		t, one := k.keys[r.PartitionKey], traffic{1, float64(r.Size())}
-		t.add(one)
-		k.keys[r.PartitionKey] = t
-		k.total.add(one)
-		if i < len(c.Results) && c.Results[i].Err == nil && c.Results[i].Sequence.Position > 0 {
-			shard := c.Results[i].Sequence.Shard
-			t = k.stored[shard]
-			t.add(one)
-			k.stored[shard] = t
-			k.storedRecords++
-		}
-	}
-}
-
-// quotaUsed returns the part of its write quota that the busiest shard took, given the rate at
-// which records were stored.
-func (k *keySample) quotaUsed(rate float64) (most float64) {
-	d := demand{quota: quota.Kinesis(), scale: rate / k.storedRecords}
-	for _, t := range k.stored {
-		most = max(most, d.shards(t))
-	}
-	return most
-}
 
 // demand converts sampled traffic to the number of shards that it fills at a rate.
 type demand struct {
@@ -91,6 +35,10 @@ func (d demand) shards(t traffic) float64 {
 	return max(records, bytes, reads)
 }
 
+func (k *keySample) demand(rate float64, pollers int) demand {
+	return demand{quota: quota.Kinesis(), scale: rate / k.total.records, pollers: float64(pollers)}
+}
+
 // roundUp keeps a rounding error from adding a shard to a load that exactly fills its shards.
 func roundUp(shards float64) int { return int(math.Ceil(shards - 1e-9)) }
 
@@ -98,10 +46,7 @@ func roundUp(shards float64) int { return int(math.Ceil(shards - 1e-9)) }
 // shard's read quota and rest for idle between reads. Subscribers need no shards of their own,
 // because each may read twice as fast as a shard is written.
 func (k *keySample) sizing(rate float64, pollers int, idle time.Duration) *figures.Sizing {
-	if k.total.records == k.keys[""].records { // records without keys go to a delivery stream, not to shards
-		return nil
-	}
-	d := demand{quota: quota.Kinesis(), scale: rate / k.total.records, pollers: float64(pollers)}
+	d := k.demand(rate, pollers)
 	records, bytes, reads := d.byQuota(k.total)
 	s := &figures.Sizing{ForRecords: roundUp(records), ForBytes: roundUp(bytes), ForReads: roundUp(reads)}
 	even := max(1, s.ForRecords, s.ForBytes, s.ForReads)

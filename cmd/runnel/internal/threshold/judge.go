@@ -41,6 +41,7 @@ func (t Threshold) allows(value float64) bool {
 
 var (
 	errNoSamples = errors.New("no samples")
+	errUncounted = errors.New("not measured for these readers")
 	errLegacy    = errors.New("not measured by the release that wrote the report")
 )
 
@@ -70,6 +71,9 @@ func (t Threshold) observe(r *figures.Report) (float64, error) {
 			return 0, errNoSamples
 		}
 		return float64(m.count(f)), nil
+	}
+	if f.FailuresUncounted {
+		return 0, errUncounted
 	}
 	total := f.Records + f.Rejected + f.Unknown + f.Missed
 	if m.read {

@@ -56,6 +56,8 @@ func metricNamed(name string, load scenario.Traits) (metric, error) {
 		return m, fmt.Errorf("this load does not measure %s: it only reads", name)
 	case m.read && !load.Reads:
 		return m, fmt.Errorf("this load does not measure %s: it only puts", name)
+	case m.read && m.kind == failureKind && !load.ReadFailures:
+		return m, fmt.Errorf("this load does not measure %s: its readers retry without reporting failures; limit read.lag or read.max instead", name)
 	case m.read && m.kind == latencyKind && !load.ReadLatency, m.kind == lagKind && !load.Lag:
 		return m, fmt.Errorf(`this load does not measure %s; "runnel bench mixed" does`, name)
 	}
