@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/client/queue"
 	"github.com/runnel-io/runnel/internal/seeded"
 	"github.com/runnel-io/runnel/internal/simcluster"
@@ -28,6 +29,11 @@ type tally = map[string]int
 //
 // RUNNEL_SIM_CLIENT_WORLDS sets their number. Package seeded explains RUNNEL_SIM_SEED.
 func TestSimulation(t *testing.T) {
+	// The shared zstd encoder and decoder create channels when they are first used. Those must not belong
+	// to the bubble of one world.
+	if _, err := packing.Decompress(packing.Compress(new(record).data())); err != nil {
+		t.Fatal(err)
+	}
 	worlds := simcluster.EnvNumber(t, "RUNNEL_SIM_CLIENT_WORLDS", testenv.Size(2, 20))
 	tallies := seeded.Run(t, worlds, func(world *testing.T, seed uint64) func() (tally, error) {
 		if t.Failed() { // one failing seed is enough
