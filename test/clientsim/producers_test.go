@@ -114,6 +114,8 @@ func (p *writer) answer(r *record, result producer.Result) {
 	case r.err == nil:
 		p.acknowledge(r, result)
 	case wraps(r.err, stream.CodeNotFound) && p.ledger.deletedSince(r.changes):
+	case wraps(r.err, stream.CodeNotFound) && mayBeStored(r.err) && p.ledger.changes > 0:
+		// The producer had missed the recreation, and never moves an unconfirmed batch to the new stream.
 	case stream.CodeOf(r.err) == stream.CodeForgotten && w.skipped.Load() > 0:
 	case waited < p.cfg.Timeout-timeoutSlack:
 		w.violate("%v failed after %v, although the timeout is %v: %w", r, waited, p.cfg.Timeout, r.err)
