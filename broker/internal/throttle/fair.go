@@ -17,15 +17,27 @@ import (
 // and meet the plain bucket.
 type fairWrite struct {
 	quota.Write
-	limits quota.Limits
-	used   time.Duration // the cost of all admitted writes
-	// rejectedAt holds, by size class, 1 more than used at the first rejection since a write of the
-	// class was admitted; 0 if there was none.
-	rejectedAt [sizeClasses]time.Duration
+	limits  quota.Limits
+	used    time.Duration // the cost of all admitted writes
+	classes [sizeClasses]sizeClass
 }
 
 // sizeClasses covers costs from under 2 ms to the 10 s of the largest record, in powers of two.
 const sizeClasses = 14
+
+// sizeClass tracks the rejected writes of similar cost. Any admitted write of the class ends the first
+// wait. The largest write has its own, or the smaller ones of its class would starve it.
+type sizeClass struct{ first, largest wait }
+
+// wait is a rejection that no admission has followed. The zero value is none.
+type wait struct {
+	cost time.Duration // of the write
+	used time.Duration // fairWrite.used at that time
+}
+
+// abandonedAfter is how much of the quota may pass before the writer of a class's largest write is
+// assumed to have given up.
+const abandonedAfter = 30 * time.Second
 
 func newFairWrite(l quota.Limits, now time.Time) *fairWrite {
 	return &fairWrite{Write: quota.NewWrite(l, now), limits: l}
@@ -35,14 +47,20 @@ func newFairWrite(l quota.Limits, now time.Time) *fairWrite {
 func (w *fairWrite) admit(now time.Time, records, bytes int) bool {
 	seconds := max(float64(records)/w.limits.WriteRecords, float64(bytes)/w.limits.WriteBytes)
 	cost := time.Duration(seconds * float64(time.Second))
-	since := &w.rejectedAt[min(bits.Len64(uint64(cost/(2*time.Millisecond))), sizeClasses-1)]
-	overtaken := *since != 0 && w.used+1-*since >= cost && !planted.On(planted.ProducerStarves)
-	if w.TakeAll(now, records, bytes) || overtaken && w.Overdraw(now, records, bytes) {
-		w.used, *since = w.used+cost, 0
+	c := &w.classes[min(bits.Len64(uint64(cost/(2*time.Millisecond))), sizeClasses-1)]
+	isLargest := cost >= c.largest.cost
+	overtaken := func(x wait) bool { return x.cost > 0 && w.used-x.used >= cost && !planted.On(planted.ProducerStarves) }
+	if w.TakeAll(now, records, bytes) || (overtaken(c.first) || isLargest && overtaken(c.largest)) && w.Overdraw(now, records, bytes) {
+		if w.used, c.first = w.used+cost, (wait{}); isLargest {
+			c.largest = wait{}
+		}
 		return true
 	}
-	if *since == 0 {
-		*since = w.used + 1
+	if c.first.cost == 0 {
+		c.first = wait{cost, w.used}
+	}
+	if cost > c.largest.cost || w.used-c.largest.used > abandonedAfter {
+		c.largest = wait{cost, w.used}
 	}
 	return false
 }

@@ -34,10 +34,13 @@ func contend(t *testing.T, writers ...write) []float64 {
 func TestLargeWritesAreNotStarved(t *testing.T) {
 	small := write{1, 1100, 1}
 	for name, writers := range map[string][]write{
-		"a batch of many records": {small, {500, 5000, 0.02}},
-		"a record of 1 MiB":       {small, {1, 1 << 20, 0.02}},
-		"a record of 5 MiB":       {small, {1, 5 << 20, 0.02}},
-		"three sizes":             {small, {1, 60 << 10, 0.02}, {1, 900 << 10, 0.02}},
+		"a batch of many records":  {small, {500, 5000, 0.02}},
+		"a record of 1 MiB":        {small, {1, 1 << 20, 0.02}},
+		"a record of 5 MiB":        {small, {1, 5 << 20, 0.02}},
+		"a slightly larger record": {{1, 60 << 10, 1}, {1, 63 << 10, 0.02}},
+		"two similar sizes":        {small, {1, 600 << 10, 0.02}, {1, 1000 << 10, 0.02}},
+		"almost twice the size":    {{1, 600 << 10, 0.01}, {1, 1000 << 10, 0.01}},
+		"three sizes":              {small, {1, 60 << 10, 0.02}, {1, 900 << 10, 0.02}},
 	} {
 		sum, shares := 0.0, contend(t, writers...)
 		for _, share := range shares {
