@@ -229,3 +229,42 @@ func TestWithStreamID(t *testing.T) {
 		}
 	})
 }
+
+// The follower has finished one parent of a merge when the other, and the merged shard, expire.
+func TestFollowerFindsTheChildrenOfAnExpiredMerge(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n, e := clienttest.Start(t), &expiries{}
+		n.Create("s", 2)
+		c := n.Client()
+		// Shard 0 needs a grant for each record, so it stays behind.
+		for range 20 {
+			_, err := c.Put(t.Context(), "s", client.Record{PartitionKey: "a", Data: []byte("old")})
+			must(t, err)
+		}
+		reshard(t, c, 1)
+		f, err := c.Follow(t.Context(), "s", client.Horizon(), e.option(), client.WithCredit(1))
+		must(t, err)
+		defer f.Close()
+		time.Sleep(time.Second)
+		for ended := false; !ended; {
+			b, err := f.Next(aMinute(t))
+			must(t, err)
+			if ended = b.Ended; ended && b.Shard != stream.ShardName(1) {
+				t.Fatalf("%s ended first", b.Shard)
+			}
+		}
+		reshard(t, c, 2)
+		n.Advance(25 * time.Hour)
+		fill(t, c, "fresh", 40)
+		for fresh := 0; fresh < 40; {
+			for _, data := range next(t, f, 1) {
+				if data == "fresh" {
+					fresh++
+				}
+			}
+		}
+		if got := e.take(); len(got) != 2 || got[0].Shard != stream.ShardName(0) || got[1].Shard != stream.ShardName(2) {
+			t.Errorf("reports: %+v", got)
+		}
+	})
+}

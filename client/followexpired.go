@@ -1,6 +1,7 @@
 package client
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/runnel-io/runnel/stream"
@@ -19,6 +20,9 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 		return notFound
 	}
 	shards, err := f.shards()
+	if stream.CodeOf(err) == stream.CodeInUse { // the stream is being deleted
+		return notFound
+	}
 	if err == nil {
 		err = f.remember(shards)
 	}
@@ -33,7 +37,14 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.finished[id] = true
-	// The generations in between may have expired too, so descendants are found by their key ranges.
+	// A child that was waiting for this shard may have expired too. It is started all the same, so that it
+	// is reported, and leads to the descendants of its other parent.
+	for _, child := range slices.Sorted(maps.Keys(f.parents)) {
+		if slices.Contains(f.parents[child], id) && !slices.ContainsFunc(f.parents[child], f.unread) {
+			f.start(child, shardStart)
+		}
+	}
+	// Whole generations may have expired unseen, so other descendants are found by their key ranges.
 	for _, s := range shards {
 		if overlap(s.Range, gone.Range) && !f.awaitsOlder(s, shards) {
 			f.start(s.ID, shardStart)

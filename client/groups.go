@@ -44,8 +44,9 @@ type Lease struct {
 	HeldLease
 	From From   // where to start reading
 	Note []byte // note stored with the last checkpoint
-	// Unread is true if the shard is newer than the group and has no checkpoint. ExpiredParents then
-	// lists its parents that expired, unless the group is known to have finished them.
+	// Unread is true for a child shard without a checkpoint if all of its records are meant for the
+	// group, even expired ones. ExpiredParents then lists its parents that expired, unless the group
+	// is known to have finished them.
 	Unread         bool
 	ExpiredParents []string
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -383,7 +384,7 @@ func (s *Subscription) start(ctx context.Context) (runnelv1.RecordService_Subscr
 	if s.of.createdSec != 0 && s.of.createdSec != started.GetCreatedSec() {
 		return nil, errReplaced(s.name)
 	}
-	s.of, s.opts.streamID = shardOf{started.GetCreatedSec(), started.GetShard()}, stream.StreamID(started.GetStreamId())
+	s.of, s.opts.streamID = shardOf{started.GetCreatedSec(), started.GetShard()}, cmp.Or(stream.StreamID(started.GetStreamId()), s.opts.streamID)
 	s.from = AtPosition(stream.Position(started.GetNext()))
 	s.granted = s.opts.credit
 	return push, nil

@@ -34,7 +34,7 @@ type Lease struct {
 	Next     stream.Position
 	Finished bool
 	Note     []byte
-	Unread   bool // the shard is newer than the group and has no checkpoint
+	Unread   bool // the group has no checkpoint, and all records of the shard are meant for it
 }
 
 // Held names a lease.
@@ -100,6 +100,7 @@ func (g *Group) Join(m Member, now time.Duration) (joined bool) {
 		joined = true
 	}
 	m.JoinedMs = known.JoinedMs
+	m.Release = max(m.Release, known.Release) // a node of an earlier release forwards heartbeats without it
 	known.Member, known.heard = m, max(known.heard, now)
 	return joined
 }

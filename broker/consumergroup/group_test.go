@@ -260,6 +260,7 @@ func TestARevokedShardStaysUntilTheReleaseTimeout(t *testing.T) {
 	slow := Member{ID: "slow", Session: 10 * time.Second, Release: time.Minute}
 	g.Join(slow, 0)
 	g.Order("slow", 1)
+	g.Join(Member{ID: "slow", Session: slow.Session}, 0) // through a node that drops Release
 	g.Join(Member{ID: "other", Session: time.Hour}, 0)
 	g.Learn(Lease{Shard: 0, Epoch: 3, Owner: "slow"}, true)
 	g.Learn(Lease{Shard: 1, Epoch: 4, Owner: "slow"}, true)

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -68,6 +69,28 @@ func TestOnExpiredAfterAReshard(t *testing.T) {
 		}
 		if got := visit(t, n); got != "" {
 			t.Errorf("the next member got %q", got)
+		}
+	})
+}
+
+// The children are older than the group, which stops before it has finished their parent.
+func TestOnExpiredReportsAParentThatWasHalfRead(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
+		g.put(t, 1, 1, 2)
+		must(t, g.client.SplitShard(t.Context(), name, stream.ShardName(0), stream.HashKey{Hi: 1}))
+		_, err := g.client.WaitActive(t.Context(), name)
+		must(t, err)
+		g.put(t, 1, 3, 3)
+		_ = join(t, n.Client(), func(_ context.Context, r Record) error {
+			if string(r.Data) == "2" {
+				return Poison(errBad)
+			}
+			return nil
+		}).wait(t)
+		n.Advance(25 * time.Hour)
+		time.Sleep(time.Minute)
+		if got := visit(t, n); !strings.HasPrefix(got, "[0 certain=false]") || !strings.Contains(got, "[2 certain=true]") {
+			t.Errorf("got %q, want reports about the parent and shard 2", got)
 		}
 	})
 }

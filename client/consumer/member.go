@@ -158,13 +158,14 @@ func (c *Consumer) leave() {
 		r.giveBack()
 	}
 	c.mu.Unlock()
+	pause := c.patience() / 10 // a heartbeat may have been due, or been canceled
 	for waiting := true; waiting; {
-		t := time.NewTimer(c.patience())
+		t := time.NewTimer(pause)
 		select {
 		case <-c.idle:
 			waiting = false
 		case <-t.C:
-			_, _ = c.beat(c.working) // what it assigns is not begun; without it others begin a little early
+			pause, _ = c.beat(c.working) // what it assigns is not begun
 		}
 		t.Stop()
 	}

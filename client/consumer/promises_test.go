@@ -287,6 +287,27 @@ func TestGraceLimitsAHandlerButNotTheLastCheckpoint(t *testing.T) {
 	}
 }
 
+func TestALostHeartbeatDoesNotShortenTheGrace(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
+		g.put(t, 1, 1, 1)
+		var lose atomic.Bool
+		lossy := grpc.WithChainUnaryInterceptor(
+			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+				if method == runnelv1.GroupService_Heartbeat_FullMethodName && lose.Swap(false) {
+					<-ctx.Done()
+				}
+				return call(ctx, method, req, resp, cc, opts...)
+			})
+		var j journal
+		m := join(t, n.Client(client.WithDialOptions(lossy)), newExclusive(t).taking(40*time.Second, j.handle), WithGrace(time.Minute))
+		time.Sleep(time.Second)
+		time.AfterFunc(10*time.Second, func() { lose.Store(true) })
+		if m.stop(t); j.String() != "1" {
+			t.Errorf("handled %q", &j)
+		}
+	})
+}
+
 func TestRunFailsInARecreatedStream(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		link := testlink.New(testnet.Dialer(t))

@@ -111,7 +111,7 @@ func (r *reader) begin(at stream.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.done.next, r.stored.Next = at, at
-	if r.c.cfg.onExpired != nil && r.lease.From.Position() == 0 {
+	if r.lease.Unread || r.c.cfg.onExpired != nil && r.lease.From.Position() == 0 {
 		r.stored.Next = 0 // store the position, so that the next owner notices what expires after it
 	}
 }

@@ -53,7 +53,7 @@ type GroupLease struct {
 	Next  stream.Position `json:"Next"` // 0: from the horizon
 	Note  []byte          `json:"Note"`
 
-	Unread         bool     `json:"Unread,omitzero"`         // the shard is newer than the group and has no checkpoint
+	Unread         bool     `json:"Unread,omitzero"`         // see consumergroup.Lease
 	ExpiredParents []string `json:"ExpiredParents,omitzero"` // of an unread shard, unless they are known to be finished
 }
 

@@ -30,6 +30,11 @@ func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeas
 	if c.Beat.Leave {
 		return GroupLeases{Generation: t.record.Generation}, t.removeMember(ctx, c.Beat.Member)
 	}
+	if c.Beat.Sequence > 0 {
+		if err := t.verifyLeadership(ctx); err != nil {
+			return GroupLeases{}, err
+		}
+	}
 	if err := t.join(c.Beat); err != nil {
 		return GroupLeases{}, err
 	}
@@ -40,6 +45,22 @@ func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeas
 		t.learnFinished(ctx, t.group.Holds(c.Beat.Member, held(c.Beat.Held), t.now))
 	}
 	return t.assign(ctx, c.Beat)
+}
+
+// verifyEvery is how long a proof of leadership lasts. It is shorter than an election.
+const verifyEvery = 250 * time.Millisecond
+
+// verifyLeadership keeps a node that was frozen from confirming leases that its successor has given away.
+// A heartbeat that changes nothing would not notice, and the member relies on the response.
+func (t *session) verifyLeadership(ctx context.Context) error {
+	if t.svc.cluster.Standalone() || t.now-t.verified < verifyEvery {
+		return nil
+	}
+	if err := cluster.VerifyLeader(ctx, t.data.Raft); err != nil {
+		return err
+	}
+	t.verified = t.now
+	return nil
 }
 
 func held(leases []HeldLease) []consumergroup.Held {

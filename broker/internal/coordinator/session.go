@@ -159,7 +159,11 @@ func (t *session) restoreOwner(p *shardlog.Checkpoint) {
 // learn records a stored checkpoint. ownerKnows is false if its owner has yet to hear of the lease.
 func (t *session) learn(p *shardlog.Checkpoint, ownerKnows bool) {
 	lease := consumergroup.Lease{Shard: p.Shard, Epoch: p.Epoch, Owner: p.Owner.ID, Next: p.Next, Finished: p.Finished, Note: p.Note}
-	lease.Unread = p.SavedMs == 0 && p.Next == 0 // creating a group sets SavedMs in the shards that exist
+	// Creating or resetting a group sets SavedMs in the shards that exist. A shard without parents is leased
+	// at once, and its reader then finds the horizon; a child may wait for longer than the retention.
+	if sh, ok := t.s.Shard(p.Shard); ok && p.Next == 0 {
+		lease.Unread = p.SavedMs == 0 || sh.Parent >= 0 && sh.OpenedMs >= t.s.HorizonMs(p.SavedMs)
+	}
 	t.group.Learn(lease, ownerKnows)
 	if lease.Owner == "" || lease.Finished {
 		delete(t.stored, p.Shard)

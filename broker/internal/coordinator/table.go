@@ -31,7 +31,8 @@ type groupState struct {
 	record          shardlog.GroupRecord
 	stream          *metadata.Stream // the state last passed to group
 	listed          time.Duration
-	changed         bool // since the last generation
+	verified        time.Duration // when this node last proved that it leads
+	changed         bool          // since the last generation
 	rebalances      uint64
 	unreadableSince time.Duration            // 0 if all checkpoints can be read
 	backoffUntil    map[uint32]time.Duration // by data group; see leaseBackoff

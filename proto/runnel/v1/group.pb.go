@@ -307,8 +307,9 @@ type Lease struct {
 	From *From `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
 	// The note stored with the last checkpoint.
 	Note []byte `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
-	// True if the shard is newer than the group and has no checkpoint. All of its records are then
-	// meant for the group, including those that have expired.
+	// True if the shard has no checkpoint and all of its records are meant for the group, including
+	// those that have expired. That holds for a child shard unless it was older than the retention
+	// period when the group was created or reset.
 	Unread bool `protobuf:"varint,5,opt,name=unread,proto3" json:"unread,omitempty"`
 	// The parents of an unread shard that expired, and that the group is not known to have finished.
 	ExpiredParents []string `protobuf:"bytes,6,rep,name=expired_parents,json=expiredParents,proto3" json:"expired_parents,omitempty"`
