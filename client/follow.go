@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -230,8 +231,9 @@ func (f *Follower) finish(id string, children []Child) error {
 // shards that this follower still reads. One that the server does not know is gone.
 func (f *Follower) learn(children []Child) error {
 	f.mu.Lock()
-	unknown := false
+	unknown, newest := false, ""
 	for _, c := range children {
+		newest = max(newest, c.ID)
 		f.parents[c.ID] = c.Parents
 		if _, listed := f.listed[c.ID]; !listed {
 			f.listed[c.ID] = ShardInfo{ID: c.ID, Range: c.Range}
@@ -245,22 +247,30 @@ func (f *Follower) learn(children []Child) error {
 	if !unknown {
 		return nil
 	}
-	shards, err := f.shards()
-	if err != nil {
-		return err
-	}
-	return f.remember(shards)
+	_, err := f.shards(newest)
+	return err
 }
 
-// shards lists all shards, however long it takes until there is a server that does.
-func (f *Follower) shards() ([]ShardInfo, error) {
+// shards lists and remembers all shards. It asks until a node knows of the shard newest, because a node
+// that lags behind omits the latest shards, which the caller would take for expired ones.
+func (f *Follower) shards(newest string) ([]ShardInfo, error) {
 	for n := 1; ; n++ {
 		shards, err := f.client.ListShards(f.ctx, f.name, ShardFilter{})
-		if err == nil || !stream.CodeOf(err).Retryable() || errors.Is(err, ErrClosed) {
-			return shards, err
+		if err == nil {
+			err = f.remember(shards)
+		}
+		switch code := stream.CodeOf(err); {
+		case err == nil && slices.ContainsFunc(shards, func(s ShardInfo) bool { return s.ID >= newest }):
+			return shards, nil
+		case err == nil:
+			f.client.routing.failed(f.client.routing.guide.Load())
+		case code == stream.CodeInUse: // it is being deleted, or its successor is being created
+			return nil, stream.Wrap(stream.CodeNotFound, err, "stream "+f.name+" was deleted")
+		case !code.Retryable() || errors.Is(err, ErrClosed):
+			return nil, err
 		}
 		if !sleep(f.ctx, f.client.cfg.retry.pause(n)) {
-			return nil, err
+			return nil, stream.Wrap(stream.CodeUnavailable, cmp.Or(err, f.ctx.Err(), context.DeadlineExceeded), "cannot list the shards")
 		}
 	}
 }

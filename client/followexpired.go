@@ -19,13 +19,7 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 	if !known || f.cfg.streamID == 0 { // without the ID, a recreated stream looks the same
 		return notFound
 	}
-	shards, err := f.shards()
-	if stream.CodeOf(err) == stream.CodeInUse { // the stream is being deleted
-		return notFound
-	}
-	if err == nil {
-		err = f.remember(shards)
-	}
+	shards, err := f.shards(id)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,8 @@ func WithStreamID(id stream.StreamID) SubscribeOption {
 type Expired struct {
 	Stream, Shard string
 	// The records had positions from From up to, but not including, Next. Positions have gaps, so the
-	// difference is not a count. Next is stream.MaxPosition if a closed shard has expired as a whole.
+	// difference is not a count. Next is stream.MaxPosition if a closed shard has expired as a whole;
+	// its ancestors and descendants that have also expired may then get no report of their own.
 	From, Next stream.Position
 	// Certain is false if the range has left the cluster's disks, which cannot tell any more whether
 	// it had records. A reader that was absent while an idle shard got its first record after more
