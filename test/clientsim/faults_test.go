@@ -68,6 +68,7 @@ func (w *world) loseNode() {
 	w.count("nodes lost for good")
 	if w.rng.IntN(2) == 0 {
 		w.isolate(lost.host, testnet.Silent)
+		w.calmAt = time.Now().Add(keepaliveTime)
 	}
 	w.kill(lost, w.rng)
 }

@@ -18,9 +18,12 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// recoveryTime is how long the clients may take for each step of their recovery after the last fault.
-// The longest wait in it is the 25 s in which gRPC's keepalive finds a dead connection.
-const recoveryTime = 45 * time.Second
+const (
+	// keepaliveTime is how long a client may take to give up a connection to a silent node.
+	keepaliveTime = 26 * time.Second
+	// recoveryTime is how long the clients may take for each step of their recovery after the last fault.
+	recoveryTime = 45 * time.Second
+)
 
 // tally counts what happened in a world.
 type tally = map[string]int
@@ -77,8 +80,9 @@ func checkEffects(t *testing.T, total tally, worlds int) {
 // world is a cluster, the programs that use it, and what they have seen.
 type world struct {
 	*cluster
-	rng   *rand.Rand     // of the goroutine that causes the faults
-	admin *client.Client // no fault cuts its links
+	rng    *rand.Rand     // of the goroutine that causes the faults
+	calmAt time.Time      // when no client can still have a connection to a lost node
+	admin  *client.Client // no fault cuts its links
 
 	orders, jobs *ledger // the stream of the consumers and followers, and that of the queue
 	writers      []*writer
@@ -175,6 +179,7 @@ func (w *world) checkRecovery() error {
 
 // checkCalm checks the promises that hold only without faults.
 func (w *world) checkCalm() error {
+	time.Sleep(time.Until(w.calmAt))
 	return firstError(w.pool.submitLongJob, w.contest, w.pool.checkLongJob)
 }
 
