@@ -40,8 +40,9 @@ type leases struct {
 	timeout time.Duration // see WithTimeout
 	urgent  chan struct{} // signals that a handler needs an extension before it can start
 
-	mu   sync.Mutex
-	held map[*job]struct{} // the jobs that have no result yet
+	mu         sync.Mutex
+	held       map[*job]struct{} // the jobs that have no result yet
+	visibility time.Duration     // of the latest job
 }
 
 func newLeases(timeout time.Duration) *leases {
@@ -52,7 +53,7 @@ func newLeases(timeout time.Duration) *leases {
 func (l *leases) add(j *job, earliest time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	j.since, j.extended = time.Now(), earliest
+	j.since, j.extended, l.visibility = time.Now(), earliest, j.visibility
 	left := j.validFor()
 	if j.due(j.since) {
 		j.confirmed = make(chan struct{})
@@ -115,6 +116,19 @@ func (l *leases) endLocked(j *job, cause error) bool {
 	j.lapse.Stop()
 	j.cancel(cause)
 	return held
+}
+
+// bound limits a round of calls while jobs are held, so that a silent node leaves time to extend them
+// through another. The limit doubles with each failure, because the cluster may only be slow.
+func (l *leases) bound(ctx context.Context, failures int) (context.Context, context.CancelFunc) {
+	const usualTimeout = 10 * time.Second // of the client's attempts
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	limit := max(l.visibility/5, time.Second) << min(failures, 4)
+	if len(l.held) == 0 || limit >= usualTimeout {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, limit)
 }
 
 // appendDue appends the extensions that are due, and the releases of jobs that no handler has taken

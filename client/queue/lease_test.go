@@ -3,10 +3,14 @@ package queue_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/queue"
 	"github.com/runnel-io/runnel/internal/testnet"
@@ -192,5 +196,29 @@ func TestHandlerOfAnExpiredRecordIsCanceled(t *testing.T) {
 		if s := f.stats(); s.Expired != 1 || s.InFlight != 0 {
 			t.Errorf("got %+v", s)
 		}
+	})
+}
+
+// The client would wait 10 s for the lost call, which is longer than the record stays hidden.
+func TestLostExtensionIsRepeatedInTime(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		var lost atomic.Bool
+		c := f.node.Client(t, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
+			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+				if strings.HasSuffix(method, "/SettleQueueRecords") && !lost.Swap(true) {
+					<-ctx.Done()
+				}
+				return call(ctx, method, req, resp, cc, opts...)
+			})))
+		f.put(1)
+		ctx, stop := context.WithCancel(f.ctx)
+		defer stop()
+		f.must(queue.New(c, "q").Work(ctx, func(ctx context.Context, _ queue.Record) error {
+			defer stop()
+			if time.Sleep(20 * time.Second); ctx.Err() != nil || !lost.Load() {
+				t.Errorf("the handler's context ended with %v", context.Cause(ctx))
+			}
+			return nil
+		}, queue.WithVisibility(6*time.Second), queue.WithErrors(func(error) {})))
 	})
 }

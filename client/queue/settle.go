@@ -50,7 +50,9 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 			batch = w.leases.appendDue(batch)
 		}
 		var err error
-		if batch, err = w.round(ctx, batch); err == nil {
+		bounded, cancel := w.leases.bound(ctx, failures)
+		batch, err = w.round(bounded, batch)
+		if cancel(); err == nil {
 			failures = 0
 			continue
 		}
