@@ -2,6 +2,7 @@ package client
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -23,6 +24,12 @@ type call struct {
 
 	waiters []*waiter // of Puts, in the order of the records
 	many    *waiter   // of a PutMany
+
+	// See watchDeadline. The lane's lock guards timer and overdue while Puts may join.
+	timer   *time.Timer
+	overdue bool
+	ending  sync.Mutex
+	ended   bool
 }
 
 func (c *call) shared() bool { return c.many == nil }
@@ -34,6 +41,7 @@ func (c *call) fits(size int) bool {
 
 // answer hands the server's answer to whoever waits.
 func (c *call) answer(a *wire.PutAnswer) {
+	c.stopTimer()
 	if a.Err != nil {
 		c.fail(a.Err)
 		return
@@ -52,6 +60,7 @@ func (c *call) answer(a *wire.PutAnswer) {
 }
 
 func (c *call) fail(err *stream.Error) {
+	c.stopTimer()
 	if c.many != nil {
 		c.many.done <- reply{err: err}
 		return
@@ -61,20 +70,15 @@ func (c *call) fail(err *stream.Error) {
 	}
 }
 
-// A waiter gets exactly one reply, which never blocks the sender.
-type waiter struct {
-	done  chan reply
-	timer *time.Timer // stopped unless a Put waits for it
-}
+// A waiter gets exactly one result, and before it at most one notice that it is overdue. Neither blocks
+// the sender.
+type waiter struct{ done chan reply }
 
 type reply struct {
 	one     wire.PutResult
 	results []wire.PutResult
 	err     *stream.Error
+	overdue bool
 }
 
-func newWaiter() any {
-	w := &waiter{done: make(chan reply, 1), timer: time.NewTimer(time.Hour)}
-	w.timer.Stop()
-	return w
-}
+func newWaiter() any { return &waiter{done: make(chan reply, 2)} }

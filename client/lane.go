@@ -56,32 +56,21 @@ func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry, deadli
 		return l.putAlone(ctx, name, e, size)
 	}
 	w := l.waiters.Get().(*waiter)
-	if err := l.share(ctx, name, e, w); err != nil {
+	if err := l.share(ctx, name, e, w, deadline); err != nil {
 		return stream.Sequence{}, err
 	}
-	var late <-chan time.Time
-	if !deadline.IsZero() {
-		w.timer.Reset(time.Until(deadline))
-		late = w.timer.C
+	r, err := w.await(ctx, deadline)
+	if err != nil { // the record stays in its message, which other callers share
+		return stream.Sequence{}, stream.Wrap(stream.CodeUnknownOutcome, err, "stopped waiting for the response; the put may have been stored")
 	}
-	why := context.DeadlineExceeded
-	select {
-	case r := <-w.done:
-		w.timer.Stop()
-		l.waiters.Put(w)
-		switch {
-		case r.err != nil:
-			return stream.Sequence{}, r.err
-		case r.one.Err != nil:
-			return stream.Sequence{}, r.one.Err
-		}
-		return r.one.Sequence, nil
-	case <-late:
-	case <-ctx.Done():
-		why = ctx.Err()
+	l.waiters.Put(w)
+	switch {
+	case r.err != nil:
+		return stream.Sequence{}, r.err
+	case r.one.Err != nil:
+		return stream.Sequence{}, r.one.Err
 	}
-	// The record stays in its message, which other callers share.
-	return stream.Sequence{}, stream.Wrap(stream.CodeUnknownOutcome, why, "stopped waiting for the response; the put may have been stored")
+	return r.one.Sequence, nil
 }
 
 // putAlone sends a large record as a message of its own, which can be taken back until
@@ -98,7 +87,7 @@ func (l *lane) putAlone(ctx context.Context, name string, e *wire.PutEntry, size
 	return r.Sequence, r.Err
 }
 
-func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *waiter) error {
+func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *waiter, deadline time.Time) error {
 	trace := traceOf(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,6 +104,9 @@ func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *wait
 	*c.entries = wire.AppendEntry(*c.entries, e)
 	c.count++
 	c.waiters = append(c.waiters, w)
+	if !deadline.IsZero() {
+		l.watchDeadline(c, w, deadline)
+	}
 	if c.trace == "" {
 		c.trace = trace
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -168,6 +169,32 @@ func TestWithTimeoutHoldsForEveryCall(t *testing.T) {
 			}
 			link.Heal()
 		}
+	})
+}
+
+// The puts share a message, but each has its own timeout.
+func TestWithTimeoutHoldsForEachSharedPut(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 1)
+		link := testlink.New(testnet.Dialer(t))
+		c := n.Client(link.Option(), client.WithTimeout(2*time.Second))
+		fill(t, c, "connects", 1)
+		link.Freeze()
+		healed := time.Now().Add(4 * time.Second)
+		time.AfterFunc(time.Until(healed), link.Heal)
+		var puts sync.WaitGroup
+		for range 6 {
+			puts.Go(func() {
+				late := time.Now().Add(2 * time.Second)
+				_, err := c.Put(t.Context(), "s", client.Record{PartitionKey: "k"})
+				if late.Before(healed) && (err == nil || !time.Now().Equal(late)) || late.After(healed) && err != nil {
+					t.Errorf("a put returned %v before its timeout: %v", time.Until(late), err)
+				}
+			})
+			time.Sleep(700 * time.Millisecond)
+		}
+		puts.Wait()
 	})
 }
 

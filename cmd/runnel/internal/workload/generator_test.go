@@ -102,6 +102,10 @@ func (stub) ListShards(context.Context, *runnelv1.ListShardsRequest) (*runnelv1.
 	return &runnelv1.ListShardsResponse{Shards: []*runnelv1.Shard{{Id: stream.ShardName(0)}}}, nil
 }
 
+func (stub) DescribeStream(context.Context, *runnelv1.DescribeStreamRequest) (*runnelv1.DescribeStreamResponse, error) {
+	return &runnelv1.DescribeStreamResponse{Stream: &runnelv1.Stream{MaxRecordBytes: stream.DefaultMaxRecordBytes}}, nil
+}
+
 func (stub) PutStream(puts grpc.BidiStreamingServer[runnelv1.PutStreamRequest, runnelv1.PutStreamResponse]) error {
 	for {
 		var id putID
