@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"sort"
-	"strings"
 	"time"
 )
 
@@ -14,32 +13,14 @@ const (
 	checkedBytes   = 16 << 20
 )
 
-// notJSON begins the message of a failed trial.
-const notJSON = "the output is not JSON"
-
 // ParseJSON is like Parse for the kind JSON, but takes the keys of its trial records from key.
 // Whether the output is JSON can depend on them, as in {"id": {{key}}}.
 func ParseJSON(text string, limit int, key func(*State) string) (*Template, error) {
-	_, err := Parse(text, JSON, limit)
-	if fault, ok := errors.AsType[*Error](err); ok && !strings.HasPrefix(fault.Message, notJSON) {
-		return nil, err
-	}
-	p := &parser{text: text, kind: JSON, limit: limit}
-	pieces, _, err := p.pieces(0)
-	if err != nil {
-		return nil, err
-	}
-	body, size := join(pieces)
-	if err := p.tryJSON(pieces, size, key); err != nil {
-		return nil, err
-	}
-	return &Template{body: body, maxBytes: size.most}, nil
+	return parse(text, JSON, limit, key)
 }
 
-// checkJSON is tryJSON with keys that are words.
-func (p *parser) checkJSON(pieces []piece, size span) error {
-	return p.tryJSON(pieces, size, func(s *State) string { return "key-" + vocabulary[s.Number%uint64(len(vocabulary))] })
-}
+// wordKey is the key of a trial record if the caller has none.
+func wordKey(s *State) string { return "key-" + vocabulary[s.Number%uint64(len(vocabulary))] }
 
 // tryJSON generates some records, and reports the piece at which one stops being JSON. It finds
 // the usual mistakes, such as missing quotes, but can miss one in an alternative that is very rare.
@@ -66,7 +47,7 @@ func (p *parser) tryJSON(pieces []piece, size span, key func(*State) string) err
 		if pieces[i].emit == nil {
 			offset += max(at-(ends[i]-len(pieces[i].text)), 0)
 		}
-		return p.errorAt(offset, notJSON+": %v, at the end of %q", syntax, out[max(at-40, 0):min(at+1, len(out))])
+		return p.errorAt(offset, "the output is not JSON: %v, at the end of %q", syntax, out[max(at-40, 0):min(at+1, len(out))])
 	}
 	return nil
 }

@@ -35,6 +35,10 @@ type Template struct {
 
 // Parse parses a template whose output may have up to limit bytes. The error is an *Error.
 func Parse(text string, kind Kind, limit int) (*Template, error) {
+	return parse(text, kind, limit, wordKey)
+}
+
+func parse(text string, kind Kind, limit int, trialKey func(*State) string) (*Template, error) {
 	p := &parser{text: text, kind: kind, limit: limit}
 	for offset, r := range text {
 		if r == utf8.RuneError && !strings.HasPrefix(text[offset:], string(utf8.RuneError)) {
@@ -55,7 +59,7 @@ func Parse(text string, kind Kind, limit int) (*Template, error) {
 	case size.least == 0 && kind == Key:
 		return nil, p.errorAt(0, "the template can generate an empty partition key")
 	case kind == JSON:
-		if err := p.checkJSON(pieces, size); err != nil {
+		if err := p.tryJSON(pieces, size, trialKey); err != nil {
 			return nil, err
 		}
 	}
