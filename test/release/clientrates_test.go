@@ -15,7 +15,7 @@ import (
 )
 
 // BenchmarkClientRates compares the Go client of the working tree with that of the last release. Both
-// use nodes of the working tree, and take turns. It then lets two equal producers share a throttled shard.
+// take turns on one node of the working tree. It then lets two equal producers share a throttled shard.
 //
 //	go test -tags grpcnotrace,release -run '^$' -bench ClientRates ./test/release
 func BenchmarkClientRates(b *testing.B) {
@@ -26,30 +26,35 @@ func BenchmarkClientRates(b *testing.B) {
 	clients := [2]processes.Program{clientLoad(b, lastRelease.source(b)), clientLoad(b, root)}
 	for b.Loop() {
 		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "\nmedian records/s\treleased\tcurrent\tratio\tratio of the client's CPU time per record\tratio in each round")
+		fmt.Fprintln(table, "\nmedian records/s\treleased\tcurrent\tmedian ratio\tof the client's CPU time per record\tratio in each round")
 		for _, load := range []string{"producer", "consumer", "put"} {
 			var rates, costs [2][]float64
+			n := startWithStream(b, server, "8", "--quotas", "off")
+			runClientLoad(b, clients[0], n, load, *rateDuration) // warms the node up
 			for round := range *rateRounds {
 				for _, which := range []int{round % 2, 1 - round%2} {
-					n := startWithStream(b, server, "8", "--quotas", "off")
 					rate, cost := runClientLoad(b, clients[which], n, load, *rateDuration)
 					rates[which], costs[which] = append(rates[which], rate), append(costs[which], cost)
-					n.Kill()
-					check(b, os.RemoveAll(n.Dir))
 				}
 			}
-			old, new := median(rates[0]), median(rates[1])
-			fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.3f\t%.3f\t", load, old, new, new/old, median(costs[1])/median(costs[0]))
-			for round := range rates[0] {
-				fmt.Fprintf(table, "%.3f ", rates[1][round]/rates[0][round])
-			}
-			fmt.Fprintln(table)
+			n.Kill()
+			check(b, os.RemoveAll(n.Dir))
+			fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.3f\t%.3f\t%.3f\n", load, median(rates[0]), median(rates[1]),
+				median(ratios(rates)), median(ratios(costs)), ratios(rates))
 		}
 		check(b, table.Flush())
 		for range *rateRounds {
 			fmt.Printf("parts of a shard's quota that two equal producers get: %.2f\n", shareShard(b, server, clients[1]))
 		}
 	}
+}
+
+// ratios returns the current figure of each round, divided by the released one.
+func ratios(figures [2][]float64) (all []float64) {
+	for round, released := range figures[0] {
+		all = append(all, figures[1][round]/released)
+	}
+	return all
 }
 
 // clientLoad builds ./clientload with the client of a source tree.

@@ -36,7 +36,7 @@ var workloads = []struct{ name, args string }{
 // in the machine's speed affects both. It takes about four minutes, and keeps its
 // data in $TMPDIR.
 //
-//	go test -tags grpcnotrace,release -run '^$' -bench Rates ./test/release
+//	go test -tags grpcnotrace,release -run '^$' -bench '^BenchmarkRates' ./test/release
 func BenchmarkRates(b *testing.B) {
 	if *rateRounds < 1 {
 		b.Fatalf("-rates.rounds must be at least 1, got %d", *rateRounds)

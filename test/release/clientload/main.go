@@ -128,7 +128,11 @@ func (l *load) put(ctx context.Context) error {
 	return callers.Wait()
 }
 
+// fill stores the records to replay, unless an earlier run has.
 func (l *load) fill() error {
+	if groups, _, err := l.client.ListGroups(context.Background(), l.stream, "", 1); err != nil || len(groups) > 0 {
+		return err
+	}
 	for range replayed / len(l.records) {
 		if _, err := l.client.PutMany(context.Background(), l.stream, l.records); err != nil {
 			return err
@@ -139,8 +143,8 @@ func (l *load) fill() error {
 
 // consume replays the stream with one new group after the other.
 func (l *load) consume(ctx context.Context) error {
-	for group := 0; ctx.Err() == nil; group++ {
-		member, err := consumer.New(l.client, l.stream, strconv.Itoa(group))
+	for ctx.Err() == nil {
+		member, err := consumer.New(l.client, l.stream, rand.Text())
 		if err != nil {
 			return err
 		}
