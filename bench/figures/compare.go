@@ -60,7 +60,7 @@ func pairs(a, b []figure) (all []pair) {
 	return all
 }
 
-// settings returns what the run was told and how it went, as figures without a value.
+// settings returns the settings of the run and how it went, as figures without a value.
 func (r *Report) settings() []figure {
 	all := []figure{
 		{name: "load", text: r.Load},

@@ -20,7 +20,7 @@ type Measuring struct {
 	DrainTimeout time.Duration
 	// OnPut, if not nil, is called for each measured put that has ended, by many goroutines at once.
 	OnPut func(*load.Call)
-	// OnDrain, if not nil, is told how long the readers went on after the last put, and how long the
+	// OnDrain, if not nil, is called with how long the readers continued after the last put, and how long the
 	// load holds records back by design, as in a buffer or between polls.
 	OnDrain func(took, delay time.Duration)
 }
@@ -60,7 +60,7 @@ type Run struct {
 	cfg    Config
 	load   string
 	stream string
-	drains bool // reads go on after the puts
+	drains bool // reads continue after the puts
 
 	put, read *figures.Meter // nil: nobody does
 	checked   *figures.Checked
