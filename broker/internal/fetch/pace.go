@@ -37,20 +37,24 @@ func (s *Subscription) chargePart(p Part) {
 		return
 	}
 	s.pace.Charge(p.Bytes)
-	s.charges = append(s.charges[:0], charge{p.Blocks[0].Last, p.Bytes})
+	charges := []charge{{p.Blocks[0].Last, p.Bytes}}
 	for _, b := range p.Blocks[1:] { // only the first block can be partial
 		bytes := int(b.Block.Header().Bytes)
-		s.charges[0].bytes -= bytes
-		s.charges = append(s.charges, charge{b.Last, bytes})
+		charges[0].bytes -= bytes
+		charges = append(charges, charge{b.Last, bytes})
 	}
+	s.charges = &charges
 }
 
 // refund takes back the charges for the blocks of the last read that will be read again from a position.
 func (s *Subscription) refund(from stream.Position) {
-	bytes := 0
-	for n := len(s.charges); n > 0 && s.charges[n-1].last >= from; n-- {
-		bytes += s.charges[n-1].bytes
-		s.charges = s.charges[:n-1]
+	if s.charges == nil {
+		return
+	}
+	bytes, charges := 0, *s.charges
+	for n := len(charges); n > 0 && charges[n-1].last >= from; n-- {
+		bytes += charges[n-1].bytes
+		*s.charges = charges[:n-1]
 	}
 	s.pace.Charge(-bytes)
 }

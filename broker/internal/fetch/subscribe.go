@@ -25,7 +25,7 @@ type Subscription struct {
 	claim  *heldClaim // of a registered consumer
 
 	pace    *throttle.Pace // nil: no rate limit
-	charges []charge       // of the last read
+	charges *[]charge      // of the last read; a pointer keeps the released type comparable
 
 	maxStale     time.Duration // 0: only the leader is read
 	fromFollower bool          // a local follower served the last part
