@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/internal/testlink"
 	"github.com/runnel-io/runnel/client/producer"
+	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/internal/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -107,19 +108,21 @@ func shares(t *testing.T, d time.Duration, writers ...writer) (got [2]float64) {
 // The shares are counted in simulated time, but pauses are random: equal writers get 0.5 with a deviation
 // of about 0.05. BenchmarkClientRates in test/release measures them with real processes.
 func TestEveryWriterGetsAShare(t *testing.T) {
-	for _, c := range []struct {
+	cases := []struct {
 		name          string
 		first, second writer
 		least         float64
 	}{
 		{"equal producers", backlog(producer.Config{}, 10), backlog(producer.Config{}, 10), 0.25},
 		{"equal producers of large records", backlog(producer.Config{}, 50<<10), backlog(producer.Config{}, 50<<10), 0.25},
+		{"a producer next to small puts", trickle(10), backlog(producer.Config{}, 10), 0.15},
+		{"the largest records next to small puts", trickle(1100), backlog(producer.Config{}, 1000<<10), 0.15},
+		// These cost the most CPU time.
+		{"containers next to small puts", trickle(1000), backlog(producer.Config{Aggregate: true}, 1100), 0.15},
 		{"equal producers without deduplication", backlog(producer.Config{AtLeastOnce: true}, 10), backlog(producer.Config{AtLeastOnce: true}, 10), 0.25},
 		{"both kinds of producer", backlog(producer.Config{AtLeastOnce: true}, 10), backlog(producer.Config{}, 10), 0.15},
-		{"a producer next to small puts", trickle(10), backlog(producer.Config{}, 10), 0.15},
-		{"containers next to small puts", trickle(1000), backlog(producer.Config{Aggregate: true}, 1100), 0.15},
-		{"the largest records next to small puts", trickle(1100), backlog(producer.Config{}, 1000<<10), 0.15},
-	} {
+	}
+	for _, c := range testenv.Size(cases[:4], cases) {
 		t.Run(c.name, func(t *testing.T) {
 			testnet.Simulate(t, func(t *testing.T) {
 				got := shares(t, 20*time.Second, c.first, c.second)
