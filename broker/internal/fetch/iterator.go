@@ -52,6 +52,19 @@ func (svc *Service) state(r shardgroup.ShardRef, g *shardgroup.Group) (shardlog.
 	return st, nil
 }
 
+// confirmedState is state for a replica that may not lead. One that lacks a shard of the metadata may have
+// missed its creation, so only a leader with a quorum may report that the shard is gone.
+func (svc *Service) confirmedState(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group) (shardlog.ShardState, error) {
+	st, err := svc.state(r, g)
+	if stream.CodeOf(err) != stream.CodeNotFound || st.Phase == shardlog.Deleting || svc.cluster.Standalone() {
+		return st, err
+	}
+	if !g.Coalescer.Serving() || cluster.VerifyLeader(ctx, g.Raft) != nil {
+		return st, cluster.ErrNoLeader
+	}
+	return svc.state(r, g)
+}
+
 // Iterator implements broker.Broker.Iterator, which documents it.
 func (svc *Service) Iterator(ctx context.Context, name, shard string, from stream.From) (token string, err error) {
 	r, err := svc.readable(ctx, name, shard)
@@ -228,7 +241,7 @@ func (svc *Service) atTimestamp(ctx context.Context, r shardgroup.ShardRef, g *s
 	if ms > now {
 		return 0, shardgroup.FutureTimestamp(ms, now)
 	}
-	st, err := svc.state(r, g)
+	st, err := svc.confirmedState(ctx, r, g)
 	if err != nil {
 		return 0, err
 	}

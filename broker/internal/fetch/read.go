@@ -210,7 +210,7 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	// Read the state before the blocks. If the shard is closed at this point, no record can follow those
 	// that the read sees.
-	st, err := svc.state(r, g)
+	st, err := svc.confirmedState(ctx, r, g)
 	if err != nil {
 		return Part{}, err
 	}
