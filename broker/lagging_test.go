@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
@@ -98,6 +99,61 @@ func TestRecreatedStreamIsFoundByALaggingNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLaggingCoordinatorAcceptsAnActiveStream(t *testing.T) {
+	withTrio(t, func(t *testing.T, c trio) {
+		coordinator, _ := c.roles(1)
+		leader, _ := c.roles(raftlog.MetadataGroup)
+		ctx := t.Context()
+		created := make(chan error, 1)
+		go func() { created <- leader.CreateStream(ctx, broker.StreamSpec{Name: "new", Shards: 1}) }()
+		for !coordinator.Exists("new") {
+			time.Sleep(100 * time.Microsecond)
+		}
+		c.stallMetadata()
+		c.must(<-created)
+		testenv.Eventually(t, "the stream is active", func() bool {
+			info, err := leader.DescribeStream(ctx, "new")
+			return err == nil && info.Status == broker.StatusActive
+		})
+		if s, _ := coordinator.Cluster().Metadata().Stream("new"); s.Status != metadata.Creating {
+			t.Fatalf("the coordinator does not lag: it has the status %v", s.Status)
+		}
+
+		restarted := make(chan error, 1)
+		time.AfterFunc(500*time.Millisecond, func() { restarted <- coordinator.Cluster().RestartReplica(ctx, raftlog.MetadataGroup) })
+		_, err := leader.Heartbeat(ctx, "new", "group", broker.Heartbeat{Member: "first", Session: time.Minute, Start: broker.From{Kind: broker.TrimHorizon}})
+		c.must(<-restarted)
+		c.must(err)
+	})
+}
+
+// Without a leader, any replica serves reads. One that has missed a shard's creation must not deny the shard.
+func TestLaggingReplicaDeniesNoNewShard(t *testing.T) {
+	withTrio(t, func(t *testing.T, c trio) {
+		leader, followers := c.roles(1)
+		b, ctx := followers[0], t.Context()
+		if b.Cluster().LeadsMetadata() {
+			b = followers[1]
+		}
+		c.must(b.Cluster().Raft(1).Close(ctx))
+		c.must(leader.DeleteStream(ctx, "s", false))
+		testenv.Eventually(t, "the stream is deleted", func() bool { return !leader.Exists("s") })
+		c.create(leader)
+		token, err := leader.Iterator(ctx, "s", stream.ShardName(0), broker.From{Kind: broker.TrimHorizon})
+		c.must(err)
+		_, err = b.Latest(ctx, "s")
+		c.must(err)
+
+		c.isolate(b, simnet.Refused)
+		c.must(b.Cluster().RestartReplica(ctx, 1))
+		time.Sleep(10 * time.Second) // stale reads begin
+		wantUnavailable(t, "a read", 9*time.Second, func() error {
+			_, err := b.Read(ctx, token, 1)
+			return err
+		})
+	})
 }
 
 func TestIsolatedNodeServesNoOldSettings(t *testing.T) {

@@ -31,6 +31,7 @@ func startCluster(t testing.TB, p processes.Program, s site, flags ...string) *c
 	}
 	members := c.status().Nodes
 	for _, n := range c.nodes {
+		n.members = c.nodes
 		c.ids = append(c.ids, members[slices.IndexFunc(members, func(m client.NodeStatus) bool { return m.Peer == n.Peer })].ID)
 	}
 	return c

@@ -89,6 +89,8 @@ type node struct {
 	*processes.Node
 	t    testing.TB
 	site site
+	// members are the nodes of its cluster, or nil if it is alone.
+	members []*node
 	// clockOffset is the node's time minus the machine's. It is zero except for the stored fixture.
 	clockOffset time.Duration
 }
@@ -104,6 +106,10 @@ func (n *node) start(p processes.Program) {
 	n.t.Helper()
 	n.Program = p
 	n.Start()
+}
+
+func (n *node) runsRelease() bool {
+	return slices.ContainsFunc(allReleases, func(r release) bool { return strings.Contains(n.Binary, r.commit) })
 }
 
 func (n *node) now() time.Time { return time.Now().Add(n.clockOffset) }

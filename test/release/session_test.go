@@ -157,6 +157,23 @@ func (s *session) settled(stream string, err error) {
 	defer cancel()
 	_, err = s.WaitActive(ctx, stream)
 	check(s.t, err)
+	s.updateReleasedNodes()
+}
+
+// updateReleasedNodes makes the released nodes of the cluster catch up with the metadata. A released
+// node that lags can reject a call on an active stream as CREATING. Current nodes must not, so they
+// are left as they are.
+func (s *session) updateReleasedNodes() {
+	s.t.Helper()
+	for _, n := range s.node.members {
+		if n.runsRelease() && n.Running() {
+			// A node catches up before it reports that a stream does not exist.
+			through := *s
+			through.node = n
+			check(s.t, through.expectAWS(http.StatusBadRequest, "ResourceNotFoundException",
+				"kinesis:PutRecord", `{"StreamName": "no-such-stream", "PartitionKey": "k", "Data": ""}`))
+		}
+	}
 }
 
 // httpClient keeps no connections, because the process at an address changes.

@@ -152,8 +152,6 @@ func (u *upgrade) step(format string, args ...any) {
 	u.t.Logf("%5.1f s: %s", time.Since(u.started).Seconds(), fmt.Sprintf(format, args...))
 }
 
-func (u *upgrade) runsRelease(n *node) bool { return n.Binary != u.current.Binary }
-
 // newestFormatOf returns the format version with which a binary bootstraps a cluster. The binary may
 // have been built with other tags than the test.
 func newestFormatOf(t *testing.T, p processes.Program) uint32 {
@@ -207,7 +205,7 @@ func (u *upgrade) store(name string, leader, via int) (*dataset, document) {
 	u.continueServices(via)
 	u.step("compare the two nodes' views")
 	older, newer := u.connect(leader), u.connect(via)
-	if u.runsRelease(newer.node) {
+	if newer.node.runsRelease() {
 		older, newer = newer, older
 	}
 	seen := u.observe(data, older)
