@@ -93,6 +93,10 @@ type ReadRequest struct {
 	// read, or 0.
 	ReportExpired bool
 	UnreadSinceMs int64
+
+	// CountFrom keeps the blocks before it out of the shard's read counters, because the reader has had
+	// them counted already. It needs Whole.
+	CountFrom stream.Position
 }
 
 // Part is the result of one read of a shard. Its records alias memory shared with other readers and
@@ -182,7 +186,7 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 			if req.Charge {
 				svc.throttle.PayRead(r, p.Bytes)
 			}
-			svc.recordRead(r, g, p)
+			svc.recordRead(r, g, req, p)
 			return p, nil
 		}
 		req.UnreadSinceMs = p.UnreadSinceMs
@@ -332,8 +336,18 @@ func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.Shard
 }
 
 // recordRead updates the shard's read counters and iterator age.
-func (svc *Service) recordRead(r shardgroup.ShardRef, g *shardgroup.Group, p Part) {
-	g.Machine.Served(r.Shard.ID, p.Records, p.Bytes)
+func (svc *Service) recordRead(r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest, p Part) {
+	records, bytes := p.Records, p.Bytes
+	if req.CountFrom > req.From {
+		records, bytes = 0, 0
+		for _, b := range p.Blocks {
+			if b.First >= req.CountFrom { // only a block that contains From can be partial
+				h := b.Block.Header()
+				records, bytes = records+int(h.Count), bytes+int(h.Bytes)
+			}
+		}
+	}
+	g.Machine.Served(r.Shard.ID, records, bytes)
 	svc.throttle.RecordLag(r.Shard.ID, p.MillisBehind)
 }
 

@@ -24,6 +24,8 @@ type Subscription struct {
 	closed bool
 	claim  *heldClaim // of a registered consumer
 
+	countFrom stream.Position // the furthest that next has been before a Rewind
+
 	pace    *throttle.Pace // nil: no rate limit
 	charges *[]charge      // of the last read; a pointer keeps the released type comparable
 
@@ -113,6 +115,7 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 // Rewind moves the subscription back to an earlier position.
 func (s *Subscription) Rewind(to stream.Position) {
 	s.refund(to)
+	s.countFrom = max(s.countFrom, s.next)
 	s.next, s.behind, s.unreadSinceMs = min(s.next, to), true, 0
 }
 
@@ -159,7 +162,7 @@ const newLeaderTimeout = 2500 * time.Millisecond
 // read returns the available records, or waits until ctx ends. If the part is empty, the caller must
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
-	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true}
+	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true, CountFrom: s.countFrom}
 	req.ReportExpired, req.UnreadSinceMs = s.reportExpired, s.unreadSinceMs
 	if s.behind {
 		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.hasNews() || p.Stale {
