@@ -2,6 +2,7 @@ package throttle
 
 import (
 	"math/bits"
+	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/quota"
@@ -25,9 +26,16 @@ type fairWrite struct {
 // sizeClasses covers costs from under 2 ms to the 10 s of the largest record, in powers of two.
 const sizeClasses = 14
 
-// sizeClass tracks the rejected writes of similar cost. Any admitted write of the class ends the first
-// wait. The largest write has its own, or the smaller ones of its class would starve it.
-type sizeClass struct{ first, largest wait }
+// sizeClass tracks the rejected writes of similar cost.
+type sizeClass struct {
+	first wait // ended by any admitted write of the class
+	// largest has the waits of the largest writes, in ascending order of cost. Only a write that is at least
+	// as large ends such a wait, or the smaller ones of the class would starve it.
+	largest []wait
+}
+
+// maxLargest bounds the length of sizeClass.largest.
+const maxLargest = 8
 
 // wait is a rejection that no admission has followed. The zero value is none.
 type wait struct {
@@ -35,8 +43,8 @@ type wait struct {
 	used time.Duration // fairWrite.used at that time
 }
 
-// abandonedAfter is how much of the quota may pass before the writer of a class's largest write is
-// assumed to have given up.
+// abandonedAfter is how much of the quota may pass before the writer of a rejected write is assumed
+// to have given up.
 const abandonedAfter = 30 * time.Second
 
 func newFairWrite(l quota.Limits, now time.Time) *fairWrite {
@@ -48,19 +56,22 @@ func (w *fairWrite) admit(now time.Time, records, bytes int) bool {
 	seconds := max(float64(records)/w.limits.WriteRecords, float64(bytes)/w.limits.WriteBytes)
 	cost := time.Duration(seconds * float64(time.Second))
 	c := &w.classes[min(bits.Len64(uint64(cost/(2*time.Millisecond))), sizeClasses-1)]
-	isLargest := cost >= c.largest.cost
+	covered := 0 // how many of c.largest this write would end
+	for covered < len(c.largest) && c.largest[covered].cost <= cost {
+		covered++
+	}
 	overtaken := func(x wait) bool { return x.cost > 0 && w.used-x.used >= cost && !planted.On(planted.ProducerStarves) }
-	if w.TakeAll(now, records, bytes) || (overtaken(c.first) || isLargest && overtaken(c.largest)) && w.Overdraw(now, records, bytes) {
-		if w.used, c.first = w.used+cost, (wait{}); isLargest {
-			c.largest = wait{}
-		}
+	if w.TakeAll(now, records, bytes) || (overtaken(c.first) || slices.ContainsFunc(c.largest[:covered], overtaken)) && w.Overdraw(now, records, bytes) {
+		w.used, c.first, c.largest = w.used+cost, wait{}, slices.Delete(c.largest, 0, covered)
 		return true
 	}
 	if c.first.cost == 0 {
 		c.first = wait{cost, w.used}
 	}
-	if cost > c.largest.cost || w.used-c.largest.used > abandonedAfter {
-		c.largest = wait{cost, w.used}
+	if covered == 0 || c.largest[covered-1].cost < cost {
+		c.largest = slices.Insert(c.largest, covered, wait{cost, w.used})
+		c.largest = slices.DeleteFunc(c.largest, func(x wait) bool { return w.used-x.used > abandonedAfter })
+		c.largest = slices.Delete(c.largest, 0, max(len(c.largest)-maxLargest, 0))
 	}
 	return false
 }

@@ -40,6 +40,7 @@ func TestLargeWritesAreNotStarved(t *testing.T) {
 		"a slightly larger record": {{1, 60 << 10, 1}, {1, 63 << 10, 0.02}},
 		"two similar sizes":        {small, {1, 600 << 10, 0.02}, {1, 1000 << 10, 0.02}},
 		"almost twice the size":    {{1, 600 << 10, 0.01}, {1, 1000 << 10, 0.01}},
+		"three similar sizes":      {{1, 60 << 10, 1}, {1, 62 << 10, 0.02}, {1, 63 << 10, 0.02}},
 		"three sizes":              {small, {1, 60 << 10, 0.02}, {1, 900 << 10, 0.02}},
 	} {
 		sum, shares := 0.0, contend(t, writers...)
