@@ -75,6 +75,11 @@ func TestOnExpiredAfterAReshard(t *testing.T) {
 
 // The children are older than the group, which stops before it has finished their parent.
 func TestOnExpiredReportsAParentThatWasHalfRead(t *testing.T) {
+	t.Run("same retention", func(t *testing.T) { expireAHalfReadParent(t, false) })
+	t.Run("retention raised too late", func(t *testing.T) { expireAHalfReadParent(t, true) })
+}
+
+func expireAHalfReadParent(t *testing.T, raiseRetention bool) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 2)
 		must(t, g.client.SplitShard(t.Context(), name, stream.ShardName(0), stream.HashKey{Hi: 1}))
@@ -88,6 +93,9 @@ func TestOnExpiredReportsAParentThatWasHalfRead(t *testing.T) {
 			return nil
 		}).wait(t)
 		n.Advance(25 * time.Hour)
+		if raiseRetention {
+			must(t, g.client.SetRetention(t.Context(), name, 48))
+		}
 		time.Sleep(time.Minute)
 		if got := visit(t, n); !strings.HasPrefix(got, "[0 certain=false]") || !strings.Contains(got, "[2 certain=true]") {
 			t.Errorf("got %q, want reports about the parent and shard 2", got)

@@ -162,7 +162,7 @@ func (t *session) learn(p *shardlog.Checkpoint, ownerKnows bool) {
 	// Creating or resetting a group sets SavedMs in the shards that exist. A shard without parents is leased
 	// at once, and its reader then finds the horizon; a child may wait for longer than the retention.
 	if sh, ok := t.s.Shard(p.Shard); ok && p.Next == 0 {
-		lease.Unread = p.SavedMs == 0 || sh.Parent >= 0 && sh.OpenedMs >= t.s.HorizonMs(p.SavedMs)
+		lease.Unread = p.SavedMs == 0 || sh.Parent >= 0 && sh.OpenedMs >= pastHorizonMs(t.s, p.SavedMs)
 	}
 	t.group.Learn(lease, ownerKnows)
 	if lease.Owner == "" || lease.Finished {
@@ -170,6 +170,16 @@ func (t *session) learn(p *shardlog.Checkpoint, ownerKnows bool) {
 	} else {
 		t.stored[p.Shard] = lease
 	}
+}
+
+// pastHorizonMs estimates a stream's horizon at an earlier time, from today's retention. It ignores a
+// floor that is too recent to have existed then, or a later change of the retention would hide an expiry.
+func pastHorizonMs(s *metadata.Stream, atMs int64) int64 {
+	const hour = int64(time.Hour / time.Millisecond)
+	if s.FloorMs > atMs-stream.MinRetentionHours*hour {
+		return atMs - int64(s.RetentionHours)*hour
+	}
+	return s.HorizonMs(atMs)
 }
 
 // findOrCreate checks through the log that the group does not exist before creating it, because a
