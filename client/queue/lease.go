@@ -119,12 +119,13 @@ func (l *leases) endLocked(j *job, cause error) bool {
 }
 
 // bound limits a round of calls while jobs are held, so that a silent node leaves time to extend them
-// through another. The limit doubles with each failure, because the cluster may only be slow.
-func (l *leases) bound(ctx context.Context, failures int) (context.Context, context.CancelFunc) {
+// through another. The cluster may only be slow, so the limit allows for twice the latency of the last
+// round that succeeded, and doubles with each failure.
+func (l *leases) bound(ctx context.Context, latency time.Duration, failures int) (context.Context, context.CancelFunc) {
 	const usualTimeout = 10 * time.Second // of the client's attempts
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	limit := max(l.visibility/5, time.Second) << min(failures, 4)
+	limit := max(l.visibility/5, time.Second, 2*latency) << min(failures, 4)
 	if len(l.held) == 0 || limit >= usualTimeout {
 		return ctx, func() {}
 	}

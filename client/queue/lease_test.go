@@ -222,3 +222,35 @@ func TestLostExtensionIsRepeatedInTime(t *testing.T) {
 		}, queue.WithVisibility(6*time.Second), queue.WithErrors(func(error) {})))
 	})
 }
+
+// Each call takes longer than the worker waits for a silent node. The first one therefore costs a delivery,
+// but the worker must not go on canceling calls that would end in time.
+func TestWorkerAdaptsToSlowExtensions(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		c := f.node.Client(t, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
+			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+				if strings.HasSuffix(method, "/SettleQueueRecords") {
+					select {
+					case <-time.After(1100 * time.Millisecond):
+					case <-ctx.Done():
+					}
+				}
+				return call(ctx, method, req, resp, cc, opts...)
+			})))
+		f.put(1)
+		ctx, stop := context.WithCancel(f.ctx)
+		defer stop()
+		f.must(queue.New(c, "q").Work(ctx, func(ctx context.Context, r queue.Record) error {
+			select {
+			case <-time.After(20 * time.Second):
+			case <-ctx.Done():
+				if r.Receives == 1 {
+					return ctx.Err()
+				}
+				t.Errorf("delivery %d ended with %v", r.Receives, context.Cause(ctx))
+			}
+			stop()
+			return nil
+		}, queue.WithVisibility(3*time.Second), queue.WithErrors(func(error) {})))
+	})
+}

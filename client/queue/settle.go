@@ -27,6 +27,7 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 	tick := time.NewTicker(extendInterval)
 	defer tick.Stop()
 	var batch []settlement
+	var latency time.Duration
 	for failures := 0; ; {
 		extend := failures > 0
 		if len(batch) == 0 {
@@ -49,11 +50,16 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 		if extend {
 			batch = w.leases.appendDue(batch)
 		}
+		if len(batch) == 0 {
+			failures = 0
+			continue
+		}
 		var err error
-		bounded, cancel := w.leases.bound(ctx, failures)
+		began := time.Now()
+		bounded, cancel := w.leases.bound(ctx, latency, failures)
 		batch, err = w.round(bounded, batch)
 		if cancel(); err == nil {
-			failures = 0
+			failures, latency = 0, time.Since(began)
 			continue
 		}
 		if ctx.Err() != nil {
