@@ -268,3 +268,35 @@ func TestFollowerFindsTheChildrenOfAnExpiredMerge(t *testing.T) {
 		}
 	})
 }
+
+// Shard 4 descends from shard 0 through shard 3, which the follower has never seen.
+func TestFollowerKeepsTheOrderAcrossAnExpiredGeneration(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 2)
+		c, link := n.Client(), testlink.New(testnet.Dialer(t))
+		var reported atomic.Bool
+		f, err := n.Client(link.Option()).Follow(t.Context(), "s", client.Horizon(), client.OnExpired(func(x client.Expired) {
+			if x.Shard == stream.ShardName(0) {
+				time.Sleep(20 * time.Second)
+				reported.Store(true)
+			}
+		}))
+		must(t, err)
+		defer f.Close()
+		time.Sleep(time.Second)
+		link.Cut()
+		must(t, c.SplitShard(t.Context(), "s", stream.ShardName(0), stream.HashKey{Hi: 1}))
+		_, err = c.WaitActive(t.Context(), "s")
+		must(t, err)
+		must(t, c.MergeShards(t.Context(), "s", stream.ShardName(3), stream.ShardName(1)))
+		_, err = c.WaitActive(t.Context(), "s")
+		must(t, err)
+		n.Advance(25 * time.Hour)
+		fill(t, c, "fresh", 1)
+		link.Heal()
+		if next(t, f, 1); !reported.Load() {
+			t.Error("a record of shard 4 came before the report about shard 0")
+		}
+	})
+}

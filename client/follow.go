@@ -104,6 +104,13 @@ func rootsOf(shards []ShardInfo) (roots []string) {
 func (f *Follower) remember(shards []ShardInfo) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// A released node lists no stream IDs. Within a stream, the shards of a key are created in the order of their IDs.
+	for _, known := range f.listed {
+		if len(shards) > 0 && known.ID > shards[0].ID && overlap(known.Range, shards[0].Range) &&
+			known.Start.CreatedSec != 0 && known.Start.CreatedSec < shards[0].Start.CreatedSec {
+			return errReplaced(f.name)
+		}
+	}
 	for _, s := range shards {
 		created := f.listed[s.ID].Start.CreatedSec
 		if created != 0 && created != s.Start.CreatedSec || s.StreamID != 0 && f.cfg.streamID != 0 && s.StreamID != f.cfg.streamID {

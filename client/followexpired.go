@@ -23,7 +23,8 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(shards, func(s ShardInfo) bool { return s.ID == id }) {
+	remaining := lineage(shards)
+	if _, remains := remaining[id]; remains {
 		return notFound
 	}
 	f.cfg.onExpired(Expired{Stream: f.name, Shard: id, From: from, Next: stream.MaxPosition})
@@ -34,11 +35,11 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 	// A child that was waiting for this shard may have expired too. It is started all the same, so that it
 	// is reported, and leads to the descendants of its other parent.
 	for _, child := range slices.Sorted(maps.Keys(f.parents)) {
-		if slices.Contains(f.parents[child], id) && !slices.ContainsFunc(f.parents[child], f.unread) {
+		if _, remains := remaining[child]; !remains && slices.Contains(f.parents[child], id) && !slices.ContainsFunc(f.parents[child], f.unread) {
 			f.start(child, shardStart)
 		}
 	}
-	// Whole generations may have expired unseen, so other descendants are found by their key ranges.
+	// Whole generations may have expired unseen, so the remaining descendants are found by their key ranges.
 	for _, s := range shards {
 		if overlap(s.Range, gone.Range) && !f.awaitsOlder(s, shards) {
 			f.start(s.ID, shardStart)
