@@ -43,6 +43,7 @@ type leases struct {
 	mu         sync.Mutex
 	held       map[*job]struct{} // the jobs that have no result yet
 	visibility time.Duration     // of the latest job
+	slowUntil  time.Time         // see bound
 }
 
 func newLeases(timeout time.Duration) *leases {
@@ -92,6 +93,9 @@ func (l *leases) start(j *job, stopping <-chan struct{}) bool {
 func (l *leases) renew(j *job, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if time.Since(sent) > l.patience() {
+		l.slowUntil = time.Now().Add(5 * l.visibility)
+	}
 	if _, held := l.held[j]; !held {
 		return
 	}
@@ -118,14 +122,21 @@ func (l *leases) endLocked(j *job, cause error) bool {
 	return held
 }
 
+// patience is how long a call may usually take before its node counts as silent. l.mu is held.
+func (l *leases) patience() time.Duration { return max(l.visibility/5, time.Second) }
+
 // bound limits a round of calls while jobs are held, so that a silent node leaves time to extend them
-// through another. The cluster may only be slow, so the limit allows for twice the latency of the last
-// round that succeeded, and doubles with each failure.
-func (l *leases) bound(ctx context.Context, latency time.Duration, failures int) (context.Context, context.CancelFunc) {
+// through another. The cluster may only be slow, so the limit doubles with each failure. After a slow
+// extension, it allows for a while the longest calls with which a job can still be kept.
+func (l *leases) bound(ctx context.Context, failures int) (context.Context, context.CancelFunc) {
 	const usualTimeout = 10 * time.Second // of the client's attempts
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	limit := max(l.visibility/5, time.Second, 2*latency) << min(failures, 4)
+	limit := l.patience()
+	if time.Now().Before(l.slowUntil) {
+		limit = max(limit, l.visibility/2)
+	}
+	limit <<= min(failures, 4)
 	if len(l.held) == 0 || limit >= usualTimeout {
 		return ctx, func() {}
 	}

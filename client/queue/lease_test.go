@@ -202,11 +202,16 @@ func TestHandlerOfAnExpiredRecordIsCanceled(t *testing.T) {
 // The client would wait 10 s for the lost call, which is longer than the record stays hidden.
 func TestLostExtensionIsRepeatedInTime(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
-		var lost atomic.Bool
+		var calls atomic.Int32
 		c := f.node.Client(t, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
 			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-				if strings.HasSuffix(method, "/SettleQueueRecords") && !lost.Swap(true) {
-					<-ctx.Done()
+				if strings.HasSuffix(method, "/SettleQueueRecords") {
+					switch calls.Add(1) {
+					case 1: // a slow acknowledgment must not make the worker more patient
+						time.Sleep(2 * time.Second)
+					case 2:
+						<-ctx.Done()
+					}
 				}
 				return call(ctx, method, req, resp, cc, opts...)
 			})))
@@ -214,8 +219,12 @@ func TestLostExtensionIsRepeatedInTime(t *testing.T) {
 		ctx, stop := context.WithCancel(f.ctx)
 		defer stop()
 		f.must(queue.New(c, "q").Work(ctx, func(ctx context.Context, _ queue.Record) error {
+			if calls.Load() == 0 {
+				time.AfterFunc(time.Second, func() { f.put(1) })
+				return nil
+			}
 			defer stop()
-			if time.Sleep(20 * time.Second); ctx.Err() != nil || !lost.Load() {
+			if time.Sleep(20 * time.Second); ctx.Err() != nil || calls.Load() < 3 {
 				t.Errorf("the handler's context ended with %v", context.Cause(ctx))
 			}
 			return nil
@@ -223,13 +232,14 @@ func TestLostExtensionIsRepeatedInTime(t *testing.T) {
 	})
 }
 
-// Each call takes longer than the worker waits for a silent node. The first one therefore costs a delivery,
-// but the worker must not go on canceling calls that would end in time.
+// Most calls take longer than the worker waits for a silent node. The first one therefore costs a delivery,
+// but the worker must then stop canceling them.
 func TestWorkerAdaptsToSlowExtensions(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
+		var calls atomic.Int32
 		c := f.node.Client(t, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
 			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-				if strings.HasSuffix(method, "/SettleQueueRecords") {
+				if strings.HasSuffix(method, "/SettleQueueRecords") && calls.Add(1)%5 != 0 {
 					select {
 					case <-time.After(1100 * time.Millisecond):
 					case <-ctx.Done():

@@ -27,7 +27,6 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 	tick := time.NewTicker(extendInterval)
 	defer tick.Stop()
 	var batch []settlement
-	var latency time.Duration
 	for failures := 0; ; {
 		extend := failures > 0
 		if len(batch) == 0 {
@@ -50,16 +49,11 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 		if extend {
 			batch = w.leases.appendDue(batch)
 		}
-		if len(batch) == 0 {
-			failures = 0
-			continue
-		}
 		var err error
-		began := time.Now()
-		bounded, cancel := w.leases.bound(ctx, latency, failures)
+		bounded, cancel := w.leases.bound(ctx, failures)
 		batch, err = w.round(bounded, batch)
 		if cancel(); err == nil {
-			failures, latency = 0, time.Since(began)
+			failures = 0
 			continue
 		}
 		if ctx.Err() != nil {
