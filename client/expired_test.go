@@ -300,3 +300,31 @@ func TestFollowerKeepsTheOrderAcrossAnExpiredGeneration(t *testing.T) {
 		}
 	})
 }
+
+// Shard 4 is found while its grandparent is still being read, whose own end does not lead to it.
+func TestFollowerStartsAShardThatWaitedForAnAncestor(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n, e := clienttest.Start(t), &expiries{}
+		n.Create("s", 1)
+		c, link := n.Client(), testlink.New(testnet.Dialer(t))
+		fill(t, c, "old", 1)
+		must(t, c.SplitShard(t.Context(), "s", stream.ShardName(0), stream.HashKey{Hi: 1})) // the keys go to shard 2
+		_, err := c.WaitActive(t.Context(), "s")
+		must(t, err)
+		f, err := n.Client(link.Option()).Follow(t.Context(), "s", client.Horizon(), e.option(), client.WithShards(stream.ShardName(0), stream.ShardName(2)))
+		must(t, err)
+		defer f.Close()
+		time.Sleep(time.Second) // shard 0 waits for the caller with its last batch
+		link.Cut()
+		must(t, c.SplitShard(t.Context(), "s", stream.ShardName(2), stream.HashKey{Hi: 2}))
+		_, err = c.WaitActive(t.Context(), "s")
+		must(t, err)
+		n.Advance(25 * time.Hour)
+		fill(t, c, "fresh", 1)
+		link.Heal()
+		time.Sleep(time.Minute)
+		if got := next(t, f, 2); !slices.Equal(got, []string{"old", "fresh"}) {
+			t.Errorf("read %q", got)
+		}
+	})
+}

@@ -42,6 +42,9 @@ type Follower struct {
 	started  map[string]bool
 	finished map[string]bool
 	running  int
+
+	remaining []ShardInfo     // the list of shards at the last expiry
+	orphans   map[string]bool // descendants of expired shards that wait for an older shard
 }
 
 // Follow starts reading every shard of a stream at from. A sequence number is only meaningful
@@ -73,6 +76,7 @@ func (c *Client) Follow(ctx context.Context, name string, from From, opts ...Sub
 	f := &Follower{
 		client: c, name: name, cfg: cfg, opts: append(slices.Clone(opts), WithIdle(), WithStreamID(cfg.streamID)), batches: make(chan *Batch),
 		parents: map[string][]string{}, listed: map[string]ShardInfo{}, started: map[string]bool{}, finished: map[string]bool{},
+		orphans: map[string]bool{},
 	}
 	if err := f.remember(shards); err != nil {
 		return nil, err
@@ -231,6 +235,7 @@ func (f *Follower) finish(id string, children []Child) error {
 			f.start(c.ID, shardStart)
 		}
 	}
+	f.startOrphans()
 	return nil
 }
 

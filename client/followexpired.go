@@ -41,23 +41,37 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 	}
 	// Whole generations may have expired unseen, so the remaining descendants are found by their key ranges.
 	for _, s := range shards {
-		if overlap(s.Range, gone.Range) && !f.awaitsOlder(s, shards) {
-			f.start(s.ID, shardStart)
+		if overlap(s.Range, gone.Range) {
+			f.orphans[s.ID] = true
 		}
 	}
+	f.remaining = shards
+	f.startOrphans()
 	return nil
 }
 
-// awaitsOlder reports whether an older shard with some of the keys of s is still to be read. Another
-// goroutine then starts s later. f.mu is held.
-func (f *Follower) awaitsOlder(s ShardInfo, remaining []ShardInfo) bool {
+// startOrphans starts the descendants of expired shards that have nothing to wait for. f.mu is held.
+func (f *Follower) startOrphans() {
+	for _, id := range slices.Sorted(maps.Keys(f.orphans)) {
+		if !slices.ContainsFunc(f.parents[id], f.unread) && !f.awaitsOlder(f.listed[id]) {
+			delete(f.orphans, id)
+			f.start(id, shardStart)
+		}
+	}
+}
+
+// awaitsOlder reports whether an older shard with some of the keys of s is still to be read.
+// f.mu is held.
+func (f *Follower) awaitsOlder(s ShardInfo) bool {
 	older := func(id string) bool { return id < s.ID && !f.finished[id] && overlap(f.listed[id].Range, s.Range) }
 	for id := range f.started {
 		if older(id) {
 			return true
 		}
 	}
-	return len(f.cfg.shards) == 0 && slices.ContainsFunc(remaining, func(o ShardInfo) bool { return older(o.ID) })
+	return slices.ContainsFunc(f.remaining, func(o ShardInfo) bool {
+		return (len(f.cfg.shards) == 0 || f.orphans[o.ID]) && older(o.ID)
+	})
 }
 
 func overlap(a, b stream.HashRange) bool { return a.Contains(b.Start) || b.Contains(a.Start) }
