@@ -328,3 +328,40 @@ func TestFollowerStartsAShardThatWaitedForAnAncestor(t *testing.T) {
 		}
 	})
 }
+
+// Shard 6 merges shard 1 with shard 5, which descends from shard 0 through a shard that expired unseen.
+func TestFollowerWaitsForAParentBehindAnExpiredGeneration(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := clienttest.Start(t)
+		n.Create("s", 2)
+		c, link := n.Client(), testlink.New(testnet.Dialer(t))
+		settle := func(err error) {
+			t.Helper()
+			must(t, err)
+			_, err = c.WaitActive(t.Context(), "s")
+			must(t, err)
+		}
+		f, err := n.Client(link.Option()).Follow(t.Context(), "s", client.Horizon(), client.OnExpired(func(client.Expired) {
+			time.Sleep(20 * time.Second) // shard 1 ends meanwhile
+		}))
+		must(t, err)
+		defer f.Close()
+		time.Sleep(time.Second)
+		link.Cut()
+		settle(c.SplitShard(t.Context(), "s", stream.ShardName(0), stream.HashKey{Hi: 1}))
+		settle(c.SplitShard(t.Context(), "s", stream.ShardName(3), stream.HashKey{Hi: 2}))
+		n.Advance(25 * time.Hour)
+		put := func(data string) {
+			t.Helper()
+			_, err := c.Put(t.Context(), "s", client.Record{PartitionKey: "a", Data: []byte(data)}) // in the lower half
+			must(t, err)
+		}
+		put("first")
+		settle(c.MergeShards(t.Context(), "s", stream.ShardName(5), stream.ShardName(1)))
+		put("second")
+		link.Heal()
+		if got := next(t, f, 2); !slices.Equal(got, []string{"first", "second"}) {
+			t.Errorf("read %q", got)
+		}
+	})
+}

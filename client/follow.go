@@ -39,12 +39,10 @@ type Follower struct {
 	mu       sync.Mutex
 	parents  map[string][]string  // of every shard that is known
 	listed   map[string]ShardInfo // what is known about them; of some, only the range
+	waiting  map[string]bool      // to be started once the older shards are read or have expired
 	started  map[string]bool
 	finished map[string]bool
 	running  int
-
-	remaining []ShardInfo     // the list of shards at the last expiry
-	orphans   map[string]bool // descendants of expired shards that wait for an older shard
 }
 
 // Follow starts reading every shard of a stream at from. A sequence number is only meaningful
@@ -76,7 +74,7 @@ func (c *Client) Follow(ctx context.Context, name string, from From, opts ...Sub
 	f := &Follower{
 		client: c, name: name, cfg: cfg, opts: append(slices.Clone(opts), WithIdle(), WithStreamID(cfg.streamID)), batches: make(chan *Batch),
 		parents: map[string][]string{}, listed: map[string]ShardInfo{}, started: map[string]bool{}, finished: map[string]bool{},
-		orphans: map[string]bool{},
+		waiting: map[string]bool{},
 	}
 	if err := f.remember(shards); err != nil {
 		return nil, err
@@ -172,6 +170,7 @@ func (f *Follower) start(id string, from From) {
 		return
 	}
 	f.started[id] = true
+	delete(f.waiting, id)
 	f.running++
 	f.wg.Go(func() {
 		if err := f.read(id, from); err != nil {
@@ -233,9 +232,11 @@ func (f *Follower) finish(id string, children []Child) error {
 		}
 		if !slices.ContainsFunc(c.Parents, f.unread) || planted.On(planted.FollowerEarlyChild) {
 			f.start(c.ID, shardStart)
+		} else if f.cfg.onExpired != nil && !f.started[c.ID] { // its other parent may expire unseen
+			f.waiting[c.ID] = true
 		}
 	}
-	f.startOrphans()
+	f.startWaiting()
 	return nil
 }
 
@@ -292,5 +293,10 @@ func (f *Follower) unread(parent string) bool {
 	if f.started[parent] {
 		return !f.finished[parent]
 	}
-	return slices.ContainsFunc(f.parents[parent], f.unread)
+	if f.waiting[parent] || slices.ContainsFunc(f.parents[parent], f.unread) {
+		return true
+	}
+	// Where a generation has expired unseen, only the key ranges show the ancestors.
+	unseen := func(id string) bool { _, known := f.parents[id]; return !known }
+	return slices.ContainsFunc(f.parents[parent], unseen) && f.awaitsOlder(f.listed[parent])
 }

@@ -32,29 +32,23 @@ func (f *Follower) skipExpired(id string, from stream.Position, notFound error) 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.finished[id] = true
-	// A child that was waiting for this shard may have expired too. It is started all the same, so that it
-	// is reported, and leads to the descendants of its other parent.
-	for _, child := range slices.Sorted(maps.Keys(f.parents)) {
-		if _, remains := remaining[child]; !remains && slices.Contains(f.parents[child], id) && !slices.ContainsFunc(f.parents[child], f.unread) {
-			f.start(child, shardStart)
+	// A child may have expired too. It is started all the same, so that it is reported, and leads to the
+	// descendants of its other parent. Whole generations may have expired unseen, so the remaining
+	// descendants are found by their key ranges.
+	for other, parents := range f.parents {
+		_, remains := remaining[other]
+		if !f.started[other] && (slices.Contains(parents, id) || remains && overlap(f.listed[other].Range, gone.Range)) {
+			f.waiting[other] = true
 		}
 	}
-	// Whole generations may have expired unseen, so the remaining descendants are found by their key ranges.
-	for _, s := range shards {
-		if overlap(s.Range, gone.Range) {
-			f.orphans[s.ID] = true
-		}
-	}
-	f.remaining = shards
-	f.startOrphans()
+	f.startWaiting()
 	return nil
 }
 
-// startOrphans starts the descendants of expired shards that have nothing to wait for. f.mu is held.
-func (f *Follower) startOrphans() {
-	for _, id := range slices.Sorted(maps.Keys(f.orphans)) {
+// startWaiting starts the waiting shards whose ancestors are read or have expired. f.mu is held.
+func (f *Follower) startWaiting() {
+	for _, id := range slices.Sorted(maps.Keys(f.waiting)) {
 		if !slices.ContainsFunc(f.parents[id], f.unread) && !f.awaitsOlder(f.listed[id]) {
-			delete(f.orphans, id)
 			f.start(id, shardStart)
 		}
 	}
@@ -64,14 +58,14 @@ func (f *Follower) startOrphans() {
 // f.mu is held.
 func (f *Follower) awaitsOlder(s ShardInfo) bool {
 	older := func(id string) bool { return id < s.ID && !f.finished[id] && overlap(f.listed[id].Range, s.Range) }
-	for id := range f.started {
-		if older(id) {
-			return true
+	for _, shards := range []map[string]bool{f.started, f.waiting} {
+		for id := range shards {
+			if older(id) {
+				return true
+			}
 		}
 	}
-	return slices.ContainsFunc(f.remaining, func(o ShardInfo) bool {
-		return (len(f.cfg.shards) == 0 || f.orphans[o.ID]) && older(o.ID)
-	})
+	return false
 }
 
 func overlap(a, b stream.HashRange) bool { return a.Contains(b.Start) || b.Contains(a.Start) }
