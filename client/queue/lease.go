@@ -93,7 +93,7 @@ func (l *leases) start(j *job, stopping <-chan struct{}) bool {
 func (l *leases) renew(j *job, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(sent) > l.patience() {
+	if time.Since(sent) > l.silenceTimeout() {
 		l.slowUntil = time.Now().Add(5 * l.visibility)
 	}
 	if _, held := l.held[j]; !held {
@@ -122,17 +122,17 @@ func (l *leases) endLocked(j *job, cause error) bool {
 	return held
 }
 
-// patience is how long a call may usually take before its node counts as silent. l.mu is held.
-func (l *leases) patience() time.Duration { return max(l.visibility/5, time.Second) }
+// silenceTimeout is how long a call may usually take before its node counts as silent. l.mu is held.
+func (l *leases) silenceTimeout() time.Duration { return max(l.visibility/5, time.Second) }
 
 // bound limits a round of calls while jobs are held, so that a silent node leaves time to extend them
 // through another. The cluster may only be slow, so the limit doubles with each failure. After a slow
-// extension, it allows for a while the longest calls with which a job can still be kept.
+// extension, the limit is raised for a while to half the visibility timeout; slower calls cannot keep a job.
 func (l *leases) bound(ctx context.Context, failures int) (context.Context, context.CancelFunc) {
 	const usualTimeout = 10 * time.Second // of the client's attempts
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	limit := l.patience()
+	limit := l.silenceTimeout()
 	if time.Now().Before(l.slowUntil) {
 		limit = max(limit, l.visibility/2)
 	}
