@@ -13,6 +13,9 @@ import (
 // not check as well.
 const firstFormat = pebble.FormatTableFormatV6
 
+// firstReleasedVersion is the lowest format version of a cluster that has formed.
+const firstReleasedVersion = 3
+
 // journalVersion is the cluster's format version from which stores use the journal.
 const journalVersion = 5
 
@@ -68,6 +71,8 @@ func namedAtLook(err error) error {
 // programs can not open it afterwards. It may be repeated.
 func (s *Store) RaiseFormat(version uint32) error {
 	to := formatOf(version)
+	// A new store gets the format of its cluster, which is no upgrade. Later changes are.
+	initial := version >= firstReleasedVersion && s.isNew.Swap(false)
 	if to == firstFormat || s.journaled() && dbOf(s).FormatMajorVersion() >= to {
 		return nil
 	}
@@ -83,6 +88,8 @@ func (s *Store) RaiseFormat(version uint32) error {
 	if err := dbOf(s).RatchetFormatMajorVersion(to); err != nil {
 		return fmt.Errorf("upgrade the store to format %d: %w", to, err)
 	}
-	s.cfg.Logger.Info("upgraded the storage format; older versions of Runnel can no longer open this store", "format", uint64(to))
+	if !initial {
+		s.cfg.Logger.Info("upgraded the storage format; older versions of Runnel can no longer open this store", "format", uint64(to))
+	}
 	return nil
 }

@@ -3,6 +3,8 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -49,5 +51,34 @@ func TestFormatIsRaisedWithTheVersion(t *testing.T) {
 		}
 		set(t, s, true, "a", "1")
 		mustClose(t, s)
+	}
+}
+
+func TestOnlyUpgradesAreLogged(t *testing.T) {
+	for name, c := range map[string]struct {
+		runs     [][]uint32 // the cluster's versions during each run of the node
+		upgrades int
+	}{
+		"a new single node":                      {[][]uint32{{6}, {6}}, 0},
+		"a new cluster that forms":               {[][]uint32{{1, 1, 6, 6}}, 0},
+		"a new member of an older cluster":       {[][]uint32{{5, 5}}, 0},
+		"a new member, and then finalize":        {[][]uint32{{5, 6}}, 1},
+		"the same at the first format":           {[][]uint32{{3, 6}}, 1},
+		"finalize while the node is not running": {[][]uint32{{3}, {6}}, 1},
+	} {
+		var log strings.Builder
+		fs := NewCrashableMem()
+		for _, versions := range c.runs {
+			s := open(t, Config{Dir: "store", FS: fs, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			for _, version := range versions {
+				if err := s.RaiseFormat(version); err != nil {
+					t.Fatal(err)
+				}
+			}
+			mustClose(t, s)
+		}
+		if got := strings.Count(log.String(), "upgraded the storage format"); got != c.upgrades {
+			t.Errorf("%s: %d upgrades were logged, want %d", name, got, c.upgrades)
+		}
 	}
 }

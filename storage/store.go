@@ -149,6 +149,7 @@ type Store struct {
 	failed  atomic.Pointer[error] // the first fatal error
 	failing sync.Once
 	gone    chan struct{} // closed with the first fatal error
+	isNew   atomic.Bool   // created by Open, and not yet given its cluster's format
 	opened  atomic.Bool
 	closed  atomic.Bool
 	readers readers.Gate
@@ -226,6 +227,7 @@ func (s *Store) open() error {
 		return fmt.Errorf("%w: %s contains no store", ErrNotFound, s.cfg.Dir)
 	}
 	if !desc.Exists {
+		s.isNew.Store(true)
 		// The first log of a fresh store is written in a format in which a
 		// flipped bit reads as the end of the log. A second opening starts a
 		// log of the pinned format.
