@@ -11,11 +11,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"syscall"
 	"time"
 )
 
 // Install says how to get the program.
-const Install = "install DuckDB 1.5 or later on the node, for example with `pip install duckdb-cli`, and put it on PATH or name it with --duckdb"
+const Install = "install DuckDB 1.5.1 or later on the node, for example with `pip install duckdb-cli`, and put it on PATH or name it with --duckdb"
 
 // ErrNotInstalled is wrapped by every error that means there is no usable program.
 var ErrNotInstalled = errors.New("queries need the DuckDB program")
@@ -44,21 +48,45 @@ func Find(ctx context.Context, name string) (Program, error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(limited, path, "-no-init", "-version")
+	// Every version knows -init, which here keeps it from running the user's .duckdbrc.
+	cmd := exec.CommandContext(limited, path, "-init", os.DevNull, "-version")
 	cmd.Env, cmd.WaitDelay = []string{}, 10*time.Second
 	out, err := cmd.Output()
 	if ctx.Err() != nil {
 		return Program{}, context.Cause(ctx)
 	}
-	var major, minor, patch int
-	if _, scanErr := fmt.Sscanf(string(out), "v%d.%d.%d", &major, &minor, &patch); err != nil || scanErr != nil {
-		return Program{}, unusable("the installed one does not answer -version (on Linux it needs glibc and libstdc++)")
+	if err != nil {
+		return Program{}, startFailure(err)
 	}
-	version := fmt.Sprintf("%d.%d.%d", major, minor, patch)
-	if major < 1 || major == 1 && minor < 5 {
+	var v [3]int
+	if _, err := fmt.Sscanf(string(out), "v%d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
+		return Program{}, unusable("the installed one does not answer -version as DuckDB does")
+	}
+	version := fmt.Sprintf("%d.%d.%d", v[0], v[1], v[2])
+	if slices.Compare(v[:], []int{1, 5, 1}) < 0 { // the first with the option -no-init, which queries use
 		return Program{}, unusable("version " + version + " is too old")
 	}
 	return Program{Path: path, Version: version}, nil
+}
+
+// loaderError matches what the dynamic loaders of glibc, musl and macOS print if a library is missing or too old.
+var loaderError = regexp.MustCompile("(?i)loading shared librar|version `[^']+' not found|symbol lookup error|error relocating|library not loaded")
+
+// startFailure names the reason why a program that exists did not print its version.
+func startFailure(err error) error {
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	errno, _ := errors.AsType[syscall.Errno](err)
+	switch {
+	case errno == syscall.ENOENT, exited && loaderError.Match(exit.Stderr): // ENOENT: the loader itself is missing
+		return fmt.Errorf("%w, but the installed one cannot load its system libraries: on Linux, install a current glibc and libstdc++", ErrNotInstalled)
+	case errno == syscall.ENOEXEC:
+		return unusable("the installed one is not a program for " + runtime.GOOS + "/" + runtime.GOARCH)
+	case errno != 0:
+		return unusable("the installed one cannot be started (" + errno.Error() + ")")
+	case exited:
+		return unusable("the installed one does not answer -version (" + exit.String() + ")")
+	}
+	return unusable("the installed one does not answer -version")
 }
 
 func unusable(reason string) error {
