@@ -1,9 +1,12 @@
 package filter
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"math/big"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -28,13 +31,24 @@ func parseScalar(value []byte) scalar {
 	return scalar{text: string(value), number: number, isNumber: true}
 }
 
-// equal compares numbers by value, except for those so large that a float64 confuses neighboring IDs.
+// equal compares numbers by value.
 func (s scalar) equal(o scalar) bool {
-	const exact = 1 << 53
-	if s.isNumber && o.isNumber && -exact < s.number && s.number < exact {
-		return s.number == o.number
+	if s.isNumber && o.isNumber && !math.IsInf(s.number, 0) {
+		return s.compare(o) == 0
 	}
 	return s == o
+}
+
+// compare orders two numbers, of which one is finite. Large ones are compared exactly, because a
+// float64 confuses neighboring IDs.
+func (s scalar) compare(o scalar) int {
+	const exactBelow, maxDigits = 1 << 53, 400 // maxDigits bounds the work, and exceeds those of any finite integer
+	if s.number != o.number || math.Abs(s.number) < exactBelow || max(len(s.text), len(o.text)) > maxDigits {
+		return cmp.Compare(s.number, o.number)
+	}
+	a, _ := new(big.Rat).SetString(s.text) // both are short and finite JSON numbers
+	b, _ := new(big.Rat).SetString(o.text)
+	return a.Cmp(b)
 }
 
 type rule func(scalar) bool
@@ -117,11 +131,12 @@ func anythingBut(item any) (_ rule, err error) {
 // comparison is an operator of a numeric rule, as the outcomes that it accepts, and its operand.
 type comparison struct {
 	less, equal, greater bool
-	bound                float64
+	bound                scalar
 }
 
-func (c comparison) accepts(n float64) bool {
-	return c.less && n < c.bound || c.equal && n == c.bound || c.greater && n > c.bound
+func (c comparison) accepts(n scalar) bool {
+	order := n.compare(c.bound)
+	return c.less && order < 0 || c.equal && order == 0 || c.greater && order > 0
 }
 
 func numeric(operand any) (rule, error) {
@@ -134,17 +149,17 @@ func numeric(operand any) (rule, error) {
 	for pair := range slices.Chunk(list, 2) {
 		operator, _ := pair[0].(string)
 		number, _ := pair[1].(json.Number)
-		bound, err := number.Float64()
+		_, err := number.Float64()
 		if err != nil || !slices.Contains([]string{"<", "<=", "=", ">=", ">"}, operator) {
 			return nil, invalid
 		}
-		all = append(all, comparison{operator[0] == '<', strings.HasSuffix(operator, "="), operator[0] == '>', bound})
+		all = append(all, comparison{operator[0] == '<', strings.HasSuffix(operator, "="), operator[0] == '>', parseScalar([]byte(number))})
 	}
 	low, high := all[0], all[len(all)-1]
-	if len(all) == 2 && !(low.greater && high.less && low.bound < high.bound) {
+	if len(all) == 2 && !(low.greater && high.less && low.bound.compare(high.bound) < 0) {
 		return nil, invalid
 	}
-	return func(s scalar) bool { return s.isNumber && low.accepts(s.number) && high.accepts(s.number) }, nil
+	return func(s scalar) bool { return s.isNumber && low.accepts(s) && high.accepts(s) }, nil
 }
 
 func stringRule(operator string, operand any) (_ rule, err error) {
