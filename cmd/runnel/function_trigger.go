@@ -123,18 +123,28 @@ func triggerSource(source string) string {
 	return source
 }
 
-// findTrigger returns nil if the function has no trigger on the stream with the given name or ARN.
-func (r *remote) findTrigger(ctx context.Context, c *client.Client, function, source string) (*runnelv1.Trigger, error) {
+// findTrigger returns nil if the function has no trigger on the source with the given name or ARN.
+// A stream without a trigger of its own stands for its consumer, if only one has a trigger.
+func (r *remote) findTrigger(ctx context.Context, c *client.Client, function, source string) (found *runnelv1.Trigger, _ error) {
 	list, err := c.Functions().ListTriggers(ctx, &runnelv1.ListTriggersRequest{Region: r.region, Function: function})
+	wanted := triggerSource(source)
+	var consumers []string
 	for _, t := range list.GetTriggers() {
 		_, name := triggerNames(t)
-		for _, known := range []string{name, t.StreamArn} {
-			if wanted := triggerSource(source); known == wanted || strings.HasPrefix(known, wanted+"/consumer/") {
-				return t, nil
-			}
+		if name == wanted || t.StreamArn == wanted {
+			return t, nil
+		}
+		if prefix := wanted + "/consumer/"; strings.HasPrefix(name, prefix) || strings.HasPrefix(t.StreamArn, prefix) {
+			found, consumers = t, append(consumers, name)
 		}
 	}
-	return nil, err
+	if len(consumers) > 1 {
+		return nil, &failure{
+			Code: exitUsage, Err: fmt.Errorf("function %s has triggers on %d consumers of %s", function, len(consumers), source),
+			Hint: "Name one of them in place of the stream: " + strings.Join(consumers, ", "),
+		}
+	}
+	return found, err
 }
 
 // triggerNames shortens a trigger's ARNs. A stream of another account keeps its ARN.

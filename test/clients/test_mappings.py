@@ -4,6 +4,7 @@ import base64
 import datetime
 import io
 import json
+import subprocess
 import zipfile
 
 import pytest
@@ -90,7 +91,8 @@ def test_lifecycle(p):
 
     updated = p.api.update_event_source_mapping(UUID=uuid, Enabled=False, FilterCriteria={}, FunctionResponseTypes=[], DestinationConfig={},
                                                 KMSKeyArn="", ScalingConfig={}, MetricsConfig={"Metrics": []}, TumblingWindowInSeconds=0)
-    assert (updated["BatchSize"], updated["FunctionResponseTypes"]) == (7, []) and not updated.keys() & {"FilterCriteria", "DestinationConfig"}
+    assert (updated["BatchSize"], updated["FunctionResponseTypes"]) == (7, []) and "FilterCriteria" not in updated
+    assert updated["DestinationConfig"] == {"OnFailure": {}}
     p.await_text(created, "State", "Disabled")
 
     p.user.stream(other := new_name())
@@ -117,6 +119,23 @@ def test_registered_consumer(p):
     assert p.connect(EventSourceArn=arn)["EventSourceArn"] == arn
     sequence = p.put(b"x")
     assert until(p.seen)[sequence]["eventSourceARN"] == arn
+
+
+def test_two_consumers_of_one_stream(server: Node, p: Pipeline, capfd: pytest.CaptureFixture[str]) -> None:
+    arns = [p.user.kinesis.register_stream_consumer(StreamARN=p.request["EventSourceArn"], ConsumerName=name)["Consumer"]["ConsumerARN"]
+            for name in ("one", "two")]
+    kept, _ = (p.connect(EventSourceArn=arn) for arn in arns)
+    key = {"AWS_ACCESS_KEY_ID": p.user.key["id"], "AWS_SECRET_ACCESS_KEY": p.user.key["secret"]}
+
+    def delete(source: str) -> None:
+        runnel("function", "trigger", "delete", p.name, source, "--region", p.user.region, "--endpoint", server.grpc, **key)
+
+    with pytest.raises(subprocess.CalledProcessError):
+        delete(p.name)
+    assert "triggers on 2 consumers" in capfd.readouterr().err
+    delete(arns[1].split(":stream/")[1])
+    assert [m["UUID"] for m in p.api.list_event_source_mappings(FunctionName=p.name)["EventSourceMappings"]] == [kept["UUID"]]
+    delete(p.name)
 
 
 def test_bad_input_changes_nothing(p):
@@ -150,7 +169,7 @@ def test_event_and_failure_report(p):
     p.await_text(mapping, "LastProcessingResult", "OK")
     record = p.seen()[first]
     assert abs(record["kinesis"].pop("approximateArrivalTimestamp") - mapping["LastModified"].timestamp()) < 3600
-    assert record.pop("invokeIdentityArn").startswith("arn:aws:iam::111122223333:user/")
+    assert record.pop("invokeIdentityArn") == "arn:aws:iam::111122223333:role/any"
     assert record == {"kinesis": {"kinesisSchemaVersion": "1.0", "partitionKey": key, "sequenceNumber": first, "data": "/wA="},
                       "eventSource": "aws:kinesis", "eventVersion": "1.0", "eventName": "aws:kinesis:record", "awsRegion": "eu-west-1",
                       "eventID": f"shardId-000000000000:{first}", "eventSourceARN": mapping["EventSourceArn"]}

@@ -83,7 +83,7 @@ func (w *Watcher) check(ctx context.Context, m *Mapping) (c health.Condition, st
 		return w.lastCondition(m)
 	}
 	c = health.Condition{
-		Kind: health.TriggerStalled, Subject: r.cfg.Env.Home.Full(m.Function.Realm, m.Function.Name) + " on " + m.Stream,
+		Kind: health.TriggerStalled, Subject: r.cfg.Env.Home.Full(m.Function.Realm, m.Function.Name) + " on " + m.source(),
 		Remedy: r.enableRemedy(m) + ", or delete the trigger",
 	}
 	name := "trigger " + c.Subject

@@ -109,6 +109,14 @@ func (m *Mapping) ARN() string { return ARN(m.Function.Realm, m.UUID) }
 // Group returns the name of the consumer group that holds the mapping's leases and checkpoints.
 func (m *Mapping) Group() string { return "lambda." + m.UUID }
 
+// source names the stream, and the consumer if there is one, in alarms.
+func (m *Mapping) source() string {
+	if name := m.consumer(); name != "" {
+		return m.Stream + " through consumer " + name
+	}
+	return m.Stream
+}
+
 // MemberLabel returns the label of the group's members that run this version of the mapping.
 func (m *Mapping) MemberLabel() string { return "version " + strconv.Itoa(m.Version) }
 

@@ -140,15 +140,21 @@ func (s *snapshot) find(arn string) (*Mapping, error) {
 	return nil, stream.Errorf(stream.CodeNotFound, "Event source mapping not found: %.200s", arn)
 }
 
+// sharesStream reports whether other is another mapping that feeds m's function from m's stream.
+func (m *Mapping) sharesStream(other *Mapping) bool {
+	return other.UUID != m.UUID && other.Function == m.Function && other.Stream == m.Stream && !other.Deleted
+}
+
 // admit returns an error unless m can be added, or can replace the mapping with its UUID.
 func (s *snapshot) admit(m *Mapping) error {
 	count, growth := len(s.mappings)+1, len(kvdoc.Encode(m))
 	for _, other := range s.mappings {
 		if other.UUID == m.UUID {
 			count, growth = count-1, growth-len(kvdoc.Encode(other))
-		} else if other.Function == m.Function && other.Stream == m.Stream && !other.Deleted {
-			return stream.Errorf(stream.CodeInUse, "Function %s already has an event source mapping from %s. Update or delete the mapping with UUID %s.",
-				m.Function.Name, m.StreamARN, other.UUID)
+		} else if m.sharesStream(other) && other.StreamARN == m.StreamARN {
+			return stream.Errorf(stream.CodeInUse, // tools take the UUID from the end of AWS's wording
+				`The event source arn (" %s ") and function (" %s ") provided mapping already exists. Please update or delete the existing mapping with UUID %s`,
+				m.StreamARN, m.Function.Name, other.UUID)
 		}
 	}
 	const slack = 32 // so that a mapping can always be disabled or deleted
@@ -170,7 +176,11 @@ func (r *Registry) save(ctx context.Context, build func(*snapshot) (*Mapping, er
 		}
 		txn.If = []kv.Condition{{Key: []byte(revisionKey), Revision: s.revision}}
 		txn.Put = []kv.Put{{Key: []byte(revisionKey)}, {Key: []byte(rowPrefix + m.UUID), Value: m.encode()}}
-		return s.admit(m)
+		if err := s.admit(m); err != nil || !slices.ContainsFunc(s.mappings, m.sharesStream) {
+			return err
+		}
+		// Older nodes would run both mappings, but could neither update nor delete them.
+		return r.broker.Cluster().RequireVersion(ctx, metadata.VersionRepair, "a second mapping from one stream to one function")
 	})
 	if err == nil || kv.OutcomeUnknown(err) {
 		r.announce()

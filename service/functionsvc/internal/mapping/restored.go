@@ -30,7 +30,7 @@ func (m *Mapping) encode() []byte {
 
 func (m *Mapping) asPaused() health.Paused {
 	f := m.Function
-	return health.Paused{Type: "trigger", Name: fmt.Sprintf("%s/%s/%s on stream %s", f.Account, f.Region, f.Name, m.Stream)}
+	return health.Paused{Type: "trigger", Name: fmt.Sprintf("%s/%s/%s on stream %s", f.Account, f.Region, f.Name, m.source())}
 }
 
 // PausedIn returns the mappings that a restore has disabled. read returns all items of a partition.

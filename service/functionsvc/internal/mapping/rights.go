@@ -34,6 +34,9 @@ func (r *Registry) bind(ctx context.Context, caller *auth.Caller, m *Mapping) er
 	}
 	info, err := r.broker.Latest(ctx, m.Stream)
 	m.StreamID = info.ID
+	if stream.CodeOf(err) == stream.CodeNotFound {
+		return invalid("Stream not found: %s", m.StreamARN)
+	}
 	if err == nil {
 		err = cmp.Or(r.checkConsumer(m), r.cfg.CheckFunction(ctx, m.Function))
 	}

@@ -165,11 +165,13 @@ func writeSettings(o shape.Out, s *Settings) {
 	} else {
 		o.Texts("FunctionResponseTypes")
 	}
-	if s.OnFailure != "" {
-		o.Struct("DestinationConfig", func(o shape.Out) {
-			o.Struct("OnFailure", func(o shape.Out) { o.Text("Destination", s.OnFailure) })
+	o.Struct("DestinationConfig", func(o shape.Out) {
+		o.Struct("OnFailure", func(o shape.Out) {
+			if s.OnFailure != "" {
+				o.Text("Destination", s.OnFailure)
+			}
 		})
-	}
+	})
 	if len(s.Filters) > 0 {
 		o.Struct("FilterCriteria", func(o shape.Out) {
 			o.List("Filters", func(o shape.Out) {

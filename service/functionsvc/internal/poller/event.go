@@ -52,10 +52,10 @@ type encoder struct {
 	source []byte // the members that all records share, and eventID up to its sequence number
 }
 
-func newEncoder(m *mapping.Mapping, shard string) encoder {
+func newEncoder(m *mapping.Mapping, shard, identityARN string) encoder {
 	return encoder{fmt.Appendf(nil,
 		`,"eventSource":"aws:kinesis","eventVersion":"1.0","eventName":"aws:kinesis:record","invokeIdentityArn":%s,"awsRegion":%s,"eventSourceARN":%s,"eventID":"%s:`,
-		quote(m.Caller().ARN()), quote(m.Function.Region), quote(m.StreamARN), shard)}
+		quote(identityARN), quote(m.Function.Region), quote(m.StreamARN), shard)}
 }
 
 func quote(s string) []byte {

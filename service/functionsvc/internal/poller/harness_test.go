@@ -36,6 +36,7 @@ type eventRecord struct {
 		PartitionKey, SequenceNumber string
 		Data                         []byte
 	}
+	InvokeIdentityArn string
 }
 
 type batch []eventRecord
@@ -76,6 +77,7 @@ type world struct {
 	handlers map[string]handler
 	calls    []string
 	denied   string // an action
+	role     string // of every function
 }
 
 func simulate(t *testing.T, test func(*world), change ...func(*broker.Config)) {
@@ -150,6 +152,11 @@ func (w *world) Runnable(_ context.Context, f store.Ref) error {
 		return f.NotFound()
 	}
 	return nil
+}
+
+func (w *world) RunnableAs(ctx context.Context, f store.Ref) (role string, _ error) {
+	w.locked(func() { role = w.role })
+	return role, w.Runnable(ctx, f)
 }
 
 func (w *world) Invoke(ctx context.Context, f store.Ref, req invoker.Request) (invoker.Result, error) {

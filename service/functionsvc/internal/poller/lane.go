@@ -29,6 +29,8 @@ type lane struct {
 	due     stream.Position
 	counted stream.Position // filtered records before it are in the metrics
 	stalls  int             // consecutive errors without progress
+	// discardedMs is the time of the report that is being written, or 0. Retries keep it, and so its key.
+	discardedMs int64
 
 	subscription *broker.Subscription // of the last wait, or nil
 }
@@ -38,6 +40,7 @@ type failedBatch struct {
 	end       stream.Position
 	attempts  int // that count against MaximumRetryAttempts
 	requestID string
+	unhandled bool // the last invocation ended with an error, not with a response
 }
 
 func (l *lane) run() {
@@ -61,7 +64,9 @@ func (l *lane) step() (ended bool, err error) {
 	err = l.withMemory(func(memory *grant) (err error) {
 		var records []record
 		if records, end, err = l.load(memory); err == nil {
-			l.checkRetention(end)
+			err = l.checkRetention(end)
+		}
+		if err == nil {
 			waiting, err = l.deliver(records, end)
 		}
 		return err
@@ -137,11 +142,11 @@ func (l *lane) exhausted() bool {
 func (l *lane) attempt(batch []record) (finished int, err error) {
 	switch expired := l.countExpired(batch); {
 	case l.exhausted():
-		return l.discard(batch, "RetryAttemptsExhausted")
+		return l.discard(batch, retriesExhausted)
 	case expired > 0:
-		return l.discard(batch[:expired], "RecordAgeExceeded")
+		return l.discard(batch[:expired], ageExceeded)
 	case len(batch[0].json) > maxBatchBytes:
-		return l.discard(batch, "MaximumPayloadSizeExceeded")
+		return l.discard(batch, sizeExceeded)
 	}
 	result, err := l.invoker.Invoke(l.invoking, l.def.Function, invoker.Request{Payload: event(batch), Background: true})
 	if err != nil {
@@ -162,20 +167,22 @@ func (l *lane) attempt(batch []record) (finished int, err error) {
 	}
 	l.counters.failed.Add(uint64(len(batch) - finished))
 	l.setResult(resultFailed)
-	return finished, l.planRetry(batch[finished:], finished > 0, result.RequestID)
+	return finished, l.planRetry(batch[finished:], finished > 0, result)
 }
 
-// planRetry records a failure. partial means that the batch had records before rest, which succeeded.
-func (l *lane) planRetry(rest []record, partial bool, requestID string) error {
+// planRetry records a failure. progressed means that the batch had records before rest, which succeeded.
+// As in Lambda, rest is then a new batch that has all its attempts left.
+func (l *lane) planRetry(rest []record, progressed bool, result invoker.Result) error {
 	if end := rest[len(rest)-1].position + 1; l.current().end != end {
 		l.failed = append(l.failed, failedBatch{end: end, attempts: l.current().attempts})
 	}
 	batch := l.current()
-	if batch.requestID = requestID; partial {
-		batch.attempts = 0 // earlier attempts may not have reached this record
-	}
+	batch.requestID, batch.unhandled = result.RequestID, result.Failed
 	switch {
-	case l.def.Bisect && partial: // the response has split the batch
+	case progressed:
+		if batch.attempts = 0; !l.def.Bisect { // with bisecting, the response counts as a split
+			return errFailed
+		}
 	case l.def.Bisect && len(rest) > 1:
 		l.failed = append(l.failed, failedBatch{end: rest[len(rest)/2-1].position + 1})
 	default:
@@ -200,7 +207,7 @@ func (l *lane) advance(to stream.Position) {
 	if to == l.next && l.stalls == 0 {
 		return
 	}
-	l.next, l.stalls = to, 0
+	l.next, l.stalls, l.discardedMs = to, 0, 0
 	for len(l.failed) > 0 && l.current().end <= to {
 		l.failed = l.failed[:len(l.failed)-1]
 	}

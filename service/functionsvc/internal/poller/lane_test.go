@@ -46,6 +46,32 @@ func reportUppercase(_ context.Context, b batch) (invoker.Result, error) {
 	return invoker.Result{Payload: []byte(`{"batchItemFailures":[` + strings.Join(items, ",") + `]}`)}, nil
 }
 
+// processOne handles one record in each invocation, like a function that runs out of time.
+func processOne(_ context.Context, b batch) (invoker.Result, error) {
+	if len(b) == 1 {
+		return invoker.Result{}, nil
+	}
+	return invoker.Result{Payload: []byte(`{"batchItemFailures":[{"itemIdentifier":"` + b[1].Kinesis.SequenceNumber + `"}]}`)}, nil
+}
+
+func TestProgressSurvivesAHandover(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.handle(func(ctx context.Context, b batch) (invoker.Result, error) {
+			w.handle(hang)
+			return reportUppercase(ctx, b)
+		})
+		w.put("abX")
+		w.connect(func(s *mapping.Spec) { s.MaxRetries, s.ReportFailures = 1, true })
+		_, stop := w.start("a")
+		w.expect(2, "abX X")
+		stop()
+		w.handle(reportUppercase)
+		w.start("b")
+		w.expect(3, "X X")
+		w.expectReports("X/RetryAttemptsExhausted/2")
+	})
+}
+
 func TestFailedBatches(t *testing.T) {
 	const exhausted = "/RetryAttemptsExhausted/"
 	for name, c := range map[string]struct {
@@ -54,12 +80,14 @@ func TestFailedBatches(t *testing.T) {
 		handler          handler
 		batches, reports string
 	}{
-		"no retries":         {0, false, false, failOn("X"), "aXbY c", "aXbY" + exhausted + "1"},
-		"retries":            {2, false, false, failOn("X"), "aXbY aXbY aXbY c", "aXbY" + exhausted + "3"},
-		"bisect":             {1, true, false, failOn("X"), "aXbY aX a X X bY c", "X" + exhausted + "2"},
-		"partial":            {1, false, true, reportUppercase, "aXbY XbY c", "XbY" + exhausted + "2"},
-		"partial is off":     {1, false, false, reportUppercase, "aXbY c", ""},
-		"partial and bisect": {0, true, true, reportUppercase, "aXbY XbY X bY Y c", "X" + exhausted + "1 Y" + exhausted + "1"},
+		"no retries":          {0, false, false, failOn("X"), "aXbY c", "aXbY" + exhausted + "1"},
+		"retries":             {2, false, false, failOn("X"), "aXbY aXbY aXbY c", "aXbY" + exhausted + "3"},
+		"bisect":              {1, true, false, failOn("X"), "aXbY aX a X X bY c", "X" + exhausted + "2"},
+		"partial":             {1, false, true, reportUppercase, "aXbY XbY XbY c", "XbY" + exhausted + "2"},
+		"partial, no retries": {0, false, true, reportUppercase, "aXbY XbY c", "XbY" + exhausted + "1"},
+		"steady progress":     {0, false, true, processOne, "aXbY XbY bY Y c", ""},
+		"partial is off":      {1, false, false, reportUppercase, "aXbY c", ""},
+		"partial and bisect":  {0, true, true, reportUppercase, "aXbY XbY X bY Y c", "X" + exhausted + "1 Y" + exhausted + "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
@@ -99,7 +127,7 @@ func TestFailureBlocksUntilRecordsAreTooOld(t *testing.T) {
 		w.expect(61, "")
 		w.update(m, func(s *mapping.Settings) { s.Enabled = true })
 		w.expect(1, "")
-		w.expectReports("cd/RecordAgeExceeded/0")
+		w.expectReports("cd/RecordAgeExceeded/1")
 	})
 }
 
@@ -184,7 +212,7 @@ func TestPayloadLimit(t *testing.T) {
 		w.connect(nil)
 		w.start("a")
 		w.expect(5, "0+1+ 2+ 4+")
-		w.expectReports("33333333/MaximumPayloadSizeExceeded/0")
+		w.expectReports("33333333/MaximumPayloadSizeExceeded/1")
 	})
 }
 

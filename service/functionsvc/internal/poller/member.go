@@ -1,11 +1,13 @@
 package poller
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
@@ -37,6 +39,10 @@ type member struct {
 	counters *counters
 	filter   *filter.Filter // nil passes every record
 	log      *slog.Logger
+
+	// identityARN is the invokeIdentityArn of events. It is set before any shard starts, and follows
+	// changes of the function with each heartbeat.
+	identityARN atomic.Pointer[string]
 
 	beatNow, progressed signal
 	runnable, joined    bool
@@ -110,10 +116,13 @@ func (m *member) active(current context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(current, session/10)
 	defer cancel()
-	if err := m.invoker.Runnable(ctx, m.def.Function); !transient(err) {
-		if m.runnable = err == nil; err != nil {
-			m.warn("this node cannot run the function of an event source mapping", "error", err)
-		}
+	switch role, err := m.invoker.RunnableAs(ctx, m.def.Function); {
+	case err == nil:
+		m.runnable = true
+		m.identityARN.Store(new(cmp.Or(role, m.def.Caller().ARN())))
+	case !transient(err):
+		m.runnable = false
+		m.warn("this node cannot run the function of an event source mapping", "error", err)
 	}
 	return m.runnable
 }

@@ -34,7 +34,7 @@ const (
 
 // Invoker is implemented by *invoker.Invoker.
 type Invoker interface {
-	Runnable(context.Context, store.Ref) error
+	RunnableAs(context.Context, store.Ref) (role string, err error)
 	Invoke(context.Context, store.Ref, invoker.Request) (invoker.Result, error)
 }
 

@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -120,6 +121,55 @@ func TestRegisteredConsumerAsSource(t *testing.T) {
 		w.put("b")
 		w.expect(2, "")
 		w.expectProgress(m, true, "is not registered")
+	})
+}
+
+func TestOneFunctionReadsThroughTwoConsumers(t *testing.T) {
+	simulate(t, func(w *world) {
+		ctx, spec := w.t.Context(), w.spec()
+		sources := []string{spec.StreamARN}
+		for _, name := range []string{"one", "two"} {
+			_, err := w.Broker.RegisterConsumer(ctx, "s", name, nil)
+			w.Must(err)
+			sources = append(sources, w.Broker.ConsumerARN("s", name))
+		}
+		var m *mapping.Mapping
+		for _, spec.StreamARN = range sources {
+			m = w.connect(func(s *mapping.Spec) { *s = spec })
+			if _, err := w.registry.Create(ctx, w.owner, spec); stream.CodeOf(err) != stream.CodeInUse || !strings.HasSuffix(err.Error(), m.UUID) {
+				w.t.Errorf("a duplicate of %s: got %v", spec.StreamARN, err)
+			}
+		}
+		w.put("a")
+		w.start("a")
+		w.expect(2, "a a a")
+		w.update(m, func(s *mapping.Settings) { s.Enabled = false })
+		w.expect(1, "")
+		w.put("b")
+		w.expect(2, "b b")
+	})
+}
+
+func TestEventsNameTheFunctionsRole(t *testing.T) {
+	simulate(t, func(w *world) {
+		var got string
+		w.handle(func(_ context.Context, b batch) (invoker.Result, error) {
+			w.locked(func() { got = b[0].InvokeIdentityArn })
+			return invoker.Result{}, nil
+		})
+		w.connect(nil)
+		w.start("a")
+		for _, role := range []string{"arn:aws:iam::000000000000:role/old", "arn:aws:iam::000000000000:role/new", ""} {
+			w.locked(func() { w.role = role })
+			w.expect(5, "")
+			w.put("a")
+			w.expect(1, "a")
+			w.locked(func() {
+				if want := cmp.Or(role, w.owner.ARN()); got != want {
+					w.t.Errorf("got %s, want %s", got, want)
+				}
+			})
+		}
 	})
 }
 

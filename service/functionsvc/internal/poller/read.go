@@ -92,7 +92,7 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 	if err := l.mappings.Authorize(l.def); err != nil {
 		return reach{next: from}, err
 	}
-	end := reach{next: from}
+	end, encoder := reach{next: from}, newEncoder(l.def, l.lease.Shard, *l.identityARN.Load())
 	for range maxReads {
 		ctx, cancel := context.WithTimeout(l.polling, cluster.OperationTimeout)
 		part, err := l.env.Broker.ReadShard(ctx, broker.Place{Shard: l.id, Next: end.next}, 0, readBytes)
@@ -104,7 +104,7 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 		}
 		for stamp, r := range (stream.ReadResult{Shard: part.Shard, Blocks: part.Blocks}).Records() {
 			end.first, end.sinceMs = cmp.Or(end.first, stamp.Sequence.Position), stamp.ArrivedMs
-			if l.selects(stamp, r) && !take(l.encoder.record(stamp, r)) {
+			if l.selects(encoder, stamp, r) && !take(encoder.record(stamp, r)) {
 				end.next = stamp.Sequence.Position
 				return end, nil
 			}
@@ -118,12 +118,12 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 	return end, nil
 }
 
-func (l *lane) selects(stamp stream.Stamp, r stream.Record) bool {
+func (l *lane) selects(encoder encoder, stamp stream.Stamp, r stream.Record) bool {
 	at := stamp.Sequence.Position
 	if laneOf(r.PartitionKey, at, l.def.Parallelization) != l.index || at < l.resumed[laneOf(r.PartitionKey, at, len(l.resumed))] {
 		return false
 	}
-	if l.filter == nil || l.filter.Match(l.encoder.metadata(stamp, r), r.Data) {
+	if l.filter == nil || l.filter.Match(encoder.metadata(stamp, r), r.Data) {
 		return true
 	}
 	if at >= l.counted {

@@ -74,3 +74,48 @@ func TestQuietShardAndReplayAreNotReported(t *testing.T) {
 		w.expectProgress(m, false, mapping.ResultOK)
 	})
 }
+
+func TestRecordsThatExpireBeforeTheFirstReadAreReported(t *testing.T) {
+	for _, c := range []struct{ start, unread, want string }{
+		{mapping.Latest, "bc", retentionResult},
+		{mapping.Latest, "", mapping.ResultOK},
+		{mapping.TrimHorizon, "bc", mapping.ResultOK}, // it asks for the oldest record that is left
+	} {
+		simulate(t, func(w *world) {
+			w.put("a")
+			m := w.connect(func(s *mapping.Spec) { s.Start = c.start })
+			if c.unread != "" {
+				w.put(c.unread)
+			}
+			w.skip(25 * time.Hour)
+			w.put("d")
+			w.start("a")
+			w.expect(2, "d")
+			w.expectProgress(m, false, c.want)
+		})
+	}
+}
+
+func TestClosedShardThatExpiresIsReportedUnlessFinished(t *testing.T) {
+	for finished, want := range map[bool]string{true: mapping.ResultOK, false: retentionResult} {
+		simulate(t, func(w *world) {
+			m := w.connect(nil)
+			_, stop := w.start("a")
+			if w.expect(2, ""); !finished {
+				stop()
+			}
+			w.put("a")
+			_, err := w.Broker.UpdateShardCount(w.t.Context(), "s", 2)
+			w.Must(err)
+			w.expect(10, "a?")
+			w.skip(13 * time.Hour)
+			w.expect(65, "")
+			stop()
+			w.skip(13 * time.Hour)
+			w.put("b")
+			w.start("b")
+			w.expect(40, "b")
+			w.expectProgress(m, false, want)
+		})
+	}
+}

@@ -21,9 +21,10 @@ const resultFailed = mapping.ResultProblem + "Function call failed"
 // shard is the work on one lease.
 type shard struct {
 	*member
-	id      stream.ShardID
-	lease   broker.HeldLease
-	encoder encoder
+	id    stream.ShardID
+	lease broker.HeldLease
+	// anchored is false if the lease starts at whichever record is the oldest, so that none can be missed.
+	anchored bool
 	// resumed has the positions of the previous holder's lanes, whose number may have been different.
 	resumed []stream.Position
 
@@ -44,9 +45,12 @@ func startShard(ctx, current context.Context, m *member, lease broker.GroupLease
 	name, count := stream.ShardName(lease.Shard), m.def.Parallelization
 	s := &shard{
 		member: m, id: stream.ShardID{Stream: m.def.StreamID, Index: lease.Shard}, lease: broker.HeldLease{Shard: name, Epoch: lease.Epoch},
-		encoder: newEncoder(m.def, name), problems: make([]string, count),
+		problems: make([]string, count), anchored: lease.Next > 0 || lease.Unread,
 	}
 	s.resume(max(lease.Next, 1), mapping.ParseNote(lease.Note))
+	if len(lease.ExpiredParents) > 0 {
+		s.reportGap(lease.ExpiredParents[0])
+	}
 	s.polling, s.stopPolling = context.WithCancel(current)
 	s.invoking, s.stopInvoking = context.WithCancel(ctx)
 	s.since = slices.Repeat([]int64{s.note.SinceMs}, count)
