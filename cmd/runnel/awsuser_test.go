@@ -61,8 +61,8 @@ func (u awsUser) putS3(path, body string, headers ...string) {
 	u.send("s3", http.MethodPut, path, body, headers...)
 }
 
-// send makes a request that must succeed.
-func (u awsUser) send(service, method, path, body string, headers ...string) {
+// send makes a request that must succeed, and returns the response's body.
+func (u awsUser) send(service, method, path, body string, headers ...string) []byte {
 	u.t.Helper()
 	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(body)))
 	req, err := http.NewRequestWithContext(u.t.Context(), method, u.url+path, strings.NewReader(body))
@@ -81,11 +81,12 @@ func (u awsUser) send(service, method, path, body string, headers ...string) {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	text, _ := io.ReadAll(resp.Body) // only for the message below
+	text, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		u.t.Fatalf("%s %s %v: %s %s", method, path, headers, resp.Status, text)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		u.t.Fatalf("%s %s %v: %s %s %v", method, path, headers, resp.Status, text, err)
 	}
+	return text
 }
 
 // expect runs a command, checks its exit code and that it prints each of texts, and returns its
