@@ -157,7 +157,7 @@ def test_bad_input_changes_nothing(p):
     }.items():
         with refused(INVALID) as caught:
             p.connect(**request)
-        assert text in caught.value.response["Error"]["Message"]
+        assert text in caught.value.response["Error"]["Message"] and caught.value.response["Type"] == "User"
     assert p.api.list_event_source_mappings(FunctionName=p.name)["EventSourceMappings"] == []
 
 

@@ -120,12 +120,13 @@ func invalid(format string, args ...any) error {
 var lambdaErrors = map[stream.Code]awsapi.Error{
 	stream.CodeInvalidArgument: {Code: codeInvalid},
 	stream.CodeLimitExceeded:   {Code: codeInvalid},
+	stream.CodeNotFound:        {Code: awsapi.CodeResourceNotFound, Status: http.StatusNotFound},
 	stream.CodeInUse:           {Code: codeConflict, Status: http.StatusConflict},
 	stream.CodeFenced:          {Code: codePrecondition, Status: http.StatusPreconditionFailed},
 	stream.CodeOverloaded:      {Code: codeThrottled, Status: http.StatusTooManyRequests},
 }
 
-// translateErrors makes op return Lambda's error codes where they differ from those of Kinesis.
+// translateErrors makes op return Lambda's codes and members for the caller's errors.
 func translateErrors(op *awsapi.Operation) {
 	translate := func(err error) error {
 		e, ok := errors.AsType[*stream.Error](err)
@@ -137,7 +138,7 @@ func translateErrors(op *awsapi.Operation) {
 			to.Code = codeStorage
 		}
 		to.Message = e.Message
-		return &to
+		return to.With(func(o shape.Out) { o.Text("Type", "User") })
 	}
 	resource, handle, serve := op.Resource, op.Handle, op.Serve
 	if resource != nil {
