@@ -14,6 +14,7 @@ package auth
 import (
 	"cmp"
 	"crypto/subtle"
+	"errors"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/auth/sigv4"
+	"github.com/runnel-io/runnel/internal/deny"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -252,7 +254,7 @@ func (g *Guard) Decides() bool { return g.cfg.Mode == Strict }
 
 // Authorize tells whether a caller may do something with a resource, an ARN or "*". It
 // looks at the key and the policies as they are now: who serves a caller for long asks
-// again.
+// again. A Deny on a resource that contains this one, such as a table's database, also applies.
 func (g *Guard) Authorize(c *Caller, action, resource string) error {
 	if g.cfg.Mode != Strict {
 		return nil
@@ -269,30 +271,57 @@ func (g *Guard) Authorize(c *Caller, action, resource string) error {
 	identity := make([]*policy.Policy, len(key.Policies))
 	for i, text := range key.Policies {
 		if identity[i], err = g.identity.get(text); err != nil {
-			return denied(&request, "because a policy of the user cannot be read")
+			return denied(&request, errors.New("because a policy of the user cannot be read"))
 		}
 	}
-	var of *policy.Policy
-	if text := g.cfg.Keys.ResourcePolicy(resource); text != "" {
-		if of, err = g.resource.get(text); err != nil {
-			return denied(&request, "because the policy of the resource cannot be read")
-		}
+	of, err := g.policyOf(&request)
+	if err != nil {
+		return err
 	}
-	if verdict := policy.Decide(identity, of, &request); verdict != policy.Allowed {
-		return denied(&request, strings.ReplaceAll(reasons[verdict], "ACTION", action))
+	verdict := policy.Decide(identity, of, &request)
+	switch verdict {
+	case policy.DeniedByIdentity:
+		return denied(&request, errDeniedByIdentity)
+	case policy.DeniedByResource:
+		return denied(&request, errDeniedByResource)
 	}
-	return nil
+	// A Deny must be found even if an Allow is missing, because deny.Check ignores the latter.
+	if err := g.findDeny(identity, &request); err != nil {
+		return err
+	}
+	switch verdict {
+	case policy.Allowed:
+		return nil
+	case policy.NotAllowedByOthers:
+		return denied(&request, deny.MissingAllow("because no resource-based policy allows the "+action+" action"))
+	default:
+		return denied(&request, deny.MissingAllow("because no identity-based policy allows the "+action+" action"))
+	}
 }
 
-var reasons = map[policy.Verdict]string{
-	policy.DeniedByIdentity:   "with an explicit deny in an identity-based policy",
-	policy.DeniedByResource:   "with an explicit deny in a resource-based policy",
-	policy.NotAllowed:         "because no identity-based policy allows the ACTION action",
-	policy.NotAllowedByOthers: "because no resource-based policy allows the ACTION action",
+// policyOf returns the policy of the resource of r, or nil if it has none.
+func (g *Guard) policyOf(r *policy.Request) (*policy.Policy, error) {
+	text := g.cfg.Keys.ResourcePolicy(r.Resource)
+	if text == "" {
+		return nil, nil
+	}
+	of, err := g.resource.get(text)
+	if err != nil {
+		return nil, denied(r, errors.New("because the policy of the resource cannot be read"))
+	}
+	return of, nil
 }
 
-func denied(r *policy.Request, reason string) error {
-	return stream.Errorf(stream.CodeAccessDenied, "User: %s is not authorized to perform: %s on resource: %s %s", r.Principal, r.Action, r.Resource, reason)
+var (
+	errDeniedByIdentity = errors.New("with an explicit deny in an identity-based policy")
+	errDeniedByResource = errors.New("with an explicit deny in a resource-based policy")
+
+	showPlaceholders = strings.NewReplacer(deny.AnyText, "*", deny.AnyDigit, "?")
+)
+
+func denied(r *policy.Request, reason error) error {
+	return stream.Errorf(stream.CodeAccessDenied, "User: %s is not authorized to perform: %s on resource: %s %w",
+		r.Principal, r.Action, showPlaceholders.Replace(r.Resource), reason)
 }
 
 // parsed remembers policies by their text.

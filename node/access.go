@@ -40,6 +40,9 @@ func (a access) Key(id string) (auth.Key, bool) {
 	return key, ok
 }
 
+// QueueStream returns the ARN of a queue's stream, or "" if this node knows no such queue.
+func (a access) QueueStream(arn string) string { return a.queues.StreamOf(arn) }
+
 // ResourcePolicy finds the policy of a stream, consumer or queue by its ARN.
 func (a access) ResourcePolicy(arn string) string {
 	parts := strings.SplitN(arn, ":", 6) // arn:partition:kinesis:region:account:stream/name

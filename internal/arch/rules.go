@@ -135,7 +135,7 @@ var rules = []rule{
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
 			if mine {
-				return under(o, "auth", "stream")
+				return under(o, "auth", "stream", "internal/deny")
 			}
 			return standard(imp)
 		},

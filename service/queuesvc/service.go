@@ -60,14 +60,33 @@ func (s *Service) Policy(arn string) string {
 	return policy
 }
 
+// StreamOf returns the ARN of the stream of the queue with an ARN, or "" if this node knows no such queue.
+func (s *Service) StreamOf(arn string) (streamARN string) {
+	// A panic here also occurs in Policy, which makes the guard deny the call.
+	s.env.Broker.Cluster().Supervisor().Service(supervise.Queues).Do(func() {
+		if q := s.local(arn); q != nil {
+			streamARN = s.env.Home.ARN(q.Stream)
+		}
+	})
+	return streamARN
+}
+
 func (s *Service) policy(arn string) string {
+	if q := s.local(arn); q != nil {
+		return q.Policy
+	}
+	return ""
+}
+
+// local returns the queue with an ARN as this node knows it, or nil.
+func (s *Service) local(arn string) *control.Queue {
 	ref, err := control.ParseARN(arn)
 	if err != nil {
-		return ""
+		return nil
 	}
 	q, err := s.queues.Local(ref)
 	if err != nil {
-		return ""
+		return nil
 	}
-	return q.Policy
+	return q
 }

@@ -34,7 +34,7 @@ func (m *Manager) Create(ctx context.Context, spec Spec, may Authorizer) (*Queue
 	if err != nil {
 		return nil, err
 	}
-	// Receiving needs permissions on the queue only, so a queue is a way to read its stream.
+	// Receiving needs an Allow on the queue only, so a queue is a way to read its stream.
 	if err := may("kinesis:GetRecords", m.home.ARN(q.Stream)); err != nil {
 		return nil, err
 	}

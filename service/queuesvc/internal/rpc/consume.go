@@ -183,6 +183,10 @@ func (c *session) bind(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// This node may have learned only now of the queue, its policy and its stream.
+	if err := grpcapi.Authorize(ctx, "kinesis:ReceiveQueueRecords", c.ref.ARN()); err != nil {
+		return err
+	}
 	c.id = idText(q.ID)
 	return c.call.SendHeader(metadata.Pairs(wire.QueueID, c.id))
 }

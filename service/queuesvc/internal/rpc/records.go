@@ -67,7 +67,9 @@ func (s *Server) ReceiveQueueRecords(ctx context.Context, req *runnelv1.ReceiveQ
 	}
 	s.hintNode(ctx, q)
 	resp := &runnelv1.ReceiveQueueRecordsResponse{Records: recordMessages(records)}
-	if err := grpcapi.ReserveResponse(ctx, proto.Size(resp)); err != nil {
+	// The caller may have lost its permission during the wait, or this node learned of the queue only now.
+	ref, _ := s.target(req) // serving has checked it
+	if err := cmp.Or(grpcapi.Authorize(ctx, receiveAction(req), ref.ARN()), grpcapi.ReserveResponse(ctx, proto.Size(resp))); err != nil {
 		s.release(ctx, q, req.GetDeadLetters(), records)
 		return nil, wire.Status(err)
 	}
