@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -169,8 +170,12 @@ func (s *schemaService) ListSchemas(ctx context.Context, req *runnelv1.ListSchem
 		}
 	}
 	resp := &runnelv1.ListSchemasResponse{}
+	authorize := func(action, resource string) error { return Authorize(ctx, action, resource) }
 	for _, name := range names {
 		all, err := s.catalog.Tables(ctx, of, name)
+		if err == nil {
+			all, err = deny.Filter(authorize, all, func(t *catalog.Table) string { return catalog.ARN(of, name, t.Name) }, deny.SeeTable...)
+		}
 		if err != nil {
 			return nil, wire.Status(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/deny"
 )
 
 const crawlersPerPage = 100
@@ -106,6 +107,11 @@ func (s service) getCrawlers() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetCrawlers", Doc: "Lists crawlers, sorted by name, at most 100 on a page.", Input: input("GetCrawlersRequest", paging(1000)...), Resource: awsapi.WholeAccount,
 		Handle: s.withCrawlers(func(r *awsapi.Request, all []crawler.Crawler) (shape.Reply, error) {
+			arn := func(c *crawler.Crawler) string { return c.ID().ARN() }
+			all, err := deny.Filter(r.Authorize, all, arn, "glue:GetCrawlers", "glue:GetCrawler")
+			if err != nil {
+				return nil, err
+			}
 			return listed(r, "Crawlers", all, crawlersPerPage, crawlerName, s.describeCrawler)
 		}),
 	}

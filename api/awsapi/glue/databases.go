@@ -1,11 +1,13 @@
 package glue
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 )
 
 var databaseInput = input("DatabaseInput",
@@ -94,6 +96,9 @@ func (s service) getDatabases() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
+			if all, err = deny.Filter(r.Authorize, all, func(d *catalog.Database) string { return catalog.ARN(r.Caller.Realm, d.Name, "") }, deny.SeeDatabase...); err != nil {
+				return nil, err
+			}
 			return listed(r, "DatabaseList", all, most, func(d *catalog.Database) string { return d.Name }, describeDatabase)
 		},
 	}
@@ -105,6 +110,13 @@ func (s service) deleteDatabase() awsapi.Operation {
 		Input:  input("DeleteDatabaseRequest", required("Name", name, "the database")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+			tables, err := s.catalog.Tables(ctx, r.Caller.Realm, r.Text("Name"))
+			for _, t := range tables {
+				err = cmp.Or(err, deny.Check(r.Authorize, catalog.ARN(r.Caller.Realm, t.DatabaseName, t.Name), "glue:DeleteDatabase", "glue:DeleteTable"))
+			}
+			if err != nil {
+				return nil, err
+			}
 			return nothing(s.catalog.DeleteDatabase(ctx, r.Caller.Realm, r.Text("Name")))
 		},
 	}

@@ -1,11 +1,13 @@
 package glue
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 )
 
 // available is the status of registries, schemas and versions: they are what they are to be at once.
@@ -97,6 +99,10 @@ func (s service) listRegistries() awsapi.Operation {
 		Input: input("ListRegistriesInput", paging(most)...), Resource: wholeCatalog,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			all, err := s.catalog.Registries(ctx, r.Caller.Realm)
+			if err == nil {
+				arn := func(one *catalog.Registry) string { return catalog.RegistryARN(r.Caller.Realm, one.Name) }
+				all, err = deny.Filter(r.Authorize, all, arn, "glue:ListRegistries", "glue:GetRegistry")
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -112,6 +118,13 @@ func (s service) deleteRegistry() awsapi.Operation {
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
+			if err != nil {
+				return nil, err
+			}
+			schemas, err := s.catalog.Schemas(ctx, r.Caller.Realm, name)
+			for _, one := range schemas {
+				err = cmp.Or(err, deny.Check(r.Authorize, catalog.SchemaARN(r.Caller.Realm, name, one.Name), "glue:DeleteRegistry", "glue:DeleteSchema"))
+			}
 			if err == nil {
 				err = s.catalog.DeleteRegistry(ctx, r.Caller.Realm, name)
 			}

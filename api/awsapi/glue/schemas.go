@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/catalog/schema"
+	"github.com/runnel-io/runnel/internal/deny"
 )
 
 func schemaARN(r *awsapi.Request) (string, error) {
@@ -160,6 +161,10 @@ func (s service) listSchemas() awsapi.Operation {
 				}
 			}
 			all, err := s.catalog.Schemas(ctx, r.Caller.Realm, registry)
+			if err == nil {
+				arn := func(one *catalog.Schema) string { return catalog.SchemaARN(r.Caller.Realm, one.Registry, one.Name) }
+				all, err = deny.Filter(r.Authorize, all, arn, "glue:ListSchemas", "glue:GetSchema")
+			}
 			if err != nil {
 				return nil, err
 			}

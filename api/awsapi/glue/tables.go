@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 	"github.com/runnel-io/runnel/internal/namepattern"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -24,6 +25,11 @@ func inputARN(r *awsapi.Request) (string, error) { return about(r, r.Inner("Tabl
 
 func tableARN(member string) func(*awsapi.Request) (string, error) {
 	return func(r *awsapi.Request) (string, error) { return about(r, r.Text(member)) }
+}
+
+// tableARNIn returns a function that gives the ARN of a realm's table.
+func tableARNIn(of stream.Realm) func(*catalog.Table) string {
+	return func(t *catalog.Table) string { return catalog.ARN(of, t.DatabaseName, t.Name) }
 }
 
 // describeTable returns a table as responses have it: with its catalog.
@@ -110,6 +116,9 @@ func (s service) getTables() awsapi.Operation {
 					return nil, &awsapi.Error{Code: codeInvalidInput, Message: "Expression: " + err.Error()}
 				}
 				all = slices.DeleteFunc(all, func(t catalog.Table) bool { return !fits.MatchString(t.Name) })
+			}
+			if all, err = deny.Filter(r.Authorize, all, tableARNIn(r.Caller.Realm), deny.SeeTable...); err != nil {
+				return nil, err
 			}
 			return listed(r, "TableList", all, most, func(t *catalog.Table) string { return t.Name }, describeTable)
 		},
@@ -219,6 +228,9 @@ func (s service) searchTables() awsapi.Operation {
 				found = append(found, slices.DeleteFunc(all, func(t catalog.Table) bool {
 					return !mentions(&t, r.Text("SearchText")) || r.Authorize("glue:GetTable", catalog.ARN(r.Caller.Realm, d.Name, t.Name)) != nil
 				})...)
+			}
+			if found, err = deny.Filter(r.Authorize, found, tableARNIn(r.Caller.Realm), "glue:SearchTables", "glue:GetTables"); err != nil {
+				return nil, err
 			}
 			key := func(t *catalog.Table) string { return t.DatabaseName + "\x00" + t.Name }
 			slices.SortFunc(found, func(a, b catalog.Table) int { return strings.Compare(key(&a), key(&b)) })

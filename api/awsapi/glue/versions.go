@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 )
 
 func (s service) registerVersion() awsapi.Operation {
@@ -79,6 +80,9 @@ func (s service) getVersion() awsapi.Operation {
 		},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			found, err := s.version(ctx, r)
+			if err == nil { // a request with only an ID was authorized without its schema
+				err = deny.Check(r.Authorize, catalog.SchemaARN(r.Caller.Realm, found.Registry, found.Schema), "glue:GetSchemaVersion")
+			}
 			if err != nil {
 				return nil, err
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 	"github.com/runnel-io/runnel/internal/namepattern"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 )
@@ -70,6 +71,9 @@ func (a *api) listDatabases(ctx context.Context, r *awsapi.Request, page kvdoc.P
 		return nil, "", err
 	}
 	databases, err := a.catalog.Databases(ctx, r.Caller.Realm)
+	if err == nil {
+		databases, err = deny.Filter(r.Authorize, databases, func(d *catalog.Database) string { return catalog.ARN(r.Caller.Realm, d.Name, "") }, deny.SeeDatabase...)
+	}
 	databases, next := cutPage(databases, page, func(d catalog.Database) string { return d.Name })
 	return func(o shape.Out) { writeList(o, "DatabaseList", databases, writeDatabase) }, next, err
 }
@@ -93,6 +97,9 @@ func (a *api) listTables(ctx context.Context, r *awsapi.Request, page kvdoc.Page
 		return nil, "", invalid("Expression %q is not a valid regular expression: %v.", expression, err)
 	}
 	tables, err := a.catalog.Tables(ctx, r.Caller.Realm, database)
+	if err == nil {
+		tables, err = deny.Filter(r.Authorize, tables, func(t *catalog.Table) string { return catalog.ARN(r.Caller.Realm, t.DatabaseName, t.Name) }, deny.SeeTable...)
+	}
 	tables = slices.DeleteFunc(tables, func(t catalog.Table) bool { return !pattern.MatchString(t.Name) })
 	tables, next := cutPage(tables, page, func(t catalog.Table) string { return t.Name })
 	return func(o shape.Out) { writeList(o, "TableMetadataList", tables, writeTable) }, next, err

@@ -84,8 +84,11 @@ type run struct {
 func (e *Executor) Run(ctx context.Context, req Request, sink Sink) (Stats, error) {
 	buckets := e.cfg.Lake.For(req.Caller.Account, req.Caller.Authorize)
 	defer buckets.Close()
+	if req.Caller.Probe == nil {
+		req.Caller.Probe = req.Caller.Authorize
+	}
 	r := &run{Config: e.cfg, Request: req, sink: &heldSink{to: sink}, store: &metastore.Store{
-		Catalog: e.cfg.Catalog, Lake: buckets, Realm: req.Caller.Realm, Authorize: req.Caller.Authorize,
+		Catalog: e.cfg.Catalog, Lake: buckets, Realm: req.Caller.Realm, Authorize: req.Caller.Authorize, Probe: req.Caller.Probe,
 		// awswrangler sends the database in backquotes.
 		Database: cmp.Or(strings.ToLower(strings.Trim(req.Database, "`")), metastore.DefaultDatabase),
 	}}

@@ -70,7 +70,7 @@ func (s *transcript) Row(values []*string) error {
 }
 
 func (f *fixture) request(sql string) Request {
-	return Request{SQL: sql, ID: fmt.Sprint("q", f.writes), Prepared: f.prepared, Caller: Caller{testbroker.Home, func(_, _ string) error { return nil }}}
+	return Request{SQL: sql, ID: fmt.Sprint("q", f.writes), Prepared: f.prepared, Caller: Caller{Realm: testbroker.Home, Authorize: func(_, _ string) error { return nil }}}
 }
 
 func (f *fixture) print(ctx context.Context, req Request) (string, Stats) {

@@ -36,7 +36,7 @@ func TestInformationSchemaHasALimit(t *testing.T) {
 	for i := range 12 {
 		f.Must(f.cfg.Catalog.CreateTable(t.Context(), testbroker.Home, name, catalog.TableInput{Name: fmt.Sprint(name, i), StorageDescriptor: storage}))
 	}
-	store := metastore.Store{Catalog: f.cfg.Catalog, Realm: testbroker.Home, Authorize: f.request("").Caller.Authorize}
+	store := metastore.Store{Catalog: f.cfg.Catalog, Realm: testbroker.Home, Authorize: f.request("").Caller.Authorize, Probe: f.request("").Caller.Authorize}
 	if sql, err := store.Information(t.Context(), "columns"); stream.CodeOf(err) != stream.CodeLimitExceeded {
 		t.Errorf("got %d bytes of SQL, error %v", len(sql), err)
 	}

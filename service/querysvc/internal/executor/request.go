@@ -16,6 +16,8 @@ type Caller struct {
 	// Authorize returns an error unless the caller may do an action with a resource, an ARN. It must
 	// evaluate policies with auth.Caller.AsOwner.
 	Authorize func(action, arn string) error
+	// Probe is Authorize without the audit log, for checks that need no Allow. nil means Authorize.
+	Probe func(action, arn string) error
 }
 
 // Request is one statement to run.

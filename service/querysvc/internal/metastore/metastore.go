@@ -7,6 +7,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/stream"
@@ -21,7 +22,9 @@ type Store struct {
 	Lake      *lake.View
 	Realm     stream.Realm
 	Authorize func(action, arn string) error
-	Database  string // for names without one, in lower case
+	// Probe is Authorize without the audit log, for checks that need no Allow.
+	Probe    func(action, arn string) error
+	Database string // for names without one, in lower case
 }
 
 func invalid(format string, args ...any) error {
@@ -40,7 +43,14 @@ func (s *Store) Qualify(n ddl.Name) ddl.Name {
 // may authorizes a Glue operation on a table, or on a database if n has no table.
 func (s *Store) may(operation string, n ddl.Name) error {
 	n = s.Qualify(n)
-	return s.Authorize("glue:"+operation, catalog.ARN(s.Realm, n.Database, n.Table))
+	if err := s.Authorize("glue:"+operation, catalog.ARN(s.Realm, n.Database, n.Table)); err != nil {
+		return err
+	}
+	if n.Table == "" && operation != "GetTables" {
+		return nil
+	}
+	// Athena looks a database up before it uses its tables.
+	return deny.Check(s.Probe, catalog.ARN(s.Realm, n.Database, ""), "glue:GetDatabase")
 }
 
 // Apply runs a statement that changes only the catalog.
@@ -113,7 +123,8 @@ func (s *Store) dropDatabase(ctx context.Context, st *ddl.DropDatabase) error {
 		return invalid("database %s is not empty; drop its tables first, or add CASCADE", st.Database)
 	}
 	for i := range tables {
-		if err := s.may("DeleteTable", nameOf(&tables[i])); err != nil {
+		arn := catalog.ARN(s.Realm, st.Database, tables[i].Name)
+		if err := cmp.Or(s.may("DeleteTable", nameOf(&tables[i])), deny.Check(s.Probe, arn, "glue:DeleteDatabase")); err != nil {
 			return err
 		}
 	}
@@ -124,5 +135,9 @@ func (s *Store) databases(ctx context.Context) ([]catalog.Database, error) {
 	if err := s.Authorize("glue:GetDatabases", catalog.ARN(s.Realm, "", "")); err != nil {
 		return nil, err
 	}
-	return s.Catalog.Databases(ctx, s.Realm)
+	all, err := s.Catalog.Databases(ctx, s.Realm)
+	if err != nil {
+		return nil, err
+	}
+	return deny.Filter(s.Probe, all, func(d *catalog.Database) string { return catalog.ARN(s.Realm, d.Name, "") }, deny.SeeDatabase...)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/deny"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/scan"
@@ -45,7 +46,10 @@ func (s *Store) tables(ctx context.Context, database string) ([]catalog.Table, e
 	if missing(err) && database == DefaultDatabase {
 		return nil, nil
 	}
-	return tables, err
+	if err != nil {
+		return nil, err
+	}
+	return deny.Filter(s.Probe, tables, func(t *catalog.Table) string { return catalog.ARN(s.Realm, t.DatabaseName, t.Name) }, deny.SeeTable...)
 }
 
 // CheckNew returns the database in which the caller may create a table. The error has

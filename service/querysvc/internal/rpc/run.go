@@ -32,7 +32,7 @@ func (s *Server) run(req *runnelv1.RunQueryRequest, call runnelv1.QueryService_R
 	out := &sink{ctx: ctx, stopping: s.Stopping, send: call.Send, maxRows: req.GetMaxRows(), pending: &runnelv1.RunQueryResponse{}}
 	id, stats, err := s.Queries.Run(ctx, execution.Request{
 		Request: executor.Request{
-			Caller:   executor.Caller{Realm: realm, Authorize: authorizer(ctx)},
+			Caller:   executor.Caller{Realm: realm, Authorize: authorizer(ctx), Probe: prober(ctx)},
 			Database: req.GetDatabase(), SQL: req.GetSql(), Parameters: req.GetParameters(), Stream: records,
 			ReadOnly: req.GetReadOnly() || req.GetSkipHistory(), // every change shows in the history
 		},
@@ -68,6 +68,11 @@ func streamRange(r *runnelv1.QueryStreamRange) (*executor.Range, error) {
 		return time.UnixMilli(ms)
 	}
 	return &executor.Range{Name: r.Name, From: instant(r.FromMs), To: instant(r.ToMs)}, checkName("stream", r.Name)
+}
+
+// prober returns the check of a query's rights that the audit log does not show.
+func prober(ctx context.Context) func(action, arn string) error {
+	return func(action, arn string) error { return grpcapi.AuthorizeAsOwner(ctx, action, arn) }
 }
 
 // authorizer returns the check of a query's rights, which also audits what a user of the console
