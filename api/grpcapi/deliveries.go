@@ -110,7 +110,7 @@ func (s *deliveryService) encode(ctx context.Context, name string, d *definition
 	if err := firstOf(stream.CheckFullName(name), d.Check(plain)); err != nil {
 		return nil, err
 	}
-	if err := s.caller(ctx).UseFunctions(s.cfg.MayUse, name, d); err != nil {
+	if err := firstOf(s.mayWrite(ctx, name, d), s.caller(ctx).UseFunctions(s.cfg.MayUse, name, d)); err != nil {
 		return nil, err
 	}
 	if err := s.cfg.Fits(name, d); err != nil { // last, because it claims the buckets
@@ -283,7 +283,11 @@ func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.Retry
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	if err := s.caller(ctx).ReadSource(&d); err != nil {
+	def, err := definition.Decode(d.Definition)
+	if err == nil {
+		err = firstOf(s.caller(ctx).ReadSource(&d), s.mayWrite(ctx, d.Name, def))
+	}
+	if err != nil {
 		return nil, wire.Status(err)
 	}
 	if reason := s.pauseReason(d.ID); reason != "" && !req.GetDryRun() {

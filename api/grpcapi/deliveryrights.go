@@ -5,12 +5,27 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/api/internal/rights"
+	"github.com/runnel-io/runnel/delivery/definition"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
 // caller returns the sender of a call, who may do everything unless policies decide.
 func (s *deliveryService) caller(ctx context.Context) rights.Caller {
 	return rights.Caller{Home: s.cfg.Home, Authorize: func(action, resource string) error { return Authorize(ctx, action, resource) }}
+}
+
+// mayWrite returns an error if the caller is denied what d writes. The ARN of a bucket has no region,
+// so policies are given that of the delivery stream, as in the Firehose API.
+func (s *deliveryService) mayWrite(ctx context.Context, name string, d *definition.Definition) error {
+	c, ok := ctx.Value(callKey{}).(*call)
+	if !ok || !c.decided {
+		return nil
+	}
+	of, _ := s.cfg.Home.Split(name)
+	by := c.caller
+	by.Region = of.Region
+	authorize := func(action, resource string) error { return refusal(c.guard.Authorize(&by, action, resource)) }
+	return rights.Caller{Home: s.cfg.Home, Authorize: authorize}.Write(name, d)
 }
 
 // hideRecords removes from a status all that can quote a record: the samples, and the reasons that

@@ -95,10 +95,10 @@ func (s *Service) Register(r *service.Registry) error {
 			s.OnPut(u)
 		}
 	}
-	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, MayUse: s.authorizeFunctions, Observe: count}))
+	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, MayUse: s.authorizeUse, Observe: count}))
 	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), s.broker, grpcapi.DeliveriesConfig{
 		Home: home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
-		MayUse: s.authorizeFunctions, Pauses: pauses{s}, AssignBucket: s.assignBucket,
+		MayUse: s.authorizeUse, Pauses: pauses{s}, AssignBucket: s.assignBucket,
 		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
 			count(firehose.UsageOf("PutDelivery", name, records, results))
 		},

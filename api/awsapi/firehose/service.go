@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/internal/caps"
@@ -151,6 +152,9 @@ func nothing(err error) (shape.Reply, error) {
 // encode checks a definition and writes it down.
 func (s service) encode(r *awsapi.Request, d *definition.Definition) ([]byte, error) {
 	if err := d.Check(r.Text("DeliveryStreamName")); err != nil {
+		return nil, err
+	}
+	if err := (rights.Caller{Home: s.home, Authorize: r.Authorize}).Write(s.name(r), d); err != nil {
 		return nil, err
 	}
 	if s.mayUse != nil {

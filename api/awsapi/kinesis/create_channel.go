@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
@@ -104,6 +105,9 @@ func (s service) channelSpec(ctx context.Context, r *awsapi.Request) (spec broke
 	}
 	applyChannelLogging(d.Channel, name, r)
 	if err := d.Check(name); err != nil {
+		return spec, err
+	}
+	if err := (rights.Caller{Home: s.home, Authorize: r.Authorize}).Write(spec.Name, d); err != nil {
 		return spec, err
 	}
 	if s.fits == nil {

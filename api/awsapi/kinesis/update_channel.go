@@ -1,6 +1,7 @@
 package kinesis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -49,7 +50,8 @@ func (s service) reviseChannel(ctx context.Context, r *awsapi.Request, name stri
 	if err != nil {
 		return err
 	}
-	if err := (rights.Caller{Home: s.home, Authorize: r.Authorize}).Update(&d, c.asked); err != nil {
+	caller := rights.Caller{Home: s.home, Authorize: r.Authorize}
+	if err := cmp.Or(caller.Update(&d, c.asked), caller.Write(name, c.asked)); err != nil {
 		return err
 	}
 	to, place, own, other := c.asked.Channel, "bucket", "S3DestinationConfiguration", "S3TablesDestinationConfiguration"

@@ -2,7 +2,8 @@
 // inspect a delivery stream. The AWS protocol and gRPC both use it.
 //
 // Delivery runs with the rights of the nodes. A caller who controls a delivery stream can therefore
-// read everything that it reads, and must be allowed to read that directly.
+// read everything that it reads, and must be allowed to read that directly. What it writes must not
+// be denied to the caller.
 package rights
 
 import (
