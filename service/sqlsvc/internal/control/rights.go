@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/internal/deny"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -17,7 +18,12 @@ func (may Authorize) on(action string, r app.Resource) error {
 	return may(action, app.NewResource(r.Kind, of, name).ARN)
 }
 
+// either needs an Allow for one of two equivalent actions, and no Deny for either.
 func (may Authorize) either(action, alternative string, r app.Resource) error {
+	of, name := r.Split()
+	if err := deny.Check(may, app.NewResource(r.Kind, of, name).ARN, action, alternative); err != nil {
+		return err
+	}
 	if err := may.on(action, r); err != nil && may.on(alternative, r) != nil {
 		return err
 	}

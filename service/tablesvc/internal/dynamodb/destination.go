@@ -66,7 +66,7 @@ func checkActive(t *store.Table, streamName, verb string) error {
 func (s service) enableDestination() awsapi.Operation {
 	const doc = "Sends a table's later changes to a stream, which must exist. It also needs `kinesis:PutRecords` on the stream."
 	return s.destinationOperation("Enable", doc, enableConfiguration, "ENABLING", func(ctx context.Context, c call, t *store.Table, d store.Destination) error {
-		if err := c.Authorize("kinesis:PutRecords", c.Caller.Realm.ARN(d.Stream)); err != nil {
+		if err := c.authorizeCapture(t.Name, d.Stream); err != nil {
 			return err
 		}
 		if t.Captured() {
