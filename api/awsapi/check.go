@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/runnel-io/runnel/api/awsapi/internal/route"
 )
 
 // Check returns an error for each operation that has no access rule, lacks what its protocol needs,
@@ -62,16 +64,16 @@ func (a *api) identify(op *Operation) (string, error) {
 	case a.Protocol == Query:
 		return a.SigningName + " " + a.Version + " " + op.Name, nil
 	}
-	r, err := parseRoute(op.Route, op.RouteHeader)
+	r, err := route.Parse(op.Route, op.RouteHeader)
 	switch _, path, _ := strings.Cut(op.Route, " "); {
 	case err != nil:
 		return "", err
 	case a.Protocol != HTTP:
-		return a.SigningName + " " + r.identity(), nil
+		return a.SigningName + " " + r.Identity(), nil
 	case !strings.HasPrefix(path, "/_") && op.Route != "GET /":
 		return "", errors.New(`the path of an HTTP route must begin with "/_"`)
 	}
-	return r.identity(), nil
+	return r.Identity(), nil
 }
 
 func (a *api) checkAccess(op *Operation) error {

@@ -29,11 +29,7 @@ const (
 func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []string) {
 	a.operation = op.metric
 	req := &Request{HTTP: r.WithContext(r.Context()), id: a.id} // a copy: the signature covers r as it was sent
-	for i, s := range op.route.segments {
-		if s.kind != literal {
-			req.HTTP.SetPathValue(s.text, values[i])
-		}
-	}
+	op.route.SetLabels(req.HTTP, values)
 	defer h.audited(a, req, op)
 	b, err := h.openBody(a, r, req, op)
 	if b != nil {

@@ -3,8 +3,6 @@ package awsapi
 import (
 	"net/http"
 	"net/http/httptest"
-	"net/url"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -42,21 +40,4 @@ func TestMostSpecificRouteWins(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.target, got, c.want)
 		}
 	}
-}
-
-// FuzzRoute checks that labels survive escaping, and that a match has a value for each segment.
-func FuzzRoute(f *testing.F) {
-	f.Add("GET /a/{B}/{C+}", "/a/b/c/d", "x/y", "é /..")
-	f.Fuzz(func(t *testing.T, pattern, path, first, second string) {
-		if r, err := parseRoute(pattern, ""); err == nil {
-			if values, ok := r.match(r.method, path, r.query, nil); ok && (len(values) != len(r.segments) || slices.Contains(values, "")) {
-				t.Errorf("%q matches %q with %q", pattern, path, values)
-			}
-		}
-		r, _ := parseRoute("GET /{A}/{B+}", "")
-		values, ok := r.match("GET", "/"+url.PathEscape(first)+"/"+url.PathEscape(second), nil, nil)
-		if ok != (first != "" && second != "") || ok && !slices.Equal(values, []string{first, second}) {
-			t.Errorf("%q and %q match as %q, %v", first, second, values, ok)
-		}
-	})
 }

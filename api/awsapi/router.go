@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/api/awsapi/internal/route"
 	"github.com/runnel-io/runnel/auth/sigv4"
 )
 
@@ -24,7 +25,7 @@ type operation struct {
 	api    *api
 	action string // in policies
 	metric string // its name in metrics
-	route  route
+	route  route.Route
 }
 
 // router finds the operation of a request:
@@ -81,7 +82,7 @@ func newRouter(services []Service) *router {
 	for _, s := range services {
 		t.add(s)
 	}
-	bySpecificity := func(a, b *operation) int { return a.route.compare(&b.route) }
+	bySpecificity := func(a, b *operation) int { return a.route.Compare(&b.route) }
 	slices.SortStableFunc(t.http, bySpecificity)
 	for _, sc := range t.scopes {
 		slices.SortStableFunc(sc.routes, bySpecificity)
@@ -104,7 +105,7 @@ func (t *router) add(s Service) {
 		case s.Protocol == Query:
 			a.actions[o.Name] = op
 		default:
-			if op.route, err = parseRoute(o.Route, o.RouteHeader); err == nil {
+			if op.route, err = route.Parse(o.Route, o.RouteHeader); err == nil {
 				routes = append(routes, op)
 			}
 		}
@@ -181,7 +182,7 @@ func matchRoute(ops []*operation, r *http.Request) routed {
 		} else if !normal {
 			continue
 		}
-		if values, ok := op.route.match(r.Method, at, query, r.Header); ok {
+		if values, ok := op.route.Match(r.Method, at, query, r.Header); ok {
 			return routed{api: op.api, op: op, values: values}
 		}
 	}

@@ -1,4 +1,5 @@
-package awsapi
+// Package route parses the routes of REST operations and matches requests against them.
+package route
 
 import (
 	"cmp"
@@ -9,8 +10,8 @@ import (
 	"strings"
 )
 
-// route is a parsed Operation.Route.
-type route struct {
+// Route is a parsed awsapi.Operation.Route.
+type Route struct {
 	method   string
 	segments []segment
 	query    url.Values // parameters that a request must have; an empty value matches any
@@ -33,12 +34,13 @@ const (
 
 var errRoute = errors.New(`its Route must look like "PUT /literal/{Label}/{Rest+}?parameter&name=value"`)
 
-func parseRoute(text, header string) (r route, err error) {
+// Parse returns the route of a text such as "GET /{Bucket}?tagging". If header is not "", a request must have it.
+func Parse(text, header string) (r Route, err error) {
 	method, target, _ := strings.Cut(text, " ")
 	path, parameters, _ := strings.Cut(target, "?")
-	r = route{method: method, header: http.CanonicalHeaderKey(header)}
+	r = Route{method: method, header: http.CanonicalHeaderKey(header)}
 	if r.query, err = url.ParseQuery(parameters); err != nil || method == "" || method != strings.ToUpper(method) || !strings.HasPrefix(path, "/") {
-		return route{}, errRoute
+		return Route{}, errRoute
 	}
 	for rest := path[1:]; rest != ""; {
 		var s segment
@@ -50,15 +52,15 @@ func parseRoute(text, header string) (r route, err error) {
 			}
 		}
 		if s.text == "" || strings.ContainsAny(s.text, "{} ") || s.kind == greedyLabel && rest != "" {
-			return route{}, errRoute
+			return Route{}, errRoute
 		}
 		r.segments = append(r.segments, s)
 	}
 	return r, nil
 }
 
-// identity is the same for two routes if they match the same requests.
-func (r *route) identity() string {
+// Identity is the same for two routes if they match the same requests.
+func (r *Route) Identity() string {
 	text := r.method + " "
 	for _, s := range r.segments {
 		text += "/" + [...]string{literal: s.text, label: "{}", greedyLabel: "{+}"}[s.kind]
@@ -66,18 +68,18 @@ func (r *route) identity() string {
 	return text + "?" + r.query.Encode() + " " + r.header
 }
 
-// compare puts the more specific route first: by its path, and then by its number of conditions.
-func (r *route) compare(other *route) int {
-	conditions := func(r *route) int { return len(r.query) + min(len(r.header), 1) }
+// Compare puts the more specific route first: by its path, and then by its number of conditions.
+func (r *Route) Compare(other *Route) int {
+	conditions := func(r *Route) int { return len(r.query) + min(len(r.header), 1) }
 	return cmp.Or(
 		slices.CompareFunc(r.segments, other.segments, func(a, b segment) int { return cmp.Compare(a.kind, b.kind) }),
 		conditions(other)-conditions(r),
 	)
 }
 
-// match returns the values of the route's segments if it matches a request. path is escaped, so that
+// Match returns the values of the route's segments if it matches a request. path is escaped, so that
 // a label can hold a slash. One trailing slash is ignored, except by a greedy label.
-func (r *route) match(method, path string, query url.Values, header http.Header) (values []string, ok bool) {
+func (r *Route) Match(method, path string, query url.Values, header http.Header) (values []string, ok bool) {
 	rest, ok := strings.CutPrefix(path, "/")
 	if !ok || method != r.method || r.header != "" && header[r.header] == nil {
 		return nil, false
@@ -101,4 +103,13 @@ func (r *route) match(method, path string, query url.Values, header http.Header)
 		values = append(values, value)
 	}
 	return values, rest == ""
+}
+
+// SetLabels makes the values that Match returned available through req.PathValue.
+func (r *Route) SetLabels(req *http.Request, values []string) {
+	for i, s := range r.segments {
+		if s.kind != literal {
+			req.SetPathValue(s.text, values[i])
+		}
+	}
 }
