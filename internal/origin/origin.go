@@ -2,7 +2,8 @@
 //
 // A node on loopback is reachable by every page that its user opens, either across origins or,
 // after DNS rebinding, under the page's own host name. Pages served from loopback are allowed;
-// the operator lists any others. Only MayBeRebound and CheckHost apply to clients that are not browsers.
+// the operator lists any others. The checks of the Host header also apply to clients that are not
+// browsers, because a page can pose as one.
 package origin
 
 import (
@@ -77,6 +78,11 @@ func (p Policy) CheckOrigin(r *http.Request) error {
 // CheckRead is CheckOrigin for a server that responds to GET, which browsers may send without
 // an Origin header.
 func (p Policy) CheckRead(r *http.Request) error {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		if err := p.CheckForeignHost(r); err != nil {
+			return err
+		}
+	}
 	if p.all || r.Header.Get("Origin") != "" || !fromBrowser(r) {
 		return p.CheckOrigin(r)
 	}
@@ -89,19 +95,11 @@ func (p Policy) CheckRead(r *http.Request) error {
 // CheckHost returns an error if r may come from a page that has rebound its DNS name to this node.
 // Such a page sends that name as Host. An IP address cannot be rebound.
 func (p Policy) CheckHost(r *http.Request) error {
-	host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
+	host := hostOf(r)
 	if _, err := netip.ParseAddr(host); err == nil || p.all || loopback(host) || slices.ContainsFunc(p.listed, func(s site) bool { return s.host == host }) {
 		return nil
 	}
 	return fmt.Errorf("browser requests for host %.200q are not allowed: use the node's IP address, or add the host's origin to --cors-origin", r.Host)
-}
-
-// MayBeRebound reports whether r came without TLS for an unlisted name that a stranger could register.
-// That excludes the names of services in Docker and Kubernetes.
-func (p Policy) MayBeRebound(r *http.Request) bool {
-	labels := strings.Split(strings.ToLower((&url.URL{Host: r.Host}).Hostname()), ".")
-	private := len(labels) == 1 || slices.Contains([]string{"internal", "local", "svc"}, labels[len(labels)-1])
-	return r.TLS == nil && !private && p.CheckHost(r) != nil
 }
 
 // fromBrowser reports whether a browser sent r. Sec-Fetch-Mode is no evidence, because Node's
