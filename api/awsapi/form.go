@@ -1,6 +1,7 @@
 package awsapi
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 
@@ -13,8 +14,9 @@ import (
 func (h *Handler) serveForm(a *answer, r *http.Request, services []*api) {
 	unknown := services[0].unknown
 	if caller, err := h.guard.Screen(r); err != nil {
+		err = explainQuery(r, r.Body, refusal(err))
 		discard(a.control, r)
-		h.rejectCaller(a, &Request{Caller: caller}, unknown, refusal(err))
+		h.rejectCaller(a, &Request{Caller: caller}, unknown, err)
 		return
 	}
 	b, fault := h.bodies.read(a.control, r)
@@ -25,7 +27,7 @@ func (h *Handler) serveForm(a *answer, r *http.Request, services []*api) {
 	req := &Request{}
 	defer func() { h.bodies.release(b, req.held) }()
 	// Outside strict mode an unserved action is reported first, because SDKs send some of them unsigned.
-	denied := h.authenticate(req, r, h.guard.Payload(b.buf), unknown)
+	denied := explainQuery(r, bytes.NewReader(b.buf), h.authenticate(req, r, h.guard.Payload(b.buf), unknown))
 	if denied != nil && h.guard.Decides() {
 		h.rejectCaller(a, req, unknown, denied)
 		return

@@ -165,7 +165,12 @@ func (h *Handler) serveOther(a *answer, r *http.Request) bool {
 		return false
 	}
 	// Browsers send GET without an Origin. A verified signature makes that harmless.
-	if err := h.origins.CheckRead(r); err != nil && (!h.guard.Decides() || to.op != nil && to.op.Public) {
+	err := h.origins.CheckRead(r)
+	if err == nil && to.api.Protocol == RESTXML { // a client must not be able to write objects that it cannot read
+		err = h.origins.CheckForeignHost(r)
+	}
+	if err != nil && (!h.guard.Decides() || to.op != nil && to.op.Public) {
+		a.unread = r
 		a.fail(&Error{Code: CodeAccessDenied, Message: err.Error()})
 		return true
 	}
@@ -174,6 +179,9 @@ func (h *Handler) serveOther(a *answer, r *http.Request) bool {
 		h.serveREST(a, r, to.op, to.values)
 	case to.query != nil:
 		h.serveForm(a, r, to.query)
+	case to.api.Protocol == RESTXML && isFormUpload(r):
+		a.unread = r
+		a.fail(errFormUpload)
 	default:
 		a.unread = r
 		a.fail(&Error{Code: CodeUnknownOperation, Message: fmt.Sprintf("Runnel does not serve %.20s %.200q for the AWS service '%s'.", r.Method, r.URL.Path, to.api.SigningName)})
@@ -317,7 +325,10 @@ func (h *Handler) do(ctx context.Context, a *answer, op *operation, req *Request
 	}
 	switch {
 	case err != nil && op.Serve != nil && ctx.Err() != nil:
-		a.fail(&Error{Code: codeClientGone})
+		a.fail(errClientGone)
+	case err != nil && abandoned(ctx, err):
+		a.fail(ErrorOf(err)) // a client that has closed only its sending side still reads this
+		a.code = codeClientGone
 	case err != nil:
 		h.fail(a, err)
 	case events != nil:

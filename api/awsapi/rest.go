@@ -55,6 +55,9 @@ func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []
 		err = op.TooLarge
 	}
 	if err != nil {
+		if op.api.Protocol == RESTXML {
+			err = explainS3(r, err)
+		}
 		h.fail(a, err)
 		return
 	}
@@ -198,7 +201,7 @@ func (w *response) WriteHeader(status int) {
 func (w *response) Write(p []byte) (n int, err error) {
 	err = w.timed(len(p), func() error {
 		n, err = w.a.w.Write(p)
-		return err
+		return responseError(err)
 	})
 	return n, err
 }
@@ -207,21 +210,23 @@ func (w *response) Write(p []byte) (n int, err error) {
 func (w *response) ReadFrom(r io.Reader) (total int64, err error) {
 	const step = 2 << 20
 	limited, ok := r.(*io.LimitedReader)
-	if !ok {
+	if _, direct := w.a.w.(io.ReaderFrom); !ok || !direct {
 		return io.Copy(struct{ io.Writer }{w}, r)
 	}
 	for n := int64(step); n == step && err == nil; {
 		err = w.timed(step, func() (err error) {
 			n, err = io.Copy(w.a.w, io.LimitReader(limited.R, min(limited.N, step)))
 			total, limited.N = total+n, limited.N-n
-			return err
+			return connectionError(err)
 		})
 	}
 	return total, err
 }
 
 // FlushError is for http.ResponseController.
-func (w *response) FlushError() error { return w.timed(0, w.a.control.Flush) }
+func (w *response) FlushError() error {
+	return w.timed(0, func() error { return responseError(w.a.control.Flush()) })
+}
 
 func (w *response) timed(bytes int, write func() error) error {
 	if w.ctx.Err() != nil {

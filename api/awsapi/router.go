@@ -146,6 +146,9 @@ func (t *router) find(r *http.Request) routed {
 	}
 	signature, _ := sigv4.Read(r) // an unsigned request has no scope
 	name := signature.Service()
+	if name == "" && target == "" && hasHeaderV2(r) {
+		name = "s3"
+	}
 	if name == "" || name != "s3" && r.URL.Path != "/" {
 		if found := matchRoute(t.http, r); found.op != nil {
 			return found
@@ -159,7 +162,11 @@ func (t *router) find(r *http.Request) routed {
 	if len(sc.query) > 0 && isForm && r.URL.Path == "/" {
 		return routed{api: sc.query[0], query: sc.query}
 	}
-	if found := matchRoute(sc.routes, r); found.op != nil || name == "" {
+	found := matchRoute(sc.routes, r)
+	if s3 := t.scopes["s3"]; s3 != nil && found.op == nil && name == "" && isFormUpload(r) {
+		return routed{api: s3.first}
+	}
+	if found.op != nil || name == "" {
 		return found
 	}
 	return routed{api: sc.first}
