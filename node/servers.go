@@ -16,8 +16,11 @@ import (
 	"github.com/runnel-io/runnel/api/console"
 	"github.com/runnel-io/runnel/api/console/assets"
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/origin"
 	"github.com/runnel-io/runnel/node/internal/admission"
+	"github.com/runnel-io/runnel/node/internal/signout"
 	"github.com/runnel-io/runnel/node/observe"
 )
 
@@ -62,6 +65,7 @@ func (n *Node) serveAdmin() {
 	s.admin = &http.Server{
 		Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		BaseContext: origin.BaseContext,
 	}
 	s.run(n, "admin", func() error { return s.admin.Serve(l) })
 }
@@ -101,10 +105,14 @@ func (n *Node) withConsole(s *servers, aws http.Handler) http.Handler {
 	}
 	after := append(grpcapi.Traced(n.cfg.Trace), admission.Streams(n.memory))
 	s.console = n.services.GRPCServer(n.grpcAccess(memory.ConsoleResponses), []grpc.ServerOption{grpc.WaitForHandlers(true)}, after)
+	sessions := signout.New(n.broker, auth.Config{Home: n.home(), Keys: access{n.broker, n.home(), n.queues}, Now: n.cfg.Broker.Now})
+	if n.cfg.Auth == auth.Strict {
+		s.running.Go(func() { sessions.Run(s.stopping, n.log) })
+	}
 	return console.New(console.Config{
 		AWS: aws, GRPC: s.console, Assets: assets.FS(), Guard: n.guard(), Mode: n.cfg.Auth, Audit: n.cfg.Audit,
 		Home: n.home(), NodeID: n.id, Origins: n.cfg.CORSOrigins, Stopping: s.stopping, Now: n.cfg.Broker.Now,
-		DisabledServices: n.cfg.DisabledServices,
+		DisabledServices: n.cfg.DisabledServices, Sessions: sessions,
 	})
 }
 
@@ -124,6 +132,9 @@ func (n *Node) serveHTTP(s *servers) error {
 		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
 	})
 	s.aws = awsapi.NewServer(s.counted(n.withConsole(s, h)), log)
+	if n.cfg.Auth != auth.Strict {
+		s.aws.BaseContext = origin.BaseContext
+	}
 	s.run(n, "HTTP", func() error { return s.aws.Serve(l) })
 	return nil
 }

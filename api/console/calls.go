@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -26,7 +27,13 @@ var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/"}
 // readVerbs begin the names of methods that change nothing.
 var readVerbs = []string{"Check", "Describe", "Diagnose", "Get", "List"}
 
-var errSessionExpired = status.Error(codes.Unauthenticated, "Your session has expired. Sign in again.")
+var (
+	errSessionExpired = status.Error(codes.Unauthenticated, "Your session has expired. Sign in again.")
+	errSignedOut      = status.Error(codes.Unauthenticated, "You have signed out. Sign in again.")
+)
+
+// revocationPoll is how often an open call checks whether its session has been revoked.
+const revocationPoll = 300 * time.Millisecond
 
 func (h *handler) serveGRPC(w http.ResponseWriter, r *http.Request, method string) {
 	s, err := h.session(r, "") // in gRPC, names carry their region
@@ -68,13 +75,26 @@ func (h *handler) serveAWS(w http.ResponseWriter, r *http.Request) {
 	h.AWS.ServeHTTP(w, call)
 }
 
-// callContext returns a context that carries the session and ends when it expires.
+// callContext returns a context that carries the session and ends when it expires or is revoked.
 func (h *handler) callContext(r *http.Request, s auth.Session) (context.Context, context.CancelFunc) {
 	ctx := auth.WithSession(r.Context(), s)
 	if s.Expires.IsZero() {
 		return ctx, func() {}
 	}
-	return context.WithTimeoutCause(ctx, s.Expires.Sub(h.Now()), errSessionExpired)
+	ctx, revoke := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithTimeoutCause(ctx, s.Expires.Sub(h.Now()), errSessionExpired)
+	token := tokenOf(r)
+	go func() {
+		defer revoke(errSignedOut) // has no effect on a call that has ended
+		for !h.Sessions.Revoked(&s, token) {
+			select {
+			case <-time.After(revocationPoll):
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // isLocal reports whether r comes from this machine and shows no sign of a proxy.

@@ -41,6 +41,8 @@ type Config struct {
 	Guard *auth.Guard
 	Mode  auth.Mode   // of Guard
 	Audit *auth.Audit // may be nil
+	// Sessions keeps the sessions of strict mode. If it is nil, they are the tokens of Guard, which cannot be revoked.
+	Sessions Sessions
 	// Origins lists the host names under which the console may be opened without TLS, besides
 	// loopback names and IP addresses. It does not let those origins call the console from other pages.
 	Origins []string
@@ -65,6 +67,9 @@ func New(cfg Config) http.Handler {
 	cfg.Mode = cmp.Or(cfg.Mode, auth.Form)
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Sessions == nil || cfg.Mode != auth.Strict {
+		cfg.Sessions = guardSessions{cfg.Guard}
 	}
 	return &handler{cfg, origin.NewPolicy(cfg.Origins), grpcweb.New(cfg.GRPC, cfg.Stopping)}
 }

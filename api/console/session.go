@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -13,6 +15,36 @@ const (
 	// signingName is the service in the signature that signs a user in. No API accepts it.
 	signingName = "runnel-console"
 )
+
+// Sessions issues, verifies and revokes the tokens in session cookies. It must be safe for concurrent use.
+type Sessions interface {
+	// Begin returns the token of a new session of an authenticated caller.
+	Begin(ctx context.Context, c *auth.Caller) (token string, err error)
+	// Resume is auth.Guard.Session, except that it also rejects a revoked token.
+	Resume(r *http.Request, token, region string) (auth.Session, error)
+	// End revokes a token and returns its session. The error is an *auth.Error if the token was not valid.
+	End(r *http.Request, token string) (auth.Session, error)
+	// Revoked reports whether this node knows that the token of s has been revoked. It does not block.
+	Revoked(s *auth.Session, token string) bool
+}
+
+// guardSessions stores nothing.
+type guardSessions struct{ guard *auth.Guard }
+
+func (g guardSessions) Begin(_ context.Context, c *auth.Caller) (string, error) {
+	return g.guard.SessionToken(c)
+}
+
+func (g guardSessions) Resume(r *http.Request, token, region string) (auth.Session, error) {
+	return g.guard.Session(r, token, region)
+}
+
+func (g guardSessions) End(r *http.Request, token string) (auth.Session, error) {
+	s, err := g.guard.Session(r, token, "")
+	return s, cmp.Or(err, errors.New("this node does not store revoked sessions"))
+}
+
+func (guardSessions) Revoked(*auth.Session, string) bool { return false }
 
 // sessionInfo is the response of every method of /_console/session.
 type sessionInfo struct {
@@ -28,6 +60,8 @@ type sessionInfo struct {
 	ExpiresMs   int64     `json:"expires,omitempty"`
 
 	DisabledServices []string `json:"disabledServices,omitempty"`
+	// Warning says why signing out has deleted the cookie without revoking the session.
+	Warning string `json:"warning,omitempty"`
 }
 
 func (h *handler) serveSession(w http.ResponseWriter, r *http.Request) {
@@ -44,7 +78,7 @@ func (h *handler) serveSession(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) describeSession(w http.ResponseWriter, r *http.Request, token string) {
-	s, err := h.Guard.Session(r, token, "")
+	s, err := h.Sessions.Resume(r, token, "")
 	if _, signedOut := errors.AsType[*auth.Error](err); err != nil && !signedOut {
 		rejectCaller(w, err)
 		return
@@ -73,7 +107,7 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	var token string
 	caller, err := h.Guard.Authenticate(r, h.Guard.Payload(nil), signingName)
 	if err == nil {
-		token, err = h.Guard.SessionToken(&caller)
+		token, err = h.Sessions.Begin(r.Context(), &caller)
 	}
 	h.audit(&caller, "runnel:ConsoleSignIn", err)
 	if err != nil {
@@ -84,17 +118,30 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	h.describeSession(w, r, token)
 }
 
+// signOut deletes the cookie even if the session cannot be revoked, because the user may be about
+// to leave a shared computer.
 func (h *handler) signOut(w http.ResponseWriter, r *http.Request) {
-	if s, err := h.Guard.Session(r, tokenOf(r), ""); err == nil && h.Guard.Decides() {
-		h.audit(&s.Caller, "runnel:ConsoleSignOut", nil)
-	}
 	setCookie(w, r, "")
-	h.describeSession(w, r, "")
+	if !h.Guard.Decides() {
+		h.describeSession(w, r, "")
+		return
+	}
+	info := sessionInfo{Auth: h.Mode, Region: h.Home.Region}
+	s, err := h.Sessions.End(r, tokenOf(r))
+	if _, noSession := errors.AsType[*auth.Error](err); !noSession {
+		h.audit(&s.Caller, "runnel:ConsoleSignOut", err)
+		if err != nil {
+			info.Warning = "This browser is signed out, but a copy of its cookie would stay valid for up to 12 hours. " +
+				"If there may be one, delete the access key. The session was not revoked: " + err.Error()
+		}
+	}
+	info.NowMs = h.Now().UnixMilli()
+	writeJSON(w, http.StatusOK, info)
 }
 
 // session returns the session of an API call, and audits a call that has none.
 func (h *handler) session(r *http.Request, region string) (auth.Session, error) {
-	s, err := h.Guard.Session(r, tokenOf(r), region)
+	s, err := h.Sessions.Resume(r, tokenOf(r), region)
 	if err != nil {
 		h.audit(&s.Caller, "runnel:ConsoleCall", err)
 	}

@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { errorMessage, useAction } from "../../api";
+import { session } from "../../api/session";
 import { Button, Card, CodeBlock, Field, Input, Logo, Notice } from "../../ui";
 import { signIn } from "./signIn";
 import "./signin.css";
@@ -13,6 +14,8 @@ export function SignIn({ onSignedIn }: Props) {
   useEffect(() => {
     document.title = "Sign in · Runnel";
   }, []);
+  // The response to signing out has a warning if the node could not revoke the session.
+  const { warning } = (session.value ?? {}) as { warning?: string };
   return (
     <main class="signin stack">
       <header>
@@ -20,6 +23,11 @@ export function SignIn({ onSignedIn }: Props) {
         <h1>Sign in</h1>
         <p class="muted">You get the permissions of your access key.</p>
       </header>
+      {warning ? (
+        <Notice tone="warn" title="Your session was not revoked">
+          {warning}
+        </Notice>
+      ) : null}
       {isSecureContext ? (
         <KeyForm onSignedIn={onSignedIn} />
       ) : (
