@@ -63,18 +63,22 @@ func TestPack(t *testing.T) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	must(t, os.CopyFS(dir, files{
 		"f/app.py": "x", "f/.env": "", "f/.git/HEAD": "", "f/lib/.libs/a": "", "f/lib/__pycache__/a": "",
-		"notes.txt": "", "bad.zip": "", "tool": "", "escapes/a": "", "loops/a": "", "large.py": "",
+		"notes.txt": "", "bad.zip": "", "tool": "", "escapes/a": "", "large.py": "",
 	}.fs()))
 	must(t, os.Chmod(in("tool"), 0o700))
 	must(t, os.Symlink("app.py", in("f/link")))
 	must(t, os.Symlink("../notes.txt", in("escapes/link")))
-	must(t, os.Symlink(".", in("loops/link")))
+	must(t, os.Symlink("..", in("f/lib/up")))
+	must(t, os.Symlink(".env", in("f/settings")))
 	must(t, os.Truncate(in("large.py"), maxUnpackedBytes+1))
 	folder, err := Pack(in("f"))
 	must(t, err)
 	must(t, os.WriteFile(in("f.zip"), folder.Zip, 0o600))
 
-	const contents = "app.py:644 lib/.libs/a:644 link:644 "
+	if got := string(folder.source("link")); got != "x" {
+		t.Errorf("the source behind a link is %q", got)
+	}
+	const contents = "app.py:644 lib/.libs/a:644 lib/up:1000000777 link:1000000777 settings:644 "
 	for name, want := range map[string]string{"f": contents, "f.zip": contents, "f/app.py": "app.py:644 ", "tool": "bootstrap:755 "} {
 		code, err := Pack(in(name))
 		must(t, err)
@@ -92,7 +96,7 @@ func TestPack(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"notes.txt": "is not a folder", "bad.zip": "not a valid zip", "missing": "no such file",
-		"escapes": "inside the folder", "loops": "inside the folder", "large.py": "too large",
+		"escapes": "inside the folder", "large.py": "too large",
 	} {
 		if _, err := Pack(in(name)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)

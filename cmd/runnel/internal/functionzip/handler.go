@@ -109,11 +109,19 @@ func (c *Code) candidates(handler string) []Entry {
 
 // source returns as much of a file as can be read. The server reports a corrupt zip file.
 func (c *Code) source(name string) []byte {
-	file, err := c.files.Open(name)
-	if err != nil {
-		return nil
+	const maxLinks = 8
+	for range maxLinks {
+		file, err := c.files.Open(name)
+		if err != nil {
+			return nil
+		}
+		text, _ := io.ReadAll(io.LimitReader(file, maxZipBytes))
+		info, err := file.Stat()
+		_ = file.Close()
+		if err != nil || info.Mode()&fs.ModeSymlink == 0 {
+			return text
+		}
+		name = path.Join(path.Dir(name), string(text))
 	}
-	defer file.Close()
-	text, _ := io.ReadAll(io.LimitReader(file, maxZipBytes))
-	return text
+	return nil
 }

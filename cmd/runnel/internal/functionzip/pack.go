@@ -84,14 +84,42 @@ func (p *packer) addFolder(path string) error {
 		if err != nil || name == "." {
 			return err
 		}
-		switch skip := name[0] == '.' || entry.Name() == "__pycache__"; {
+		switch skip := skipped(name); {
 		case skip && entry.IsDir():
 			return fs.SkipDir
 		case skip || entry.IsDir():
 			return nil
 		}
+		if target, ok := packedTarget(root, name); ok {
+			return p.addLink(name, target)
+		}
 		return p.add(root.FS(), name, name)
 	})
+}
+
+func skipped(name string) bool {
+	return name != "." && name[0] == '.' || filepath.Base(name) == "__pycache__"
+}
+
+// packedTarget returns the target of a link that also works inside the zip file. Such links stay
+// links, because Node.js looks for a module's dependencies beside its real path.
+func packedTarget(root *os.Root, name string) (string, bool) {
+	target, err := root.Readlink(name)
+	if err != nil {
+		return "", false
+	}
+	_, err = root.Stat(name)
+	return target, err == nil && !skipped(filepath.Join(filepath.Dir(name), target))
+}
+
+func (p *packer) addLink(name, target string) error {
+	header := &zip.FileHeader{Name: name}
+	header.SetMode(fs.ModeSymlink | 0o777)
+	w, err := p.zip.CreateHeader(header)
+	if err == nil {
+		_, err = io.WriteString(w, target)
+	}
+	return err
 }
 
 func (p *packer) add(dir fs.FS, name, storedName string) error {
@@ -100,7 +128,7 @@ func (p *packer) add(dir fs.FS, name, storedName string) error {
 		return err
 	}
 	if err != nil || !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is neither a regular file nor a relative link to a file inside the folder; remove it or replace it with a copy", name)
+		return fmt.Errorf("%s is neither a regular file nor a relative link to something inside the folder; remove it or replace it with a copy", name)
 	}
 	if p.unpackedBytes += info.Size(); p.unpackedBytes > maxUnpackedBytes || p.out.Len() > maxZipBytes {
 		return errTooLarge

@@ -31,6 +31,7 @@ const (
 // Archive is a zip file whose paths and declared sizes are valid.
 type Archive struct {
 	files []file
+	links []link
 	dirs  []string        // parents come before their children
 	isDir map[string]bool // has every path
 	bytes uint64
@@ -56,7 +57,7 @@ func Check(data []byte) error {
 	return nil
 }
 
-// Open validates the directory of a zip file. It decompresses nothing.
+// Open validates the directory of a zip file. It decompresses only the targets of links.
 func Open(data []byte) (*Archive, error) {
 	if len(data) > MaxZipBytes {
 		return nil, fmt.Errorf("the zip file has %d bytes; the limit is %d", len(data), MaxZipBytes)
@@ -82,6 +83,11 @@ func Open(data []byte) (*Archive, error) {
 		}
 		compressed += entry.CompressedSize64
 	}
+	for _, l := range a.links {
+		if err := a.checkLink(l); err != nil {
+			return nil, fmt.Errorf("zip entry %.200q is a link to %.200q: %w", l.path, l.target, err)
+		}
+	}
 	if len(a.files) == 0 {
 		return nil, errors.New("the zip file contains no files")
 	}
@@ -98,11 +104,11 @@ func (a *Archive) add(entry *zip.File) error {
 	const encrypted = 1
 	switch mode := entry.Mode(); {
 	case mode&fs.ModeSymlink != 0:
-		return errors.New("symbolic links are not allowed; store the file that the link points to")
+		return a.addLink(file{path.Clean(name), entry})
 	case mode.IsDir() || strings.HasSuffix(name, "/"):
 		return a.addPath(path.Clean(name), true)
 	case !mode.IsRegular():
-		return errors.New("only regular files and directories are allowed")
+		return errors.New("only regular files, directories and symbolic links are allowed")
 	case entry.Flags&encrypted != 0:
 		return errors.New("encrypted entries are not supported")
 	case entry.Method != zip.Store && entry.Method != zip.Deflate:
@@ -163,7 +169,8 @@ func (a *Archive) addPath(name string, dir bool) error {
 func (a *Archive) DiskBytes() int64 { return int64(a.bytes) + int64(len(a.isDir))*blockBytes }
 
 // Unpack writes the files into dir, which must exist and be empty. Every file becomes executable,
-// because archives made on Windows or in memory carry no permissions.
+// because archives made on Windows or in memory carry no permissions. It also becomes writable, so
+// that a function can change a copy that keeps the mode.
 func (a *Archive) Unpack(ctx context.Context, dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -179,11 +186,16 @@ func (a *Archive) Unpack(ctx context.Context, dir string) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		out, err := root.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o500)
+		out, err := root.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700)
 		if err != nil {
 			return err
 		}
 		if err := errors.Join(f.copyTo(out), out.Close()); err != nil {
+			return err
+		}
+	}
+	for _, l := range a.links { // last, so that nothing is written through a link
+		if err := root.Symlink(l.target, l.path); err != nil {
 			return err
 		}
 	}

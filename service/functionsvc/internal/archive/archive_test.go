@@ -53,7 +53,7 @@ func TestUnpack(t *testing.T) {
 		path := filepath.Join(dir, name)
 		if got, err := os.ReadFile(path); string(got) != contents {
 			t.Errorf("%s: %q, %v", name, got, err)
-		} else if info, _ := os.Stat(path); info.Mode() != 0o500 {
+		} else if info, _ := os.Stat(path); info.Mode() != 0o700 {
 			t.Errorf("%s has mode %v", name, info.Mode())
 		}
 	}
@@ -88,7 +88,6 @@ func TestRejections(t *testing.T) {
 		{named(strings.Repeat("a", 1025)), "1024 bytes"},
 		{named(strings.Repeat("a/", 64) + "a"), "levels"},
 		{named(deep...), "files and directories"},
-		{changed(func(h *zip.FileHeader) { h.SetMode(fs.ModeSymlink) }), "links"},
 		{changed(func(h *zip.FileHeader) { h.SetMode(fs.ModeNamedPipe) }), "regular"},
 		{changed(func(h *zip.FileHeader) { h.Flags = 1 }), "encrypted"},
 		{changed(func(h *zip.FileHeader) { h.Method = 12 }), "Deflate"},
