@@ -11,8 +11,8 @@ import (
 )
 
 // applicationRules returns the filter for Policy.Application. It covers what Landlock does not.
-func applicationRules(attr *syscall.SysProcAttr, landlock int) []rule {
-	return slices.Concat(commonRules(), ipRules(), socketRules(), metadataRules(landlock), processRules(), signalRules(landlock), groupRules(attr),
+func applicationRules(attr *syscall.SysProcAttr, landlock, parentPID int, inView bool) []rule {
+	return slices.Concat(commonRules(), ipRules(), socketRules(), metadataRules(landlock, inView), processRules(), signalRules(landlock, parentPID), groupRules(attr),
 		// Key rings and IPC objects are shared by all processes of a user, and outlive them.
 		always(denied, unix.SYS_KEYCTL, unix.SYS_ADD_KEY, unix.SYS_REQUEST_KEY, unix.SYS_MQ_OPEN, unix.SYS_MQ_UNLINK,
 			unix.SYS_SHMGET, unix.SYS_SHMAT, unix.SYS_SHMCTL, unix.SYS_SEMGET, unix.SYS_SEMCTL,
@@ -59,19 +59,28 @@ func socketRules() []rule {
 
 // metadataRules protect the modes, owners and times of files, which Landlock lets the owner change
 // anywhere. The calls report success, because most code that copies or extracts a file makes them.
-func metadataRules(landlock int) []rule {
+// In a View, read-only mounts protect modes and times instead.
+func metadataRules(landlock int, inView bool) []rule {
+	const chmod, chown, lchown, utime, utimes, futimesat = 90, 92, 94, 132, 235, 261 // only on amd64
 	rules := slices.Concat(
-		always(ignored, unix.SYS_FCHMOD, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, unix.SYS_FCHOWN, unix.SYS_FCHOWNAT),
-		when(ignored, unix.SYS_UTIMENSAT, arg(1, 0), argUpperHalf(1, 0)),
-		// Python's Path.touch creates a file only if setting the current time by path fails.
-		when(denied, unix.SYS_UTIMENSAT, arg(2, 0), argUpperHalf(2, 0)),
-		always(ignored, unix.SYS_UTIMENSAT),
+		always(ignored, unix.SYS_FCHOWN, unix.SYS_FCHOWNAT),
 		always(unsupported, unix.SYS_SETXATTR, unix.SYS_LSETXATTR, unix.SYS_FSETXATTR, unix.SYS_SETXATTRAT,
 			unix.SYS_REMOVEXATTR, unix.SYS_LREMOVEXATTR, unix.SYS_FREMOVEXATTR, unix.SYS_REMOVEXATTRAT),
 	)
 	if runtime.GOARCH == "amd64" {
-		const chmod, chown, lchown, utime, utimes, futimesat = 90, 92, 94, 132, 235, 261
-		rules = append(rules, always(ignored, chmod, chown, lchown, utime, utimes, futimesat)...)
+		rules = append(rules, always(ignored, chown, lchown)...)
+	}
+	if !inView {
+		rules = slices.Concat(rules,
+			always(ignored, unix.SYS_FCHMOD, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2),
+			when(ignored, unix.SYS_UTIMENSAT, arg(1, 0), argUpperHalf(1, 0)),
+			// Python's Path.touch creates a file only if setting the current time by path fails.
+			when(denied, unix.SYS_UTIMENSAT, arg(2, 0), argUpperHalf(2, 0)),
+			always(ignored, unix.SYS_UTIMENSAT),
+		)
+		if runtime.GOARCH == "amd64" {
+			rules = append(rules, always(ignored, chmod, utime, utimes, futimesat)...)
+		}
 	}
 	if landlock < 3 {
 		rules = append(rules, always(denied, unix.SYS_TRUNCATE)...)
@@ -79,29 +88,25 @@ func metadataRules(landlock int) []rule {
 	return rules
 }
 
-// processRules deny new namespaces, and changes to the limits and scheduling of other processes.
+// processRules deny changes to the limits and scheduling of other processes.
 func processRules() []rule {
-	rules := slices.Concat(
-		when(allowed, unix.SYS_CLONE, argBits(0, unix.CLONE_NEWUSER|unix.CLONE_PARENT, 0)),
-		always(unknown, unix.SYS_CLONE3), // a filter cannot read its flags; libc falls back to clone
-		always(denied, unix.SYS_CLONE, unix.SYS_UNSHARE, unix.SYS_SETNS, unix.SYS_SETPRIORITY, unix.SYS_IOPRIO_SET),
-	)
+	rules := always(denied, unix.SYS_SETPRIORITY, unix.SYS_IOPRIO_SET)
 	for _, call := range []uint32{unix.SYS_PRLIMIT64, unix.SYS_SCHED_SETAFFINITY, unix.SYS_SCHED_SETSCHEDULER, unix.SYS_SCHED_SETPARAM, unix.SYS_SCHED_SETATTR} {
 		rules = slices.Concat(rules, when(allowed, call, arg(0, 0)), always(denied, call))
 	}
 	return rules
 }
 
-// signalRules protect this process where Landlock cannot. A filter cannot distinguish the child's
-// descendants from this process's threads, so the child may then signal only with tgkill.
-func signalRules(landlock int) []rule {
+// signalRules protect the parent where Landlock cannot. A filter cannot distinguish the child's
+// descendants from the parent's threads, so the child may then signal only with tgkill.
+func signalRules(landlock, parentPID int) []rule {
 	if landlock >= scopedSignalsVersion {
 		return nil
 	}
 	const fioSetOwn = 0x8901
 	return slices.Concat(
 		always(denied, unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_RT_SIGQUEUEINFO, unix.SYS_RT_TGSIGQUEUEINFO, unix.SYS_PIDFD_SEND_SIGNAL),
-		when(denied, unix.SYS_TGKILL, arg(0, uint32(unix.Getpid()))),
+		when(denied, unix.SYS_TGKILL, arg(0, uint32(parentPID))),
 		when(denied, unix.SYS_FCNTL, arg(1, unix.F_SETOWN)),
 		when(denied, unix.SYS_FCNTL, arg(1, unix.F_SETOWN_EX)),
 		when(denied, unix.SYS_IOCTL, arg(1, fioSetOwn)),

@@ -11,7 +11,7 @@ func TestSignalRulesOfOlderKernels(t *testing.T) {
 	results := make(chan []error)
 	go onDisposableThread(func() {
 		results <- []error{
-			unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), restrictSystemCalls(signalRules(scopedSignalsVersion - 1)),
+			unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), restrictSystemCalls(signalRules(scopedSignalsVersion-1, unix.Getpid())),
 			unix.Kill(unix.Getpid(), 0), unix.Tgkill(unix.Getpid(), unix.Gettid(), 0),
 		}
 	})

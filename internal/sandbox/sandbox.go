@@ -21,8 +21,10 @@ type Policy struct {
 
 	// Application is for arbitrary programs. They may use IP sockets, list the directories that they can
 	// read, and run and link files in Write. They cannot leave their process group, signal or reconfigure
-	// other processes, or change the modes, owners and times of files.
+	// other processes, or change the owners of files. Only in a View can they change modes and times.
 	Application bool
+	// View may be set for an Application if CheckViews succeeds. The command then has no standard input.
+	View *View
 	// DeniedPorts are TCP ports that an Application can neither connect to nor bind, at any address.
 	// See RestrictsPorts.
 	DeniedPorts []uint16

@@ -41,9 +41,15 @@ func when(action, call uint32, conditions ...condition) []rule {
 	return []rule{{call, action, conditions}}
 }
 
-// commonRules deny the memory and descriptors of other processes, and io_uring, which bypasses the filter.
+// commonRules deny the memory and descriptors of other processes, new namespaces and mounts, and
+// io_uring, which bypasses the filter.
 func commonRules() []rule {
-	return always(denied, unix.SYS_IO_URING_SETUP, unix.SYS_PTRACE, unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_PIDFD_GETFD)
+	return slices.Concat(
+		always(denied, unix.SYS_IO_URING_SETUP, unix.SYS_PTRACE, unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_PIDFD_GETFD),
+		when(allowed, unix.SYS_CLONE, argBits(0, unix.CLONE_NEWUSER|unix.CLONE_PARENT, 0)),
+		always(unknown, unix.SYS_CLONE3), // a filter cannot read its flags; libc falls back to clone
+		always(denied, unix.SYS_CLONE, unix.SYS_UNSHARE, unix.SYS_SETNS, unix.SYS_MOUNT, unix.SYS_MOUNT_SETATTR),
+	)
 }
 
 func offlineRules() []rule {

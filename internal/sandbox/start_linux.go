@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -10,8 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// start restricts one thread of this process and forks from it, so that the child inherits the
-// restrictions. The thread then ends: Landlock would let the child read its memory through /proc.
 func (p *Process) start(policy Policy) error {
 	var lifeline [2]int
 	if err := unix.Pipe2(lifeline[:], unix.O_CLOEXEC); err != nil {
@@ -21,31 +20,13 @@ func (p *Process) start(policy Policy) error {
 		_, _ = unix.Close(lifeline[0]), unix.Close(lifeline[1])
 		p.reapOrphans()
 	}
-	rules := offlineRules()
-	if policy.Application {
-		rules = applicationRules(p.cmd.SysProcAttr, landlockVersion())
-	}
-	started := make(chan error)
-	go onDisposableThread(func() {
-		err := restrictThread(policy, rules)
-		if err == nil {
-			err = p.cmd.Start()
-		}
-		started <- err
-	})
-	if err := <-started; err != nil {
+	launch, err := p.fork(policy)
+	if err != nil {
 		return err
 	}
 	pid := p.cmd.Process.Pid
-	// PR_SET_PDEATHSIG would fire when the thread ends. Instead, this process holds both ends of a pipe
-	// whose I/O signal is SIGKILL to the child's group. When this process dies, the kernel closes one end
-	// first, which raises the signal of the other.
-	for _, end := range lifeline {
-		for _, setting := range [][2]int{{unix.F_SETOWN, -pid}, {unix.F_SETSIG, int(unix.SIGKILL)}, {unix.F_SETFL, unix.O_ASYNC}} {
-			if _, err := unix.FcntlInt(uintptr(end), setting[0], setting[1]); err != nil {
-				return fmt.Errorf("tie the child's life to this process: %w", err)
-			}
-		}
+	if err := errors.Join(attachLifeline(lifeline, pid), launch()); err != nil {
+		return err
 	}
 	// Best effort: /proc may be missing or read-only.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("1000"), 0)
@@ -58,6 +39,47 @@ func (p *Process) start(policy Policy) error {
 		limit.Max = limit.Cur
 		if err := unix.Prlimit(pid, resource, &limit, nil); err != nil {
 			return fmt.Errorf("set resource limit %d: %w", resource, err)
+		}
+	}
+	return nil
+}
+
+// fork creates the child process. The command runs once launch has returned.
+//
+// Without a View, it restricts one thread of this process and forks from it, so that the child inherits
+// the restrictions. The thread then ends: Landlock would let the child read its memory through /proc.
+func (p *Process) fork(policy Policy) (launch func() error, err error) {
+	if policy.View != nil {
+		namespaces, err := viewNamespaces()
+		if err != nil {
+			return nil, err
+		}
+		return startLauncher(p.cmd, policy, namespaces)
+	}
+	rules := offlineRules()
+	if policy.Application {
+		rules = applicationRules(p.cmd.SysProcAttr, landlockVersion(), os.Getpid(), false)
+	}
+	started := make(chan error)
+	go onDisposableThread(func() {
+		err := restrictThread(policy, rules)
+		if err == nil {
+			err = p.cmd.Start()
+		}
+		started <- err
+	})
+	return func() error { return nil }, <-started
+}
+
+// attachLifeline kills a process group when this process dies. PR_SET_PDEATHSIG would fire when the
+// forking thread ends. Instead, this process holds both ends of a pipe whose I/O signal is SIGKILL to
+// the group. When this process dies, the kernel closes one end first, which raises the signal of the other.
+func attachLifeline(pipe [2]int, group int) error {
+	for _, end := range pipe {
+		for _, setting := range [][2]int{{unix.F_SETOWN, -group}, {unix.F_SETSIG, int(unix.SIGKILL)}, {unix.F_SETFL, unix.O_ASYNC}} {
+			if _, err := unix.FcntlInt(uintptr(end), setting[0], setting[1]); err != nil {
+				return fmt.Errorf("tie the child's life to this process: %w", err)
+			}
 		}
 	}
 	return nil
@@ -109,7 +131,7 @@ func restrictThread(policy Policy, rules []rule) error {
 	return nil
 }
 
-// dropCapabilities matters if this process runs as root. The child keeps only the means to read
+// dropCapabilities matters for root and in a launcher. The child keeps only the means to read
 // files of other owners. A service manager may forbid the calls, and then grants no capabilities.
 func dropCapabilities() {
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}

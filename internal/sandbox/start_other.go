@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"errors"
 	"net"
 	"os/exec"
 	"syscall"
@@ -14,6 +15,15 @@ func RestrictsFiles() bool { return false }
 
 // RestrictsPorts reports whether the kernel enforces Policy.DeniedPorts.
 func RestrictsPorts() bool { return false }
+
+// EnableViews does nothing on this system.
+func EnableViews() {}
+
+// CheckViews returns the reason why this process cannot give its children a View.
+func CheckViews() error { return errors.New("only Linux has mount namespaces") }
+
+// ViewProblem returns nil, because no setting of this system could provide a View.
+func ViewProblem() error { return nil }
 
 // start adds a shell to the child's process group. The shell
 // kills the group when its input, which only this process holds open, ends.
