@@ -25,7 +25,7 @@ mappings of the Lambda API. Nodes accept and run uploaded code only with --funct
   runnel function logs audit --follow`,
 	}
 	cmd.AddCommand(newFunctionDeploy(std), newFunctionList(std), newFunctionDescribe(std), newFunctionInvoke(std),
-		newFunctionLogs(std), newFunctionTrigger(std), newFunctionDelete(std))
+		newFunctionLogs(std), newFunctionTrigger(std), newFunctionDelete(std), newFunctionInstallSDK(std))
 	return cmd
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"strconv"
@@ -118,10 +119,16 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 	h.Set("Lambda-Runtime-Aws-Request-Id", c.ID)
 	h.Set("Lambda-Runtime-Invoked-Function-Arn", c.FunctionARN)
 	h.Set("Lambda-Runtime-Deadline-Ms", strconv.FormatInt(c.Deadline().UnixMilli(), 10))
+	h.Set("Lambda-Runtime-Trace-Id", newTraceHeader())
 	if c.ClientContext != "" {
 		h.Set("Lambda-Runtime-Client-Context", c.ClientContext)
 	}
 	_, _ = w.Write(c.Event) // if this fails, the caller sees an exit or a timeout
+}
+
+// newTraceHeader returns an X-Ray header that is not sampled, as Lambda sends without active tracing.
+func newTraceHeader() string {
+	return fmt.Sprintf("Root=1-%08x-%08x%016x;Parent=%016x;Sampled=0", time.Now().Unix(), rand.Uint32(), rand.Uint64(), rand.Uint64())
 }
 
 func (s *Server) finish(w http.ResponseWriter, r *http.Request, failed bool) {

@@ -5,11 +5,16 @@ const fs = require("node:fs");
 const { Agent, request } = require("node:http");
 const path = require("node:path");
 const { pathToFileURL } = require("node:url");
-const { inspect, types } = require("node:util");
+const { types } = require("node:util");
+
+const modules = require("./modules.cjs");
+require("./sdkv2.cjs");
 
 const env = { ...process.env };
 const [host, port] = env.AWS_LAMBDA_RUNTIME_API.split(":");
 const agent = new Agent({ keepAlive: true, noDelay: true });
+// Lambda has another runtime client from Node.js 24 on.
+const since24 = Number(/nodejs(\d+)/.exec(env.AWS_EXECUTION_ENV)?.[1]) >= 24;
 
 // Where an uncaught error is reported; null between invocations.
 let errorRoute = "init/error";
@@ -35,10 +40,22 @@ function fault(kind, message) {
 // report prints an error, and returns it in Lambda's format.
 function report(error) {
   console.error("[ERROR]", error);
-  if (error instanceof Error || types.isNativeError(error)) {
-    return JSON.stringify({ errorType: error.name, errorMessage: error.message, trace: String(error.stack).split("\n") });
+  try {
+    if (types.isNativeError(error) || error instanceof Error || (!since24 && error?.name && error.message && error.stack)) {
+      return JSON.stringify({ errorType: error.name, errorMessage: error.message, trace: error.stack?.split("\n") ?? [] });
+    }
+    return JSON.stringify({ errorType: typeof error, errorMessage: String(error), trace: [] });
+  } catch {
+    return JSON.stringify({ errorType: "handled", errorMessage: "the handler failed with a value that cannot be converted to text", trace: [] });
   }
-  return JSON.stringify({ errorType: typeof error, errorMessage: typeof error === "string" ? error : inspect(error), trace: [] });
+}
+
+function encode(result) {
+  try {
+    return JSON.stringify(result) ?? "null";
+  } catch (cause) {
+    throw Object.assign(new Error("Unable to stringify response body", { cause }), since24 && { name: "Runtime.JSONStringifyError" });
+  }
 }
 
 async function crash(error) {
@@ -52,22 +69,23 @@ async function crash(error) {
 async function loadHandler(name) {
   const [stem, ...members] = path.basename(name).split(".");
   if (!stem || members.length === 0) throw fault("MalformedHandlerName", `Bad handler '${name}': expected FILE.FUNCTION`);
-  const base = path.join(env.LAMBDA_TASK_ROOT, path.dirname(name), stem);
-  const file = [".js", ".mjs", ".cjs", "/index.js"].map((suffix) => base + suffix).find(fs.existsSync);
-  if (!file) throw fault("ImportModuleError", `Error: Cannot find module '${stem}'`);
+  const [root, dir] = [env.LAMBDA_TASK_ROOT, path.resolve(env.LAMBDA_TASK_ROOT, path.dirname(name))];
   let loaded;
   try {
+    const file =
+      [".js", ".mjs", ".cjs"].map((suffix) => path.join(dir, stem + suffix)).find(fs.existsSync) ??
+      require.resolve(fs.existsSync(path.join(dir, stem)) ? path.join(dir, stem) : stem, { paths: [root, dir] });
+    modules.install(fs.readFileSync(file, "latin1"));
     loaded = await import(pathToFileURL(file));
   } catch (error) {
     if (error instanceof SyntaxError) throw fault("UserCodeSyntaxError", error);
-    if (String(error?.code).endsWith("MODULE_NOT_FOUND")) throw fault("ImportModuleError", error);
+    if (error?.code === "MODULE_NOT_FOUND") throw fault("ImportModuleError", error);
     throw error;
   }
   // The exports of a CommonJS module are its default export.
-  const handler = [loaded, loaded.default]
-    .map((exported) => members.reduce((value, member) => value?.[member], exported))
-    .find((value) => typeof value === "function");
-  if (!handler) throw fault("HandlerNotFound", `${name} is undefined or not exported`);
+  const found = [loaded, loaded.default].map((exported) => members.reduce((value, member) => value?.[member], exported));
+  const handler = found.find((value) => typeof value === "function");
+  if (!handler) throw fault("HandlerNotFound", `${name} is ${found.some(Boolean) ? "not a function" : "undefined or not exported"}`);
   return handler;
 }
 
@@ -82,32 +100,36 @@ function newContext(headers) {
     memoryLimitInMB: env.AWS_LAMBDA_FUNCTION_MEMORY_SIZE,
     logGroupName: env.AWS_LAMBDA_LOG_GROUP_NAME,
     logStreamName: env.AWS_LAMBDA_LOG_STREAM_NAME,
+    ...(since24 && { xRayTraceId: headers["lambda-runtime-trace-id"] }),
     clientContext: clientContext && JSON.parse(Buffer.from(clientContext, "latin1").toString()),
     getRemainingTimeInMillis: () => Math.max(0, Number(headers["lambda-runtime-deadline-ms"]) - Date.now()),
   };
 }
 
-// A handler that returns no promise is finished when it has nothing left to wait for.
+// The first outcome that a handler reports counts. A handler that reports none is finished when it has
+// nothing left to wait for. Before Node.js 24, Lambda ignores a returned value that is not a promise.
 function invoke(handler, event, context) {
   let onEmptyLoop;
   return new Promise((resolve, reject) => {
-    let result, returned;
-    let called = false;
-    const done = (error, value) => (error == null ? resolve(value) : reject(error));
-    const callback = (error, value) => {
-      if (called) return;
-      [called, result] = [true, value];
-      if (error != null || !context.callbackWaitsForEmptyEventLoop) done(error, value);
+    let result, promised, reported;
+    const settle = (error, value, wait) => {
+      if (!reported && error != null) reject(error);
+      if (!reported) [reported, result] = [true, value];
+      if (!wait) resolve(result);
     };
+    const succeed = (value) => settle(null, value);
+    const fail = (error) => settle(error ?? "handled");
+    const callback = (error, value) => settle(error, value, context.callbackWaitsForEmptyEventLoop);
     onEmptyLoop = () =>
       setImmediate(() => {
-        if (called) resolve(result);
-        else if (returned?.then) reject(fault("NodeJsExit", "the handler returned a promise that can never settle"));
-        else resolve(handler.length < 3 ? returned : null);
+        if (promised && !reported) reject(fault("NodeJsExit", "the handler returned a promise that can never settle"));
+        else resolve(result);
       });
     process.once("beforeExit", onEmptyLoop);
-    returned = handler(event, Object.assign(context, { done, succeed: resolve, fail: reject }), callback);
-    if (typeof returned?.then === "function") returned.then((value) => resolve(called ? result : value), reject);
+    const returned = handler(event, Object.assign(context, { done: (error, value) => settle(error, value), succeed, fail }), callback);
+    promised = typeof returned?.then === "function";
+    if (promised) returned.then(succeed, since24 ? reject : fail);
+    else if (since24 && handler.length < 3) succeed(returned);
   }).finally(() => process.off("beforeExit", onEmptyLoop));
 }
 
@@ -129,6 +151,12 @@ async function main() {
   // Output must reach the node before the response does.
   for (const stream of [process.stdout, process.stderr]) stream._handle?.setBlocking?.(true);
   replaceMemoryUsage();
+  console.fatal = console.error;
+  globalThis.awslambda = {
+    streamifyResponse() {
+      throw new Error("Runnel does not support response streaming");
+    },
+  };
   process.on("uncaughtException", crash);
   process.on("unhandledRejection", (reason) => crash(fault("UnhandledPromiseRejection", reason)));
   const handler = await loadHandler(env._HANDLER);
@@ -137,10 +165,11 @@ async function main() {
     const { headers, body } = await call("GET", "invocation/next");
     const invocation = `invocation/${headers["lambda-runtime-aws-request-id"]}`;
     errorRoute = `${invocation}/error`;
+    process.env._X_AMZN_TRACE_ID = headers["lambda-runtime-trace-id"];
     let route = `${invocation}/response`;
     let response;
     try {
-      response = JSON.stringify(await invoke(handler, JSON.parse(body), newContext(headers))) ?? "null";
+      response = encode(await invoke(handler, JSON.parse(body), newContext(headers)));
     } catch (error) {
       [route, response] = [errorRoute, report(error)];
     }

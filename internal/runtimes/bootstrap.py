@@ -7,6 +7,7 @@ import importlib
 import json
 import logging
 import os
+import re
 import socket
 import sys
 import time
@@ -14,13 +15,16 @@ import traceback
 from types import SimpleNamespace
 from typing import Any
 
+CLIENT_FIELDS = ("installation_id", "app_title", "app_version_name", "app_version_code", "app_package_name")
+
 
 class RuntimeFault(Exception):
     """An error that Lambda reports with a type of its own."""
 
-    def __init__(self, kind: str, message: str) -> None:
+    def __init__(self, kind: str, message: str, *stack: str) -> None:
         super().__init__(message)
         self.kind = "Runtime." + kind
+        self.stack = list(stack)
 
 
 class Client:
@@ -57,9 +61,12 @@ class LambdaContext:
         self.identity = SimpleNamespace(cognito_identity_id=None, cognito_identity_pool_id=None)
         self.tenant_id = None
         self.client_context = None
+        self._w3c: Any = None
         if text := headers.get("Lambda-Runtime-Client-Context"):
             given = json.loads(text)
-            client = SimpleNamespace(**given["client"]) if given.get("client") else None
+            self._w3c, client = given.get("w3c"), given.get("client")
+            if client is not None:
+                client = SimpleNamespace(**{name: client.get(name) for name in CLIENT_FIELDS})
             self.client_context = SimpleNamespace(custom=given.get("custom"), env=given.get("env"), client=client)
         self._deadline_ms = int(headers["Lambda-Runtime-Deadline-Ms"])
 
@@ -69,6 +76,13 @@ class LambdaContext:
     def log(self, message: object) -> None:
         sys.stdout.write(str(message))
 
+    def w3c(self) -> dict[str, str]:
+        given = self._w3c if isinstance(self._w3c, dict) else {}
+        return {k: v for k, v in given.items() if k in ("traceparent", "tracestate", "baggage") and isinstance(v, str)}
+
+    def __repr__(self) -> str:
+        return "LambdaContext([" + ",".join(f"{k}={v}" for k, v in vars(self).items() if k[0] != "_") + "])"
+
 
 class RequestFilter(logging.Filter):
     """Adds aws_request_id, which handlers use in their own log formats."""
@@ -76,7 +90,7 @@ class RequestFilter(logging.Filter):
     request_id = ""
 
     def filter(self, record: logging.LogRecord) -> bool:
-        record.aws_request_id = self.request_id
+        record.aws_request_id, record.tenant_id = self.request_id, None
         return True
 
 
@@ -85,21 +99,55 @@ def load_handler(name: str) -> Any:
     module_name = module_name.replace("/", ".").lstrip(".")
     if not module_name:
         raise RuntimeFault("MalformedHandlerName", f"Bad handler '{name}': expected FILE.FUNCTION")
+    if module_name.partition(".")[0] in sys.builtin_module_names:
+        raise RuntimeFault("BuiltInModuleConflict", f"Cannot use built-in module {module_name} as a handler module")
     try:
         module = importlib.import_module(module_name)
     except ImportError as error:
         raise RuntimeFault("ImportModuleError", f"Unable to import module '{module_name}': {error}") from None
     except SyntaxError as error:
-        raise RuntimeFault("UserCodeSyntaxError", f"Syntax error in module '{module_name}': {error}") from None
-    if not callable(getattr(module, attribute, None)):
+        place = f'  File "{error.filename}" Line {error.lineno}\n    {error.text}'
+        raise RuntimeFault("UserCodeSyntaxError", f"Syntax error in module '{module_name}': {error}", place) from None
+    if not hasattr(module, attribute):
         raise RuntimeFault("HandlerNotFound", f"Handler '{attribute}' missing on module '{module_name}'")
     return getattr(module, attribute)
 
 
-def encode_other(value: object) -> float:
+# Before Python 3.12, Lambda escapes all characters outside ASCII.
+ESCAPES = re.fullmatch(r"AWS_Lambda_python3\.(\d|1[01])", os.environ.get("AWS_EXECUTION_ENV", ""))
+quote = json.encoder.encode_basestring_ascii if ESCAPES else json.encoder.encode_basestring
+
+
+def encode(value: Any, parents: set[int]) -> str:
+    """Returns JSON as Lambda writes it. The json module cannot do that for Decimal, named tuples and keys of bytes."""
+    if isinstance(value, str):
+        return quote(value)
+    if isinstance(value, bytes):
+        return quote(value.decode())
+    if value is None or isinstance(value, (int, float)):
+        return json.dumps(value)
     if isinstance(value, decimal.Decimal):
-        return int(value) if value == value.to_integral_value() else float(value)
-    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+        return "NaN" if value.is_nan() else str(value)
+    if id(value) in parents:
+        raise ValueError("Circular reference detected")
+    parents.add(id(value))
+    members = value._asdict() if callable(getattr(value, "_asdict", None)) else value
+    if isinstance(members, dict):
+        text = "{" + ", ".join([f"{encode_key(k)}: {encode(v, parents)}" for k, v in members.items()]) + "}"
+    elif isinstance(value, (list, tuple)):
+        text = "[" + ", ".join([encode(item, parents) for item in value]) + "]"
+    else:
+        raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+    parents.remove(id(value))
+    return text
+
+
+def encode_key(key: object) -> str:
+    if isinstance(key, (str, bytes)):
+        return quote(key if isinstance(key, str) else key.decode())
+    if key is None or isinstance(key, (int, float)):
+        return quote(json.dumps(key))
+    raise TypeError(f"keys must be str, int, float, bool or None, not {type(key).__name__}")
 
 
 def invoke(handler: Any, headers: dict[str, str], body: bytes) -> bytes:
@@ -111,8 +159,8 @@ def invoke(handler: Any, headers: dict[str, str], body: bytes) -> bytes:
     if isinstance(result, bytes):
         return result
     try:
-        return json.dumps(result, default=encode_other, ensure_ascii=False).encode(errors="backslashreplace")
-    except (TypeError, ValueError) as error:
+        return encode(result, set()).encode(errors="backslashreplace")
+    except Exception as error:  # noqa: BLE001 - the result's own methods run here
         raise RuntimeFault("MarshalError", f"Unable to marshal response: {error}") from None
 
 
@@ -121,6 +169,8 @@ def report(error: Exception, request_id: str) -> bytes:
     kind = error.kind if isinstance(error, RuntimeFault) else type(error).__name__
     frames = traceback.extract_tb(error.__traceback__)
     stack = traceback.format_list([f for f in frames if f.filename != __file__ and "importlib" not in f.filename])
+    if isinstance(error, RuntimeFault):
+        stack = error.stack
     print(f"[ERROR] {kind}: {error}")
     if stack:
         print("Traceback (most recent call last):\n" + "".join(stack), end="")
@@ -142,6 +192,7 @@ def main() -> None:
     while True:
         headers, body = client.call("GET", "invocation/next")
         current.request_id = headers["Lambda-Runtime-Aws-Request-Id"]
+        os.environ["_X_AMZN_TRACE_ID"] = headers["Lambda-Runtime-Trace-Id"]
         try:
             outcome, body = "response", invoke(handler, headers, body)
         except Exception as error:  # noqa: BLE001

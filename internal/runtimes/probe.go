@@ -14,6 +14,7 @@ import (
 
 type language struct {
 	bootstrap Script
+	support   []Script
 	probeArgs []string // make the interpreter print an interpreter as JSON
 }
 
@@ -31,10 +32,11 @@ JSON.stringify({program: process.execPath, version: process.versions.node})`
 func languageOf(program string) (language, bool) {
 	switch name := filepath.Base(program); {
 	case pythonProgram.MatchString(name):
-		return language{Script{"bootstrap.py", pythonBootstrap}, []string{"-I", "-c", `import json, sys
+		return language{Script{"bootstrap.py", pythonBootstrap}, nil, []string{"-I", "-c", `import json, sys
 print(json.dumps({"program": sys.executable, "version": sys.version.split()[0], "paths": sys.path + [sys.base_prefix + "/lib"]}))`}}, true
 	case name == "node" || name == "nodejs":
-		return language{Script{"bootstrap.cjs", nodeBootstrap}, []string{"-p", nodeProbe}}, true
+		support := []Script{{"modules.cjs", nodeModules}, {"sdkv2.cjs", nodeSDKv2}}
+		return language{Script{"bootstrap.cjs", nodeBootstrap}, support, []string{"-p", nodeProbe}}, true
 	}
 	return language{}, false
 }

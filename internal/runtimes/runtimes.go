@@ -1,5 +1,5 @@
-// Package runtimes maps the names of Lambda runtimes to commands on this machine, and holds the
-// bootstraps that run Python and Node.js handlers.
+// Package runtimes maps the names of Lambda runtimes to commands on this machine, holds the
+// bootstraps that run Python and Node.js handlers, and installs the AWS SDKs for them.
 package runtimes
 
 import (
@@ -19,6 +19,10 @@ var (
 	pythonBootstrap string
 	//go:embed bootstrap.cjs
 	nodeBootstrap string
+	//go:embed modules.cjs
+	nodeModules string
+	//go:embed sdkv2.cjs
+	nodeSDKv2 string
 
 	pythonRuntime   = regexp.MustCompile(`^python3\.\d{1,2}$`)
 	nodeRuntime     = regexp.MustCompile(`^nodejs(\d{1,2}\.x)?$`)
@@ -31,6 +35,7 @@ type Runtime struct {
 	// It is empty if the function's code contains the program.
 	Command   []string
 	Bootstrap Script
+	Support   []Script // files that the Bootstrap loads from its directory
 	Readable  []string // the installation's files
 	Version   string   // of the interpreter, if it is known
 }
@@ -145,7 +150,7 @@ func locate(command []string) (Runtime, error) {
 		}
 		program, runtime.Readable, runtime.Version = found.Program, found.Paths, found.Version
 		if len(args) == 0 {
-			runtime.Bootstrap = lang.bootstrap
+			runtime.Bootstrap, runtime.Support = lang.bootstrap, lang.support
 		}
 	}
 	runtime.Command = slices.Concat([]string{program}, args)

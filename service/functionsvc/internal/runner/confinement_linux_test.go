@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,12 +18,22 @@ import (
 )
 
 func TestConfinement(t *testing.T) {
+	t.Run("with a view", func(t *testing.T) { needViews(t); checkConfinement(t, true) })
+	t.Run("without", func(t *testing.T) { checkConfinement(t, false) })
+}
+
+func checkConfinement(t *testing.T, view bool) {
 	if !sandbox.RestrictsFiles() {
 		testenv.Missing(t, "Landlock", "use Linux 5.13 or later with Landlock enabled")
 	}
 	t.Setenv("CANARY", "secret")
-	shared := t.TempDir()
-	public, key, private := filepath.Join(shared, "model"), filepath.Join(shared, "key"), filepath.Join(t.TempDir(), "private")
+	// A view would hide these files from the function if they were in /tmp, with or without Landlock.
+	outside, err := os.MkdirTemp("/var/tmp", "runnel-test-")
+	must(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(outside) })
+	shared := filepath.Join(outside, "shared")
+	must(t, os.Mkdir(shared, 0o700))
+	public, key, private := filepath.Join(shared, "model"), filepath.Join(shared, "key"), filepath.Join(outside, "private")
 	for _, path := range []string{public, key, private} {
 		must(t, os.WriteFile(path, []byte("contents"), 0o600))
 	}
@@ -38,24 +49,33 @@ func TestConfinement(t *testing.T) {
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "hello") }))
 	defer endpoint.Close()
 
-	x := newFixture(t, Config{Readable: []string{shared}, Hidden: []string{"", key}, Endpoint: func() string { return endpoint.URL }})
+	x := newFixture(t, Config{Dir: filepath.Join(outside, "functions"), Readable: []string{shared}, Hidden: []string{"", key}, Endpoint: func() string { return endpoint.URL }})
+	if !view {
+		forbidViews(x)
+	}
 	f, other := x.evaluator(), x.evaluator()
+	x.value(other, "0")
+	first := x.processes[0]
 	fill := strings.NewReplacer("<shared>", shared, "<private>", private, "<pid>", fmt.Sprint(bystander.Process.Pid),
-		"<tmp>", x.value(f, "os.environ['TMPDIR']"), "<other code>", x.value(other, "__file__"),
-		"<other tmp>", x.value(other, "os.environ['TMPDIR']"), "<other api>", x.value(other, "os.environ['AWS_LAMBDA_RUNTIME_API']")).Replace
+		"<tmp>", x.value(f, "os.environ['TMPDIR']"), "<other code>", strconv.Quote(first.code.dir+"/app.py"),
+		"<other tmp>", strconv.Quote(first.scratch), "<other api>", x.value(other, "os.environ['AWS_LAMBDA_RUNTIME_API']")).Replace
 
 	for _, event := range []string{
-		"open('<private>')", "open('<shared>/key')", "open('<shared>/link')", "open('<shared>/model', 'w')", "os.truncate('<private>', 0)",
-		"os.remove('<private>')", "open(__file__, 'w')", "open(<other code>)", "os.listdir(<other tmp>)",
+		"open('<private>')", "open('<shared>/key')", "open('<shared>/link')", "open(<other code>)", "os.listdir(<other tmp>)",
 		"open('/proc/<pid>/cmdline')", "os.kill(<pid>, 0)", "os.setpriority(os.PRIO_PROCESS, <pid>, 19)",
 		"use('resource').prlimit(<pid>, use('resource').RLIMIT_NOFILE, (1, 1))",
 		"use('subprocess').run('true', start_new_session=True)", "os.setpgid(0, 0)",
 	} {
 		x.expect(f, fill(event), HandlerError, "PermissionError")
 	}
+	for _, event := range []string{"open('<shared>/model', 'w')", "os.truncate('<private>', 0)", "os.remove('<private>')", "open(__file__, 'w')"} {
+		x.expect(f, fill(event), HandlerError, map[bool]string{false: "PermissionError", true: "Read-only file system"}[view])
+	}
 	x.expect(f, fill("os.link('<private>', <tmp> + '/link')"), HandlerError, "Errno")
 	x.expect(f, fill("socket.socket(socket.AF_UNIX).connect('<shared>/s')"), HandlerError, "not supported")
-	x.value(f, fill("os.chmod('<private>', 0o777), os.utime('<private>', (1, 1))"))
+	for _, event := range []string{"os.chmod('<private>', 0o777)", "os.utime('<private>', (1, 1))"} {
+		x.expect(f, fill(event), map[bool]Failure{true: HandlerError}[view], "")
+	}
 	if after, err := os.Stat(private); err != nil || after.Mode() != before.Mode() || !after.ModTime().Equal(before.ModTime()) {
 		t.Errorf("the function changed a file outside its directory: %+v, %v", after, err)
 	}
@@ -148,17 +168,4 @@ func TestDeniedPorts(t *testing.T) {
 	x.value(f, at(1, connect))
 	denied = ports // a node has joined
 	x.expect(f, at(1, connect), HandlerError, "PermissionError")
-}
-
-func TestWritingToTmpNamesTheAlternative(t *testing.T) {
-	if !sandbox.RestrictsFiles() {
-		testenv.Missing(t, "Landlock", "use Linux 5.13 or later with Landlock enabled")
-	}
-	dir, err := os.MkdirTemp("/tmp", "runnel-test-")
-	must(t, err)
-	defer os.RemoveAll(dir)
-	x := newFixture(t, Config{})
-	x.expect(x.evaluator(), "open('"+dir+"/out', 'w')", HandlerError, "/out'. "+tmpHint)
-	x.expect(x.function(nodejs, "app.js", "require('fs').mkdirSync('"+dir+"/out')"), "", InitError, tmpHint)
-	x.awaitOutput(tmpHint)
 }

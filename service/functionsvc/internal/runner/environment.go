@@ -11,6 +11,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/google/uuid"
+
 	"github.com/runnel-io/runnel/internal/runtimes"
 )
 
@@ -30,7 +32,7 @@ func (r *Runner) Check(f *Function) error {
 	case runtime.Bootstrap.Name != "" && !strings.Contains(strings.Trim(filepath.Base(f.Handler), "."), "."):
 		return fmt.Errorf("handler %q must have the form FILE.FUNCTION, such as app.handler", f.Handler)
 	}
-	reserved := reservedVariables(f, "", "")
+	reserved := reservedVariables(f, paths{}, "")
 	for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
 		if _, ok := reserved[name]; ok {
 			return fmt.Errorf("environment variable %s is reserved", name)
@@ -49,10 +51,11 @@ func (r *Runner) checkMemory(f *Function) error {
 	return nil
 }
 
-func reservedVariables(f *Function, codeDir, apiAddr string) map[string]string {
+func reservedVariables(f *Function, dirs paths, apiAddr string) map[string]string {
 	return map[string]string{
 		"_HANDLER":                        f.Handler,
-		"LAMBDA_TASK_ROOT":                codeDir,
+		"LAMBDA_TASK_ROOT":                dirs.task,
+		"LAMBDA_RUNTIME_DIR":              dirs.runtime,
 		"AWS_LAMBDA_RUNTIME_API":          apiAddr,
 		"AWS_REGION":                      f.Region,
 		"AWS_DEFAULT_REGION":              f.Region,
@@ -62,32 +65,48 @@ func reservedVariables(f *Function, codeDir, apiAddr string) map[string]string {
 		"AWS_LAMBDA_FUNCTION_MEMORY_SIZE": strconv.FormatInt(f.memoryBytes()>>20, 10),
 		"AWS_LAMBDA_INITIALIZATION_TYPE":  "on-demand",
 		"AWS_LAMBDA_LOG_GROUP_NAME":       "/aws/lambda/" + f.Name,
-		"AWS_LAMBDA_LOG_STREAM_NAME":      "runnel",
+		"AWS_LAMBDA_LOG_STREAM_NAME":      time.Now().UTC().Format("2006/01/02/[$LATEST]") + strings.ReplaceAll(uuid.NewString(), "-", ""),
 	}
 }
 
 // environment returns all variables of a process. None comes from the node's environment.
 func (r *Runner) environment(p *process, runtime runtimes.Runtime) (list []string) {
-	f := p.function
+	f, dirs := p.function, p.paths
 	env := map[string]string{
-		"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": p.scratch, "TMPDIR": p.scratch, "LANG": "C.UTF-8", "TZ": "UTC",
-		"LD_LIBRARY_PATH":  p.code.dir + ":" + filepath.Join(p.code.dir, "lib"),
+		"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": dirs.tmp, "TMPDIR": dirs.tmp, "PWD": dirs.task, "LANG": "C.UTF-8", "TZ": ":UTC",
+		"LD_LIBRARY_PATH":  dirs.task + ":" + filepath.Join(dirs.task, "lib"),
 		"PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1", "PYTHONIOENCODING": "utf-8:backslashreplace",
 		// SDKs send no request without a key. This one works only if the node does not verify signatures.
-		"AWS_ACCESS_KEY_ID": "function", "AWS_SECRET_ACCESS_KEY": "function", "AWS_EC2_METADATA_DISABLED": "true",
+		"AWS_ACCESS_KEY_ID": "function", "AWS_SECRET_ACCESS_KEY": "function", "AWS_SESSION_TOKEN": "function",
+		"AWS_EC2_METADATA_DISABLED": "true",
+		// The X-Ray SDKs need these. They send nothing, because no invocation is sampled.
+		"AWS_XRAY_CONTEXT_MISSING": "LOG_ERROR", "AWS_XRAY_DAEMON_ADDRESS": "127.0.0.1:2000",
 	}
-	if len(runtime.Command) > 0 {
-		bin := filepath.Dir(runtime.Command[0])
-		env["PATH"] = bin + ":" + env["PATH"]
-		env["NODE_PATH"] = filepath.Join(bin, "../lib/node_modules")
+	if f.Environment["AWS_ACCESS_KEY_ID"] != "" {
+		env["AWS_SESSION_TOKEN"] = "" // the node rejects a real key that comes with another's token
 	}
 	if r.cfg.Endpoint != nil {
 		env["AWS_ENDPOINT_URL"] = r.cfg.Endpoint()
 	}
+	var globalModules string
+	if len(runtime.Command) > 0 {
+		bin := filepath.Dir(runtime.Command[0])
+		env["PATH"], globalModules = bin+":"+env["PATH"], filepath.Join(bin, "../lib/node_modules")
+	}
 	maps.Copy(env, f.Environment)
-	maps.Copy(env, reservedVariables(f, p.code.dir, p.api.Addr()))
+	// A function's own search path comes first, and does not hide the SDK.
+	if strings.HasPrefix(f.Runtime, "python") {
+		env["PYTHONPATH"] = searchPath(env["PYTHONPATH"], dirs.sdk, dirs.runtime)
+	} else if len(runtime.Command) > 0 {
+		env["NODE_PATH"] = searchPath(env["NODE_PATH"], dirs.sdk, globalModules, dirs.task)
+	}
+	maps.Copy(env, reservedVariables(f, dirs, p.api.Addr()))
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		list = append(list, name+"="+env[name])
 	}
 	return list
+}
+
+func searchPath(dirs ...string) string {
+	return strings.Join(slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" }), ":")
 }

@@ -34,6 +34,7 @@ type output struct {
 	buffer    [64 << 10]byte // the capacity of a pipe
 	partial   []byte
 	tail      []byte
+	last      string
 	requestID string
 	usedBytes int // since the last invocation began
 }
@@ -61,7 +62,7 @@ func (o *output) begin(ctx context.Context, requestID string, first bool) {
 	} else {
 		o.flush()
 	}
-	o.requestID, o.tail, o.usedBytes = requestID, o.tail[:0], 0
+	o.requestID, o.tail, o.last, o.usedBytes = requestID, o.tail[:0], "", 0
 	o.add("START RequestId: "+requestID+" Version: $LATEST", true)
 }
 
@@ -82,6 +83,14 @@ func (o *output) end(lines ...string) []byte {
 	defer o.mu.Unlock()
 	o.requestID = ""
 	return bytes.ToValidUTF8(o.tail[max(0, len(o.tail)-tailBytes):], nil)
+}
+
+// lastLine returns the last line that the process has printed in this invocation.
+func (o *output) lastLine() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.flush()
+	return o.last
 }
 
 func (o *output) close() {
@@ -142,7 +151,8 @@ func (o *output) addPrinted(line []byte) {
 		o.stop(limitFault("Runtime.OutputLimitExceeded", "the function printed more than %d MiB in one invocation", o.limitBytes>>20))
 		return
 	}
-	o.add(strings.ToValidUTF8(strings.TrimSuffix(string(line), "\r"), "?"), false)
+	o.last = strings.ToValidUTF8(strings.TrimSuffix(string(line), "\r"), "?")
+	o.add(o.last, false)
 }
 
 func (o *output) add(text string, system bool) {

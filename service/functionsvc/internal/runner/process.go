@@ -41,6 +41,7 @@ type process struct {
 	function *Function
 	code     *code
 	scratch  string
+	paths    paths
 	api      *runtimeapi.Server
 	output   *output
 	child    *sandbox.Process
@@ -100,9 +101,8 @@ func (p *process) invoke(ctx context.Context, req Request, initTime time.Duratio
 		result.Payload, _ = json.Marshal(failure) // strings always encode
 		p.output.report(failure.Error())
 	}
-	if result.Failure != "" && deniedTmp.Match(result.Payload) {
-		result.Payload = appendToMessage(result.Payload, tmpHint)
-		p.output.report(tmpHint)
+	if result.Failure != "" {
+		result.Payload = p.addHint(result.Payload)
 	}
 	result.LogTail = p.output.end("END RequestId: "+req.ID, p.summary(result, delivered.Sub(begun)))
 	return result, nil

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/sandbox"
 	"github.com/runnel-io/runnel/internal/supervise"
 )
 
@@ -41,6 +42,7 @@ type Runner struct {
 type limits struct {
 	initTime, suspendAfter, stopAfter time.Duration
 	threads, outputBytes              int
+	checkViews                        func() error
 }
 
 // New validates cfg. It starts nothing and creates no files.
@@ -61,7 +63,10 @@ func New(cfg Config) (*Runner, error) {
 	}
 	r := &Runner{
 		cfg: cfg, runtimes: table, workspace: workspace{dir: cfg.Dir}, resumed: make(chan struct{}, 1),
-		limits: limits{initTime: time.Minute, suspendAfter: time.Second, stopAfter: 5 * time.Minute, threads: 1024, outputBytes: 16 << 20},
+		limits: limits{
+			initTime: time.Minute, suspendAfter: time.Second, stopAfter: 5 * time.Minute, threads: 1024, outputBytes: 16 << 20,
+			checkViews: sandbox.CheckViews,
+		},
 		admission: admission{
 			limit:  load{cmp.Or(cfg.Processes, DefaultProcesses), cmp.Or(cfg.MemoryBytes, DefaultMemoryBytes)},
 			queues: make(map[string]*queue),

@@ -3,6 +3,7 @@ package runner
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/sandbox"
 	"github.com/runnel-io/runnel/internal/testenv"
 )
 
@@ -30,7 +32,10 @@ const (
 	longWait = 3 * time.Minute
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	sandbox.EnableViews()
+	goleak.VerifyTestMain(m)
+}
 
 // installed is shared, so that each interpreter is probed once.
 var installed runtimes.Table
@@ -52,7 +57,7 @@ type fixture struct {
 
 func newFixture(t testing.TB, cfg Config) *fixture {
 	x := &fixture{t: t}
-	cfg.Dir = filepath.Join(t.TempDir(), "functions")
+	cfg.Dir = cmp.Or(cfg.Dir, filepath.Join(t.TempDir(), "functions"))
 	cfg.Output = func(_ *Function, line Line) {
 		x.linesMu.Lock()
 		defer x.linesMu.Unlock()

@@ -15,8 +15,10 @@ func checkPython(x *fixture) {
 	for event, want := range map[string]string{
 		"None":                          "null",
 		"use('decimal').Decimal('1.5')": "1.5",
-		"b'raw'":                        "raw",
-		"context.invoked_function_arn":  f.ARN,
+		"{b'k': [b'v', use('decimal').Decimal('12345678901234567.890')]}": `{"k": ["v", 12345678901234567.890]}`,
+		"use('collections').namedtuple('P', 'x')((1, 2))":                 `{"x": [1, 2]}`,
+		"b'raw'":                       "raw",
+		"context.invoked_function_arn": f.ARN,
 		"context.function_name, context.function_version, context.memory_limit_in_mb": `["orders", "$LATEST", "128"]`,
 		"context.identity.cognito_identity_id, context.client_context":                "[null, null]",
 		"0 < context.get_remaining_time_in_millis() <= 180000":                        "true",
@@ -72,7 +74,8 @@ func TestNode(t *testing.T) {
 	}
 	checkClientContext(x, f, "context.clientContext.custom.a")
 	x.expect(f, "{ throw new RangeError('far') }", HandlerError, `{"errorType":"RangeError","errorMessage":"far","trace":["RangeError: far"`)
-	x.expect(f, "1n", HandlerError, "BigInt")
+	x.expect(f, "1n", HandlerError, "Unable to stringify response body")
+	x.awaitOutput("BigInt")
 	x.expect(f, "new Promise(() => {})", HandlerError, "Runtime.NodeJsExit")
 	// Each of these ends the process after its response, which must not fail the next invocation.
 	x.expect(f, "void Promise.reject(new Error('lost'))", HandlerError, "Runtime.UnhandledPromiseRejection")
@@ -94,7 +97,7 @@ func TestNodeModules(t *testing.T) {
 	for _, files := range [][]string{{"app.mjs", module}, {"app.js", module, "package.json", `{"type":"module"}`}} {
 		x.expect(x.function(nodejs, append(files, "node_modules/dep/index.js", "module.exports = 42")...), "", "", "42")
 	}
-	nested := x.function(nodejs, "src/app.js", "exports.api = { get: (event) => event }")
+	nested := x.function(nodejs, "src/app.js", "exports.api = { get: async (event) => event }")
 	nested.Handler = "src/app.api.get"
 	x.expect(nested, "echo", "", "echo")
 	for source, want := range map[string]string{

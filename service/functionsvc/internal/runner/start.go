@@ -38,8 +38,7 @@ func (r *Runner) start(ctx context.Context, f *Function) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	scripts, err := r.workspace.prepare(packageScope, runtime.Bootstrap)
-	if err != nil {
+	if err := r.workspace.prepare(append([]runtimes.Script{runtime.Bootstrap}, runtime.Support...)); err != nil {
 		return nil, err
 	}
 	p := &process{function: f, deniedPorts: r.cfg.DeniedPorts()}
@@ -47,7 +46,7 @@ func (r *Runner) start(ctx context.Context, f *Function) (*process, error) {
 		return nil, err
 	}
 	p.alive, p.stop = context.WithCancelCause(context.Background())
-	if err := r.launch(ctx, p, runtime, scripts); err != nil {
+	if err := r.launch(ctx, p, runtime); err != nil {
 		if failure, ok := errors.AsType[*fault](err); ok {
 			p.stop(failure)
 			return p, nil
@@ -68,7 +67,7 @@ func (r *Runner) start(ctx context.Context, f *Function) (*process, error) {
 	return p, nil
 }
 
-func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtime, scripts []string) (err error) {
+func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtime) (err error) {
 	f := p.function
 	if p.scratch, err = os.MkdirTemp(r.cfg.Dir, "tmp-"); err != nil {
 		return err
@@ -86,17 +85,10 @@ func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtim
 		return err
 	}
 	defer sink.Close()
-	shared := sandbox.Without(slices.Concat(systemPaths, runtime.Readable, r.cfg.Readable), append([]string{r.cfg.Dir}, r.cfg.Hidden...))
-	policy := sandbox.Policy{
-		Application: true, DeniedPorts: p.deniedPorts, Env: r.environment(p, runtime),
-		Execute: append(shared, p.code.dir), Read: scripts, Write: p.scratch, FileBytes: f.scratchBytes(),
-		// Thread stacks and allocators reserve far more than they use, so this only stops huge
-		// allocations. The monitor enforces the memory size.
-		DataBytes: 2*f.memoryBytes() + 4<<30,
-	}
-	args := r.command(p, runtime)
+	policy := r.confine(p, runtime)
+	args := p.command(runtime)
 	for {
-		cmd := &exec.Cmd{Path: args[0], Args: args, Dir: p.code.dir, Stdout: sink, Stderr: sink}
+		cmd := &exec.Cmd{Path: args[0], Args: args, Dir: p.paths.task, Stdout: sink, Stderr: sink}
 		p.child, err = sandbox.Start(cmd, policy)
 		// A process that was forked while the program was unpacked has it open for writing until it execs.
 		if !errors.Is(err, syscall.ETXTBSY) || ctx.Err() != nil {
@@ -105,9 +97,38 @@ func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtim
 		time.Sleep(5 * time.Millisecond)
 	}
 	if err != nil && len(runtime.Command) == 0 {
-		return explainEntrypoint(args[0], err)
+		return explainEntrypoint(filepath.Join(p.code.dir, "bootstrap"), err)
 	}
 	return err
+}
+
+// paths are the directories of a process, as it sees them.
+type paths struct {
+	task, runtime, tmp string
+	sdk                string // empty if none is installed
+	private            bool   // the process has a sandbox.View with Lambda's paths
+}
+
+// confine returns the policy of a process, and sets its paths.
+func (r *Runner) confine(p *process, runtime runtimes.Runtime) sandbox.Policy {
+	f, scripts, sdk := p.function, r.workspace.scriptDir(), runtimes.SDKFor(p.function.Runtime)
+	shared := slices.Concat(systemPaths, runtime.Readable, r.cfg.Readable, []string{sdk})
+	policy := sandbox.Policy{
+		Application: true, DeniedPorts: p.deniedPorts, Write: p.scratch, FileBytes: f.scratchBytes(),
+		Execute: sandbox.Without(shared, append([]string{r.cfg.Dir}, r.cfg.Hidden...)),
+		// Thread stacks and allocators reserve far more than they use, so this only stops huge
+		// allocations. The monitor enforces the memory size.
+		DataBytes: 2*f.memoryBytes() + 4<<30,
+	}
+	if r.limits.checkViews() == nil {
+		p.paths = paths{task: "/var/task", runtime: "/var/runtime", tmp: "/tmp", sdk: sdk, private: true}
+		policy.View = &sandbox.View{Var: map[string]string{"task": p.code.dir, "runtime": scripts}, Links: shared}
+	} else {
+		p.paths = paths{task: p.code.dir, runtime: scripts, tmp: p.scratch, sdk: sdk}
+		policy.Execute, policy.Read = append(policy.Execute, p.code.dir), []string{scripts, filepath.Join(r.cfg.Dir, packageScope)}
+	}
+	policy.Env = r.environment(p, runtime)
+	return policy
 }
 
 // listenOutside opens a Runtime API on a port that is not denied. Another node's port may be free here.
@@ -120,11 +141,11 @@ func listenOutside(denied []uint16) (*runtimeapi.Server, error) {
 	return listenOutside(denied)
 }
 
-func (r *Runner) command(p *process, runtime runtimes.Runtime) []string {
+func (p *process) command(runtime runtimes.Runtime) []string {
 	args := slices.Clone(runtime.Command)
 	switch {
 	case len(args) == 0:
-		return []string{filepath.Join(p.code.dir, "bootstrap")}
+		return []string{filepath.Join(p.paths.task, "bootstrap")}
 	case runtime.Bootstrap.Name == "":
 		return append(args, p.function.Handler)
 	case filepath.Ext(runtime.Bootstrap.Name) == ".cjs":
@@ -132,7 +153,7 @@ func (r *Runner) command(p *process, runtime runtimes.Runtime) []string {
 		mb := p.function.memoryBytes() >> 20
 		args = append(args, fmt.Sprint("--max-old-space-size=", mb*9/10-32), fmt.Sprint("--max-semi-space-size=", min(16, mb/32)))
 	}
-	return append(args, filepath.Join(r.cfg.Dir, runtime.Bootstrap.Name))
+	return append(args, filepath.Join(p.paths.runtime, runtime.Bootstrap.Name))
 }
 
 // explainEntrypoint returns a fault if the function's bootstrap is the cause of err.

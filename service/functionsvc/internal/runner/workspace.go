@@ -14,7 +14,7 @@ import (
 
 // packageScope ends Node.js's search for the package.json of a handler. Otherwise a project that
 // contains the data directory would decide whether the handler is an ES module.
-var packageScope = runtimes.Script{Name: "package.json", Text: "{}"}
+const packageScope = "package.json"
 
 // workspace is the directory with bootstraps, unpacked code and scratch directories.
 type workspace struct {
@@ -24,32 +24,31 @@ type workspace struct {
 	written map[string]bool // nil until the directory is created
 }
 
-// prepare writes the scripts that are missing, and returns the paths of all. Its first call deletes
-// what a crashed node left behind.
-func (w *workspace) prepare(scripts ...runtimes.Script) (paths []string, err error) {
+func (w *workspace) scriptDir() string { return filepath.Join(w.dir, "runtime") }
+
+// prepare writes the scripts that are missing. Its first call deletes what a crashed node left behind.
+func (w *workspace) prepare(scripts []runtimes.Script) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.written == nil {
 		_ = removeTree(w.dir) // leftovers only take space
-		if err := os.MkdirAll(w.dir, 0o700); err != nil {
-			return nil, err
+		if err := os.MkdirAll(w.scriptDir(), 0o700); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(w.dir, packageScope), []byte("{}"), 0o600); err != nil {
+			return err
 		}
 		w.written = make(map[string]bool)
 	}
 	for _, script := range scripts {
-		if script.Name == "" {
-			continue
-		}
-		path := filepath.Join(w.dir, script.Name)
-		if !w.written[path] {
-			if err := os.WriteFile(path, []byte(script.Text), 0o600); err != nil {
-				return nil, err
+		if script.Name != "" && !w.written[script.Name] {
+			if err := os.WriteFile(filepath.Join(w.scriptDir(), script.Name), []byte(script.Text), 0o600); err != nil {
+				return err
 			}
-			w.written[path] = true
+			w.written[script.Name] = true
 		}
-		paths = append(paths, path)
 	}
-	return paths, nil
+	return nil
 }
 
 func (w *workspace) remove() error {

@@ -1,0 +1,49 @@
+// Lets `import` find what `require` finds through NODE_PATH, as Lambda does. Node.js itself ignores
+// that variable for ES modules.
+"use strict";
+
+const fs = require("node:fs");
+const Module = require("node:module");
+const path = require("node:path");
+const { pathToFileURL } = require("node:url");
+
+// redirect returns the arguments with which Node.js's own resolver finds a package.
+function redirect(specifier, context) {
+  const name = /^(@[^/]+\/[^/]+|[^./#][^/:]*)(\/|$)/.exec(specifier)?.[1];
+  if (!name || !context.parentURL?.startsWith("file:") || ![...context.conditions].includes("import")) return null;
+  const { resolve } = Module.createRequire(context.parentURL);
+  for (const dir of resolve.paths(specifier) ?? []) {
+    if (path.basename(dir) === "node_modules") {
+      if (!fs.existsSync(path.join(dir, name))) continue;
+      // Resolving as if from beside the directory keeps the package's "exports" for ES modules.
+      const parentURL = pathToFileURL(path.join(dir, "../")).href;
+      return context.parentURL.startsWith(parentURL) ? null : [specifier, { ...context, parentURL }];
+    }
+    try {
+      return [pathToFileURL(resolve(path.join(dir, specifier))).href, context];
+    } catch {
+      // The next directory may have it.
+    }
+  }
+  return null;
+}
+
+exports.resolve = (specifier, context, next) => next(...(redirect(specifier, context) ?? [specifier, context]));
+
+// install adds the hook above. source is the text of the handler's file.
+exports.install = (source) => {
+  if (Module.registerHooks) return void Module.registerHooks({ resolve: exports.resolve });
+  // Before Node.js 22.15 a hook needs a thread, so it waits for the first code that may import.
+  let registered = false;
+  const registerIf = (needed) => {
+    if (!needed || registered) return;
+    registered = true;
+    Module.register?.(pathToFileURL(__filename));
+  };
+  registerIf(/\b(import|export)\b/.test(source));
+  const compile = Module.prototype._compile;
+  Module.prototype._compile = function (text, ...rest) {
+    registerIf(!registered && /\bimport\s*\(/.test(text));
+    return compile.call(this, text, ...rest);
+  };
+};
