@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/cert"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/sandbox"
 )
 
 // SlowSync is the sync latency above which a disk is reported as slow.
@@ -23,6 +24,8 @@ type Report struct {
 	Certificates map[string]time.Time // expiry times, by the setting that names the file
 	Tier         Tier
 	Conditions   []health.Condition // older releases report none
+	// NoPrivatePaths is why the node's functions lack Lambda's /tmp and /var/task, or empty.
+	NoPrivatePaths string
 
 	// Err is why the report could not be fetched, and Remedy is what to do about that.
 	Err    error
@@ -37,6 +40,9 @@ func (f *Findings) report(node string, r Report, now time.Time) {
 		return
 	}
 	f.conditions(node, r.Conditions)
+	if r.NoPrivatePaths != "" {
+		f.Add("functions", Warn, "functions on "+name+" have no /tmp and no /var/task: "+r.NoPrivatePaths, sandbox.ViewRemedy)
+	}
 	since := len(*f)
 	switch spare := r.SpareBytes; {
 	case spare == nil || r.has(health.DiskFull):

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/origin"
+	"github.com/runnel-io/runnel/internal/sandbox"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
@@ -100,6 +102,9 @@ func (s *Service) Register(r *service.Registry) error {
 	if err := s.open(); err != nil {
 		return fmt.Errorf("start the function service: %w", err)
 	}
+	if s.cfg.Enabled {
+		warnOfMachine(s.env.Logger, sandbox.RestrictsFiles(), sandbox.CheckViews())
+	}
 	s.deps.Delivery.UseFunctions(s.invoker)
 	api := &lambda.API{
 		Store: s.store, Control: s.control, Invoker: s.invoker, Mappings: s.mappings, Lake: s.deps.Buckets.Lake(),
@@ -110,6 +115,15 @@ func (s *Service) Register(r *service.Registry) error {
 	s.registerGRPC(r)
 	s.invoker.RegisterMetrics(r.Metrics())
 	return nil
+}
+
+func warnOfMachine(log *slog.Logger, landlock bool, noViews error) {
+	if !landlock {
+		log.Warn("uploaded functions can read and change all of this node's files, including its records and keys; use Linux 5.13 or later with Landlock enabled")
+	}
+	if noViews != nil {
+		log.Warn("uploaded functions have no /tmp and no /var/task; "+sandbox.ViewRemedy, "reason", noViews)
+	}
 }
 
 func (s *Service) open() (err error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/sandbox"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node/diagnosis"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -25,15 +26,16 @@ const (
 
 // Vitals is what a node reports about itself. The JSON names are wire format.
 type Vitals struct {
-	Version      string               `json:"version"`
-	FreeBytes    uint64               `json:"freeBytes"`
-	TotalBytes   uint64               `json:"totalBytes"`
-	SpareBytes   int64                `json:"spareBytes"`
-	MeanSync     time.Duration        `json:"meanSyncNs"`
-	Uptime       time.Duration        `json:"uptimeNs"` // set by this package
-	Certificates map[string]time.Time `json:"certificates"`
-	Tier         diagnosis.Tier       `json:"tier,omitzero"`
-	Conditions   []health.Condition   `json:"conditions,omitempty"` // set by this package
+	Version        string               `json:"version"`
+	FreeBytes      uint64               `json:"freeBytes"`
+	TotalBytes     uint64               `json:"totalBytes"`
+	SpareBytes     int64                `json:"spareBytes"`
+	MeanSync       time.Duration        `json:"meanSyncNs"`
+	Uptime         time.Duration        `json:"uptimeNs"` // set by this package
+	Certificates   map[string]time.Time `json:"certificates"`
+	Tier           diagnosis.Tier       `json:"tier,omitzero"`
+	Conditions     []health.Condition   `json:"conditions,omitempty"`     // set by this package
+	NoPrivatePaths string               `json:"noPrivatePaths,omitempty"` // set by this package
 }
 
 const callVitals broker.ServiceCall[struct{}, Vitals] = "doctor.vitals"
@@ -56,6 +58,9 @@ func Register(r *service.Registry, env *service.Env, vitals func() (Vitals, erro
 	callVitals.Handle(env.Broker, func(context.Context, struct{}) (Vitals, error) {
 		v, err := vitals()
 		v.Uptime, v.Conditions = time.Since(started), board.Report()
+		if problem := sandbox.ViewProblem(); problem != nil { // only a node that runs uploaded functions has tried
+			v.NoPrivatePaths = problem.Error()
+		}
 		return v, err
 	})
 	runnelv1.RegisterDoctorServiceServer(r.GRPC(grpcapi.Rules{
@@ -155,5 +160,8 @@ func (s *server) addVitals(ctx context.Context, m *runnelv1.NodeHealth) diagnosi
 	}
 	m.Version, m.UptimeMs = v.Version, v.Uptime.Milliseconds()
 	m.Disk = &runnelv1.DiskHealth{TotalBytes: v.TotalBytes, FreeBytes: v.FreeBytes, SpareBytes: v.SpareBytes, SyncMs: 1000 * v.MeanSync.Seconds()}
-	return diagnosis.Report{SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates, Tier: v.Tier, Conditions: v.Conditions}
+	return diagnosis.Report{
+		SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates, Tier: v.Tier, Conditions: v.Conditions,
+		NoPrivatePaths: v.NoPrivatePaths,
+	}
 }

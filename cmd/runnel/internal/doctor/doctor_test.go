@@ -30,6 +30,7 @@ func sound() Machine {
 		Sync:       func(string) (Latency, error) { return Latency{time.Millisecond, 3 * time.Millisecond}, nil },
 		DuckDB:     func(string) (duckdbcli.Program, error) { return duckdbcli.Program{Version: "2.0.1"}, nil },
 		Landlock:   true,
+		Views:      func() error { return nil },
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/sandbox"
 )
 
 // functions checks the confinement and the runtimes of uploaded functions, if uploads are on.
@@ -23,6 +24,18 @@ func (f *findings) functions(cfg *config.Server, m Machine) {
 	}
 	if !m.PortRules && (cfg.LocalOperators || cfg.PeerCA == "") {
 		f.Add(check, Warn, "uploaded code can act as an operator or a peer", "use Linux 6.7 or later with Landlock, or --local-operators off and peer certificates")
+	}
+	if err := m.Views(); err != nil {
+		f.Add(check, Warn, "functions have no /tmp and no /var/task: "+err.Error(), sandbox.ViewRemedy)
+	} else {
+		f.Pass(check, "functions have a private /tmp, and their code at /var/task")
+	}
+	for _, sdk := range runtimes.SDKs {
+		if dir := sdk.Find(); dir != "" {
+			f.Pass(check, "%s is installed in %s", sdk.Title, dir)
+		} else {
+			f.Add(check, OK, sdk.Title+" is optional and not installed for functions", `run "runnel function install-sdk"`)
+		}
 	}
 	table, err := runtimes.Parse(cfg.Uploads.Runtimes)
 	if err != nil {

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/config"
@@ -15,11 +16,13 @@ func TestFunctions(t *testing.T) {
 		if safe {
 			cfg.Auth = "strict"
 		}
-		f.functions(&cfg, Machine{Landlock: safe, PortRules: safe})
+		views := func() error { return map[bool]error{false: errors.New("forbidden")}[safe] }
+		f.functions(&cfg, Machine{Landlock: safe, PortRules: safe, Views: views})
 		return f.Findings
 	}
 	expect(t, check(false, false))
 	expect(t, check(true, true, "shell=/bin/sh"))
-	expect(t, check(true, false), "warn functions: --function-uploads without --auth strict", "warn functions: uploaded code can read", "warn functions: uploaded code can act")
+	expect(t, check(true, false), "warn functions: --function-uploads without --auth strict", "warn functions: uploaded code can read", "warn functions: uploaded code can act",
+		"warn functions: functions have no /tmp and no /var/task: forbidden")
 	expect(t, check(true, true, "ruby*=absent"), "fail functions: --function-runtime ruby*")
 }

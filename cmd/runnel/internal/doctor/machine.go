@@ -24,7 +24,8 @@ type Machine struct {
 	Sync       func(dir string) (Latency, error)
 	DuckDB     func(name string) (duckdbcli.Program, error)
 	Landlock   bool
-	PortRules  bool // Landlock can restrict TCP ports
+	PortRules  bool         // Landlock can restrict TCP ports
+	Views      func() error // why functions cannot have Lambda's paths
 }
 
 // Latency is how long it took to store something on the disk.
@@ -34,7 +35,7 @@ type Latency struct{ Median, Worst time.Duration }
 func ThisMachine() Machine {
 	return Machine{
 		Now: time.Now, OpenFiles: openFiles, Space: space, FileSystem: fileSystem, Sync: syncLatency,
-		DuckDB: findDuckDB, Landlock: sandbox.RestrictsFiles(), PortRules: sandbox.RestrictsPorts(),
+		DuckDB: findDuckDB, Landlock: sandbox.RestrictsFiles(), PortRules: sandbox.RestrictsPorts(), Views: sandbox.CheckViews,
 	}
 }
 
