@@ -4,7 +4,6 @@
 const fs = require("node:fs");
 const { Agent, request } = require("node:http");
 const path = require("node:path");
-const { pathToFileURL } = require("node:url");
 const { types } = require("node:util");
 
 const modules = require("./modules.cjs");
@@ -75,15 +74,13 @@ async function loadHandler(name) {
     const file =
       [".js", ".mjs", ".cjs"].map((suffix) => path.join(dir, stem + suffix)).find(fs.existsSync) ??
       require.resolve(fs.existsSync(path.join(dir, stem)) ? path.join(dir, stem) : stem, { paths: [root, dir] });
-    modules.install(fs.readFileSync(file, "latin1"));
-    loaded = await import(pathToFileURL(file));
+    loaded = await modules.loadFile(file);
   } catch (error) {
     if (error instanceof SyntaxError) throw fault("UserCodeSyntaxError", error);
     if (error?.code === "MODULE_NOT_FOUND") throw fault("ImportModuleError", error);
     throw error;
   }
-  // The exports of a CommonJS module are its default export.
-  const found = [loaded, loaded.default].map((exported) => members.reduce((value, member) => value?.[member], exported));
+  const found = [loaded, loaded?.default].map((exported) => members.reduce((value, member) => value?.[member], exported));
   const handler = found.find((value) => typeof value === "function");
   if (!handler) throw fault("HandlerNotFound", `${name} is ${found.some(Boolean) ? "not a function" : "undefined or not exported"}`);
   return handler;
@@ -113,9 +110,10 @@ function invoke(handler, event, context) {
   return new Promise((resolve, reject) => {
     let result, promised, reported;
     const settle = (error, value, wait) => {
-      if (!reported && error != null) reject(error);
-      if (!reported) [reported, result] = [true, value];
-      if (!wait) resolve(result);
+      if (reported) return;
+      [reported, result] = [true, value];
+      if (error != null) reject(error);
+      else if (!wait) resolve(result);
     };
     const succeed = (value) => settle(null, value);
     const fail = (error) => settle(error ?? "handled");

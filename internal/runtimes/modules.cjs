@@ -1,5 +1,5 @@
-// Lets `import` find what `require` finds through NODE_PATH, as Lambda does. Node.js itself ignores
-// that variable for ES modules.
+// Loads a handler's file. As on Lambda, `import` then finds what `require` finds through NODE_PATH, although
+// Node.js itself ignores that variable for ES modules.
 "use strict";
 
 const fs = require("node:fs");
@@ -28,10 +28,10 @@ function redirect(specifier, context) {
   return null;
 }
 
+// Node.js takes the exports named resolve, load and initialize as hooks.
 exports.resolve = (specifier, context, next) => next(...(redirect(specifier, context) ?? [specifier, context]));
 
-// install adds the hook above. source is the text of the handler's file.
-exports.install = (source) => {
+function installHook(neededNow) {
   if (Module.registerHooks) return void Module.registerHooks({ resolve: exports.resolve });
   // Before Node.js 22.15 a hook needs a thread, so it waits for the first code that may import.
   let registered = false;
@@ -40,10 +40,25 @@ exports.install = (source) => {
     registered = true;
     Module.register?.(pathToFileURL(__filename));
   };
-  registerIf(/\b(import|export)\b/.test(source));
+  registerIf(neededNow);
   const compile = Module.prototype._compile;
   Module.prototype._compile = function (text, ...rest) {
     registerIf(!registered && /\bimport\s*\(/.test(text));
     return compile.call(this, text, ...rest);
   };
+}
+
+function inModulePackage(dir) {
+  try {
+    return JSON.parse(fs.readFileSync(path.join(dir, "package.json"), "utf8")).type === "module";
+  } catch {
+    return dir !== "/" && path.basename(dir) !== "node_modules" && inModulePackage(path.dirname(dir));
+  }
+}
+
+// Importing a CommonJS file would work too, but scanning a large bundle for exports takes hundreds of megabytes.
+exports.loadFile = (file) => {
+  const isModule = file.endsWith(".mjs") || (file.endsWith(".js") && inModulePackage(path.dirname(file)));
+  installHook(isModule);
+  return isModule ? import(pathToFileURL(file)) : require(file);
 };

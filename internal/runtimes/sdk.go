@@ -112,6 +112,7 @@ func (s SDK) Install(ctx context.Context, root string, extraPackages []string, o
 		extraPackages = nil
 	}
 	cmd := exec.CommandContext(ctx, args[0], slices.Concat(args[1:], []string{"--"}, s.packages, extraPackages)...)
+	cmd.Env = append(os.Environ(), "PIP_ROOT_USER_ACTION=ignore") // its warning does not apply to --target
 	cmd.Stdout, cmd.Stderr = output, output
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("cannot install %s: %w; check that %s is installed and can reach its registry", s.Title, cmp.Or(ctx.Err(), err), installer)
