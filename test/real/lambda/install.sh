@@ -1,5 +1,16 @@
 #!/usr/bin/env bash
-# Builds the function into bin/real/lambda, which the test passes to --functions.
+# Builds the function into bin/real/lambda, which the test passes to --functions. Installs AWS's runtime
+# clients and SDKs beside it; that needs bin/runnel.
 set -euo pipefail
-cd "$(dirname "$0")/function"
-CGO_ENABLED=0 go build -o ../../../../bin/real/lambda/describe/bootstrap .
+cd "$(dirname "$0")/../../.."
+real=$PWD/bin/real
+CGO_ENABLED=0 go -C test/real/lambda/function build -o "$real/lambda/describe/bootstrap" .
+
+test/real/virtualenv.sh lambda
+# The clients' install scripts would compile curl. testdata/client.cjs replaces that part.
+npm install --silent --ignore-scripts --no-audit --no-fund --prefix "$real/lambda-node" \
+	ric3@npm:aws-lambda-ric@3.3.0 ric4@npm:aws-lambda-ric@4.0.2 esbuild@0.25.10
+
+XDG_DATA_HOME=$real/lambda-data bin/runnel function install-sdk
+"$real/lambda-node/node_modules/.bin/esbuild" --log-level=error --bundle --minify --platform=node --outfile="$real/lambda-node/bundle.js" \
+	--alias:aws-sdk="$real/lambda-data/runnel-sdk/nodejs-v2/node_modules/aws-sdk" test/real/lambda/testdata/sdkv2.js
