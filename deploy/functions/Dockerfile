@@ -1,4 +1,4 @@
-# Runnel with Python, boto3 and Node.js, for uploaded functions. Uploads still need --function-uploads.
+# Runnel with Python, Node.js and their AWS SDKs, for uploaded functions. Uploads still need --function-uploads.
 #
 #   docker build -t runnel . && docker build -t runnel:functions deploy/functions
 ARG RUNNEL_IMAGE=runnel
@@ -7,10 +7,14 @@ ARG NODE_IMAGE=node:22-slim
 
 FROM ${RUNNEL_IMAGE} AS server
 FROM ${NODE_IMAGE} AS nodejs
+COPY --from=server /runnel /runnel
+# This image has no Python, so the command installs only the JavaScript SDKs.
+RUN /runnel function install-sdk
 
 FROM ${PYTHON_IMAGE}
 ARG PYTHON_PACKAGES=boto3
 COPY --from=nodejs /usr/local/bin/node /usr/local/bin/node
+COPY --from=nodejs /usr/local/share/runnel-sdk /usr/local/share/runnel-sdk
 # Functions cannot write bytecode, so the standard library is compiled here.
 RUN pip install --no-cache-dir $PYTHON_PACKAGES && node --version && \
 	python3 -m compileall -q -x site-packages /usr/local/lib/python3.* && \

@@ -20,7 +20,7 @@ if [ "${1-}" != --inside ]; then
 fi
 
 on() { # that machine: COMMAND...
-	nsenter --target "$(pgrep -P "$outer")" --all --root --wd=/ env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
+	nsenter --target "$(pgrep -P "$outer")" --all --root --wd env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
 }
 until_done() { # COMMAND..., for half a minute
 	for _ in $(seq 30); do "$@" >/dev/null 2>&1 && return || sleep 1; done
@@ -35,7 +35,7 @@ finish() {
 	[ "$status" = 0 ] || on journalctl --no-pager --lines 50 >&2 || true
 	[ -z "$outer" ] || kill -9 "$outer" || true
 	wait 2>/dev/null # which tells that it was killed
-	find "$cgroup" -depth -type d -exec rmdir {} \; || true
+	until_done find "$cgroup" -depth -type d -delete || true # its processes take a moment to end
 	umount --recursive --lazy "$dir"/* || true
 	rm -rf --one-file-system "$dir"
 	exit "$status"
@@ -63,14 +63,15 @@ rm -f "$root/var/lib/man-db/auto-update" # else all manual pages are indexed ane
 # The kernel's settings can only be read there: they are this machine's, too.
 (
 	echo 0 >"$cgroup/cgroup.procs"
-	exec unshare --cgroup --pid --net --uts --ipc --fork --kill-child sh -ec '
+	exec unshare --mount --cgroup --pid --net --uts --ipc --fork --kill-child sh -ec '
 		mount -t proc proc "$1/proc"
 		mount --bind "$1/proc/sys" "$1/proc/sys"
 		mount -o remount,bind,ro "$1/proc/sys"
 		mount -t sysfs -o ro sys "$1/sys"
 		mount -t cgroup2 cgroup "$1/sys/fs/cgroup"
 		ip link set lo up
-		exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$1" /lib/systemd/systemd --unit nothing.target' sh "$root"
+		cd "$1" && mkdir .old && pivot_root . .old && umount --lazy /.old # under chroot, the kernel forbids user namespaces
+		exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin /lib/systemd/systemd --unit nothing.target' sh "$root"
 ) &
 outer=$!
 
@@ -90,6 +91,25 @@ on runnel query --stream orders --output csv 'SELECT count(*) FROM orders WHERE 
 echo 'def handler(event, context): return event + 1' | on tee /run/increment.py >/dev/null
 on runnel function deploy increment /run/increment.py --timeout 60s
 on runnel function invoke increment 41 | grep -x 42
+# The function has Lambda's paths, and none of the capabilities that were needed to set them up.
+on tee /run/paths.py >/dev/null <<'END'
+import ctypes, shutil
+def handler(event, context):
+    sets = (ctypes.c_uint32 * 6)()
+    assert ctypes.CDLL(None).capget((ctypes.c_uint32 * 2)(0x20080522, 0), sets) == 0 and not any(sets)
+    return shutil.copy("/var/task/paths.py", "/tmp")
+END
+on runnel function deploy paths /run/paths.py --timeout 60s
+on runnel function invoke paths | grep -x '"/tmp/paths.py"'
+# Where namespaces are forbidden, functions still run, and the node says what they lack.
+on mkdir /etc/systemd/system/runnel.service.d
+printf '[Service]\nRestrictNamespaces=yes\n' | on tee /etc/systemd/system/runnel.service.d/strict.conf >/dev/null
+on systemctl daemon-reload
+on systemctl restart runnel
+until_done on runnel health
+on runnel function invoke increment 41 | grep -x 42
+{ on runnel function invoke paths 2>&1 || true; } | grep LAMBDA_TASK_ROOT
+{ on runnel doctor --endpoint 127.0.0.1:7070 || true; } | grep 'have no /tmp'
 
 on install -d -o runnel /srv/backups
 on sed -i 's|^#BACKUP_TO=.*|BACKUP_TO=/srv/backups|' /etc/runnel/backup.conf
