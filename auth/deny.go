@@ -52,7 +52,7 @@ func (g *Guard) findDeny(identity []*policy.Policy, request *policy.Request) err
 		r.Region = arn.region
 	}
 	// policy.Decide knows no placeholders. These are the services whose resources can have them.
-	if elsewhere || arn.service == "s3" || arn.service == "glue" {
+	if elsewhere || arn.service == "s3" || arn.service == "glue" || arn.service == "secretsmanager" {
 		if err := g.checkDeny(identity, r, r.Action, r.Resource, nil); err != nil {
 			return err
 		}

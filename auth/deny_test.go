@@ -41,6 +41,8 @@ func TestReachOfDeny(t *testing.T) {
 		{on(glue + "database/a"), "glue:GetTable", glue + "table/ab/t", false},
 		{on(glue + "database/a/b"), "glue:GetTable", glue + "table/a/b/t", true},
 		{on(glue + "database/a"), "glue:UpdateTable", glue + "table/" + deny.AnyText + "/" + deny.AnyText, true},
+		{on("arn:aws:glue:*:*:crawler/c"), "glue:UpdateTable", glue + "table/" + deny.AnyText + "/" + deny.AnyText, false},
+		{on("arn:aws:s3:::lake/a:b/*"), "s3:PutObject", "arn:aws:s3:::lake/" + deny.AnyText + "/x", true},
 		{on(glue + "catalog"), "glue:GetTable", glue + "table/a/t", true},
 		{on(glue + "catalog"), "glue:GetDatabase", glue + "database/a", true},
 		{on(glue + "catalog"), "glue:GetSchema", glue + "schema/r/s", false},

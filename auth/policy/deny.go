@@ -48,14 +48,22 @@ func (p *patterns) holdAny(names string) bool {
 	return p.not
 }
 
+const arnSeparators = 5
+
 // matchSet reports whether a pattern matches some of a set of names or, if all is set, certainly
 // matches all of them.
 func matchSet(pattern, names string, all bool) bool {
 	// In the round for pattern[:p], now[n] is whether that much of the pattern can match names[:n].
 	now, next := make([]bool, len(names)+1), make([]bool, len(names)+1)
 	now[0] = true
-	for p := 0; ; p++ {
+	for p, colons := 0, 0; ; p++ {
 		star := p < len(pattern) && pattern[p] == '*'
+		// A placeholder is in the last field of an ARN, so it cannot supply a colon between fields.
+		// Otherwise arn:aws:glue:*:*:crawler/x would match a table whose name ends in ":crawler/x".
+		separator := p < len(pattern) && pattern[p] == ':' && colons < arnSeparators
+		if separator {
+			colons++
+		}
 		for n := range len(names) + 1 {
 			if !now[n] {
 				continue
@@ -66,7 +74,7 @@ func matchSet(pattern, names string, all bool) bool {
 			}
 			switch {
 			case p == len(pattern):
-			case star || text && !all:
+			case star || text && !all && !separator:
 				next[n] = true
 			case n == len(names) || text:
 			case pattern[p] == '?', pattern[p] == names[n], !all && names[n] == deny.AnyDigit[0] && '0' <= pattern[p] && pattern[p] <= '9':

@@ -2,6 +2,8 @@ package rights
 
 import (
 	"cmp"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,8 +16,12 @@ import (
 
 const bucketARN = "arn:aws:s3:::"
 
+// secretSuffix is what Secrets Manager appends to a secret's name in its ARN.
+var secretSuffix = regexp.MustCompile(`-[A-Za-z0-9]{6}$`)
+
 // Write returns an error if a policy explicitly denies the caller an object or table that the delivery
-// stream or channel with the given full name can write. No Allow is needed. d must have passed Check.
+// stream or channel with the given full name can write, or a file that it reads in order to write. No
+// Allow is needed. d must have passed Check.
 func (c Caller) Write(name string, d *definition.Definition) error {
 	of, plain := c.Home.Split(name)
 	of.Region = strings.TrimPrefix(of.Region, stream.Realm{}.Channels().Region)
@@ -27,6 +33,9 @@ func (c Caller) Write(name string, d *definition.Definition) error {
 		if err := deny.Check(c.Authorize, bucketARN+object, "s3:PutObject"); err != nil {
 			return err
 		}
+	}
+	if err := c.readSecret(of, secretUseOf(d).arn); err != nil {
+		return err
 	}
 	switch {
 	case d.S3 != nil && d.S3.Conversion != nil:
@@ -152,6 +161,24 @@ func (c Caller) readJSONPaths(to *definition.Redshift) error {
 	// With options that only Redshift knows, the node does not read the file.
 	if f, err := command.Format(); err == nil && f.PathsBucket != "" {
 		return deny.Check(c.Authorize, bucketARN+f.PathsBucket+"/"+f.PathsKey, "s3:GetObject")
+	}
+	return nil
+}
+
+// readSecret covers a secret file. The file is found by its name, with or without a suffix, so no other
+// spelling of the ARN may escape a Deny.
+func (c Caller) readSecret(of stream.Realm, arn string) error {
+	_, name, found := strings.Cut(arn, ":secret:")
+	if !found {
+		return nil
+	}
+	prefix := "arn:aws:secretsmanager:" + of.Region + ":" + of.Account + ":secret:"
+	for _, name := range []string{path.Clean(name), path.Clean(secretSuffix.ReplaceAllString(name, ""))} {
+		for _, suffix := range []string{"", "-" + deny.AnyText} {
+			if err := deny.Check(c.Authorize, prefix+name+suffix, "secretsmanager:GetSecretValue"); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
