@@ -148,7 +148,8 @@ STAFF, PAY = deny("glue:*", GLUE + "database/staff"), deny("glue:*", GLUE + "tab
 LEDGER, SECRET = deny("s3:*", S3 + "ledger/*"), deny("s3:PutObject", S3 + "ledger/secret/*")
 READING, WRITING = deny("kinesis:GetRecords", ORDERS), deny("kinesis:PutRecords", ORDERS)
 REGIONAL = deny("*", Condition={"StringEquals": {"aws:RequestedRegion": REGIONS}})
-NEIGHBOURS = deny("*", f"{GLUE}database/staf {GLUE}table/staff/pay2 {GLUE}schema/r/other {S3}ledger2/* {S3}open/hr/* {ORDERS}2 {PEOPLE}2")
+NEIGHBOURS = deny("*", f"{GLUE}schema/r/other arn:aws:secretsmanager:*:*:secret:other-* {S3}ledger2/* {S3}open/hr/* {ORDERS}2 {PEOPLE}2")
+NEIGHBOUR_TABLES = deny("glue:Get* glue:Delete* glue:Create*", f"{GLUE}database/staf {GLUE}table/staff/pay2")
 
 TABLES = [allow("glue:*", GLUE + "table/*")]
 DATABASES = [allow("glue:*", f"{GLUE}catalog {GLUE}database/*")]
@@ -166,6 +167,7 @@ ATHENA = {"CatalogName": "AwsDataCatalog"}
 ITEM = {"id": {"S": "1"}}
 ICEBERG = {"CatalogConfiguration": {"WarehouseLocation": "s3://ledger/warehouse"},
            "DestinationTableConfigurationList": [{"DestinationDatabaseName": "staff", "DestinationTableName": "pay"}]}
+ROUTED = {"ProcessingConfiguration": processing("MetadataExtraction", MetadataExtractionQuery="{destinationTableName: .t}", JsonParsingEngine="JQ-1.6")}
 PARTITIONED = {
     "BufferingHints": {"SizeInMBs": 64, "IntervalInSeconds": 60}, "ErrorOutputPrefix": "failed/", "DynamicPartitioningConfiguration": {"Enabled": True},
     "ProcessingConfiguration": processing("MetadataExtraction", MetadataExtractionQuery="{k: .k}", JsonParsingEngine="JQ-1.6"),
@@ -260,9 +262,13 @@ ROWS = [
     Row("operator's function", FIREHOSE, deny("lambda:*", f"arn:aws:lambda:*:{ACCOUNT}:function:parse"),
         lambda c: c.deliver(ProcessingConfiguration=processing("Lambda", LambdaArn="arn:aws:lambda:us-west-2:111111111111:function:parse:$LATEST"))),
     Row("Iceberg table", FIREHOSE, STAFF, lambda c: c.deliver("Iceberg", **ICEBERG)),
+    Row("Iceberg table named by a record", FIREHOSE, deny("glue:*", GLUE + "table/shop/orders"), lambda c: c.deliver("Iceberg", **ICEBERG, **ROUTED)),
     Row("Iceberg warehouse", FIREHOSE, LEDGER, lambda c: c.deliver("Iceberg", **ICEBERG)),
     Row("Redshift staging", FIREHOSE, deny("s3:*", S3 + "open/manifests/*"), lambda c: c.deliver("Redshift", **postgres(c, "JSON 'auto'"))),
     Row("JSONPaths file", FIREHOSE, LEDGER, lambda c: c.deliver("Redshift", **postgres(c, "JSON 's3://ledger/paths'"))),
+    Row("secret file", FIREHOSE, deny("secretsmanager:*", "arn:aws:secretsmanager:*:*:secret:token-AbCdEf"), lambda c: c.deliver(
+        "HttpEndpoint", EndpointConfiguration={"Url": c.node.endpoint},
+        SecretsManagerConfiguration={"Enabled": True, "SecretARN": c.arn("secretsmanager", "secret:token")})),
     Row("destination stream", FIREHOSE, WRITING, Caller.mirror),
     Row("channel", CHANNELS, LEDGER, lambda c: c.channel("copy", "ledger")),
     Row("channel, dead letters", CHANNELS, LEDGER, lambda c: c.channel("orders", "open", "ledger")),
@@ -311,11 +317,13 @@ ROWS = [
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    functions = Functions(tmp_path_factory.mktemp("deny")).flags
+    secrets = tmp_path_factory.mktemp("secrets")
+    (secrets / "token").write_text('{"api_key": "any"}')
+    flags = *Functions(tmp_path_factory.mktemp("deny")).flags, "--delivery-secrets", str(secrets)
     # No record is put into a delivery stream here, so the Iceberg catalog only needs an address.
     with socket.create_server(("127.0.0.1", 0)) as unused:
         catalog = f"http://127.0.0.1:{unused.getsockname()[1]}/"
-        with running("--auth", "strict", "--quotas", "off", "--function-uploads", "--iceberg-catalog", catalog, *functions) as node:
+        with running("--auth", "strict", "--quotas", "off", "--function-uploads", "--iceberg-catalog", catalog, *flags) as node:
             yield node
 
 
@@ -365,4 +373,4 @@ def caller_with(node: Node, region: str, statements: str) -> Caller:
 def test_deny_holds(owner: Caller, row: Row) -> None:
     with pytest.raises((ClientError, Refused), match=EXPLICIT):
         row.do(caller_with(owner.node, owner.region, json.dumps([*row.allowed, row.denied])))
-    row.do(caller_with(owner.node, owner.region, json.dumps([*row.allowed, NEIGHBOURS])))
+    row.do(caller_with(owner.node, owner.region, json.dumps([*row.allowed, NEIGHBOURS, NEIGHBOUR_TABLES])))

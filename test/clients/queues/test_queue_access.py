@@ -51,6 +51,20 @@ def test_creating_needs_the_right_to_read_and_tag(user):
         reader.receive_queue_records(QueueARN=queue)
 
 
+def test_denying_reads_of_a_stream_covers_its_queues(user):
+    owner = user()
+    stream = on_demand(owner)
+    queue = create(owner, stream)
+    put(owner, stream, b"a")
+    with refused("AccessDeniedException"):
+        user(allow("*", queue), allow("GetRecords", stream, Effect="Deny")).receive_queue_records(QueueARN=queue)
+    worker = user(allow("*", queue), {"Effect": "Deny", "Action": "*", "NotResource": queue})
+    assert len(receive(worker.receive_queue_records, queue, 1)) == 1
+    owner.put_resource_policy(ResourceARN=stream, Policy=policy(allow("GetRecords", stream, Effect="Deny", Principal="*")))
+    with refused("AccessDeniedException"):
+        worker.receive_queue_records(QueueARN=queue)
+
+
 def test_a_worker_needs_only_its_queue(user):
     owner = user()
     stream = on_demand(owner)
