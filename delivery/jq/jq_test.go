@@ -41,6 +41,8 @@ func TestQueries(t *testing.T) {
 		{`.iso | sub("\\.[0-9]+Z$"; "Z") | fromdate | strftime("%Y-%m")`, "2024-02"},
 		{`"2024-03-01T01:00:00+0200" | strptime("%Y-%m-%dT%H:%M:%S%z") | mktime | todate`, "2024-03-01T01:00:00Z"},
 		{`"Mar  4 2024" | strptime("%b %d %Y") | strftime("%F %a")`, "2024-03-04 Mon"},
+		{`.iso | strptime("%Y-%m-%dT%H:%M:%S%Z") | mktime | todate`, "2024-02-29T23:59:59Z"},
+		{`"2024-03-04 and more" | strptime("%F") | tojson`, `[2024,2,4,0,0,0,1,63," and more"]`},
 		{`[.[] | numbers] | length`, "3"},
 		{`reduce .tags[] as $t (""; $t + .)`, "yx"},
 		{`def twice(f): f | f; .tags | map(twice(. + "!")) | add`, "x!!y!!"},

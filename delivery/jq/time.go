@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/itchyny/timefmt-go"
+	"github.com/runnel-io/runnel/delivery/internal/ctime"
 )
 
 // The local time zone of a query is UTC, so that all nodes agree.
@@ -22,30 +22,25 @@ func timeBuiltins() map[string]builtin {
 	}
 }
 
-// breakDown returns jq's array for the wall clock of t. The month, the weekday and the day of the
-// year count from 0.
-func (m *machine) breakDown(t time.Time) (array []any) {
-	for _, n := range [...]int{t.Year(), int(t.Month()) - 1, t.Day(), t.Hour(), t.Minute(), t.Second(), int(t.Weekday()), t.YearDay() - 1} {
+// breakDown returns jq's array for t.
+func (m *machine) breakDown(t ctime.Time) (array []any) {
+	for _, n := range [...]int{t.Year, t.Month, t.Day, t.Hour, t.Minute, t.Second, t.Weekday, t.YearDay} {
 		array = m.push(array, float64(n))
 	}
 	return array
 }
 
-// timeOf is the inverse of breakDown. It reads day 0 of a month as dayZero.
-func timeOf(v any, dayZero int) (t time.Time, ok bool) {
+// timeOf is the inverse of breakDown.
+func timeOf(v any) (t ctime.Time, ok bool) {
 	array, _ := v.([]any)
-	var n [8]int
-	for i := range n {
+	for i, field := range [...]*int{&t.Year, &t.Month, &t.Day, &t.Hour, &t.Minute, &t.Second, &t.Weekday, &t.YearDay} {
 		f, ok := element(array, float64(i)).(float64)
 		if !ok {
 			return t, false
 		}
-		n[i] = toInt(f)
+		*field = toInt(f)
 	}
-	if n[2] == 0 {
-		n[2] = dayZero
-	}
-	return time.Date(n[0], time.Month(n[1]+1), n[2], n[3], n[4], n[5], 0, time.UTC), true
+	return t, true
 }
 
 func gmtime(m *machine, in any, name string) (any, error) {
@@ -58,7 +53,7 @@ func gmtime(m *machine, in any, name string) (any, error) {
 		return nil, m.throw("error converting number of seconds since epoch to datetime")
 	}
 	t := time.Unix(int64(seconds), 0).UTC()
-	array := m.breakDown(t)
+	array := m.breakDown(ctime.Of(t))
 	array[5] = float64(t.Second()) + (seconds - math.Floor(seconds))
 	return array, nil
 }
@@ -67,7 +62,7 @@ func mktime(m *machine, in any) (any, error) {
 	if _, ok := in.([]any); !ok {
 		return nil, m.throw("mktime requires array inputs")
 	}
-	t, ok := timeOf(in, 0)
+	t, ok := timeOf(in)
 	if !ok {
 		return nil, m.throw("mktime requires parsed datetime inputs")
 	}
@@ -77,11 +72,11 @@ func mktime(m *machine, in any) (any, error) {
 	return float64(t.Unix()), nil
 }
 
-// These translate the formats of glibc, which jq calls, to those of timefmt.
-var (
-	forFormatting = strings.NewReplacer("%%", "%%", "%E", "%", "%O", "%", "%f", "%%f", "%v", "%%v", "%+", "%%+", "%:", "%%:")
-	forParsing    = strings.NewReplacer("%%", "%%", "%E", "%", "%O", "%", "%-", "%", "%_", "%", "%0", "%")
-)
+// cString returns the part of s that a C function sees.
+func cString(s string) string {
+	s, _, _ = strings.Cut(s, "\x00")
+	return s
+}
 
 func strftime(name string) builtin {
 	return withArgument(func(m *machine, in, arg any) (_ any, err error) {
@@ -90,7 +85,7 @@ func strftime(name string) builtin {
 				return nil, err
 			}
 		}
-		t, ok := timeOf(in, 1) // jq prints the month that the array has
+		t, ok := timeOf(in)
 		if !ok {
 			return nil, m.throw("%s/1 requires parsed datetime inputs", name)
 		}
@@ -98,33 +93,33 @@ func strftime(name string) builtin {
 		if !ok {
 			return nil, m.throw("%s/1 requires a string format", name)
 		}
-		const maxWidth = 1024 // of one conversion in timefmt
-		m.alloc(4*len(format) + maxWidth*strings.Count(format, "%"))
-		s := timefmt.Format(t, forFormatting.Replace(format))
-		if s == "" || len(s) >= len(format)+100 { // the size of jq's buffer
+		m.step(2 * len(format))
+		format = cString(format)
+		maxBytes := len(format) + 99 // the size of jq's buffer
+		m.alloc(4 * maxBytes)
+		s, ok := ctime.Format(t, format, maxBytes)
+		if !ok || s == "" {
 			return nil, m.throw("%s/1: unknown system failure", name)
 		}
 		return validUTF8(s), nil
 	})
 }
 
-// strptime reads a zone offset and then ignores it, as jq 1.6 does.
+// strptime reads a zone offset and then ignores it, as jq 1.6 does. Text may follow the date after
+// white space, and becomes a ninth element.
 func strptime(m *machine, in, arg any) (any, error) {
 	s, format, ok := both[string](in, arg)
 	if !ok {
 		return nil, m.throw("strptime/1 requires string inputs and arguments")
 	}
-	m.alloc(16 * (len(s) + len(format))) // timefmt quotes both in an error
-	// glibc takes any run of white space for one space, as in "Mar  4".
-	squeeze := func(s string) string { return strings.Join(strings.Fields(s), " ") }
-	layout := forParsing.Replace(squeeze(format))
-	t, err := timefmt.ParseInLocation(squeeze(s), layout, time.UTC)
-	if err != nil || t.Unix() < 0 && hasConversion(layout, "s") { // glibc's %s has no sign
+	m.step(len(s)/4 + 2*len(format))
+	t, ok := ctime.Parse(cString(s), cString(format))
+	if !ok || t.Rest != "" && !strings.Contains(" \t\n\v\f\r", t.Rest[:1]) {
 		return nil, m.throw(`date "%s" does not match format "%s"`, s, format)
 	}
-	array := m.breakDown(t)
-	if !hasConversion(layout, "cdDeFjsUVvWx+") { // without a day, jq leaves day 0
-		array[2], array[6], array[7] = 0.0, float64((t.Weekday()+6)%7), float64(t.YearDay()-2)
+	array := m.breakDown(t.Time)
+	if t.Rest != "" {
+		array = m.push(array, t.Rest)
 	}
 	return array, nil
 }
@@ -133,8 +128,8 @@ func strptime(m *machine, in, arg any) (any, error) {
 // queries rely on it.
 func fromdate(m *machine, in any) (any, error) {
 	if s, ok := in.(string); ok && len(s) <= len(time.RFC3339) && !strings.HasSuffix(s, "Z") {
-		if t, err := timefmt.Parse(s, "%Y-%m-%dT%H:%M:%S%z"); err == nil {
-			return float64(t.Unix()), nil
+		if t, ok := ctime.Parse(s, "%Y-%m-%dT%H:%M:%S%z"); ok && t.Rest == "" {
+			return float64(t.Unix() - int64(t.OffsetSeconds)), nil
 		}
 	}
 	parsed, err := strptime(m, in, "%Y-%m-%dT%H:%M:%SZ")
@@ -142,15 +137,4 @@ func fromdate(m *machine, in any) (any, error) {
 		return nil, err
 	}
 	return mktime(m, parsed)
-}
-
-func hasConversion(format, verbs string) bool {
-	for i := 0; i+1 < len(format); i++ {
-		if format[i] == '%' {
-			if i++; strings.IndexByte(verbs, format[i]) >= 0 {
-				return true
-			}
-		}
-	}
-	return false
 }

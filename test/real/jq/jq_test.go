@@ -148,6 +148,18 @@ func TestTimes(t *testing.T) {
 	})
 }
 
+func TestStrptime(t *testing.T) {
+	differential(t, *rounds/4+1, func(g *generator) (queries, inputs []string) {
+		return []string{`.[1] as $f | .[0] | strptime($f)`, `.[1] as $f | .[0] | strptime($f) | mktime, strftime("%c %j %U")`, `.[0] | fromdate`}, several(4000, g.timeText)
+	})
+}
+
+func TestStrftime(t *testing.T) {
+	differential(t, *rounds/4+1, func(g *generator) (queries, inputs []string) {
+		return []string{`.[1] as $f | .[0] | strftime($f)`, `.[1] as $f | .[0] | strflocaltime($f)`, `.[0] | mktime`, `.[0] | gmtime, todate`}, several(4000, g.timeAndFormat)
+	})
+}
+
 // This difference is intended: it turns an error of jq 1.6 into the right result.
 func TestFromdateWithAnOffsetDiffers(t *testing.T) {
 	const input = `"1970-01-01T02:00:07+02:00"`
