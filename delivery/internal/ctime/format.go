@@ -149,7 +149,7 @@ func (t *Time) number(verb byte) (n, width int, ok bool) {
 	case 'Y':
 		n, width = t.Year, 1
 	case 'C':
-		n = (t.Year - inCentury(t.Year)) / 100
+		n, width = (t.Year-inCentury(t.Year))/100, 1
 	case 'y':
 		n = inCentury(t.Year)
 	case 'm':

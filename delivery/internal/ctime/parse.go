@@ -290,6 +290,9 @@ func (p *parser) complete() bool {
 			return false
 		}
 		p.Weekday = int(date(p.Year, p.Month, p.Day).Weekday())
+		if p.Year == 0 && p.Month < 2 { // glibc misses a leap day there
+			p.Weekday = (p.Weekday + 1) % 7
+		}
 	}
 	if p.hasDate && !p.hasYearDay {
 		p.YearDay = date(p.Year, p.Month, 1).YearDay() + p.Day - 2

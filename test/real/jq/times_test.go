@@ -26,7 +26,7 @@ func (g *generator) timeText() string {
 	for range 1 + g.IntN(5) {
 		verb := verbs[g.IntN(len(verbs))]
 		separator := g.pick([]string{"", " ", " ", "-", ":", "T", ", ", "é"})
-		if verb == 'Z' {
+		if verb == 'Z' || separator == "" && (verb == 'a' || verb == 'A') { // glibc reads two adjacent weekdays as one
 			separator = " "
 		}
 		if strings.IndexByte("sjUW", verb) >= 0 { // set apart, so that the number stays in range
