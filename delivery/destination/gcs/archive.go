@@ -3,10 +3,7 @@ package gcs
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"iter"
 	"maps"
 	"net/http"
@@ -18,9 +15,6 @@ import (
 )
 
 var _ destination.Browser = (*Store)(nil)
-
-// maxPageBytes bounds a list of a thousand names.
-const maxPageBytes = 16 << 20
 
 type page struct {
 	Items []struct {
@@ -79,77 +73,31 @@ func (s *Store) entries(ctx context.Context, first url.Values) iter.Seq2[destina
 }
 
 func (s *Store) page(ctx context.Context, q url.Values) (*page, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestPatience)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s/storage/v1/b/%s/o?%s", s.endpoint, url.PathEscape(s.bucket), q.Encode()), nil)
+	req := request{method: http.MethodGet, url: fmt.Sprintf("%s/storage/v1/b/%s/o?%s", s.endpoint, url.PathEscape(s.bucket), q.Encode()), expected: []int{http.StatusOK}}
+	var text []byte
+	err := s.retry(ctx, func() (err error) {
+		_, text, err = s.send(ctx, req)
+		return err
+	})
 	if err != nil {
-		return nil, err
-	}
-	answer, err := s.do(r, http.StatusOK)
-	if err != nil {
-		return nil, err
-	}
-	text, err := destination.ReadUpTo(answer.Body, maxPageBytes)
-	if err = errors.Join(err, answer.Body.Close()); err != nil {
 		return nil, err
 	}
 	p := new(page)
 	return p, json.Unmarshal(text, p)
 }
 
-// of makes a request about an object.
-func (s *Store) of(ctx context.Context, method, name, query string, header http.Header, wanted ...int) (*http.Response, error) {
-	if err := objectname.Check(name); err != nil {
-		return nil, err
-	}
-	r, err := http.NewRequestWithContext(ctx, method, fmt.Sprintf("%s/storage/v1/b/%s/o/%s%s", s.endpoint, url.PathEscape(s.bucket), url.PathEscape(name), query), nil)
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(r.Header, header)
-	answer, err := s.do(r, wanted...)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", s.url(name), err)
-	}
-	return answer, nil
-}
-
-// Open implements destination.Archive.
-func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	answer, err := s.of(ctx, http.MethodGet, name, "?alt=media", nil, http.StatusOK)
-	if err != nil {
-		return nil, err
-	}
-	return answer.Body, nil
-}
-
-// OpenRange reads length bytes from offset, or fewer if the object ends before. length must be
-// positive. The error for a missing object matches fs.ErrNotExist.
-func (s *Store) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
-	header := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)}}
-	wanted := []int{http.StatusPartialContent}
-	if offset == 0 {
-		wanted = append(wanted, http.StatusOK) // the range may be the whole object
-	}
-	response, err := s.of(ctx, http.MethodGet, name, "?alt=media", header, wanted...)
-	switch {
-	case err == nil:
-		return response.Body, nil
-	case isStatus(err, http.StatusRequestedRangeNotSatisfiable):
-		return http.NoBody, nil
-	case isStatus(err, http.StatusNotFound):
-		err = fmt.Errorf("%s: %w", s.url(name), fs.ErrNotExist)
-	}
-	return nil, err
-}
-
 // Remove implements destination.Archive.
 func (s *Store) Remove(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, requestPatience)
-	defer cancel()
-	answer, err := s.of(ctx, http.MethodDelete, name, "", nil, http.StatusNoContent, http.StatusOK, http.StatusNotFound)
-	if err != nil {
+	if err := objectname.Check(name); err != nil {
 		return err
 	}
-	return answer.Body.Close()
+	req := request{method: http.MethodDelete, url: s.objectURL(name), expected: []int{http.StatusNoContent, http.StatusOK, http.StatusNotFound}}
+	err := s.retry(ctx, func() error {
+		_, _, err := s.send(ctx, req)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.url(name), err)
+	}
+	return nil
 }

@@ -68,11 +68,14 @@ func TestGoogleServer(t *testing.T) {
 		})
 	})
 	for name, try := range map[string]func(t *testing.T, b *bucket, n *deliverytest.Network){
-		"archive":      func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Archive(t, b) },
-		"browser":      func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Browser(t, b) },
-		"get":          func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Get(t, b) },
-		"lost answers": func(t *testing.T, b *bucket, n *deliverytest.Network) { deliverytest.LostAnswers(t, n, b, b) },
-		"no bucket":    noBucket,
+		"archive": func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Archive(t, b) },
+		"browser": func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Browser(t, b) },
+		"get":     func(t *testing.T, b *bucket, _ *deliverytest.Network) { deliverytest.Get(t, b) },
+		"lost answers": func(t *testing.T, b *bucket, n *deliverytest.Network) {
+			b.maxAttempts = 1 // the suite needs puts that fail
+			deliverytest.LostAnswers(t, n, b, b)
+		},
+		"no bucket": noBucket,
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, n := open(t)
@@ -83,7 +86,9 @@ func TestGoogleServer(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	network := &deliverytest.Network{}
-	deliverytest.Refusals(t, network, New(&http.Client{Transport: network}, Google, "bucket"))
+	s := New(&http.Client{Transport: network}, Google, "bucket")
+	s.firstPause = 0
+	deliverytest.Refusals(t, network, s)
 }
 
 // The records of an object that is there are read to the end: only then is it known which of them are
