@@ -3,12 +3,14 @@ package azure
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"iter"
 	"net/http"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
@@ -93,7 +95,26 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, about(s.container.URL(), name, err)
 	}
-	return answer.Body, nil
+	return resuming(ctx, &answer), nil
+}
+
+// resuming returns a body that continues, from the same version of the blob, where a connection breaks.
+func resuming(ctx context.Context, response *blob.DownloadStreamResponse) io.ReadCloser {
+	if response.ContentLength == nil { // Go is decompressing it, so offsets do not match the blob's
+		return response.Body
+	}
+	return causeReader{response.NewRetryReader(ctx, nil)}
+}
+
+// causeReader keeps the URL of a failed reconnection, which may be signed, out of its errors.
+type causeReader struct{ io.ReadCloser }
+
+func (r causeReader) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	if rejection, ok := errors.AsType[*azcore.ResponseError](err); ok {
+		err = fmt.Errorf("resume the download: the server returned %d %.100s", rejection.StatusCode, rejection.ErrorCode)
+	}
+	return n, destination.Cause(err)
 }
 
 // OpenRange reads length bytes from offset, or fewer if the object ends before. length must be
@@ -102,12 +123,14 @@ func (s *Store) OpenRange(ctx context.Context, name string, offset, length int64
 	if err := objectname.Check(name); err != nil {
 		return nil, err
 	}
+	// The SDK sends the range in a header that Go does not know, so Go would decompress a blob that is stored with gzip.
+	ctx = policy.WithHTTPHeader(ctx, http.Header{"Accept-Encoding": {"identity"}})
 	response, err := s.container.NewBlobClient(name).DownloadStream(ctx, &blob.DownloadStreamOptions{
 		Range: blob.HTTPRange{Offset: offset, Count: length},
 	})
 	switch rejection, rejected := errors.AsType[*azcore.ResponseError](err); {
 	case err == nil:
-		return response.Body, nil
+		return resuming(ctx, &response), nil
 	case rejected && rejection.StatusCode == http.StatusRequestedRangeNotSatisfiable:
 		return http.NoBody, nil
 	case bloberror.HasCode(err, bloberror.BlobNotFound):

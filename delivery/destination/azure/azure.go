@@ -3,11 +3,14 @@
 // An object of up to one part goes in one request, a larger one block by block while it is
 // written, so that memory is bounded whatever its size. Both are conditional: an object
 // that is there already is left alone, and who listens for new objects hears of it once.
+//
+// The SDK repeats requests after transient failures. The server verifies each upload with MD5.
 package azure
 
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/binary"
@@ -126,6 +129,12 @@ func (u *upload) body() io.ReadSeekCloser {
 	return streaming.NopCloser(bytes.NewReader(u.part.Bytes()))
 }
 
+// checksum lets the server reject a part that was corrupted on its way. The SDK's CRC64 would copy the part.
+func (u *upload) checksum() blob.TransferValidationType {
+	sum := md5.Sum(u.part.Bytes())
+	return blob.TransferValidationTypeMD5(sum[:])
+}
+
 // send sends a block.
 func (u *upload) send() error {
 	if len(u.blocks) == 0 {
@@ -135,7 +144,7 @@ func (u *upload) send() error {
 	}
 	id := base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(u.writer[:], uint32(len(u.blocks))))
 	return u.request(func(ctx context.Context) error {
-		if _, err := u.blob.StageBlock(ctx, id, u.body(), nil); err != nil {
+		if _, err := u.blob.StageBlock(ctx, id, u.body(), &blockblob.StageBlockOptions{TransactionalValidation: u.checksum()}); err != nil {
 			return err
 		}
 		u.part.Reset()
@@ -149,7 +158,7 @@ func (u *upload) finish() error {
 	none := &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: to.Ptr(azcore.ETagAny)}}
 	if len(u.blocks) == 0 {
 		return u.request(func(ctx context.Context) error {
-			_, err := u.blob.Upload(ctx, u.body(), &blockblob.UploadOptions{AccessConditions: none})
+			_, err := u.blob.Upload(ctx, u.body(), &blockblob.UploadOptions{AccessConditions: none, TransactionalValidation: u.checksum()})
 			return err
 		})
 	}

@@ -1,11 +1,13 @@
 package azure
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -67,6 +69,7 @@ func TestAzurite(t *testing.T) {
 		"browser":      func(t *testing.T, b blobs, _ *deliverytest.Network) { deliverytest.Browser(t, b) },
 		"get":          func(t *testing.T, b blobs, _ *deliverytest.Network) { deliverytest.Get(t, b) },
 		"lost answers": func(t *testing.T, b blobs, n *deliverytest.Network) { deliverytest.LostAnswers(t, n, b, b) },
+		"faults":       faults,
 		"two writers":  twoWriters,
 		"no container": noContainer,
 	} {
@@ -107,6 +110,32 @@ func twoWriters(t *testing.T, b blobs, _ *deliverytest.Network) {
 	}
 	if got := b.Objects(t)["object"]; string(got) != string(content) {
 		t.Errorf("the object has %d bytes, want %d", len(got), len(content))
+	}
+}
+
+func faults(t *testing.T, b blobs, n *deliverytest.Network) {
+	o, content := deliverytest.Content("object", 1000)
+	n.Fail = func(r *http.Request) int {
+		r.Body, r.GetBody = io.NopCloser(bytes.NewReader(bytes.ToUpper(content))), nil
+		return 0
+	}
+	if err := b.Put(t.Context(), o); err == nil {
+		t.Error("a corrupted upload is stored")
+	}
+	n.Fail = nil
+	if err := b.Put(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	n.Sent = func(_ *http.Request, response *http.Response) { // every connection breaks after 400 bytes
+		if response.ContentLength > 400 {
+			response.Body = struct {
+				io.Reader
+				io.Closer
+			}{io.MultiReader(io.LimitReader(response.Body, 400), iotest.ErrReader(io.ErrUnexpectedEOF)), response.Body}
+		}
+	}
+	if got, err := b.Get(t.Context(), "object", 1000); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("a broken download gives %d bytes, %v", len(got), err)
 	}
 }
 
