@@ -63,7 +63,7 @@ func (c *Config) version() string {
 func (c *Config) reading() hive.Reading {
 	return hive.Reading{
 		CaseSensitive: c.Input.CaseSensitive && !c.Input.Hive, DotsInKeys: c.Input.Dots, Keys: c.Input.Keys, TimeFormats: c.Input.TimeFormats,
-		LooseStringify: !c.Input.Hive, OpenX: !c.Input.Hive,
+		LooseStringify: !c.Input.Hive, OpenX: !c.Input.Hive, ORC: c.Output.Format == ORC,
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"slices"
 	"sync"
 
@@ -32,8 +31,8 @@ type Tables interface {
 	// Columns are those of a version of a table, "" being the latest, and which version that is.
 	// stream.CodeNotFound says that there is none.
 	Columns(ctx context.Context, database, table, version string) (columns []Column, is string, err error)
-	// Landed tells that a file of a table has appeared, as an object of that name in a bucket. It
-	// may be told again, and is if the answer is false.
+	// Landed is called for each file of a table that has appeared as an object in a bucket, possibly
+	// more than once. It reports whether the table now knows the file. Delivery continues either way.
 	Landed(ctx context.Context, database, table, bucket, name string) (known bool)
 }
 
@@ -97,8 +96,8 @@ func (c *Converter) form(ctx context.Context) (*form, error) {
 	return f, nil
 }
 
-// Store is a Store of such files, in a bucket: it tells the tables of the first in each
-// directory.
+// Store returns a Store for such files in a bucket. It reports every file to the tables, because a
+// table can be replaced or lose a partition between two files of one directory.
 func (c *Converter) Store(bucket string, s destination.Store) destination.Store {
 	return &landing{Store: s, converter: c, bucket: bucket}
 }
@@ -108,9 +107,6 @@ type landing struct {
 
 	converter *Converter
 	bucket    string
-
-	mu   sync.Mutex
-	last string // the directory that was told of last
 }
 
 // Put implements destination.Store.
@@ -118,19 +114,7 @@ func (l *landing) Put(ctx context.Context, o destination.Object) error {
 	if err := l.Store.Put(ctx, o); err != nil {
 		return err
 	}
-	dir := path.Dir(o.Name)
-	l.mu.Lock()
-	told := l.last == dir
-	l.mu.Unlock()
-	if told {
-		return nil
-	}
-	if !l.converter.tables.Landed(ctx, l.converter.cfg.Database, l.converter.cfg.Table, l.bucket, o.Name) {
-		return nil // the object is there all the same; the next one tries again
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.last = dir
+	l.converter.tables.Landed(ctx, l.converter.cfg.Database, l.converter.cfg.Table, l.bucket, o.Name)
 	return nil
 }
 

@@ -151,8 +151,7 @@ func TestBytesCountNestedValues(t *testing.T) {
 	}
 }
 
-// The tables hear of each directory in which files appear, again if they could not note it, and of no file that
-// does not.
+// The tables hear of each file that appears, and of no other.
 func TestLanded(t *testing.T) {
 	s := &tables{}
 	to := New(Config{Database: "db", Table: "events"}, s).Store("lake", shelf{})
@@ -167,7 +166,7 @@ func TestLanded(t *testing.T) {
 	put("day=1/c", nil)
 	put("day=2/unknown", nil)
 	put("day=2/e", nil)
-	if !slices.Equal(s.landed, []string{"db.events lake day=1", "db.events lake day=2", "db.events lake day=2"}) {
+	if !slices.Equal(s.landed, []string{"db.events lake day=1", "db.events lake day=1", "db.events lake day=2", "db.events lake day=2"}) {
 		t.Errorf("landed: %q", s.landed)
 	}
 }

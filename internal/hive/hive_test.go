@@ -61,8 +61,13 @@ func TestValues(t *testing.T) {
 		{"boolean", `true`, "true"},
 		{"boolean", `"FALSE"`, "false"},
 		{"boolean", `1`, "error"},
-		{"decimal(5,2)", `123.455`, "12346"},
-		{"decimal(5,2)", `-123.455`, "-12346"},
+		{"decimal(5,2)", `123.455`, "error"},
+		{"decimal(5,2)", `123.4500`, "12345"},
+		{"decimal(5,2)", `0.30000000000000004`, "30"},
+		{"decimal(5,2)", `1e-20`, "error"},
+		{"decimal(38,2)", `1234567890123456.789`, "error"},
+		{"decimal", `0.99`, "error"},
+		{"decimal(5,2)", `-19.989999999999998`, "-1999"},
 		{"decimal(5,2)", `1000`, "error"},
 		{"decimal(5,2)", `1e999999999`, "error"},
 		{"decimal(5,2)", `"1/3"`, "error"},
@@ -70,7 +75,9 @@ func TestValues(t *testing.T) {
 		{"string", `"é\n"`, "é\n"},
 		{"string", `5`, "5"},
 		{"string", `{"a":1}`, "error"},
-		{"varchar(2)", `"漢字かな"`, "漢字"},
+		{"varchar(2)", `"漢字かな"`, "error"},
+		{"varchar(2)", `"漢字"`, "漢字"},
+		{"char(3)", `"漢字    "`, "漢字 "},
 		{"date", `"2026-01-02"`, "20455"},
 		{"date", `"1969-12-31"`, "-1"},
 		{"date", `"soon"`, "error"},
@@ -97,6 +104,14 @@ func TestValues(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s %s: %s, %v, want %s", c.kind, c.json, got, err, c.want)
+		}
+	}
+}
+
+func TestTimesThatORCCannotRepresent(t *testing.T) {
+	for second, fits := range map[string]bool{"58.999": true, "59": true, "59.0009": true, "59.001": false, "59.999999": false} {
+		if _, err := tableOf(t, "timestamp", Reading{ORC: true}).Rows([]byte(`{"c":"1969-12-31T23:59:` + second + `Z"}`)); (err == nil) != fits {
+			t.Errorf("second %s: %v", second, err)
 		}
 	}
 }

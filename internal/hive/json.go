@@ -47,7 +47,11 @@ func (t *Table) value(n *node, v raw) (any, error) {
 	case Date:
 		return t.date(v)
 	case Timestamp:
-		return t.timestamp(v)
+		at, err := t.timestamp(v)
+		if micros, _ := at.(int64); t.reading.ORC && micros < 0 && micros >= -999_000 {
+			return nil, fmt.Errorf("%.100s is in the last second before 1970, which ORC's readers return one second later; use Parquet", v)
+		}
+		return at, err
 	case Array, Map, Struct:
 		return t.container(n, v)
 	}
@@ -111,11 +115,25 @@ func decimal(of *Type, v raw) (any, error) {
 	}
 	scale := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(of.Scale)), nil)
 	r.Mul(r, new(big.Rat).SetInt(scale))
-	n, ok := new(big.Int).SetString(r.FloatString(0), 10) // rounds half away from zero, as Hive does
+	n, ok := new(big.Int).SetString(r.FloatString(0), 10) // rounds
 	if limit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(of.Precision)), nil); !ok || n.CmpAbs(limit) >= 0 {
 		return nil, errRange
 	}
+	if !r.IsInt() && !isFloatNoise(v.text(), r, n) {
+		return nil, fmt.Errorf("%.100s has more than the %d decimal places of its type; round it, or give the type a larger scale", v, of.Scale)
+	}
 	return n, nil
+}
+
+// isFloatNoise reports whether a number differs from its rounded value only as the result of arithmetic
+// on doubles does, such as 0.30000000000000004. A double is printed with at most 17 digits, of which 15 are reliable.
+func isFloatNoise(text string, exact *big.Rat, rounded *big.Int) bool {
+	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
+	if len(strings.Trim(strings.Replace(mantissa, ".", "", 1), "+-0")) > 17 {
+		return false
+	}
+	difference := new(big.Rat).Sub(exact, new(big.Rat).SetInt(rounded))
+	return difference.Abs(difference.Quo(difference, exact)).Cmp(big.NewRat(1, 1e15)) <= 0
 }
 
 func unpacked(v raw) (any, error) {
@@ -137,7 +155,13 @@ func (t *Table) text(of *Type, v raw) (any, error) {
 		return nil, unlike(v, "a string")
 	}
 	if of.Length > 0 && len(text) > of.Length && utf8.RuneCountInString(text) > of.Length {
-		text = string([]rune(text[:min(len(text), utf8.UTFMax*of.Length)])[:of.Length])
+		// As in SQL, only spaces may be cut off.
+		text = strings.TrimRight(text, " ")
+		length := utf8.RuneCountInString(text)
+		if length > of.Length {
+			return nil, fmt.Errorf("the text has %d characters, but its type allows %d; use a longer type or string", length, of.Length)
+		}
+		text += strings.Repeat(" ", of.Length-length)
 	}
 	return text, nil
 }

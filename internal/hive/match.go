@@ -37,6 +37,7 @@ const (
 type pick struct {
 	key, value raw
 	fit        fit
+	rival      raw // another key that fits equally well and has another value
 }
 
 func newMatcher(fields []Field, how *Reading, top bool) *matcher {
@@ -152,15 +153,25 @@ func (m *matcher) offer(key, value raw) {
 		best = max(best, m.fit(c, name))
 	}
 	for _, c := range candidates {
-		next, old := pick{key, value, m.fit(c, name)}, &m.picks[c.field]
+		next, old := pick{key: key, value: value, fit: m.fit(c, name)}, &m.picks[c.field]
 		// Where case matters, a key that is spelled for one field is not offered to its namesakes.
 		if m.reading.CaseSensitive && next.fit < best && (next.fit == wrongCase || next.fit == equivalent) {
 			continue
+		}
+		if next.fit == old.fit {
+			if next.rival = old.rival; next.contradicts(old) {
+				next.rival = old.key
+			}
 		}
 		if next.beats(old) {
 			*old = next
 		}
 	}
+}
+
+// contradicts reports whether two different keys have different values other than null.
+func (p *pick) contradicts(old *pick) bool {
+	return !p.value.isNull() && !old.value.isNull() && string(p.value) != string(old.value) && p.key.text() != old.key.text()
 }
 
 // beats reports whether p replaces old. Of two keys that fit equally the later wins, but a null
@@ -175,7 +186,11 @@ func (p *pick) beats(old *pick) bool {
 // check rejects a value that only a key in the wrong case supplies, if the user has asked OpenX
 // to distinguish case. The key may or may not mean this field, so both the value and NULL could
 // be wrong. Without OpenX, as for Iceberg, case only decides between keys, and the value is used.
+// It also rejects a choice between two keys that only their order would decide.
 func (m *matcher) check(p *pick) error {
+	if p.rival != nil {
+		return fmt.Errorf("the keys %.100s and %.100s both match it and have different values; spell one of them as the name", p.rival, p.key)
+	}
 	if p.fit == wrongCase && m.reading.OpenX && !p.value.isNull() {
 		return fmt.Errorf("the key %.100s differs in case and CaseInsensitive is false; spell the name as the key, or map it in ColumnToJsonKeyMappings", p.key)
 	}

@@ -15,6 +15,7 @@ type Reading struct {
 	TimeFormats    []string          // Joda patterns or "millis", tried before the usual forms
 	LooseStringify bool              // a string column stores a list or object as JSON
 	Base64         bool              // binary values are in base64
+	ORC            bool              // reject the times that ORC cannot represent
 
 	// OpenX applies the coercions of the OpenX SerDe: a single value fills a list, a list fills a
 	// struct by position, "" is NULL for lists, maps and structs, and map keys are lower-cased

@@ -28,7 +28,7 @@ func objects() (all []string) {
 			all = append(all, `{"z":-2,"price":-0.01,"tags":[],"deep":[],"m":{},"inner":{"b":{}},"at":"1969-12-31T23:59:58.5Z"}`)
 		default:
 			all = append(all, fmt.Sprintf(`{"z":%d,"tiny":%d,"name":"é %d","price":12.34,"big":"-%d1234567890123456789.0000000001","day":"%d-01-02","at":"2026-01-02T03:04:%02d.%d","ok":%v,
-				"f":1.5,"d":2.25,"tags":["a",null,"b"],"deep":[[1,2],[],null,[%d]],"m":{"k":{"x":%d,"y":[1]},"l":null},"inner":{"a":1,"b":{"c":"x"}},"series":%d,"code":"abcd"}`,
+				"f":1.5,"d":2.25,"tags":["a",null,"b"],"deep":[[1,2],[],null,[%d]],"m":{"k":{"x":%d,"y":[1]},"l":null},"inner":{"a":1,"b":{"c":"x"}},"series":%d,"code":"abc"}`,
 				i*i%1000-500, i%200-100, i, i+1, 1900+i%200, i%60, i%1000+1, i%3 == 0, i, int64(i)<<40, i/40*1000+i%40*5))
 		}
 	}
@@ -107,7 +107,6 @@ for i, (g, w) in enumerate(zip(got, want)):
         if name in ("price", "big") and e is not None: e = decimal.Decimal(e)
         if name == "day" and e is not None: e = datetime.date.fromisoformat(e)
         if name == "at": e = time(e)
-        if name == "code" and e is not None: e = e[:3]
         if name == "inner" and e is not None: e = {"a": e.get("a"), "b": {"c": e["b"].get("c")}}
         if name in ("f", "d") and e is not None: e = float(e)
         assert plain(value) == plain(e), (i, name, value, e)

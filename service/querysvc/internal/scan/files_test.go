@@ -148,7 +148,7 @@ func TestConvertedRecordsEqualRawRecords(t *testing.T) {
 	const columns = "ok boolean\ntiny tinyint\nbig bigint\nf float\nprice decimal(20,2)\ncode varchar(2)\nday date\nat timestamp\n" +
 		"items array<struct<Name:string,seen:timestamp>>\ncounts map<string,int>"
 	records := []string{
-		`{"OK":true,"tiny":-3,"big":9007199254740993,"f":1.5,"price":12.34,"code":"abc","day":"2026-03-04","at":"2026-03-04T05:06:07.123456+02:00",` +
+		`{"OK":true,"tiny":-3,"big":9007199254740993,"f":1.5,"price":12.34,"code":"ab","day":"2026-03-04","at":"2026-03-04T05:06:07.123456+02:00",` +
 			`"Items":[{"NAME":"é","seen":1772600767123},null],"counts":{"a":1,"b":null}}`,
 		`{"big":"7","at":1772600767.5,"items":[],"counts":{}}`, `{}`,
 	}
