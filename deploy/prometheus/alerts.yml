@@ -248,3 +248,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A delivery stream is paused or keeps failing. Run 'runnel cluster status'."
+
+      - alert: RunnelCatalogFilling
+        expr: max by (kind) (runnel_health_conditions{kind="catalog_filling"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The catalog is more than 80% full. Run 'runnel cluster status'."
+
+      - alert: RunnelCatalogFull
+        expr: max by (kind) (runnel_health_conditions{kind="catalog_full"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The catalog has no room for new tables and partitions. Run 'runnel cluster status'."
+
+      - alert: RunnelPartitionsMissing
+        expr: max by (kind) (runnel_health_conditions{kind="partitions_missing"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queries miss delivered files, because their partitions are not registered. Run 'runnel cluster status'."

@@ -274,6 +274,9 @@ tests:
       - {series: 'runnel_health_conditions{kind="capture_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="application_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="delivery_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="catalog_filling", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="catalog_full", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="partitions_missing", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="damage", instance="b"}', values: "0x70"}
       - {series: 'runnel_health_conditions{kind="disk_full", instance="a"}', values: "1x70"}
       - {series: 'runnel_store_spare_bytes{instance="a"}', values: "4096x70"}
@@ -343,6 +346,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: delivery_stalled}
             exp_annotations: {summary: "A delivery stream is paused or keeps failing. Run 'runnel cluster status'."}
+      - alertname: RunnelCatalogFilling
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: catalog_filling}
+            exp_annotations: {summary: "The catalog is more than 80% full. Run 'runnel cluster status'."}
+      - alertname: RunnelCatalogFull
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: catalog_full}
+            exp_annotations: {summary: "The catalog has no room for new tables and partitions. Run 'runnel cluster status'."}
+      - alertname: RunnelPartitionsMissing
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: partitions_missing}
+            exp_annotations: {summary: "Queries miss delivered files, because their partitions are not registered. Run 'runnel cluster status'."}
       - alertname: RunnelDiskFull
         eval_time: 1m
         exp_alerts:

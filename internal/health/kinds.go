@@ -35,6 +35,12 @@ const (
 	ApplicationStalled Kind = "application_stalled"
 	// DeliveryStalled means that a delivery stream is paused or keeps failing.
 	DeliveryStalled Kind = "delivery_stalled"
+	// CatalogFilling means that an account or the cluster has used most of its space in the catalog.
+	CatalogFilling Kind = "catalog_filling"
+	// CatalogFull means that the catalog rejects new tables and partitions, or is about to.
+	CatalogFull Kind = "catalog_full"
+	// PartitionsMissing means that delivery has written files whose partitions it could not register.
+	PartitionsMissing Kind = "partitions_missing"
 )
 
 // Class says how the conditions of a kind are reported.
@@ -69,6 +75,9 @@ var Classes = []Class{
 	{Kind: CaptureStalled, Check: "tables", Tenant: true},
 	{Kind: ApplicationStalled, Check: "sql", Tenant: true},
 	{Kind: DeliveryStalled, Check: "delivery", Tenant: true},
+	{Kind: CatalogFilling, Check: "catalog", Tenant: true},
+	{Kind: CatalogFull, Check: "catalog", Tenant: true},
+	{Kind: PartitionsMissing, Check: "catalog", Tenant: true},
 }
 
 // Class returns the kind's row of Classes. A kind that only a newer node knows is reported as a warning.

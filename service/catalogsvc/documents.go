@@ -18,6 +18,9 @@ func (d documents) SetDocument(ctx context.Context, name string, version uint32,
 			return err
 		}
 	}
+	if err := (space{d.broker}).admit(name, value); err != nil {
+		return err
+	}
 	return d.broker.SetDocument(ctx, name, version, value)
 }
 

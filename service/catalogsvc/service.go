@@ -33,6 +33,7 @@ func New(env *service.Env) *Service {
 func (s *Service) Register(r *service.Registry) error {
 	r.AWS(glue.ServiceWithCrawlers(s.Catalog, s.Crawlers))
 	grpcapi.RegisterSchemas(r.GRPC(grpcapi.SchemaRules(s.env.Home)), s.Catalog, s.env.Home)
+	space{s.env.Broker}.register(r)
 	return nil
 }
 

@@ -25,6 +25,7 @@ func (s *Service) registerHealth(r *service.Registry) {
 	}))
 	board := s.broker.Cluster().Health()
 	board.Add(s.conditions)
+	board.Add(s.backlog.conditions)
 	board.AddResumer(s.resumeRestored)
 }
 
@@ -59,6 +60,28 @@ func (s *Service) conditions() (all []health.Condition) {
 		}
 	}
 	return all
+}
+
+// missingPartitions returns the problem and its remedy if the table of a delivery stream lacks
+// partitions that were delivered, and otherwise "".
+func (s *Service) missingPartitions(name string) string {
+	blocked := s.backlog.blockedTables()
+	if len(blocked) == 0 {
+		return ""
+	}
+	d, err := s.broker.LookupDelivery(name)
+	if err != nil {
+		return ""
+	}
+	def, err := definition.Decode(d.Definition)
+	if err != nil || def.S3 == nil || def.S3.Conversion == nil {
+		return ""
+	}
+	realm, _ := s.env.Home.Split(name)
+	if c, ok := blocked[tableKey(realm, def.S3.Conversion.Database, def.S3.Conversion.Table)]; ok {
+		return c.Message + "; " + c.Remedy
+	}
+	return ""
 }
 
 // resumeRestored is a health.Resumer.

@@ -8,7 +8,9 @@ import (
 	"crypto/x509"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
@@ -27,6 +29,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/routes"
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -75,6 +78,7 @@ type Service struct {
 	catalog *catalog.Catalog
 	log     *slog.Logger
 	engine  *delivery.Engine // nil if cfg.Buckets is
+	backlog *partitionBacklog
 
 	resolver    FunctionResolver // may be nil
 	pauses      atomic.Pointer[decodedPauses]
@@ -83,7 +87,9 @@ type Service struct {
 
 // New returns the service. It reads the schemas for format conversion from c.
 func New(env *service.Env, cfg Config, c *catalog.Catalog) *Service {
-	return &Service{env: env, cfg: cfg, broker: env.Broker, catalog: c, log: env.Logger.With("part", "delivery")}
+	s := &Service{env: env, cfg: cfg, broker: env.Broker, catalog: c, log: env.Logger.With("part", "delivery")}
+	s.backlog = &partitionBacklog{kv: env.KV, broker: env.Broker, catalog: c, log: s.log, unsaved: map[string]deliveredFile{}}
+	return s
 }
 
 // Register implements service.Service.
@@ -130,7 +136,10 @@ func (s *Service) Run(ctx context.Context) error {
 		return nil
 	}
 	s.awaitMetadata(ctx)
+	var registering sync.WaitGroup
+	registering.Go(supervise.Func(ctx, func() { s.backlog.run(ctx) }))
 	s.engine.Run(ctx)
+	registering.Wait()
 	if s.cfg.Functions != nil {
 		if err := s.cfg.Functions.Close(); err != nil {
 			s.log.Warn("cannot stop the delivery stream functions", "error", err)
@@ -145,7 +154,7 @@ func (s *Service) places() *routes.Places {
 	return &routes.Places{
 		Buckets: s.cfg.Buckets, Reach: to, HTTP: to.HTTP(), Home: s.env.Home, AWS: s.cfg.AWS, Secrets: s.cfg.Secrets, FunctionsOf: s.FunctionsOf,
 		Iceberg: s.cfg.Iceberg, Schemas: registrySchemas{s.catalog},
-		Tables: func(of stream.Realm) convert.Tables { return tables{s.catalog, of, s.log} },
+		Tables: func(of stream.Realm) convert.Tables { return tables{s.catalog, of, s.backlog} },
 	}
 }
 
@@ -178,6 +187,9 @@ func (s *Service) Status(name string) (delivery.Status, bool) {
 	if s.engine != nil {
 		for _, status := range s.engine.Status() {
 			if status.Stream == name {
+				if problem := s.missingPartitions(name); problem != "" && !status.Failing {
+					status.LastError, status.LastFailure = problem, time.Now()
+				}
 				return status, true
 			}
 		}

@@ -134,6 +134,9 @@ func (s *statusServer) GetDeliveryStatus(ctx context.Context, req *runnelv1.GetD
 			Node: node, AtMs: share.LastFailureMs, Message: s.visibleError(ctx, &d, share.LastError), Recovered: succeededMs > share.LastFailureMs,
 		})
 	}
+	if problem := s.missingPartitions(d.Name); problem != "" {
+		resp.Errors = append(resp.Errors, &runnelv1.DeliveryError{Node: s.env.NodeID, AtMs: time.Now().UnixMilli(), Message: s.visibleError(ctx, &d, problem)})
+	}
 	slices.SortFunc(resp.Errors, func(a, b *runnelv1.DeliveryError) int { return cmp.Compare(b.AtMs, a.AtMs) })
 	return resp, nil
 }

@@ -2,7 +2,6 @@ package deliverysvc
 
 import (
 	"context"
-	"log/slog"
 	"path"
 	"slices"
 	"strings"
@@ -14,9 +13,9 @@ import (
 
 // tables gives format conversion the catalog's tables of one account and region.
 type tables struct {
-	all *catalog.Catalog
-	of  stream.Realm
-	log *slog.Logger
+	all     *catalog.Catalog
+	of      stream.Realm
+	backlog *partitionBacklog
 }
 
 // Columns implements convert.Tables.
@@ -33,21 +32,34 @@ func (t tables) Columns(ctx context.Context, database, table, version string) ([
 }
 
 // Landed implements convert.Tables: it registers the partition that an object's directories name,
-// as in year=2026/month=12/. A failure is logged and does not hold up delivery.
+// as in year=2026/month=12/. A failure does not hold up delivery, because waiting records can
+// expire. The partition goes into the backlog instead.
 func (t tables) Landed(ctx context.Context, database, table, bucket, name string) bool {
-	err := t.register(ctx, database, table, bucket, name)
+	file := deliveredFile{Realm: t.of, Database: database, Table: table, Bucket: bucket, Object: name}
+	err := file.register(ctx, t.all)
 	if err != nil {
-		t.log.Warn("cannot register a partition", "database", database, "table", table, "object", name, "error", err)
+		t.backlog.add(ctx, file, err)
 	}
 	return err == nil
 }
 
-func (t tables) register(ctx context.Context, database, table, bucket, name string) error {
-	found, err := t.all.Table(ctx, t.of, database, table, "")
-	if err != nil || len(found.PartitionKeys) == 0 {
+// deliveredFile is an object that holds rows of a table.
+type deliveredFile struct {
+	Realm           stream.Realm
+	Database, Table string
+	Bucket, Object  string
+}
+
+// register adds the file's partition to the catalog, if the table exists and needs one.
+func (f *deliveredFile) register(ctx context.Context, c *catalog.Catalog) error {
+	found, err := c.Table(ctx, f.Realm, f.Database, f.Table, "")
+	if stream.CodeOf(err) == stream.CodeNotFound {
+		return nil
+	}
+	if err != nil || len(found.PartitionKeys) == 0 || projected(&found) {
 		return err
 	}
-	parts := strings.Split(path.Dir(name), "/")
+	parts := strings.Split(path.Dir(f.Object), "/")
 	values, last := make([]string, len(found.PartitionKeys)), 0
 	for i, key := range found.PartitionKeys {
 		at := slices.IndexFunc(parts, func(part string) bool { return strings.HasPrefix(strings.ToLower(part), strings.ToLower(key.Name)+"=") })
@@ -59,9 +71,19 @@ func (t tables) register(ctx context.Context, database, table, bucket, name stri
 		}
 		last = max(last, at)
 	}
-	at := "s3://" + bucket + "/" + strings.Join(parts[:last+1], "/") + "/"
+	at := "s3://" + f.Bucket + "/" + strings.Join(parts[:last+1], "/") + "/"
 	if found.StorageDescriptor == nil || !strings.HasPrefix(at, strings.TrimSuffix(found.StorageDescriptor.Location, "/")+"/") {
 		return nil // the right to write to a bucket must not be enough to add files to any table
 	}
-	return t.all.AddPartition(ctx, t.of, database, table, values, at)
+	return c.AddPartition(ctx, f.Realm, f.Database, f.Table, values, at)
+}
+
+// projected reports whether queries compute the table's partitions and ignore the registered ones.
+func projected(t *catalog.Table) bool {
+	for name, value := range t.Parameters {
+		if strings.EqualFold(name, "projection.enabled") && strings.EqualFold(strings.TrimSpace(value), "true") {
+			return true
+		}
+	}
+	return false
 }

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/testnet"
+)
+
+const convertToClicks = `{"ExtendedS3DestinationConfiguration": {
+	"RoleARN": "arn:aws:iam::000000000000:role/any", "BucketARN": "arn:aws:s3:::lake", "Prefix": "clicks/day=7/",
+	"BufferingHints": {"SizeInMBs": 64, "IntervalInSeconds": 0},
+	"DataFormatConversionConfiguration": {
+		"SchemaConfiguration": {"DatabaseName": "Web", "TableName": "clicks", "RoleARN": "any"},
+		"InputFormatConfiguration": {"Deserializer": {"OpenXJsonSerDe": {}}}, "OutputFormatConfiguration": {"Serializer": {"ParquetSerDe": {}}}}}}`
+
+// fillCatalog adds pages of partitions to the table web.old in Europe until the account uses so many bytes.
+func fillCatalog(t *testing.T, b *broker.Broker, bytes int) {
+	t.Helper()
+	for {
+		used := b.Cluster().Metadata().DocumentBytes()["000000000000"]
+		if used >= bytes {
+			return
+		}
+		name := fmt.Sprintf("catalog/partitions/000000000000/eu-west-1/web/old/ID/%d", used)
+		value := `{"Format":1}` + strings.Repeat(" ", min(bytes-used, metadata.MaxDocumentBytes/2))
+		if err := b.SetDocument(t.Context(), name, 0, []byte(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestCatalogAlarms(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		n := startTestNodes(t, 1, newOutside(t).connect)[0]
+		destination := filepath.Join(t.TempDir(), "destination.json")
+		if err := os.WriteFile(destination, []byte(convertToClicks), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, table := range []string{"clicks", "old"} {
+			must(t, "n int", words("schema put web."+table+" --partition-keys ^day int^ --location s3://lake/"+table+inEurope)...)
+		}
+		mustRun(t, "delivery create d --destination "+destination+inEurope)
+		fillCatalog(t, n.Broker(), metadata.MaxAccountBytes*79/100)
+		awaitAlarms(t)
+		fillCatalog(t, n.Broker(), metadata.MaxAccountBytes*81/100)
+		awaitAlarm(t, health.CatalogFilling, "81% of its 16 MiB; the partitions of table web.old (000000000000, eu-west-1)")
+		fillCatalog(t, n.Broker(), metadata.MaxAccountBytes-64<<10)
+		awaitAlarm(t, health.CatalogFull, "account 000000000000 is full")
+		if o := call(t, "n int", words("schema put web.more")...); o.code == exitOK || !strings.Contains(o.err, "the catalog is full") {
+			t.Errorf("a new table in a full catalog: %+v", o)
+		}
+
+		mustRun(t, "delivery put d"+inEurope)
+		const problem = "s3://lake/clicks/day=7/"
+		if alarm := awaitAlarms(t, health.CatalogFull, health.PartitionsMissing)[1]; !strings.Contains(alarm.Seen, problem) {
+			t.Errorf("the alarm %q lacks the partition", alarm.Seen)
+		}
+		if out := must(t, "", words("delivery status d"+inEurope)...); !strings.Contains(out, problem) || !strings.Contains(out, "1 record in 1 object") {
+			t.Errorf("the status of the delivery stream:\n%s", out)
+		}
+
+		// No further record arrives, so only the stored backlog knows the partition.
+		n.Stop()
+		n.Restart()
+		awaitAlarms(t, health.CatalogFull, health.PartitionsMissing)
+		mustRun(t, "schema delete web.old"+inEurope)
+		awaitAlarms(t)
+		pages := n.Broker().Cluster().Metadata().Documents("catalog/partitions/000000000000/eu-west-1/web/clicks/")
+		if len(pages) != 1 || !strings.Contains(string(pages[0].Value), `"`+problem+`"`) {
+			t.Errorf("the partition is not registered: %d pages", len(pages))
+		}
+		if out := must(t, "", words("delivery status d"+inEurope)...); strings.Contains(out, problem) {
+			t.Errorf("the status after the remedy:\n%s", out)
+		}
+	})
+}
