@@ -117,7 +117,7 @@ on systemctl enable --now runnel-backup.timer
 on systemctl start runnel-backup
 on runnel backup verify /srv/backups
 
-on man runnel | grep -q 'runnel-server(1)'
+on env MANWIDTH=2000 man runnel | grep -q 'runnel-server(1)'
 on dpkg --remove runnel
 ! on systemctl is-active --quiet runnel || exit 1
 on test -d /var/lib/runnel -a ! -e /usr/bin/runnel

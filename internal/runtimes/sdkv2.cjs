@@ -2,10 +2,21 @@
 // Otherwise a handler would send its data to AWS.
 "use strict";
 
+// Under strict auth the node requires a signed Content-Type, except for S3. This SDK never signs it.
+function signContentType(signer) {
+  const signable = signer.isSignableHeader;
+  signer.isSignableHeader = function (name) {
+    return (name === "content-type" && this.serviceName !== "s3") || signable.call(this, name);
+  };
+}
+
 function patch(AWS) {
   const initialize = AWS.Service?.prototype?.initialize;
   if (!initialize) return;
+  let signerPatched = false;
   AWS.Service.prototype.initialize = function (config) {
+    if (!signerPatched) signContentType(AWS.Signers.V4.prototype); // it is defined after AWS.Service
+    signerPatched = true;
     const given = (key) => config?.[key] ?? AWS.config[this.serviceIdentifier]?.[key] ?? AWS.config[key];
     const service = String(this.api?.serviceId).toUpperCase().replace(/\W/g, "_");
     const endpoint = process.env[`AWS_ENDPOINT_URL_${service}`] || process.env.AWS_ENDPOINT_URL;
