@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/api/awsapi/internal/stall"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/memory"
 )
@@ -38,7 +39,7 @@ const (
 
 	// Each step of a body must arrive within bodyGrace and the time that bodyRate gives it.
 	bodyGrace = 10 * time.Second
-	bodyRate  = 256 << 10 // bytes a second
+	bodyRate  = stall.Rate // bytes a second
 )
 
 // body is the memory of one request: its bytes and its values.
@@ -49,7 +50,7 @@ type body struct {
 	turn    *turn // of a large one
 	whole   bool  // it has come as it was sent
 	control *http.ResponseController
-	upload  *upload // while it arrives
+	upload  *stall.Upload // while it arrives
 }
 
 // bodies hands out memory for requests and bounds how much is out.
@@ -59,7 +60,7 @@ type bodies struct {
 	turns  *turns    // three quarters of the budget are for large bodies
 	pool   sync.Pool // of *body
 
-	uploads uploads
+	uploads stall.Uploads
 }
 
 func newBodies(budget *memory.Share) *bodies {
@@ -67,8 +68,6 @@ func newBodies(budget *memory.Share) *bodies {
 		budget: budget, total: budget.Max(),
 		turns: newTurns(func() int { return max(1, int(budget.Capacity()*3/4/MaxBody)) }),
 		pool:  sync.Pool{New: func() any { return new(body) }},
-
-		uploads: uploads{all: map[*upload]struct{}{}},
 	}
 }
 
@@ -107,13 +106,13 @@ func (bs *bodies) read(control *http.ResponseController, r *http.Request) (*body
 
 // receive is fill for a body that loses its memory if it stalls while other requests need that.
 func (bs *bodies) receive(r *http.Request, b *body) *Error {
-	ctx, u := bs.uploads.begin(r, b.control)
+	ctx, u := bs.uploads.Begin(r, b.control)
 	b.upload = u
 	fault := bs.fill(ctx, r, b)
-	bs.uploads.end(u)
+	bs.uploads.End(u)
 	b.upload = nil
-	if u.evicted.Load() {
-		_ = b.control.SetReadDeadline(u.begun) // the server must not wait for the rest of the body
+	if u.Evicted() {
+		_ = b.control.SetReadDeadline(time.Now().Add(-time.Second)) // the server must not wait for the rest of the body
 		return errTooBusy
 	}
 	return fault
@@ -176,7 +175,7 @@ func (bs *bodies) charge(ctx context.Context, r *http.Request, b *body, bytes in
 	}
 	b.charged = bytes
 	if b.upload != nil {
-		b.upload.held.Store(bytes)
+		b.upload.Hold(bytes)
 	}
 	return nil
 }
@@ -198,7 +197,7 @@ func (bs *bodies) takeTurn(ctx context.Context, r *http.Request, b *body) bool {
 	ctx, cancel := context.WithTimeout(ctx, turnPatience)
 	defer cancel()
 	b.turn = bs.turns.take(ctx, sourceOf(r), b.control)
-	b.upload.resume()
+	b.upload.Resume()
 	if b.whole { // it grows as it is unpacked
 		b.turn.arrived()
 	}
@@ -214,9 +213,9 @@ func (bs *bodies) acquire(ctx context.Context, b *body, n int64) bool {
 	_ = b.control.SetReadDeadline(time.Time{})
 	ctx, cancel := context.WithTimeout(ctx, budgetPatience)
 	defer cancel()
-	stop := bs.uploads.wait(n)
+	stop := bs.uploads.Wait(n)
 	defer stop()
-	defer b.upload.resume()
+	defer b.upload.Resume()
 	return bs.budget.Acquire(ctx, n) == nil
 }
 

@@ -127,7 +127,7 @@ func TestStalledBodiesDoNotBlockSignedRequests(t *testing.T) {
 					}
 					cancel()
 					time.Sleep(time.Minute)
-					if !h.bodies.budget.TryAcquire(h.bodies.total) || len(h.bodies.uploads.all) > 0 {
+					if !h.bodies.budget.TryAcquire(h.bodies.total) || h.bodies.uploads.Len() > 0 {
 						t.Error("memory was not released")
 					}
 				})

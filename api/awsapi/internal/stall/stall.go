@@ -1,4 +1,5 @@
-package awsapi
+// Package stall evicts request bodies that have stopped arriving while other requests wait for their memory.
+package stall
 
 import (
 	"cmp"
@@ -12,27 +13,30 @@ import (
 )
 
 const (
-	// stallGrace is how far a body may fall behind bodyRate before it counts as stalled. It is well
-	// below budgetPatience, so that a request that waits for memory outlasts the bodies that hold it.
+	// Rate is the speed that a client is expected to keep, in bytes a second.
+	Rate = 256 << 10
+	// stallGrace is how far a body may fall behind Rate before it counts as stalled. It is well
+	// below the time that a request waits for memory, so that the request outlasts the bodies that hold it.
 	stallGrace = 250 * time.Millisecond
 	// reclaimEvery is how often stalled bodies are looked for while requests wait for memory.
 	reclaimEvery = 25 * time.Millisecond
 )
 
-// uploads tracks the bodies that are still arriving. A signature covers the whole body, so the
+// Uploads tracks the bodies that are still arriving. A signature covers the whole body, so the
 // sender of an incomplete one is not authenticated and must not be able to keep memory from other
 // requests. While requests wait for memory, stalled bodies are evicted, the longest stalled first.
-// Without a shortage nothing is evicted, and slow clients are served.
-type uploads struct {
+// Without a shortage nothing is evicted, and slow clients are served. The zero value is ready
+// for use, and is safe for concurrent use.
+type Uploads struct {
 	wanted atomic.Int64 // bytes that requests are waiting for
 
 	mu        sync.Mutex
-	all       map[*upload]struct{}
+	all       map[*Upload]struct{}
 	reclaimed time.Time // when reclaim last ran
 }
 
-// upload reads one request body and measures its progress.
-type upload struct {
+// Upload reads one request body and measures its progress.
+type Upload struct {
 	from    io.Reader
 	control *http.ResponseController
 	cancel  context.CancelFunc // ends the request's wait for memory or for a turn
@@ -43,40 +47,56 @@ type upload struct {
 	evicted atomic.Bool
 }
 
-// begin tracks the body of r until end is called. The returned context ends on eviction.
-func (us *uploads) begin(r *http.Request, control *http.ResponseController) (context.Context, *upload) {
+// Begin tracks the body of r until End is called. The returned context ends on eviction.
+func (us *Uploads) Begin(r *http.Request, control *http.ResponseController) (context.Context, *Upload) {
 	ctx, cancel := context.WithCancel(r.Context())
-	u := &upload{from: r.Body, control: control, cancel: cancel, begun: time.Now()}
+	u := &Upload{from: r.Body, control: control, cancel: cancel, begun: time.Now()}
 	u.due.Store(int64(stallGrace))
 	us.mu.Lock()
 	defer us.mu.Unlock()
+	if us.all == nil {
+		us.all = map[*Upload]struct{}{}
+	}
 	us.all[u] = struct{}{}
 	return ctx, u
 }
 
-// end stops tracking u. After it returns, u.control is not used: HTTP/2 forbids that once the
+// End stops tracking u. After it returns, u.control is not used: HTTP/2 forbids that once the
 // handler has returned.
-func (us *uploads) end(u *upload) {
+func (us *Uploads) End(u *Upload) {
 	us.mu.Lock()
 	defer us.mu.Unlock()
 	delete(us.all, u)
 	u.cancel()
 }
 
-// Read credits the sender with the time that its bytes are worth at bodyRate. The credit is capped
+// Read credits the sender with the time that its bytes are worth at Rate. The credit is capped
 // at stallGrace, so neither a trickle nor an early burst keeps a body from counting as stalled.
-func (u *upload) Read(p []byte) (int, error) {
+func (u *Upload) Read(p []byte) (int, error) {
 	if u.evicted.Load() { // the reader may have replaced the deadline that reclaim set
 		return 0, context.Canceled
 	}
 	n, err := u.from.Read(p)
-	now, earned := time.Since(u.begun), time.Duration(n)*time.Second/bodyRate
+	now, earned := time.Since(u.begun), time.Duration(n)*time.Second/Rate
 	u.due.Store(int64(min(time.Duration(u.due.Load())+earned, now+stallGrace)))
 	return n, err
 }
 
-// resume restarts the measurement after the node itself made the sender wait. u may be nil.
-func (u *upload) resume() {
+// Len returns the number of bodies that are arriving.
+func (us *Uploads) Len() int {
+	us.mu.Lock()
+	defer us.mu.Unlock()
+	return len(us.all)
+}
+
+// Hold sets how many bytes of memory the body holds.
+func (u *Upload) Hold(bytes int64) { u.held.Store(bytes) }
+
+// Evicted reports whether the body has been evicted.
+func (u *Upload) Evicted() bool { return u.evicted.Load() }
+
+// Resume restarts the measurement after the node itself made the sender wait. u may be nil.
+func (u *Upload) Resume() {
 	if u != nil {
 		u.due.Store(int64(time.Since(u.begun) + stallGrace))
 	}
@@ -85,7 +105,7 @@ func (u *upload) resume() {
 // reclaim evicts stalled bodies until they cover the memory that requests are waiting for. A body
 // that waits for memory or for a turn makes no progress either, and is evicted like the others:
 // otherwise waiting bodies alone could hold the whole budget.
-func (us *uploads) reclaim() {
+func (us *Uploads) reclaim() {
 	us.mu.Lock()
 	defer us.mu.Unlock()
 	now := time.Now()
@@ -94,7 +114,7 @@ func (us *uploads) reclaim() {
 	}
 	us.reclaimed = now
 	type candidate struct {
-		*upload
+		*Upload
 		late time.Duration
 	}
 	var stalled []candidate
@@ -119,8 +139,8 @@ func (us *uploads) reclaim() {
 	}
 }
 
-// wait notes that a request waits for n bytes, and reclaims memory until stop is called.
-func (us *uploads) wait(n int64) (stop func()) {
+// Wait notes that a request waits for n bytes, and reclaims memory until stop is called.
+func (us *Uploads) Wait(n int64) (stop func()) {
 	us.wanted.Add(n)
 	done := make(chan struct{})
 	go func() {
