@@ -24,6 +24,7 @@ const timeout = 10 * time.Second
 
 var (
 	errRevoked   = &auth.Error{Code: auth.CodeUnrecognized, Message: "You have signed out of this session. Sign in with an access key."}
+	errNoLeader  = stream.Errorf(stream.CodeUnavailable, "this node cannot reach the leader of the cluster's metadata, which knows the revoked sessions")
 	errOldFormat = stream.Errorf(stream.CodeValidation, `revoking a session needs format version %d; upgrade every node, then run "runnel cluster finalize"`, metadata.VersionRepair)
 )
 
@@ -118,7 +119,7 @@ func (s *Sessions) Resume(r *http.Request, token, region string) (auth.Session, 
 	defer cancel()
 	doc, err := s.meta.Document(ctx, documentPrefix+session.Caller.AccessKeyID)
 	if err != nil {
-		return session, stream.Wrap(stream.CodeUnavailable, err, "this node cannot check your session with the metadata leader; try again, or use another node")
+		return session, errNoLeader
 	}
 	if covers(doc, &session, token) {
 		return session, errRevoked
@@ -167,7 +168,7 @@ func (s *Sessions) revoke(ctx context.Context, session *auth.Session, token stri
 	doc, err := s.meta.Document(ctx, name)
 	switch {
 	case err != nil:
-		return err
+		return errNoLeader
 	case !s.revocable():
 		return errOldFormat
 	case covers(doc, session, token):
