@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/kv/internal/eventform"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -24,7 +25,7 @@ func TestPackedEventFormat(t *testing.T) {
 // The records exceed one put by their number or by their size, and the long keys count only once
 // in a packed event.
 func TestPackedEventsFitIntoPuts(t *testing.T) {
-	for _, size := range []int{0, 900, maxPackedBytes} {
+	for _, size := range []int{0, 900, eventform.MaxPackedBytes} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			inWorld(t, &world{size: 1}, func(t *testing.T, w *world) {
 				check(t, w.createStream("s", 1))
@@ -35,7 +36,7 @@ func TestPackedEventsFitIntoPuts(t *testing.T) {
 					records, e.sent[k] = append(records, stream.Record{PartitionKey: k, Data: []byte(data)}), append(e.sent[k], data)
 				}
 				events := Pack("s", records)
-				if packed := slices.ContainsFunc(events, func(e Event) bool { return e.PartitionKey == "" }); packed != (size < maxPackedBytes) {
+				if packed := slices.ContainsFunc(events, func(e Event) bool { return e.PartitionKey == "" }); packed != (size < eventform.MaxPackedBytes) {
 					t.Errorf("records of %d bytes: packed is %v", size, packed)
 				}
 				commit(t, w.at(0), Txn{Emit: events})

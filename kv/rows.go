@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/runnel-io/runnel/kv/internal/eventform"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -96,8 +97,8 @@ func (r *eventRow) encode(e *encoder) {
 }
 
 func (r *eventRow) decode(d *decoder) {
-	if *r = (eventRow{d.Text(), d.Rest()}); r.PartitionKey == "" {
-		_, ok := unpack(make([]stream.Record, 0, MaxPackedRecords), stream.Record(*r))
+	if *r = (eventRow{d.Text(), d.Rest()}); r.PartitionKey == "" && !eventform.IsSealed(stream.Record(*r)) {
+		_, ok := eventform.Unpack(make([]stream.Record, 0, MaxPackedRecords), stream.Record(*r))
 		d.Require(ok)
 	}
 }

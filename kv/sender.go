@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/kv/internal/eventform"
 	"github.com/runnel-io/runnel/kv/internal/shardput"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -207,7 +208,7 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 		return nil
 	}
 	records := map[uint64]stream.Record{}
-	err := s.scanEvents(o.head, func(event uint64, r stream.Record) bool {
+	err := s.scanEvents(ctx, o.head, func(event, _ uint64, r stream.Record) bool {
 		records[event] = stream.Record{PartitionKey: r.PartitionKey, Data: slices.Clone(r.Data)}
 		return event < last
 	})
@@ -233,7 +234,7 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 				if !ok { // discarded since the outbox was read
 					return errOutboxChanged
 				}
-				put.Records, _ = unpack(put.Records, r) // decodeRow has checked it
+				put.Records, _ = eventform.Unpack(put.Records, r) // decodeRow has checked it
 			}
 			return d.Settle(ctx, put)
 		})
@@ -256,19 +257,27 @@ func (s *sender) rememberEnds(b batch) {
 	}
 }
 
-// scanEvents calls each, until it returns false, for the outbox's events from a number on.
-func (s *sender) scanEvents(from uint64, each func(event uint64, r stream.Record) bool) error {
-	return s.relay.readError(scanRows(s.relay.disk, s.id.eventSpan(s.relay.group.ID, from), false, func(k, v []byte) error {
+// scanEvents calls each, until it returns false, for the outbox's events from a number on. It opens
+// sealed events; cost is that of the stored form.
+func (s *sender) scanEvents(ctx context.Context, from uint64, each func(event, cost uint64, r stream.Record) bool) error {
+	var keyErr error // is no fault of the replica, so it must not reach readError
+	err := scanRows(s.relay.disk, s.id.eventSpan(s.relay.group.ID, from), false, func(k, v []byte) error {
 		var r eventRow
 		if err := decodeRow(k, v, &r); err != nil {
 			return err
 		}
 		_, _, _, event, err := key.ParseKVEvent(k)
-		if err == nil && !each(event, stream.Record(r)) {
+		if err != nil {
+			return err
+		}
+		var opened stream.Record
+		opened, keyErr = eventform.Open(ctx, s.relay.store.cfg.Keys, s.id.stream, stream.Record(r))
+		if keyErr != nil || !each(event, eventCost(stream.Record(r)), opened) {
 			return errStop
 		}
-		return err
-	}))
+		return nil
+	})
+	return cmp.Or(s.relay.readError(err), keyErr)
 }
 
 // plan returns a batch of the oldest events from a number on. It has no parts if there are none.
@@ -281,9 +290,9 @@ func (s *sender) plan(ctx context.Context, from uint64) (batch, error) {
 	var keys []string
 	var records []stream.Record
 	var total putSize
-	err := s.scanEvents(from, func(event uint64, r stream.Record) bool {
-		records, _ = unpack(records[:0], r) // decodeRow has checked it
-		e := pendingEvent{event, eventCost(r), putSize{len(records), recordBytes(records) + recordOverhead*len(records)}}
+	err := s.scanEvents(ctx, from, func(event, cost uint64, r stream.Record) bool {
+		records, _ = eventform.Unpack(records[:0], r) // decodeRow has checked it
+		e := pendingEvent{event, cost, putSize{len(records), eventform.Size(records) + recordOverhead*len(records)}}
 		events, keys, total = append(events, e), append(keys, records[0].PartitionKey), total.plus(e.size)
 		return total.records < batchRecords && total.bytes < batchBytes
 	})

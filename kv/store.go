@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/raftlog"
@@ -26,6 +27,8 @@ type Config struct {
 	// BacklogBytes limits the undelivered events in one outbox. An event counts with its data, its
 	// partition key and 64 bytes. The default is 256 MiB.
 	BacklogBytes uint64
+	// Keys opens sealed events. Without it they stay in their outbox.
+	Keys *envelope.Keys
 	// OnCorrupt, if set, is called when a read finds a corrupt row.
 	OnCorrupt func(group uint32, err error)
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/kv/internal/eventform"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -140,8 +141,15 @@ func (p Put) check() error {
 }
 
 func (e Event) check() error {
+	if eventform.IsSealed(e.record()) && len(e.Data) <= MaxEventBytes+eventform.SealOverhead {
+		return stream.CheckFullName(e.Stream)
+	}
+	return e.checkPlain()
+}
+
+func (e Event) checkPlain() error {
 	if e.PartitionKey == "" {
-		if records, ok := unpack(make([]stream.Record, 0, MaxPackedRecords), e.record()); ok && recordBytes(records) <= maxPackedBytes {
+		if records, ok := eventform.Unpack(make([]stream.Record, 0, MaxPackedRecords), e.record()); ok && eventform.Size(records) <= eventform.MaxPackedBytes {
 			e.PartitionKey = records[0].PartitionKey
 		}
 	}

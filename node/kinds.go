@@ -16,7 +16,7 @@ var groupKinds = []struct {
 }{
 	{broker.ShardKind(), func(*Node, *kernel.Cluster) {}}, // broker.Open registers it
 	{kv.Kind, func(n *Node, c *kernel.Cluster) {
-		n.kv = kv.New(c, kv.Config{Memory: n.memory, OnCorrupt: n.replicaCorrupt})
+		n.kv = kv.New(c, kv.Config{Memory: n.memory, Keys: n.dataKeys, OnCorrupt: n.replicaCorrupt})
 	}},
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	kernel "github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/fault"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/peer"
@@ -107,10 +108,11 @@ type Config struct {
 
 // Node is a running node. Any goroutine may call its methods.
 type Node struct {
-	cfg    Config
-	memory *memory.Plan
-	log    *slog.Logger
-	id     string
+	cfg      Config
+	memory   *memory.Plan
+	dataKeys *envelope.Keys // of what services store encrypted
+	log      *slog.Logger
+	id       string
 	// start is of this process; see metadata.Node.Outdates. 0 if the node is alone.
 	start uint64
 
@@ -223,6 +225,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 		Node:  repairHooks{n},
 		Kinds: Kinds(), Tier: n.tier.client,
 		Register: func(c *kernel.Cluster) {
+			n.dataKeys = envelope.New(n.cfg.Keys)
 			n.hostKinds(c)
 			n.tier.shared.Register(c)
 			n.queryPeers = querysvc.NewPeers(c)

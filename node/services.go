@@ -68,7 +68,7 @@ func (n *Node) queryDir() string {
 func (n *Node) env() *service.Env {
 	env := &service.Env{
 		Broker: n.broker, KV: n.kv, Client: n.internalClient, NodeID: n.id, Home: n.home(), Strict: n.cfg.Auth == auth.Strict,
-		Stopping: n.servers.stopping, Now: n.cfg.Broker.Now, Logger: n.log, Trace: n.cfg.Trace, Memory: n.memory,
+		Stopping: n.servers.stopping, Now: n.cfg.Broker.Now, Logger: n.log, Trace: n.cfg.Trace, Memory: n.memory, Keys: n.dataKeys,
 	}
 	if env.Now == nil {
 		env.Now = time.Now

@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/tracing"
 	"github.com/runnel-io/runnel/kv"
@@ -48,6 +49,8 @@ type Env struct {
 
 	// Memory has the shares of the node's heap. It is nil in tests without a node.
 	Memory *memory.Plan
+	// Keys encrypts stored values. It is nil if the node has no key ring.
+	Keys *envelope.Keys
 
 	NodeID string
 	Home   stream.Realm // the account and region of callers that name no others

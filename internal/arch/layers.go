@@ -23,7 +23,7 @@ var layers = [][]string{
 	{"broker/placement"},
 	{"broker/metadata"},
 	{"raftlog"},
-	{"storage"},
+	{"storage", "internal/envelope"},
 	{"auth", "keyring", "proto"},
 	{"internal"},
 	{"stream"},
@@ -34,6 +34,7 @@ var misplaced = map[string]string{
 	"client/clienttest":    "it starts a whole node for the tests of the client's users, who look for it beside the client",
 	"internal/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
 	"internal/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
+	"internal/envelope":    "kv and the services share it, it needs keyring, and outside internal/ its names would be frozen",
 	"broker/metadata":      "the metadata group also holds the topology, which cluster needs, and its import path is released",
 	"broker/placement":     "it also places replicas and leaders for cluster, and its import path is released",
 }

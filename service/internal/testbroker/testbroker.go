@@ -10,6 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/envelope"
+	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
@@ -23,11 +25,17 @@ var Home = stream.Realm{Account: "000000000000", Region: "us-east-1"}
 type Node struct {
 	Broker *broker.Broker
 	KV     *kv.Store
+	Keys   *envelope.Keys // of the key ring that StartWithKeys was given
 	t      testing.TB
 }
 
 // Start starts a node that ends with the test. change may alter its configuration.
 func Start(t testing.TB, change ...func(*broker.Config)) *Node {
+	return StartWithKeys(t, nil, change...)
+}
+
+// StartWithKeys is Start for a node with a key ring.
+func StartWithKeys(t testing.TB, ring keyring.KMS, change ...func(*broker.Config)) *Node {
 	const id = "000000000000000a"
 	n, fs := &Node{t: t}, storage.NewCrashableMem()
 	fatal := func(err error) { t.Error(err) }
@@ -43,8 +51,9 @@ func Start(t testing.TB, change ...func(*broker.Config)) *Node {
 	for _, f := range change {
 		f(&cfg)
 	}
+	n.Keys = envelope.New(ring)
 	n.Broker, err = broker.Open(t.Context(), cfg,
-		broker.Deps{Store: disk, Host: host, Register: func(c *cluster.Cluster) { n.KV = kv.New(c, kv.Config{}) }})
+		broker.Deps{Store: disk, Host: host, Keys: ring, Register: func(c *cluster.Cluster) { n.KV = kv.New(c, kv.Config{Keys: n.Keys}) }})
 	n.Must(err)
 	t.Cleanup(func() {
 		n.Must(errors.Join(n.Broker.Close(context.Background()), host.Close(context.Background()), disk.Close()))
