@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -34,14 +36,15 @@ type Lease struct {
 	OnRetry func(error)
 
 	store     *kv.Store
+	keys      *envelope.Keys
 	partition kv.Partition
 	head      head
 	revision  uint64
 }
 
 // Acquire takes the lease of an application for one of its generations.
-func Acquire(ctx context.Context, store *kv.Store, id string, generation int64) (*Lease, error) {
-	l := &Lease{store: store, partition: Partition(id)}
+func Acquire(ctx context.Context, store *kv.Store, keys *envelope.Keys, id string, generation int64) (*Lease, error) {
+	l := &Lease{store: store, keys: keys, partition: Partition(id)}
 	item, err := store.Get(ctx, l.partition, []byte(headKey))
 	if err != nil {
 		return nil, err
@@ -55,7 +58,7 @@ func Acquire(ctx context.Context, store *kv.Store, id string, generation int64) 
 	l.revision, l.head.Owner, l.head.Generation = item.Revision, rand.Text(), generation
 	var txn kv.Txn
 	for prefix, s := range map[string]span{setupPrefix: l.head.Setup, logPrefix: l.head.Log} {
-		uncommitted := span{s.Next, math.MaxUint64}.keys(prefix)
+		uncommitted := span{First: s.Next, Next: math.MaxUint64}.keys(prefix)
 		page, err := store.Scan(ctx, l.partition, kv.Query{Range: uncommitted, MaxItems: 1})
 		if err != nil {
 			return nil, err
@@ -85,7 +88,7 @@ func (l *Lease) Setup(ctx context.Context) ([][]byte, error) {
 	return l.read(ctx, setupPrefix, l.head.Setup)
 }
 
-// Log returns the last snapshot, followed by the steps since then.
+// Log returns the last snapshot, followed by the steps since then. It waits for their keys.
 func (l *Lease) Log(ctx context.Context) ([][]byte, error) { return l.read(ctx, logPrefix, l.head.Log) }
 
 func (l *Lease) read(ctx context.Context, prefix string, s span) ([][]byte, error) {
@@ -101,6 +104,9 @@ func (l *Lease) read(ctx context.Context, prefix string, s span) ([][]byte, erro
 		q = page.Next
 	}
 	if uint64(len(chunks)) == s.Next-s.First {
+		if err := l.openChunks(ctx, prefix, s, chunks); err != nil {
+			return nil, err
+		}
 		return Entries(slices.Concat(chunks...)).split()
 	}
 	if err := l.commit(ctx, l.head, kv.Txn{}); err != nil { // a new owner may have replaced them
@@ -118,6 +124,9 @@ type Change struct {
 	Snapshot bool
 	Progress Progress
 	Output   []Output
+	// Key encrypts this and later changes, except their Setup, which has no values of the input.
+	// Nil keeps the previous key, unless Snapshot is set.
+	Key *envelope.Ref
 }
 
 // Merge adds the effect of a later change, whose memory c takes over.
@@ -130,6 +139,7 @@ func (c *Change) Merge(later Change) {
 	} else {
 		c.Log = append(c.Log, later.Log...)
 	}
+	c.Key = cmp.Or(later.Key, c.Key) // the earlier output needs it in any case
 	c.Progress, c.Output = later.Progress, append(c.Output, later.Output...)
 }
 
@@ -138,19 +148,32 @@ func (c *Change) Merge(later Change) {
 func (l *Lease) Commit(ctx context.Context, c Change) error {
 	next := l.head
 	next.Progress = c.Progress
+	if c.Key != nil || c.Snapshot {
+		next.Key = c.Key
+	}
+	key, err := l.sealer(ctx, next.Key)
+	if err != nil {
+		return err
+	}
 	var txn kv.Txn
-	next.Setup.write(&txn, setupPrefix, c.Setup, len(c.Setup) > 0)
-	next.Log.write(&txn, logPrefix, c.Log, c.Snapshot)
+	next.Setup.write(&txn, setupPrefix, c.Setup, len(c.Setup) > 0, false)
+	next.Log.write(&txn, logPrefix, c.Log, c.Snapshot, key.active())
 	for ; len(txn.Put) > txnChunks; txn.Put = txn.Put[txnChunks:] {
-		if err := l.commit(ctx, l.head, kv.Txn{Put: txn.Put[:txnChunks:txnChunks]}); err != nil {
+		if err := l.commit(ctx, l.head, kv.Txn{Put: key.chunks(txn.Put[:txnChunks:txnChunks])}); err != nil {
 			return err
 		}
 	}
-	next.emit(&txn, c.Output)
+	txn.Put = key.chunks(txn.Put)
+	if err := next.emit(&txn, c.Output, key); err != nil {
+		return err
+	}
 	return l.commit(ctx, next, txn)
 }
 
-func (s *span) write(txn *kv.Txn, prefix string, data []byte, replace bool) {
+func (s *span) write(txn *kv.Txn, prefix string, data []byte, replace, sealed bool) {
+	if replace {
+		s.Sealed = 0
+	}
 	if replace && s.Next-s.First > maxPointDeletes {
 		txn.DeleteRanges, s.First = append(txn.DeleteRanges, s.keys(prefix)), s.Next
 	}
@@ -160,6 +183,9 @@ func (s *span) write(txn *kv.Txn, prefix string, data []byte, replace bool) {
 	for chunk := range slices.Chunk(data, chunkBytes) {
 		txn.Put = append(txn.Put, kv.Put{Key: numberedKey(prefix, s.Next), Value: chunk})
 		s.Next++
+		if sealed {
+			s.Sealed++
+		}
 	}
 }
 

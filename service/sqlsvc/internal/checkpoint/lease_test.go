@@ -20,7 +20,7 @@ func withLease(t *testing.T, f func(*testing.T, *testbroker.Node, *Lease)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := testbroker.Start(t)
 		n.Create("out", 1)
-		l, err := Acquire(t.Context(), n.KV, "a", 2)
+		l, err := Acquire(t.Context(), n.KV, nil, "a", 2)
 		n.Must(err)
 		f(t, n, l)
 	})
@@ -41,10 +41,10 @@ func rows(t *testing.T, n *testbroker.Node) (all []string) {
 
 func TestNewLeaseFencesTheOld(t *testing.T) {
 	withLease(t, func(t *testing.T, n *testbroker.Node, old *Lease) {
-		if _, err := Acquire(t.Context(), n.KV, "a", 1); !errors.Is(err, ErrFenced) {
+		if _, err := Acquire(t.Context(), n.KV, nil, "a", 1); !errors.Is(err, ErrFenced) {
 			t.Errorf("an earlier generation: %v", err)
 		}
-		l, err := Acquire(t.Context(), n.KV, "a", 2)
+		l, err := Acquire(t.Context(), n.KV, nil, "a", 2)
 		n.Must(err)
 		if err := old.Commit(t.Context(), Change{Output: to(Target{Stream: "out"}, "old")}); !errors.Is(err, ErrFenced) {
 			t.Errorf("the old lease: %v", err)
@@ -65,7 +65,7 @@ func TestLargeSnapshotIsAtomic(t *testing.T) {
 		reopen := func(want ...[]byte) {
 			t.Helper()
 			var err error
-			l, err = Acquire(t.Context(), n.KV, "a", 2)
+			l, err = Acquire(t.Context(), n.KV, nil, "a", 2)
 			n.Must(err)
 			if got, err := l.Log(t.Context()); err != nil || !slices.EqualFunc(got, want, bytes.Equal) {
 				t.Fatalf("the log has %d entries that differ from the %d expected; error %v", len(got), len(want), err)

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// MaxDataBytes limits the data of an output record. It leaves room for any partition key.
+// MaxDataBytes limits the data of an output record. It leaves room for any partition key, or for an envelope.
 const MaxDataBytes = kv.MaxEventBytes - 1024
 
 // Target is where committed records wait for delivery. Exactly one field is set.
@@ -29,15 +30,20 @@ type Output struct {
 	Records []stream.Record
 }
 
-func (h *head) emit(txn *kv.Txn, outputs []Output) {
+func (h *head) emit(txn *kv.Txn, outputs []Output, key sealer) error {
 	filling := map[Target]int{} // the index in txn.Put of each queue's last item
-	added := map[Target]int64{}
+	firstItem := len(txn.Put)
+	var queues []Target // of each item from firstItem on
 	for _, o := range outputs {
 		if !slices.Contains(h.Targets, o.Target) {
 			h.Targets = append(slices.Clip(h.Targets), o.Target)
 		}
 		if o.Target.Queue == "" {
-			txn.Emit = append(txn.Emit, kv.Pack(o.Target.Stream, o.Records)...)
+			events, err := key.events(kv.Pack(o.Target.Stream, o.Records))
+			if err != nil {
+				return err
+			}
+			txn.Emit = append(txn.Emit, events...)
 			continue
 		}
 		for _, r := range o.Records {
@@ -45,16 +51,22 @@ func (h *head) emit(txn *kv.Txn, outputs []Output) {
 			if !ok || len(txn.Put[at].Value)+len(r.Data) > chunkBytes {
 				at, filling[o.Target] = len(txn.Put), len(txn.Put)
 				txn.Put = append(txn.Put, kv.Put{Key: numberedKey(o.Target.queuePrefix(), h.NextQueued)})
+				queues = append(queues, o.Target)
 				h.NextQueued++
 			}
-			before := txn.Put[at].Value
-			txn.Put[at].Value = Entries(before).Add(r.Data)
-			added[o.Target] += int64(len(txn.Put[at].Value) - len(before))
+			txn.Put[at].Value = Entries(txn.Put[at].Value).Add(r.Data)
 		}
+	}
+	added := map[Target]int64{}
+	for i, t := range queues {
+		item := &txn.Put[firstItem+i]
+		*item = key.item(*item)
+		added[t] += int64(len(item.Value))
 	}
 	for t, bytes := range added {
 		txn.Add = append(txn.Add, kv.Add{Key: t.sizeKey(), Delta: bytes})
 	}
+	return nil
 }
 
 // Targets returns the targets that may have undelivered records.
@@ -85,6 +97,7 @@ func Backlog(ctx context.Context, store *kv.Store, id string, t Target) (bytes i
 // queue is at least once. It is not safe for concurrent use.
 type Queue struct {
 	store     *kv.Store
+	keys      *envelope.Keys
 	partition kv.Partition
 	target    Target
 	unread    kv.Range // skips the tombstones of removed items
@@ -98,9 +111,9 @@ type Queued struct {
 }
 
 // OpenQueue returns the queue of an application's output.
-func OpenQueue(store *kv.Store, id, output string) *Queue {
+func OpenQueue(store *kv.Store, keys *envelope.Keys, id, output string) *Queue {
 	t := Target{Queue: output}
-	return &Queue{store: store, partition: Partition(id), target: t, unread: kv.Prefix([]byte(t.queuePrefix()))}
+	return &Queue{store: store, keys: keys, partition: Partition(id), target: t, unread: kv.Prefix([]byte(t.queuePrefix()))}
 }
 
 // Peek returns the oldest records, up to about 1 MiB, and whether more follow.
@@ -110,7 +123,11 @@ func (q *Queue) Peek(ctx context.Context) (records []Queued, more bool, err erro
 		return nil, false, err
 	}
 	for _, item := range page.Items {
-		entries, err := Entries(item.Value).split()
+		value, err := q.open(ctx, item)
+		if err != nil {
+			return nil, false, err
+		}
+		entries, err := Entries(value).split()
 		if err != nil {
 			return nil, false, err
 		}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
@@ -50,12 +51,17 @@ type head struct {
 	Progress   Progress `json:"progress"`
 	Targets    []Target `json:"targets,omitempty"` // that may have undelivered records
 	NextQueued uint64   `json:"nextQueued,omitempty"`
+	// Key, if set, encrypts new chunks of the log and new output.
+	Key *envelope.Ref `json:"key,omitempty"`
 }
 
 // span is the chunks from First up to but not including Next. Later chunks are not committed.
 type span struct {
 	First uint64 `json:"first"`
 	Next  uint64 `json:"next"`
+	// Sealed is how many of the last chunks are envelopes. Encryption can begin in the middle of a
+	// log, but ends only when the log is replaced.
+	Sealed uint64 `json:"sealed,omitempty"`
 }
 
 func numberedKey(prefix string, n uint64) []byte {

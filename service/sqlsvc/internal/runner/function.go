@@ -44,7 +44,7 @@ type functionSender struct {
 
 func (f *functionSender) run() error {
 	s := f.session
-	queue := checkpoint.OpenQueue(s.runner.cfg.KV, s.app.ID, f.output.ID)
+	queue := checkpoint.OpenQueue(s.runner.cfg.KV, s.runner.cfg.Keys, s.app.ID, f.output.ID)
 	for s.ctx.Err() == nil {
 		var records []checkpoint.Queued
 		var more bool

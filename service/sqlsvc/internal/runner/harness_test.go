@@ -11,10 +11,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/testenv"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
@@ -31,6 +33,8 @@ type world struct {
 	runner  *Runner
 	objects sync.Map
 	handler function
+	ring    ring
+	version atomic.Uint32 // of the format
 }
 
 // function is a user's function, which responds to each record.
@@ -55,7 +59,10 @@ func (f *function) Invoke(_ context.Context, _ processing.Function, request []by
 
 func simulate(t *testing.T, cfg Config, f func(*testing.T, *world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{Node: testbroker.Start(t), t: t}
+		w := &world{t: t}
+		w.Node = testbroker.StartWithKeys(t, &w.ring)
+		w.version.Store(metadata.ProgramVersion)
+		cfg.Keys, cfg.FormatVersion = w.Keys, w.version.Load
 		w.Create("in", 1)
 		w.Create("out", 1)
 		cfg.Source = source.Env{Broker: w.Broker, Home: testbroker.Home, Now: time.Now, FunctionsOf: func(stream.Realm) processing.Functions { return &w.handler }, OpenObject: w.openObject, Strict: true}

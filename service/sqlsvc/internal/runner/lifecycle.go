@@ -64,7 +64,7 @@ func (r *Runner) serve(ctx context.Context, a app.Summary) {
 }
 
 func (r *Runner) attempt(ctx context.Context, seen app.Summary) error {
-	lease, err := checkpoint.Acquire(ctx, r.cfg.KV, seen.ID, seen.Generation)
+	lease, err := checkpoint.Acquire(ctx, r.cfg.KV, r.cfg.Keys, seen.ID, seen.Generation)
 	if err != nil {
 		return err
 	}

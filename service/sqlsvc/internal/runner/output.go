@@ -152,6 +152,7 @@ func (s *session) submit(change checkpoint.Change) error {
 		s.meter.wrote(o.index, o.records)
 		o.records, o.data = nil, nil
 	}
+	change.Key = s.key
 	size := m.buffered
 	m.buffered = load{}
 	return s.committer.add(change, size)

@@ -87,6 +87,7 @@ func (s *session) open(lease *checkpoint.Lease) error {
 	var log [][]byte
 	resume := last != nil && (last.Run == a.Run.Number || a.Run.Position == app.LastStoppedPoint)
 	if resume {
+		s.key = lease.Key()
 		if log, err = lease.Log(s.ctx); err != nil {
 			return readError(err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
@@ -44,9 +45,12 @@ const (
 type Config struct {
 	Source    source.Env
 	KV        *kv.Store
+	Keys      *envelope.Keys // nil if the node has no key ring
 	Apps      *app.Store
 	Logger    *slog.Logger
 	ClusterID func() string // as in app.Run.Cluster
+	// FormatVersion returns the cluster's format version. It is called only for an encrypted source.
+	FormatVersion func() uint32
 
 	// Plan limits the code and state of all applications on this node. If it is nil, Memory does; 1 GiB by default.
 	Plan   *memory.Plan

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
@@ -42,6 +43,7 @@ type session struct {
 	// The rest belongs to the goroutine that runs the engine.
 	machine     *machine
 	progress    checkpoint.Progress // after the last complete step
+	key         *envelope.Ref       // encrypts the checkpoint; nil until the source has been encrypted
 	codeBytes   int64               // the memory of program
 	busy        bool
 	bufferBytes int // see resizeBuffers
@@ -193,7 +195,7 @@ func (s *session) process(feed *source.Feed) error {
 		s.meter.read(batch)
 		s.resizeBuffers(true)
 		s.taps.subscribe(s.machine.instance, batch.AllColumns)
-		if err := s.execute(step{batch: batch, cursor: feed.Cursor()}); err != nil {
+		if err := s.execute(step{batch: batch, cursor: feed.Cursor(), snapshot: s.useKey(feed.Key())}); err != nil {
 			return err
 		}
 		s.meter.finished()

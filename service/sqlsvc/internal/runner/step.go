@@ -30,9 +30,10 @@ type machine struct {
 
 // step is the application of one batch, which is the unit of the log.
 type step struct {
-	batch  *source.Batch
-	cursor source.Cursor // after the batch
-	setup  *setup        // to store with a snapshot after the step, or nil
+	batch    *source.Batch
+	cursor   source.Cursor // after the batch
+	setup    *setup        // to store with a snapshot after the step, or nil
+	snapshot bool          // replace the log after the step, even without a setup
 
 	logged  bool             // the batch is in the log
 	emitted map[string]int64 // records that an earlier session committed, by output ID
@@ -74,7 +75,7 @@ func (s *session) execute(st step) error {
 	if err != nil {
 		return failure{err}
 	}
-	change := checkpoint.Change{Progress: checkpoint.Progress{Cursor: st.cursor, TimeMs: st.batch.Bound}, Snapshot: st.setup != nil || m.snapshotDue()}
+	change := checkpoint.Change{Progress: checkpoint.Progress{Cursor: st.cursor, TimeMs: st.batch.Bound}, Snapshot: st.setup != nil || st.snapshot || m.snapshotDue()}
 	if st.setup != nil {
 		if change.Setup, err = st.setup.encode(); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -48,6 +49,7 @@ type Feed struct {
 	reader  *reader
 	timeMs  int64
 	failing bool
+	key     *envelope.Ref // see Key
 
 	wantAll  atomic.Bool
 	all      bool   // the value of wantAll for which decoders were made
@@ -122,7 +124,11 @@ func (f *Feed) Next(ctx context.Context, timerMs int64) (*Batch, error) {
 		bufferPool.Put(f.buffers)
 		f.buffers = nil
 	}
-	if err := f.fill(ctx, timerMs); err != nil {
+	err := f.fill(ctx, timerMs)
+	if err == nil {
+		err = f.findKey(ctx)
+	}
+	if err != nil {
 		f.failing = true
 		return nil, err
 	}

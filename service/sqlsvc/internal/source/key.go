@@ -1,0 +1,44 @@
+package source
+
+import (
+	"context"
+	"slices"
+
+	"github.com/runnel-io/runnel/broker/datakeys"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/envelope"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Key returns the newest data key that the source has had, or nil. It is not nil once a batch has
+// contained an encrypted record.
+func (f *Feed) Key() *envelope.Ref { return f.key }
+
+// findKey updates the feed's key before the pending records become a batch.
+func (f *Feed) findKey(ctx context.Context) error {
+	f.adoptKey(f.reader.stream)
+	if f.key != nil || !slices.ContainsFunc(f.pending, func(r Record) bool { return r.Encrypted }) {
+		return nil
+	}
+	// The shard's leader has learned of the key before this node.
+	cluster := f.env.Broker.Cluster()
+	if err := cluster.ReadBarrier(ctx); err != nil {
+		return err
+	}
+	s, _ := cluster.Metadata().StreamByID(f.reader.cursor.Stream)
+	if f.adoptKey(s); f.key == nil {
+		f.pending = nil // a data key outlives its records, so they are gone
+		return stream.Errorf(stream.CodeNotFound, "The source %s has been deleted, or its encrypted records have expired.", f.cfg.Input.Source.ARN)
+	}
+	return nil
+}
+
+func (f *Feed) adoptKey(s *metadata.Stream) {
+	if s == nil {
+		return
+	}
+	// A stream whose encryption has been stopped keeps the keys of its older records.
+	if keys := s.Settings().DataKeys; len(keys) > 0 {
+		f.key = &envelope.Ref{Purpose: datakeys.Purpose(s.ID), Wrapped: keys[len(keys)-1].Wrapped}
+	}
+}
