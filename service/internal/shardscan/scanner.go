@@ -129,7 +129,8 @@ func (sc *Scanner) openBlock() {
 			break
 		}
 		sequence := stream.Sequence{CreatedSec: sh.createdSec, Position: position, ArrivedSec: sh.boundMs / 1000, Shard: sh.index}
-		sc.block = append(sc.block, Record{Record: record, Stamp: stream.Stamp{Sequence: sequence, ArrivedMs: sh.boundMs}, group: sh.group})
+		stamp := stream.Stamp{Sequence: sequence, ArrivedMs: sh.boundMs, Encrypted: block.Encrypted()}
+		sc.block = append(sc.block, Record{Record: record, Stamp: stamp, group: sh.group})
 	}
 	if sc.pending = sc.block; sc.cursor.Backward {
 		slices.Reverse(sc.pending)

@@ -57,10 +57,14 @@ func (m *Manager) run(q *query, execute func(context.Context) (executor.Stats, e
 	r := &q.record
 	r.StartedMs, r.PlanningMs = q.startedMs.Load(), stats.Planning.Milliseconds()
 	r.ScannedBytes, r.WrittenRows, r.Manifest = stats.ScannedBytes, stats.WrittenRows, stats.Manifest
-	r.end(err, m.nowMs())
+	stored := err
+	if stats.Encrypted {
+		stored = withoutValues(err)
+	}
+	r.end(stored, m.nowMs())
 	m.metrics.observe(r, stats)
 	if err != nil && stream.CodeOf(err) == stream.CodeInternal {
-		m.cfg.Logger.Error("query failed", "query", r.ID, "error", err)
+		m.cfg.Logger.Error("query failed", "query", r.ID, "error", stored)
 	}
 	if !q.skipHistory {
 		m.recordEnd(q)

@@ -107,6 +107,15 @@ func (r *Record) end(err error, nowMs int64) {
 	}
 }
 
+// withoutValues returns what the history and the log may keep of the error of a query that has read
+// encrypted records. The caller of such a query receives the whole error directly.
+func withoutValues(err error) error {
+	if err == nil || err == error(errCancelled) || err == error(errStopping) {
+		return err
+	}
+	return stream.Errorf(stream.CodeOf(err), "The error is not stored, because it may quote records of an encrypted stream. Run the query again to see it.")
+}
+
 // catalogued gives an error of DuckDB its code in the error catalogue.
 func catalogued(err error) error {
 	code := stream.CodeInvalidArgument

@@ -150,6 +150,7 @@ func (b *binder) stream(ctx context.Context, mentioned []string) (duckdb.Relatio
 	}
 	relation, err := streamtable.Open(ctx, streamtable.Request{
 		Broker: b.Broker, Session: b.session, Stream: name, From: b.Stream.From, To: b.Stream.To, Columns: mentioned, Scanned: b.scanned,
+		OnEncrypted: func() { b.stats.Encrypted = true },
 	})
 	b.records = &relation
 	return relation, err

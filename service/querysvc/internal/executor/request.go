@@ -66,4 +66,6 @@ type Stats struct {
 	WrittenRows  int64    // by CREATE TABLE AS, INSERT, UNLOAD or COPY
 	Written      []string // the s3:// locations of the objects that it wrote
 	Manifest     string   // the s3:// location of the list of written objects, or ""
+	// Encrypted means that the statement read encrypted records, which its error may quote.
+	Encrypted bool
 }

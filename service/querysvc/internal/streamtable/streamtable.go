@@ -26,6 +26,8 @@ type Request struct {
 	From, To time.Time
 	Columns  []string                // the names that the query mentions, in lower case
 	Scanned  func(bytes int64) error // is called for each stored record, and may end the scan
+	// OnEncrypted, if set, is called for each encrypted record before it is used.
+	OnEncrypted func()
 }
 
 // Open reads the records that are stored when it begins. It uses none of the shards' read quota.
@@ -59,7 +61,7 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		return duckdb.Relation{}, err
 	}
 	if rows.count == 0 {
-		if err := sample(ctx, snapshot.Scan(snapshot.End().Reversed()), rows); err != nil {
+		if err := req.sample(ctx, snapshot.Scan(snapshot.End().Reversed()), rows); err != nil {
 			return duckdb.Relation{}, err
 		}
 	}
@@ -72,6 +74,7 @@ func (req *Request) copy(ctx context.Context, records *shardscan.Scanner, rows *
 		if r == nil || !req.To.IsZero() && r.ArrivedMs >= req.To.UnixMilli() {
 			return err
 		}
+		req.noteEncryption(r)
 		if err := req.Scanned(int64(len(r.Data))); err != nil {
 			return err
 		}
@@ -82,17 +85,24 @@ func (req *Request) copy(ctx context.Context, records *shardscan.Scanner, rows *
 }
 
 // sample infers columns without adding rows, so that a query of a quiet period is still valid.
-func sample(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {
+func (req *Request) sample(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {
 	for rows.out = io.Discard; rows.count < sampleRecords; {
 		r, err := records.Next(ctx)
 		if r == nil {
 			return err
 		}
+		req.noteEncryption(r)
 		if err := rows.add(ctx, r); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (req *Request) noteEncryption(r *shardscan.Record) {
+	if r.Encrypted && req.OnEncrypted != nil {
+		req.OnEncrypted()
+	}
 }
 
 // scratchFile fails when a session's scratch space is used up.
