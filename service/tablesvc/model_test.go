@@ -30,10 +30,11 @@ var views = []view{
 // model keeps a table's items in a map, and derives every index and page from them by brute force.
 type model struct {
 	caller
-	rng    *rand.Rand
-	table  string
-	items  map[string]item
-	exists map[string]bool // by index name
+	rng       *rand.Rand
+	table     string
+	items     map[string]item
+	exists    map[string]bool // by index name
+	encrypted bool
 }
 
 // value draws from few values, with prefixes of each other, zero bytes, and numbers of both signs.
@@ -162,10 +163,16 @@ func (m *model) checkQuery(v view) {
 	want := slices.DeleteFunc(m.contents(v), func(it item) bool {
 		return compareBy(v.hash, it, hash) != 0 || !matches(it)[condition] || filtered && it["note"] == nil
 	})
+	got := m.pages("Query", input)
 	if !forward {
-		slices.Reverse(want)
+		slices.Reverse(got)
 	}
-	if got := m.pages("Query", input); fmt.Sprint(got) != fmt.Sprint(want) {
+	// DynamoDB does not order equal index keys. A plain table orders them by the table's hash key, which
+	// an encrypted one hides.
+	if m.encrypted && v.hash != "id" && slices.IsSortedFunc(got, func(a, b item) int { return compareBy(v.sort, a, b) }) {
+		slices.SortFunc(got, v.compare)
+	}
+	if fmt.Sprint(got) != fmt.Sprint(want) {
 		m.t.Fatalf("%v:\n got %q\nwant %q", input, got, want)
 	}
 }
@@ -193,13 +200,14 @@ func (m *model) checkScan(v view) {
 func TestIndexesAndPagesAgreeWithAModel(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		n := startNode(t)
+		n := startNode(t, newRing(t).use)
 		for seed := range testenv.Size[uint64](2, 40) {
-			m := &model{n.caller, rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("seed-", seed), map[string]item{}, map[string]bool{"": true, "local": true}}
+			m := &model{n.caller, rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("seed-", seed), map[string]item{}, map[string]bool{"": true, "local": true}, seed%2 == 1}
 			table := newTable(m.table, "id:S", "n:N")
 			schema, definitions := keySchema("id:S", "label:S")
 			table["AttributeDefinitions"] = append(table["AttributeDefinitions"].([]obj), definitions[1])
 			table["LocalSecondaryIndexes"] = []obj{{"IndexName": "local", "KeySchema": schema, "Projection": obj{"ProjectionType": "KEYS_ONLY"}}}
+			table["SSESpecification"] = obj{"Enabled": m.encrypted}
 			m.do("CreateTable", table)
 			for range 150 {
 				m.change()
@@ -263,7 +271,7 @@ func TestBackfillConcurrentWithWrites(t *testing.T) {
 	// An item whose key has the wrong type is not in the index, and can still be updated.
 	n.do("UpdateItem", on("big", "Key", itemOf("id", "odd"), "UpdateExpression", "SET again = n"))
 	n.fails("PutItem", on("big", "Item", itemOf("id", "odd", "n", "text")), "Type mismatch for Index Key")
-	m := &model{n.caller, nil, "big", map[string]item{}, nil}
+	m := &model{n.caller, nil, "big", map[string]item{}, nil, false}
 	for _, it := range n.pages("Scan", on("big")) {
 		m.items[it.text("id")] = it
 	}

@@ -20,6 +20,7 @@ type Service struct {
 func New(env *service.Env) *Service {
 	return &Service{env: env, tables: store.New(store.Config{
 		KV: env.KV, Regions: env.Broker.CheckRegion, DescribeStream: env.Broker.DescribeStream, Home: env.Home, Memory: env.Memory, Now: env.Now, Logger: env.Logger,
+		Keys: env.Keys, RequireVersion: env.Broker.Cluster().RequireVersion,
 	})}
 }
 

@@ -45,8 +45,7 @@ var (
 		optional("BillingMode", enum("PROVISIONED", billingOnDemand), noEffect),
 		optional("TableClass", enum("STANDARD", "STANDARD_INFREQUENT_ACCESS"), noEffect),
 		optional("StreamSpecification", structure("StreamSpecification", required("StreamEnabled", boolean, "must be false")), ""),
-		optional("SSESpecification", structure("SSESpecification",
-			optional("Enabled", boolean, "must be false"), optional("KMSMasterKeyId", anyText, "must be empty")), ""),
+		encryptionMember,
 		unsupported("GlobalTableSettingsReplicationMode", anyText),
 	}, throughputMembers...)
 
@@ -201,13 +200,10 @@ func setThroughput(t *store.Throughput, in shape.Struct) {
 	}
 }
 
-// setSettings applies the settingsMembers that in has.
+// setSettings applies the settingsMembers that in has, except for encryptionMember.
 func setSettings(t *store.Table, in shape.Struct) error {
 	if in.Inner("StreamSpecification").Bool("StreamEnabled") {
 		return attr.Invalidf("Runnel does not support DynamoDB Streams (StreamSpecification). Send changes to a Kinesis stream with EnableKinesisStreamingDestination.")
-	}
-	if sse := in.Inner("SSESpecification"); sse.Bool("Enabled") || sse.Text("KMSMasterKeyId") != "" {
-		return attr.Invalidf("Runnel does not encrypt tables (SSESpecification). Put its data directory on an encrypted volume.")
 	}
 	if in.Has("DeletionProtectionEnabled") {
 		t.Protected = in.Bool("DeletionProtectionEnabled")

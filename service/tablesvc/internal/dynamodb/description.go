@@ -14,14 +14,14 @@ const (
 
 // description returns a response whose one member is a TableDescription.
 func (c call) description(member string, t *store.Table, status string, sizes map[string]store.Size) shape.Reply {
-	d := tableDescription{t, TableARN(c.Caller.Realm, t.Name), status, sizes}
+	d := tableDescription{t, TableARN(c.Caller.Realm, t.Name), keyARN(c.Caller.Realm, t), status, sizes}
 	return func(o shape.Out) { o.Struct(member, d.write) }
 }
 
 type tableDescription struct {
 	*store.Table
-	arn, status string
-	sizes       map[string]store.Size
+	arn, keyARN, status string
+	sizes               map[string]store.Size
 }
 
 func (d tableDescription) write(o shape.Out) {
@@ -48,6 +48,13 @@ func (d tableDescription) write(o shape.Out) {
 	}
 	if d.Class != "" {
 		o.Struct("TableClassSummary", func(o shape.Out) { o.Text("TableClass", d.Class) })
+	}
+	if d.keyARN != "" {
+		o.Struct("SSEDescription", func(o shape.Out) {
+			o.Text("Status", "ENABLED")
+			o.Text("SSEType", encryptionKMS)
+			o.Text("KMSMasterKeyArn", d.keyARN)
+		})
 	}
 	for _, kind := range indexKinds {
 		if indexes := kind.of(d.Table); len(indexes) > 0 {

@@ -30,6 +30,9 @@ func (s service) createTable() awsapi.Operation {
 					return nil, err
 				}
 			}
+			if err := c.setEncryption(ctx, t); err != nil {
+				return nil, err
+			}
 			return c.description("TableDescription", t, statusCreating, nil), c.session.Create(ctx, t)
 		}),
 	}
@@ -124,7 +127,12 @@ func (s service) updateTable() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			t, err := c.alter(ctx, c.updateDefinition)
+			t, err := c.alter(ctx, func(t *store.Table) error {
+				if err := c.updateDefinition(t); err != nil {
+					return err
+				}
+				return c.setEncryption(ctx, t)
+			})
 			if err != nil {
 				return nil, err
 			}

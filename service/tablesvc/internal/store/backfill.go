@@ -19,6 +19,10 @@ const (
 // are missing, on the condition that their items are unchanged. An item that causes a conflict has got
 // its entry from the writer, so it cannot cause another.
 func (s *Session) backfill(ctx context.Context, t *Table) error {
+	t, err := s.unlock(ctx, t)
+	if err != nil {
+		return err
+	}
 	x := t.backfilling()
 	for limit := backfillItems; ; limit = max(1, limit/4) {
 		s.memory.used = 0
@@ -81,7 +85,7 @@ func (m *mutation) addMissingEntries(ctx context.Context, t *Table, x *Index, ro
 	)
 	s := m.session
 	for _, row := range rows {
-		item, _, err := s.decode(row)
+		item, _, err := s.decode(t, row)
 		if err != nil {
 			return err
 		}

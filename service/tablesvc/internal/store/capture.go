@@ -44,14 +44,19 @@ func (m *mutation) capture(w *Write) error {
 		PartitionKey: t.partitionKey(w.Item),
 		Data:         changeRecord(m.session.Realm.Region, uuid.New(), w),
 	}
-	size := len(event.PartitionKey) + len(event.Data)
-	if size > kv.MaxEventBytes { // as in AWS; rejecting the write could make an item impossible to delete
+	if len(event.PartitionKey)+len(event.Data) > kv.MaxEventBytes { // as in AWS; rejecting the write could make an item impossible to delete
 		m.skipped++
 		m.add(t, nil, partSkipped, 1)
 		return nil
 	}
+	if t.Encryption != nil {
+		var err error
+		if event, err = event.Sealed(t.secrets.key); err != nil {
+			return err
+		}
+	}
 	m.txn.Emit = append(m.txn.Emit, event)
-	return m.grow(size)
+	return m.grow(len(event.PartitionKey) + len(event.Data))
 }
 
 // partitionKey is the same for all changes of an item, which keeps them in order.

@@ -109,10 +109,16 @@ func (s *Session) Alter(ctx context.Context, name string, change func(*Table) er
 			return nil, err
 		}
 		indexes, lastIndex, draining := slices.Clone(t.allIndexes()), t.LastIndex, t.drainingRows()
+		wasEncrypted := t.Encryption != nil
 		if err := change(t); err != nil {
 			return nil, err
 		}
 		var txn kv.Txn
+		if t.Encryption != nil && !wasEncrypted {
+			if txn.If, err = s.requireEmpty(ctx, t); err != nil {
+				return nil, err
+			}
+		}
 		for _, x := range indexes {
 			if !slices.Contains(t.allIndexes(), x) {
 				txn.DeleteRanges = append(txn.DeleteRanges, kv.Prefix(t.indexPrefix(x)))

@@ -59,7 +59,7 @@ func (s *Session) expirePage(ctx context.Context, name string, start []byte, lim
 	}
 	writes := make([]*Write, len(page.Items))
 	for i, row := range page.Items {
-		item, _, err := decodeItem(row)
+		item, _, err := t.decodeItem(row)
 		if err != nil {
 			return nil, err
 		}

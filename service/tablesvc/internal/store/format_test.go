@@ -42,7 +42,22 @@ func TestGoldenRows(t *testing.T) {
 		"64 616263":                                              table.unchanged().Key,
 		"78 6b 61":                                               tokenKey("a"),
 		"78 74":                                                  tombstoneKey([]byte{spaceTable}),
-		"01 e807 01 0162 030100 026964 010161 016e 0202c102":     encodeItem(1000, goldenItem),
+		"01 e807 01 0162 030100 026964 010161 016e 0202c102":     table.encodeItem(nil, 1000, goldenItem),
+	} {
+		if hex.EncodeToString(got) != strings.ReplaceAll(want, " ", "") {
+			t.Errorf("got %x, want %s", got, want)
+		}
+	}
+}
+
+func TestGoldenEncryptedKeys(t *testing.T) {
+	const prefix = "74 aa0000000000000000000000000000bb "
+	table := goldenTable()
+	table.Encryption, table.secrets = &Encryption{}, &secrets{plain: make([]byte, secretBytes)}
+	for want, got := range map[string][]byte{
+		prefix + "00000000 72 95ee6374ef19bf18b5b87f5560883144 c1020001":                                  table.rowKey(nil, goldenItem),
+		prefix + "00000001 72 8539a1716f7041330622415397ffef10 86b2f817eb6894f757d103e8bdbf756d c1020001": table.rowKey(table.Indexes[0], goldenItem),
+		prefix + "00000002 72 c1020001 1266efdf7f4ee3eca16114c888df2e34 c1020001":                         table.rowKey(table.Expiry, goldenItem),
 	} {
 		if hex.EncodeToString(got) != strings.ReplaceAll(want, " ", "") {
 			t.Errorf("got %x, want %s", got, want)
@@ -70,7 +85,7 @@ func TestUnreadableRowsAreReported(t *testing.T) {
 	for _, value := range []string{"", "\x01", "\x02{}", "\x02\x00\x01", "\x01\x00\x01\x05a"} {
 		row := kv.Item{Value: []byte(value), Revision: 1}
 		_, tableErr := decodeTable(row)
-		_, _, itemErr := decodeItem(row)
+		_, _, itemErr := goldenTable().decodeItem(row)
 		if stream.CodeOf(tableErr) != stream.CodeCorrupt || stream.CodeOf(itemErr) != stream.CodeCorrupt {
 			t.Errorf("%q: %v and %v", value, tableErr, itemErr)
 		}

@@ -84,7 +84,7 @@ func (m *mutation) apply(ctx context.Context, w *Write) error {
 	if w.New == nil {
 		return m.delete(w.row.Key)
 	}
-	return m.put(w.row.Key, encodeItem(w.changedUs, w.New))
+	return m.put(w.row.Key, w.Table.encodeItem(w.row.Key, w.changedUs, w.New))
 }
 
 // entry is an item's row in an index. It is zero if the item is not in the index.
@@ -138,7 +138,7 @@ func (m *mutation) replaceEntry(t *Table, x *Index, old, next entry) error {
 	if next.key == nil || old.stored.Equal(next.stored) {
 		return nil
 	}
-	return m.put(next.key, encodeItem(0, next.stored))
+	return m.put(next.key, t.encodeItem(next.key, 0, next.stored))
 }
 
 // WriteUnits returns the capacity that DynamoDB charges for writing an item: one unit per started KB.

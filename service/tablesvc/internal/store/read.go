@@ -52,7 +52,7 @@ func (s *Session) Get(ctx context.Context, refs ...Ref) ([]attr.Item, error) {
 	}
 	items := make([]attr.Item, len(rows))
 	for i, row := range rows {
-		if items[i], _, err = s.decode(row); err != nil {
+		if items[i], _, err = s.decode(refs[i].Table, row); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +122,7 @@ func (s *Session) examine(ctx context.Context, q *Query, rows []kv.Item, page *P
 		if err := ended(ctx); err != nil {
 			return err
 		}
-		item, _, err := decodeItem(row)
+		item, _, err := q.Table.decodeItem(row)
 		if err != nil {
 			return err
 		}

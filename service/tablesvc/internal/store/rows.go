@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/varint"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
@@ -61,6 +62,9 @@ func (t *Table) part(x *Index, part byte) []byte { return append(t.indexPrefix(x
 // collectionKey is the prefix of the rows with one hash key. It starts with a digest of that key, so
 // that equal ranges of digests make even segments for a parallel scan.
 func (t *Table) collectionKey(x *Index, hash attr.Value) []byte {
+	if t.Encryption != nil {
+		return t.secrets.appendBlinded(t.part(x, partRows), attr.AppendKey(nil, hash))
+	}
 	k := append(t.part(x, partRows), 0, 0, 0, 0)
 	start := len(k)
 	k = attr.AppendKey(k, hash)
@@ -85,8 +89,16 @@ func (t *Table) rowKey(x *Index, item attr.Item) (k []byte) {
 	if schema.Sort.Name != "" {
 		k = attr.AppendKey(k, item.Get(schema.Sort.Name))
 	}
-	if x != nil { // index keys need not be unique
-		k = t.appendPrimaryKey(k, item)
+	if x == nil {
+		return k
+	}
+	// Index keys need not be unique, so the primary key follows them.
+	if t.Encryption == nil {
+		return t.appendPrimaryKey(k, item)
+	}
+	k = t.secrets.appendBlinded(k, attr.AppendKey(nil, item.Get(t.Key.Hash.Name)))
+	if t.Key.Sort.Name != "" {
+		k = attr.AppendKey(k, item.Get(t.Key.Sort.Name))
 	}
 	return k
 }
@@ -104,8 +116,14 @@ func rowHeader(timeUs int64, bodyBytes int) []byte {
 	return binary.AppendUvarint(b, uint64(timeUs))
 }
 
-func encodeItem(timeUs int64, item attr.Item) []byte {
-	return item.Encode(rowHeader(timeUs, item.Size()+8*len(item)))
+// encodeItem returns the value of the row with that key.
+func (t *Table) encodeItem(key []byte, timeUs int64, item attr.Item) []byte {
+	size := item.Size() + 8*len(item)
+	if t.Encryption == nil {
+		return item.Encode(rowHeader(timeUs, size))
+	}
+	body := item.Encode(make([]byte, 0, size))
+	return t.secrets.rows.Encrypt(rowHeader(timeUs, len(body)+envelope.CipherOverhead), body, key)
 }
 
 // splitRow reverses rowHeader. It returns zeros for an absent row.
@@ -122,10 +140,15 @@ func splitRow(row kv.Item) (timeUs int64, body []byte, err error) {
 }
 
 // decodeItem returns a nil item for an absent row.
-func decodeItem(row kv.Item) (item attr.Item, timeUs int64, err error) {
+func (t *Table) decodeItem(row kv.Item) (item attr.Item, timeUs int64, err error) {
 	timeUs, body, err := splitRow(row)
 	if err != nil || row.Revision == 0 {
 		return nil, 0, err
+	}
+	if t.Encryption != nil {
+		if body, err = t.secrets.rows.Decrypt(body, row.Key); err != nil {
+			return nil, 0, errUnreadable(row)
+		}
 	}
 	if item, err = attr.DecodeItem(body); err != nil {
 		return nil, 0, errUnreadable(row)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/internal/caps"
+	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
@@ -34,6 +35,9 @@ type Config struct {
 	// DescribeStream describes a stream by its full name.
 	DescribeStream func(ctx context.Context, name string) (stream.StreamInfo, error)
 	Home           stream.Realm
+	// Keys and RequireVersion are needed only for encrypted tables.
+	Keys           *envelope.Keys
+	RequireVersion func(ctx context.Context, version uint32, feature string) error
 	// Memory limits the items that requests in progress hold. If it is nil, MemoryBytes does.
 	Memory      *memory.Plan
 	MemoryBytes int64
@@ -119,7 +123,7 @@ func (s *Session) Do(ctx context.Context, attempt func() error) error {
 		if err == nil {
 			return nil
 		}
-		_, invalid := errors.AsType[*attr.Error](err)
+		_, invalid := errors.AsType[*attr.Error](err) // also the error of a key that the table may have replaced
 		switch {
 		case errors.Is(err, errNeedsMemory):
 			if err := s.memory.wait(ctx); err != nil {
@@ -156,6 +160,9 @@ func (s *Session) Table(ctx context.Context, name string) (t *Table, err error) 
 	} else if t, err = s.Describe(ctx, name); err != nil {
 		return nil, err
 	}
+	if t, err = s.unlock(ctx, t); err != nil {
+		return nil, err
+	}
 	s.tables = append(s.tables, t)
 	return t, nil
 }
@@ -186,8 +193,8 @@ func (s *Session) received(rows []kv.Item, err error) ([]kv.Item, error) {
 }
 
 // decode is decodeItem for an item that the session keeps.
-func (s *Session) decode(row kv.Item) (attr.Item, int64, error) {
-	item, timeUs, err := decodeItem(row)
+func (s *Session) decode(t *Table, row kv.Item) (attr.Item, int64, error) {
+	item, timeUs, err := t.decodeItem(row)
 	if err != nil {
 		return nil, 0, err
 	}

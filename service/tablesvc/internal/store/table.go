@@ -26,13 +26,15 @@ type Table struct {
 	Destination *Destination      `json:"destination,omitempty"`
 	Protected   bool              `json:"protected,omitempty"` // from deletion
 	Tags        map[string]string `json:"tags,omitempty"`
+	Encryption  *Encryption       `json:"encryption,omitempty"` // nil if the rows are in clear text
 
 	// These settings are reported but have no effect.
 	OnDemand   bool       `json:"onDemand,omitempty"`
 	Class      string     `json:"class,omitempty"`
 	Throughput Throughput `json:"throughput,omitzero"`
 
-	revision uint64 // of the definition's row
+	revision uint64   // of the definition's row
+	secrets  *secrets // of an encrypted table; see Session.unlock
 }
 
 // Schema is the key of a table or index.

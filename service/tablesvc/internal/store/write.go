@@ -186,7 +186,7 @@ func (m *mutation) loadItems(writes []*Write, rows []kv.Item) (err error) {
 	tombstones := rows[len(writes):]
 	for i, w := range writes {
 		w.Result = Result{row: rows[i]}
-		if w.Old, w.changedUs, err = m.session.decode(w.row); err != nil {
+		if w.Old, w.changedUs, err = m.session.decode(w.Table, w.row); err != nil {
 			return err
 		}
 		m.txn.If = append(m.txn.If, unchanged(w.row))

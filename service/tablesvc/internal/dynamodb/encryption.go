@@ -1,0 +1,54 @@
+package dynamodb
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	encryptionKMS = "KMS"
+	maxKeyName    = 2048
+)
+
+var encryptionMember = optional("SSESpecification", structure("SSESpecification",
+	optional("Enabled", boolean, "an existing table must be empty or encrypted; `false` keeps it encrypted, with the default key"),
+	optional("SSEType", enum("AES256", encryptionKMS), "must be `KMS`"),
+	optional("KMSMasterKeyId", anyText, "a key of the key ring")), "")
+
+// setEncryption applies the request's SSESpecification.
+func (c call) setEncryption(ctx context.Context, t *store.Table) error {
+	sse := c.Inner(encryptionMember.Name)
+	switch name := sse.Text("KMSMasterKeyId"); {
+	case !sse.Bool("Enabled") && name != "":
+		return invalidParameter("KMSMasterKeyId can not be specified if Enabled is false")
+	case !sse.Bool("Enabled") && (!sse.Has("Enabled") || t.Encryption == nil):
+		return nil
+	case !sse.Bool("Enabled"):
+		return c.session.Encrypt(ctx, t, "")
+	case sse.Has("SSEType") && sse.Text("SSEType") != encryptionKMS:
+		return invalidParameter("SSEType %s is not supported", sse.Text("SSEType"))
+	case len(name) > maxKeyName:
+		return invalidParameter("KMSMasterKeyId must have at most %d bytes", maxKeyName)
+	default:
+		return c.session.Encrypt(ctx, t, cmp.Or(name, store.DefaultKey))
+	}
+}
+
+// keyARN returns the key that a table's description shows, or "".
+func keyARN(realm stream.Realm, t *store.Table) string {
+	if t.Encryption == nil || t.Encryption.KeyName == "" {
+		return ""
+	}
+	name := t.Encryption.KeyName
+	if strings.HasPrefix(name, "arn:") {
+		return name
+	}
+	if !strings.HasPrefix(name, "alias/") {
+		name = "key/" + name
+	}
+	return "arn:aws:kms:" + realm.Region + ":" + realm.Account + ":" + name
+}
