@@ -46,7 +46,8 @@ func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *b
 	usage := &usageReporter{home: env.Home, record: metrics.ApplicationFlow, reported: map[counterSet]runner.Activity{}}
 	r := runner.New(runner.Config{
 		Source: m.Env, KV: env.KV, Keys: env.Keys, Apps: m.Apps, ClusterID: m.ClusterID, OnEnd: usage.end, Logger: env.Logger.With("part", "sql"),
-		StateLimit: cfg.StateLimit, Plan: env.Memory, FormatVersion: func() uint32 { return env.Broker.Cluster().Topology().Version },
+		StateLimit: cfg.StateLimit, Plan: env.Memory, OnCall: usage.called,
+		FormatVersion: func() uint32 { return env.Broker.Cluster().Topology().Version },
 	})
 	return &Service{env: env, manager: m, runner: r, usage: usage}
 }

@@ -60,26 +60,24 @@ func (u *usageReporter) report(now runner.Activity) {
 	before := u.reported[set]
 	u.reported[set] = now
 
-	in := functionFlow(name, now.InputID, now.Preprocessor, before.Preprocessor)
-	in.Input, in.BehindMs = true, now.BehindMs
-	in.Records, in.Bytes = now.InputRecords-before.InputRecords, now.InputBytes-before.InputBytes
-	u.record(in)
+	u.record(metricsvc.SQLFlow{
+		Application: name, ID: now.InputID, Input: true, BehindMs: now.BehindMs,
+		Records: now.InputRecords - before.InputRecords, Bytes: now.InputBytes - before.InputBytes,
+	})
 	for i, o := range now.Outputs {
 		var earlier runner.OutputActivity
 		if i < len(before.Outputs) {
 			earlier = before.Outputs[i]
 		}
-		out := functionFlow(name, o.ID, o.Function, earlier.Function)
-		out.Records, out.Bytes = o.Rows-earlier.Rows, o.Bytes-earlier.Bytes
-		u.record(out)
+		u.record(metricsvc.SQLFlow{Application: name, ID: o.ID, Records: o.Rows - earlier.Rows, Bytes: o.Bytes - earlier.Bytes})
 	}
 }
 
-func functionFlow(application, id string, now, before runner.FunctionActivity) metricsvc.SQLFlow {
-	return metricsvc.SQLFlow{
-		Application: application, ID: id,
-		Calls: now.Calls - before.Calls, FailedCalls: now.FailedCalls - before.FailedCalls, Duration: now.Duration - before.Duration,
-		OkRecords: now.OkRecords - before.OkRecords, OkBytes: now.OkBytes - before.OkBytes,
-		DroppedRecords: now.DroppedRecords - before.DroppedRecords, FailedRecords: now.FailedRecords - before.FailedRecords,
-	}
+// called makes each call of a function a sample, because an average would hide the slowest and miscount the rest.
+func (u *usageReporter) called(of app.Key, id string, input bool, call runner.FunctionActivity) {
+	u.record(metricsvc.SQLFlow{
+		Application: u.home.Full(of.Realm, of.Name), ID: id, Input: input,
+		Calls: call.Calls, FailedCalls: call.FailedCalls, Duration: call.Duration,
+		OkRecords: call.OkRecords, OkBytes: call.OkBytes, DroppedRecords: call.DroppedRecords, FailedRecords: call.FailedRecords,
+	})
 }

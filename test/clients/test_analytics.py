@@ -273,6 +273,10 @@ def test_every_kind_of_output(user, functions):
         points = cloudwatch.get_metric_statistics(**which, **RANGE, Period=WHOLE, Statistics=["Sum"])["Datapoints"]
         assert [p["Sum"] for p in points] == [total], metric_name
 
+    which = metric("AWS/KinesisAnalytics", "LambdaDelivery.Duration", Application=name, Flow="Output", Id="1.3")
+    [calls] = cloudwatch.get_metric_statistics(**which, **RANGE, Period=WHOLE, Statistics=["SampleCount", "Minimum", "Maximum"])["Datapoints"]
+    assert calls["SampleCount"] >= 2 and calls["Minimum"] < calls["Maximum"]  # the retry is a sample of its own
+
 
 @pytest.mark.parametrize("kind", ["stream", "delivery stream", "delivery stream that reads a stream"])
 def test_every_kind_of_source_with_a_preprocessor(user, functions, kind):

@@ -94,41 +94,54 @@ func (m *meter) wrote(output int, records []stream.Record) {
 
 func (m *meter) committed() { m.update(func(a *Activity, _ *Rates) { a.Checkpoints++ }) }
 
-func (f *FunctionActivity) called(took time.Duration, err error) {
-	f.Calls++
-	f.Duration += took
+func (f *FunctionActivity) add(call FunctionActivity) {
+	f.Calls += call.Calls
+	f.FailedCalls += call.FailedCalls
+	f.Duration += call.Duration
+	f.OkRecords += call.OkRecords
+	f.OkBytes += call.OkBytes
+	f.DroppedRecords += call.DroppedRecords
+	f.FailedRecords += call.FailedRecords
+}
+
+func oneCall(took time.Duration, err error) FunctionActivity {
 	if err != nil {
-		f.FailedCalls++
+		return FunctionActivity{Calls: 1, FailedCalls: 1, Duration: took}
+	}
+	return FunctionActivity{Calls: 1, Duration: took}
+}
+
+func (m *meter) reportCall(id string, input bool, call FunctionActivity) {
+	if report := m.session.runner.cfg.OnCall; report != nil {
+		report(m.session.app.Key, id, input, call)
 	}
 }
 
 func (m *meter) preprocessed(records []source.Record, took time.Duration, err error) {
-	m.update(func(a *Activity, _ *Rates) {
-		f := &a.Preprocessor
-		if f.called(took, err); err != nil {
-			return
+	call := oneCall(took, err)
+	if err != nil {
+		records = nil
+	}
+	for i := range records {
+		switch records[i].Result {
+		case source.Ok:
+			call.OkRecords++
+			call.OkBytes += int64(len(records[i].Data))
+		case source.Dropped:
+			call.DroppedRecords++
+		case source.Failed:
+			call.FailedRecords++
 		}
-		for i := range records {
-			switch records[i].Result {
-			case source.Ok:
-				f.OkRecords++
-				f.OkBytes += int64(len(records[i].Data))
-			case source.Dropped:
-				f.DroppedRecords++
-			case source.Failed:
-				f.FailedRecords++
-			}
-		}
-	})
+	}
+	m.update(func(a *Activity, _ *Rates) { a.Preprocessor.add(call) })
+	m.reportCall(m.session.app.Input.ID, true, call)
 }
 
 func (m *meter) delivered(output, ok, failed int, took time.Duration, err error) {
-	m.update(func(a *Activity, _ *Rates) {
-		f := &a.Outputs[output].Function
-		f.called(took, err)
-		f.OkRecords += int64(ok)
-		f.FailedRecords += int64(failed)
-	})
+	call := oneCall(took, err)
+	call.OkRecords, call.FailedRecords = int64(ok), int64(failed)
+	m.update(func(a *Activity, _ *Rates) { a.Outputs[output].Function.add(call) })
+	m.reportCall(m.session.app.Outputs[output].ID, false, call)
 }
 
 // report sets the current problem of a subject, or clears it if err is nil.

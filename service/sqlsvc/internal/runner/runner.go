@@ -61,6 +61,8 @@ type Config struct {
 	BacklogBytes int64
 	// OnEnd, if set, receives the final counters of an application once Local no longer lists them.
 	OnEnd func(Activity)
+	// OnCall, if set, receives each call of a pre-processor or of an output's function. id names the input or output.
+	OnCall func(of app.Key, id string, input bool, call FunctionActivity)
 }
 
 // Runner runs one node's share of the applications. It is safe for concurrent use.
