@@ -33,7 +33,11 @@ type Program struct {
 // Find locates the program with the given name or path, "duckdb" by default, and checks its version.
 // Callers of the query APIs see its errors, so they contain no paths.
 func Find(ctx context.Context, name string) (Program, error) {
-	path, err := exec.LookPath(cmp.Or(name, "duckdb"))
+	name = cmp.Or(name, "duckdb")
+	path, err := exec.LookPath(name)
+	if err != nil && lacksExecuteBit(name) { // pip installs DuckDB 1.4 like that
+		return Program{}, unusable("the installed one is not executable")
+	}
 	if err == nil {
 		path, err = filepath.Abs(path)
 	}
@@ -67,6 +71,18 @@ func Find(ctx context.Context, name string) (Program, error) {
 		return Program{}, unusable("version " + version + " is too old")
 	}
 	return Program{Path: path, Version: version}, nil
+}
+
+// lacksExecuteBit reports whether exec.LookPath has passed over a file that no user may execute.
+func lacksExecuteBit(name string) bool {
+	dirs := []string{""}
+	if filepath.Base(name) == name {
+		dirs = filepath.SplitList(os.Getenv("PATH"))
+	}
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		info, err := os.Stat(filepath.Join(dir, name))
+		return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 == 0
+	})
 }
 
 // loaderError matches what the dynamic loaders of glibc, musl and macOS print if a library is missing or too old.

@@ -47,3 +47,17 @@ func TestFind(t *testing.T) {
 		}
 	}
 }
+
+func TestFindNamesAFileThatIsNotExecutable(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "duckdb")
+	if err := os.WriteFile(path, []byte("\x7fELF"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	for name, want := range map[string]string{"": "not executable", path: "not executable", dir: "not found", "other": "not found"} {
+		if _, err := Find(t.Context(), name); !errors.Is(err, ErrNotInstalled) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", name, err, want)
+		}
+	}
+}
