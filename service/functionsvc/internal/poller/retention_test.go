@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -118,4 +119,81 @@ func TestClosedShardThatExpiresIsReportedUnlessFinished(t *testing.T) {
 			w.expectProgress(m, false, want)
 		})
 	}
+}
+
+// The parent is closed before the mapping gets its position, and its children have no records to lose.
+func TestExpiryOfAnAlreadyClosedParentIsReportedIfItWasWanted(t *testing.T) {
+	for name, c := range map[string]struct {
+		start        string
+		startsAfter  time.Duration // the record in the parent
+		createdAfter time.Duration
+		replay       bool
+		want         string
+	}{
+		"timestamp in the parent":   {mapping.AtTimestamp, 0, 5 * time.Hour, false, retentionResult},
+		"timestamp after its end":   {mapping.AtTimestamp, time.Hour, 5 * time.Hour, false, mapping.ResultOK},
+		"expired before the create": {mapping.AtTimestamp, 0, 25 * time.Hour, false, mapping.ResultOK},
+		"latest":                    {mapping.Latest, 0, 5 * time.Hour, false, mapping.ResultOK},
+		"replay from the parent":    {mapping.Latest, 0, 5 * time.Hour, true, retentionResult},
+		"replay after its expiry":   {mapping.Latest, 0, 25 * time.Hour, true, mapping.ResultOK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				startMs := w.now().Add(c.startsAfter).UnixMilli()
+				w.put("a")
+				_, err := w.Broker.UpdateShardCount(w.t.Context(), "s", 2)
+				w.Must(err)
+				w.expect(10, "")
+				w.skip(c.createdAfter)
+				m := w.connect(func(s *mapping.Spec) {
+					if s.Start = c.start; c.start == mapping.AtTimestamp {
+						s.StartMs = startMs
+					}
+				})
+				if w.expect(5, ""); c.replay {
+					w.Must(w.Broker.ResetConsumerGroup(w.t.Context(), "s", m.Group(), stream.From{Kind: stream.AtTimestamp, TimestampMs: startMs}, nil))
+				}
+				w.skip(20 * time.Hour)
+				w.put("b")
+				w.start("a")
+				w.expect(40, "b")
+				w.expectProgress(m, false, c.want)
+			})
+		})
+	}
+}
+
+func TestParentThatExpiredBeforeTheRetentionWasRaisedIsNotReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.put("a")
+		_, err := w.Broker.UpdateShardCount(w.t.Context(), "s", 2)
+		w.Must(err)
+		w.expect(10, "")
+		w.skip(30 * time.Hour)
+		w.Must(w.Broker.SetRetention(w.t.Context(), "s", 168, broker.RetentionIncrease))
+		w.expect(10, "")
+		m := w.connect(func(s *mapping.Spec) { s.Start, s.StartMs = mapping.AtTimestamp, 1 })
+		w.put("b")
+		w.start("a")
+		w.expect(40, "b")
+		w.expectProgress(m, false, mapping.ResultOK)
+	})
+}
+
+func TestRecordsAfterAPastTimestampThatLeftTheDiskAreReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.put("x")
+		w.skip(time.Minute)
+		startMs := w.now().UnixMilli()
+		w.put("a")
+		w.skip(20 * time.Hour)
+		m := w.connect(func(s *mapping.Spec) { s.Start, s.StartMs = mapping.AtTimestamp, startMs })
+		w.expect(65, "")
+		w.skip(10 * time.Hour)
+		w.expect(130, "")
+		w.put("b")
+		w.start("a")
+		w.expect(2, "b")
+		w.expectProgress(m, false, retentionResult)
+	}, func(c *broker.Config) { c.TrimAfterClockJump = true })
 }

@@ -54,9 +54,17 @@ func startShard(ctx, current context.Context, m *member, lease broker.GroupLease
 	s.polling, s.stopPolling = context.WithCancel(current)
 	s.invoking, s.stopInvoking = context.WithCancel(ctx)
 	s.since = slices.Repeat([]int64{s.note.SinceMs}, count)
+	prepare := func() {}
+	if lease.Next > 0 && len(lease.Note) == 0 {
+		prepare = sync.OnceFunc(s.checkParents)
+	}
 	var lanes sync.WaitGroup
 	for i, next := range slices.Clone(s.note.Lanes) {
-		lanes.Go(supervise.Func(s.invoking, (&lane{shard: s, index: i, next: next, sinceMs: s.note.SinceMs}).run))
+		l := &lane{shard: s, index: i, next: next, sinceMs: s.note.SinceMs}
+		lanes.Go(supervise.Func(s.invoking, func() {
+			prepare()
+			l.run()
+		}))
 	}
 	supervise.Go(s.invoking, func() {
 		defer m.beatNow.notify()
