@@ -1,6 +1,7 @@
 package metricsvc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -81,7 +82,9 @@ func (r *reader) Read(ctx context.Context, w series.Window) (series.Result, erro
 		return series.Result{}, nil
 	}
 	sum, counted, lostBeforeMs := series.NewSum(w), map[uint64]bool{}, int64(0)
+	var running []uint64
 	for _, response := range askAll(ctx, r, callRead, req) {
+		running = append(running, response.Process)
 		lostBeforeMs = max(lostBeforeMs, response.LostBeforeMs)
 		for _, c := range response.Chunks {
 			counted[c.Tag] = true
@@ -99,14 +102,41 @@ func (r *reader) Read(ctx context.Context, w series.Window) (series.Result, erro
 		gaps := r.gaps(max(fromMs, createdMs), max(lostBeforeMs, r.nodeRemovedMs.Load()))
 		return series.Result{Points: sum.Points(), Gaps: gaps}, nil
 	}
-	err := r.store.Chunks(ctx, w.ID, req.FirstHour, req.LastHour, func(c series.Chunk) error {
+	lost, err := r.lost(ctx, w, running)
+	if err != nil {
+		return series.Result{}, err
+	}
+	err = r.store.Chunks(ctx, w.ID, req.FirstHour, req.LastHour, func(c series.Chunk) error {
 		if counted[c.Tag] {
 			return nil
 		}
 		return sum.Add(c)
 	})
-	return series.Result{Points: sum.Points(), Gaps: r.gaps(fromMs, lostBeforeMs)}, err
+	return series.Result{Points: sum.Points(), Gaps: append(r.gaps(fromMs, lostBeforeMs), lost...)}, err
 }
+
+// lost returns a reason if a process that is not among those running may have had unsaved samples in w.
+// It must be called before the chunks are read, because a marker goes once they are saved.
+func (r *reader) lost(ctx context.Context, w series.Window, running []uint64) ([]string, error) {
+	markers, err := r.store.Markers(ctx, w.ID.Metric().Realm)
+	firstMs, lastMs := int64(math.MaxInt64), int64(0)
+	for _, m := range markers {
+		if m.EndMs == 0 && (slices.Contains(running, m.Process) || slices.Contains(r.failed, m.Node)) { // gaps names a failed node
+			continue
+		}
+		untilMs := cmp.Or(m.EndMs, r.env.Now().UnixMilli()) + m.AheadMs
+		if m.FromMs < w.To*series.MinuteMs && w.From*series.MinuteMs <= untilMs {
+			firstMs, lastMs = min(firstMs, m.FromMs), max(lastMs, untilMs)
+		}
+	}
+	if firstMs > lastMs {
+		return nil, err
+	}
+	const reason = "samples from %s to %s may be lost, because a node was still receiving metrics when it crashed or was backed up"
+	return []string{fmt.Sprintf(reason, formatTime(firstMs), formatTime(lastMs))}, err
+}
+
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
 // gaps returns the reasons why samples since fromMs may be missing.
 func (r *reader) gaps(fromMs, lostBeforeMs int64) (gaps []string) {
@@ -114,7 +144,7 @@ func (r *reader) gaps(fromMs, lostBeforeMs int64) (gaps []string) {
 		gaps = append(gaps, "node "+node+" did not respond")
 	}
 	if fromMs < lostBeforeMs {
-		gaps = append(gaps, "not every node has its samples from before "+time.UnixMilli(lostBeforeMs).UTC().Format(time.RFC3339))
+		gaps = append(gaps, "not every node has its samples from before "+formatTime(lostBeforeMs))
 	}
 	return gaps
 }
@@ -143,7 +173,8 @@ func (r *reader) createdMs(m series.Metric) int64 {
 func (s *metrics) List(ctx context.Context, f series.Filter) (ids []series.ID, next series.ID, err error) {
 	limit := f.Limit
 	f.Limit++ // shows whether there is another page
-	for _, response := range askAll(ctx, s.newReader(), callList, f) {
+	r := s.newReader()
+	for _, response := range askAll(ctx, r, callList, f) {
 		ids = append(ids, response.IDs...)
 	}
 	if !cloudwatch.Reserved(f.Namespace) {
@@ -152,6 +183,12 @@ func (s *metrics) List(ctx context.Context, f series.Filter) (ids []series.ID, n
 			return nil, "", err
 		}
 		ids = slices.DeleteFunc(append(ids, saved...), func(id series.ID) bool { return next != "" && id > next })
+	}
+	// A listing has no status, and failing every one would blind dashboards while a node is down. But an
+	// empty one would claim that metrics do not exist which only the silent node may know.
+	inStore := f.Namespace != "" && !cloudwatch.Reserved(f.Namespace) && s.env.KV.InUse()
+	if len(ids) == 0 && f.After == "" && next == "" && len(r.failed) > 0 && !inStore {
+		return nil, "", stream.Errorf(stream.CodeUnavailable, "No matching metric was found, but node %s did not respond and may have some. Try again.", r.failed[0])
 	}
 	if ids = series.First(ids, f.Limit); len(ids) > limit {
 		return ids[:limit], ids[limit-1], nil

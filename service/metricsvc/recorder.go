@@ -35,6 +35,7 @@ type Recorder struct {
 	wake      chan struct{} // signals that there are new samples, or that the tables must shrink
 
 	builtIn, custom series.Table
+	markers         *markers     // of the unsaved samples in custom
 	memoryBytes     atomic.Int64 // determines their limits
 	dropped         atomic.Int64 // data that were discarded to keep those limits
 
@@ -47,6 +48,7 @@ func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Reco
 	r := &Recorder{
 		cluster: c, monitor: c.Supervisor().Service(supervise.Metrics), startedMs: c.NowMs(), wake: make(chan struct{}, 1),
 	}
+	r.markers = newMarkers(c, r.startedMs)
 	r.memoryBytes.Store(cmp.Or(memoryBytes, defaultMemory))
 	r.Meter = usage.NewMeter(home, c.Now, r.signal)
 	usage.Supervise(r.Meter, r.monitor)
@@ -104,6 +106,8 @@ type readResponse struct {
 	Chunks []series.Chunk `json:"chunks"`
 	// LostBeforeMs is the time before which samples of this node may be gone.
 	LostBeforeMs int64 `json:"lostBeforeMs"`
+	// Process identifies the markers whose samples are in Chunks, and so are not lost.
+	Process uint64 `json:"process,omitzero"`
 }
 
 type listResponse struct {
@@ -118,9 +122,11 @@ func (r *Recorder) serveRead(_ context.Context, req readRequest) (readResponse, 
 		if !r.monitor.Enabled() { // this node records nothing
 			sinceMs = r.cluster.NowMs()
 		}
+	} else if r.markers.unreported.Load() {
+		sinceMs = r.startedMs + cloudwatch.MaxFutureHours*series.HourMs
 	}
 	chunks := table.Chunks(req.ID, req.FirstHour, req.LastHour)
-	return readResponse{chunks, max(sinceMs, table.Status().LostBeforeMs)}, nil
+	return readResponse{chunks, max(sinceMs, table.Status().LostBeforeMs), r.markers.process}, nil
 }
 
 func (r *Recorder) serveList(_ context.Context, f series.Filter) (listResponse, error) {

@@ -3,7 +3,8 @@
 //
 // Each node adds the samples that it receives to chunks in its memory. It saves the chunks of custom
 // metrics to the key-value store in batches. Built-in metrics are never saved, so stream traffic causes
-// no further writes. A query adds up the chunks of all nodes and of the store. Decision 62 has the reasons.
+// no further writes. A query adds up the chunks of all nodes and of the store, where markers show what a
+// node that is gone may not have saved. Decision 62 has the reasons.
 package metricsvc
 
 import (
@@ -11,12 +12,14 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/kv"
@@ -32,6 +35,8 @@ const (
 	saveEvery       = 5 * time.Second
 	saveTimeout     = 30 * time.Second
 	lastSaveTimeout = 3 * time.Second // a cluster that stops as a whole may have no quorum left
+	// markerWait is how long a put that no marker covers waits for a save.
+	markerWait = time.Second
 	// A saved chunk stays in memory for idleMs, so that a metric in regular use has one row an hour.
 	idleMs = 10 * series.MinuteMs
 
@@ -45,6 +50,7 @@ type metrics struct {
 	local    *Recorder
 	store    store.Store
 	exporter *exporter
+	saveNow  chan struct{} // signals that a put waits for a save
 
 	nodeRemovedMs atomic.Int64 // when this node last saw a member removed
 	saveFailing   bool         // used only by Run
@@ -58,7 +64,7 @@ func New(env *service.Env, r *Recorder) service.Service {
 	env.Memory.OnBalance(supervise.Func(r.monitor.Context(context.Background()), func() { r.balance(env.Memory.Share(memory.Metrics)) }))
 	return &metrics{
 		env: env, log: env.Logger.With("part", "cloudwatch"), local: r,
-		store: store.Store{KV: env.KV, NodeID: env.NodeID}, exporter: newExporter(env.Now),
+		store: store.Store{KV: env.KV, NodeID: env.NodeID}, exporter: newExporter(env.Now), saveNow: make(chan struct{}, 1),
 	}
 }
 
@@ -69,26 +75,55 @@ func (s *metrics) Register(r *service.Registry) error {
 	return errors.Join(r.Metrics().Register(s.exporter), r.Metrics().Register(s.ownMetrics()))
 }
 
-// Put implements cloudwatch.Backend. The table can exceed its limit by one request.
+// Put implements cloudwatch.Backend.
 func (s *metrics) Put(data []series.Datum) error {
+	defer s.local.signal()
+	next, fallBack, err := s.add(data)
+	if fallBack != nil && (next == nil || !s.await(next)) {
+		fallBack()
+	}
+	return err
+}
+
+// await has a round begin at once, and reports whether it has saved everything within markerWait.
+func (s *metrics) await(r *round) bool {
+	select {
+	case s.saveNow <- struct{}{}:
+	default:
+	}
+	s.local.signal()
+	select {
+	case <-r.done:
+		return r.saved
+	case <-time.After(markerWait):
+		return false
+	}
+}
+
+// add adds data to the table, which can exceed its limit by one request. It returns the results of markers.note.
+func (s *metrics) add(data []series.Datum) (next *round, fallBack func(), err error) {
 	s.admit.Lock()
 	defer s.admit.Unlock()
 	if s.stopped {
-		return stream.Errorf(stream.CodeUnavailable, "The node is shutting down. Try again.")
+		return nil, nil, stream.Errorf(stream.CodeUnavailable, "The node is shutting down. Try again.")
 	}
-	defer s.local.signal()
 	if s.local.custom.Status().Bytes >= s.local.customBytes() {
-		return &awsapi.Error{Code: awsapi.CodeThrottling, Message: "The node's buffer for metric data is full. Try again in a few seconds."}
+		return nil, nil, &awsapi.Error{Code: awsapi.CodeThrottling, Message: "The node's buffer for metric data is full. Try again in a few seconds."}
 	}
-	s.local.custom.Add(s.env.Now().UnixMilli(), data...)
+	nowMs := s.env.Now().UnixMilli()
+	s.local.custom.Add(nowMs, data...)
 	s.exporter.add(data)
-	return nil
+	next, fallBack = s.local.markers.note(data, nowMs)
+	return next, fallBack, nil
 }
 
 func (s *metrics) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	background.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, s.expireLoop) }))
 	background.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, s.watchMembers) }))
+	if s.local.markers.unreported.Load() {
+		s.local.signal()
+	}
 	supervise.Loop(ctx, s.saveLoop)
 	background.Wait()
 
@@ -97,17 +132,20 @@ func (s *metrics) Run(ctx context.Context) error {
 	s.admit.Unlock()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSaveTimeout)
 	defer cancel()
-	err := s.store.Save(ctx, &s.local.custom)
+	err := s.saveRound(ctx, math.MaxInt64)
 	if isConflict(err) { // the transaction that saveLoop abandoned has been applied
-		err = s.store.Save(ctx, &s.local.custom)
+		err = s.saveRound(ctx, math.MaxInt64)
 	}
-	if err != nil {
-		s.log.Warn("stopping with unsaved custom metrics", "data", s.local.custom.Status().Unsaved, "error", err)
+	if unsaved := s.local.custom.Status().Unsaved; unsaved > 0 {
+		s.log.Warn("stopping with unsaved custom metrics", "data", unsaved, "error", err)
+	} else if err != nil {
+		s.log.Info("cannot record that all custom metrics are saved; queries of this time will be partial", "error", err)
 	}
 	return nil
 }
 
-// saveLoop sleeps until there are samples, and then handles them at most once in saveEvery.
+// saveLoop sleeps until there are samples, and then handles them at most once in saveEvery, unless
+// a put waits.
 func (s *metrics) saveLoop(ctx context.Context) {
 	defer s.local.signal() // after a panic, the next attempt must handle the samples
 	for {
@@ -116,12 +154,35 @@ func (s *metrics) saveLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		select {
+		case <-s.saveNow: // this round serves the put that waits
+		default:
+		}
 		s.local.collect()
 		s.save(ctx)
-		if !sleep(ctx, saveEvery) {
+		select {
+		case <-time.After(saveEvery):
+		case <-s.saveNow:
+		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// saveRound saves the custom metrics, and then the markers for those that are put after nowMs.
+func (s *metrics) saveRound(ctx context.Context, nowMs int64) error {
+	r, saved := s.local.markers.begin(nowMs), false
+	defer func() {
+		if s.local.markers.finish(r, saved) {
+			s.local.signal()
+		}
+	}()
+	err := s.store.Save(ctx, &s.local.custom)
+	if err == nil {
+		err = s.store.SaveMarkers(ctx, r.write, r.remove)
+	}
+	saved = err == nil
+	return err
 }
 
 // save saves the custom metrics and makes room for more.
@@ -129,7 +190,7 @@ func (s *metrics) save(ctx context.Context) {
 	table, half := &s.local.custom, s.local.customBytes()/2
 	bounded, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
-	err := s.store.Save(bounded, table)
+	err := s.saveRound(bounded, s.env.Now().UnixMilli())
 	if err != nil && ctx.Err() == nil {
 		if !s.saveFailing {
 			s.log.Warn("cannot save custom metrics; keeping them in memory and retrying", "error", err)
@@ -138,7 +199,6 @@ func (s *metrics) save(ctx context.Context) {
 			// The cluster is not finalized, which can last for days. Puts must keep working meanwhile.
 			s.local.dropped.Add(table.Discard(s.firstHour(), half))
 		}
-		s.local.signal()
 	}
 	s.saveFailing = err != nil
 	if table.Status().Bytes > half {
@@ -164,8 +224,11 @@ func (s *metrics) expireLoop(ctx context.Context) {
 	}
 }
 
-// watchMembers notes when a node is removed, because its built-in metrics go with it.
+// watchMembers notes when a node is removed, because its built-in metrics go with it. It ends markers
+// at the start, after a removal, and now and then for a dead process's transaction that arrived late.
 func (s *metrics) watchMembers(ctx context.Context) {
+	review := time.NewTimer(0)
+	defer review.Stop()
 	for known := math.MaxInt; ; {
 		topology, removed := s.local.cluster.Topology(), 0
 		for _, n := range topology.Nodes {
@@ -175,14 +238,42 @@ func (s *metrics) watchMembers(ctx context.Context) {
 		}
 		if removed > known {
 			s.nodeRemovedMs.Store(s.env.Now().UnixMilli())
+			review.Reset(0)
 		}
 		known = removed
 		select {
 		case <-topology.Superseded():
+		case <-review.C:
+			review.Reset(expireEvery)
+			if err := s.endMarkers(ctx); err != nil {
+				s.log.Debug("cannot end the markers of earlier processes yet", "error", err)
+				review.Reset(saveEvery)
+			}
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// endMarkers bounds the gaps that were left by this node's earlier processes, and by nodes that are
+// not members: removed ones, and those of the cluster that a backup came from.
+func (s *metrics) endMarkers(ctx context.Context) error {
+	c := s.local.cluster
+	ctx, cancel := context.WithTimeout(ctx, cluster.OperationTimeout)
+	defer cancel()
+	return s.store.EndMarkers(ctx, func(m store.Marker) (int64, error) {
+		switch {
+		case m.Process == s.local.markers.process:
+			return 0, nil
+		case m.Node == c.NodeID():
+			return s.local.startedMs, nil
+		}
+		err := c.ReadBarrier(ctx) // the node may just have joined
+		if err != nil || slices.ContainsFunc(c.Topology().Nodes, func(n metadata.Node) bool { return n.ID == m.Node && n.State != metadata.NodeRemoved }) {
+			return 0, err
+		}
+		return s.env.Now().UnixMilli(), nil
+	})
 }
 
 func isConflict(err error) bool {

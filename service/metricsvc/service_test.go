@@ -126,7 +126,7 @@ func TestStoppingSavesEverything(t *testing.T) {
 		stop()
 		check(t, <-stopped)
 		clustertest.WantCode(t, s.Put([]series.Datum{datum("m", 0, 1)}), stream.CodeUnavailable, "shutting down")
-		s.local.custom.Discard(0, 0)
+		crash(s)
 		if sum, gaps := total(t, s, "m"); sum != 3 || gaps != nil {
 			t.Errorf("the store has %v, %v", sum, gaps)
 		}

@@ -28,12 +28,13 @@ func (d *dataset) observeMetrics(s *session, seen document) {
 		Label      string
 		Datapoints []point
 	}
-	// A result says so if it lacks the samples of a node that did not respond in time.
+	// A result says so if it lacks the samples of a node that did not respond in time. It may also warn of
+	// a crash or a backup, but the tests wait for a save before those, so the figures must be right.
 	testenv.Eventually(s.t, "the statistics are complete", func() bool {
 		check(s.t, json.Unmarshal(s.aws("monitoring:GetMetricStatistics", `{"Namespace": %q, %s,
 			"StartTime": %d, "EndTime": %d, "Period": 60, "Statistics": ["SampleCount", "Sum", "Minimum", "Maximum"]}`,
 			d.Name, customMetric, metricMinute, metricMinute+60), &got))
-		return !strings.Contains(got.Label, "partial")
+		return !strings.Contains(got.Label, "did not respond")
 	})
 	rounds := float64(d.Round)
 	if want := []point{{2 * rounds, rounds/2 + rounds*(rounds+1)/2, 0.5, rounds}}; !slices.Equal(got.Datapoints, want) {

@@ -13,7 +13,7 @@ import (
 
 // Backend holds the cluster's metrics.
 type Backend interface {
-	// Put accepts all data or none.
+	// Put accepts all data or none. They belong to one realm.
 	Put(data []series.Datum) error
 	// List returns a page of metrics, and the f.After of the next page or "".
 	List(ctx context.Context, f series.Filter) (ids []series.ID, next series.ID, err error)

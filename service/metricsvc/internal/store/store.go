@@ -23,6 +23,7 @@ const (
 	chunkRow  = "c"
 	fenceRow  = "f"
 	metricRow = "m"
+	markerRow = "u"
 
 	dayHours      = 24
 	hashBytes     = 16
@@ -37,7 +38,7 @@ const (
 
 var errRow = stream.Errorf(stream.CodeCorrupt, "a row of CloudWatch metrics is malformed or has an unknown version")
 
-// Store is one node's access to the rows. Only Save creates the key-value store's groups.
+// Store is one node's access to the rows. Only saving creates the key-value store's groups.
 type Store struct {
 	KV     *kv.Store
 	NodeID string
@@ -71,23 +72,29 @@ func decodeMetric(row kv.Item) (id series.ID, updatedMs int64, err error) {
 // chunks. Calls must not overlap.
 func (s Store) Save(ctx context.Context, t *series.Table) error {
 	for batch := range slices.Chunk(t.Unsaved(), batchEntries) {
-		// An earlier transaction whose outcome is unknown may still be on its way. The fence keeps it
-		// from replacing these chunks with their older contents.
-		key := []byte(fenceRow + s.NodeID)
-		fence, err := s.KV.Get(ctx, partition, key)
-		if err != nil {
-			return err
-		}
-		txn := kv.Txn{If: []kv.Condition{{Key: key, Revision: fence.Revision}}, Put: []kv.Put{{Key: key}}}
+		var txn kv.Txn
 		for _, e := range batch {
 			txn.Put = append(txn.Put, rows(e)...)
 		}
-		if _, err := s.KV.Commit(ctx, partition, txn); err != nil {
+		if err := s.commitFenced(ctx, txn); err != nil {
 			return err
 		}
 		t.MarkSaved(batch)
 	}
 	return nil
+}
+
+// commitFenced commits txn together with the node's fence. An earlier transaction whose outcome is
+// unknown may still be on its way, and the fence keeps it from restoring older contents.
+func (s Store) commitFenced(ctx context.Context, txn kv.Txn) error {
+	key := []byte(fenceRow + s.NodeID)
+	fence, err := s.KV.Get(ctx, partition, key)
+	if err != nil {
+		return err
+	}
+	txn.If, txn.Put = []kv.Condition{{Key: key, Revision: fence.Revision}}, append(txn.Put, kv.Put{Key: key})
+	_, err = s.KV.Commit(ctx, partition, txn)
+	return err
 }
 
 // scan passes the pages of a range to visit until that returns false or an error.
@@ -154,13 +161,16 @@ func (s Store) List(ctx context.Context, f series.Filter) (ids []series.ID, stop
 	return ids, stoppedAt, err
 }
 
-// Expire deletes the days that end by firstHour, and the metrics that have received nothing since.
-// It writes nothing if there are none.
+// Expire deletes the days and markers that end by firstHour, and the metrics that have received nothing
+// since. It writes nothing if there are none.
 func (s Store) Expire(ctx context.Context, firstHour int64) error {
 	old := kv.Range{Start: []byte(chunkRow), End: dayKey(firstHour)}
 	first, err := s.KV.Scan(ctx, partition, kv.Query{Range: old, MaxItems: 1})
 	if err == nil && len(first.Items) > 0 {
 		_, err = s.KV.Commit(ctx, partition, kv.Txn{DeleteRanges: []kv.Range{old}})
+	}
+	if err == nil {
+		err = s.expireMarkers(ctx, firstHour*series.HourMs)
 	}
 	if err != nil {
 		return err
