@@ -8,19 +8,26 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
 
+// emulatorHost matches [BUCKET.][s3.[REGION.]]NAME for the names that LocalStack and Floci point at 127.0.0.1.
+var emulatorHost = regexp.MustCompile(`^(|.+?\.)(?:s3\.(?:[a-z]{2}(?:-[a-z]+)+-\d+\.)?)?localhost\.(?:localstack\.cloud|floci\.io)$`)
+
 // S3Path returns the escaped path of an S3 request in path style, /BUCKET/KEY. A host of the form
-// BUCKET.localhost, BUCKET.s3.localhost or BUCKET.runnel.localhost names the bucket. Other hosts
-// never do, because a node does not know its own DNS names.
+// BUCKET.localhost, BUCKET.s3.localhost or BUCKET.runnel.localhost names the bucket, and so does
+// one under an emulator's loopback name. Other hosts never do, because a node does not know its own DNS names.
 func S3Path(r *http.Request) string {
 	path := cmp.Or(r.URL.EscapedPath(), "/")
 	host, _, _ := strings.Cut(strings.ToLower(r.Host), ":")
 	if r.Header.Get("X-Amz-Account-Id") != "" { // S3 Control puts the account in the host
 		return path
+	}
+	if strings.Contains(host, "localhost.") { // spares other requests the regular expression
+		host = emulatorHost.ReplaceAllString(host, "${1}s3.localhost")
 	}
 	for _, endpoint := range []string{"s3.localhost", "runnel.localhost", "localhost"} {
 		if host == endpoint {

@@ -12,6 +12,9 @@ func TestS3Path(t *testing.T) {
 	for host, want := range map[string]string{
 		"localhost:4567": "/k", "s3.localhost": "/k", "runnel.localhost": "/k", "[::1]:1": "/k", "b.example.com": "/k",
 		"B.localhost:4567": "/b/k", "a.b.s3.localhost": "/a.b/k",
+		"localhost.localstack.cloud:4566": "/k", "s3.localhost.localstack.cloud": "/k", "s3.eu-west-1.localhost.localstack.cloud": "/k",
+		"b.localhost.localstack.cloud": "/b/k", "a.b.s3.localhost.localstack.cloud:4566": "/a.b/k", "b.s3.us-gov-west-1.localhost.floci.io": "/b/k",
+		"logs3.localhost.floci.io": "/logs3/k", "b.localhost.localstack.cloud.example.com": "/k",
 	} {
 		if got := S3Path(&http.Request{Host: host, URL: &url.URL{Path: "/k"}}); got != want {
 			t.Errorf("%s: %s, want %s", host, got, want)
