@@ -213,6 +213,10 @@ func TestAFullDisk(t *testing.T) {
 	wantCode(t, n.CreateStream(testContext(t), StreamSpec{Name: "new", Shards: 1}), stream.CodeDiskFull, "the disk is full")
 	wantCode(t, n.SetRetention(testContext(t), "s", 48, RetentionIncrease), stream.CodeDiskFull, "the disk is full")
 	wantCode(t, n.AddKey(testContext(t), AccessKey{ID: "L", Secret: "s"}), stream.CodeDiskFull, "the disk is full")
+	wantCode(t, n.SetDocument(testContext(t), "console/other", 0, []byte("{}")), stream.CodeDiskFull, "the disk is full")
+	if err := n.SetDocument(testContext(t), "console/signed-out/K", 0, []byte("{}")); err != nil {
+		t.Errorf("signing out with a full disk: %v", err)
+	}
 	wantCode(t, n.ChangeKey(testContext(t), metadata.ChangeKey{ID: "K", Change: metadata.EnableKey}), stream.CodeDiskFull, "the disk is full")
 	if _, err := n.Caps().SetStream(testContext(t), "s", func(c *caps.Cap) { c.Bytes, c.Expire = 1<<20, true }); err != nil {
 		t.Errorf("cannot set a cap: %v", err)

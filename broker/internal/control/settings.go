@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"strings"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -48,6 +49,9 @@ func (svc *Service) handleSetting(ctx context.Context, command []byte) (SettingR
 	return svc.applySetting(ctx, command, metadata.AdmissionOf)
 }
 
+// signedOutDocuments begins the names of the documents in docs/format/sessions.md. Their size is bounded.
+const signedOutDocuments = "console/signed-out/"
+
 // applySetting admits and proposes an encoded setting on the metadata leader.
 func (svc *Service) applySetting(ctx context.Context, command []byte, admissionOf func(metadata.Setting) (metadata.Admission, error)) (SettingResult, error) {
 	decoded, _, err := metadata.Decode(command)
@@ -64,6 +68,8 @@ func (svc *Service) applySetting(ctx context.Context, command []byte, admissionO
 	}
 	if d, ok := c.(*metadata.SetDocument); ok && d.Name == caps.Document {
 		admission.WhenDiskFull = true // a cap is a way to free space
+	} else if ok && strings.HasPrefix(d.Name, signedOutDocuments) {
+		admission.WhenDiskFull = true // like disabling a key, signing out cannot wait
 	}
 	if err := svc.admit(admission); err != nil {
 		return SettingResult{}, err
