@@ -153,7 +153,7 @@ type appTail struct {
 }
 
 func newAppTail(std stdio) *cobra.Command {
-	t := &appTail{remote: newRemote(std, "table", "json", "csv")}
+	t := &appTail{remote: newRemote(std, "table", "json", "csv", sqltext.SafeCSV)}
 	t.settings.Add(config.Setting{Name: "limit", Usage: "exit after this many `ROWS`; 0 means no limit", Default: "0", Parse: config.Int(&t.limit, 0, 1<<31-1)})
 	cmd := &cobra.Command{
 		Use: "tail NAME [STREAM]", Short: "Print the rows of a running application as they are produced", Args: cobra.RangeArgs(1, 2),

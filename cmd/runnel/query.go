@@ -52,7 +52,7 @@ type batchQuery struct {
 }
 
 func newQuery(std stdio) *cobra.Command {
-	q := &batchQuery{queryFlags: queryFlags{remote: newRemote(std, "table", "json", "csv")}}
+	q := &batchQuery{queryFlags: queryFlags{remote: newRemote(std, "table", "json", "csv", sqltext.SafeCSV)}}
 	cmd := &cobra.Command{
 		Use: "query [SQL]", Short: "Query tables in buckets, or a time range of a stream", GroupID: "use",
 		Long: `Run SQL on the tables of the catalog, as the Athena API does, and print the result. The node needs DuckDB.
@@ -61,7 +61,8 @@ Statements that are separated by semicolons run in order, until one fails.
 With --stream, the stream's JSON records form a table. The query can also name the columns "$arrival_time",
 "$partition_key", "$shard_id", "$sequence_number" and "$data". For a query that keeps running, use "runnel sql".
 
---output json prints one object per line.`,
+--output json prints one object per line. --output safe-csv is CSV for a spreadsheet: a cell that would be a formula
+gets a leading apostrophe.`,
 		Example: `  runnel query 'SELECT item, sum(price) FROM shop.orders GROUP BY item'
   runnel query --database shop --file tables.sql
   runnel query --output csv --parameter 100 'SELECT * FROM shop.orders WHERE price > ?' > large.csv

@@ -31,7 +31,7 @@ type sqlQuery struct {
 }
 
 func newSQL(std stdio) *cobra.Command {
-	q := &sqlQuery{sqlFlags: sqlFlags{remote: newRemote(std, "table", "json", "csv")}}
+	q := &sqlQuery{sqlFlags: sqlFlags{remote: newRemote(std, "table", "json", "csv", sqltext.SafeCSV)}}
 	q.settings.Add(config.Setting{
 		Name: "from", Usage: "`PLACE` to start from: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), or a duration ago (10m, 2d) (default: latest, or horizon with --no-follow)",
 		Parse: optional(&q.from),

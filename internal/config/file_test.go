@@ -87,7 +87,7 @@ func TestFlagsOfOtherCommands(t *testing.T) {
 	var c Client
 	s := c.Settings("raw", "json")
 	s.Bind(tail)
-	for output, ok := range map[string]bool{"table": true, "xml": false} {
+	for output, ok := range map[string]bool{"table": true, "csv": true, "safe-csv": true, "xml": false} {
 		file := "shards = 4\noutput = " + output
 		err := s.Load(Sources{File: "f", Known: Names(root), ReadFile: func(string) ([]byte, error) { return []byte(file), nil }})
 		if (err == nil) != ok || ok && c.Output != "raw" {

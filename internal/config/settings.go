@@ -202,7 +202,7 @@ func (s *Settings) Load(src Sources, others ...string) error {
 }
 
 // outputFormats are the values of "output" across all commands. No command has them all.
-var outputFormats = []string{"table", "json", "raw", "env"}
+var outputFormats = []string{"table", "json", "raw", "env", "csv", "safe-csv"}
 
 func (s *Setting) load(src Sources, file map[string]line) (err error) {
 	text, literal, given := s.pick(src, file)

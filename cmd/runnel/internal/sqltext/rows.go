@@ -36,8 +36,8 @@ type Printer struct {
 	buf     bytes.Buffer
 }
 
-// NewPrinter returns a Printer for the format "table", "json" or "csv". With rowtime, a table
-// begins with that column unless the stream has it.
+// NewPrinter returns a Printer for the format "table", "json", "csv" or SafeCSV. With rowtime, a
+// table begins with that column unless the stream has it.
 func NewPrinter(w io.Writer, format string, columns []*runnelv1.SqlColumn, rowtime bool) *Printer {
 	selected := slices.ContainsFunc(columns, func(c *runnelv1.SqlColumn) bool { return c.GetName() == "ROWTIME" })
 	p := &Printer{w: w, format: format, columns: columns, rowtime: rowtime && format == "table" && !selected}
@@ -74,7 +74,7 @@ func (p *Printer) Print(rows []*runnelv1.SqlRow) error {
 	switch p.format {
 	case "json":
 		p.json(lines)
-	case "csv":
+	case "csv", SafeCSV:
 		p.csv(lines)
 	default:
 		p.table(lines)
@@ -133,6 +133,8 @@ func (p *Printer) csv(lines [][]*string) {
 			}
 			switch {
 			case cell == nil:
+			case p.format == SafeCSV:
+				p.buf.WriteString(safeCell(*cell))
 			case *cell == "" || strings.ContainsAny(*cell, ",\"\r\n"):
 				p.buf.WriteString(Quote(*cell))
 			default:
