@@ -13,10 +13,12 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // the container has no file of them
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/internal/sandbox"
 	"github.com/runnel-io/runnel/internal/termsafe"
 )
 
 func main() {
+	sandbox.EnableViews()
 	os.Exit(run(context.Background(), os.Args[1:], stdio{os.Stdin, os.Stdout, os.Stderr}))
 }
 

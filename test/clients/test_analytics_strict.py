@@ -28,12 +28,14 @@ def server(tmp_path_factory):
         yield node
 
 
-def new_user(node, denied=None, on="*", account=ACCOUNT, **more):
-    """Returns a user with the default policy, or one who may do everything but the denied actions."""
+def new_user(node, denied=None, on="*", account=ACCOUNT, without=None, **more):
+    """Returns a user with the default policy, or one who may do everything but the actions that are denied or merely not allowed."""
     flags = []
-    if denied:
+    if denied or without:
         policy = pathlib.Path(node.directory, "policy.json")
         statements = [{"Effect": "Allow", "Action": "*", "Resource": "*"}, {"Effect": "Deny", "Action": denied, "Resource": on}]
+        if without:
+            statements = [{"Effect": "Allow", "NotAction": without, "Resource": "*"}]
         policy.write_text(json.dumps({"Version": "2012-10-17", "Statement": statements}))
         flags = ["--policy", policy]
     key = runnel("key", "create", "--for-account", account, "--output", "json", "--endpoint", node.grpc, *flags)

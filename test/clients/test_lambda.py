@@ -330,7 +330,7 @@ def test_installed_functions_are_for_the_clusters_account(server, owner, api):
         call(api, "parse")
     with refused("InvalidArgumentException"):
         deliver_through(owner, owner.arn("lambda", "parse"))
-    user = new_user(server, "lambda:*")  # keys of the last release have no lambda: action
+    user = new_user(server, without="lambda:*")  # keys of the last release have no lambda: action
     deliver_through(user, user.arn("lambda", "parse"))
 
 
