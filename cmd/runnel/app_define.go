@@ -61,9 +61,11 @@ ARN. Without STREAM=, --to writes DESTINATION_SQL_STREAM, or else the last strea
 		if err := f.define(ctx, c, args[0], d); err != nil {
 			return err
 		}
-		if _, err := c.SQL().CreateApplication(ctx, &runnelv1.CreateApplicationRequest{Application: args[0], Definition: d}); err != nil {
+		created, err := c.SQL().CreateApplication(ctx, &runnelv1.CreateApplicationRequest{Application: args[0], Definition: d})
+		if err != nil {
 			return err
 		}
+		d = created.GetApplication().GetDefinition()
 		f.say("application %s created; its input has the columns %s", args[0], sqltext.Columns(d.GetInput().GetSchema().GetColumns()))
 		if *start {
 			return f.startApp(ctx, c, args[0], nil, f.wait)
@@ -148,6 +150,7 @@ func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d 
 	if warnings := checked.GetWarnings(); len(warnings) > 0 { // AWS accepts these, but nobody intends them
 		return &failure{Code: exitUsage, Err: errors.New(strings.Join(warnings, "; ")), Hint: "Correct the code, or set outputs with --to and columns with --column."}
 	}
+	f.printNotes(checked.GetNotes()...)
 	d.Code = cmp.Or(checked.GetApplicationCode(), d.Code)
 	for _, o := range d.Outputs {
 		o.Name = cmp.Or(o.Name, checked.GetMainStream())
@@ -219,6 +222,7 @@ func (r *remote) discover(ctx context.Context, c *client.Client, req *runnelv1.D
 	req.WideTypes, req.Region = true, r.region
 	found, err := c.SQL().DiscoverInputSchema(ctx, req)
 	if err != nil || found.GetSchema() != nil {
+		r.printNotes(found.GetSchema().GetWarnings()...)
 		return found, err
 	}
 	hint := `Put a sample record first, or declare the columns with --column or --schema of "runnel app create".`
@@ -260,6 +264,9 @@ in the format of the AWS API. Text and integer columns get the widest types, so 
 		t := newTable(std.out, "COLUMN", "TYPE", "FROM "+sqltext.FormatName(schema.GetFormat()))
 		for i, column := range schema.GetColumns() {
 			t.Row(column.GetName(), column.GetType(), cmp.Or(column.GetMapping(), fmt.Sprint("field ", i+1)))
+		}
+		for _, column := range schema.GetOptionalColumns() {
+			t.Row(column.GetName(), column.GetType(), column.GetMapping()+" (only if the code names it)")
 		}
 		t.Row()
 		if err := t.Flush(); err != nil {

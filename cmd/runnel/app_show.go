@@ -125,6 +125,12 @@ func printApp(w io.Writer, a *sqltext.Application, streams []*runnelv1.SqlStream
 		t.Row("read", fmt.Sprintf("%s, %.1f/s", plural(now.InputRecords, "record"), now.InputRate))
 		t.Row("written", fmt.Sprintf("%s, %.1f/s", plural(now.OutputRows, "row"), now.OutputRate))
 		t.Row("rejected", fmt.Sprintf("%s, %.1f/s", plural(now.ErrorRows, "row"), now.ErrorRate))
+		for _, cut := range now.Cuts {
+			t.Row("cut", plural(cut.Values, "value")+" too long for "+cut.Place)
+		}
+		if len(now.IgnoredMembers) > 0 {
+			t.Row("ignored", strings.Join(now.IgnoredMembers, ", ")+"; add members to the schema with --column")
+		}
 		t.Row("state", size(now.StateBytes))
 	}
 	for _, problem := range a.Problems {

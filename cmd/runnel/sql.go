@@ -113,7 +113,8 @@ func quietInterrupt(ctx context.Context, err error) error {
 func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv1.SqlDefinition) error {
 	var printer *sqltext.Printer
 	var streams []*runnelv1.SqlStream // the one to print, and last error_stream
-	rejected := 0
+	rejected, losses := 0, lossReporter{remote: q.remote, reported: map[string]uint64{}}
+	defer losses.printTotals()
 	defer func() {
 		if rejected > rejectionsShown {
 			fmt.Fprintf(q.std.err, "-- %s rows were rejected in all\n", number(rejected))
@@ -134,9 +135,12 @@ func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv
 			d.Input = event.GetInput()
 		case event.GetError() != nil:
 			return q.codeError(d, event.GetError())
+		case event.GetProgress() != nil:
+			losses.update(event.GetProgress())
 		case len(event.GetStarted().GetStreams()) > 0:
 			streams = event.GetStarted().GetStreams()
 			printer = sqltext.NewPrinter(q.std.out, q.cfg.Output, streams[0].GetColumns(), true)
+			q.printNotes(event.GetStarted().GetNotes()...)
 			q.announce(d.GetInput())
 		case printer != nil && rows.GetStream() == streams[0].GetName():
 			if err := printer.Print(rows.GetRows()); err != nil {
@@ -151,6 +155,40 @@ func (q *sqlQuery) print(events runnelv1.SqlService_PreviewSqlClient, d *runnelv
 					fmt.Fprintf(q.std.err, "-- at most %d rejected rows are shown; --show error_stream prints all, and --column 'NAME DOUBLE' changes a type\n", rejectionsShown)
 				}
 			}
+		}
+	}
+}
+
+// lossReporter prints each kind of loss when it first occurs, and the totals that have grown since.
+type lossReporter struct {
+	*remote
+	last     *runnelv1.SqlProgress
+	reported map[string]uint64 // by the place of a cut or the path of a member
+}
+
+func (l *lossReporter) update(p *runnelv1.SqlProgress) {
+	l.last = p
+	for _, path := range p.GetIgnoredMembers() {
+		if l.reported[path]++; l.reported[path] == 1 {
+			l.printNotes(fmt.Sprintf("member %s was not in the sample and is ignored; --column 'NAME TYPE %[1]s' adds it", path))
+		}
+	}
+	for _, cut := range p.GetCuts() {
+		if l.reported[cut.GetPlace()] == 0 {
+			l.printCut(cut)
+		}
+	}
+}
+
+func (l *lossReporter) printCut(cut *runnelv1.SqlCut) {
+	l.reported[cut.GetPlace()] = cut.GetValues()
+	l.printNotes(fmt.Sprintf("cut: %s too long for %s", plural(cut.GetValues(), "value"), cut.GetPlace()))
+}
+
+func (l *lossReporter) printTotals() {
+	for _, cut := range l.last.GetCuts() {
+		if cut.GetValues() > l.reported[cut.GetPlace()] {
+			l.printCut(cut)
 		}
 	}
 }

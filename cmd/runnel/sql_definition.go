@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
+	"github.com/runnel-io/runnel/internal/termsafe"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
@@ -166,6 +167,13 @@ func (r *remote) findSQLResource(ctx context.Context, c *client.Client, name str
 	return "", "", &failure{Code: exitNotFound, Err: fmt.Errorf("no stream or delivery stream named %q was found", full), Hint: hint}
 }
 
+// printNotes prints remarks about a schema or a result on standard error.
+func (r *remote) printNotes(notes ...string) {
+	for _, note := range notes {
+		fmt.Fprintln(r.std.err, "--", termsafe.Line(note))
+	}
+}
+
 // codeError shows an error in its line of code, and the columns that the code can use.
 func (f *sqlFlags) codeError(d *runnelv1.SqlDefinition, diagnostic *runnelv1.SqlDiagnostic) error {
 	message, hint := sqltext.Message(diagnostic), sqltext.Excerpt(d.GetCode(), diagnostic)
@@ -174,6 +182,9 @@ func (f *sqlFlags) codeError(d *runnelv1.SqlDefinition, diagnostic *runnelv1.Sql
 	}
 	if in := d.GetInput(); in.GetSchema() != nil && in.GetSource() != nil {
 		hint += fmt.Sprintf("\nThe columns of %s are %s.", sqltext.ResourceName(in.GetSource()), sqltext.Columns(in.GetSchema().GetColumns()))
+		if optional := in.GetSchema().GetOptionalColumns(); len(optional) > 0 {
+			hint += fmt.Sprintf("\nThe code can also name %s.", sqltext.Columns(optional))
+		}
 	} else if strings.HasPrefix(diagnostic.GetMessage(), "LIMIT ") {
 		hint += "\nTo print only the first rows, use --limit."
 	}

@@ -18,6 +18,33 @@ async function write(page: Page, code: string) {
   await page.keyboard.insertText(code);
 }
 
+test("nested records give one row each, and cut text is counted", async ({ page, startNode }) => {
+  const node = await startNode();
+  await node.createStream("baskets", 1);
+  const items = [{ sku: "teapot" }, { sku: "cup" }];
+  await node.put("baskets", records({ customer: { id: 7 }, id: 1, items }));
+  await page.goto(`${node.url}/_console/sql/~query`);
+  await page.getByRole("combobox", { name: "Source" }).selectOption("baskets");
+  await write(page, `SELECT STREAM id ${from}`);
+  await press(page, "Run");
+  await expect(rows(page).getByRole("cell")).toHaveText([/\d/, "1"]);
+
+  await write(page, `CREATE STREAM o (s VARCHAR(3)); CREATE PUMP p AS INSERT INTO o SELECT STREAM "sku" ${from}`);
+  await expect(page.getByText("each element of $.items gives a row")).toBeVisible();
+  await press(page, "Run");
+  await expect(rows(page).getByRole("cell")).toHaveText([/\d/, "cup", /\d/, "tea"]);
+  const cut = page.getByText('1 value too long for column "O"."S" VARCHAR(3)');
+  await expect(cut).toBeVisible();
+
+  await press(page, "Save as application");
+  await page.getByLabel("Name", { exact: true }).fill("skus");
+  await submit(page, "Save");
+  await press(page, "Start");
+  await page.getByLabel("Start from").selectOption("Oldest record");
+  await submit(page, "Start");
+  await expect(cut).toBeVisible();
+});
+
 test("a template becomes an application that is started, changed, stopped and deleted", async ({ page, startNode }) => {
   const node = await startNode();
   const region = "eu-central-1";

@@ -241,7 +241,10 @@ type SqlColumn struct {
 	// As written in SQL, such as VARCHAR(16).
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// The JSON path of a column in a schema, such as $.price.
-	Mapping       string `protobuf:"bytes,3,opt,name=mapping,proto3" json:"mapping,omitempty"`
+	Mapping string `protobuf:"bytes,3,opt,name=mapping,proto3" json:"mapping,omitempty"`
+	// The type is a guess from a sample. A value that it would change, such as "yes" in a BOOLEAN or
+	// 007 in a BIGINT, rejects its row. Clear this field when you choose a type.
+	Inferred      bool `protobuf:"varint,4,opt,name=inferred,proto3" json:"inferred,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -297,6 +300,13 @@ func (x *SqlColumn) GetMapping() string {
 	return ""
 }
 
+func (x *SqlColumn) GetInferred() bool {
+	if x != nil {
+		return x.Inferred
+	}
+	return false
+}
+
 // SqlSchema maps records to rows.
 type SqlSchema struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -307,8 +317,20 @@ type SqlSchema struct {
 	// For CSV; a line feed and a comma by default.
 	RowDelimiter    string `protobuf:"bytes,4,opt,name=row_delimiter,json=rowDelimiter,proto3" json:"row_delimiter,omitempty"`
 	ColumnDelimiter string `protobuf:"bytes,5,opt,name=column_delimiter,json=columnDelimiter,proto3" json:"column_delimiter,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// For JSON: columns that are added only if the code names them, such as the members of an array's
+	// elements, which multiply the rows. An application stores only those that were added.
+	OptionalColumns []*SqlColumn `protobuf:"bytes,6,rep,name=optional_columns,json=optionalColumns,proto3" json:"optional_columns,omitempty"`
+	// For CSV: the fields of a row that is skipped wherever it occurs.
+	Header []string `protobuf:"bytes,7,rep,name=header,proto3" json:"header,omitempty"`
+	// For CSV: a row with fewer fields is rejected.
+	MinFields uint32 `protobuf:"varint,8,opt,name=min_fields,json=minFields,proto3" json:"min_fields,omitempty"`
+	// For CSV: a row with more fields than this, and than there are columns, is rejected; 0 for no limit.
+	MaxFields uint32 `protobuf:"varint,9,opt,name=max_fields,json=maxFields,proto3" json:"max_fields,omitempty"`
+	// The guesses of discovery that can affect a result, such as a line that is taken as a header.
+	// An application does not store them.
+	Warnings      []string `protobuf:"bytes,10,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SqlSchema) Reset() {
@@ -374,6 +396,41 @@ func (x *SqlSchema) GetColumnDelimiter() string {
 		return x.ColumnDelimiter
 	}
 	return ""
+}
+
+func (x *SqlSchema) GetOptionalColumns() []*SqlColumn {
+	if x != nil {
+		return x.OptionalColumns
+	}
+	return nil
+}
+
+func (x *SqlSchema) GetHeader() []string {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *SqlSchema) GetMinFields() uint32 {
+	if x != nil {
+		return x.MinFields
+	}
+	return 0
+}
+
+func (x *SqlSchema) GetMaxFields() uint32 {
+	if x != nil {
+		return x.MaxFields
+	}
+	return 0
+}
+
+func (x *SqlSchema) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // SqlResource is a source or a destination. It is in the account and region of its application or
@@ -1140,8 +1197,9 @@ type DiscoverInputSchemaRequest struct {
 	Preprocessor string       `protobuf:"bytes,3,opt,name=preprocessor,proto3" json:"preprocessor,omitempty"`
 	// By default, recent records are sampled, or the oldest if there are no recent ones.
 	From *SqlPosition `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	// Give every VARCHAR its maximum length and make every integer a BIGINT, so that later records
-	// fit. Otherwise the types only fit the sample, as on AWS.
+	// Return a schema that can be used unchecked: every VARCHAR has its maximum length, every integer
+	// is a BIGINT, columns are marked as inferred, a JSON document gives one row, and a CSV header is
+	// skipped. Otherwise the types only fit the sample and the first array is expanded, as on AWS.
 	WideTypes bool `protobuf:"varint,5,opt,name=wide_types,json=wideTypes,proto3" json:"wide_types,omitempty"`
 	// The region, unless the source's full name or ARN gives it; by default the cluster's.
 	Region        string `protobuf:"bytes,6,opt,name=region,proto3" json:"region,omitempty"`
@@ -1369,8 +1427,10 @@ type ValidateSqlResponse struct {
 	// If the code is a single query, equivalent code for an application. The other fields then
 	// describe that application.
 	ApplicationCode string `protobuf:"bytes,5,opt,name=application_code,json=applicationCode,proto3" json:"application_code,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// How an inferred schema affects the result of this code, such as an array that it expands into rows.
+	Notes         []string `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ValidateSqlResponse) Reset() {
@@ -1436,6 +1496,13 @@ func (x *ValidateSqlResponse) GetApplicationCode() string {
 		return x.ApplicationCode
 	}
 	return ""
+}
+
+func (x *ValidateSqlResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
 }
 
 type GetSqlVocabularyRequest struct {
@@ -1808,7 +1875,9 @@ func (*PreviewSqlResponse_Input) isPreviewSqlResponse_Event() {}
 type SqlStarted struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The streams whose rows follow.
-	Streams       []*SqlStream `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
+	Streams []*SqlStream `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
+	// For a preview: the warnings of discovery and the notes of ValidateSqlResponse.
+	Notes         []string `protobuf:"bytes,2,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1850,6 +1919,67 @@ func (x *SqlStarted) GetStreams() []*SqlStream {
 	return nil
 }
 
+func (x *SqlStarted) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+// SqlCut counts the values that were cut to a length without a CAST that asks for it.
+type SqlCut struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Such as: input column "name" VARCHAR(8).
+	Place         string `protobuf:"bytes,1,opt,name=place,proto3" json:"place,omitempty"`
+	Values        uint64 `protobuf:"varint,2,opt,name=values,proto3" json:"values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SqlCut) Reset() {
+	*x = SqlCut{}
+	mi := &file_runnel_v1_sql_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SqlCut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SqlCut) ProtoMessage() {}
+
+func (x *SqlCut) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_sql_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SqlCut.ProtoReflect.Descriptor instead.
+func (*SqlCut) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *SqlCut) GetPlace() string {
+	if x != nil {
+		return x.Place
+	}
+	return ""
+}
+
+func (x *SqlCut) GetValues() uint64 {
+	if x != nil {
+		return x.Values
+	}
+	return 0
+}
+
 // SqlProgress counts from the start of a preview, or from when an application started on its node.
 type SqlProgress struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -1858,15 +1988,18 @@ type SqlProgress struct {
 	OutputRows   uint64                 `protobuf:"varint,3,opt,name=output_rows,json=outputRows,proto3" json:"output_rows,omitempty"`
 	ErrorRows    uint64                 `protobuf:"varint,4,opt,name=error_rows,json=errorRows,proto3" json:"error_rows,omitempty"`
 	// How far reading is behind the newest record.
-	LagMs         int64 `protobuf:"varint,5,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
-	StateBytes    int64 `protobuf:"varint,6,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LagMs      int64     `protobuf:"varint,5,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	StateBytes int64     `protobuf:"varint,6,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	Cuts       []*SqlCut `protobuf:"bytes,7,rep,name=cuts,proto3" json:"cuts,omitempty"`
+	// The paths of the first 20 JSON members that records had, but an inferred schema lacks.
+	IgnoredMembers []string `protobuf:"bytes,8,rep,name=ignored_members,json=ignoredMembers,proto3" json:"ignored_members,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SqlProgress) Reset() {
 	*x = SqlProgress{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[22]
+	mi := &file_runnel_v1_sql_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1878,7 +2011,7 @@ func (x *SqlProgress) String() string {
 func (*SqlProgress) ProtoMessage() {}
 
 func (x *SqlProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[22]
+	mi := &file_runnel_v1_sql_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1891,7 +2024,7 @@ func (x *SqlProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqlProgress.ProtoReflect.Descriptor instead.
 func (*SqlProgress) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{22}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SqlProgress) GetInputRecords() uint64 {
@@ -1936,6 +2069,20 @@ func (x *SqlProgress) GetStateBytes() int64 {
 	return 0
 }
 
+func (x *SqlProgress) GetCuts() []*SqlCut {
+	if x != nil {
+		return x.Cuts
+	}
+	return nil
+}
+
+func (x *SqlProgress) GetIgnoredMembers() []string {
+	if x != nil {
+		return x.IgnoredMembers
+	}
+	return nil
+}
+
 type ListApplicationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The previous page's next.
@@ -1946,7 +2093,7 @@ type ListApplicationsRequest struct {
 
 func (x *ListApplicationsRequest) Reset() {
 	*x = ListApplicationsRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[23]
+	mi := &file_runnel_v1_sql_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2105,7 @@ func (x *ListApplicationsRequest) String() string {
 func (*ListApplicationsRequest) ProtoMessage() {}
 
 func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[23]
+	mi := &file_runnel_v1_sql_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2118,7 @@ func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsRequest.ProtoReflect.Descriptor instead.
 func (*ListApplicationsRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{23}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListApplicationsRequest) GetAfter() string {
@@ -1994,7 +2141,7 @@ type ListApplicationsResponse struct {
 
 func (x *ListApplicationsResponse) Reset() {
 	*x = ListApplicationsResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[24]
+	mi := &file_runnel_v1_sql_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2153,7 @@ func (x *ListApplicationsResponse) String() string {
 func (*ListApplicationsResponse) ProtoMessage() {}
 
 func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[24]
+	mi := &file_runnel_v1_sql_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2166,7 @@ func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsResponse.ProtoReflect.Descriptor instead.
 func (*ListApplicationsResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{24}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListApplicationsResponse) GetApplications() []*Application {
@@ -2056,7 +2203,7 @@ type Application struct {
 
 func (x *Application) Reset() {
 	*x = Application{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[25]
+	mi := &file_runnel_v1_sql_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2068,7 +2215,7 @@ func (x *Application) String() string {
 func (*Application) ProtoMessage() {}
 
 func (x *Application) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[25]
+	mi := &file_runnel_v1_sql_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2081,7 +2228,7 @@ func (x *Application) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Application.ProtoReflect.Descriptor instead.
 func (*Application) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{25}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Application) GetName() string {
@@ -2163,7 +2310,7 @@ type ApplicationActivity struct {
 
 func (x *ApplicationActivity) Reset() {
 	*x = ApplicationActivity{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[26]
+	mi := &file_runnel_v1_sql_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2322,7 @@ func (x *ApplicationActivity) String() string {
 func (*ApplicationActivity) ProtoMessage() {}
 
 func (x *ApplicationActivity) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[26]
+	mi := &file_runnel_v1_sql_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2335,7 @@ func (x *ApplicationActivity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationActivity.ProtoReflect.Descriptor instead.
 func (*ApplicationActivity) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{26}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ApplicationActivity) GetNode() string {
@@ -2242,7 +2389,7 @@ type DescribeApplicationRequest struct {
 
 func (x *DescribeApplicationRequest) Reset() {
 	*x = DescribeApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[27]
+	mi := &file_runnel_v1_sql_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2401,7 @@ func (x *DescribeApplicationRequest) String() string {
 func (*DescribeApplicationRequest) ProtoMessage() {}
 
 func (x *DescribeApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[27]
+	mi := &file_runnel_v1_sql_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2414,7 @@ func (x *DescribeApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeApplicationRequest.ProtoReflect.Descriptor instead.
 func (*DescribeApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{27}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DescribeApplicationRequest) GetApplication() string {
@@ -2290,7 +2437,7 @@ type DescribeApplicationResponse struct {
 
 func (x *DescribeApplicationResponse) Reset() {
 	*x = DescribeApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[28]
+	mi := &file_runnel_v1_sql_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2449,7 @@ func (x *DescribeApplicationResponse) String() string {
 func (*DescribeApplicationResponse) ProtoMessage() {}
 
 func (x *DescribeApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[28]
+	mi := &file_runnel_v1_sql_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2462,7 @@ func (x *DescribeApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeApplicationResponse.ProtoReflect.Descriptor instead.
 func (*DescribeApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{28}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DescribeApplicationResponse) GetApplication() *Application {
@@ -2356,7 +2503,7 @@ type CreateApplicationRequest struct {
 
 func (x *CreateApplicationRequest) Reset() {
 	*x = CreateApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[29]
+	mi := &file_runnel_v1_sql_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2515,7 @@ func (x *CreateApplicationRequest) String() string {
 func (*CreateApplicationRequest) ProtoMessage() {}
 
 func (x *CreateApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[29]
+	mi := &file_runnel_v1_sql_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2528,7 @@ func (x *CreateApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateApplicationRequest.ProtoReflect.Descriptor instead.
 func (*CreateApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{29}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CreateApplicationRequest) GetApplication() string {
@@ -2407,7 +2554,7 @@ type CreateApplicationResponse struct {
 
 func (x *CreateApplicationResponse) Reset() {
 	*x = CreateApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[30]
+	mi := &file_runnel_v1_sql_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2566,7 @@ func (x *CreateApplicationResponse) String() string {
 func (*CreateApplicationResponse) ProtoMessage() {}
 
 func (x *CreateApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[30]
+	mi := &file_runnel_v1_sql_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2579,7 @@ func (x *CreateApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateApplicationResponse.ProtoReflect.Descriptor instead.
 func (*CreateApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{30}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CreateApplicationResponse) GetApplication() *Application {
@@ -2455,7 +2602,7 @@ type UpdateApplicationRequest struct {
 
 func (x *UpdateApplicationRequest) Reset() {
 	*x = UpdateApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[31]
+	mi := &file_runnel_v1_sql_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2467,7 +2614,7 @@ func (x *UpdateApplicationRequest) String() string {
 func (*UpdateApplicationRequest) ProtoMessage() {}
 
 func (x *UpdateApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[31]
+	mi := &file_runnel_v1_sql_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2480,7 +2627,7 @@ func (x *UpdateApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateApplicationRequest.ProtoReflect.Descriptor instead.
 func (*UpdateApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{31}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpdateApplicationRequest) GetApplication() string {
@@ -2513,7 +2660,7 @@ type UpdateApplicationResponse struct {
 
 func (x *UpdateApplicationResponse) Reset() {
 	*x = UpdateApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[32]
+	mi := &file_runnel_v1_sql_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2525,7 +2672,7 @@ func (x *UpdateApplicationResponse) String() string {
 func (*UpdateApplicationResponse) ProtoMessage() {}
 
 func (x *UpdateApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[32]
+	mi := &file_runnel_v1_sql_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2538,7 +2685,7 @@ func (x *UpdateApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateApplicationResponse.ProtoReflect.Descriptor instead.
 func (*UpdateApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{32}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UpdateApplicationResponse) GetApplication() *Application {
@@ -2559,7 +2706,7 @@ type StartApplicationRequest struct {
 
 func (x *StartApplicationRequest) Reset() {
 	*x = StartApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[33]
+	mi := &file_runnel_v1_sql_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2571,7 +2718,7 @@ func (x *StartApplicationRequest) String() string {
 func (*StartApplicationRequest) ProtoMessage() {}
 
 func (x *StartApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[33]
+	mi := &file_runnel_v1_sql_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2584,7 +2731,7 @@ func (x *StartApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartApplicationRequest.ProtoReflect.Descriptor instead.
 func (*StartApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{33}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StartApplicationRequest) GetApplication() string {
@@ -2609,7 +2756,7 @@ type StartApplicationResponse struct {
 
 func (x *StartApplicationResponse) Reset() {
 	*x = StartApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[34]
+	mi := &file_runnel_v1_sql_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2621,7 +2768,7 @@ func (x *StartApplicationResponse) String() string {
 func (*StartApplicationResponse) ProtoMessage() {}
 
 func (x *StartApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[34]
+	mi := &file_runnel_v1_sql_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2634,7 +2781,7 @@ func (x *StartApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartApplicationResponse.ProtoReflect.Descriptor instead.
 func (*StartApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{34}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{35}
 }
 
 type StopApplicationRequest struct {
@@ -2646,7 +2793,7 @@ type StopApplicationRequest struct {
 
 func (x *StopApplicationRequest) Reset() {
 	*x = StopApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[35]
+	mi := &file_runnel_v1_sql_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2658,7 +2805,7 @@ func (x *StopApplicationRequest) String() string {
 func (*StopApplicationRequest) ProtoMessage() {}
 
 func (x *StopApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[35]
+	mi := &file_runnel_v1_sql_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2671,7 +2818,7 @@ func (x *StopApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopApplicationRequest.ProtoReflect.Descriptor instead.
 func (*StopApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{35}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StopApplicationRequest) GetApplication() string {
@@ -2689,7 +2836,7 @@ type StopApplicationResponse struct {
 
 func (x *StopApplicationResponse) Reset() {
 	*x = StopApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[36]
+	mi := &file_runnel_v1_sql_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +2848,7 @@ func (x *StopApplicationResponse) String() string {
 func (*StopApplicationResponse) ProtoMessage() {}
 
 func (x *StopApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[36]
+	mi := &file_runnel_v1_sql_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +2861,7 @@ func (x *StopApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopApplicationResponse.ProtoReflect.Descriptor instead.
 func (*StopApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{36}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{37}
 }
 
 type DeleteApplicationRequest struct {
@@ -2726,7 +2873,7 @@ type DeleteApplicationRequest struct {
 
 func (x *DeleteApplicationRequest) Reset() {
 	*x = DeleteApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[37]
+	mi := &file_runnel_v1_sql_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2738,7 +2885,7 @@ func (x *DeleteApplicationRequest) String() string {
 func (*DeleteApplicationRequest) ProtoMessage() {}
 
 func (x *DeleteApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[37]
+	mi := &file_runnel_v1_sql_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2751,7 +2898,7 @@ func (x *DeleteApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteApplicationRequest.ProtoReflect.Descriptor instead.
 func (*DeleteApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{37}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DeleteApplicationRequest) GetApplication() string {
@@ -2769,7 +2916,7 @@ type DeleteApplicationResponse struct {
 
 func (x *DeleteApplicationResponse) Reset() {
 	*x = DeleteApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[38]
+	mi := &file_runnel_v1_sql_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +2928,7 @@ func (x *DeleteApplicationResponse) String() string {
 func (*DeleteApplicationResponse) ProtoMessage() {}
 
 func (x *DeleteApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[38]
+	mi := &file_runnel_v1_sql_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +2941,7 @@ func (x *DeleteApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteApplicationResponse.ProtoReflect.Descriptor instead.
 func (*DeleteApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{38}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{39}
 }
 
 type TailApplicationRequest struct {
@@ -2810,7 +2957,7 @@ type TailApplicationRequest struct {
 
 func (x *TailApplicationRequest) Reset() {
 	*x = TailApplicationRequest{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[39]
+	mi := &file_runnel_v1_sql_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +2969,7 @@ func (x *TailApplicationRequest) String() string {
 func (*TailApplicationRequest) ProtoMessage() {}
 
 func (x *TailApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[39]
+	mi := &file_runnel_v1_sql_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +2982,7 @@ func (x *TailApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TailApplicationRequest.ProtoReflect.Descriptor instead.
 func (*TailApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{39}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TailApplicationRequest) GetApplication() string {
@@ -2872,7 +3019,7 @@ type TailApplicationResponse struct {
 
 func (x *TailApplicationResponse) Reset() {
 	*x = TailApplicationResponse{}
-	mi := &file_runnel_v1_sql_proto_msgTypes[40]
+	mi := &file_runnel_v1_sql_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +3031,7 @@ func (x *TailApplicationResponse) String() string {
 func (*TailApplicationResponse) ProtoMessage() {}
 
 func (x *TailApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_sql_proto_msgTypes[40]
+	mi := &file_runnel_v1_sql_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +3044,7 @@ func (x *TailApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TailApplicationResponse.ProtoReflect.Descriptor instead.
 func (*TailApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{40}
+	return file_runnel_v1_sql_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TailApplicationResponse) GetEvent() isTailApplicationResponse_Event {
@@ -2946,17 +3093,26 @@ var File_runnel_v1_sql_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_sql_proto_rawDesc = "" +
 	"\n" +
-	"\x13runnel/v1/sql.proto\x12\trunnel.v1\"M\n" +
+	"\x13runnel/v1/sql.proto\x12\trunnel.v1\"i\n" +
 	"\tSqlColumn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x18\n" +
-	"\amapping\x18\x03 \x01(\tR\amapping\"\xd4\x01\n" +
+	"\amapping\x18\x03 \x01(\tR\amapping\x12\x1a\n" +
+	"\binferred\x18\x04 \x01(\bR\binferred\"\x87\x03\n" +
 	"\tSqlSchema\x12,\n" +
 	"\x06format\x18\x01 \x01(\x0e2\x14.runnel.v1.SqlFormatR\x06format\x12.\n" +
 	"\acolumns\x18\x02 \x03(\v2\x14.runnel.v1.SqlColumnR\acolumns\x12\x19\n" +
 	"\brow_path\x18\x03 \x01(\tR\arowPath\x12#\n" +
 	"\rrow_delimiter\x18\x04 \x01(\tR\frowDelimiter\x12)\n" +
-	"\x10column_delimiter\x18\x05 \x01(\tR\x0fcolumnDelimiter\"x\n" +
+	"\x10column_delimiter\x18\x05 \x01(\tR\x0fcolumnDelimiter\x12?\n" +
+	"\x10optional_columns\x18\x06 \x03(\v2\x14.runnel.v1.SqlColumnR\x0foptionalColumns\x12\x16\n" +
+	"\x06header\x18\a \x03(\tR\x06header\x12\x1d\n" +
+	"\n" +
+	"min_fields\x18\b \x01(\rR\tminFields\x12\x1d\n" +
+	"\n" +
+	"max_fields\x18\t \x01(\rR\tmaxFields\x12\x1a\n" +
+	"\bwarnings\x18\n" +
+	" \x03(\tR\bwarnings\"x\n" +
 	"\vSqlResource\x12\x18\n" +
 	"\x06stream\x18\x01 \x01(\tH\x00R\x06stream\x12)\n" +
 	"\x0fdelivery_stream\x18\x02 \x01(\tH\x00R\x0edeliveryStream\x12\x1c\n" +
@@ -3041,14 +3197,15 @@ const file_runnel_v1_sql_proto_rawDesc = "" +
 	"\n" +
 	"definition\x18\x01 \x01(\v2\x18.runnel.v1.SqlDefinitionR\n" +
 	"definition\x12\x16\n" +
-	"\x06region\x18\x02 \x01(\tR\x06region\"\xdf\x01\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\"\xf5\x01\n" +
 	"\x13ValidateSqlResponse\x120\n" +
 	"\x06errors\x18\x01 \x03(\v2\x18.runnel.v1.SqlDiagnosticR\x06errors\x12.\n" +
 	"\astreams\x18\x02 \x03(\v2\x14.runnel.v1.SqlStreamR\astreams\x12\x1a\n" +
 	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x12\x1f\n" +
 	"\vmain_stream\x18\x04 \x01(\tR\n" +
 	"mainStream\x12)\n" +
-	"\x10application_code\x18\x05 \x01(\tR\x0fapplicationCode\"\x19\n" +
+	"\x10application_code\x18\x05 \x01(\tR\x0fapplicationCode\x12\x14\n" +
+	"\x05notes\x18\x06 \x03(\tR\x05notes\"\x19\n" +
 	"\x17GetSqlVocabularyRequest\"\xa7\x01\n" +
 	"\x18GetSqlVocabularyResponse\x12\x1a\n" +
 	"\bkeywords\x18\x01 \x03(\tR\bkeywords\x12\x1c\n" +
@@ -3073,10 +3230,14 @@ const file_runnel_v1_sql_proto_rawDesc = "" +
 	"\x04rows\x18\x04 \x01(\v2\x12.runnel.v1.SqlRowsH\x00R\x04rows\x124\n" +
 	"\bprogress\x18\x05 \x01(\v2\x16.runnel.v1.SqlProgressH\x00R\bprogress\x12+\n" +
 	"\x05input\x18\x06 \x01(\v2\x13.runnel.v1.SqlInputH\x00R\x05inputB\a\n" +
-	"\x05event\"<\n" +
+	"\x05event\"R\n" +
 	"\n" +
 	"SqlStarted\x12.\n" +
-	"\astreams\x18\x01 \x03(\v2\x14.runnel.v1.SqlStreamR\astreams\"\xcb\x01\n" +
+	"\astreams\x18\x01 \x03(\v2\x14.runnel.v1.SqlStreamR\astreams\x12\x14\n" +
+	"\x05notes\x18\x02 \x03(\tR\x05notes\"6\n" +
+	"\x06SqlCut\x12\x14\n" +
+	"\x05place\x18\x01 \x01(\tR\x05place\x12\x16\n" +
+	"\x06values\x18\x02 \x01(\x04R\x06values\"\x9b\x02\n" +
 	"\vSqlProgress\x12#\n" +
 	"\rinput_records\x18\x01 \x01(\x04R\finputRecords\x12\x1f\n" +
 	"\vinput_bytes\x18\x02 \x01(\x04R\n" +
@@ -3087,7 +3248,9 @@ const file_runnel_v1_sql_proto_rawDesc = "" +
 	"error_rows\x18\x04 \x01(\x04R\terrorRows\x12\x15\n" +
 	"\x06lag_ms\x18\x05 \x01(\x03R\x05lagMs\x12\x1f\n" +
 	"\vstate_bytes\x18\x06 \x01(\x03R\n" +
-	"stateBytes\"/\n" +
+	"stateBytes\x12%\n" +
+	"\x04cuts\x18\a \x03(\v2\x11.runnel.v1.SqlCutR\x04cuts\x12'\n" +
+	"\x0fignored_members\x18\b \x03(\tR\x0eignoredMembers\"/\n" +
 	"\x17ListApplicationsRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\"j\n" +
 	"\x18ListApplicationsResponse\x12:\n" +
@@ -3196,7 +3359,7 @@ func file_runnel_v1_sql_proto_rawDescGZIP() []byte {
 }
 
 var file_runnel_v1_sql_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_runnel_v1_sql_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_runnel_v1_sql_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_runnel_v1_sql_proto_goTypes = []any{
 	(SqlFormat)(0),                      // 0: runnel.v1.SqlFormat
 	(SqlRowtime)(0),                     // 1: runnel.v1.SqlRowtime
@@ -3224,104 +3387,107 @@ var file_runnel_v1_sql_proto_goTypes = []any{
 	(*PreviewSqlRequest)(nil),           // 23: runnel.v1.PreviewSqlRequest
 	(*PreviewSqlResponse)(nil),          // 24: runnel.v1.PreviewSqlResponse
 	(*SqlStarted)(nil),                  // 25: runnel.v1.SqlStarted
-	(*SqlProgress)(nil),                 // 26: runnel.v1.SqlProgress
-	(*ListApplicationsRequest)(nil),     // 27: runnel.v1.ListApplicationsRequest
-	(*ListApplicationsResponse)(nil),    // 28: runnel.v1.ListApplicationsResponse
-	(*Application)(nil),                 // 29: runnel.v1.Application
-	(*ApplicationActivity)(nil),         // 30: runnel.v1.ApplicationActivity
-	(*DescribeApplicationRequest)(nil),  // 31: runnel.v1.DescribeApplicationRequest
-	(*DescribeApplicationResponse)(nil), // 32: runnel.v1.DescribeApplicationResponse
-	(*CreateApplicationRequest)(nil),    // 33: runnel.v1.CreateApplicationRequest
-	(*CreateApplicationResponse)(nil),   // 34: runnel.v1.CreateApplicationResponse
-	(*UpdateApplicationRequest)(nil),    // 35: runnel.v1.UpdateApplicationRequest
-	(*UpdateApplicationResponse)(nil),   // 36: runnel.v1.UpdateApplicationResponse
-	(*StartApplicationRequest)(nil),     // 37: runnel.v1.StartApplicationRequest
-	(*StartApplicationResponse)(nil),    // 38: runnel.v1.StartApplicationResponse
-	(*StopApplicationRequest)(nil),      // 39: runnel.v1.StopApplicationRequest
-	(*StopApplicationResponse)(nil),     // 40: runnel.v1.StopApplicationResponse
-	(*DeleteApplicationRequest)(nil),    // 41: runnel.v1.DeleteApplicationRequest
-	(*DeleteApplicationResponse)(nil),   // 42: runnel.v1.DeleteApplicationResponse
-	(*TailApplicationRequest)(nil),      // 43: runnel.v1.TailApplicationRequest
-	(*TailApplicationResponse)(nil),     // 44: runnel.v1.TailApplicationResponse
+	(*SqlCut)(nil),                      // 26: runnel.v1.SqlCut
+	(*SqlProgress)(nil),                 // 27: runnel.v1.SqlProgress
+	(*ListApplicationsRequest)(nil),     // 28: runnel.v1.ListApplicationsRequest
+	(*ListApplicationsResponse)(nil),    // 29: runnel.v1.ListApplicationsResponse
+	(*Application)(nil),                 // 30: runnel.v1.Application
+	(*ApplicationActivity)(nil),         // 31: runnel.v1.ApplicationActivity
+	(*DescribeApplicationRequest)(nil),  // 32: runnel.v1.DescribeApplicationRequest
+	(*DescribeApplicationResponse)(nil), // 33: runnel.v1.DescribeApplicationResponse
+	(*CreateApplicationRequest)(nil),    // 34: runnel.v1.CreateApplicationRequest
+	(*CreateApplicationResponse)(nil),   // 35: runnel.v1.CreateApplicationResponse
+	(*UpdateApplicationRequest)(nil),    // 36: runnel.v1.UpdateApplicationRequest
+	(*UpdateApplicationResponse)(nil),   // 37: runnel.v1.UpdateApplicationResponse
+	(*StartApplicationRequest)(nil),     // 38: runnel.v1.StartApplicationRequest
+	(*StartApplicationResponse)(nil),    // 39: runnel.v1.StartApplicationResponse
+	(*StopApplicationRequest)(nil),      // 40: runnel.v1.StopApplicationRequest
+	(*StopApplicationResponse)(nil),     // 41: runnel.v1.StopApplicationResponse
+	(*DeleteApplicationRequest)(nil),    // 42: runnel.v1.DeleteApplicationRequest
+	(*DeleteApplicationResponse)(nil),   // 43: runnel.v1.DeleteApplicationResponse
+	(*TailApplicationRequest)(nil),      // 44: runnel.v1.TailApplicationRequest
+	(*TailApplicationResponse)(nil),     // 45: runnel.v1.TailApplicationResponse
 }
 var file_runnel_v1_sql_proto_depIdxs = []int32{
 	0,  // 0: runnel.v1.SqlSchema.format:type_name -> runnel.v1.SqlFormat
 	4,  // 1: runnel.v1.SqlSchema.columns:type_name -> runnel.v1.SqlColumn
-	6,  // 2: runnel.v1.SqlInput.source:type_name -> runnel.v1.SqlResource
-	5,  // 3: runnel.v1.SqlInput.schema:type_name -> runnel.v1.SqlSchema
-	7,  // 4: runnel.v1.SqlReference.object:type_name -> runnel.v1.SqlObject
-	5,  // 5: runnel.v1.SqlReference.schema:type_name -> runnel.v1.SqlSchema
-	6,  // 6: runnel.v1.SqlOutput.destination:type_name -> runnel.v1.SqlResource
-	0,  // 7: runnel.v1.SqlOutput.format:type_name -> runnel.v1.SqlFormat
-	8,  // 8: runnel.v1.SqlDefinition.input:type_name -> runnel.v1.SqlInput
-	9,  // 9: runnel.v1.SqlDefinition.reference:type_name -> runnel.v1.SqlReference
-	10, // 10: runnel.v1.SqlDefinition.outputs:type_name -> runnel.v1.SqlOutput
-	1,  // 11: runnel.v1.SqlDefinition.rowtime:type_name -> runnel.v1.SqlRowtime
-	2,  // 12: runnel.v1.SqlPosition.kind:type_name -> runnel.v1.SqlPosition.Kind
-	3,  // 13: runnel.v1.SqlStream.kind:type_name -> runnel.v1.SqlStream.Kind
-	4,  // 14: runnel.v1.SqlStream.columns:type_name -> runnel.v1.SqlColumn
-	15, // 15: runnel.v1.SqlRows.rows:type_name -> runnel.v1.SqlRow
-	6,  // 16: runnel.v1.DiscoverInputSchemaRequest.source:type_name -> runnel.v1.SqlResource
-	7,  // 17: runnel.v1.DiscoverInputSchemaRequest.object:type_name -> runnel.v1.SqlObject
-	12, // 18: runnel.v1.DiscoverInputSchemaRequest.from:type_name -> runnel.v1.SqlPosition
-	5,  // 19: runnel.v1.DiscoverInputSchemaResponse.schema:type_name -> runnel.v1.SqlSchema
-	15, // 20: runnel.v1.DiscoverInputSchemaResponse.rows:type_name -> runnel.v1.SqlRow
-	11, // 21: runnel.v1.ValidateSqlRequest.definition:type_name -> runnel.v1.SqlDefinition
-	14, // 22: runnel.v1.ValidateSqlResponse.errors:type_name -> runnel.v1.SqlDiagnostic
-	13, // 23: runnel.v1.ValidateSqlResponse.streams:type_name -> runnel.v1.SqlStream
-	4,  // 24: runnel.v1.GetSqlVocabularyResponse.hidden_columns:type_name -> runnel.v1.SqlColumn
-	11, // 25: runnel.v1.PreviewSqlRequest.definition:type_name -> runnel.v1.SqlDefinition
-	12, // 26: runnel.v1.PreviewSqlRequest.from:type_name -> runnel.v1.SqlPosition
-	4,  // 27: runnel.v1.PreviewSqlRequest.columns:type_name -> runnel.v1.SqlColumn
-	14, // 28: runnel.v1.PreviewSqlResponse.error:type_name -> runnel.v1.SqlDiagnostic
-	25, // 29: runnel.v1.PreviewSqlResponse.started:type_name -> runnel.v1.SqlStarted
-	16, // 30: runnel.v1.PreviewSqlResponse.rows:type_name -> runnel.v1.SqlRows
-	26, // 31: runnel.v1.PreviewSqlResponse.progress:type_name -> runnel.v1.SqlProgress
-	8,  // 32: runnel.v1.PreviewSqlResponse.input:type_name -> runnel.v1.SqlInput
-	13, // 33: runnel.v1.SqlStarted.streams:type_name -> runnel.v1.SqlStream
-	29, // 34: runnel.v1.ListApplicationsResponse.applications:type_name -> runnel.v1.Application
-	11, // 35: runnel.v1.Application.definition:type_name -> runnel.v1.SqlDefinition
-	30, // 36: runnel.v1.Application.activity:type_name -> runnel.v1.ApplicationActivity
-	26, // 37: runnel.v1.ApplicationActivity.progress:type_name -> runnel.v1.SqlProgress
-	29, // 38: runnel.v1.DescribeApplicationResponse.application:type_name -> runnel.v1.Application
-	13, // 39: runnel.v1.DescribeApplicationResponse.streams:type_name -> runnel.v1.SqlStream
-	14, // 40: runnel.v1.DescribeApplicationResponse.errors:type_name -> runnel.v1.SqlDiagnostic
-	11, // 41: runnel.v1.CreateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
-	29, // 42: runnel.v1.CreateApplicationResponse.application:type_name -> runnel.v1.Application
-	11, // 43: runnel.v1.UpdateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
-	29, // 44: runnel.v1.UpdateApplicationResponse.application:type_name -> runnel.v1.Application
-	12, // 45: runnel.v1.StartApplicationRequest.from:type_name -> runnel.v1.SqlPosition
-	25, // 46: runnel.v1.TailApplicationResponse.started:type_name -> runnel.v1.SqlStarted
-	16, // 47: runnel.v1.TailApplicationResponse.rows:type_name -> runnel.v1.SqlRows
-	17, // 48: runnel.v1.SqlService.DiscoverInputSchema:input_type -> runnel.v1.DiscoverInputSchemaRequest
-	19, // 49: runnel.v1.SqlService.ValidateSql:input_type -> runnel.v1.ValidateSqlRequest
-	21, // 50: runnel.v1.SqlService.GetSqlVocabulary:input_type -> runnel.v1.GetSqlVocabularyRequest
-	23, // 51: runnel.v1.SqlService.PreviewSql:input_type -> runnel.v1.PreviewSqlRequest
-	27, // 52: runnel.v1.SqlService.ListApplications:input_type -> runnel.v1.ListApplicationsRequest
-	31, // 53: runnel.v1.SqlService.DescribeApplication:input_type -> runnel.v1.DescribeApplicationRequest
-	33, // 54: runnel.v1.SqlService.CreateApplication:input_type -> runnel.v1.CreateApplicationRequest
-	35, // 55: runnel.v1.SqlService.UpdateApplication:input_type -> runnel.v1.UpdateApplicationRequest
-	37, // 56: runnel.v1.SqlService.StartApplication:input_type -> runnel.v1.StartApplicationRequest
-	39, // 57: runnel.v1.SqlService.StopApplication:input_type -> runnel.v1.StopApplicationRequest
-	41, // 58: runnel.v1.SqlService.DeleteApplication:input_type -> runnel.v1.DeleteApplicationRequest
-	43, // 59: runnel.v1.SqlService.TailApplication:input_type -> runnel.v1.TailApplicationRequest
-	18, // 60: runnel.v1.SqlService.DiscoverInputSchema:output_type -> runnel.v1.DiscoverInputSchemaResponse
-	20, // 61: runnel.v1.SqlService.ValidateSql:output_type -> runnel.v1.ValidateSqlResponse
-	22, // 62: runnel.v1.SqlService.GetSqlVocabulary:output_type -> runnel.v1.GetSqlVocabularyResponse
-	24, // 63: runnel.v1.SqlService.PreviewSql:output_type -> runnel.v1.PreviewSqlResponse
-	28, // 64: runnel.v1.SqlService.ListApplications:output_type -> runnel.v1.ListApplicationsResponse
-	32, // 65: runnel.v1.SqlService.DescribeApplication:output_type -> runnel.v1.DescribeApplicationResponse
-	34, // 66: runnel.v1.SqlService.CreateApplication:output_type -> runnel.v1.CreateApplicationResponse
-	36, // 67: runnel.v1.SqlService.UpdateApplication:output_type -> runnel.v1.UpdateApplicationResponse
-	38, // 68: runnel.v1.SqlService.StartApplication:output_type -> runnel.v1.StartApplicationResponse
-	40, // 69: runnel.v1.SqlService.StopApplication:output_type -> runnel.v1.StopApplicationResponse
-	42, // 70: runnel.v1.SqlService.DeleteApplication:output_type -> runnel.v1.DeleteApplicationResponse
-	44, // 71: runnel.v1.SqlService.TailApplication:output_type -> runnel.v1.TailApplicationResponse
-	60, // [60:72] is the sub-list for method output_type
-	48, // [48:60] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	4,  // 2: runnel.v1.SqlSchema.optional_columns:type_name -> runnel.v1.SqlColumn
+	6,  // 3: runnel.v1.SqlInput.source:type_name -> runnel.v1.SqlResource
+	5,  // 4: runnel.v1.SqlInput.schema:type_name -> runnel.v1.SqlSchema
+	7,  // 5: runnel.v1.SqlReference.object:type_name -> runnel.v1.SqlObject
+	5,  // 6: runnel.v1.SqlReference.schema:type_name -> runnel.v1.SqlSchema
+	6,  // 7: runnel.v1.SqlOutput.destination:type_name -> runnel.v1.SqlResource
+	0,  // 8: runnel.v1.SqlOutput.format:type_name -> runnel.v1.SqlFormat
+	8,  // 9: runnel.v1.SqlDefinition.input:type_name -> runnel.v1.SqlInput
+	9,  // 10: runnel.v1.SqlDefinition.reference:type_name -> runnel.v1.SqlReference
+	10, // 11: runnel.v1.SqlDefinition.outputs:type_name -> runnel.v1.SqlOutput
+	1,  // 12: runnel.v1.SqlDefinition.rowtime:type_name -> runnel.v1.SqlRowtime
+	2,  // 13: runnel.v1.SqlPosition.kind:type_name -> runnel.v1.SqlPosition.Kind
+	3,  // 14: runnel.v1.SqlStream.kind:type_name -> runnel.v1.SqlStream.Kind
+	4,  // 15: runnel.v1.SqlStream.columns:type_name -> runnel.v1.SqlColumn
+	15, // 16: runnel.v1.SqlRows.rows:type_name -> runnel.v1.SqlRow
+	6,  // 17: runnel.v1.DiscoverInputSchemaRequest.source:type_name -> runnel.v1.SqlResource
+	7,  // 18: runnel.v1.DiscoverInputSchemaRequest.object:type_name -> runnel.v1.SqlObject
+	12, // 19: runnel.v1.DiscoverInputSchemaRequest.from:type_name -> runnel.v1.SqlPosition
+	5,  // 20: runnel.v1.DiscoverInputSchemaResponse.schema:type_name -> runnel.v1.SqlSchema
+	15, // 21: runnel.v1.DiscoverInputSchemaResponse.rows:type_name -> runnel.v1.SqlRow
+	11, // 22: runnel.v1.ValidateSqlRequest.definition:type_name -> runnel.v1.SqlDefinition
+	14, // 23: runnel.v1.ValidateSqlResponse.errors:type_name -> runnel.v1.SqlDiagnostic
+	13, // 24: runnel.v1.ValidateSqlResponse.streams:type_name -> runnel.v1.SqlStream
+	4,  // 25: runnel.v1.GetSqlVocabularyResponse.hidden_columns:type_name -> runnel.v1.SqlColumn
+	11, // 26: runnel.v1.PreviewSqlRequest.definition:type_name -> runnel.v1.SqlDefinition
+	12, // 27: runnel.v1.PreviewSqlRequest.from:type_name -> runnel.v1.SqlPosition
+	4,  // 28: runnel.v1.PreviewSqlRequest.columns:type_name -> runnel.v1.SqlColumn
+	14, // 29: runnel.v1.PreviewSqlResponse.error:type_name -> runnel.v1.SqlDiagnostic
+	25, // 30: runnel.v1.PreviewSqlResponse.started:type_name -> runnel.v1.SqlStarted
+	16, // 31: runnel.v1.PreviewSqlResponse.rows:type_name -> runnel.v1.SqlRows
+	27, // 32: runnel.v1.PreviewSqlResponse.progress:type_name -> runnel.v1.SqlProgress
+	8,  // 33: runnel.v1.PreviewSqlResponse.input:type_name -> runnel.v1.SqlInput
+	13, // 34: runnel.v1.SqlStarted.streams:type_name -> runnel.v1.SqlStream
+	26, // 35: runnel.v1.SqlProgress.cuts:type_name -> runnel.v1.SqlCut
+	30, // 36: runnel.v1.ListApplicationsResponse.applications:type_name -> runnel.v1.Application
+	11, // 37: runnel.v1.Application.definition:type_name -> runnel.v1.SqlDefinition
+	31, // 38: runnel.v1.Application.activity:type_name -> runnel.v1.ApplicationActivity
+	27, // 39: runnel.v1.ApplicationActivity.progress:type_name -> runnel.v1.SqlProgress
+	30, // 40: runnel.v1.DescribeApplicationResponse.application:type_name -> runnel.v1.Application
+	13, // 41: runnel.v1.DescribeApplicationResponse.streams:type_name -> runnel.v1.SqlStream
+	14, // 42: runnel.v1.DescribeApplicationResponse.errors:type_name -> runnel.v1.SqlDiagnostic
+	11, // 43: runnel.v1.CreateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
+	30, // 44: runnel.v1.CreateApplicationResponse.application:type_name -> runnel.v1.Application
+	11, // 45: runnel.v1.UpdateApplicationRequest.definition:type_name -> runnel.v1.SqlDefinition
+	30, // 46: runnel.v1.UpdateApplicationResponse.application:type_name -> runnel.v1.Application
+	12, // 47: runnel.v1.StartApplicationRequest.from:type_name -> runnel.v1.SqlPosition
+	25, // 48: runnel.v1.TailApplicationResponse.started:type_name -> runnel.v1.SqlStarted
+	16, // 49: runnel.v1.TailApplicationResponse.rows:type_name -> runnel.v1.SqlRows
+	17, // 50: runnel.v1.SqlService.DiscoverInputSchema:input_type -> runnel.v1.DiscoverInputSchemaRequest
+	19, // 51: runnel.v1.SqlService.ValidateSql:input_type -> runnel.v1.ValidateSqlRequest
+	21, // 52: runnel.v1.SqlService.GetSqlVocabulary:input_type -> runnel.v1.GetSqlVocabularyRequest
+	23, // 53: runnel.v1.SqlService.PreviewSql:input_type -> runnel.v1.PreviewSqlRequest
+	28, // 54: runnel.v1.SqlService.ListApplications:input_type -> runnel.v1.ListApplicationsRequest
+	32, // 55: runnel.v1.SqlService.DescribeApplication:input_type -> runnel.v1.DescribeApplicationRequest
+	34, // 56: runnel.v1.SqlService.CreateApplication:input_type -> runnel.v1.CreateApplicationRequest
+	36, // 57: runnel.v1.SqlService.UpdateApplication:input_type -> runnel.v1.UpdateApplicationRequest
+	38, // 58: runnel.v1.SqlService.StartApplication:input_type -> runnel.v1.StartApplicationRequest
+	40, // 59: runnel.v1.SqlService.StopApplication:input_type -> runnel.v1.StopApplicationRequest
+	42, // 60: runnel.v1.SqlService.DeleteApplication:input_type -> runnel.v1.DeleteApplicationRequest
+	44, // 61: runnel.v1.SqlService.TailApplication:input_type -> runnel.v1.TailApplicationRequest
+	18, // 62: runnel.v1.SqlService.DiscoverInputSchema:output_type -> runnel.v1.DiscoverInputSchemaResponse
+	20, // 63: runnel.v1.SqlService.ValidateSql:output_type -> runnel.v1.ValidateSqlResponse
+	22, // 64: runnel.v1.SqlService.GetSqlVocabulary:output_type -> runnel.v1.GetSqlVocabularyResponse
+	24, // 65: runnel.v1.SqlService.PreviewSql:output_type -> runnel.v1.PreviewSqlResponse
+	29, // 66: runnel.v1.SqlService.ListApplications:output_type -> runnel.v1.ListApplicationsResponse
+	33, // 67: runnel.v1.SqlService.DescribeApplication:output_type -> runnel.v1.DescribeApplicationResponse
+	35, // 68: runnel.v1.SqlService.CreateApplication:output_type -> runnel.v1.CreateApplicationResponse
+	37, // 69: runnel.v1.SqlService.UpdateApplication:output_type -> runnel.v1.UpdateApplicationResponse
+	39, // 70: runnel.v1.SqlService.StartApplication:output_type -> runnel.v1.StartApplicationResponse
+	41, // 71: runnel.v1.SqlService.StopApplication:output_type -> runnel.v1.StopApplicationResponse
+	43, // 72: runnel.v1.SqlService.DeleteApplication:output_type -> runnel.v1.DeleteApplicationResponse
+	45, // 73: runnel.v1.SqlService.TailApplication:output_type -> runnel.v1.TailApplicationResponse
+	62, // [62:74] is the sub-list for method output_type
+	50, // [50:62] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_sql_proto_init() }
@@ -3342,7 +3508,7 @@ func file_runnel_v1_sql_proto_init() {
 		(*PreviewSqlResponse_Progress)(nil),
 		(*PreviewSqlResponse_Input)(nil),
 	}
-	file_runnel_v1_sql_proto_msgTypes[40].OneofWrappers = []any{
+	file_runnel_v1_sql_proto_msgTypes[41].OneofWrappers = []any{
 		(*TailApplicationResponse_Started)(nil),
 		(*TailApplicationResponse_Rows)(nil),
 	}
@@ -3352,7 +3518,7 @@ func file_runnel_v1_sql_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_sql_proto_rawDesc), len(file_runnel_v1_sql_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   41,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

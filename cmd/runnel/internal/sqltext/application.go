@@ -44,15 +44,24 @@ type Output struct {
 
 // Activity is what a running Application has done since it started on its node.
 type Activity struct {
-	Node         string  `json:"node"`
-	LagMs        int64   `json:"lagMs"`
-	StateBytes   int64   `json:"stateBytes"`
-	InputRecords uint64  `json:"inputRecords"`
-	OutputRows   uint64  `json:"outputRows"`
-	ErrorRows    uint64  `json:"errorRows"`
-	InputRate    float64 `json:"inputRecordsPerSecond"`
-	OutputRate   float64 `json:"outputRowsPerSecond"`
-	ErrorRate    float64 `json:"errorRowsPerSecond"`
+	Node           string   `json:"node"`
+	LagMs          int64    `json:"lagMs"`
+	StateBytes     int64    `json:"stateBytes"`
+	InputRecords   uint64   `json:"inputRecords"`
+	OutputRows     uint64   `json:"outputRows"`
+	ErrorRows      uint64   `json:"errorRows"`
+	InputRate      float64  `json:"inputRecordsPerSecond"`
+	OutputRate     float64  `json:"outputRowsPerSecond"`
+	ErrorRate      float64  `json:"errorRowsPerSecond"`
+	CutValues      uint64   `json:"cutValues"`
+	Cuts           []Cut    `json:"cuts,omitempty"`
+	IgnoredMembers []string `json:"ignoredMembers,omitempty"`
+}
+
+// Cut counts the values that were cut to the length of a column.
+type Cut struct {
+	Place  string `json:"place"`
+	Values uint64 `json:"values"`
 }
 
 // ApplicationOf converts a message.
@@ -81,6 +90,11 @@ func ApplicationOf(m *runnelv1.Application) Application {
 			Node: now.GetNode(), LagMs: p.GetLagMs(), StateBytes: p.GetStateBytes(),
 			InputRecords: p.GetInputRecords(), OutputRows: p.GetOutputRows(), ErrorRows: p.GetErrorRows(),
 			InputRate: now.GetInputRecordsPerSecond(), OutputRate: now.GetOutputRowsPerSecond(), ErrorRate: now.GetErrorRowsPerSecond(),
+			IgnoredMembers: p.GetIgnoredMembers(),
+		}
+		for _, cut := range p.GetCuts() {
+			a.Activity.CutValues += cut.GetValues()
+			a.Activity.Cuts = append(a.Activity.Cuts, Cut{cut.GetPlace(), cut.GetValues()})
 		}
 	}
 	return a

@@ -117,12 +117,17 @@ func ParseColumn(text string) (*runnelv1.SqlColumn, error) {
 // SetColumns changes the schema's columns that have the same names, and appends the others.
 func SetColumns(s *runnelv1.SqlSchema, columns []*runnelv1.SqlColumn) {
 	for _, c := range columns {
-		i := slices.IndexFunc(s.Columns, func(old *runnelv1.SqlColumn) bool { return old.GetName() == c.GetName() })
+		named := func(old *runnelv1.SqlColumn) bool { return old.GetName() == c.GetName() }
+		i := slices.IndexFunc(s.Columns, named)
 		if i < 0 {
-			s.Columns = append(s.Columns, c)
-			continue
+			added := &runnelv1.SqlColumn{Name: c.GetName()}
+			if j := slices.IndexFunc(s.OptionalColumns, named); j >= 0 {
+				added = s.OptionalColumns[j]
+				s.OptionalColumns = slices.Delete(s.OptionalColumns, j, j+1)
+			}
+			i, s.Columns = len(s.Columns), append(s.Columns, added)
 		}
-		s.Columns[i].Type = c.GetType()
+		s.Columns[i].Type, s.Columns[i].Inferred = c.GetType(), false
 		if c.GetMapping() != "" {
 			s.Columns[i].Mapping = c.GetMapping()
 		}

@@ -27,6 +27,7 @@ import {
 import { ApplicationStatus } from "./Applications";
 import { useDraft, type Change } from "./draft";
 import { SettingsDialog, StartDialog } from "./lifecycle";
+import { Losses } from "./Losses";
 import { asApplication, sql } from "./service";
 import { Workbench } from "./Workbench";
 
@@ -216,6 +217,7 @@ function Described({
           {problem}
         </Notice>
       ))}
+      <Losses progress={a.activity?.progress} />
       {running && <Activity activity={a.activity} />}
       <Workbench
         definition={definition}

@@ -13,7 +13,7 @@ import type { Change } from "./draft";
 import { nameOf, ResourceField, ResourceLink, useResources } from "./resources";
 import { Sample } from "./Sample";
 import { SchemaEditor } from "./SchemaEditor";
-import { inputStream, validate } from "./service";
+import { inputStream, nameableColumns, validate } from "./service";
 import { quote } from "./templates";
 
 interface Props {
@@ -77,7 +77,7 @@ export function Inputs({ definition, fixedSource, onChange, onInsert }: Props & 
 function Columns({ name, schema, onInsert }: { name: string; schema?: SqlSchema; onInsert: (text: string) => void }) {
   return (
     <ul class="sql-columns" aria-label={`Columns of ${name}`}>
-      {[{ name, type: "" }, ...(schema?.columns ?? [])].map((c, i) => (
+      {[{ name, type: "" }, ...nameableColumns(schema)].map((c, i) => (
         <li key={i}>
           <button type="button" title={`Insert ${quote(c.name)}`} onClick={() => onInsert(quote(c.name))}>
             <span class="truncate">{c.name}</span> <span class="muted">{c.type.replace(/\(.*/, "").toLowerCase()}</span>

@@ -15,6 +15,7 @@ import {
   Select,
   StatusBadge,
 } from "../../ui";
+import { hasLosses, Losses } from "./Losses";
 import { RowChart } from "./RowChart";
 import { formatTimestamp, type Row, type RowLog } from "./rows";
 import { RowDialog, RowTable } from "./RowTable";
@@ -105,6 +106,11 @@ export function Results({ preview, live, outdated, onLive, onReadAll }: Props) {
       {call.status === "failed" && (
         <div class="sql-inset">
           <ErrorNotice error={call.error} retry={call.restart} />
+        </div>
+      )}
+      {hasLosses(call.progress) && (
+        <div class="sql-inset stack">
+          <Losses progress={call.progress} />
         </div>
       )}
       {!log ? (

@@ -80,7 +80,7 @@ export function SchemaEditor({
                 mono
                 placeholder=","
                 value={escape(schema.columnDelimiter)}
-                onValue={(text) => set({ columnDelimiter: unescape(text) })}
+                onValue={(text) => set({ columnDelimiter: unescape(text), header: [], minFields: 0, maxFields: 0 })}
               />
             </Field>
             <Field label="Row delimiter">
@@ -122,7 +122,7 @@ export function SchemaEditor({
                   <TypeSelect
                     label={`Type of column ${i + 1}`}
                     value={c.type}
-                    onValue={(type) => setColumn(i, { type })}
+                    onValue={(type) => setColumn(i, { type, inferred: false })}
                   />
                 </td>
                 {json && (

@@ -9,7 +9,7 @@ import { complete, dialectOf } from "./completion";
 import { Inputs } from "./Inputs";
 import { Outputs } from "./Outputs";
 import { Results } from "./Results";
-import { describeError, inputStream, sql, validate } from "./service";
+import { describeError, inputStream, nameableColumns, sql, validate } from "./service";
 import { TemplateDialog } from "./TemplateDialog";
 import { ranges, startOf, type Live, type Preview } from "./useResults";
 
@@ -38,6 +38,7 @@ function useCheck(definition: SqlDefinition) {
     streams,
     main: valid.current?.mainStream,
     warnings: valid.current?.warnings ?? [],
+    notes: valid.current?.notes ?? [],
   };
 }
 
@@ -58,9 +59,10 @@ export function Workbench({ definition, onChange, saved, live }: Props) {
   const run = (from = range) => {
     if (input?.schema) setPreview({ definition, from: startOf(from), follow: follow === "true" || from === "now" });
   };
+  const notes = [...(input?.schema?.warnings ?? []), ...(reference?.schema?.warnings ?? []), ...check.notes];
   const relations = [
-    { name: inputStream(input), columns: input?.schema?.columns ?? [] },
-    ...(reference ? [{ name: reference.table, columns: reference.schema?.columns ?? [] }] : []),
+    { name: inputStream(input), columns: nameableColumns(input?.schema) },
+    ...(reference ? [{ name: reference.table, columns: nameableColumns(reference.schema) }] : []),
     ...check.streams.filter((stream) => stream.kind !== SqlStream_Kind.ERRORS),
   ];
 
@@ -149,6 +151,13 @@ export function Workbench({ definition, onChange, saved, live }: Props) {
           {warning}
         </Notice>
       ))}
+      {notes.length > 0 && (
+        <Notice title="How the records are read">
+          {notes.map((note) => (
+            <p key={note}>{note}</p>
+          ))}
+        </Notice>
+      )}
       <Results
         preview={preview}
         live={live}

@@ -7,6 +7,7 @@ import {
   type SqlInput,
   type SqlObject,
   type SqlResource,
+  type SqlSchema,
 } from "../../gen/runnel/v1/sql_pb";
 
 export const sql = client(SqlService);
@@ -21,6 +22,9 @@ export const formats = [SqlFormat.JSON, SqlFormat.CSV].map((format) => ({
 }));
 
 export const inputStream = (input?: SqlInput) => `${input?.namePrefix || "SOURCE_SQL_STREAM"}_001`;
+
+/** Returns the columns of a schema, followed by those that the server adds if the code names them. */
+export const nameableColumns = (schema?: SqlSchema) => (schema ? [...schema.columns, ...schema.optionalColumns] : []);
 
 /** Where the records of a schema come from: a source, or an object. */
 export interface Origin {

@@ -38,7 +38,7 @@ func (f form) readSchema(v shape.Struct, to *format.Schema) {
 	}
 	f.readText(v, "RecordEncoding", &to.Encoding)
 	if columns := f.listName("RecordColumn"); v.Has(columns) {
-		to.Columns = nil
+		to.Columns, to.Header, to.MinFields, to.MaxFields = nil, nil, 0, 0 // the schema is now a declared one
 		for _, c := range v.List(columns) {
 			to.Columns = append(to.Columns, format.Column{Name: c.Text("Name"), Mapping: c.Text("Mapping"), Type: c.Text("SqlType")})
 		}

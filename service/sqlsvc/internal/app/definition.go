@@ -37,6 +37,17 @@ func (d *Definition) Catalog() (c engine.Catalog, err error) {
 	return c, nil
 }
 
+// Schemas returns the schemas of the input and the reference table, if there are any.
+func (d *Definition) Schemas() (all []*format.Schema) {
+	if d.Input != nil {
+		all = append(all, &d.Input.Schema)
+	}
+	if d.Reference != nil {
+		all = append(all, &d.Reference.Schema)
+	}
+	return all
+}
+
 // Functions returns the pre-processor and the outputs that are functions.
 func (d *Definition) Functions() (all []Resource) {
 	if d.Input != nil && d.Input.Processor != nil {

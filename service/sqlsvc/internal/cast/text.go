@@ -47,6 +47,14 @@ func Fit(s string, t value.Type) string {
 	return s
 }
 
+// Cuts reports whether Fit would remove more than trailing spaces from s.
+func Cuts(s string, t value.Type) bool {
+	if len(s) <= t.Length || t.Kind.IsBinary() {
+		return len(s) > t.Length
+	}
+	return strings.TrimLeft(s[len(Prefix(s, t.Length)):], " ") != ""
+}
+
 // Parser returns the conversion of text to a type by the rules of Assignment. It ignores white
 // space around anything but text.
 func Parser(to value.Type) func(string) (value.Value, error) {

@@ -65,7 +65,9 @@ func (s scope) aggregateCall(e *syntax.Call, f aggregate.Func) *expr.Expr {
 		set = &s.slidingWindow(e.Over).callSet
 	}
 	s.clause = "the argument of " + f.String()
-	return s.block.placeholder(e, set, s.bindCall(e, f))
+	call := s.bindCall(e, f)
+	s.truncates = s.truncates || f == aggregate.Avg && call.Type.Kind.IsInteger()
+	return s.block.placeholder(e, set, call)
 }
 
 func (s scope) bindCall(e *syntax.Call, f aggregate.Func) plan.Call {

@@ -96,6 +96,7 @@ type checker struct {
 	catalog    Catalog
 	ignoreCase bool
 	folded     map[syntax.Span]string
+	truncates  bool
 	streams    []plan.Stream
 	pumps      []*pump
 	functions  map[string][]*userFunction
@@ -110,7 +111,7 @@ func newChecker(catalog Catalog) *checker {
 }
 
 func (c *checker) finish(pumps []*plan.Pump) *plan.Script {
-	script := &plan.Script{Streams: c.streams, Pumps: pumps, Folded: c.folded}
+	script := &plan.Script{Streams: c.streams, Pumps: pumps, Folded: c.folded, Truncates: c.truncates}
 	script.UsedColumns = make([]bool, len(c.catalog.Columns)+len(value.SourceColumns))
 	script.Optimize()
 	return script

@@ -54,7 +54,9 @@ func (s scope) bindNode(e syntax.Expr) *expr.Expr {
 		if e.Unit != 0 {
 			return must(expr.CallUnit(e.Op, e.Unit, s.bind(e.Args[0])))
 		}
-		return apply(e, e.Op, mapSlice(e.Args, s.bind)...)
+		result := apply(e, e.Op, mapSlice(e.Args, s.bind)...)
+		s.truncates = s.truncates || e.Op == "/" && result.Type.Kind.IsInteger() && !result.IsConst()
+		return result
 	case *syntax.Call:
 		return s.call(e)
 	case *syntax.Case:

@@ -38,7 +38,7 @@ func (c *checker) createFunction(s *syntax.CreateFunction) {
 		}
 	}
 	var err error
-	if f.body, err = expr.Assign(body, value.Column{Name: name, Type: s.Returns}); err != nil {
+	if f.body, err = expr.Assign(body, value.Column{Name: name, Type: s.Returns}, "result of function "+syntax.Quote(name)); err != nil {
 		panic(syntax.Errorf(s.Body, "invalid result of function %s: %v", syntax.Quote(name), err))
 	}
 	f.terms = max(c.terms-before, f.body.Size())
@@ -81,7 +81,7 @@ func (f *userFunction) conversionCost(args []*expr.Expr) (cost int, ok bool) {
 		return 0, false
 	}
 	for i, parameter := range f.parameters {
-		if _, err := expr.Assign(expr.Column(0, args[i].Type), parameter); err != nil {
+		if _, err := expr.Assign(expr.Column(0, args[i].Type), parameter, ""); err != nil {
 			return 0, false
 		}
 		// Within a family, wider kinds have larger numbers.
@@ -103,7 +103,7 @@ func (f *userFunction) conversionCost(args []*expr.Expr) (cost int, ok bool) {
 func (c *checker) inline(call *syntax.Call, f *userFunction, args []*expr.Expr) *expr.Expr {
 	for i, parameter := range f.parameters {
 		c.spend(call, paddingTerms(parameter.Type))
-		args[i] = located(call.Args[i])(expr.Assign(args[i], parameter))
+		args[i] = located(call.Args[i])(expr.Assign(args[i], parameter, "parameter "+syntax.Quote(parameter.Name)))
 	}
 	// Copying the body is work even if it folds to a constant. The caller pays for the result's size.
 	c.spend(call, f.terms)

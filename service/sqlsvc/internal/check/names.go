@@ -10,10 +10,12 @@ import (
 
 // match returns the one of the known names that name refers to.
 func (c *checker) match(name syntax.Name, known []string) (string, bool) {
-	if slices.Contains(known, name.Text) {
+	lenient := c.ignoreCase && !name.Quoted
+	// Of the keys t and T, an unquoted t means the one that is spelled so.
+	if slices.Contains(known, name.Text) && (!lenient || name.Spelling == name.Text || !slices.Contains(known, name.Spelling)) {
 		return name.Text, true
 	}
-	if !c.ignoreCase || name.Quoted {
+	if !lenient {
 		return "", false
 	}
 	found := matchIgnoringCase(name, known)
@@ -49,7 +51,9 @@ func (c *checker) find(what string, name syntax.Name, known []string) string {
 }
 
 func notFound(what string, name syntax.Name, known []string) *syntax.Error {
-	return syntax.Errorf(name, "%s %s not found%s", what, syntax.Quote(name.Text), hint(name, known))
+	err := syntax.Errorf(name, "%s %s not found%s", what, syntax.Quote(name.Text), hint(name, known))
+	err.Unknown = name
+	return err
 }
 
 // hint suggests what the author of an unknown name may have meant.

@@ -52,6 +52,12 @@ func (r *relation) names(source string) (names []string) {
 // lookup returns the column with the given name, or nil.
 func (c *checker) lookup(r *relation, source string, name syntax.Name) (found *column) {
 	c.search(name, len(r.columns))
+	if c.ignoreCase && !name.Quoted {
+		c.search(name, 4*len(r.columns))
+		if actual, ok := c.match(name, r.names(source)); ok {
+			name.Text = actual
+		}
+	}
 	for i := range r.columns {
 		col := &r.columns[i]
 		switch {
@@ -64,13 +70,6 @@ func (c *checker) lookup(r *relation, source string, name syntax.Name) (found *c
 			panic(syntax.Errorf(name, "column %[1]s is ambiguous; qualify it, as in %[2]s.%[1]s", syntax.Quote(name.Text), syntax.Quote(col.source)))
 		case col.name != rowTime:
 			panic(syntax.Errorf(name, "column %s is ambiguous; give the columns of that name different aliases", syntax.Quote(name.Text)))
-		}
-	}
-	if found == nil && c.ignoreCase {
-		c.search(name, 4*len(r.columns))
-		if actual, ok := c.match(name, r.names(source)); ok {
-			name.Text = actual
-			return c.lookup(r, source, name)
 		}
 	}
 	return found

@@ -131,7 +131,7 @@ func (c *checker) insert(s *syntax.CreatePump, target []value.Column) plan.Node 
 		default:
 			col = column{value: expr.Null(), at: s.Target}
 		}
-		converted, err := expr.Assign(col.value, to)
+		converted, err := expr.Assign(col.value, to, "column "+syntax.Quote(s.Target.Text)+"."+syntax.Quote(to.Name))
 		if err != nil {
 			panic(syntax.Errorf(col.at, "cannot insert into column %s: %v", syntax.Quote(to.Name), err))
 		}

@@ -31,8 +31,9 @@ type Sample struct {
 	Object    *app.Object
 	Processor *app.Resource
 	// From selects recent records unless it is app.TrimHorizon or app.AtTimestamp.
-	From From
-	Wait bool // wait a few seconds for a record if there is none
+	From  From
+	Style format.Style
+	Wait  bool // wait a few seconds for a record if there is none
 }
 
 // Discovery is the result of sampling.
@@ -60,12 +61,12 @@ func (m *Manager) Discover(ctx context.Context, may Authorize, of stream.Realm, 
 		var processed [][]byte
 		if processed, err = m.preprocess(ctx, of, s, raw); err == nil {
 			found.Processed = shown(processed)
-			found.Discovery, err = format.Discover(processed)
+			found.Discovery, err = format.Discover(processed, s.Style)
 		}
 	case s.Object != nil:
-		found.Discovery, err = format.DiscoverObject(raw[0].Data, len(raw[0].Data) == sampleObjectBytes)
+		found.Discovery, err = format.DiscoverObject(raw[0].Data, len(raw[0].Data) == sampleObjectBytes, s.Style)
 	default:
-		found.Discovery, err = format.Discover(dataOf(raw))
+		found.Discovery, err = format.Discover(dataOf(raw), s.Style)
 	}
 	if err != nil {
 		found.Discovery, found.Problem = nil, fmt.Sprintf("Cannot detect a schema: %v.", err)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
@@ -95,8 +96,28 @@ func (m *Manager) admit(ctx context.Context, may Authorize, a *app.Application) 
 	if err := m.Validate(a.Realm, &a.Definition); err != nil {
 		return err
 	}
+	if err := m.admitSchemas(ctx, &a.Definition); err != nil {
+		return err
+	}
 	assignIDs(a)
 	return m.AuthorizeAll(ctx, may, &a.Definition)
+}
+
+// admitSchemas stores inferred schemas as declared ones while the cluster may have nodes that know
+// only those, so that an application reads its records alike on every node.
+func (m *Manager) admitSchemas(ctx context.Context, d *app.Definition) error {
+	for _, s := range d.Schemas() {
+		if !s.IsInferred() {
+			continue
+		}
+		if err := m.Broker.Cluster().ReadBarrier(ctx); err != nil {
+			return err
+		}
+		if m.Broker.Topology().Version < metadata.VersionRepair {
+			*s = s.Declared()
+		}
+	}
+	return nil
 }
 
 func invalid(format string, args ...any) error {

@@ -142,6 +142,9 @@ func (i *Instance) NextTimer() (bound int64, ok bool) { return i.graph.NextTimer
 // StateBytes returns the approximate memory of windows, models and the reference table.
 func (i *Instance) StateBytes() int64 { return i.graph.StateBytes() }
 
+// TakeLosses returns the values that the code has cut to a length since the last call.
+func (i *Instance) TakeLosses() value.Losses { return i.graph.TakeLosses() }
+
 // Snapshot appends the state to b. If Err is not nil afterwards, it has appended nothing.
 func (i *Instance) Snapshot(b []byte) []byte {
 	_ = i.run(func() error {

@@ -66,6 +66,9 @@ func (p *Program) Streams() (streams []Stream) {
 // leave the others NULL, but subscribers of an input and DATA_ROW in the error stream then see NULL.
 func (p *Program) UsedColumns() []bool { return slices.Clone(p.script.UsedColumns) }
 
+// Truncates reports whether the code divides or averages integers, which drops the fraction.
+func (p *Program) Truncates() bool { return p.script.Truncates }
+
 // UsesTable reports whether a pump reads the reference table.
 func (p *Program) UsesTable() bool {
 	return slices.ContainsFunc(p.script.Pumps, func(pump *plan.Pump) bool { return pump.UsesTable })

@@ -21,6 +21,13 @@ type environment struct {
 	arena
 	matcher regex.Matcher
 	meter   Meter
+	onCut   func(place string) // may be nil
+}
+
+func (env *environment) countCut(place string) {
+	if env.onCut != nil {
+		env.onCut(place)
+	}
 }
 
 func (env *environment) compile(e *Expr) Func { return env.metered(e, e.emit(env, e)) }

@@ -24,9 +24,10 @@ func Cast(x *Expr, t value.Type) (*Expr, error) {
 	return e.finish(OpCast), nil
 }
 
-// Assign converts x for insertion into a column.
-func Assign(x *Expr, column value.Column) (*Expr, error) {
-	x, err := convert(x, column.Type)
+// Assign converts x for insertion into a column. It counts the values that it cuts at the given
+// place, such as `column "S"."A"`.
+func Assign(x *Expr, column value.Column, place string) (*Expr, error) {
+	x, err := convertAt(x, column.Type, place)
 	if err != nil || !column.NotNull {
 		return x, err
 	}
@@ -46,7 +47,10 @@ func Assign(x *Expr, column value.Column) (*Expr, error) {
 }
 
 // convert returns an implicit cast.
-func convert(x *Expr, to value.Type) (*Expr, error) {
+func convert(x *Expr, to value.Type) (*Expr, error) { return convertAt(x, to, "") }
+
+// convertAt is convert, and counts the values that it cuts unless place is empty.
+func convertAt(x *Expr, to value.Type, place string) (*Expr, error) {
 	from := x.Type
 	if from.Equal(to) {
 		return x, nil
@@ -59,6 +63,14 @@ func convert(x *Expr, to value.Type) (*Expr, error) {
 	switch {
 	case cast.Unchanged(from, to):
 		emit = passThrough
+	case place != "" && from.Length > to.Length && (to.Kind.IsBinary() || from.Kind.IsText() && to.Kind.IsText()):
+		place += " " + to.String()
+		emit = strict(func(env *environment, args []value.Value) (value.Value, error) {
+			if cast.Cuts(args[0].Text(), to) {
+				env.countCut(place)
+			}
+			return f(args[0])
+		})
 	case to.Kind == value.Char, to.Kind == value.VarChar && !from.Kind.IsText():
 		emit = strict(func(env *environment, args []value.Value) (value.Value, error) {
 			b, err := cast.AppendCast(env.buffer(), args[0], from, to)

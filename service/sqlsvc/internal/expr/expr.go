@@ -71,8 +71,25 @@ func (e *Expr) finish(op string) *Expr {
 		constant = constant && arg.IsConst()
 	}
 	if constant {
-		if v, err := Compile(e)(nil); err == nil && v.Size() <= maxFoldedBytes {
-			return Const(e.Type, v.Clone())
+		var cuts []string
+		v, err := Meter(nil).CompileCounting(e, func(place string) { cuts = append(cuts, place) })(nil)
+		if err == nil && v.Size() <= maxFoldedBytes {
+			return Const(e.Type, v.Clone()).countingCuts(cuts)
+		}
+	}
+	return e
+}
+
+// countingCuts makes a new constant report, each time that it is evaluated, the cuts that produced it.
+func (e *Expr) countingCuts(places []string) *Expr {
+	if len(places) > 0 {
+		e.emit = func(env *environment, e *Expr) Func {
+			return func(*value.Row) (value.Value, error) {
+				for _, place := range places {
+					env.countCut(place)
+				}
+				return e.Value, nil
+			}
 		}
 	}
 	return e

@@ -162,7 +162,7 @@ func TestStructure(t *testing.T) {
 	build := func() []*Expr {
 		x, narrow := Column(0, integerType), decimalType(2, 1)
 		return append(samples(), x, Column(1, integerType), call("-", x), call("-", x, x), must(Cast(x, narrow)),
-			must(Assign(x, value.Column{Type: narrow})), must(Assign(x, value.Column{Type: narrow, NotNull: true})),
+			must(Assign(x, value.Column{Type: narrow}, "")), must(Assign(x, value.Column{Type: narrow, NotNull: true}, "")),
 			must(CallUnit("FLOOR", value.Hour, RowTime())), must(CallUnit("FLOOR", value.Day, RowTime())))
 	}
 	copies := build()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/logparse"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/regex"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -24,9 +25,18 @@ var (
 	layoutOrCountArg = param{accepts: func(k value.Kind) bool { return k.IsText() || k.IsInteger() }, constant: true}
 )
 
-func record(fields []value.Value, err error) (value.Value, error) {
+// record returns the result of a log parser, with each field at the length of its type.
+func (env *environment) record(t *value.Type, fields []value.Value, err error) (value.Value, error) {
 	if err != nil {
 		return null, err
+	}
+	for i, v := range fields {
+		if f := &t.Fields[i]; !v.IsNull() && (f.Type.Kind.IsText() || f.Type.Kind.IsBinary()) {
+			if cast.Cuts(v.Text(), f.Type) {
+				env.countCut(fmt.Sprintf("log field %q %s", f.Name, f.Type))
+			}
+			fields[i] = value.OfText(cast.Fit(v.Text(), f.Type))
+		}
 	}
 	return value.OfFields(fields), nil
 }
@@ -38,7 +48,8 @@ func regexLog(compile func(string) (*regex.Regexp, error)) builder {
 			return nil, invalidPattern(args[1].Value.Text(), err)
 		}
 		columns, err := groupColumns(re.Groups(), args[2:])
-		e := node(columns.Type(), args, strict(func(env *environment, v []value.Value) (value.Value, error) {
+		t := columns.Type()
+		e := node(t, args, strict(func(env *environment, v []value.Value) (value.Value, error) {
 			found, err := env.matcher.Find(re, v[0].Text())
 			if !found {
 				return null, matchError(err)
@@ -48,7 +59,7 @@ func regexLog(compile func(string) (*regex.Regexp, error)) builder {
 				group, present := env.matcher.Group(v[0].Text(), i+1)
 				fields[i], err = columns.Convert(i, group, present)
 			}
-			return record(fields, err)
+			return env.record(&t, fields, err)
 		}))
 		e.slow, e.weight = true, re.Size()
 		return e, err
@@ -80,13 +91,14 @@ func delimitedLog(args []*Expr) (_ *Expr, err error) {
 	if err == nil && !args[2].Value.IsNull() {
 		_, err = delimiters(constants(args[2:]))
 	}
-	return node(columns.Type(), args, strict(func(env *environment, v []value.Value) (value.Value, error) {
+	t := columns.Type()
+	return node(t, args, strict(func(env *environment, v []value.Value) (value.Value, error) {
 		d, err := delimiters(v[2:])
 		if err != nil {
 			return null, err
 		}
 		fields := env.fields(len(columns))
-		return record(fields, columns.Split(fields, v[0].Text(), &d))
+		return env.record(&t, fields, columns.Split(fields, v[0].Text(), &d))
 	})), err
 }
 
@@ -98,10 +110,11 @@ func delimiters(args []value.Value) (logparse.Delimiters, error) {
 
 func fixedLog(args []*Expr) (*Expr, error) {
 	columns, err := logparse.ParseColumns(args[1].Value.Text(), true)
-	return node(columns.Type(), args, strict(func(env *environment, v []value.Value) (value.Value, error) {
+	t := columns.Type()
+	return node(t, args, strict(func(env *environment, v []value.Value) (value.Value, error) {
 		fields := env.fields(len(columns))
 		env.meter.spend(len(columns) * len(v[0].Text())) // columns may overlap
-		return record(fields, columns.SplitFixed(fields, v[0].Text()))
+		return env.record(&t, fields, columns.SplitFixed(fields, v[0].Text()))
 	})), err
 }
 
@@ -117,7 +130,7 @@ func accessLog(args []*Expr) (*Expr, error) {
 func matchedLog(t value.Type, match func([]value.Value, string) bool) builder {
 	return returning(t, strict(func(env *environment, v []value.Value) (value.Value, error) {
 		if fields := env.fields(len(t.Fields)); match(fields, v[0].Text()) {
-			return value.OfFields(fields), nil
+			return env.record(&t, fields, nil)
 		}
 		return null, nil
 	}))

@@ -13,8 +13,12 @@ type Meter func(steps int)
 const unmetered = 256
 
 // Compile is like the function Compile, but reports to m unless that is nil.
-func (m Meter) Compile(e *Expr) Func {
-	f := (&environment{meter: m}).compile(e)
+func (m Meter) Compile(e *Expr) Func { return m.CompileCounting(e, nil) }
+
+// CompileCounting is like Compile. It also calls onCut, unless that is nil, for each value that is cut
+// to a length without a CAST that asks for it.
+func (m Meter) CompileCounting(e *Expr, onCut func(place string)) Func {
+	f := (&environment{meter: m, onCut: onCut}).compile(e)
 	if m == nil || e.size <= unmetered {
 		return f
 	}

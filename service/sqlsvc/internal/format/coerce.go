@@ -13,13 +13,15 @@ import (
 
 // column converts source values to one column's type.
 type column struct {
-	source *token // where the JSON scanner stores the value
-	kind   value.Kind
-	used   bool
-	index  int
-	day    dayCache
-	typ    value.Type
-	name   string
+	source   *token // where the JSON scanner stores the value
+	kind     value.Kind
+	used     bool
+	inferred bool
+	index    int
+	day      dayCache
+	typ      value.Type
+	name     string
+	place    string // for value.Losses; set at the first cut
 }
 
 var powersOfTen = [...]int64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18}
@@ -33,7 +35,7 @@ func (c *column) fromDecimal(t *token) (value.Value, bool) {
 		return value.OfInt(t.digits), t.scale == 0 && cast.FitsInteger(t.digits, c.kind)
 	// A quotient of two exactly represented numbers is correctly rounded.
 	case c.kind == value.Double:
-		return value.OfFloat(float64(t.digits) / float64(powersOfTen[t.scale])), magnitude <= 1<<53
+		return value.OfFloat(float64(t.digits) / float64(powersOfTen[t.scale])), magnitude < powersOfTen[safeDigits] || magnitude <= 1<<53 && !c.inferred
 	case c.kind == value.Real:
 		return value.OfFloat(float64(float32(t.digits) / float32(powersOfTen[t.scale]))), magnitude <= 1<<24 && t.scale <= 10
 	case c.kind == value.Decimal:
@@ -45,12 +47,16 @@ func (c *column) fromDecimal(t *token) (value.Value, bool) {
 }
 
 // coerce converts the text of a JSON value that is not null. A CSV field counts as a string.
+// Text and binary values keep their length.
 func (c *column) coerce(kind tokenKind, text string) (value.Value, bool) {
 	if c.kind.IsText() {
 		if !utf8.ValidString(text) {
 			return value.Value{}, false
 		}
-		return value.OfText(cast.Fit(text, c.typ)), true
+		return value.OfText(text), true
+	}
+	if c.inferred && !c.keeps(text) {
+		return value.Value{}, false
 	}
 	switch kind {
 	case tokenASCII, tokenString:
@@ -97,7 +103,7 @@ func (c *column) parse(text string) (value.Value, bool) {
 			break
 		}
 		b, err := hex.DecodeString(text[2 : len(text)-1])
-		return value.OfText(cast.Fit(string(b), c.typ)), err == nil
+		return value.OfBytes(b), err == nil
 	case value.Timestamp:
 		if v, ok := c.day.parse(text); ok {
 			return v, true
@@ -119,6 +125,8 @@ func (c *column) coercionError(kind tokenKind, text string) *value.RowError {
 	switch {
 	case !utf8.ValidString(text):
 		hint = ": it is not valid UTF-8"
+	case c.inferred:
+		hint = " without changing it; that type was inferred from a sample, so declare the column with another"
 	case c.kind.IsDatetime() && (kind == tokenDecimal || kind == tokenNumber):
 		hint = "; declare the column as BIGINT and use TO_TIMESTAMP"
 	case c.kind == value.Timestamp, c.kind == value.Date:

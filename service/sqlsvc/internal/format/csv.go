@@ -2,6 +2,8 @@ package format
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -139,6 +141,25 @@ func (c *column) fromField(field string) (value.Value, bool) {
 	return value.Value{}, false
 }
 
+// isNull reports whether a CSV field is NULL in the column.
+func (c *column) isNull(field string) bool {
+	return !c.kind.IsText() && (isNullField(field) || c.inferred && isMissingField(field))
+}
+
+// checkFieldCount rejects a row whose fields may not be where they were in the sample.
+func (d *Decoder) checkFieldCount(n int) *value.RowError {
+	var problem string
+	switch {
+	case n < d.minFields:
+		problem = fmt.Sprintf("the row ends after field %d, but the sampled rows have at least %d", n, d.minFields)
+	case n > d.maxFields && d.maxFields > 0:
+		problem = fmt.Sprintf("the row has more than the expected %d fields", d.maxFields)
+	default:
+		return nil
+	}
+	return &value.RowError{Name: value.ParseError, Message: problem + "; declare a schema to read such rows by position"}
+}
+
 func (d *Decoder) decodeCSV() {
 	if hint := encodingHint(d.text); hint != "" {
 		d.reject(&value.RowError{Name: value.ParseError, Message: "invalid CSV" + hint}, 0, len(d.text))
@@ -147,17 +168,27 @@ func (d *Decoder) decodeCSV() {
 	for rest := d.text; rest != "" && !d.exhausted(); {
 		start := len(d.text) - len(rest)
 		var fields []string
-		if fields, rest = d.csv.row(rest, len(d.columns)); fields == nil {
+		if fields, rest = d.csv.row(rest, max(len(d.columns), d.maxFields+1, len(d.header)+1)); fields == nil {
 			continue
 		}
 		row := d.addRow()
-		for i, field := range fields {
+		if slices.Equal(fields, d.header) {
+			d.values = d.values[:len(d.values)-d.width]
+			clear(fields)
+			continue
+		}
+		if err := d.checkFieldCount(len(fields)); err != nil {
+			d.rejectRow(err, start, len(d.text)-len(rest))
+			clear(fields)
+			continue
+		}
+		for i, field := range fields[:min(len(fields), len(d.columns))] {
 			c := &d.columns[i]
 			if v, ok := c.fromField(field); ok && c.used {
 				row[i] = v
 				continue
 			}
-			if !c.kind.IsText() && isNullField(field) {
+			if c.isNull(field) {
 				continue
 			}
 			if err := d.set(row, c, tokenString, field); err != nil {

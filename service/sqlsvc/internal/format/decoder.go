@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -19,6 +20,12 @@ type Decoder struct {
 	width   int
 	json    *jsonMapping // nil for CSV
 	csv     *csvReader
+	origin  string // of the records, for value.Losses
+	losses  value.Losses
+
+	// These fields are those of Schema, except that maxFields covers all columns.
+	header               []string
+	minFields, maxFields int
 
 	// The remaining fields belong to the record being decoded.
 	text       string
@@ -47,17 +54,29 @@ func NewDecoder(s Schema, used []bool) (*Decoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Decoder{columns: make([]column, len(columns)), width: max(len(columns), len(used))}
+	d := &Decoder{columns: make([]column, len(columns)), width: max(len(columns), len(used)), origin: "input"}
 	for i, c := range columns {
 		d.columns[i] = column{name: c.Name, index: i, typ: c.Type, kind: c.Type.Kind, used: i >= len(used) || used[i]}
+		d.columns[i].inferred = s.Columns[i].Inferred
 	}
 	if s.Format == CSV {
 		d.csv = newCSVReader(s.RowDelimiter, s.ColumnDelimiter)
-	} else if d.json, err = newJSONMapping(s, d.columns); err != nil {
+		if d.header, d.minFields = s.Header, s.MinFields; s.MaxFields > 0 {
+			d.maxFields = max(s.MaxFields, len(columns))
+		}
+		return d, nil
+	}
+	if d.json, err = newJSONMapping(s, d.columns); err != nil {
 		return nil, err
+	}
+	if s.IsInferred() {
+		d.watchMembers()
 	}
 	return d, nil
 }
+
+// TakeLosses returns what the records since the last call have lost in the columns that are used.
+func (d *Decoder) TakeLosses() value.Losses { return d.losses.Take() }
 
 // Width returns the number of values in a row.
 func (d *Decoder) Width() int { return d.width }
@@ -112,6 +131,9 @@ func (d *Decoder) addRow() []value.Value {
 // set converts text and stores it in the last row.
 func (d *Decoder) set(row []value.Value, c *column, kind tokenKind, text string) *value.RowError {
 	v, ok := c.coerce(kind, text)
+	if ok && c.used {
+		v = d.fit(c, v)
+	}
 	size := len(v.Text())
 	d.bytesLeft -= int64(max(len(text), size))
 	if !ok {
@@ -125,6 +147,21 @@ func (d *Decoder) set(row []value.Value, c *column, kind tokenKind, text string)
 	}
 	row[c.index] = v
 	return nil
+}
+
+// fit gives a text or binary value the column's length, and counts a cut.
+func (d *Decoder) fit(c *column, v value.Value) value.Value {
+	if !c.kind.IsText() && !c.kind.IsBinary() {
+		return v
+	}
+	text := v.Text()
+	if cast.Cuts(text, c.typ) {
+		if c.place == "" {
+			c.place = fmt.Sprintf("%s column %s %s", d.origin, quote(c.name), c.typ)
+		}
+		d.losses.Cut(c.place)
+	}
+	return value.OfText(cast.Fit(text, c.typ))
 }
 
 // rejectRow removes the last row.

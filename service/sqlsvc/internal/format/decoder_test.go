@@ -270,18 +270,18 @@ func TestDecodeTable(t *testing.T) {
 	for _, object := range []string{text, gzipped(text), utf16, strings.ReplaceAll(text, "\n", "\r")} {
 		var rejected string
 		b := []byte(object)
-		rows, err := DecodeTable(s, b, 1000, func(_ *value.RowError, source []byte) { rejected += string(source) })
+		rows, err := DecodeTable(s, b, 1000, func(_ *value.RowError, source []byte) { rejected += string(source) }, &value.Losses{})
 		clear(b)
 		if got := fmt.Sprint(newDecoder(t, s).show(slices.Concat(rows...))); got != "[a|1 b|2]" || rejected != "k,n\n" || err != nil {
 			t.Errorf("%q: got %s, rejected %q, error %v", object, got, rejected, err)
 		}
 	}
 	for _, object := range []string{strings.Repeat("a,1\n", 100), gzipped(strings.Repeat("\n", 9999)), gzipped(text)[:20]} {
-		if rows, err := DecodeTable(s, []byte(object), 1000, nil); err == nil {
+		if rows, err := DecodeTable(s, []byte(object), 1000, nil, &value.Losses{}); err == nil {
 			t.Errorf("%.20q gave %d rows, want an error", object, len(rows))
 		}
 	}
-	if rows, err := DecodeTable(s, bytes.Repeat([]byte("a\n"), MaxRows+1), 1<<30, nil); len(rows) != MaxRows+1 {
+	if rows, err := DecodeTable(s, bytes.Repeat([]byte("a\n"), MaxRows+1), 1<<30, nil, &value.Losses{}); len(rows) != MaxRows+1 {
 		t.Errorf("a table is not limited like a record, but got %d rows and %v", len(rows), err)
 	}
 }

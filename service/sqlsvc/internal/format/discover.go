@@ -28,19 +28,38 @@ const (
 
 var errTooManyColumns = fmt.Errorf("the samples have more than %d columns; write a schema with the columns that you need", MaxColumns)
 
+// Style selects the rules of discovery.
+type Style int
+
+const (
+	// AWS follows DiscoverInputSchema, whose caller reads and corrects the result. Types fit only the
+	// sample, and the first array of objects is expanded into rows.
+	AWS Style = iota
+	// Plain is for a schema that is used unseen. Types are wide and reject what they would change,
+	// each JSON document gives one row, and a CSV header is skipped.
+	Plain
+)
+
+// maxWarnings limits Discovery.Warnings.
+const maxWarnings = 20
+
 // Discovery is a schema inferred from samples.
 type Discovery struct {
 	Schema Schema
 	Rows   [][]*string // the first sample rows as text; nil where a value is NULL or does not convert
+	// Warnings describe the guesses of the style Plain that can affect a result.
+	Warnings []string
 }
 
 // Discover infers a schema from sample records. Its error says why no format was recognized.
 // A minority of records in another format is ignored.
-func Discover(records [][]byte) (*Discovery, error) { return discover(records, false) }
+func Discover(records [][]byte, style Style) (*Discovery, error) {
+	return discover(records, false, style)
+}
 
 // DiscoverObject is Discover for a file, or its first bytes if truncated is true. It accepts the
 // same encodings as DecodeTable.
-func DiscoverObject(object []byte, truncated bool) (*Discovery, error) {
+func DiscoverObject(object []byte, truncated bool, style Style) (*Discovery, error) {
 	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(bytes.NewReader(object)), maxSampleBytes))
 	if err != nil && (!truncated || len(text) == 0) {
 		return nil, fmt.Errorf("cannot read the object: %w", err)
@@ -55,14 +74,14 @@ func DiscoverObject(object []byte, truncated bool) (*Discovery, error) {
 			text = text[:end+1]
 		}
 	}
-	d, err := discover([][]byte{text}, true)
+	d, err := discover([][]byte{text}, true, style)
 	if err == nil && d.Schema.Format == CSV && bytes.Contains(object, []byte("\r\n")) {
 		d.Schema.RowDelimiter = "\r\n"
 	}
 	return d, err
 }
 
-func discover(records [][]byte, isFile bool) (*Discovery, error) {
+func discover(records [][]byte, isFile bool, style Style) (*Discovery, error) {
 	var documents, lines, binary []string
 	size := 0
 	for _, record := range records {
@@ -84,9 +103,9 @@ func discover(records [][]byte, isFile bool) (*Discovery, error) {
 		return nil, errors.New("the samples are not JSON or CSV in UTF-8" +
 			cmp.Or(encodingHint(binary[0]), "; they contain control characters or use another encoding"))
 	case len(lines) > len(documents):
-		return discoverCSV(lines, isFile)
+		return discoverCSV(lines, isFile, style)
 	case len(documents) > 0:
-		return discoverJSON(documents)
+		return discoverJSON(documents, style)
 	}
 	return nil, errors.New("there are no records to sample")
 }
@@ -95,9 +114,8 @@ func isBinaryRune(r rune) bool { return r < '\t' }
 
 // newDiscovery converts the first samples with the schema. Decoding them as text first keeps a
 // row in which some values do not convert, such as a CSV header.
-func newDiscovery(s Schema, samples []string) (*Discovery, error) {
+func newDiscovery(s Schema, samples []string, warnings []string) (*Discovery, error) {
 	s.Encoding = "UTF-8"
-	nameColumns(s.Columns)
 	d, err := NewDecoder(s, nil)
 	if err != nil {
 		return nil, err
@@ -114,16 +132,23 @@ func newDiscovery(s Schema, samples []string) (*Discovery, error) {
 			break
 		}
 	}
-	result := &Discovery{Schema: s}
+	for _, c := range s.Columns {
+		key, renamed := strings.CutPrefix(c.Name, "COL_")
+		builtIn := func(other value.Column) bool { return strings.EqualFold(other.Name, key) }
+		if c.Inferred && renamed && (strings.EqualFold(key, "ROWTIME") || slices.ContainsFunc(value.SourceColumns, builtIn)) {
+			warnings = append(warnings, fmt.Sprintf("%s means the built-in column; the records' own value is the column %s", key, quote(c.Name)))
+		}
+	}
+	result := &Discovery{Schema: s, Warnings: warnings[:min(len(warnings), maxWarnings)]}
 	for row := range slices.Chunk(values, d.width) {
 		texts := make([]*string, len(row))
 		for i, source := range row {
 			c := &typed[i]
-			if source.IsNull() || !c.kind.IsText() && isNullField(source.Text()) {
+			if source.IsNull() || c.isNull(source.Text()) {
 				continue
 			}
 			if v, ok := c.coerce(tokenString, source.Text()); ok {
-				texts[i] = new(Text(v, c.typ))
+				texts[i] = new(Text(d.fit(c, v), c.typ))
 			}
 		}
 		result.Rows = append(result.Rows, texts)
@@ -171,10 +196,22 @@ func columnName(key string, position int) string {
 type inference struct {
 	kind   value.Kind
 	length int
+
+	// For wideType and its warning.
+	hasNumbers bool
+	text, long string // the first sample that is text, and the first number that a DOUBLE would change
 }
 
 func (f *inference) add(kind value.Kind, text string) {
 	f.length = max(f.length, utf8.RuneCountInString(text))
+	switch {
+	case kind.IsNumeric():
+		if f.hasNumbers = true; f.long == "" && !fitsDouble(strings.TrimSpace(text)) {
+			f.long = quote(text)
+		}
+	case kind != value.Null && f.text == "":
+		f.text = quote(text)
+	}
 	switch {
 	case kind == value.Null, kind == f.kind:
 	case f.kind == value.Null, kind.IsNumeric() && f.kind.IsNumeric():
@@ -195,6 +232,26 @@ func (f inference) sqlType() string {
 		length *= 2
 	}
 	return value.Type{Kind: value.VarChar, Length: min(length, value.MaxLength)}.String()
+}
+
+// wideType returns the type for the style Plain, which leaves room for later values.
+func (f inference) wideType() string {
+	switch {
+	case f.isText(), f.kind == value.Double && f.long != "":
+		return value.Type{Kind: value.VarChar, Length: value.MaxLength}.String()
+	case f.kind == value.Integer:
+		return value.BigInt.String()
+	}
+	return f.kind.String()
+}
+
+// appendWarning adds a warning if wideType makes text of numbers, which changes their order.
+func (f inference) appendWarning(warnings []string, column string) []string {
+	if !f.hasNumbers || !f.isText() && (f.kind != value.Double || f.long == "") {
+		return warnings
+	}
+	return append(warnings, fmt.Sprintf("%s has numbers, but is read and compared as text, because no numeric type holds the sampled value %s",
+		column, cmp.Or(f.text, f.long)))
 }
 
 // numberKind classifies a JSON number. An integer beyond BIGINT is an identifier whose digits matter.

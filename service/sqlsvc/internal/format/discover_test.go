@@ -15,13 +15,13 @@ func TestDiscover(t *testing.T) {
 	controls := strings.NewReplacer("<CR>", "\r", "<LF>", "\n", "<TAB>", "\t", "<NUL>", "\x00")
 	datadriven.RunTest(t, "testdata/discover", func(t *testing.T, td *datadriven.TestData) string {
 		if td.Cmd == "object" {
-			return describe(DiscoverObject([]byte(controls.Replace(td.Input)), td.HasArg("truncated")))
+			return describe(DiscoverObject([]byte(controls.Replace(td.Input)), td.HasArg("truncated"), AWS))
 		}
 		var records [][]byte
 		for line := range strings.SplitSeq(td.Input, "\n") {
 			records = append(records, []byte(controls.Replace(line)))
 		}
-		return describe(Discover(records))
+		return describe(Discover(records, AWS))
 	})
 }
 
@@ -56,11 +56,11 @@ func TestDiscoveryLimits(t *testing.T) {
 		`{"` + strings.Repeat("k", 101) + `":1}`:      "\nCOL_" + strings.Repeat("k", 96) + " INTEGER",
 		`{"a":"` + strings.Repeat("x", 70_000) + `"}`: "VARCHAR(65534)",
 	} {
-		if got := describe(Discover([][]byte{[]byte(record)})); !strings.Contains(got, want) {
+		if got := describe(Discover([][]byte{[]byte(record)}, AWS)); !strings.Contains(got, want) {
 			t.Errorf("%.40q: got %.200q, want %q", record, got, want)
 		}
 	}
-	if d, err := DiscoverObject([]byte(gzipped(strings.Repeat(`{"a":1}`, 5000))), false); err != nil || len(d.Rows) != maxPreviewRows {
+	if d, err := DiscoverObject([]byte(gzipped(strings.Repeat(`{"a":1}`, 5000))), false, AWS); err != nil || len(d.Rows) != maxPreviewRows {
 		t.Errorf("want %d rows, got %.200s", maxPreviewRows, describe(d, err))
 	}
 }

@@ -2,6 +2,7 @@ package format
 
 import (
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -68,13 +69,13 @@ func chooseDelimiter(samples []string) (delimiter string, width int) {
 	return delimiter, width
 }
 
-func discoverCSV(samples []string, isFile bool) (*Discovery, error) {
+func discoverCSV(samples []string, isFile bool, style Style) (*Discovery, error) {
 	delimiter, width := chooseDelimiter(samples)
 	rows := sampleRows(samples, delimiter)
-	header := findHeader(rows, width, isFile)
-	types := inferFields(rows, header)
-	if header != nil && !slices.ContainsFunc(types, isTyped) {
-		types = inferFields(rows, nil) // the header may be data after all, and must then fit
+	header := findHeader(rows, width, isFile, style)
+	types := inferFields(rows, header, style)
+	if style == AWS && header != nil && !slices.ContainsFunc(types, isTyped) {
+		types = inferFields(rows, nil, style) // the header may be data after all, and must then fit
 	}
 	if len(types) == 0 {
 		return nil, errors.New("all fields of the samples are empty")
@@ -93,14 +94,34 @@ func discoverCSV(samples []string, isFile bool) (*Discovery, error) {
 		}
 		s.Columns = append(s.Columns, Column{Name: name, Type: f.sqlType()})
 	}
-	return newDiscovery(s, samples)
+	if nameColumns(s.Columns); style == AWS {
+		return newDiscovery(s, samples, nil)
+	}
+	var warnings []string
+	if s.Header = header; header != nil {
+		warnings = append(warnings, "the line "+quote(strings.Join(header, delimiter))+" is taken as a header and skipped")
+	} else if width > 1 && !slices.ContainsFunc(types, isTyped) {
+		warnings = append(warnings, "all columns are text, so a header cannot be recognized; every line is read as a row")
+	}
+	for i, f := range types {
+		c := &s.Columns[i]
+		c.Type, c.Inferred, warnings = f.wideType(), true, f.appendWarning(warnings, "column "+quote(c.Name))
+	}
+	s.MinFields, s.MaxFields = len(types), len(types)
+	for fields := range dataRows(rows, header) {
+		s.MinFields = min(s.MinFields, len(fields))
+	}
+	if s.MinFields < s.MaxFields {
+		warnings = slices.Insert(warnings, 0, fmt.Sprintf("the sampled rows have %d to %d fields; they are read by position, and missing fields are NULL", s.MinFields, s.MaxFields))
+	}
+	return newDiscovery(s, samples, warnings)
 }
 
 func isTyped(f inference) bool { return !f.isText() }
 
 // findHeader returns the first full row if it is text above a column of another type. In a file,
 // where headers are the norm, it is enough that none of its fields recurs below it.
-func findHeader(rows iter.Seq[[]string], width int, isFile bool) []string {
+func findHeader(rows iter.Seq[[]string], width int, isFile bool, style Style) []string {
 	var header []string
 	hasData, recurs := false, false
 	for fields := range rows {
@@ -118,11 +139,13 @@ func findHeader(rows iter.Seq[[]string], width int, isFile bool) []string {
 	if !hasData {
 		return nil
 	}
-	types, isHeader := inferFields(rows, header), isFile && !recurs && width > 1
+	types, isHeader := inferFields(rows, header, style), isFile && !recurs && width > 1
 	for i, field := range header {
-		switch fieldKind(field) {
-		case value.Null:
-		case value.VarChar:
+		switch kind := fieldKind(field); {
+		case style == Plain && isTyped(types[i]) && isMissingField(field) && strings.TrimSpace(field) != "":
+			return nil // a row of data whose number is missing
+		case kind == value.Null:
+		case kind == value.VarChar:
 			isHeader = isHeader || isTyped(types[i])
 		default:
 			return nil
@@ -134,16 +157,27 @@ func findHeader(rows iter.Seq[[]string], width int, isFile bool) []string {
 	return header
 }
 
-// inferFields infers a type for each position from the rows after the header, if there is one.
-// Every record may repeat the header.
-func inferFields(rows iter.Seq[[]string], header []string) []inference {
-	types, started := make([]inference, len(header)), header == nil
-	for fields := range rows {
-		if slices.Equal(fields, header) {
-			started = true
-		} else if started {
-			types = append(types, make([]inference, max(0, len(fields)-len(types)))...)
-			for i, field := range fields {
+// dataRows yields the rows after the header, if there is one. Every record may repeat the header.
+func dataRows(rows iter.Seq[[]string], header []string) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		started := header == nil
+		for fields := range rows {
+			if slices.Equal(fields, header) {
+				started = true
+			} else if started && !yield(fields) {
+				return
+			}
+		}
+	}
+}
+
+// inferFields infers a type for each position of the rows of data.
+func inferFields(rows iter.Seq[[]string], header []string, style Style) []inference {
+	types := make([]inference, len(header))
+	for fields := range dataRows(rows, header) {
+		types = append(types, make([]inference, max(0, len(fields)-len(types)))...)
+		for i, field := range fields {
+			if style == AWS || !isMissingField(field) {
 				types[i].add(fieldKind(field), field)
 			}
 		}
@@ -153,14 +187,13 @@ func inferFields(rows iter.Seq[[]string], header []string) []inference {
 
 // fieldKind classifies a field. Numbers follow JSON's syntax, so codes such as 007 stay text.
 func fieldKind(field string) value.Kind {
-	s := scanner{text: strings.TrimSpace(field)}
-	switch {
-	case isNullField(s.text):
+	switch field = strings.TrimSpace(field); {
+	case isNullField(field):
 		return value.Null
-	case strings.EqualFold(s.text, "true"), strings.EqualFold(s.text, "false"):
+	case strings.EqualFold(field, "true"), strings.EqualFold(field, "false"):
 		return value.Boolean
-	case s.number(0, &token{}) == len(s.text):
-		return numberKind(s.text)
+	case isNumber(field):
+		return numberKind(field)
 	}
-	return stringKind(s.text)
+	return stringKind(field)
 }

@@ -35,6 +35,7 @@ type jsonSampler struct {
 	shapes   int
 	columns  []Column
 	expanded bool
+	warnings []string
 }
 
 // looksLikeJSON tells JSON, even if it is malformed, from log lines that start with a bracket.
@@ -56,7 +57,7 @@ func looksLikeJSON(text string) bool {
 	return i == len(text) || s.at(i) == '[' && s.value(i, nil, 0) != failed
 }
 
-func discoverJSON(samples []string) (*Discovery, error) {
+func discoverJSON(samples []string, style Style) (*Discovery, error) {
 	var s jsonSampler
 	var fault string
 	for _, s.text = range samples {
@@ -70,10 +71,21 @@ func discoverJSON(samples []string) (*Discovery, error) {
 			}
 		}
 	}
-	if s.addMembers(&s.root, "$"); len(s.columns) == 0 {
+	var optional []Column
+	if style == Plain {
+		s.columns, optional = s.plainColumns()
+	} else {
+		s.addMembers(&s.root, "$")
+		nameColumns(s.columns)
+	}
+	if len(s.columns) == 0 {
 		for i, f := range s.tuple {
 			index := strconv.Itoa(i)
-			s.columns = append(s.columns, Column{Name: "COL" + index, Mapping: "$[" + index + "]", Type: f.sqlType()})
+			c := Column{Name: "COL" + index, Mapping: "$[" + index + "]", Type: f.sqlType()}
+			if style == Plain {
+				c.Type, c.Inferred, s.warnings = f.wideType(), true, f.appendWarning(s.warnings, c.Name)
+			}
+			s.columns = append(s.columns, c)
 		}
 	}
 	switch {
@@ -82,7 +94,7 @@ func discoverJSON(samples []string) (*Discovery, error) {
 	case len(s.columns) == 0:
 		return nil, errors.New(cmp.Or(fault, "the sampled JSON documents have no members"))
 	}
-	return newDiscovery(Schema{Format: JSON, RowPath: "$", Columns: s.columns}, samples)
+	return newDiscovery(Schema{Format: JSON, RowPath: "$", Columns: s.columns, Optional: optional}, samples, s.warnings)
 }
 
 func (s *jsonSampler) document(i int) int {

@@ -97,10 +97,12 @@ func FuzzSchemas(f *testing.F) {
 		typ := types[int(n)%len(types)]
 		schemas := []Schema{schemaOf(CSV, "VARCHAR", typ), schemaOf(JSON, typ+" "+path, "VARCHAR")}
 		schemas[0].RowDelimiter, schemas[0].ColumnDelimiter = rowDelimiter, columnDelimiter
-		if d, err := discover([][]byte{record}, n%2 == 0); err == nil {
-			schemas = append(schemas, d.Schema)
-		} else if strings.HasPrefix(err.Error(), "column") || strings.HasPrefix(err.Error(), "the schema") {
-			t.Fatalf("discovered an invalid schema: %v", err)
+		for _, style := range []Style{AWS, Plain} {
+			if d, err := discover([][]byte{record}, n%2 == 0, style); err == nil {
+				schemas = append(schemas, d.Schema)
+			} else if strings.HasPrefix(err.Error(), "column") || strings.HasPrefix(err.Error(), "the schema") {
+				t.Fatalf("discovered an invalid schema: %v", err)
+			}
 		}
 		for _, s := range schemas {
 			d, err := NewDecoder(s, nil)

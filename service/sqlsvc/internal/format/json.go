@@ -129,6 +129,9 @@ func (d *Decoder) document(start, depth int) int {
 		d.rejectRow(err, start, end)
 	} else if m.expanded != nil && m.expanded.token.kind == tokenArray {
 		d.expand(row)
+	} else if m.expanded != nil && m.expanded.token.kind != tokenNull && m.perElement[0].inferred {
+		message := "column " + quote(m.perElement[0].name) + ": the sample had an array where this record has " + quote(m.textOf(&m.expanded.token))
+		d.rejectRow(&value.RowError{Name: value.CoercionError, Message: message}, start, end)
 	}
 	if d.exhausted() {
 		return failed
@@ -180,7 +183,10 @@ func (d *Decoder) fill(row []value.Value, columns []*column) *value.RowError {
 			v, done = c.fromDecimal(t)
 		case t.kind != tokenASCII:
 		case c.kind == value.Timestamp:
-			v, done = c.day.parse(d.text[t.start:t.end])
+			const toMs = len("2024-03-05 10:17:42.123")
+			if text := d.text[t.start:t.end]; !c.inferred || size <= toMs || text[toMs] == 'Z' {
+				v, done = c.day.parse(text)
+			}
 		case c.kind != value.VarChar:
 		case !c.used:
 			continue

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
 // step is one step of a JSON path.
@@ -90,12 +92,24 @@ func memberPath(parent, key string) string {
 	return parent + "['" + keyEscaper.Replace(key) + "']"
 }
 
+// below returns the path that s leads to from parent.
+func (s step) below(parent string) string {
+	if s.index == byKey {
+		return memberPath(parent, s.key)
+	}
+	return parent + "[" + strconv.Itoa(s.index) + "]"
+}
+
 // node is a position in the tree that merges a schema's paths.
 type node struct {
 	token       token // the value last seen at this position
 	predictions []prediction
 	members     map[string]*node
 	elements    map[int]*node
+
+	// If losses is set, it receives the members of the object at path that are not in members.
+	losses *value.Losses
+	path   string
 }
 
 // descend returns the node that steps lead to, and creates the missing ones.

@@ -149,7 +149,10 @@ func (s *scanner) object(i int, n *node, depth int) int {
 		}
 		var child *node
 		if n.members != nil {
-			child = n.members[s.textOf(&key)]
+			name := s.textOf(&key)
+			if child = n.members[name]; child == nil && n.losses != nil && !n.losses.IgnoredIsFull() {
+				n.losses.Ignore(memberPath(n.path, name[:min(len(name), maxKeyBytes)]))
+			}
 			s.predict(n, count, s.text[start:i], child)
 		}
 		i = s.value(i, child, depth)

@@ -4,6 +4,7 @@ package format
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -40,6 +41,43 @@ type Schema struct {
 	RowDelimiter    string   `json:"rowDelimiter,omitempty"`    // of CSV; empty means "\n"
 	ColumnDelimiter string   `json:"columnDelimiter,omitempty"` // of CSV; empty means ","
 	Columns         []Column `json:"columns"`
+
+	// Only plain discovery sets the remaining fields.
+
+	// Header holds the fields of a CSV row that is skipped wherever it occurs.
+	Header []string `json:"header,omitempty"`
+	// A CSV row with fewer than MinFields fields is rejected. If MaxFields is not 0, so is a row
+	// with more fields than both MaxFields and Columns.
+	MinFields int `json:"minFields,omitempty"`
+	MaxFields int `json:"maxFields,omitempty"`
+	// Optional holds the columns that are moved to Columns only if the code names them.
+	Optional []Column `json:"-"`
+}
+
+// IsInferred reports whether any field that only plain discovery sets is in use, apart from Optional.
+func (s Schema) IsInferred() bool {
+	return len(s.Header) > 0 || s.MinFields > 0 || s.MaxFields > 0 || slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Inferred })
+}
+
+// TakeOptional removes the optional column of that name and returns it. If there is none, the result
+// has only the name.
+func (s *Schema) TakeOptional(name string) Column {
+	i := slices.IndexFunc(s.Optional, func(c Column) bool { return c.Name == name })
+	if i < 0 {
+		return Column{Name: name}
+	}
+	c := s.Optional[i]
+	s.Optional = slices.Concat(s.Optional[:i], s.Optional[i+1:])
+	return c
+}
+
+// Declared returns the schema as the AWS API can express it.
+func (s Schema) Declared() Schema {
+	s.Header, s.MinFields, s.MaxFields, s.Optional, s.Columns = nil, 0, 0, nil, slices.Clone(s.Columns)
+	for i := range s.Columns {
+		s.Columns[i].Inferred = false
+	}
+	return s
 }
 
 // Column is a column of a Schema.
@@ -47,6 +85,8 @@ type Column struct {
 	Name    string `json:"name"`
 	Mapping string `json:"mapping,omitempty"` // a JSON path; empty means the member Name of RowPath
 	Type    string `json:"type"`              // as written in SQL
+	// Inferred means that the type is a guess, so a value that the type would change is rejected.
+	Inferred bool `json:"inferred,omitempty"`
 }
 
 // Resolve validates the schema and returns its typed columns. JSON paths are left to NewDecoder,

@@ -59,6 +59,9 @@ func (n *neighborhood) set(slot int, near bool) {
 // Hotspots finds the DBSCAN clusters among the most recent points. It maintains the neighbor
 // graph incrementally, so a row costs one distance for each point in the window.
 type Hotspots struct {
+	// OnCut, if set, is called for each result from which hotspots are left out.
+	OnCut func()
+
 	config    HotspotsConfig
 	rows      int64
 	points    []float64 // row n occupies slot n mod Window
@@ -92,7 +95,9 @@ func (h *Hotspots) Update(point []float64) string {
 		b = appendNumbers(append(b, `,"minValues":[`...), spot.min)
 		b = appendNumbers(append(b, `],"maxValues":[`...), spot.max)
 		if b = append(b, "]}"...); len(b)+len(end) > value.MaxLength {
-			b = b[:complete]
+			if b = b[:complete]; h.OnCut != nil {
+				h.OnCut()
+			}
 			break
 		}
 	}

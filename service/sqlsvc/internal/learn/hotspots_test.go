@@ -85,12 +85,14 @@ func TestHotspotsEqualDBSCAN(t *testing.T) {
 }
 
 func TestHotspotsResultFitsAColumn(t *testing.T) {
+	cuts := 0
 	h := NewHotspots(HotspotsConfig{Dimensions: 100, Window: 100, Radius: 1e-9, MinPoints: 2})
+	h.OnCut = func() { cuts++ }
 	for i := range 100 {
 		h.add(slices.Repeat([]float64{math.Pi * float64(i/2)}, 100))
 	}
-	if got := h.Update(nil); len(got) > value.MaxLength || len(got) < value.MaxLength/2 || !json.Valid([]byte(got)) {
-		t.Errorf("result of %d bytes: %.100s", len(got), got)
+	if got := h.Update(nil); len(got) > value.MaxLength || len(got) < value.MaxLength/2 || !json.Valid([]byte(got)) || cuts != 1 {
+		t.Errorf("%d cuts in a result of %d bytes: %.100s", cuts, len(got), got)
 	}
 }
 

@@ -2,7 +2,8 @@
 // whose names end in _LOG_PARSE.
 //
 // Its types are immutable. Methods that split a line fill a slice of NULLs that has one element for
-// each column, and their errors are *value.RowError.
+// each column, and their errors are *value.RowError. Text and binary fields keep their length, so
+// that the caller can count the values that it cuts.
 package logparse
 
 import (
@@ -39,9 +40,9 @@ func Numbered(n int64) (Columns, error) {
 	if n < 1 || n > maxColumns {
 		return nil, errCount
 	}
-	columns, parse := make(Columns, n), cast.Parser(defaultType)
+	columns := make(Columns, n)
 	for i := range columns {
-		columns[i] = column{Column: value.Column{Name: "COLUMN" + strconv.Itoa(i+1), Type: defaultType}, parse: parse}
+		columns[i] = column{Column: value.Column{Name: "COLUMN" + strconv.Itoa(i+1), Type: defaultType}}
 	}
 	return columns, nil
 }
@@ -131,7 +132,11 @@ func (columns Columns) Type() value.Type {
 // blank and not of a text type.
 func (columns Columns) Convert(i int, text string, present bool) (v value.Value, err error) {
 	c := &columns[i]
-	if present && (c.Type.Kind.IsText() || strings.TrimSpace(text) != "") {
+	switch kind := c.Type.Kind; {
+	case !present, !kind.IsText() && strings.TrimSpace(text) == "":
+	case kind.IsText(), kind.IsBinary():
+		v = value.OfText(text)
+	default:
 		v, err = c.parse(text)
 	}
 	if err == nil && v.IsNull() && c.NotNull {

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -30,6 +29,6 @@ func MatchSyslog(fields []value.Value, line string) bool {
 		year = 1972
 	}
 	fields[0] = value.OfInt(t.AddDate(year, 0, 0).UnixMilli())
-	fields[1] = value.OfText(cast.Prefix(strings.TrimLeft(line[end:], " "), defaultType.Length))
+	fields[1] = value.OfText(strings.TrimLeft(line[end:], " "))
 	return true
 }

@@ -80,7 +80,7 @@ func (log *AccessLog) Match(fields []value.Value, line string) bool {
 	for i := 0; ok && i < len(log.directives); i++ {
 		var field string
 		field, line, ok = log.directives[i].cut(line, i == len(log.directives)-1)
-		fields[i] = value.OfText(cast.Prefix(field, defaultType.Length))
+		fields[i] = value.OfText(field)
 	}
 	return ok
 }

@@ -53,7 +53,7 @@ func (p *pump) compile(e *expr.Expr) expr.Func {
 	if e == nil {
 		return nil
 	}
-	return expr.Meter(p.spend).Compile(e)
+	return expr.Meter(p.spend).CompileCounting(e, p.graph.losses.Cut)
 }
 
 // tuple is a list of expressions with their latest values.

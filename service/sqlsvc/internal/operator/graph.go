@@ -28,6 +28,7 @@ type Graph struct {
 	grownFrom   int64 // the least size of the state since the last Limits.OnGrowth
 	left        allowance
 	interrupted atomic.Bool
+	losses      value.Losses
 
 	// What only rows move, upstream first. See finish.
 	drivenClocks []*clock
@@ -165,6 +166,9 @@ func (g *Graph) SetTable(rows [][]value.Value) {
 
 // StateBytes returns the approximate memory of the operators' state.
 func (g *Graph) StateBytes() int64 { return g.budget.Used }
+
+// TakeLosses returns the values that expressions have cut since the last call.
+func (g *Graph) TakeLosses() value.Losses { return g.losses.Take() }
 
 // Interrupt makes the Graph abort at its next row. It is safe for concurrent use.
 func (g *Graph) Interrupt() { g.interrupted.Store(true) }

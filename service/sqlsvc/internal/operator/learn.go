@@ -47,10 +47,12 @@ func newForest(in port, n *plan.Forest) port {
 
 func newHotspots(in port, n *plan.Hotspots) port {
 	config := learn.HotspotsConfig{Dimensions: len(n.Features), Window: n.WindowSize, Radius: n.Radius, MinPoints: n.MinPoints}
+	countCut := func() { in.pump.graph.losses.Cut("column HOTSPOTS_RESULT") }
 	l := &learner[*learn.Hotspots]{
 		features: n.Features,
 		newModel: func() *learn.Hotspots { return learn.NewHotspots(config) },
 		update: func(h *learn.Hotspots, point []float64, results []value.Value) {
+			h.OnCut = countCut // here, because a restored model is a new one
 			results[0] = value.OfText(h.Update(point))
 		},
 	}

@@ -28,6 +28,8 @@ type Script struct {
 	UsedColumns []bool
 	// Folded maps each name in an ad-hoc query that matched only when ignoring case to the actual name.
 	Folded map[syntax.Span]string
+	// Truncates reports whether the code divides or averages integers that are not all constants.
+	Truncates bool
 }
 
 // Stream is an in-application stream.

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -23,6 +24,8 @@ type Code struct {
 	Main string
 	// Rewritten is the code that CompileAsApplication made of a query.
 	Rewritten string
+	// Notes say how an inferred schema affects the result of this code.
+	Notes []string
 	// Release gives back the memory that Pool.Compile has reserved.
 	Release func()
 }
@@ -31,20 +34,39 @@ type Code struct {
 type Compiler func(*app.Definition, engine.Reserve) (*Code, error)
 
 // Compile calls compile when few other compilations run, which bounds their CPU. The caller must
-// release the code.
+// release the code. Compile adds the optional columns that the code names to the schemas of d.
 func (p *Pool) Compile(ctx context.Context, d *app.Definition, compile Compiler) (*Code, error) {
 	if err := p.compilers.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	defer p.compilers.Release(1)
 	reserved := p.memory.Reserve()
-	code, err := compile(d, reserved.GrowTo)
+	code, err := compileWithOptional(ctx, d, compile, reserved.GrowTo)
 	if err != nil {
 		reserved.Release()
 		return nil, err
 	}
-	code.Release = reserved.Release
+	code.Release, code.Notes = reserved.Release, append(code.Notes, truncationNotes(d, code)...)
 	return code, nil
+}
+
+// truncationNotes warns if a quotient may lose its fraction only because a sample had whole numbers.
+func truncationNotes(d *app.Definition, code *Code) []string {
+	if d.Input == nil || !code.Truncates() {
+		return nil
+	}
+	var guessed []string
+	used := code.UsedColumns()
+	for i, c := range d.Input.Schema.Columns {
+		if used[i] && c.Inferred && c.Type == value.BigInt.String() {
+			guessed = append(guessed, syntax.Quote(c.Name))
+		}
+	}
+	if len(guessed) == 0 {
+		return nil
+	}
+	return []string{"AVG and / drop the fraction of integers, and the sample made integers of " + strings.Join(guessed, ", ") +
+		"; to keep the fraction, use CAST or declare the column as DOUBLE"}
 }
 
 // CompileApplication is the Compiler for CREATE statements.

@@ -43,6 +43,7 @@ type Spec struct {
 type Progress struct {
 	InputRecords, InputBytes, OutputRows, ErrorRows uint64
 	LagMs, StateBytes                               int64
+	Losses                                          value.Losses
 }
 
 // Sink receives the results of a preview. Flush and Report may block, which pauses the preview.
@@ -134,7 +135,8 @@ func (r *run) compute(ctx context.Context, work func(*engine.Instance) error) er
 		return err
 	}
 	defer r.leaveCore()
-	if err := work(r.instance); err != nil {
+	err := work(r.instance)
+	if r.progress.Losses.Add(r.instance.TakeLosses()); err != nil {
 		return err
 	}
 	r.progress.StateBytes = r.instance.StateBytes()
@@ -152,7 +154,7 @@ func (r *run) loadTable(ctx context.Context) error {
 		if err == nil {
 			rows, err = format.DecodeTable(ref.Schema, object, MaxStateBytes, func(cause *value.RowError, record []byte) {
 				instance.Reject(0, cause, record) // any later time could be after the first record's
-			})
+			}, &r.progress.Losses)
 		}
 		if err != nil {
 			return stream.Errorf(stream.CodeInvalidArgument, "cannot load reference table %s: %v", ref.Table, err)
@@ -198,6 +200,7 @@ func (r *run) follow(ctx context.Context) error {
 		caughtUp := r.spec.UntilCaughtUp && r.passed(batch, beganMs)
 		r.progress.InputRecords += uint64(batch.Records)
 		r.progress.InputBytes += uint64(batch.Bytes)
+		r.progress.Losses.Add(batch.Losses)
 		r.progress.LagMs = batch.BehindMs
 		if err := cmp.Or(r.compute(ctx, batch.Apply), r.sink.Flush(), ctx.Err()); err != nil {
 			return err

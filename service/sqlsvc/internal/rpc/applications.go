@@ -13,6 +13,7 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -103,10 +104,10 @@ func (s *Server) activity(ctx context.Context, of app.Summary) *runnelv1.Applica
 	}
 	m := &runnelv1.ApplicationActivity{
 		Node: a.Node, InputRecordsPerSecond: a.Rates.InputRecords, OutputRowsPerSecond: a.Rates.OutputRows, ErrorRowsPerSecond: a.Rates.ErrorRows,
-		Progress: &runnelv1.SqlProgress{
+		Progress: withLosses(&runnelv1.SqlProgress{
 			InputRecords: uint64(a.InputRecords), InputBytes: uint64(a.InputBytes), OutputRows: uint64(a.OutputRows), ErrorRows: uint64(a.ErrorRows),
 			LagMs: a.BehindMs, StateBytes: a.StateBytes,
-		},
+		}, a.Losses),
 	}
 	for _, problem := range a.Problems {
 		m.Problems = append(m.Problems, validText(problem))
@@ -145,7 +146,11 @@ func (s *Server) CreateApplication(ctx context.Context, req *runnelv1.CreateAppl
 		if err := setRowtime(&draft, req.GetDefinition()); err != nil {
 			return err
 		}
-		a, err := s.Manager.Create(ctx, rights(ctx), key, definitionOf(key.Realm, req.GetDefinition()), draft.Tags)
+		d, err := s.definitionToStore(ctx, key.Realm, req.GetDefinition())
+		if err != nil {
+			return err
+		}
+		a, err := s.Manager.Create(ctx, rights(ctx), key, d, draft.Tags)
 		if err == nil {
 			resp.Application = s.applicationMessage(a)
 		}
@@ -159,8 +164,15 @@ func (s *Server) UpdateApplication(ctx context.Context, req *runnelv1.UpdateAppl
 		if req.GetVersion() < 1 || req.GetDefinition() == nil {
 			return invalid("an update needs the application's current version and its whole new definition")
 		}
+		resolved, err := s.definitionToStore(ctx, key.Realm, req.GetDefinition())
+		if err != nil {
+			return err
+		}
 		a, err := s.Manager.Update(ctx, rights(ctx), key, req.GetVersion(), func(a *app.Application) error {
-			next := definitionOf(key.Realm, req.GetDefinition())
+			next := definitionOf(key.Realm, req.GetDefinition()) // a fresh copy for each attempt
+			for i, schema := range resolved.Schemas() {
+				*next.Schemas()[i] = *schema
+			}
 			if next.Input == nil && a.Input != nil {
 				return invalid("the input of an application cannot be removed")
 			}
@@ -173,6 +185,20 @@ func (s *Server) UpdateApplication(ctx context.Context, req *runnelv1.UpdateAppl
 		}
 		return err
 	})
+}
+
+// definitionToStore returns a definition with the optional columns that its code names. The code may
+// be a draft with errors.
+func (s *Server) definitionToStore(ctx context.Context, of stream.Realm, m *runnelv1.SqlDefinition) (app.Definition, error) {
+	d := definitionOf(of, m)
+	if !slices.ContainsFunc(d.Schemas(), func(s *format.Schema) bool { return len(s.Optional) > 0 }) {
+		return d, nil
+	}
+	if err := s.Manager.Validate(of, &d); err != nil {
+		return d, err
+	}
+	_, err := s.check(ctx, &d, preview.CompileAny)
+	return d, err
 }
 
 func setRowtime(a *app.Application, m *runnelv1.SqlDefinition) error {

@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -77,10 +78,16 @@ func formatOf(f runnelv1.SqlFormat) format.Kind {
 
 func schemaOf(m *runnelv1.SqlSchema) format.Schema {
 	s := format.Schema{Format: formatOf(m.GetFormat()), RowPath: m.GetRowPath(), RowDelimiter: m.GetRowDelimiter(), ColumnDelimiter: m.GetColumnDelimiter()}
-	for _, c := range m.GetColumns() {
-		s.Columns = append(s.Columns, format.Column{Name: c.GetName(), Type: c.GetType(), Mapping: c.GetMapping()})
-	}
+	s.Columns, s.Optional = schemaColumnsOf(m.GetColumns()), schemaColumnsOf(m.GetOptionalColumns())
+	s.Header, s.MinFields, s.MaxFields = m.GetHeader(), int(min(m.GetMinFields(), format.MaxColumns)), int(min(m.GetMaxFields(), format.MaxColumns))
 	return s
+}
+
+func schemaColumnsOf(all []*runnelv1.SqlColumn) (columns []format.Column) {
+	for _, c := range all {
+		columns = append(columns, format.Column{Name: c.GetName(), Type: c.GetType(), Mapping: c.GetMapping(), Inferred: c.GetInferred()})
+	}
+	return columns
 }
 
 func fromOf(m *runnelv1.SqlPosition, byDefault app.Position) (control.From, error) {
@@ -160,8 +167,25 @@ func formatMessage(k format.Kind) runnelv1.SqlFormat {
 
 func schemaMessage(s format.Schema) *runnelv1.SqlSchema {
 	m := &runnelv1.SqlSchema{Format: formatMessage(s.Format), RowPath: s.RowPath, RowDelimiter: s.RowDelimiter, ColumnDelimiter: s.ColumnDelimiter}
-	for _, c := range s.Columns {
-		m.Columns = append(m.Columns, &runnelv1.SqlColumn{Name: c.Name, Type: c.Type, Mapping: c.Mapping})
+	m.Columns, m.OptionalColumns = schemaColumnMessages(s.Columns), schemaColumnMessages(s.Optional)
+	m.Header, m.MinFields, m.MaxFields = s.Header, uint32(s.MinFields), uint32(s.MaxFields)
+	return m
+}
+
+func schemaColumnMessages(columns []format.Column) (all []*runnelv1.SqlColumn) {
+	for _, c := range columns {
+		all = append(all, &runnelv1.SqlColumn{Name: c.Name, Type: c.Type, Mapping: c.Mapping, Inferred: c.Inferred})
+	}
+	return all
+}
+
+// withLosses adds losses to a message and returns it.
+func withLosses(m *runnelv1.SqlProgress, l value.Losses) *runnelv1.SqlProgress {
+	for _, place := range slices.Sorted(maps.Keys(l.Cuts)) {
+		m.Cuts = append(m.Cuts, &runnelv1.SqlCut{Place: validText(place), Values: uint64(l.Cuts[place])})
+	}
+	for _, path := range l.Ignored {
+		m.IgnoredMembers = append(m.IgnoredMembers, validText(path))
 	}
 	return m
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -30,6 +29,9 @@ func (s *Server) DiscoverInputSchema(ctx context.Context, req *runnelv1.Discover
 	if sample.From, err = fromOf(req.GetFrom(), app.Now); err != nil {
 		return nil, wire.Status(err)
 	}
+	if req.GetWideTypes() {
+		sample.Style = format.Plain
+	}
 	if req.GetSource() != nil {
 		sample.Source = new(resourceOf(realm, req.GetSource()))
 	}
@@ -44,10 +46,8 @@ func (s *Server) DiscoverInputSchema(ctx context.Context, req *runnelv1.Discover
 	if found.Discovery == nil {
 		return resp, nil
 	}
-	if req.GetWideTypes() {
-		widen(found.Schema.Columns)
-	}
 	resp.Schema = schemaMessage(found.Schema)
+	resp.Schema.Warnings = found.Warnings
 	for _, texts := range found.Rows[:min(len(found.Rows), sampleRecords)] {
 		row := &runnelv1.SqlRow{Values: make([]string, len(texts))}
 		for i, text := range texts {
@@ -67,17 +67,6 @@ func excerpts(records [][]byte) (first [][]byte) {
 		first = append(first, r[:min(len(r), sampleRecordBytes)])
 	}
 	return first
-}
-
-// widen replaces the types that only fit a sample. Longer text would otherwise be cut silently.
-func widen(columns []format.Column) {
-	for i, c := range columns {
-		if c.Type == value.Integer.String() {
-			columns[i].Type = value.BigInt.String()
-		} else if strings.HasPrefix(c.Type, value.VarChar.String()) {
-			columns[i].Type = value.Type{Kind: value.VarChar, Length: value.MaxLength}.String()
-		}
-	}
 }
 
 func (s *Server) ValidateSql(ctx context.Context, req *runnelv1.ValidateSqlRequest) (*runnelv1.ValidateSqlResponse, error) {
@@ -110,7 +99,7 @@ func (s *Server) check(ctx context.Context, d *app.Definition, how preview.Compi
 	}
 	defer code.Release()
 	return &runnelv1.ValidateSqlResponse{
-		Streams: streamMessages(code.Streams(), code.Inputs), MainStream: code.Main, ApplicationCode: code.Rewritten, Warnings: warnings(d, code),
+		Streams: streamMessages(code.Streams(), code.Inputs), MainStream: code.Main, ApplicationCode: code.Rewritten, Warnings: warnings(d, code), Notes: code.Notes,
 	}, nil
 }
 

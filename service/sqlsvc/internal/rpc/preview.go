@@ -30,6 +30,8 @@ type previewCall struct {
 	may  control.Authorize
 	of   stream.Realm
 	from control.From
+
+	notes []string // from discovery
 }
 
 func (s *Server) PreviewSql(req *runnelv1.PreviewSqlRequest, out runnelv1.SqlService_PreviewSqlServer) error {
@@ -76,7 +78,7 @@ func (c *previewCall) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	started := &runnelv1.SqlStarted{Streams: streamMessages(streams, code.Inputs)}
+	started := &runnelv1.SqlStarted{Streams: streamMessages(streams, code.Inputs), Notes: append(c.notes, code.Notes...)}
 	if err := c.out.Send(&runnelv1.PreviewSqlResponse{Event: &runnelv1.PreviewSqlResponse_Started{Started: started}}); err != nil {
 		return err
 	}
@@ -94,9 +96,9 @@ func (c *previewCall) Report(p preview.Progress) error {
 	if err := c.flush(true); err != nil {
 		return err
 	}
-	return c.out.Send(&runnelv1.PreviewSqlResponse{Event: &runnelv1.PreviewSqlResponse_Progress{Progress: &runnelv1.SqlProgress{
+	return c.out.Send(&runnelv1.PreviewSqlResponse{Event: &runnelv1.PreviewSqlResponse_Progress{Progress: withLosses(&runnelv1.SqlProgress{
 		InputRecords: p.InputRecords, InputBytes: p.InputBytes, OutputRows: p.OutputRows, ErrorRows: p.ErrorRows, LagMs: p.LagMs, StateBytes: p.StateBytes,
-	}}})
+	}, p.Losses)}})
 }
 
 // define completes, validates and authorizes the request's definition.
@@ -133,14 +135,17 @@ func (c *previewCall) define(ctx context.Context) (*app.Definition, error) {
 	return d, c.lookUp(ctx, d.Input.Source)
 }
 
-// discover returns a schema with wide types. A live preview waits for a source's first record.
+// discover returns a plain schema. A live preview waits for a source's first record.
 func (c *previewCall) discover(ctx context.Context, name string, sample control.Sample) (format.Schema, error) {
+	sample.Style = format.Plain
 	for waiting := false; ; {
 		found, err := c.Manager.Discover(ctx, c.may, c.of, sample)
 		switch {
 		case err != nil:
 		case found.Discovery != nil:
-			widen(found.Schema.Columns)
+			for _, warning := range found.Warnings {
+				c.notes = append(c.notes, name+": "+warning)
+			}
 			return found.Schema, nil
 		case len(found.Raw) == 0 && sample.From.Position == app.AtTimestamp:
 			sample.From = control.From{} // older records show the schema too
@@ -166,8 +171,9 @@ func setColumns(s *format.Schema, columns []*runnelv1.SqlColumn) error {
 	for _, c := range columns {
 		i := slices.IndexFunc(s.Columns, func(old format.Column) bool { return old.Name == c.GetName() })
 		if i < 0 {
-			i, s.Columns = len(s.Columns), append(s.Columns, format.Column{Name: c.GetName()})
+			i, s.Columns = len(s.Columns), append(s.Columns, s.TakeOptional(c.GetName()))
 		}
+		s.Columns[i].Inferred = false
 		s.Columns[i].Type, s.Columns[i].Mapping = c.GetType(), cmp.Or(c.GetMapping(), s.Columns[i].Mapping)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -30,6 +31,8 @@ type Activity struct {
 	ErrorRows    int64  `json:"errorRows"`
 	Checkpoints  int64  `json:"checkpoints"`
 	Rates        Rates  `json:"rates"`
+
+	Losses value.Losses `json:"losses,omitzero"`
 
 	BehindMs   int64 `json:"behindMs"`
 	StateBytes int64 `json:"stateBytes"`

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -64,6 +65,7 @@ func (m *meter) read(b *source.Batch) {
 		a.InputBytes += int64(b.Bytes)
 		now.InputRecords += float64(b.Records)
 		now.InputBytes += float64(b.Bytes)
+		a.Losses.Add(b.Losses)
 		a.BehindMs, m.readAt = b.BehindMs, time.Now()
 	})
 }
@@ -72,6 +74,8 @@ func (m *meter) read(b *source.Batch) {
 func (m *meter) finished() { m.update(func(*Activity, *Rates) { m.readAt = time.Time{} }) }
 
 func (m *meter) behind(ms int64) { m.update(func(a *Activity, _ *Rates) { a.BehindMs = ms }) }
+
+func (m *meter) lost(l value.Losses) { m.update(func(a *Activity, _ *Rates) { a.Losses.Add(l) }) }
 
 func (m *meter) stepped(stateBytes, errorRows int64) {
 	m.update(func(a *Activity, now *Rates) {
@@ -164,7 +168,8 @@ func (m *meter) snapshot() Activity {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a := m.activity
-	a.Outputs = slices.Clone(a.Outputs)
+	a.Outputs, a.Losses = slices.Clone(a.Outputs), value.Losses{}
+	a.Losses.Add(m.activity.Losses)
 	if !m.readAt.IsZero() { // the lag grows while back-pressure holds a step
 		a.BehindMs += time.Since(m.readAt).Milliseconds()
 	}

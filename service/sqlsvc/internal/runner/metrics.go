@@ -21,6 +21,7 @@ func (r *Runner) Collector() prometheus.Collector {
 			counter("runnel_sql_input_bytes_total", "Bytes of the source records that a SQL application has read.", func(a Activity) int64 { return a.InputBytes }),
 			counter("runnel_sql_output_rows_total", "Rows that a SQL application has produced for its outputs.", func(a Activity) int64 { return a.OutputRows }),
 			counter("runnel_sql_error_rows_total", "Rows that a SQL application has sent to error_stream.", func(a Activity) int64 { return a.ErrorRows }),
+			counter("runnel_sql_cut_values_total", "Values that a SQL application has cut to the length of a column.", func(a Activity) int64 { return a.Losses.CutValues() }),
 			counter("runnel_sql_checkpoints_total", "Checkpoints that a SQL application has committed.", func(a Activity) int64 { return a.Checkpoints }),
 			metric.Gauge("runnel_sql_lag_seconds", "How far a SQL application is behind its source.", labels, func(a Activity) float64 { return float64(a.BehindMs) / 1000 }),
 			metric.Gauge("runnel_sql_state_bytes", "Memory held by a SQL application's windows and reference table.", labels, func(a Activity) float64 { return float64(a.StateBytes) }),

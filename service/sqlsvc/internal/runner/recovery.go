@@ -204,15 +204,18 @@ func (s *session) replay(program *engine.Program, last *setup, log [][]byte) err
 	if err != nil {
 		return cannotResume(err)
 	}
+	s.machine.instance.TakeLosses() // an earlier session counted those of the replayed steps
 	s.connectOutputs()
 	return nil
 }
 
 func (s *session) setTable(ref *app.Reference, object []byte, reject func(*value.RowError, []byte)) error {
-	rows, err := format.DecodeTable(ref.Schema, object, s.runner.cfg.StateLimit, reject)
+	var losses value.Losses
+	rows, err := format.DecodeTable(ref.Schema, object, s.runner.cfg.StateLimit, reject, &losses)
 	if err != nil {
 		return err
 	}
+	s.meter.lost(losses)
 	m := s.machine
 	before := m.instance.StateBytes()
 	err = m.instance.SetTable(rows)

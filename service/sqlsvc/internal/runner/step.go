@@ -132,6 +132,7 @@ func (m *machine) snapshotDue() bool {
 func (s *session) measure() {
 	m := s.machine
 	s.meter.stepped(m.instance.StateBytes(), m.errorRows)
+	s.meter.lost(m.instance.TakeLosses())
 	m.errorRows = 0
 	s.charge(m.instance.StateBytes())
 }

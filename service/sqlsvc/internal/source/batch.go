@@ -24,6 +24,8 @@ type Batch struct {
 	Expired *value.RowError
 	// AllColumns means that Feed.DecodeAll applied to the rows.
 	AllColumns bool
+	// Losses is what decoding left out of the rows. Append omits it.
+	Losses value.Losses
 
 	rows []value.Row
 	runs []run

@@ -72,6 +72,7 @@ type buffers struct {
 type part struct {
 	values  []value.Value
 	records []decoded
+	losses  value.Losses
 	cut     bool // the worker left some of its records
 }
 
@@ -265,7 +266,7 @@ func (f *Feed) decodePart(decoder *format.Decoder, records []Record, reuse part)
 		p.records = append(p.records, d)
 		bytes += value.SizeOf(p.values[first:]) + len(d.errors)*(errorBytes+min(len(r.Data), maxRejectedBytes))
 	}
-	p.cut = len(p.records) < len(records)
+	p.cut, p.losses = len(p.records) < len(records), decoder.TakeLosses()
 	return p
 }
 
@@ -294,6 +295,7 @@ func (f *Feed) assemble(parts []part) *Batch {
 	f.uncounted = 0
 	f.Tick()
 	for _, p := range parts {
+		b.Losses.Add(p.losses)
 		for _, d := range p.records {
 			r := &f.pending[b.Records]
 			b.Records++

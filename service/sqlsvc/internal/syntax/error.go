@@ -24,6 +24,8 @@ func (s Span) Location() Span { return s }
 type Error struct {
 	Span
 	Message string
+	// Unknown is the name that was not found, if that is the fault.
+	Unknown Name
 }
 
 func (e *Error) Error() string {

@@ -1,0 +1,108 @@
+package format
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/testenv"
+)
+
+func discoverPlain(t *testing.T, sample string) *Discovery {
+	t.Helper()
+	d, err := Discover([][]byte{[]byte(sample)}, Plain)
+	if err != nil {
+		t.Fatalf("%s: %v", sample, err)
+	}
+	return d
+}
+
+func TestPlainNames(t *testing.T) {
+	list := func(columns []Column) (text string) {
+		for _, c := range columns {
+			text += c.Name + "=" + c.Mapping + " "
+		}
+		return text
+	}
+	for sample, want := range map[string]string{
+		`{"shop":{"id":7},"id":1}`:                "id0=$.shop.id id=$.id | shop=$.shop ",
+		`{"shop":{"id":7},"ID":1,"id0":2}`:        "id1=$.shop.id ID=$.ID id0=$.id0 | shop=$.shop ",
+		`{"buyer":{"id":7},"seller":{"id":8}}`:    "buyer_id=$.buyer.id seller_id=$.seller.id | buyer=$.buyer seller=$.seller ",
+		`{"a":{"n":7},"b":{"n":8},"a_n":1}`:       "a_n0=$.a.n b_n=$.b.n a_n=$.a_n | a=$.a b=$.b ",
+		`{"k":{"t":1,"T":2}}`:                     "t=$.k.t T=$.k.T | k=$.k ",
+		`{"lines":[{"n":1,"sku":"a"}],"n":2}`:     "lines=$.lines n=$.n | n0=$.lines[0:].n sku=$.lines[0:].sku ",
+		`{"a":[{"x":[{"y":1}]}],"b":[{"z":"z"}]}`: "a=$.a b=$.b | x=$.a[0:].x z=$.b[0:].z ",
+	} {
+		s := discoverPlain(t, sample).Schema
+		if got := list(s.Columns) + "| " + list(s.Optional); got != want {
+			t.Errorf("%s gives\n%s\nwant\n%s", sample, got, want)
+		}
+	}
+}
+
+// TestPlainSchemasChangeNoValue decodes a record that discovery has not seen.
+func TestPlainSchemasChangeNoValue(t *testing.T) {
+	for _, c := range []struct{ sample, record, want string }{
+		{`{"v":true}`, `{"v":"TRUE"}`, `{"v":true}`},
+		{`{"v":true}`, `{"v":"yes"}`, `cannot convert "yes"`},
+		{`{"v":true}`, `{"v":2}`, `cannot convert "2"`},
+		{`{"v":1}`, `{"v":3.0}`, `{"v":3}`},
+		{`{"v":1}`, `{"v":true}`, `cannot convert "true"`},
+		{`{"v":1}`, `{"v":"007"}`, `cannot convert "007"`},
+		{`{"v":1}`, `{"v":0.99}`, `cannot convert "0.99"`},
+		{`{"v":1.5}`, `{"v":0.30000000000000004}`, `{"v":0.30000000000000004}`},
+		{`{"v":1.5}`, `{"v":9007199254740993}`, `cannot convert "9007199254740993"`},
+		{`{"v":1.5}`, `{"v":9.000000000000003}`, `cannot convert "9.000000000000003"`},
+		{`{"v":1.5}`, `{"v":1e-400}`, `cannot convert "1e-400"`},
+		{`{"v":1.5}{"v":9007199254740993}`, `{"v":1.50}`, `{"v":"1.50"} $.v has numbers`},
+		{`{"v":"2025-06-01T08:00:00Z"}`, `{"v":"2025-06-01T08:00:00.000001Z"}`, `cannot convert "2025`},
+		{`{"v":1}`, `{"V":2}`, `{"v":null} ignored [$.V]`},
+		{`{"o":{"v":1}}`, `{"o":{"v":1,"a b":2}}`, `{"v":1} ignored [$.o['a b']]`},
+		{`{"v":"a"}`, `{"v":"` + strings.Repeat("a", 65535) + `"}`, `cut map[input column "v" VARCHAR(65534):1]`},
+		{"a,n\nx,1\ny,NA", "a,n\nNA,NA", `{"a":"NA","n":null} the line "a,n" is taken as a header`},
+		{"a,n\nx,1", "n,a", `cannot convert "a"`},
+		{"a,n\nx,1", "x,2,1", "more than the expected 2 fields"},
+		{"a,n\nx,1", "1", "ends after field 1"},
+		{"x,1,2\ny,1,2\nz,1", "z,1", `{"COL0":"z","COL1":1,"COL2":null} the sampled rows have 2 to 3 fields`},
+		{"x,NA\ny,2\nz,3", "x,NA", `{"COL0":"x","COL1":null}`},
+		{"a,b\nc,d", "a,b", `{"COL0":"a","COL1":"b"} all columns are text`},
+		{"id,n\n1,2\nTotal,2", "1,2", `"id" has numbers, but is read and compared as text, because no numeric type holds the sampled value "Total"`},
+	} {
+		found := discoverPlain(t, c.sample)
+		d := newDecoder(t, found.Schema)
+		columns, _ := found.Schema.Resolve()
+		values, errs := d.Decode(nil, []byte(c.record))
+		var parts []string
+		for row := range slices.Chunk(values, d.Width()) {
+			parts = append(parts, string(NewEncoder(JSON, columns).Append(nil, row)))
+		}
+		for _, err := range errs {
+			parts = append(parts, err.Message)
+		}
+		if l := d.TakeLosses(); len(l.Ignored) > 0 {
+			parts = append(parts, fmt.Sprint("ignored ", l.Ignored))
+		} else if len(l.Cuts) > 0 {
+			parts = append(parts, fmt.Sprint("cut ", l.Cuts))
+		}
+		got := strings.Join(append(parts, found.Warnings...), " ")
+		if !strings.Contains(got, c.want) || len(errs)+len(values)/d.Width() != 1 {
+			t.Errorf("after the sample %q, %.60q gives %.300s; want one row or error, and %s", c.sample, c.record, got, c.want)
+		}
+	}
+}
+
+// Whatever a program prints for a double must fit a column of that type.
+func TestPrintedDoublesFit(t *testing.T) {
+	r := testenv.Rand(t)
+	for range 5000 {
+		f := math.Ldexp(r.Float64()-0.5, r.IntN(200)-100)
+		for _, text := range []string{strconv.FormatFloat(f, 'g', -1, 64), strconv.FormatFloat(f, 'f', -1, 64), strconv.FormatFloat(f, 'g', 17, 64)} {
+			if !fitsDouble(text) {
+				t.Fatalf("%s does not fit", text)
+			}
+		}
+	}
+}
