@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -31,6 +32,8 @@ const (
 	unknown kind = iota // null alone was seen, or nothing
 	boolean
 	whole
+	long // a bigint that a double would round
+	huge // an integer beyond bigint, such as an unsigned 64-bit id
 	fraction
 	text
 	list
@@ -38,17 +41,27 @@ const (
 	mapping // an object whose keys are data
 )
 
-var names = [...]string{unknown: "string", boolean: "boolean", whole: "bigint", fraction: "double", text: "string"}
+// The most digits of a bigint, and of a decimal.
+const longDigits, hugeDigits = 19, 38
+
+var names = [...]string{
+	unknown: "string", boolean: "boolean", whole: "bigint", long: "bigint", huge: "decimal(38,0)", fraction: "double", text: "string",
+}
 
 type value struct {
 	kind    kind
 	element *value // of a list or mapping
 	members []member
+	objects int // how many were read
 }
 
 type member struct {
 	name  string
 	value *value
+
+	// The latest object that had the member, and the key with which it was written there.
+	object int
+	key    string
 }
 
 // Schema is what the records so far have in common.
@@ -99,10 +112,12 @@ func (s *Schema) Columns() []catalog.Column {
 
 // Fields is Columns for a caller that combines several schemas, and so must not guess yet: a value that
 // was only null has a nil type, and an object that was always empty is a struct without fields.
+// A bigint has a Precision if a double would round one of its values.
 func (s *Schema) Fields() []hive.Field { return s.root.fields() }
 
 var hiveKinds = [...]hive.Kind{
-	boolean: hive.Boolean, whole: hive.BigInt, fraction: hive.Double, text: hive.String, list: hive.Array, object: hive.Struct, mapping: hive.Map,
+	boolean: hive.Boolean, whole: hive.BigInt, long: hive.BigInt, huge: hive.Decimal, fraction: hive.Double,
+	text: hive.String, list: hive.Array, object: hive.Struct, mapping: hive.Map,
 }
 
 func (v *value) fields() (all []hive.Field) {
@@ -117,8 +132,13 @@ func (v *value) hiveType() *hive.Type {
 		return nil
 	}
 	t := &hive.Type{Kind: hiveKinds[v.kind], Element: v.element.hiveType(), Fields: v.fields()}
-	if v.kind == mapping {
+	switch v.kind {
+	case mapping:
 		t.Key = &hive.Type{Kind: hive.String}
+	case long:
+		t.Precision = longDigits
+	case huge:
+		t.Precision = hugeDigits
 	}
 	return t
 }
@@ -151,6 +171,8 @@ func (v *value) see(k kind) {
 	case k == unknown, v.kind == mapping && k == object, v.kind == fraction && k == whole:
 	case v.kind == whole && k == fraction:
 		v.kind = fraction
+	case min(v.kind, k) >= whole && max(v.kind, k) <= huge:
+		v.kind = max(v.kind, k)
 	default:
 		*v = value{kind: text}
 	}
@@ -176,13 +198,25 @@ func (v *value) read(d *json.Decoder, depth int) error {
 	case string:
 		v.see(text)
 	case json.Number:
-		if _, err := strconv.ParseInt(t.String(), 10, 64); err == nil {
-			v.see(whole)
-		} else {
-			v.see(fraction)
-		}
+		v.see(numberKind(t.String()))
 	}
 	return nil
+}
+
+// numberKind returns the narrowest kind that keeps all digits of a number.
+func numberKind(number string) kind {
+	_, err := strconv.ParseInt(number, 10, 64)
+	switch fits := hive.FitsDouble(number); {
+	case err == nil && fits:
+		return whole
+	case err == nil:
+		return long
+	case fits:
+		return fraction
+	case !strings.ContainsAny(number, ".eE") && len(strings.TrimPrefix(number, "-")) <= hugeDigits:
+		return huge
+	}
+	return text
 }
 
 // broken is the error of a record that ends too early.
@@ -220,12 +254,16 @@ func (v *value) enter(k kind, depth int) {
 
 func (v *value) object(d *json.Decoder, depth int) error {
 	v.enter(object, depth)
+	v.objects++
 	for d.More() {
 		token, err := d.Token()
 		if err != nil {
 			return broken(err)
 		}
 		name, _ := token.(string)
+		if depth > 0 && v.clashes(name) {
+			v.generalize() // the fields of a struct ignore letter case, and the keys of a map do not
+		}
 		if err := v.member(name, depth).read(d, depth+1); err != nil {
 			return err
 		}
@@ -234,8 +272,14 @@ func (v *value) object(d *json.Decoder, depth int) error {
 	return broken(err)
 }
 
+// clashes reports whether the object that is being read has had this key in another letter case.
+func (v *value) clashes(key string) bool {
+	name := strings.ToLower(key)
+	return slices.ContainsFunc(v.members, func(m member) bool { return m.object == v.objects && m.name == name && m.key != key })
+}
+
 // member finds a member of an object, by a name in lower case.
-func (v *value) member(name string, depth int) *value {
+func (v *value) member(key string, depth int) *value {
 	switch v.kind {
 	case mapping:
 		return v.element
@@ -243,9 +287,10 @@ func (v *value) member(name string, depth int) *value {
 	default:
 		return &value{} // it is text, whatever is inside
 	}
-	name = strings.ToLower(name)
-	for _, m := range v.members {
-		if m.name == name {
+	name := strings.ToLower(key)
+	for i := range v.members {
+		if m := &v.members[i]; m.name == name {
+			m.object, m.key = v.objects, key
 			return m.value
 		}
 	}
@@ -257,7 +302,7 @@ func (v *value) member(name string, depth int) *value {
 		v.generalize()
 		return v.element
 	}
-	m := member{name, &value{}}
+	m := member{name: name, value: &value{}, object: v.objects, key: key}
 	v.members = append(v.members, m)
 	return m.value
 }

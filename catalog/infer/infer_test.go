@@ -28,7 +28,10 @@ func inferred(t *testing.T, records string) string {
 func TestSchema(t *testing.T) {
 	for _, c := range []struct{ records, want string }{
 		{`{"Id": 1, "price": 2, "ok": true, "at": "2026-01-02"} {"id": 2, "price": 2.5, "note": null}`, "id bigint; price double; ok boolean; at string; note string"},
-		{`{"n": 9223372036854775807}{"n": 9223372036854775808}`, "n double"},
+		{`{"n": 9223372036854775807}{"n": 9223372036854775808}`, "n decimal(38,0)"},
+		{`{"a": 9007199254740992, "b": 9007199254740993, "c": 1e400}{"a": 0.5, "b": 0.5}`, "a double; b string; c string"},
+		{`{"a": 0.10000000000000001, "b": 1.000000000000000056e-01, "c": 1234567890123456.71}`, "a double; b double; c string"},
+		{`{"a": {"t": 1, "T": 2}, "b": {"t": 1}}{"b": {"T": 2}}`, "a map<string,bigint>; b struct<t:bigint>"},
 		{`{"a": 1}{"a": "x"}{"a": 2}`, "a string"},
 		{`{"a": {"b": 1, "c": [1, 2.5]}}{"a": {"d": [{"e": null}], "b": null}}`, "a struct<b:bigint,c:array<double>,d:array<struct<e:string>>>"},
 		{`{"a": []}{"a": [[]]}{"a": [[1]]}`, "a array<array<bigint>>"},

@@ -109,6 +109,7 @@ func (u awsUser) crawlTable(g generatedTable) string {
 	name := map[string]any{"Name": g.name}
 	var got struct {
 		Crawler struct {
+			State     string
 			LastCrawl struct{ Status, ErrorMessage string }
 		}
 	}
@@ -116,13 +117,20 @@ func (u awsUser) crawlTable(g generatedTable) string {
 		"Name": g.name, "Role": "unused", "DatabaseName": "default",
 		"Targets": map[string]any{"S3Targets": []any{map[string]any{"Path": "s3://lake/" + g.name + "/"}}},
 	}, &got)
-	u.callJSON("glue", "AWSGlue.StartCrawler", name, &got)
-	testenv.Eventually(u.t, "the crawl of "+g.name+" ends", func() bool {
-		u.callJSON("glue", "AWSGlue.GetCrawler", name, &got)
-		return got.Crawler.LastCrawl.Status != ""
-	})
+	crawl := func() {
+		u.callJSON("glue", "AWSGlue.StartCrawler", name, &got)
+		testenv.Eventually(u.t, "the crawl of "+g.name+" ends", func() bool {
+			u.callJSON("glue", "AWSGlue.GetCrawler", name, &got)
+			return got.Crawler.State == "READY" && got.Crawler.LastCrawl.Status != ""
+		})
+	}
+	crawl()
 	if late := g.rows[g.sampled:]; len(late) > 0 {
 		u.putS3("/lake/"+g.name+"/part2", strings.Join(g.lines(late), ""))
+		// As in Athena, a JSON key becomes a column or a field only when a crawl has seen it.
+		if g.format == "json" && (slices.Contains(g.columns, "coupon") || slices.Contains(g.columns, "device")) {
+			crawl()
+		}
 	}
 	return got.Crawler.LastCrawl.ErrorMessage
 }

@@ -15,19 +15,28 @@ type Dialect struct {
 	Header, Footer int  // rows to skip in each file
 }
 
-// Irregular reports whether text has escapes or an unpaired quote. DuckDB would misread either
-// without an error.
+// Irregular reports whether text has escapes, an unpaired quote, or text after a closing quote.
+// DuckDB would misread each without an error.
 func (d Dialect) Irregular(r io.Reader) (bool, error) {
 	buffer := make([]byte, 64<<10)
-	for quotes := 0; ; {
+	for quoted, closed := false, false; ; {
 		n, err := r.Read(buffer)
-		quotes += bytes.Count(buffer[:n], []byte{d.Quote})
-		switch {
-		case bytes.IndexByte(buffer[:n], d.Escape) >= 0:
+		if bytes.IndexByte(buffer[:n], d.Escape) >= 0 {
 			return true, nil
-		case err == io.EOF:
-			return quotes%2 != 0, nil
-		case err != nil:
+		}
+		for rest := buffer[:n]; len(rest) > 0 && d.Quote != 0; {
+			if c := rest[0]; closed && c != d.Quote && c != d.Delimiter[0] && c != '\n' && c != '\r' {
+				return true, nil
+			}
+			at := bytes.IndexByte(rest, d.Quote)
+			if closed = at >= 0 && quoted; at < 0 {
+				break
+			}
+			quoted, rest = !quoted, rest[at+1:]
+		}
+		if err == io.EOF {
+			return quoted, nil
+		} else if err != nil {
 			return false, err
 		}
 	}

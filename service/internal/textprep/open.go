@@ -1,5 +1,5 @@
-// Package textprep identifies data files by their content, and rewrites the text files that DuckDB
-// cannot read as they are. All of it streams, in memory that does not grow with the file.
+// Package textprep identifies and checks data files by their content, and rewrites the text files that
+// DuckDB cannot read as they are. All of it streams, in memory that does not grow with the file.
 package textprep
 
 import (

@@ -110,6 +110,48 @@ func FuzzBlankMalformed(f *testing.F) {
 	})
 }
 
+// FuzzSurvey checks that what encoding/csv writes is read back, and that other text causes no panic.
+func FuzzSurvey(f *testing.F) {
+	f.Add(`C:\`, `"a" b`, true)
+	f.Add(" x\r\ny", `\",`, false)
+	f.Fuzz(func(t *testing.T, a, b string, tabs bool) {
+		var file, out bytes.Buffer
+		w := csv.NewWriter(&file)
+		if tabs {
+			w.Comma = '\t'
+		}
+		d, want := Dialect{Delimiter: string(w.Comma)}, []string{a, b}
+		_, _ = SurveyRows(d, 2, func(use func(io.Reader) error) error { return use(strings.NewReader(a + b)) })
+		if err := w.WriteAll([][]string{want}); err != nil {
+			t.Fatal(err)
+		}
+		s, err := SurveyRows(d, 2, func(use func(io.Reader) error) error { return use(bytes.NewReader(file.Bytes())) })
+		if err != nil || s.Standardize(&out, &file) != nil {
+			t.Fatal(err)
+		}
+		if rows := NewRows(&out, ',', Doubled); rows.Next() != nil || !slices.Equal(rows.Fields(), want) || !slices.Equal(s.Last, want) {
+			t.Errorf("got %q and %q, want %q", s.Last, rows.Fields(), want)
+		}
+	})
+}
+
+// FuzzJSONRewrites checks that renaming keys and quoting numbers keep JSON valid, however it is read.
+func FuzzJSONRewrites(f *testing.F) {
+	f.Add(`{"a":{"t":1,"\u0054":[0.12345678901234567891]},"s":"\"0.12345678901234567891,"}`)
+	f.Fuzz(func(t *testing.T, in string) {
+		var twins Twins
+		var out bytes.Buffer
+		_ = twins.Find([]byte(in), AnyDepth)
+		renamed := RenameKeys([]byte(in), AnyDepth, TwinNames(twins.Keys(), map[string]bool{}))
+		if err := QuoteLongNumbers(&out, iotest.OneByteReader(strings.NewReader(in))); err != nil || !json.Valid([]byte(in)) {
+			return
+		}
+		if found, _ := HasLongNumbers(strings.NewReader(in)); !json.Valid(renamed) || !json.Valid(out.Bytes()) || out.String() != in && !found {
+			t.Errorf("got %s and %s; found long numbers: %t", renamed, &out, found)
+		}
+	})
+}
+
 func FuzzStandardize(f *testing.F) {
 	f.Add(`a;"b"\`, "two\nlines")
 	f.Fuzz(func(t *testing.T, a, b string) {

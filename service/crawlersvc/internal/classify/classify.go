@@ -4,6 +4,7 @@ package classify
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog/infer"
+	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/internal/textfile"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 )
@@ -40,6 +42,19 @@ func File(file *io.SectionReader, name string) (*Schema, error) {
 		return nil, err
 	}
 	return s, err
+}
+
+func readParquet(file *io.SectionReader) (*Schema, error) {
+	fields, err := textprep.ParquetFields(file)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range fields {
+		if _, err := hive.Parse(typeName(f.Type, "string")); err != nil {
+			return nil, fmt.Errorf("the column %.50q has no Hive type: %w", f.Name, err)
+		}
+	}
+	return &Schema{Format: Parquet, fields: fields}, nil
 }
 
 var errLongRecord = fmt.Errorf("its first record is longer than %d MiB", maxRecordBytes>>20)
@@ -87,6 +102,19 @@ func elements(text []byte) (all []byte) {
 }
 
 func readJSON(text []byte, truncated bool) (*Schema, error) {
+	var twins textprep.Twins
+	if err := twins.Find(text, 1); err != nil {
+		return nil, err
+	}
+	// Package infer ignores letter case, so twins pass through it under aliases.
+	aliases, keys := map[string]string{}, map[string]string{}
+	for i, key := range twins.Keys() {
+		alias := fmt.Sprint("\x00twin", i)
+		aliases[key], keys[alias] = alias, key
+	}
+	if len(aliases) > 0 {
+		text = textprep.RenameKeys(text, 1, aliases)
+	}
 	var schema infer.Schema
 	records, err := schema.Read(bytes.NewReader(text))
 	if truncated && errors.Is(err, io.ErrUnexpectedEOF) {
@@ -101,5 +129,10 @@ func readJSON(text []byte, truncated bool) (*Schema, error) {
 	if records == 0 {
 		return nil, err
 	}
-	return &Schema{Format: JSON, fields: schema.Fields()}, err
+	var fields []hive.Field
+	for _, f := range schema.Fields() {
+		f.Name = cmp.Or(keys[f.Name], f.Name)
+		fields = append(fields, f)
+	}
+	return &Schema{Format: JSON, fields: widener{JSON}.fields(nil, fields)}, err
 }

@@ -66,6 +66,7 @@ func TestFiles(t *testing.T) {
 		ID  int64
 		Who struct{ Age int8 }
 	}](t)
+	const badFooter = "its Parquet footer is missing, corrupt, encrypted or too large"
 	long := `{"a":"` + strings.Repeat("x", 999) + `"}`
 	for _, c := range [][]string{
 		{"json a=double b=bigint c=string", `{"A":1,"b":null}{"c":null}`, " \n", "\ufeff{\"a\":1.5,\n\"B\":2}"},
@@ -89,7 +90,18 @@ func TestFiles(t *testing.T) {
 		{"csv, col0=bigint col1=string col2=bigint", "1,a;b,2\n3,c;d,4\n"},
 		{"csv,1 a=bigint b=double", "a, b\n1, 2\n3, NaN\n"},
 		{"csv,1 a=bigint b=bigint", "a,b\n", "a,b\n1,2\n"},
-		{"the header differs from that of the other files", "a,b\n1,2\n", "b,a\n1,2\n"},
+		{`the header differs from that of the other files: it has the column "b" in the place of "a"`, "a,b\n1,2\n", "b,a\n1,2\n"},
+		{"json a=decimal(38,0) b=string c=double", `{"a":18446744073709551615,"b":9007199254740993,"c":1}`, `{"a":1,"b":1}`, `{"b":0.5,"c":0.5}`},
+		{"json e_3=bigint e=string e_2=boolean", `{"E":1,"e":"x"}`, `{"e_2":true}`},
+		{"csv,1 a=string b=string c=double", "a,b,c\n9007199254740993,0.12345678901234567891,0.10000000000000001\n0.5,1,1\n"},
+		{"csv, col0=string col1=string", "ann,NA\nbob,3\ncy,4\n"},
+		{"csv, col0=string col1=string", "ann,absent\nbob,3\ncy,absent\ndi,4\ned,5\n"},
+		{"csv,1 region=string eu=bigint na=bigint", "region,EU,NA\nx,1,2\n"},
+		{"csv,1 name=string n=string", "name,n\nann,NA\nbob,NA\ncy,1\n"},
+		{"csv,1 a=bigint b=bigint", "a,b\n1,2\na,b\n3,4\n"},
+		{`csv,1" n=bigint dir=string m=bigint`, "n,dir,m\n1,\"E:\\\",2\n3,\"x, y\",4\n"},
+		{"csv\t1 n=bigint s=string m=bigint", "n\ts\tm\n1\t\"Go\" now\t2\n3\t\"open\t4\n"},
+		{"column s: row 4 has text after a closing quote", "n,s\n1,x\n2,y\n3,\"Go\" now\n"},
 		{"1 of its rows do not have 2 fields", "a,b\n1,2\n1,2,3\n"},
 		{"the format is json, but that of the other files is csv", "1,2", `{"a":1}`},
 		{"it is binary, or text in another encoding than UTF-8 or UTF-16", "caf\xe9,1\n"},
@@ -97,11 +109,33 @@ func TestFiles(t *testing.T) {
 			"parquet id=bigint big=decimal(20,0) at=timestamp price=decimal(10,2) tags=array<string> old=array<float> props=map<string,boolean> who=struct<photo:binary,age:tinyint>",
 			orders, later,
 		},
-		{errFooter.Error(), orders[:len(orders)-1]},
-		{errFooter.Error(), orders[:len(orders)-8] + "\xff\xff\xff\xffPAR1"},
+		{badFooter, orders[:len(orders)-1]},
+		{badFooter, orders[:len(orders)-8] + "\xff\xff\xff\xffPAR1"},
 	} {
 		if got := describe(c[1:]...); got != c[0] {
 			t.Errorf("%.60q:\n got %s\nwant %s", c[1:], got, c[0])
+		}
+	}
+}
+
+func TestNotes(t *testing.T) {
+	for content, want := range map[string]string{
+		"item,n\ntea,1\npot,2\ncup,3\n":             "",
+		"firm,n\nTotal,1\nShell,2\nBP,4\n":          "",
+		"item,n\ntea,1\npot,2\nGrand total,3\n":     "column n: row 4 seems to hold totals",
+		"item,n\ntea,1\npot,2\n,3\n":                "column n: row 4 seems to hold totals",
+		"item,n\ntea,1\npot,2\nSubtotal,3\ncup,7\n": "column n: row 4 seems to hold totals",
+		"item,mass\n,kg\ntea,1\npot,2\n":            `column mass: row 2 has "kg" above numbers`,
+		"item,n\ntea,1\n\nitem,n\npot,2\n":          "column item: row 4 repeats the header",
+		"item,n\ntea,1\npot,n/a\ncup,4\n":           `column n: row 3 has "n/a" among numbers`,
+		"item,n\ntea,1\n\\N,\\N\n":                  `column item: row 3 has \N`,
+	} {
+		s, err := classify(content)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want == "" && len(s.Notes) > 0 || want != "" && (len(s.Notes) != 1 || !strings.HasPrefix(s.Notes[0].Text, want)) {
+			t.Errorf("%q: got %q, want %q", content, s.Notes, want)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package classify
 import (
 	"bytes"
 	"cmp"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 const (
@@ -35,12 +35,13 @@ const (
 // dialect describes delimited text. The fields of its Schema are named by position, and their types come
 // from the rows after first.
 type dialect struct {
-	delimiter rune
-	quoted    bool
-	preamble  int // lines before the first row, such as a title
-	header    presence
-	first     []string // the first row as column names, unless the header is absent
-	words     []bool   // see wordColumns
+	delimiter   rune
+	quoted      bool
+	backslashes bool // escape the quotes in quoted fields
+	preamble    int  // lines before the first row, such as a title
+	header      presence
+	first       []string // the first row as column names, unless the header is absent
+	words       []bool   // see wordColumns
 }
 
 var (
@@ -49,6 +50,8 @@ var (
 	decimalText = regexp.MustCompile(`^-?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)?$`)
 	// figureText matches numbers, amounts, dates and times in most notations.
 	figureText = regexp.MustCompile(`^[-+($€£ ]*\d[-+\d.,:/%) TZ]*$`)
+	// missingText matches what programs and people write for a missing value.
+	missingText = regexp.MustCompile(`(?i)^ *(#?n[./]?a\.?|<na>|nan|nat|null|\(null\)|nil|none|missing|unknown|undefined|tbd|#[a-z/0]+[!?]|[-–—?.]+) *$`)
 )
 
 func cellType(cell string) *hive.Type {
@@ -59,10 +62,12 @@ func cellType(cell string) *hive.Type {
 	case strings.EqualFold(cell, "true") || strings.EqualFold(cell, "false"):
 		return scalar(hive.Boolean)
 	case integerText.MatchString(cell):
-		if _, err := strconv.ParseInt(cell, 10, 64); err == nil {
+		if hive.FitsDouble(cell) {
 			return scalar(hive.BigInt)
+		} else if _, err := strconv.ParseInt(cell, 10, 64); err == nil {
+			return &hive.Type{Kind: hive.BigInt, Precision: bigintDigits}
 		}
-	case decimalText.MatchString(cell), cell == "NaN", cell == "Infinity", cell == "-Infinity":
+	case decimalText.MatchString(cell) && hive.FitsDouble(cell), cell == "NaN", cell == "Infinity", cell == "-Infinity":
 		return scalar(hive.Double)
 	}
 	return scalar(hive.String)
@@ -71,7 +76,7 @@ func cellType(cell string) *hive.Type {
 // isWord reports whether a cell could name a column.
 func isWord(cell string) bool {
 	t := cellType(cell)
-	return t != nil && t.Kind == hive.String && !figureText.MatchString(cell)
+	return t != nil && t.Kind == hive.String && !figureText.MatchString(cell) && !decimalText.MatchString(cell)
 }
 
 func readCSV(text []byte, truncated bool) (*Schema, error) {
@@ -91,34 +96,58 @@ func readCSV(text []byte, truncated bool) (*Schema, error) {
 		return nil, errors.New("it is not JSON, Parquet, or delimited text with two or more columns in its rows")
 	}
 	s := &Schema{Format: CSV, csv: best.dialect, fields: make([]hive.Field, best.width)}
-	rows := best.rows
 	if s.csv.header = best.findHeader(); s.csv.header != absent {
-		for _, cell := range rows[0] {
-			s.csv.first = append(s.csv.first, fmt.Sprintf("%.120s", strings.ToLower(strings.Join(strings.Fields(cell), " "))))
-		}
-		rows = rows[1:]
+		s.csv.first = textprep.HeaderNames(best.rows[0])
 	}
+	data := best.data(s.csv.header)
 	for i := range s.fields {
 		s.fields[i].Name = fmt.Sprint("col", i)
 	}
-	for _, row := range rows {
+	for _, row := range data.rows {
 		for i, cell := range row[:min(len(row), best.width)] {
 			if f := &s.fields[i]; f.Type == nil || f.Type.Kind != hive.String {
 				f.Type = widener{CSV}.widen(f.Type, cellType(cell))
 			}
 		}
 	}
+	s.Notes = data.notes(s, truncated)
+	if e, ok := errors.AsType[*textprep.QuoteError](best.misquoted); ok {
+		return s, fmt.Errorf("column %s: %w", s.columnName(e.Field), e)
+	}
 	if irregular := len(best.rows) - best.regular; irregular > 0 {
 		return s, fmt.Errorf("%d of its rows do not have %d fields", irregular, best.width)
 	}
-	return s, nil
+	return s, best.misquoted
 }
 
 // grid is text split by one delimiter.
 type grid struct {
 	dialect
 	rows           [][]string
-	width, regular int // the usual number of fields, and the rows that have it
+	numbers        []int // of the rows in the file, from 1
+	width, regular int   // the usual number of fields, and the rows that have it
+	misquoted      error // why the rows end early
+}
+
+func (g *grid) read(rows *textprep.Rows, truncated bool) error {
+	widths := map[int]int{}
+	for cells := 0; cells < textprep.MaxFields; {
+		err := rows.Next()
+		g.quoted = rows.Quoted()
+		if e, ok := errors.AsType[*textprep.QuoteError](err); err == io.EOF || ok && e.Unclosed && truncated && len(g.rows) > 0 {
+			break // a sample may end inside a field
+		} else if err != nil {
+			return err
+		} else if rows.Blank() {
+			continue
+		}
+		row := rows.Fields()
+		g.rows, g.numbers, cells = append(g.rows, row), append(g.numbers, rows.Number), cells+len(row)
+		if widths[len(row)]++; widths[len(row)] > g.regular {
+			g.width, g.regular = len(row), widths[len(row)]
+		}
+	}
+	return nil
 }
 
 // betterThan compares g with the grid of a rarer delimiter.
@@ -132,35 +161,17 @@ func (g grid) betterThan(rarer grid) bool {
 
 // readGrid returns the zero grid unless most rows have the same number of fields, and at least two.
 func readGrid(text []byte, delimiter rune, truncated bool) grid {
-	const maxCells = 100_000
 	if !bytes.ContainsRune(text, delimiter) {
 		return grid{}
 	}
-	for line := range bytes.Lines(text) { // a field costs the reader far more memory than its one byte
-		if bytes.Count(line, []byte{byte(delimiter)}) > maxCells {
-			return grid{}
-		}
-	}
-	g := grid{dialect: dialect{delimiter: delimiter}}
-	g.quoted = text[0] == '"' || bytes.Contains(text, []byte("\n\"")) || bytes.Contains(text, []byte{byte(delimiter), '"'})
-	r := csv.NewReader(bytes.NewReader(text))
-	r.Comma, r.FieldsPerRecord, r.LazyQuotes = delimiter, -1, true
-	var lines []int
-	widths := map[int]int{}
-	for cells := 0; cells < maxCells; {
-		row, err := r.Read()
-		if err == io.EOF || truncated && r.InputOffset() == int64(len(text)) { // the last row may be incomplete
-			break
-		} else if err != nil {
-			return grid{}
-		}
-		line, _ := r.FieldPos(0)
-		g.rows, lines, cells = append(g.rows, row), append(lines, line), cells+len(row)
-		if widths[len(row)]++; widths[len(row)] > g.regular {
-			g.width, g.regular = len(row), widths[len(row)]
-		}
-	}
-	if g.width < 2 || g.regular*2 <= len(g.rows) {
+	grids := map[textprep.Quoting]*grid{}
+	quoting, err := textprep.GuessQuoting(byte(delimiter), func(q textprep.Quoting) (*textprep.Rows, error) {
+		rows := textprep.NewRows(bytes.NewReader(text), byte(delimiter), q)
+		grids[q] = &grid{dialect: dialect{delimiter: delimiter, backslashes: q == textprep.Backslashed}}
+		return rows, grids[q].read(rows, truncated)
+	})
+	g := *grids[quoting]
+	if g.misquoted = err; g.width < 2 || g.regular*2 <= len(g.rows) {
 		return grid{}
 	}
 	start := g.findStart()
@@ -169,7 +180,7 @@ func readGrid(text []byte, delimiter rune, truncated bool) grid {
 			g.regular--
 		}
 	}
-	g.rows, g.preamble = g.rows[start:], lines[start]-1
+	g.rows, g.numbers, g.preamble = g.rows[start:], g.numbers[start:], g.numbers[start]-1
 	g.width = max(g.width, len(g.rows[0]))
 	return g
 }
@@ -186,8 +197,9 @@ func (g grid) findStart() int {
 }
 
 // findHeader takes the first row for a header if it has no figure, and some column has mostly figures below.
+// A word above figures proves nothing if it stands for a missing value, or if it recurs among them.
 func (g grid) findHeader() presence {
-	found := absent
+	found, missing := absent, false
 	for i, cell := range g.rows[0] {
 		if strings.TrimSpace(cell) == "" {
 			continue
@@ -195,19 +207,25 @@ func (g grid) findHeader() presence {
 		if !isWord(cell) {
 			return absent
 		}
-		figures := 0 // less the words
+		figures, isValue := 0, missingText.MatchString(cell) // figures less the words
 		for _, row := range g.rows[1:min(len(g.rows), 100)] {
 			switch {
-			case i >= len(row) || cellType(row[i]) == nil:
+			case i >= len(row) || cellType(row[i]) == nil || slices.Equal(row, g.rows[0]):
+			case row[i] == cell:
+				isValue = true
+			case missingText.MatchString(row[i]):
 			case isWord(row[i]):
 				figures--
 			default:
 				figures++
 			}
 		}
-		if found = max(found, possible); figures > 0 {
+		if found, missing = max(found, possible), missing || figures > 0 && isValue; figures > 0 && !isValue {
 			found = present
 		}
+	}
+	if missing && found != present {
+		return absent
 	}
 	return found
 }
@@ -215,17 +233,29 @@ func (g grid) findHeader() presence {
 // merge combines the dialects of two files. Fields are read by position, so a header may only grow at its end.
 func (d dialect) merge(other dialect) (dialect, error) {
 	n := min(len(d.first), len(other.first))
-	switch d.quoted = d.quoted || other.quoted; {
+	switch d.quoted, d.backslashes = d.quoted || other.quoted, d.backslashes || other.backslashes; {
 	case d.delimiter != other.delimiter:
 		return d, fmt.Errorf("the delimiter is %q, but that of the other files is %q", other.delimiter, d.delimiter)
 	case d.preamble == other.preamble && n > 0 && slices.Equal(d.first[:n], other.first[:n]):
 		d.header, d.first = max(repeated, d.header, other.header), slices.Concat(d.first, other.first[n:])
 	case d.header == present || other.header == present:
-		return d, errors.New("the header differs from that of the other files")
+		return d, d.difference(other)
 	default:
 		d.words, d.header, d.first, d.preamble = d.wordColumns(other), absent, nil, 0
 	}
 	return d, nil
+}
+
+// ErrHeader is the reason why two delimited files with different headers cannot be merged.
+var ErrHeader = errors.New("the header differs from that of the other files")
+
+func (d dialect) difference(other dialect) error {
+	for i := range min(len(d.first), len(other.first)) {
+		if d.first[i] != other.first[i] {
+			return fmt.Errorf("%w: it has the column %.50q in the place of %.50q", ErrHeader, other.first[i], d.first[i])
+		}
+	}
+	return ErrHeader
 }
 
 // wordColumns returns for each position whether a first row that has turned out to be data has text there.
@@ -260,9 +290,11 @@ func printable(r rune) rune {
 
 func (d dialect) serde() *catalog.SerDeInfo {
 	if d.quoted {
-		return &catalog.SerDeInfo{
-			SerializationLibrary: "org.apache.hadoop.hive.serde2.OpenCSVSerde", Parameters: map[string]string{"separatorChar": string(d.delimiter), "quoteChar": `"`},
+		parameters := map[string]string{"separatorChar": string(d.delimiter), "quoteChar": `"`}
+		if !d.backslashes { // which are the SerDe's default
+			parameters["escapeChar"] = `"`
 		}
+		return &catalog.SerDeInfo{SerializationLibrary: "org.apache.hadoop.hive.serde2.OpenCSVSerde", Parameters: parameters}
 	}
 	return &catalog.SerDeInfo{
 		SerializationLibrary: "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe", Parameters: map[string]string{"field.delim": string(d.delimiter)},

@@ -2,13 +2,16 @@ package classify
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/crawler"
 	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // The formats, as Glue's table parameter "classification" names them.
@@ -27,6 +30,7 @@ const (
 // Schema is the format and the columns of one or more files. It is immutable.
 type Schema struct {
 	Format      string
+	Notes       []Note // about the file that the schema was read from; merged schemas have none
 	compression string
 	fields      []hive.Field // a nil type means that only NULL was seen
 	csv         dialect
@@ -38,7 +42,7 @@ func (s *Schema) String() string { return s.text }
 
 // finish sets the text of a new schema, and checks that the catalog can hold its columns.
 func (s *Schema) finish() error {
-	s.text = fmt.Sprintf("%s %s %#v %s", s.Format, s.compression, s.csv, typeName(&hive.Type{Kind: hive.Struct, Fields: s.fields}, "?"))
+	s.text = fmt.Sprintf("%s %s %#v %s", s.Format, s.compression, s.csv, typeName(&hive.Type{Kind: hive.Struct, Fields: s.fields}, unknownType))
 	if len(s.fields) > maxColumns || len(s.text) > maxSchemaBytes {
 		return fmt.Errorf("the schema exceeds %d columns or %d KiB", maxColumns, maxSchemaBytes>>10)
 	}
@@ -87,6 +91,19 @@ func (s *Schema) Similar(other *Schema) bool {
 	return shared*100 > similarPercent*min(len(s.fields), len(other.fields))
 }
 
+// Shifted returns an error if two schemas of delimited text without a header differ in width. Nothing then
+// shows which columns the narrower files lack.
+func (s *Schema) Shifted(other *Schema) error {
+	if s == nil || s.Format != CSV || other.Format != CSV || max(s.csv.header, other.csv.header) >= repeated || len(s.fields) == len(other.fields) {
+		return nil
+	}
+	if merged, err := s.csv.merge(other.csv); err != nil || merged.header != absent {
+		return nil
+	}
+	return fmt.Errorf("it has %d fields and other files have %d, and without a header they are matched by position; check column col%d and those before it",
+		len(other.fields), len(s.fields), min(len(s.fields), len(other.fields))-1)
+}
+
 // HeaderUnknown reports whether the first line of delimited text is read as data but could be a header.
 func (s *Schema) HeaderUnknown() bool { return s.csv.header == possible }
 
@@ -108,8 +125,9 @@ func (s *Schema) columns(keys []catalog.Column) (all []catalog.Column) {
 	for _, key := range keys {
 		taken[strings.ToLower(key.Name)] = true
 	}
+	twins := s.twinNames()
 	for i, f := range s.fields {
-		if s.Format == CSV {
+		if f.Name = cmp.Or(twins[f.Name], f.Name); s.Format == CSV {
 			for f = s.csv.column(i, f); taken[f.Name]; {
 				f.Name += fmt.Sprint("_", i)
 			}
@@ -119,6 +137,23 @@ func (s *Schema) columns(keys []catalog.Column) (all []catalog.Column) {
 		}
 	}
 	return all
+}
+
+// twinNames returns the column names of the JSON keys that differ from others only in letter case. Only the
+// fields of such keys have names with capitals.
+func (s *Schema) twinNames() map[string]string {
+	taken, twinned := map[string]bool{}, map[string]bool{}
+	for _, f := range s.fields {
+		lower := strings.ToLower(f.Name)
+		taken[lower], twinned[lower] = true, twinned[lower] || lower != f.Name
+	}
+	var twins []string
+	for _, f := range s.fields {
+		if twinned[strings.ToLower(f.Name)] {
+			twins = append(twins, f.Name)
+		}
+	}
+	return textprep.TwinNames(twins, taken)
 }
 
 // Table returns the definition of a table over the files, without a name and a location.
@@ -132,6 +167,9 @@ func (s *Schema) Table(keys []catalog.Column) catalog.TableInput {
 	switch s.Format {
 	case JSON:
 		storage.SerdeInfo = &catalog.SerDeInfo{SerializationLibrary: "org.openx.data.jsonserde.JsonSerDe"}
+		for key, name := range s.twinNames() {
+			parameters[MappingPrefix+name] = key
+		}
 	case Parquet:
 		storage.InputFormat, storage.OutputFormat = hiveIO+"parquet.MapredParquetInputFormat", hiveIO+"parquet.MapredParquetOutputFormat"
 		storage.SerdeInfo = &catalog.SerDeInfo{SerializationLibrary: hiveIO + "parquet.serde.ParquetHiveSerDe"}
@@ -139,12 +177,17 @@ func (s *Schema) Table(keys []catalog.Column) catalog.TableInput {
 		storage.SerdeInfo, parameters["delimiter"] = s.csv.serde(), string(s.csv.delimiter)
 		if s.csv.header >= repeated {
 			parameters[SkipHeader] = fmt.Sprint(s.csv.preamble + 1)
+			header, _ := json.Marshal(s.csv.first) // strings always encode
+			parameters[crawler.HeaderProperty] = string(header)
 		} else if s.csv.preamble > 0 {
 			parameters[SkipHeader] = fmt.Sprint(s.csv.preamble)
 		}
 	}
 	return catalog.TableInput{TableType: "EXTERNAL_TABLE", StorageDescriptor: storage, PartitionKeys: keys, Parameters: parameters}
 }
+
+// MappingPrefix begins the table parameter with the JSON key that a column reads.
+const MappingPrefix = "mapping."
 
 // SkipHeader is the table parameter for the lines that precede the data in each file.
 const SkipHeader = "skip.header.line.count"

@@ -8,10 +8,14 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // maxJSONFields is the size beyond which the keys of a JSON object are taken for data, as in package infer.
 const maxJSONFields = 200
+
+// bigintDigits is the Precision of a bigint that has a value which a double would round, as in package infer.
+const bigintDigits = 19
 
 var (
 	plainName   = regexp.MustCompile(`^\w+$`)
@@ -23,6 +27,9 @@ var (
 
 func scalar(k hive.Kind) *hive.Type { return &hive.Type{Kind: k} }
 
+// unknownType stands in a schema's text for a type that no value has shown.
+const unknownType = "?"
+
 // typeName returns t as Hive writes it, with unknown in place of the types that no value has shown.
 func typeName(t *hive.Type, unknown string) string {
 	switch {
@@ -30,6 +37,8 @@ func typeName(t *hive.Type, unknown string) string {
 		return unknown
 	case t.Kind == hive.Decimal:
 		return fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
+	case t.Kind == hive.BigInt && t.Precision > 0 && unknown == unknownType:
+		return "long"
 	case t.Kind == hive.Array:
 		return "array<" + typeName(t.Element, unknown) + ">"
 	case t.Kind == hive.Map, t.Kind == hive.Struct && len(t.Fields) == 0:
@@ -59,7 +68,7 @@ func (w widener) fields(a, b []hive.Field) []hive.Field {
 		if i, found := index[f.Name]; found {
 			all[i].Type = w.widen(all[i].Type, f.Type)
 		} else {
-			all = append(all, f)
+			all, index[f.Name] = append(all, f), len(all)
 		}
 	}
 	return all
@@ -83,11 +92,14 @@ func (w widener) widen(a, b *hive.Type) *hive.Type {
 		return w.widen(a, w.asMap(b))
 	case a.Kind == hive.Decimal && b.Kind == hive.Decimal:
 		scale := max(a.Scale, b.Scale)
-		return decimal(max(a.Precision-a.Scale, b.Precision-b.Scale)+scale, scale)
+		return textprep.DecimalType(max(a.Precision-a.Scale, b.Precision-b.Scale)+scale, scale)
 	case a.Kind == b.Kind:
-		return &hive.Type{Kind: a.Kind, Key: w.widen(a.Key, b.Key), Element: w.widen(a.Element, b.Element)}
+		return &hive.Type{Kind: a.Kind, Precision: max(a.Precision, b.Precision), Key: w.widen(a.Key, b.Key), Element: w.widen(a.Element, b.Element)}
 	case a.Kind >= hive.TinyInt && b.Kind <= hive.BigInt, a.Kind == hive.Date && b.Kind == hive.Timestamp:
 		return b
+	case a.Kind >= hive.TinyInt && a.Kind <= hive.BigInt && b.Kind == hive.Decimal:
+		return w.widen(textprep.DecimalType(bigintDigits, 0), b)
+	case w.format != Parquet && (a.Precision > 0 || b.Precision > 0): // only text keeps all digits of both
 	case a.Kind >= hive.TinyInt && b.Kind <= hive.Decimal:
 		return scalar(hive.Double)
 	}
@@ -100,12 +112,4 @@ func (w widener) asMap(object *hive.Type) *hive.Type {
 		m.Element = w.widen(m.Element, f.Type)
 	}
 	return m
-}
-
-// decimal returns that decimal type, or double if Hive has none.
-func decimal(precision, scale int) *hive.Type {
-	if precision < 1 || precision > 38 || scale < 0 || scale > precision {
-		return scalar(hive.Double)
-	}
-	return &hive.Type{Kind: hive.Decimal, Precision: precision, Scale: scale}
 }

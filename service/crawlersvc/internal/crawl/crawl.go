@@ -51,7 +51,8 @@ type crawl struct {
 
 	result   crawler.Result
 	warnings []string
-	unlisted int // further warnings
+	unlisted int    // further warnings
+	notes    []note // warnings about rows, which come last so that they do not displace others
 }
 
 // Run crawls. The result is valid also with an error, and its Message holds the warnings.
@@ -63,6 +64,9 @@ func Run(ctx context.Context, cfg Config) (crawler.Result, error) {
 	}
 	defer c.reserved.Release()
 	err := c.run(ctx)
+	for _, n := range c.notes {
+		c.warn("%q: %s", n.file, n.Text)
+	}
 	if c.unlisted > 0 {
 		c.warnings = append(c.warnings, fmt.Sprintf("%d more warnings.", c.unlisted))
 	}
@@ -116,6 +120,21 @@ func (c *crawl) warn(format string, args ...any) {
 		c.warnings = append(c.warnings, text)
 	default:
 		c.unlisted++
+	}
+}
+
+type note struct {
+	classify.Note
+	file lake.Location
+}
+
+// note keeps the first note on each subject, because the files of a table tend to be alike.
+func (c *crawl) note(file lake.Location, n classify.Note) {
+	const keptNotes = 100
+	if len(c.notes) < keptNotes && !slices.ContainsFunc(c.notes, func(kept note) bool {
+		return kept.Subject == n.Subject && tableOf(kept.file) == tableOf(file)
+	}) {
+		c.notes = append(c.notes, note{n, file})
 	}
 }
 

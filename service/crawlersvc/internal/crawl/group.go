@@ -26,6 +26,9 @@ type table struct {
 	schema *classify.Schema
 	keys   []string        // for each level of subfolders, the key in their names, or ""
 	leaves []lake.Location // the folders with files
+	// misfits are partitions whose files have another header. A query of a crawled table rejects such files
+	// by name, so registering them keeps an answer from silently lacking their rows.
+	misfits []lake.Location
 }
 
 var dated = regexp.MustCompile(`^\d[-\d_T:.]*$`)
@@ -50,6 +53,14 @@ func unescape(text string) string {
 func namesPartition(folder lake.Location) bool {
 	key, value := splitName(path.Base(folder.Key))
 	return key != "" || dated.MatchString(value)
+}
+
+// tableOf returns the folder of a file, without the folders that are evidently partitions.
+func tableOf(file lake.Location) lake.Location {
+	for file.Key = path.Dir(file.Key); namesPartition(file); {
+		file.Key = path.Dir(file.Key)
+	}
+	return file
 }
 
 // group returns the tables in a folder. If the folder is a table itself, that one comes first.
@@ -116,7 +127,13 @@ func (c *crawl) groupPartitions(f *folder, children []*table, isPartition func(*
 		if !isPartition(t) {
 			continue
 		}
-		if err := whole.absorb(t, true); err != nil {
+		if err := whole.schema.Shifted(t.schema); err != nil {
+			c.note(t.at, classify.Note{Subject: "width", Text: err.Error()})
+		}
+		if err := whole.absorb(t, true); errors.Is(err, classify.ErrHeader) {
+			c.warn("%q does not fit its table, and must be moved out of the table's folder: %v", t.at, err)
+			whole.misfits = slices.Concat(whole.misfits, t.leaves, t.misfits)
+		} else if err != nil {
 			c.warn("%q was skipped: %v", t.at, err)
 		}
 	}
@@ -151,6 +168,7 @@ func (t *table) absorb(child *table, anyColumns bool) error {
 	merged, err := t.schema.Merge(child.schema)
 	if err == nil {
 		t.schema, t.keys, t.leaves = merged, keys, append(t.leaves, child.leaves...)
+		t.misfits = append(t.misfits, child.misfits...)
 	}
 	return err
 }

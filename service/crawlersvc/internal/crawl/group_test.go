@@ -16,7 +16,7 @@ import (
 )
 
 // A file's name selects its content. test/clients/test_crawlers.py covers the changes to the catalog.
-var contents = map[string]string{"ab": `{"a":1,"b":2}`, "abc": `{"a":1,"b":2,"c":3}`, "ax": `{"a":1,"x":2}`, "csv": "a,b\n1,2\n", "text": "hello"}
+var contents = map[string]string{"ab": `{"a":1,"b":2}`, "abc": `{"a":1,"b":2,"c":3}`, "ax": `{"a":1,"x":2}`, "csv": "a,b\n1,2\n", "text": "hello", "axb": "a,x,b\n1,2,3\n"}
 
 func TestGrouping(t *testing.T) {
 	for _, test := range []struct{ files, grouping, tables, warning string }{
@@ -34,6 +34,7 @@ func TestGrouping(t *testing.T) {
 		{"ab d=1/ab", "", "/[d][[1]]2", "directly in"},
 		{"ab old/abc", "", "/[][]3", ""},
 		{"ab csv", "", "/[][]2", "must be moved"},
+		{"d=1/csv d=2/axb", "", "/[d][[1] [2]]2", `the column "x" in the place of "b"`},
 		{"ab text", "", "/[][]2", `text" was skipped`},
 	} {
 		dir := t.TempDir()
@@ -69,7 +70,7 @@ func (t *table) summary() string {
 	for _, key := range definition.PartitionKeys {
 		keys = append(keys, key.Name)
 	}
-	for _, leaf := range t.leaves {
+	for _, leaf := range append(t.leaves, t.misfits...) {
 		if keys != nil {
 			partitions = append(partitions, t.values(leaf))
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/crawler"
@@ -55,7 +56,11 @@ func (c *crawl) syncPartitions(ctx context.Context, name string, t *table) error
 		}
 	}
 	var added []catalog.Partition
-	for _, leaf := range t.leaves {
+	leaves := t.leaves
+	if c.owns(&stored) {
+		leaves = slices.Concat(leaves, t.misfits)
+	}
+	for _, leaf := range leaves {
 		if !registered[leaf] {
 			added = append(added, catalog.Partition{Values: t.values(leaf), StorageDescriptor: &catalog.StorageDescriptor{Location: leaf.String()}})
 		}

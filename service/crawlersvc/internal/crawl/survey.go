@@ -158,6 +158,12 @@ func (c *crawl) add(s *sample, schema *classify.Schema, problem error) {
 	if problem != nil {
 		c.warn("%q: %v", s.object.Location, problem)
 	}
+	for _, n := range schema.Notes {
+		c.note(s.object.Location, n)
+	}
+	if err := s.in.schema.Shifted(schema); err != nil {
+		c.note(s.object.Location, classify.Note{Subject: "width", Text: err.Error()})
+	}
 	if s.in.schema == nil && schema.Format != classify.CSV {
 		if continued, err := s.in.series.latest.Merge(schema); err == nil {
 			schema = continued

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -21,7 +22,7 @@ import (
 
 // Glue's parameters on tables and partitions.
 const (
-	updatedBy    = "UPDATED_BY_CRAWLER"
+	updatedBy    = crawler.UpdatedBy
 	deprecatedBy = "DEPRECATED_BY_CRAWLER"
 )
 
@@ -164,10 +165,10 @@ func (c *crawl) revised(old *catalog.Table, t *table) catalog.TableInput {
 	in, storage, found := old.TableInput, *old.StorageDescriptor, t.schema.Table(old.PartitionKeys)
 	in.StorageDescriptor, in.Parameters = &storage, maps.Clone(old.Parameters)
 	onlyAdd := !c.owns(old) || c.options.CrawlerOutput.Tables.AddOrUpdateBehavior != ""
-	columns := found.Columns()
 	index := func(in []catalog.Column, name string) int {
 		return slices.IndexFunc(in, func(c catalog.Column) bool { return strings.EqualFold(c.Name, name) })
 	}
+	columns := c.reviseParameters(old, &in, found)
 	switch positional := t.schema.Format == classify.CSV; {
 	case positional && onlyAdd:
 		columns = slices.Concat(old.Columns(), columns[min(len(columns), len(old.Columns())):])
@@ -178,7 +179,8 @@ func (c *crawl) revised(old *catalog.Table, t *table) catalog.TableInput {
 			}
 		}
 		serde := found.StorageDescriptor.SerdeInfo
-		if storage.SerdeInfo == nil || storage.SerdeInfo.SerializationLibrary != serde.SerializationLibrary || in.Parameters["delimiter"] != found.Parameters["delimiter"] {
+		if storage.SerdeInfo == nil || storage.SerdeInfo.SerializationLibrary != serde.SerializationLibrary ||
+			storage.SerdeInfo.Parameters["escapeChar"] == "" || in.Parameters["delimiter"] != found.Parameters["delimiter"] {
 			storage.SerdeInfo = serde
 		}
 		if !t.schema.HeaderUnknown() {
@@ -199,8 +201,43 @@ func (c *crawl) revised(old *catalog.Table, t *table) catalog.TableInput {
 		}
 		columns = append(kept, columns...)
 	}
-	storage.Columns = columns
+	if storage.Columns = columns; !c.owns(old) && len(columns) > len(old.Columns()) {
+		var added []string
+		_ = json.Unmarshal([]byte(in.Parameters[crawler.AddedProperty]), &added) // an invalid list is replaced
+		for _, column := range columns[len(old.Columns()):] {
+			added = append(added, column.Name)
+		}
+		list, _ := json.Marshal(added) // strings always encode
+		if in.Parameters == nil {
+			in.Parameters = map[string]string{}
+		}
+		in.Parameters[crawler.AddedProperty] = string(list)
+	}
 	return in
+}
+
+// reviseParameters copies the header and the key mappings that a crawl found to a table of this crawler. It
+// returns the found columns, except those that need a mapping which the table does not get.
+func (c *crawl) reviseParameters(old *catalog.Table, in *catalog.TableInput, found catalog.TableInput) []catalog.Column {
+	if !c.owns(old) {
+		return slices.DeleteFunc(found.Columns(), func(column catalog.Column) bool {
+			key := found.Parameters[classify.MappingPrefix+column.Name]
+			return key != "" && !strings.EqualFold(key, column.Name)
+		})
+	}
+	for name, value := range found.Parameters {
+		if strings.HasPrefix(name, classify.MappingPrefix) {
+			in.Parameters[name] = value
+		}
+	}
+	// Columns that keep their places must keep the header that they came from.
+	header, had := found.Parameters[crawler.HeaderProperty], in.Parameters[crawler.HeaderProperty]
+	if c.options.CrawlerOutput.Tables.AddOrUpdateBehavior == "" {
+		delete(in.Parameters, crawler.HeaderProperty)
+	} else if had != "" && strings.HasPrefix(header, strings.TrimSuffix(had, "]")) {
+		in.Parameters[crawler.HeaderProperty] = header
+	}
+	return found.Columns()
 }
 
 func (c *crawl) replace(ctx context.Context, in catalog.TableInput, version string) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,12 +26,17 @@ func BenchmarkReaders(b *testing.B) {
 	}{
 		{"json", "json", "FORMAT json", "read_json(%s, " + types + ")"},
 		{"lenient", "json", "FORMAT json", "read_json(%s, " + types + ")"},
+		{"crawled-json", "json", "FORMAT json", "read_json(%s, " + types + ")"},
+		{"crawled-csv", "csv", "FORMAT csv, HEADER false", "read_csv(%s, " + types + ")"},
 		{"csv", "csv", "FORMAT csv, HEADER false", "read_csv(%s, " + types + ")"},
 		{"parquet", "parquet", "FORMAT parquet", "read_parquet(%s)"},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			f := newFixture(b, duckdb.Config{})
 			f.define("t", c.serde, "id bigint\nsensor string\nheat double\nts timestamp")
+			if strings.HasPrefix(c.name, "crawled") {
+				f.alter("UPDATED_BY_CRAWLER = c")
+			}
 			written, _, err := f.Session.Copy(b.Context(), duckdb.Relation{SQL: rows}, c.options)
 			must(b, err)
 			f.put(b, "object", nil)

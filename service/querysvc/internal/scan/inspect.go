@@ -32,6 +32,10 @@ type verdict struct {
 	layout  serde.Layout
 	decode  bool // the text has a byte-order mark, or is not in UTF-8
 	rewrite bool // DuckDB cannot read the file as it is
+
+	// Only the files of crawled tables have these.
+	survey      *textprep.Survey // of delimited text that must be rewritten
+	longNumbers bool             // JSON has numbers that DuckDB would round
 }
 
 // verdicts spares repeated queries the inspection, which for some formats reads the whole file.
@@ -40,11 +44,17 @@ var verdicts = recent.Map[[sha256.Size]byte, verdict]{Size: 20_000}
 
 func (s *scanner) verdict(ctx context.Context, f *file) (v verdict, err error) {
 	format, columns, old := f.folder.format, s.names, isVersion1(s.Session)
-	key := sha256.Sum256(fmt.Appendf(nil, "%q %d %d %s %t %v %q %t", f.path, f.Size, f.Modified.UnixNano(), format.Kind, format.IgnoreMalformed, format.Dialect, columns, old))
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %d %d %s %t %v %q %t %t %t %q %s", f.path, f.Size, f.Modified.UnixNano(),
+		format.Kind, format.IgnoreMalformed, format.Dialect, columns, old, format.Crawled, format.GuessQuoting, format.Header, s.types))
 	if v, ok := verdicts.Get(key); ok {
 		return v, nil
 	}
 	v, err = inspect(ctx, f, columns)
+	if err == nil && v.layout.Kind == serde.Parquet {
+		v, err = s.inspectParquet(f, v)
+	} else if err == nil && format.Crawled {
+		v, err = s.inspectCrawled(ctx, f, v)
+	}
 	if err == nil && old && v.layout.Compression == textprep.Gzip && !v.rewrite {
 		// DuckDB 1 reads a truncated gzip file without an error.
 		err = withText(ctx, f, v, func(text io.Reader) error {
@@ -144,6 +154,9 @@ func inspectCSV(ctx context.Context, f *file, v verdict, head []byte, columns []
 		if other := otherDelimiter(head, d, columns); other != 0 {
 			return v, fmt.Errorf("its fields seem to be separated by %q, but the table's delimiter is %q; set FIELDS TERMINATED BY or separatorChar", other, d.Delimiter)
 		}
+	}
+	if f.folder.format.GuessQuoting {
+		return v, nil // inspectCrawled follows
 	}
 	if header := reorderedHeader(head, d, columns); header != nil {
 		return v, fmt.Errorf("its header has the table's columns in another order (%.300s), but CSV is read by position", strings.Join(header, ", "))

@@ -60,6 +60,10 @@ func (s *scanner) rewrite(ctx context.Context, f *file, v verdict) error {
 	w := &reservingWriter{out, s}
 	err = withText(ctx, f, v, func(text io.Reader) (err error) {
 		switch {
+		case v.survey != nil:
+			err = v.survey.Standardize(w, text)
+		case v.longNumbers:
+			err = textprep.QuoteLongNumbers(w, text)
 		case v.layout.Standardized:
 			err = f.folder.format.Dialect.Standardize(w, text)
 		case f.folder.format.IgnoreMalformed && !v.layout.Array:

@@ -23,6 +23,10 @@ func (b *builder) csv(columns []hive.Field) string {
 	d := b.Dialect
 	if b.from.Standardized {
 		d = textprep.Dialect{Delimiter: ",", Quote: '"'}
+	} else if b.from.Quoted {
+		d.Quote = '"'
+	} else if b.GuessQuoting {
+		d.Quote = 0
 	}
 	arguments := fmt.Sprintf("auto_detect = false, header = false, strict_mode = false, null_padding = true, "+
 		"skip = %d, delim = %s, quote = %s, escape = %[3]s, nullstr = %s, columns = {%s}",

@@ -8,6 +8,7 @@ package serde
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/crawler"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/timepattern"
 )
@@ -34,6 +36,15 @@ type Format struct {
 	Kind            Kind // "" if the table names no SerDe; each file must then be JSON or Parquet
 	IgnoreMalformed bool // of JSON
 	Dialect         textprep.Dialect
+
+	// Crawled says that a crawler chose the columns and the dialect from samples. Files and values that
+	// contradict its choice are rejected, even where Hive would convert them.
+	Crawled bool
+	// GuessQuoting says that nobody has declared how the fields of a crawled table are quoted.
+	GuessQuoting bool
+	Header       []string // the header of the crawled files, if the crawler has recorded it
+
+	addedByCrawler []string // columns of a table that a user declared
 
 	nullIfInvalid bool
 	timeFormats   []string // for strptime
@@ -111,7 +122,19 @@ func ParseFormat(t *catalog.TableInput, storage *catalog.StorageDescriptor) (*Fo
 		p.wrong("serialization.null.format", fmt.Sprintf("at most %d bytes long", maxNullBytes))
 	}
 	f.readTimeFormats(p)
+	f.readCrawled(p)
 	return f, p.err
+}
+
+func (f *Format) readCrawled(p *properties) {
+	f.Crawled = p.values[strings.ToLower(crawler.UpdatedBy)] != ""
+	f.Header, f.addedByCrawler = p.list(crawler.HeaderProperty), p.list(crawler.AddedProperty)
+	d := &f.Dialect
+	f.GuessQuoting = f.Crawled && f.Kind == CSV && len(d.Delimiter) == 1 && (d.Quote == 0 || d.Quote == '"') &&
+		(d.Escape == 0 || d.Quote != 0 && p.values["escapechar"] == "")
+	if f.GuessQuoting {
+		d.Escape = 0
+	}
 }
 
 func className(qualified string) string {
@@ -192,6 +215,13 @@ func (p *properties) flag(name string, byDefault bool) bool {
 		p.wrong(name, "true or false")
 	}
 	return set
+}
+
+func (p *properties) list(name string) (items []string) {
+	if json.Unmarshal([]byte(cmp.Or(p.values[name], "null")), &items) != nil {
+		p.wrong(name, "a JSON array of strings")
+	}
+	return items
 }
 
 func (p *properties) count(name string) int {

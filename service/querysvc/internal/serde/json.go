@@ -57,7 +57,7 @@ func (b *builder) matchesNatively(fields []hive.Field, top bool) bool {
 	for _, f := range fields {
 		keys := b.keys(f, top)
 		key := strings.ToLower(keys[0])
-		if len(keys) > 1 || taken[key] || key[0] == '$' || strings.ContainsFunc(key, func(r rune) bool {
+		if len(keys) > 1 || taken[key] || top && b.hasTwin(keys[0]) || key[0] == '$' || strings.ContainsFunc(key, func(r rune) bool {
 			return r > unicode.MaxASCII && unicode.SimpleFold(r) != r
 		}) {
 			return false
@@ -107,17 +107,43 @@ func (b *builder) mapKeys(t *hive.Type, keys string) string {
 func (b *builder) lenientJSON(columns []hive.Field, arguments string) string {
 	list := b.selectList(columns, func(i int, c hive.Field) string { return b.fromJSON(c.Type, fmt.Sprintf("c%d", i)) })
 	members := join(columns, func(i int, c hive.Field) string {
-		return fmt.Sprintf("%s AS c%d", unwrap(c.Type, b.member("names", "items", b.keys(c, true))), i)
+		b.column = strings.ToLower(c.Name)
+		keys := b.keys(c, true)
+		value := b.member("names", "items", "clashes", keys)
+		if b.hasTwin(keys[0]) {
+			value = "items[-list_position(spellings, " + duckdb.Literal(keys[0]) + ")]"
+		}
+		return fmt.Sprintf("%s AS c%d", unwrap(c.Type, value), i)
 	})
 	const isRecord = `CASE WHEN prefix(json, '{') OR prefix(json, 'null') THEN true` +
 		` ELSE error('a record in ' || ` + fileName + ` || ' is not a JSON object: ' || left(json, 100)) END`
-	records := fmt.Sprintf("SELECT %s AS names, %s AS items, %s, %s FROM read_json_objects(%s) WHERE %s",
-		b.names("json"), items("json"), fileName, fileNumber, arguments, isRecord)
+	records := fmt.Sprintf("SELECT %s AS spellings, %s AS items, %s, %s FROM read_json_objects(%s) WHERE %s",
+		spellings("json"), items("json"), fileName, fileNumber, arguments, isRecord)
+	records = fmt.Sprintf("SELECT *, %s AS names FROM (%s)", b.each("spellings", b.fold), records)
+	records = fmt.Sprintf("SELECT *, %s AS clashes FROM (%s)", b.clashes("spellings", "names"), records)
 	return list + fmt.Sprintf("%[1]s FROM (SELECT %[2]s, %[3]s, %[1]s FROM (%[4]s))", FileNumber, members, fileName, records)
 }
 
-// names returns the list of an object's keys, last first, in the form in which they are compared.
-func (b *builder) names(object string) string { return b.each("json_keys("+object+")[:-:-1]", b.fold) }
+// spellings returns the list of an object's keys, last first.
+func spellings(object string) string { return "json_keys(" + object + ")[:-:-1]" }
+
+// names returns the spellings in the form in which they are compared.
+func (b *builder) names(object string) string { return b.each(spellings(object), b.fold) }
+
+// clashes returns a list with a name for each distinct spelling, or NULL if no name repeats.
+func (b *builder) clashes(spellings, names string) string {
+	return fmt.Sprintf("CASE WHEN list_unique(%[1]s) < len(%[1]s) THEN %s END", names, b.each("list_distinct("+spellings+")", b.fold))
+}
+
+// hasTwin reports whether two columns are mapped to this key in different letter cases. Each then
+// reads only its own spelling.
+func (b *builder) hasTwin(key string) bool {
+	var exact, other bool
+	for _, mapped := range b.mappings {
+		exact, other = exact || mapped == key, other || mapped != key && strings.EqualFold(mapped, key)
+	}
+	return exact && other && !b.caseSensitive
+}
 
 // items returns the list of an object's values, in the order in which they are written.
 func items(object string) string { return "json_extract(" + object + ", '$.*')" }
@@ -133,11 +159,24 @@ func (b *builder) fold(key string) string {
 }
 
 // member returns the value of the first of the keys that an object has. If the object has that key
-// twice, the later value wins.
-func (b *builder) member(names, items string, keys []string) string {
-	return items + "[-coalesce(" + join(slices.Compact(keys), func(_ int, key string) string {
+// twice, the later value wins. If it has the key in two spellings, the query fails, as in Athena.
+func (b *builder) member(names, items, clashes string, keys []string) string {
+	value := items + "[-coalesce(" + join(slices.Compact(keys), func(_ int, key string) string {
 		return "list_position(" + names + ", " + b.fold(duckdb.Literal(key)) + ")"
 	}) + ")]"
+	if b.caseSensitive && !b.dotsInKeys {
+		return value
+	}
+	failure, remedy := "NULL", "set the SerDe property case.insensitive to false, and give each key a column with mapping.COLUMN"
+	if b.Crawled {
+		remedy = "crawl again, or " + remedy
+	}
+	if !b.nullIfInvalid {
+		failure = fmt.Sprintf("error(%s || %s || %s)", duckdb.Literal("column "+b.column+" in "), fileName,
+			duckdb.Literal(fmt.Sprintf(" is ambiguous: an object has several spellings of the key %q; %s", keys[0], remedy)))
+	}
+	return b.spend(fmt.Sprintf("CASE WHEN list_position(%[1]s, %[2]s) + list_position(%[1]s[:-:-1], %[2]s) <= len(%[1]s) THEN %[3]s ELSE ",
+		clashes, b.fold(duckdb.Literal(keys[0])), failure)) + value + " END"
 }
 
 // unwrap returns the text of a JSON value for a scalar type, and the value itself for a nested one.
@@ -163,17 +202,25 @@ func (b *builder) fromJSON(t *hive.Type, v string) string {
 	}
 	isObject, isArray, elements := "prefix("+v+", '{')", "prefix("+v+", '[')", "json_extract("+v+", '$[*]')"
 	sql := fmt.Sprintf(`CASE WHEN coalesce(CAST(%s AS VARCHAR), 'null') IN ('null', '""') THEN NULL `, v)
+	if b.guessed() { // a value of another shape is not coerced
+		shape, want := isObject, "struct or map"
+		if t.Kind == hive.Array {
+			shape, want = isArray, "array"
+		}
+		sql += fmt.Sprintf("WHEN NOT %s AND CAST(%s AS VARCHAR) <> '[]' THEN %s ", shape, v, b.reject(v, want))
+	}
 	switch t.Kind {
 	case hive.Array:
 		return sql + "ELSE " + convert(fmt.Sprintf("CASE WHEN %s THEN %s ELSE [%s] END", isArray, elements, v)) + " END"
 	case hive.Map:
 		return sql + fmt.Sprintf("WHEN %s THEN map(%s, %s) ELSE %s END", isObject, b.mapKeys(t, "json_keys("+v+")"), convert(items(v)), b.reject(v, "map"))
 	}
-	parts := fmt.Sprintf("{names: %s, items: CASE WHEN %s THEN %s ELSE %s END}", b.names(v), isArray, elements, items(v))
+	parts := fmt.Sprintf("{names: %s, clashes: %s, items: CASE WHEN %s THEN %s ELSE %s END}",
+		b.names(v), b.clashes(spellings(v), b.names(v)), isArray, elements, items(v))
 	members := b.let(parts, func(p string) string {
 		names, items := p+"['names']", p+"['items']"
 		return packStruct(t.Fields, func(i int, f hive.Field) string {
-			return unwrap(f.Type, fmt.Sprintf("CASE WHEN len(%s) = 0 THEN %s[%d] ELSE %s END", names, items, i+1, b.member(names, items, b.keys(f, false))))
+			return unwrap(f.Type, fmt.Sprintf("CASE WHEN len(%s) = 0 THEN %s[%d] ELSE %s END", names, items, i+1, b.member(names, items, p+"['clashes']", b.keys(f, false))))
 		})
 	})
 	fields := b.let(members, func(m string) string {

@@ -11,6 +11,9 @@ import (
 // nativeScalar returns the type in which DuckDB's scanner should read a scalar, and the expression
 // that converts v from that type.
 func (b *builder) nativeScalar(t *hive.Type, v string) (stored, value string) {
+	if b.exactly(t, v) != "" {
+		return "VARCHAR", b.fromText(t, v)
+	}
 	switch t.Kind {
 	case hive.Boolean, hive.Float, hive.Double, hive.Decimal:
 		return TypeSQL(t), v
@@ -22,6 +25,9 @@ func (b *builder) nativeScalar(t *hive.Type, v string) (stored, value string) {
 
 // fromText converts the text v to a scalar type. Blank text is NULL, except in strings.
 func (b *builder) fromText(t *hive.Type, v string) string {
+	if exact := b.exactly(t, v); exact != "" {
+		return b.checked(t, v, exact)
+	}
 	attempt := fmt.Sprintf("TRY_CAST(%s AS %s)", v, TypeSQL(t))
 	switch t.Kind {
 	case hive.String, hive.Char, hive.Varchar:
@@ -64,6 +70,9 @@ func (b *builder) reject(v, want string) string {
 	remedy := "change the column's type"
 	if want == "timestamp" {
 		remedy = "give its pattern in the table property timestamp.formats"
+	}
+	if b.Crawled && want != "timestamp" {
+		remedy = "a crawler chose the type from samples, so crawl again, or change the type and give the crawler the setting MergeNewColumns"
 	}
 	if b.from.Kind == CSV && b.Dialect.Header == 0 {
 		remedy += ", skip a header with skip.header.line.count"

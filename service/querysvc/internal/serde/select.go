@@ -29,6 +29,9 @@ type Layout struct {
 	Array        bool // a JSON file is one array of records
 	Lines        bool // a JSON file seems to have one record on each line
 	Standardized bool // a CSV file is the output of Dialect.Standardize
+	// Fractional has the integer columns that a Parquet file stores with fractions, each between NUL bytes.
+	Fractional string
+	Quoted     bool // a CSV file has quoted fields; it is set only with Format.GuessQuoting
 }
 
 // Source is a set of files with the same layout.
@@ -121,10 +124,17 @@ func (b *builder) parquet(columns []hive.Field) string {
 		if c.Type.Kind == hive.Timestamp && b.from.Zoned[b.column] {
 			stored, value = "TIMESTAMPTZ", inUTC(value)
 		}
+		if strings.Contains(b.from.Fractional, "\x00"+b.column+"\x00") { // a cast would round
+			stored, value = "VARCHAR", b.checked(c.Type, value, fmt.Sprintf(wholeNumberSQL, value, TypeSQL(c.Type)))
+		}
 		schema = append(schema, fmt.Sprintf("%s: {name: 'c%d', type: %s, default_value: NULL}", duckdb.Literal(c.Name), i, duckdb.Literal(stored)))
 		return truncated(c.Type, value)
 	})
-	return list + fmt.Sprintf("%s FROM read_parquet(%s, hive_partitioning = false, schema = MAP {%s})", fileNumber, b.from.Files, strings.Join(schema, ", "))
+	options := "hive_partitioning = false"
+	if b.from.Fractional != "" {
+		options += ", filename = '$file'"
+	}
+	return list + fmt.Sprintf("%s FROM read_parquet(%s, %s, schema = MAP {%s})", fileNumber, b.from.Files, options, strings.Join(schema, ", "))
 }
 
 // inUTC drops a timestamp's zone. It is several times faster than a cast, which uses a calendar.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog/infer"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/internal/unpack"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/scan"
@@ -61,6 +62,9 @@ type encoder struct {
 	seed        maphash.Seed
 	unchecked   int // bytes of shapes since the size of schema was checked
 	line, shape []byte
+
+	twins   textprep.Twins    // keys that an object had in several letter cases
+	renamed map[string]string // the names of the twins that an earlier pass over the records found
 }
 
 func newEncoder(out io.Writer, mentioned []string) *encoder {
@@ -116,6 +120,9 @@ func (e *encoder) row(r *shardscan.Record, data []byte, isObject bool) error {
 		e.member(dataColumn, string(data))
 	}
 	if e.line = append(e.line, `"r":`...); isObject {
+		if e.renamed != nil {
+			data = textprep.RenameKeys(data, textprep.AnyDepth, e.renamed)
+		}
 		e.line, e.shape = normalize(e.line, e.shape[:0], data)
 		if err := e.learn(); err != nil {
 			return stream.Errorf(stream.CodeInvalidArgument, "cannot infer columns at sequence number %s: %v", r.Sequence, err)
@@ -141,6 +148,9 @@ func (e *encoder) learn() error {
 	if len(e.shapes) < maxShapes {
 		e.shapes[sum] = true
 	}
+	if err := e.twins.Find(e.shape, textprep.AnyDepth); err != nil {
+		return err
+	}
 	if _, err := e.schema.Read(bytes.NewReader(e.shape)); err != nil {
 		return cmp.Or(errors.Unwrap(err), err) // without the record number, which is always 1
 	}
@@ -155,6 +165,15 @@ func (e *encoder) learn() error {
 		return errors.New("the records have too many distinct keys; choose a shorter time range")
 	}
 	return nil
+}
+
+// twinNames returns a name of its own for each key that differs from another only in letter case.
+func (e *encoder) twinNames() map[string]string {
+	taken := map[string]bool{}
+	for _, c := range e.schema.Columns() {
+		taken[c.Name] = true
+	}
+	return textprep.TwinNames(e.twins.Keys(), taken)
 }
 
 // query returns the SELECT that reads the written lines from a file.

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"strings"
+
+	"github.com/runnel-io/runnel/internal/hive"
 )
 
 // normalize appends a valid JSON object to line, without white space and with keys in lower case. It
-// appends the object's shape to shape: the same text, with one fixed value for each type.
+// appends the object's shape to shape: the same text with the original keys, and with one fixed value
+// for each type.
 func normalize(line, shape, object []byte) (_, _ []byte) {
 	for len(object) > 0 {
 		token := object[:1]
@@ -16,15 +19,13 @@ func normalize(line, shape, object []byte) (_, _ []byte) {
 		case c == '"':
 			token = object[:stringSize(object)]
 			if bytes.TrimLeft(object[len(token):], " \t\r\n")[0] == ':' {
-				start := len(line)
-				line = appendKey(line, token)
-				shape = append(shape, line[start:]...)
+				line, shape = appendKey(line, token), append(shape, token...)
 			} else {
 				line, shape = appendValue(line, token), append(shape, `""`...)
 			}
 		case c == '-' || '0' <= c && c <= '9':
 			token = object[:bytes.IndexAny(object, ",]} \t\r\n")]
-			line, shape = append(line, token...), appendNumberShape(shape, token)
+			line, shape = appendNumber(line, shape, token)
 		default:
 			line, shape = append(line, c), append(shape, c)
 		}
@@ -66,17 +67,21 @@ func appendValue(line, text []byte) []byte {
 	return append(line, text...)
 }
 
-func appendNumberShape(shape, number []byte) []byte {
-	const bigintDigits = 18 // any integer with so many fits
+// appendNumber quotes a fraction that a double cannot keep, because DuckDB would round it even for a string column.
+func appendNumber(line, shape, number []byte) (_, _ []byte) {
+	fits, whole := hive.FitsDouble(string(number)), !bytes.ContainsAny(number, ".eE")
 	switch {
-	case bytes.ContainsAny(number, ".eE"):
-		return append(shape, "0.5"...)
-	case len(number) > bigintDigits:
-		if _, err := json.Number(number).Int64(); err != nil {
-			return append(shape, number...)
-		}
+	case fits && whole:
+		return append(line, number...), append(shape, '0')
+	case fits:
+		return append(line, number...), append(shape, "0.5"...)
+	case !whole:
+		return append(line, quote(string(number))...), append(shape, `""`...)
 	}
-	return append(shape, '0')
+	if _, err := json.Number(number).Int64(); err == nil {
+		return append(line, number...), append(shape, "9007199254740993"...) // a bigint that is no double
+	}
+	return append(line, number...), append(shape, number...)
 }
 
 func quote(text string) []byte {

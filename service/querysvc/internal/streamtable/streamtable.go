@@ -4,6 +4,7 @@ package streamtable
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -48,24 +49,35 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 	if err != nil {
 		return duckdb.Relation{}, err
 	}
-	file, err := os.CreateTemp(req.Session.Dir(), "records")
-	if err != nil {
-		return duckdb.Relation{}, stream.Wrap(stream.CodeInternal, err, "create a scratch file")
-	}
-	defer file.Close()
-	req.Session.Alias(file.Name(), "stream "+req.Stream)
-	out := bufio.NewWriterSize(scratchFile{file, req.Session}, 1<<20)
-	rows := newEncoder(out, req.Columns)
 	start.SinceMs = max(0, req.From.UnixMilli())
-	if err := req.copy(ctx, snapshot.Scan(start), rows); err != nil {
-		return duckdb.Relation{}, err
+	write := func(renamed map[string]string) (*encoder, string, error) {
+		file, err := os.CreateTemp(req.Session.Dir(), "records")
+		if err != nil {
+			return nil, "", stream.Wrap(stream.CodeInternal, err, "create a scratch file")
+		}
+		defer file.Close()
+		req.Session.Alias(file.Name(), "stream "+req.Stream)
+		out := bufio.NewWriterSize(scratchFile{file, req.Session}, 1<<20)
+		rows := newEncoder(out, req.Columns)
+		rows.renamed = renamed
+		if err = req.copy(ctx, snapshot.Scan(start), rows); err == nil && rows.count == 0 {
+			err = req.sample(ctx, snapshot.Scan(snapshot.End().Reversed()), rows)
+		}
+		return rows, file.Name(), cmp.Or(err, out.Flush())
 	}
-	if rows.count == 0 {
-		if err := req.sample(ctx, snapshot.Scan(snapshot.End().Reversed()), rows); err != nil {
-			return duckdb.Relation{}, err
+	rows, path, err := write(nil)
+	if err == nil && len(rows.twins.Keys()) > 0 {
+		// Records that were written before a twin showed up may have either spelling, so all are written again.
+		_ = os.Remove(path) // otherwise it goes with the session
+		req.Scanned = func(int64) error { return nil }
+		if rows, path, err = write(rows.twinNames()); err == nil && len(rows.twins.Keys()) > 0 {
+			err = stream.Errorf(stream.CodeInvalidArgument, "stream %s has the keys %.200q, which cannot get columns of their own", req.Stream, rows.twins.Keys())
 		}
 	}
-	return duckdb.Relation{SQL: rows.query(file.Name()), Files: []string{file.Name()}}, out.Flush()
+	if err != nil {
+		return duckdb.Relation{}, err
+	}
+	return duckdb.Relation{SQL: rows.query(path), Files: []string{path}}, nil
 }
 
 func (req *Request) copy(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {

@@ -1,9 +1,8 @@
-package classify
+package textprep
 
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 
@@ -18,17 +17,19 @@ const (
 	maxElements     = 20_000
 	maxElementBytes = 1 << 10 // which also bounds the recursion of the Thrift decoder
 	maxDepth        = 60
+	maxSchemaBytes  = 1 << 20
 )
 
 var errFooter = errors.New("its Parquet footer is missing, corrupt, encrypted or too large")
 
-func readParquet(file *io.SectionReader) (*Schema, error) {
+// ParquetFields returns the columns of a Parquet file, with names in lower case. A column of only NULLs has no type.
+func ParquetFields(file *io.SectionReader) ([]hive.Field, error) {
 	var tail [8]byte
 	if n, _ := file.ReadAt(tail[:], file.Size()-8); n < 8 || string(tail[4:]) != "PAR1" {
 		return nil, errFooter
 	}
 	length := int64(binary.LittleEndian.Uint32(tail[:]))
-	footer := make([]byte, min(length, SampleBytes))
+	footer := make([]byte, min(length, maxSchemaBytes))
 	if _, err := file.ReadAt(footer, file.Size()-8-length); err != nil {
 		return nil, errFooter
 	}
@@ -47,13 +48,7 @@ func readParquet(file *io.SectionReader) (*Schema, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	s := &Schema{Format: Parquet, fields: root.fields()}
-	for _, f := range s.fields {
-		if _, err := hive.Parse(typeName(f.Type, "string")); err != nil {
-			return nil, fmt.Errorf("the column %.50q has no Hive type: %w", f.Name, err)
-		}
-	}
-	return s, nil
+	return root.fields(), nil
 }
 
 // footerParser rebuilds the tree of a schema from its elements, which are in depth-first order.
@@ -144,17 +139,27 @@ func (n *node) scalarType() *hive.Type {
 	case *format.Float16Type:
 		return scalar(hive.Float)
 	case *format.DecimalType:
-		return decimal(int(t.Precision), int(t.Scale))
+		return DecimalType(int(t.Precision), int(t.Scale))
 	}
 	switch {
 	case n.is(deprecated.Decimal):
-		return decimal(int(n.Precision.V), int(n.Scale.V))
+		return DecimalType(int(n.Precision.V), int(n.Scale.V))
 	case n.is(deprecated.Uint64):
-		return decimal(20, 0)
+		return DecimalType(20, 0)
 	case n.ConvertedType.Valid && convertedKinds[n.ConvertedType.V] != 0:
 		return scalar(convertedKinds[n.ConvertedType.V])
 	case physicalKinds[n.Type.V] != 0:
 		return scalar(physicalKinds[n.Type.V])
 	}
 	return scalar(hive.Binary)
+}
+
+func scalar(k hive.Kind) *hive.Type { return &hive.Type{Kind: k} }
+
+// DecimalType returns that decimal type, or double if Hive has none.
+func DecimalType(precision, scale int) *hive.Type {
+	if precision < 1 || precision > 38 || scale < 0 || scale > precision {
+		return scalar(hive.Double)
+	}
+	return &hive.Type{Kind: hive.Decimal, Precision: precision, Scale: scale}
 }

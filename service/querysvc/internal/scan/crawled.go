@@ -1,0 +1,110 @@
+package scan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
+)
+
+// inspectCrawled reads a whole text file of a crawled table. The crawler saw only the file's beginning, or
+// nothing of a newer file, so its choices must be checked where DuckDB would misread the file without an error.
+func (s *scanner) inspectCrawled(ctx context.Context, f *file, v verdict) (_ verdict, err error) {
+	switch format := f.folder.format; {
+	case v.layout.Kind == serde.JSON && !format.IgnoreMalformed:
+		err = withText(ctx, f, v, func(text io.Reader) (err error) {
+			v.longNumbers, err = textprep.HasLongNumbers(text)
+			return err
+		})
+		v.rewrite = v.rewrite || v.longNumbers
+	case v.layout.Kind == serde.CSV && format.GuessQuoting:
+		return s.inspectRows(ctx, f, v)
+	}
+	return v, err
+}
+
+func (s *scanner) inspectRows(ctx context.Context, f *file, v verdict) (verdict, error) {
+	format := f.folder.format
+	head, err := readHead(ctx, f, v)
+	if err != nil {
+		return v, err
+	}
+	v.decode = v.decode || slices.Contains(head, '\r') && !slices.Contains(head, '\n') // lines may end in CR alone
+	text := func(use func(io.Reader) error) error { return withText(ctx, f, v, use) }
+	survey, err := textprep.SurveyRows(format.Dialect, len(s.names), text)
+	if wrong := s.checkHeader(survey.Skipped, format.Header); wrong != nil {
+		return v, wrong
+	}
+	if e, ok := errors.AsType[*textprep.QuoteError](err); ok {
+		return v, fmt.Errorf("column %s: %w; put the whole value in quotes, and double the quotes in it", s.columnAt(e.Field), e)
+	}
+	if e, ok := errors.AsType[*textprep.WidthError](err); ok {
+		return v, fmt.Errorf("%w, so column %s or an earlier one would get a wrong value; quote values that contain the delimiter, "+
+			"or crawl again if the file has new columns", e, s.columnAt(e.Columns-1))
+	}
+	if err != nil {
+		return v, err
+	}
+	if survey.Repeated > 0 && s.allText() { // otherwise the row cannot be data, and Standardize leaves it out
+		return v, fmt.Errorf("row %d repeats the header, and would be a value of column %s; crawl again, or remove the row", survey.Repeated, s.names[0])
+	}
+	if format.Dialect.Footer == 0 && textprep.TotalLabel(survey.Last) >= 0 {
+		column := -1
+		if err := text(func(r io.Reader) (err error) { column, err = survey.Totals(r); return err }); err != nil {
+			return v, err
+		}
+		if column >= 0 {
+			return v, fmt.Errorf("its last row has the total of column %s, which would count twice; "+
+				"remove the row, or set the table property skip.footer.line.count to 1 if every file has one", s.columnAt(column))
+		}
+	}
+	if v.rewrite = v.rewrite || v.decode; survey.Regular {
+		v.layout.Quoted = survey.Quoted
+	} else {
+		v.survey = &textprep.Survey{Dialect: survey.Dialect, Quoting: survey.Quoting} // verdicts are kept, so they hold no rows
+		v.layout.Standardized, v.rewrite = true, true
+	}
+	return v, nil
+}
+
+func (s *scanner) columnAt(position int) string {
+	return s.names[max(0, min(position, len(s.names)-1))]
+}
+
+func (s *scanner) allText() bool {
+	return !slices.ContainsFunc(s.fields, func(f hive.Field) bool { return f.Type.Kind != hive.String })
+}
+
+// checkHeader returns an error unless one of a file's skipped rows is the header of the crawled files, apart
+// from columns at the end.
+func (s *scanner) checkHeader(skipped [][]string, crawled []string) (err error) {
+	for _, header := range skipped {
+		at := s.mismatch(header, crawled)
+		if at < 0 {
+			return nil
+		}
+		err = fmt.Errorf("its header has %.100q in the place of column %s, and fields are read by position; "+
+			"move the file to a folder of its own, or give it the columns of the other files", header[at], s.columnAt(at))
+	}
+	return err
+}
+
+// mismatch returns the first position at which a header does not fit the table, or -1.
+func (s *scanner) mismatch(header, crawled []string) int {
+	for i, name := range header {
+		switch {
+		case i < len(crawled) && name != crawled[i]:
+			return i
+		case crawled != nil || i >= len(s.names) || name == s.names[i] || fmt.Sprint(name, "_", i) == s.names[i]:
+		// Without a recorded header, a user may have renamed the column. Only a name that has moved is certainly wrong.
+		case slices.Contains(s.names, name) || slices.Contains(header, s.names[i]):
+			return i
+		}
+	}
+	return -1
+}
