@@ -49,6 +49,9 @@ func TestRoundTrip(t *testing.T) {
 	query := func(u awsUser, g generatedTable, args ...string) outcome {
 		var list []string
 		for i, name := range g.queryNames() {
+			if args[0] == "query" && name == "T" {
+				name = "t_2" // the column of a key that differs from another only in case
+			}
 			term := `"` + name + `"`
 			if args[0] == "query" && g.format == "json" && isNested(g.rows[0][i]) {
 				term = "to_json(" + term + ")" // the text form of a struct or an array is ambiguous

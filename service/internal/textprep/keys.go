@@ -69,6 +69,17 @@ func TwinNames(twins []string, taken map[string]bool) map[string]string {
 	return names
 }
 
+// CheckTwinMentions returns an error if a query spells a name like a twin whose column has another name. SQL
+// ignores letter case, so the query would get the other twin. columns has the column name of each twin.
+func CheckTwinMentions(mentioned []string, columns map[string]string) error {
+	for _, name := range mentioned {
+		if column, lower := columns[name], strings.ToLower(name); column != "" && name != lower && column != lower {
+			return fmt.Errorf("the key %.100q is column %s, because another key differs from it only in letter case, and SQL names ignore case", name, column)
+		}
+	}
+	return nil
+}
+
 // RenameKeys returns a copy of JSON text in which the keys down to a depth have new names.
 func RenameKeys(text []byte, depth int, names map[string]string) (renamed []byte) {
 	copied := 0

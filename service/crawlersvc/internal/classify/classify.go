@@ -134,5 +134,12 @@ func readJSON(text []byte, truncated bool) (*Schema, error) {
 		f.Name = cmp.Or(keys[f.Name], f.Name)
 		fields = append(fields, f)
 	}
-	return &Schema{Format: JSON, fields: widener{JSON}.fields(nil, fields)}, err
+	s := &Schema{Format: JSON, fields: widener{JSON}.fields(nil, fields)}
+	names := s.twinNames()
+	for _, key := range twins.Keys() {
+		if name := names[key]; name != "" && name != key {
+			s.Notes = append(s.Notes, Note{"twin " + key, fmt.Sprintf("the key %.50q is column %s, because another key differs from it only in letter case", key, name)})
+		}
+	}
+	return s, err
 }

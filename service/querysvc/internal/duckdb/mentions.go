@@ -14,7 +14,7 @@ func (o *outline) mentions() (names []string) {
 	var last []string // the last part of each name, which can also stand for a whole row
 	for _, column := range o.columns {
 		for _, part := range column.texts("column_names") {
-			names = append(names, strings.ToLower(part))
+			names = append(names, part, strings.ToLower(part))
 		}
 		last = append(last, names[max(0, len(names)-1):]...)
 	}

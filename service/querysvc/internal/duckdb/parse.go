@@ -23,7 +23,7 @@ const (
 // Query is a caller's SELECT that has passed the checks.
 type Query struct {
 	Tables  []TableRef // one for each reference, in the order of the text
-	Columns []string   // every part of every column name in the query, in lower case and sorted; see AnyColumn
+	Columns []string   // every part of every column name in the query, as written and in lower case, sorted; see AnyColumn
 
 	sql          string
 	placeholders []string // the names that stand for Tables in sql

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
@@ -83,6 +84,9 @@ func open(ctx context.Context, r Request) (Relation, error) {
 	t, err := parseTable(&r.Table.TableInput)
 	if err != nil {
 		return Relation{}, err
+	}
+	if err := textprep.CheckTwinMentions(r.Columns, t.format.Twins()); err != nil {
+		return Relation{}, invalid("%v", err)
 	}
 	s := &scanner{Request: r, table: t}
 	folders, err := s.folders(ctx)

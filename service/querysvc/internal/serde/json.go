@@ -137,12 +137,23 @@ func (b *builder) clashes(spellings, names string) string {
 
 // hasTwin reports whether two columns are mapped to this key in different letter cases. Each then
 // reads only its own spelling.
-func (b *builder) hasTwin(key string) bool {
+func (f *Format) hasTwin(key string) bool {
 	var exact, other bool
-	for _, mapped := range b.mappings {
+	for _, mapped := range f.mappings {
 		exact, other = exact || mapped == key, other || mapped != key && strings.EqualFold(mapped, key)
 	}
-	return exact && other && !b.caseSensitive
+	return exact && other && !f.caseSensitive
+}
+
+// Twins returns the column of each key that has a twin, if a crawler named those columns.
+func (f *Format) Twins() map[string]string {
+	columns := map[string]string{}
+	for column, key := range f.mappings {
+		if f.Crawled && f.hasTwin(key) {
+			columns[key] = max(columns[key], column)
+		}
+	}
+	return columns
 }
 
 // items returns the list of an object's values, in the order in which they are written.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -25,7 +26,7 @@ type Request struct {
 	Session  *duckdb.Session
 	Stream   string // the full name; the caller has been authorized
 	From, To time.Time
-	Columns  []string                // the names that the query mentions, in lower case
+	Columns  []string                // the names that the query mentions; see duckdb.Query
 	Scanned  func(bytes int64) error // is called for each stored record, and may end the scan
 	// OnEncrypted, if set, is called for each encrypted record before it is used.
 	OnEncrypted func()
@@ -70,7 +71,11 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		// Records that were written before a twin showed up may have either spelling, so all are written again.
 		_ = os.Remove(path) // otherwise it goes with the session
 		req.Scanned = func(int64) error { return nil }
-		if rows, path, err = write(rows.twinNames()); err == nil && len(rows.twins.Keys()) > 0 {
+		names := rows.twinNames()
+		if err := textprep.CheckTwinMentions(req.Columns, names); err != nil {
+			return duckdb.Relation{}, stream.Errorf(stream.CodeInvalidArgument, "stream %s: %v", req.Stream, err)
+		}
+		if rows, path, err = write(names); err == nil && len(rows.twins.Keys()) > 0 {
 			err = stream.Errorf(stream.CodeInvalidArgument, "stream %s has the keys %.200q, which cannot get columns of their own", req.Stream, rows.twins.Keys())
 		}
 	}
