@@ -89,6 +89,9 @@ func (r *Rows) Next() error {
 	r.Number++
 	r.line, r.ends = withoutLineEnd(line), r.ends[:0]
 	r.unusual = r.unusual || bytes.IndexByte(r.line, '\r') >= 0
+	if len(r.line) > 0 && r.line[0] == ' ' && len(bytes.TrimLeft(r.line, " ")) == 0 {
+		r.line, r.unusual = nil, true
+	}
 	if r.quoting == Unquoted || bytes.IndexByte(line, '"') < 0 {
 		return nil
 	}
@@ -165,7 +168,7 @@ func (r *Rows) quoted(line []byte) (rest []byte, err error) {
 	return nil, &QuoteError{Row: r.Number, Field: len(r.ends), Unclosed: true}
 }
 
-// Blank reports whether the row is an empty line.
+// Blank reports whether the row is a line that is empty or has only spaces.
 func (r *Rows) Blank() bool { return len(r.line) == 0 && len(r.ends) == 0 }
 
 // Width returns the number of fields in the row.

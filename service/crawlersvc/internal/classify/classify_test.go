@@ -121,6 +121,8 @@ func TestFiles(t *testing.T) {
 func TestNotes(t *testing.T) {
 	for content, want := range map[string]string{
 		"item,n\ntea,1\npot,2\ncup,3\n":             "",
+		"item,n\ntea,1\n,\n  \npot,2\n":             "column item: row 3 has no values",
+		"item;n\ntea;1\npot;2,5\n":                  `column n: row 3 has the formatted number "2,5"`,
 		"firm,n\nTotal,1\nShell,2\nBP,4\n":          "",
 		"item,n\ntea,1\npot,2\nGrand total,3\n":     "column n: row 4 seems to hold totals",
 		"item,n\ntea,1\npot,2\n,3\n":                "column n: row 4 seems to hold totals",

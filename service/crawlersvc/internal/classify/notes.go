@@ -2,6 +2,7 @@ package classify
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -53,6 +54,9 @@ func (d dataRows) notes(s *Schema, truncated bool) (notes []Note) {
 	if at, column := d.findTotals(truncated); at >= 0 {
 		add("totals", column, "row %d seems to hold totals, which would count twice; remove it, or set the table property skip.footer.line.count", d.numbers[at])
 	}
+	if at := slices.IndexFunc(d.rows, func(row []string) bool { return strings.Join(row, "") == "" }); at >= 0 {
+		add("empty", 0, "row %d has no values but counts as a row; remove it if it is not data", d.numbers[at])
+	}
 	if at, column := d.findUnits(s); at >= 0 {
 		add("units", column, "row %d has %.30q above numbers, so the column is text; remove the row if it holds units", d.numbers[at], d.rows[at][column])
 		return notes
@@ -63,6 +67,9 @@ func (d dataRows) notes(s *Schema, truncated bool) (notes []Note) {
 		}
 		if at := d.findStrayWord(i); at >= 0 {
 			add("word", i, "row %d has %.30q among numbers, so the column is text and sorts as text", d.numbers[at], d.rows[at][i])
+		}
+		if at := d.findAmount(i); at >= 0 {
+			add("amount", i, "row %d has the formatted number %.30q, so the column is text and sorts as text", d.numbers[at], d.rows[at][i])
 		}
 		at := slices.IndexFunc(d.rows, func(row []string) bool { return cell(row, i) == `\N` })
 		if at >= 0 && !s.csv.quoted && s.csv.delimiter != '\x01' {
@@ -125,6 +132,24 @@ func (d dataRows) findUnits(s *Schema) (at, column int) {
 		}
 	}
 	return -1, 0
+}
+
+// amountText matches numbers with a currency, a percent sign, a decimal comma or separators for thousands.
+var amountText = regexp.MustCompile(`^ *[-(]?[$€£]? ?-?(0|[1-9]\d*|[1-9]\d{0,2}([,. ']\d{3})+)([.,]\d+)? ?[%€]?\)? *$`)
+
+// findAmount returns the first row with a formatted number in a column that has only numbers, or -1.
+func (d dataRows) findAmount(column int) int {
+	first := -1
+	for at, row := range d.rows {
+		switch value := cell(row, column); {
+		case value == "" || isNumber(value):
+		case !amountText.MatchString(value):
+			return -1
+		case first < 0:
+			first = at
+		}
+	}
+	return first
 }
 
 // findStrayWord returns the first row with a word in a column that has more numbers than words, and at most two
