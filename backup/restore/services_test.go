@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -116,6 +117,9 @@ func populateBuckets(t *testing.T, c *cluster, dir string) {
 	}
 }
 
+// metricGap is what a restored cluster adds to the label of a metric that was in use during the backup.
+var metricGap = regexp.MustCompile(` \(partial: samples from \S+ to \S+ may be lost[^;)]*\)`)
+
 // describeServices adds what the APIs say about tables, metrics and buckets to all.
 func describeServices(t *testing.T, c *cluster, now time.Time, all map[string]string) {
 	t.Helper()
@@ -137,7 +141,7 @@ func describeServices(t *testing.T, c *cluster, now time.Time, all map[string]st
 		"Sales":                  {abroad, cloudWatch, "ListMetrics", `{"Namespace":"Shop"}`},
 		"4711":                   {abroad, cloudWatch, "GetMetricStatistics", statistics},
 	} {
-		add(call.operation+" in "+call.region, call.send(t, c), wanted)
+		add(call.operation+" in "+call.region, metricGap.ReplaceAllString(call.send(t, c), ""), wanted)
 	}
 	for path, wanted := range map[string]string{
 		"/":                           "empty",

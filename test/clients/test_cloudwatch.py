@@ -245,17 +245,23 @@ def test_crash_and_restore(tmp_path):
         client(node).put_metric_data(Namespace="n", MetricData=[{"MetricName": "m", "Value": value}])
         until(lambda: b"\nrunnel_cloudwatch_unsaved_data 0\n" in urllib.request.urlopen(f"http://{admin}/metrics").read())
 
+    def expect_both_samples_and_a_gap(node: Node) -> None:
+        response = client(node).get_metric_statistics(**metric("n"), **RANGE, Period=WHOLE, Statistics=STATISTICS)
+        assert [[p[name] for name in STATISTICS] for p in response["Datapoints"]] == [[2, 3, 1, 2]]
+        assert "may be lost" in response["Label"]  # no node can know that nothing followed the last save
+
     with running("--admin", admin) as first:
         put_and_await_saving(first, 1)
+        assert summary(client(first), metric("n")) == [(1, 1, 1, 1, "None")]
         first.kill()
         first.start()
         put_and_await_saving(first, 2)
-        assert summary(client(first), metric("n")) == [(2, 3, 1, 2, "None")]
+        expect_both_samples_and_a_gap(first)
         runnel("backup", tmp_path / "backup", "--endpoint", first.grpc)
     runnel("restore", tmp_path / "backup", "--data-dir", tmp_path / "data")
     restored = Node(tmp_path)
     try:
-        assert summary(client(restored), metric("n")) == [(2, 3, 1, 2, "None")]
+        expect_both_samples_and_a_gap(restored)
         assert client(restored).list_metrics()["Metrics"] == [metric("n")]
     finally:
         restored.stop()
