@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/stream"
@@ -66,6 +67,11 @@ func (s *Session) save(ctx context.Context, t *Table, txn kv.Txn) error {
 	value, err := t.encode()
 	if err != nil {
 		return err
+	}
+	if t.Encryption != nil { // after all validation, because it ends a single node's ability to roll back
+		if err := s.store.cfg.RequireVersion(ctx, metadata.VersionRepair, "an encrypted table"); err != nil {
+			return err
+		}
 	}
 	txn.If = append(txn.If, t.unchanged())
 	txn.Put = append(txn.Put, kv.Put{Key: named(spaceDefinition, t.Name), Value: value})

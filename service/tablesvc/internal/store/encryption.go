@@ -9,7 +9,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/envelope"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
@@ -55,6 +54,17 @@ func (s *secrets) appendBlinded(prefix, hashKey []byte) []byte {
 	mac.Write(prefix)
 	mac.Write(hashKey)
 	return mac.Sum(prefix)[:len(prefix)+blindedBytes]
+}
+
+// keyed returns the token in the form in which it may be stored. A plain digest would let a reader of
+// the disk test guesses of the items, so it is keyed with the secret of each encrypted table.
+func (token Token) keyed(writes []*Write) Token {
+	for _, w := range writes {
+		if w.Table.Encryption != nil {
+			token.Digest = w.Table.secrets.appendBlinded([]byte{spaceTemporary}, token.Digest)[1:]
+		}
+	}
+	return token
 }
 
 // unlock returns a definition with which rows can be read and written. It must not outlive the
@@ -116,7 +126,7 @@ func (s *Session) Encrypt(ctx context.Context, t *Table, keyName string) error {
 		return keyError(t, err)
 	}
 	t.Encryption = &Encryption{KeyName: keyName, DataKey: key.Ref(), Secret: key.Seal(secret, nil)}
-	return s.store.cfg.RequireVersion(ctx, metadata.VersionRepair, "an encrypted table")
+	return nil
 }
 
 // requireEmpty returns the condition that a table stays empty. Encryption changes the keys of all

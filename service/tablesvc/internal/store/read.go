@@ -2,12 +2,14 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // maxPageBytes limits the items that one page examines.
@@ -99,7 +101,11 @@ func (s *Session) Read(ctx context.Context, q Query) (Page, error) {
 		if err != nil {
 			return Page{}, err
 		}
-		if err := s.examine(ctx, &q, rows, &page); err != nil {
+		err = s.examine(ctx, &q, rows, &page)
+		if stream.CodeOf(err) == stream.CodeCorrupt { // a newer definition may have begun encryption
+			err = cmp.Or(s.verify(ctx, q.Table), err)
+		}
+		if err != nil {
 			return Page{}, err
 		}
 		s.memory.used -= int64(rowsMemory(rows))
@@ -108,12 +114,18 @@ func (s *Session) Read(ctx context.Context, q Query) (Page, error) {
 	// A deleted table or index has no rows, so its page ends early and must not pass for the last one.
 	// A full page proves that it still existed.
 	if page.Last == nil {
-		if _, err := s.received(s.kv.Lookup(ctx, s.partition, nil, q.Table.unchanged())); err != nil {
+		if err := s.verify(ctx, q.Table); err != nil {
 			return Page{}, err
 		}
 	}
 	s.store.Counters.Read.Add(int64(page.Examined))
 	return page, nil
+}
+
+// verify returns errStale if a definition is out of date.
+func (s *Session) verify(ctx context.Context, t *Table) error {
+	_, err := s.received(s.kv.Lookup(ctx, s.partition, nil, t.unchanged()))
+	return err
 }
 
 // examine adds rows to the page until it is full.

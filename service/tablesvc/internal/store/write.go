@@ -148,7 +148,7 @@ func (s *Session) tryWrite(ctx context.Context, token Token, writes []*Write, ro
 		return err
 	}
 	if token.ID != "" {
-		if replayed, err := m.useToken(token, rows[len(rows)-1]); err != nil || replayed {
+		if replayed, err := m.useToken(token.keyed(writes), rows[len(rows)-1]); err != nil || replayed {
 			for _, w := range writes {
 				w.Replayed = replayed
 			}
