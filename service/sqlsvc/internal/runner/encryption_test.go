@@ -167,3 +167,76 @@ func TestEncryptionWaitsForTheFormatVersion(t *testing.T) {
 		}
 	})
 }
+
+// A stream keeps its last data key forever, but an application that reads only later records does not need it.
+func TestPlainRecordsNeedNoRetiredKey(t *testing.T) {
+	simulate(t, Config{}, func(t *testing.T, w *world) {
+		w.encryptSource()
+		w.Put("in", "secret")
+		w.Must(w.Broker.StopEncryption(t.Context(), "in", keyring.DefaultAlias))
+		time.Sleep(30 * time.Second)
+		w.start("old", "", countTexts)
+		if w.want("out", "secret,1"); w.stored("old", "secret") {
+			t.Error("a record from before the end of encryption is in clear text")
+		}
+		w.request("old", app.Stopping)
+
+		w.ring.disabled.Store(true)
+		time.Sleep(30 * time.Second)
+		w.Create("later", 1)
+		w.start("new", "", countTexts, from(app.Now), writeTo(app.Stream, "later"))
+		w.Put("in", "public")
+		w.want("later", "public,1")
+	})
+}
+
+// The state outlives the records, so it must not keep the source's previous key in use.
+func TestStateFollowsTheSourceToItsNextKey(t *testing.T) {
+	simulate(t, Config{}, func(t *testing.T, w *world) {
+		w.encryptSource()
+		_, err := w.ring.Create("alias/next", time.Now())
+		w.Must(err)
+		w.start("a", "", countTexts)
+		var rows, want []string
+		for i := range 100 { // enough that one more row causes no snapshot
+			k := fmt.Sprint(strings.Repeat("-", 1500), i)
+			rows, want = append(rows, k), append(want, k+",1")
+		}
+		w.Put("in", rows...)
+		w.want("out", want...)
+		w.request("a", app.Stopping)
+		w.request("a", app.Starting, from(app.LastStoppedPoint))
+
+		first := w.newestKey()
+		w.Must(w.Broker.StartEncryption(t.Context(), "in", "alias/next"))
+		w.until("the next key", func() bool { return !bytes.Equal(w.newestKey(), first) })
+		w.Put("in", rows[0])
+		if w.want("out", append(want, rows[0]+",2")...); w.stored("a", string(first)) {
+			t.Error("the checkpoint still needs the first key")
+		}
+	})
+}
+
+// newestKey returns the source's wrapped data key, which is a part of each envelope that needs it.
+func (w *world) newestKey() []byte {
+	s, _ := w.Broker.Cluster().Metadata().StreamByID(w.Broker.Incarnation("in"))
+	key, _ := s.Settings().NewestKey()
+	return key.Wrapped
+}
+
+func TestEncryptionBeginsWithoutAnotherRecord(t *testing.T) {
+	simulate(t, Config{}, func(t *testing.T, w *world) {
+		w.version.Store(metadata.VersionRepair - 1)
+		w.encryptSource()
+		w.start("a", "", countTexts)
+		w.Put("in", "secret")
+		w.want("out", "secret,1")
+		w.crash("a") // as an upgrade does
+		time.Sleep(time.Minute)
+		w.version.Store(metadata.VersionRepair)
+		time.Sleep(unencryptedStepInterval)
+		if w.stored("a", "secret") {
+			t.Error("the checkpoint has clear text")
+		}
+	})
+}

@@ -167,7 +167,7 @@ func (s *session) process(feed *source.Feed) error {
 	var pause backoff
 	var earliestMs int64
 	for s.stopping.Err() == nil {
-		timerMs := s.runner.cfg.Source.Now().Add(idleStepInterval).UnixMilli()
+		timerMs := s.runner.cfg.Source.Now().Add(s.idleInterval(feed)).UnixMilli()
 		if dueMs, ok := s.machine.instance.NextTimer(); ok {
 			timerMs = min(timerMs, dueMs)
 		}
