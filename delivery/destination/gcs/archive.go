@@ -91,7 +91,15 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 	if err := objectname.Check(name); err != nil {
 		return err
 	}
+	return s.remove(ctx, name, "")
+}
+
+// remove deletes one generation of an object, or the current one if that is "".
+func (s *Store) remove(ctx context.Context, name, generation string) error {
 	req := request{method: http.MethodDelete, url: s.objectURL(name), expected: []int{http.StatusNoContent, http.StatusOK, http.StatusNotFound}}
+	if generation != "" {
+		req.url += "?generation=" + url.QueryEscape(generation)
+	}
 	err := s.retry(ctx, func() error {
 		_, _, err := s.send(ctx, req)
 		return err

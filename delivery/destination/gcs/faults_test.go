@@ -113,6 +113,9 @@ func TestUploadFaults(t *testing.T) {
 			{request: "PUT bytes 524288-8389607/8389608"},
 			{request: "PUT bytes */*", status: 200},
 		}, ""},
+		"completed too early": {large, []step{
+			open, firstPart, lastPart(503), {"PUT bytes */*", 200, "", `{"size":"8388608","generation":"7"}`}, {request: "DELETE  7", status: 204},
+		}, "failed"},
 		"session lost at once": {large, []step{open, {request: "PUT bytes 0-8388607/*", status: 410}, open, firstPart, lastPart(200)}, ""},
 		"session lost later":   {large, []step{open, firstPart, lastPart(404), cancel}, "failed"},
 		"range goes back":      {large, []step{open, firstPart, lastPart(308), cancel}, "failed"},

@@ -77,17 +77,17 @@ func (u *upload) refused(err error) bool {
 }
 
 // complete sends a request that can make the object appear.
-func (u *upload) complete(req request) (*http.Response, error) {
-	response, _, err := u.store.send(u.ctx, req)
+func (u *upload) complete(req request) (*http.Response, []byte, error) {
+	response, body, err := u.store.send(u.ctx, req)
 	if status := statusOf(err); err != nil && (status == 0 || status == http.StatusRequestTimeout || status >= 500) {
 		u.maybeStored = true
 	}
-	return response, err
+	return response, body, err
 }
 
 // insert returns the request that creates the object or its session. Its precondition makes it safe to repeat.
 func (u *upload) insert(kind string, header http.Header, body ...[]byte) request {
-	q := url.Values{"uploadType": {kind}, "name": {u.name}, "ifGenerationMatch": {"0"}, "fields": {"name"}}
+	q := url.Values{"uploadType": {kind}, "name": {u.name}, "ifGenerationMatch": {"0"}, "fields": {"size,generation"}}
 	return request{
 		method: http.MethodPost, url: fmt.Sprintf("%s/upload/storage/v1/b/%s/o?%s", u.store.endpoint, url.PathEscape(u.store.bucket), q.Encode()),
 		header: header, body: body, expected: []int{http.StatusOK, http.StatusCreated},
@@ -118,7 +118,7 @@ func (u *upload) sendWhole() error {
 		fmt.Appendf(nil, "--%s\r\nContent-Type: application/json\r\n\r\n%s\r\n--%[1]s\r\nContent-Type: application/octet-stream\r\n\r\n", boundary, metadata),
 		u.part.Bytes(), fmt.Appendf(nil, "\r\n--%s--\r\n", boundary))
 	return u.store.retry(u.ctx, func() error {
-		_, err := u.complete(req)
+		_, _, err := u.complete(req)
 		return err
 	})
 }
@@ -177,11 +177,12 @@ func (u *upload) put(contentRange string, body []byte, last bool) (err error) {
 		header: http.Header{"Content-Range": {contentRange}, "Content-Type": {"application/octet-stream"}},
 	}
 	var response *http.Response
+	var object []byte
 	if last {
 		req.header.Set("X-Goog-Hash", "crc32c="+encodeCRC(u.crc))
-		response, err = u.complete(req)
+		response, object, err = u.complete(req)
 	} else {
-		response, _, err = u.store.send(u.ctx, req)
+		response, object, err = u.store.send(u.ctx, req)
 	}
 	switch status := statusOf(err); {
 	case (status == http.StatusNotFound || status == http.StatusGone) && u.stored == 0:
@@ -193,11 +194,21 @@ func (u *upload) put(contentRange string, body []byte, last bool) (err error) {
 		return err
 	case response.StatusCode == statusIncomplete:
 		return u.confirm(response.Header.Get("Range"))
-	case !last:
-		return finalError{errors.New("the server completed the object before its last part")}
 	}
 	u.session = ""
-	return nil
+	return u.checkCompleted(object, last)
+}
+
+// checkCompleted removes an object that the server has completed without all of its bytes, as emulators
+// do that take a status query for the last part. The next attempt would otherwise find it and keep it.
+func (u *upload) checkCompleted(description []byte, last bool) error {
+	var object struct{ Size, Generation string }
+	_ = json.Unmarshal(description, &object) // a server need not describe the object
+	if last && (object.Size == "" || object.Size == strconv.FormatInt(u.stored+int64(u.part.Len()), 10)) {
+		return nil
+	}
+	u.maybeStored = true
+	return finalError{errors.Join(errors.New("the server completed the object without all of its bytes"), u.store.remove(u.ctx, u.name, object.Generation))}
 }
 
 // confirm drops the bytes that a Range header confirms. Without that header the server has none.
