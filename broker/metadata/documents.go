@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -136,9 +135,6 @@ func (m *Machine) restoreDocuments(r storage.Reader) error {
 const deliveryDocuments = "delivery/"
 
 func (m *Machine) publishDocuments() {
-	if len(m.changedDocuments) > 0 {
-		m.view.documentBytes.Store(new(maps.Clone(m.accountBytes)))
-	}
 	for _, name := range m.changedDocuments {
 		if strings.HasPrefix(name, deliveryDocuments) {
 			m.deliveriesChanged = true
@@ -153,15 +149,6 @@ func (m *Machine) publishDocuments() {
 		}
 	}
 	m.changedDocuments = m.changedDocuments[:0]
-}
-
-// DocumentBytes returns the size of each account's documents, as it counts against MaxAccountBytes.
-// Documents of no account are under "". The map must not be modified.
-func (m *Machine) DocumentBytes() map[string]int {
-	if sizes := m.view.documentBytes.Load(); sizes != nil {
-		return *sizes
-	}
-	return nil
 }
 
 // Document finds a document.

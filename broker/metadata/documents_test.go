@@ -32,9 +32,6 @@ func TestDocuments(t *testing.T) {
 		if want := len("a/1") + len("one") + len("b") + len("B"); w.m.documentBytes != want {
 			t.Errorf("%d bytes are counted, not %d", w.m.documentBytes, want)
 		}
-		if published := w.m.DocumentBytes(); len(published) != 1 || published[""] != w.m.documentBytes {
-			t.Errorf("the published sizes are %v", published)
-		}
 		w.m = w.restore()
 	}
 }

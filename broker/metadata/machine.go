@@ -80,8 +80,6 @@ type view struct {
 	deliveries atomic.Pointer[Deliveries]
 	documents  sync.Map // string -> *Document
 
-	documentBytes atomic.Pointer[map[string]int]
-
 	queuesChanged atomic.Pointer[chan struct{}]
 
 	mu    sync.RWMutex

@@ -24,7 +24,10 @@ const convertToClicks = `{"ExtendedS3DestinationConfiguration": {
 func fillCatalog(t *testing.T, b *broker.Broker, bytes int) {
 	t.Helper()
 	for {
-		used := b.Cluster().Metadata().DocumentBytes()["000000000000"]
+		used := 0
+		for _, d := range b.Cluster().Metadata().Documents("catalog/") {
+			used += len(d.Name) + len(d.Value)
+		}
 		if used >= bytes {
 			return
 		}

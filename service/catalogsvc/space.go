@@ -43,7 +43,19 @@ func (u usage) owner() string {
 	return "account " + u.account
 }
 
-func (s space) sizes() map[string]int { return s.broker.Cluster().Metadata().DocumentBytes() }
+// sizes returns the bytes of each account's metadata documents, counted as the metadata group counts
+// them. Their names are PART/KIND/ACCOUNT/…; all others are under "".
+func (s space) sizes() map[string]int {
+	sizes := map[string]int{}
+	for _, d := range s.broker.Cluster().Metadata().Documents("") {
+		account := ""
+		if parts := strings.SplitN(d.Name, "/", 4); len(parts) == 4 {
+			account = parts[2]
+		}
+		sizes[account] += len(d.Name) + len(d.Value)
+	}
+	return sizes
+}
 
 func clusterUsage(sizes map[string]int) usage {
 	u := usage{limit: metadata.MaxDocumentsBytes}
