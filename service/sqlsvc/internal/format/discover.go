@@ -133,9 +133,7 @@ func newDiscovery(s Schema, samples []string, warnings []string) (*Discovery, er
 		}
 	}
 	for _, c := range s.Columns {
-		key, renamed := strings.CutPrefix(c.Name, "COL_")
-		builtIn := func(other value.Column) bool { return strings.EqualFold(other.Name, key) }
-		if c.Inferred && renamed && (strings.EqualFold(key, "ROWTIME") || slices.ContainsFunc(value.SourceColumns, builtIn)) {
+		if key, renamed := strings.CutPrefix(c.Name, "COL_"); c.Inferred && renamed && isBuiltIn(strings.ToUpper(key)) {
 			warnings = append(warnings, fmt.Sprintf("%s means the built-in column; the records' own value is the column %s", key, quote(c.Name)))
 		}
 	}
@@ -154,6 +152,15 @@ func newDiscovery(s Schema, samples []string, warnings []string) (*Discovery, er
 		result.Rows = append(result.Rows, texts)
 	}
 	return result, nil
+}
+
+// isBuiltIn reports whether a name has a value in every query, so that using it by mistake is no error.
+func isBuiltIn(name string) bool {
+	switch name {
+	case "ROWTIME", "CURRENT_ROW_TIMESTAMP", "CURRENT_TIMESTAMP", "CURRENT_DATE", "CURRENT_TIME", "LOCALTIMESTAMP", "LOCALTIME":
+		return true
+	}
+	return slices.ContainsFunc(value.SourceColumns, func(c value.Column) bool { return c.Name == name })
 }
 
 func isNameRune(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
@@ -245,8 +252,11 @@ func (f inference) wideType() string {
 	return f.kind.String()
 }
 
-// appendWarning adds a warning if wideType makes text of numbers, which changes their order.
+// appendWarning adds a warning if wideType may make text of numbers, which changes their order.
 func (f inference) appendWarning(warnings []string, column string) []string {
+	if f.kind == value.Null {
+		return append(warnings, column+" has no value in the sample, so it is read and compared as text")
+	}
 	if !f.hasNumbers || !f.isText() && (f.kind != value.Double || f.long == "") {
 		return warnings
 	}

@@ -103,6 +103,11 @@ func discoverCSV(samples []string, isFile bool, style Style) (*Discovery, error)
 	} else if width > 1 && !slices.ContainsFunc(types, isTyped) {
 		warnings = append(warnings, "all columns are text, so a header cannot be recognized; every line is read as a row")
 	}
+	for _, other := range columnDelimiters {
+		if other != delimiter && splitsEvenly(sampleRows(samples, other)) {
+			warnings = append(warnings, fmt.Sprintf("fields are split at %q, but %q would also fit the sample", delimiter, other))
+		}
+	}
 	for i, f := range types {
 		c := &s.Columns[i]
 		c.Type, c.Inferred, warnings = f.wideType(), true, f.appendWarning(warnings, "column "+quote(c.Name))
@@ -115,6 +120,18 @@ func discoverCSV(samples []string, isFile bool, style Style) (*Discovery, error)
 		warnings = slices.Insert(warnings, 0, fmt.Sprintf("the sampled rows have %d to %d fields; they are read by position, and missing fields are NULL", s.MinFields, s.MaxFields))
 	}
 	return newDiscovery(s, samples, warnings)
+}
+
+// splitsEvenly reports whether all rows have the same number of fields, and more than one.
+func splitsEvenly(rows iter.Seq[[]string]) bool {
+	width := 0
+	for fields := range rows {
+		if len(fields) == 1 || width > 0 && len(fields) != width {
+			return false
+		}
+		width = len(fields)
+	}
+	return width > 0
 }
 
 func isTyped(f inference) bool { return !f.isText() }

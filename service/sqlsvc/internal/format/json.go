@@ -15,14 +15,16 @@ const maxSteps = 10 * MaxColumns
 // jsonMapping is the compiled form of a schema's paths.
 type jsonMapping struct {
 	scanner
-	root   node
-	steps  int
-	shared []*column // the columns outside the expanded array
+	root      node
+	steps     int
+	shared    []*column // the columns outside the expanded array
+	flattened []*node   // the watched objects whose members are columns
 
-	expanded   *node // the array that gives a row per element, or nil
-	element    node  // the root of the paths into its elements
-	perElement []*column
-	template   []value.Value // the shared values of the rows being expanded
+	expandedPath string
+	expanded     *node // the array that gives a row per element, or nil
+	element      node  // the root of the paths into its elements
+	perElement   []*column
+	template     []value.Value // the shared values of the rows being expanded
 
 	indexesRoot bool // a path indexes the document, so an array is one document and not a list of them
 	mapsRoot    bool // a column takes the whole document, which may therefore be a scalar
@@ -65,7 +67,7 @@ func (m *jsonMapping) add(c *column, path string) error {
 	if slices.Contains(inner, all) || m.expanded != nil && m.expanded != array {
 		return errors.New("a schema can expand only one array into rows")
 	}
-	m.expanded = array
+	m.expanded, m.expandedPath = array, Column{Mapping: path}.ExpandedArray()
 	c.source, m.perElement = &m.element.descend(inner).token, append(m.perElement, c)
 	return nil
 }
@@ -124,6 +126,7 @@ func (d *Decoder) document(start, depth int) int {
 	if end == failed {
 		return failed
 	}
+	m.checkFlattened()
 	row := d.addRow()
 	if err := d.fill(row, m.shared); err != nil {
 		d.rejectRow(err, start, end)

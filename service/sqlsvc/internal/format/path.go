@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
 // step is one step of a JSON path.
@@ -106,10 +104,7 @@ type node struct {
 	predictions []prediction
 	members     map[string]*node
 	elements    map[int]*node
-
-	// If losses is set, it receives the members of the object at path that are not in members.
-	losses *value.Losses
-	path   string
+	watcher     *watcher // nil unless the schema is inferred
 }
 
 // descend returns the node that steps lead to, and creates the missing ones.

@@ -61,6 +61,10 @@ func TestPlainSchemasChangeNoValue(t *testing.T) {
 		{`{"v":"2025-06-01T08:00:00Z"}`, `{"v":"2025-06-01T08:00:00.000001Z"}`, `cannot convert "2025`},
 		{`{"v":1}`, `{"V":2}`, `{"v":null} ignored [$.V]`},
 		{`{"o":{"v":1}}`, `{"o":{"v":1,"a b":2}}`, `{"v":1} ignored [$.o['a b']]`},
+		{`{"o":{"v":1}}`, `{"o":"none"}`, `{"v":null} ignored [$.o]`},
+		{`{"v":null}`, `{"v":10}`, `{"v":"10"} $.v has no value in the sample`},
+		{`{"current_date":"a"}`, `{"current_date":"b"}`, `current_date means the built-in column`},
+		{"1,5;2,5\n3,5;4,5", "1,5;2,5", `fields are split at ",", but ";" would also fit`},
 		{`{"v":"a"}`, `{"v":"` + strings.Repeat("a", 65535) + `"}`, `cut map[input column "v" VARCHAR(65534):1]`},
 		{"a,n\nx,1\ny,NA", "a,n\nNA,NA", `{"a":"NA","n":null} the line "a,n" is taken as a header`},
 		{"a,n\nx,1", "n,a", `cannot convert "a"`},
@@ -91,6 +95,16 @@ func TestPlainSchemasChangeNoValue(t *testing.T) {
 		if !strings.Contains(got, c.want) || len(errs)+len(values)/d.Width() != 1 {
 			t.Errorf("after the sample %q, %.60q gives %.300s; want one row or error, and %s", c.sample, c.record, got, c.want)
 		}
+	}
+}
+
+func TestExpandedArrayReportsOtherSpellings(t *testing.T) {
+	s := discoverPlain(t, `{"lines":[{"qty":1,"sku":"a"}]}`).Schema
+	s.Columns = append(s.Columns, s.TakeOptional("qty"))
+	d := newDecoder(t, s)
+	values, errs := d.Decode(nil, []byte(`{"lines":[{"qty":1,"sku":"a"},{"Qty":2}]} {"lines":{"qty":3}}`))
+	if ignored := d.TakeLosses().Ignored; len(values) != 2*d.Width() || len(errs) != 1 || !slices.Equal(ignored, []string{"$.lines[0:].Qty"}) {
+		t.Errorf("%d values, errors %v, ignored %v", len(values), errs, ignored)
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
 // member is a JSON member that can become a column of a plain schema.
@@ -102,25 +100,4 @@ func (c Column) ExpandedArray() string {
 		path = s.below(path)
 	}
 	return path
-}
-
-// watch makes the scanner report the members of objects at n and below that no path selects. An object
-// that a column takes as a whole loses nothing.
-func (n *node) watch(path string, whole map[*token]bool, losses *value.Losses) {
-	if whole[&n.token] {
-		return
-	}
-	n.path, n.losses = path, losses
-	for key, child := range n.members {
-		child.watch(memberPath(path, key), whole, losses)
-	}
-}
-
-// watchMembers makes the Decoder report the members that the schema lacks.
-func (d *Decoder) watchMembers() {
-	m, whole := d.json, map[*token]bool{}
-	for _, c := range m.shared {
-		whole[c.source] = true
-	}
-	m.root.watch("$", whole, &d.losses)
 }

@@ -150,8 +150,8 @@ func (s *scanner) object(i int, n *node, depth int) int {
 		var child *node
 		if n.members != nil {
 			name := s.textOf(&key)
-			if child = n.members[name]; child == nil && n.losses != nil && !n.losses.IgnoredIsFull() {
-				n.losses.Ignore(memberPath(n.path, name[:min(len(name), maxKeyBytes)]))
+			if child = n.members[name]; child == nil && n.watcher != nil {
+				n.watcher.unknownMember(n, name)
 			}
 			s.predict(n, count, s.text[start:i], child)
 		}
