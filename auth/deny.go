@@ -1,9 +1,11 @@
 package auth
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/runnel-io/runnel/auth/policy"
+	"github.com/runnel-io/runnel/internal/deny"
 )
 
 // queueStreams is implemented by Keys that know queues.
@@ -24,7 +26,11 @@ var glueSynonyms = map[string]string{
 	"glue:BatchGetPartition":    "glue:GetPartition",
 	"glue:BatchUpdatePartition": "glue:UpdatePartition",
 	"glue:BatchDeletePartition": "glue:DeletePartition",
+	"glue:BatchGetCrawlers":     "glue:GetCrawler",
 }
+
+// secretSuffix is what Secrets Manager appends to a secret's name in its ARN.
+var secretSuffix = regexp.MustCompile(`-[A-Za-z0-9]{6}$`)
 
 // arnParts is an ARN, cut as in arn:aws:SERVICE:REGION:ACCOUNT:PATH. prefix is all but the path.
 type arnParts struct{ prefix, service, region, path string }
@@ -42,8 +48,8 @@ func splitARN(arn string) arnParts {
 }
 
 // findDeny looks for a Deny that applies to a request without naming exactly its action and resource.
-// docs/security.md lists the relations.
-func (g *Guard) findDeny(identity []*policy.Policy, request *policy.Request) error {
+// of is the policy of that resource, or nil. docs/security.md lists the relations.
+func (g *Guard) findDeny(identity []*policy.Policy, of *policy.Policy, request *policy.Request) error {
 	r := *request
 	arn := splitARN(r.Resource)
 	// A gRPC call names another region in its resource only, and policies have seen the cluster's.
@@ -51,14 +57,16 @@ func (g *Guard) findDeny(identity []*policy.Policy, request *policy.Request) err
 	if elsewhere {
 		r.Region = arn.region
 	}
-	// policy.Decide knows no placeholders. These are the services whose resources can have them.
-	if elsewhere || arn.service == "s3" || arn.service == "glue" || arn.service == "secretsmanager" {
-		if err := g.checkDeny(identity, r, r.Action, r.Resource, nil); err != nil {
+	if elsewhere || deny.IsSet(r.Resource) { // policy.Decide knows no placeholders
+		if err := deniedBy(identity, of, r, nil); err != nil {
 			return err
 		}
 	}
-	if arn.service == "glue" {
+	switch arn.service {
+	case "glue":
 		return g.findCatalogDeny(identity, r, arn)
+	case "secretsmanager":
+		return g.findSecretDeny(identity, r)
 	}
 	if action, resource := g.implied(request, arn); resource != "" {
 		return g.checkDeny(identity, r, action, resource, request)
@@ -96,6 +104,18 @@ func (g *Guard) findCatalogDeny(identity []*policy.Policy, r policy.Request, arn
 	return nil
 }
 
+// findSecretDeny checks the other ARNs of a secret file, which is found with any suffix or none.
+func (g *Guard) findSecretDeny(identity []*policy.Policy, r policy.Request) error {
+	for _, file := range []string{r.Resource, secretSuffix.ReplaceAllString(r.Resource, "")} {
+		for _, arn := range []string{file, file + "-" + strings.Repeat(deny.AnyAlnum, 6)} {
+			if err := g.checkDeny(identity, r, r.Action, arn, &r); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // implied returns the right whose data the request reaches under another name, if there is one.
 func (g *Guard) implied(request *policy.Request, arn arnParts) (action, resource string) {
 	action = request.Action
@@ -125,14 +145,22 @@ func (g *Guard) implied(request *policy.Request, arn arnParts) (action, resource
 // checkDeny returns an error if r, with another action and resource, is denied. See policy.Policy.Denies for actual.
 func (g *Guard) checkDeny(identity []*policy.Policy, r policy.Request, action, resource string, actual *policy.Request) error {
 	r.Action, r.Resource = action, resource
+	of, err := g.policyOf(&r)
+	if err != nil {
+		return err
+	}
+	return deniedBy(identity, of, r, actual)
+}
+
+// deniedBy returns an error if a policy of the caller, or that of the resource, denies r.
+func deniedBy(identity []*policy.Policy, of *policy.Policy, r policy.Request, actual *policy.Request) error {
 	for _, p := range identity {
 		if p.Denies(&r, actual) {
 			return denied(&r, errDeniedByIdentity)
 		}
 	}
-	of, err := g.policyOf(&r)
-	if err == nil && of.Denies(&r, actual) {
+	if of.Denies(&r, actual) {
 		return denied(&r, errDeniedByResource)
 	}
-	return err
+	return nil
 }

@@ -28,6 +28,8 @@ func TestReachOfDeny(t *testing.T) {
 		table   = "arn:aws:dynamodb:us-east-1:000000000000:table/"
 		queue   = "arn:aws:kinesis:us-east-1:000000000000:queue/jobs"
 		lambda  = "arn:aws:lambda:us-east-1:000000000000:function:"
+		secret  = "arn:aws:secretsmanager:us-east-1:000000000000:secret:"
+		read    = "secretsmanager:GetSecretValue"
 		receive = "kinesis:ReceiveQueueRecords"
 		dated   = "arn:aws:s3:::lake/" + deny.AnyDigit + deny.AnyDigit + "/x"
 	)
@@ -51,6 +53,13 @@ func TestReachOfDeny(t *testing.T) {
 		{`"Action":"glue:DeleteTable","Resource":"` + glue + `database/a"`, "glue:BatchDeleteTable", glue + "table/a/t", true},
 		{`"Action":"glue:DeleteTable","Resource":"` + glue + `database/a"`, "glue:GetTable", glue + "table/a/t", false},
 		{`"NotAction":"glue:BatchGetPartition","Resource":"*"`, "glue:BatchGetPartition", glue + "table/a/t", false},
+
+		{on(secret + "db-AbCd3f"), read, secret + "db", true},
+		{on(secret + "db-AbCd3f"), read, secret + "db-Other1", true},
+		{on(secret + "db"), read, secret + "db-AbCd3f", true},
+		{on(secret + "db-admin-*"), read, secret + "db", false},
+		{except(secret + "db-??????"), read, secret + "db-AbCd3f", false},
+		{except(secret + "db-??????"), read, secret + "hr-AbCd3f", true},
 
 		{on(table + "t"), "dynamodb:Query", table + "t/index/i", true},
 		{on(table + "index"), "dynamodb:Query", table + "index/index/i", true},

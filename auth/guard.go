@@ -286,7 +286,7 @@ func (g *Guard) Authorize(c *Caller, action, resource string) error {
 		return denied(&request, errDeniedByResource)
 	}
 	// A Deny must be found even if an Allow is missing, because deny.Check ignores the latter.
-	if err := g.findDeny(identity, &request); err != nil {
+	if err := g.findDeny(identity, of, &request); err != nil {
 		return err
 	}
 	switch verdict {
@@ -316,7 +316,7 @@ var (
 	errDeniedByIdentity = errors.New("with an explicit deny in an identity-based policy")
 	errDeniedByResource = errors.New("with an explicit deny in a resource-based policy")
 
-	showPlaceholders = strings.NewReplacer(deny.AnyText, "*", deny.AnyDigit, "?")
+	showPlaceholders = strings.NewReplacer(deny.AnyText, "*", deny.AnyDigit, "?", deny.AnyAlnum, "?")
 )
 
 func denied(r *policy.Request, reason error) error {

@@ -1,14 +1,10 @@
 package policy
 
-import (
-	"strings"
-
-	"github.com/runnel-io/runnel/internal/deny"
-)
+import "github.com/runnel-io/runnel/internal/deny"
 
 // Denies reports whether a Deny statement of p, which may be nil, applies to r. If r.Resource has
-// placeholders (the byte 0xFF for any text, 0xFE for a digit), it is enough that the statement applies
-// to one of the names that they stand for.
+// placeholders, which are bytes that UTF-8 never uses, it is enough that the statement applies to one
+// of the names that they stand for.
 //
 // If r is only implied by another request, as reading a stream is by receiving from its queue, actual
 // is that request; otherwise it is nil. A statement that exempts actual by NotAction or NotResource
@@ -37,7 +33,7 @@ func (p *patterns) exempts(name string) bool { return p.not && !p.holdAny(name) 
 // holdAny reports whether p holds one of a set of names. With NotResource it errs towards true: a
 // single pattern must exempt the whole set.
 func (p *patterns) holdAny(names string) bool {
-	if p.list == nil || !strings.Contains(names, deny.AnyText) && !strings.Contains(names, deny.AnyDigit) {
+	if p.list == nil || !deny.IsSet(names) {
 		return p.hold(names)
 	}
 	for _, pattern := range p.list {
@@ -46,6 +42,12 @@ func (p *patterns) holdAny(names string) bool {
 		}
 	}
 	return p.not
+}
+
+// standsFor reports whether a byte is a placeholder for one character, and c is among its values.
+func standsFor(placeholder, c byte) bool {
+	digit, letter := '0' <= c && c <= '9', 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return placeholder == deny.AnyDigit[0] && digit || placeholder == deny.AnyAlnum[0] && (digit || letter)
 }
 
 const arnSeparators = 5
@@ -77,7 +79,7 @@ func matchSet(pattern, names string, all bool) bool {
 			case star || text && !all && !separator:
 				next[n] = true
 			case n == len(names) || text:
-			case pattern[p] == '?', pattern[p] == names[n], !all && names[n] == deny.AnyDigit[0] && '0' <= pattern[p] && pattern[p] <= '9':
+			case pattern[p] == '?', pattern[p] == names[n], !all && standsFor(names[n], pattern[p]):
 				next[n+1] = true
 			}
 		}

@@ -5,6 +5,7 @@ package deny
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -18,7 +19,7 @@ func (m MissingAllow) Error() string { return string(m) }
 type Authorize = func(action, resource string) error
 
 // Check returns an error if a policy explicitly denies one of the actions on a resource, or if the
-// caller's key is not valid. The resource may contain AnyText and AnyDigit.
+// caller's key is not valid. The resource may contain placeholders.
 func Check(authorize Authorize, resource string, actions ...string) error {
 	for _, action := range actions {
 		err := authorize(action, resource)
@@ -34,7 +35,13 @@ func Check(authorize Authorize, resource string, actions ...string) error {
 const (
 	AnyText  = "\xff" // any text, which may be empty
 	AnyDigit = "\xfe" // one decimal digit
+	AnyAlnum = "\xfd" // one ASCII letter or digit
 )
+
+// IsSet reports whether a name has a placeholder.
+func IsSet(name string) bool {
+	return strings.Contains(name, AnyText) || strings.Contains(name, AnyDigit) || strings.Contains(name, AnyAlnum)
+}
 
 // The actions whose Deny hides an entry from the catalog's lists, in Glue, Athena and gRPC alike.
 var (

@@ -2,8 +2,8 @@ package rights
 
 import (
 	"cmp"
+	"errors"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,9 +15,6 @@ import (
 )
 
 const bucketARN = "arn:aws:s3:::"
-
-// secretSuffix is what Secrets Manager appends to a secret's name in its ARN.
-var secretSuffix = regexp.MustCompile(`-[A-Za-z0-9]{6}$`)
 
 // Write returns an error if a policy explicitly denies the caller an object or table that the delivery
 // stream or channel with the given full name can write, or a file that it reads in order to write. No
@@ -31,7 +28,7 @@ func (c Caller) Write(name string, d *definition.Definition) error {
 	}
 	for _, object := range objects {
 		if err := deny.Check(c.Authorize, bucketARN+object, "s3:PutObject"); err != nil {
-			return err
+			return explain(err, "The destination can write objects with such names; choose another bucket or prefix.")
 		}
 	}
 	if err := c.readSecret(of, secretUseOf(d).arn); err != nil {
@@ -48,6 +45,14 @@ func (c Caller) Write(name string, d *definition.Definition) error {
 		return c.readJSONPaths(d.Redshift)
 	}
 	return nil
+}
+
+// explain adds to a denial why the request needs a resource that it does not name.
+func explain(err error, why string) error {
+	if e, ok := errors.AsType[*stream.Error](err); ok && e.Code == stream.CodeAccessDenied {
+		return stream.Errorf(e.Code, "%s. %s", e.Message, why)
+	}
+	return err
 }
 
 // objectsOf returns patterns for all objects that d can write, each as BUCKET/KEY.
@@ -132,6 +137,9 @@ func (c Caller) appendRows(of stream.Realm, to *definition.Iceberg, p definition
 	}
 	for _, table := range tables {
 		if err := deny.Check(c.Authorize, table, "glue:UpdateTable"); err != nil {
+			if deny.IsSet(table) {
+				return explain(err, "With a Lambda or MetadataExtraction processor, a record can name any table.")
+			}
 			return err
 		}
 	}
@@ -165,20 +173,13 @@ func (c Caller) readJSONPaths(to *definition.Redshift) error {
 	return nil
 }
 
-// readSecret covers a secret file. The file is found by its name, with or without a suffix, so no other
-// spelling of the ARN may escape a Deny.
+// readSecret covers a secret file. The file is found by its name alone, so the account and region in
+// the given ARN must not matter.
 func (c Caller) readSecret(of stream.Realm, arn string) error {
 	_, name, found := strings.Cut(arn, ":secret:")
 	if !found {
 		return nil
 	}
-	prefix := "arn:aws:secretsmanager:" + of.Region + ":" + of.Account + ":secret:"
-	for _, name := range []string{path.Clean(name), path.Clean(secretSuffix.ReplaceAllString(name, ""))} {
-		for _, suffix := range []string{"", "-" + deny.AnyText} {
-			if err := deny.Check(c.Authorize, prefix+name+suffix, "secretsmanager:GetSecretValue"); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	arn = "arn:aws:secretsmanager:" + of.Region + ":" + of.Account + ":secret:" + path.Clean(name)
+	return deny.Check(c.Authorize, arn, "secretsmanager:GetSecretValue")
 }
