@@ -153,6 +153,7 @@ func (s *schemaService) GetSchema(ctx context.Context, req *runnelv1.GetSchemaRe
 
 func (s *schemaService) ListSchemas(ctx context.Context, req *runnelv1.ListSchemasRequest) (*runnelv1.ListSchemasResponse, error) {
 	of, names := cmp.Or(realmOf(ctx), s.home), []string(nil)
+	authorize := func(action, resource string) error { return Authorize(ctx, action, resource) }
 	if req.GetDatabase() != "" {
 		if err := checkDatabase(req.GetDatabase()); err != nil {
 			return nil, wire.Status(err)
@@ -162,6 +163,9 @@ func (s *schemaService) ListSchemas(ctx context.Context, req *runnelv1.ListSchem
 		names = []string{name}
 	} else {
 		all, err := s.catalog.Databases(ctx, of)
+		if err == nil {
+			all, err = deny.Filter(authorize, all, func(d *catalog.Database) string { return catalog.ARN(of, d.Name, "") }, deny.SeeDatabase...)
+		}
 		if err != nil {
 			return nil, wire.Status(err)
 		}
@@ -170,7 +174,6 @@ func (s *schemaService) ListSchemas(ctx context.Context, req *runnelv1.ListSchem
 		}
 	}
 	resp := &runnelv1.ListSchemasResponse{}
-	authorize := func(action, resource string) error { return Authorize(ctx, action, resource) }
 	for _, name := range names {
 		all, err := s.catalog.Tables(ctx, of, name)
 		if err == nil {

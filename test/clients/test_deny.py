@@ -89,6 +89,17 @@ class Caller:
                 "DeadLetterQueueS3Configuration": {"BucketARN": S3 + letters, "ExpectedBucketOwner": ACCOUNT},
             })["ChannelDescription"]["ChannelARN"])
 
+    def table_channel(self) -> None:
+        """Passes if the request gets past authorization, to the schema. Going further would need an Iceberg catalog."""
+        records = {"RecordFormatType": "JSON", "GSRSchemaARN": self.arn("glue", "schema/r/salaries")}
+        to = {"TableBucketARN": self.arn("s3tables", "bucket/lake"), "Namespace": "staff", "TableName": "made", "CompressionType": "ZSTD"}
+        with pytest.raises(self.kinesis.exceptions.InvalidArgumentException, match="cannot be converted to a table"):
+            self.kinesis.create_channel(
+                ChannelName=new_name(), ServiceExecutionRoleARN=ROLE,
+                StreamConfigurationList=[{"StreamARN": self.arn("kinesis", "stream/copy"), "RecordConfiguration": records}],
+                S3TablesDestinationConfiguration={
+                    "S3TablesConfigurationList": [to], "DeadLetterQueueS3Configuration": {"BucketARN": S3 + "open", "ExpectedBucketOwner": ACCOUNT}})
+
     def mirror(self) -> None:
         to = {"Endpoint": self.node.grpc, "StreamName": "orders", "AccessKeyId": self.key["id"], "SecretAccessKey": self.key["secret"], "S3Configuration": bucket("open")}
         self.cli("delivery", "create", new_name(), "--destination", "/dev/stdin", stdin=json.dumps({"StreamDestinationConfiguration": to}))
@@ -146,16 +157,17 @@ S3, GLUE = "arn:aws:s3:::", "arn:aws:glue:*:*:"
 ORDERS, PEOPLE = "arn:aws:kinesis:*:*:stream/orders", "arn:aws:dynamodb:*:*:table/people"
 STAFF, PAY = deny("glue:*", GLUE + "database/staff"), deny("glue:*", GLUE + "table/staff/pay")
 LEDGER, SECRET = deny("s3:*", S3 + "ledger/*"), deny("s3:PutObject", S3 + "ledger/secret/*")
+LOOKUP = deny("glue:GetDatabase", GLUE + "database/staff")
 READING, WRITING = deny("kinesis:GetRecords", ORDERS), deny("kinesis:PutRecords", ORDERS)
 REGIONAL = deny("*", Condition={"StringEquals": {"aws:RequestedRegion": REGIONS}})
-NEIGHBOURS = deny("*", f"{GLUE}schema/r/other arn:aws:secretsmanager:*:*:secret:other-* {S3}ledger2/* {S3}open/hr/* {ORDERS}2 {PEOPLE}2")
+NEIGHBOURS = deny("*", f"{GLUE}schema/r/other arn:aws:secretsmanager:*:*:secret:token-admin-* {S3}ledger2/* {S3}open/hr/* {ORDERS}2 {PEOPLE}2")
 NEIGHBOUR_TABLES = deny("glue:Get* glue:Delete* glue:Create*", f"{GLUE}database/staf {GLUE}table/staff/pay2")
 
 TABLES = [allow("glue:*", GLUE + "table/*")]
 DATABASES = [allow("glue:*", f"{GLUE}catalog {GLUE}database/*")]
 QUERIES = [allow("athena:* s3:* glue:GetTable glue:GetPartitions")]
 LISTS = [allow("athena:* glue:GetDatabases glue:GetTables")]
-FIREHOSE, CHANNELS = [allow("firehose:*")], [allow("kinesis:*")]
+FIREHOSE, CHANNELS = [allow("firehose:*")], [allow("kinesis:* glue:GetSchemaVersion")]
 CAPTURE = [allow("dynamodb:*KinesisStreamingDestination kinesis:PutRecords")]
 SQL = [allow("kinesisanalytics:* kinesis:GetRecords kinesis:PutRecord firehose:PutRecord lambda:InvokeFunction s3:GetObject")]
 TRIGGERS = [allow("lambda:* kinesis:GetRecords kinesis:ListStreamConsumers kinesis:SubscribeToShard s3:PutObject")]
@@ -209,6 +221,7 @@ ROWS = [
     Row("GetTables", DATABASES, PAY, lambda c: shows(c.glue.get_tables(DatabaseName="staff"), "'pay'")),
     Row("GetDatabases", [allow("glue:*", GLUE + "catalog")], STAFF, lambda c: shows(c.glue.get_databases(), "staff")),
     Row("SearchTables", [allow("glue:SearchTables glue:GetTable")], STAFF, lambda c: shows(c.glue.search_tables(), "'pay'")),
+    Row("SearchTables, GetDatabase", [allow("glue:SearchTables glue:GetTable")], LOOKUP, lambda c: shows(c.glue.search_tables(), "'pay'")),
     Row("DeleteDatabase", DATABASES, deny("glue:DeleteTable", GLUE + "table/old1/t"), lambda c: c.glue.delete_database(Name="old1")),
     Row("GetSchema", [allow("glue:*", GLUE + "schema/*")], deny("glue:*", GLUE + "registry/r"),
         lambda c: c.glue.get_schema(SchemaId={"RegistryName": "r", "SchemaName": "salaries"})),
@@ -219,12 +232,14 @@ ROWS = [
     Row("gRPC GetSchema", TABLES, STAFF, lambda c: c.cli("schema", "get", "staff.pay")),
     Row("gRPC PutSchema", TABLES, STAFF, lambda c: c.cli("schema", "put", "staff.new", stdin="n int\n")),
     Row("gRPC ListSchemas", LISTS, STAFF, lambda c: shows(c.cli("schema", "list"), "staff")),
+    Row("gRPC ListSchemas, GetDatabase", LISTS, LOOKUP, lambda c: shows(c.cli("schema", "list"), "staff")),
+    Row("BatchGetCrawlers", [allow("glue:BatchGetCrawlers")], deny("glue:GetCrawler"), lambda c: c.glue.batch_get_crawlers(CrawlerNames=["any"])),
     Row("crawler, database", [allow("glue:* s3:*")], deny("glue:CreateTable", GLUE + "database/crawled"), Caller.crawl),
     Row("crawler, objects", [allow("glue:* s3:*")], deny("s3:*", S3 + "ledger"), Caller.crawl),
 
     # Queries
     Row("SELECT", QUERIES, STAFF, lambda c: c.query("SELECT n FROM staff.pay")),
-    Row("SELECT, GetDatabase", QUERIES, deny("glue:GetDatabase", GLUE + "database/staff"), lambda c: c.query("DESCRIBE staff.pay")),
+    Row("SELECT, GetDatabase", QUERIES, LOOKUP, lambda c: c.query("DESCRIBE staff.pay")),
     Row("SELECT, objects", QUERIES, LEDGER, lambda c: c.query("SELECT n FROM staff.pay")),
     Row("view", QUERIES, STAFF, lambda c: c.query("SELECT n FROM shop.everyone")),
     Row("gRPC SELECT", QUERIES, STAFF, lambda c: c.cli("query", "SELECT n FROM staff.pay")),
@@ -234,6 +249,8 @@ ROWS = [
     Row("ListTableMetadata", LISTS, PAY, lambda c: shows(c.athena.list_table_metadata(**ATHENA, DatabaseName="staff"), "'pay'")),
     Row("ListDatabases", LISTS, STAFF, lambda c: shows(c.athena.list_databases(**ATHENA), "staff")),
     Row("GetTableMetadata", QUERIES, STAFF, lambda c: c.athena.get_table_metadata(**ATHENA, DatabaseName="staff", TableName="pay")),
+    Row("GetTableMetadata, GetDatabase", QUERIES, LOOKUP, lambda c: c.athena.get_table_metadata(**ATHENA, DatabaseName="staff", TableName="pay")),
+    Row("ListTableMetadata, GetDatabase", LISTS, LOOKUP, lambda c: c.athena.list_table_metadata(**ATHENA, DatabaseName="staff")),
     Row("DROP DATABASE", [allow("athena:* glue:DeleteTable"), *DATABASES], deny("glue:DeleteDatabase", GLUE + "table/old2/t"),
         lambda c: c.query("DROP DATABASE old2 CASCADE")),
     Row("INSERT", QUERIES, LEDGER, lambda c: c.query("INSERT INTO staff.pay VALUES (1)")),
@@ -272,6 +289,9 @@ ROWS = [
     Row("destination stream", FIREHOSE, WRITING, Caller.mirror),
     Row("channel", CHANNELS, LEDGER, lambda c: c.channel("copy", "ledger")),
     Row("channel, dead letters", CHANNELS, LEDGER, lambda c: c.channel("orders", "open", "ledger")),
+    Row("channel, table", CHANNELS, STAFF, Caller.table_channel),
+    Row("channel, table bucket", CHANNELS, deny("s3tables:*", "arn:aws:s3tables:*:*:bucket/lake"), Caller.table_channel),
+    Row("channel, registry", CHANNELS, deny("glue:*", GLUE + "registry/r"), Caller.table_channel),
     Row("UpdateChannel", CHANNELS, LEDGER, lambda c: c.kinesis.update_channel(
         ChannelARN=c.kinesis.list_channels()["ChannelSummaries"][0]["ChannelARN"], S3DestinationConfiguration={"DataFreshnessInSeconds": 600})),
 
@@ -299,12 +319,16 @@ ROWS = [
     Row("queue, dead letters", WORKER, READING, lambda c: c.cli("queue", "receive", "jobs", "--wait", "0", "--dead-letters")),
     Row("fan-out consumer", [allow("kinesis:List*"), allow("kinesis:*", ORDERS + "/consumer/*")], deny("kinesis:SubscribeToShard", ORDERS),
         lambda c: c.kinesis.subscribe_to_shard(ConsumerARN=c.consumer(), ShardId="shardId-000000000000", StartingPosition={"Type": "LATEST"})["EventStream"].close()),
+    Row("gRPC Subscribe", [allow("kinesis:*")], deny("kinesis:SubscribeToShard kinesis:GetRecords", ORDERS),
+        lambda c: c.cli("tail", "orders", "--from", "horizon", "--no-follow")),
     Row("gRPC region", [allow("kinesis:*")], REGIONAL, lambda c: c.cli("put", "orders", "--random-key", stdin='{"n": 1}\n')),
     Row("trigger, stream", TRIGGERS, READING, Caller.trigger),
     Row("trigger, consumer", TRIGGERS, deny("kinesis:Get* kinesis:SubscribeToShard", ORDERS), lambda c: c.trigger(c.consumer())),
     Row("trigger, function", TRIGGERS, deny("lambda:InvokeFunction"), Caller.trigger),
     Row("trigger, failure bucket", TRIGGERS, LEDGER, lambda c: c.trigger(DestinationConfig={"OnFailure": {"Destination": S3 + "ledger"}})),
     Row("SQL source", SQL, READING, lambda c: c.application(Inputs=[source(c.arn("kinesis", "stream/orders"))])),
+    Row("SQL discovery", SQL, READING, lambda c: c.kinesisanalytics.discover_input_schema(
+        ResourceARN=c.arn("kinesis", "stream/orders"), RoleARN=ROLE, InputStartingPositionConfiguration={"InputStartingPosition": "TRIM_HORIZON"})),
     Row("SQL output", SQL, WRITING, lambda c: c.application(Outputs=[output(c.arn("kinesis", "stream/orders"))])),
     Row("SQL output, delivery", SQL, deny("firehose:PutRecordBatch"), lambda c: c.application(Outputs=[output(c.arn("firehose", "deliverystream/kept"))])),
     Row("SQL function", SQL, deny("lambda:*", "arn:aws:lambda:*:*:function:collect"),

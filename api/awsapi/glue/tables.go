@@ -216,6 +216,9 @@ func (s service) searchTables() awsapi.Operation {
 		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			databases, err := s.catalog.Databases(ctx, r.Caller.Realm)
+			if err == nil {
+				databases, err = deny.Filter(r.Authorize, databases, func(d *catalog.Database) string { return catalog.ARN(r.Caller.Realm, d.Name, "") }, "glue:GetDatabase")
+			}
 			if err != nil {
 				return nil, err
 			}

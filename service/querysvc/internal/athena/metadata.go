@@ -28,7 +28,12 @@ func catalogARN(r *awsapi.Request) (string, error) {
 
 // authorizeGlue checks a request's catalog, and the right that the same call needs in the Glue API.
 func authorizeGlue(r *awsapi.Request, action, database, table string) error {
-	return cmp.Or(checkCatalog(r.Text("CatalogName")), r.Authorize(action, catalog.ARN(r.Caller.Realm, database, table)))
+	err := cmp.Or(checkCatalog(r.Text("CatalogName")), r.Authorize(action, catalog.ARN(r.Caller.Realm, database, table)))
+	if err != nil || database == "" {
+		return err
+	}
+	// Athena looks a database up before it uses its tables.
+	return deny.Check(r.Authorize, catalog.ARN(r.Caller.Realm, database, ""), "glue:GetDatabase")
 }
 
 func (a *api) metadataOperations() []awsapi.Operation {
