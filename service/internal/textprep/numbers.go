@@ -20,14 +20,14 @@ func isLong(number []byte) bool {
 	return len(number) > hive.DoubleDigits+1 && bytes.Count(number, []byte(".")) == 1 && !hive.FitsDouble(string(number))
 }
 
-// betweenNumbers returns a scanner of large pieces of text, none of which ends inside a number.
-func betweenNumbers(r io.Reader) *bufio.Scanner {
+// betweenValues returns a scanner of large pieces of text, none of which ends inside a number or before a value.
+func betweenValues(r io.Reader) *bufio.Scanner {
 	pieces := bufio.NewScanner(r)
 	pieces.Buffer(make([]byte, 64<<10), MaxRecordBytes)
 	pieces.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		end := len(data)
-		for !atEOF && end > 0 && inNumber(data[end-1]) {
-			end--
+		if !atEOF {
+			end = bytes.LastIndexAny(data, ",}") + 1
 		}
 		if end == 0 {
 			return 0, nil, nil
@@ -37,35 +37,103 @@ func betweenNumbers(r io.Reader) *bufio.Scanner {
 	return pieces
 }
 
-// HasLongNumbers reports whether JSON text may have a fraction with more digits than a double keeps.
-// For speed it does not follow strings, so such a number inside a string can count too.
-func HasLongNumbers(r io.Reader) (bool, error) {
-	pieces := betweenNumbers(r)
+// Numbers describes the numbers in JSON text. For speed, CheckNumbers does not follow strings, so text in a
+// string can set a flag too.
+type Numbers struct {
+	Long    bool // a fraction has more digits than a double keeps
+	Unusual bool // a numeric key has a value that DuckDB would convert, such as 0.5 for an integer, or true
+}
+
+// NumberKinds are the types that a key's values must fit.
+type NumberKinds struct{ Integer, Double bool }
+
+// CheckNumbers reads JSON text. The numeric keys are in lower case.
+func CheckNumbers(r io.Reader, keys map[string]NumberKinds) (n Numbers, err error) {
+	pieces := betweenValues(r)
 	for pieces.Scan() {
-		for rest := pieces.Bytes(); ; {
-			start := bytes.IndexByte(rest, '.')
-			if start < 0 {
-				break
+		if hasLong(pieces.Bytes()) {
+			return Numbers{Long: true, Unusual: true}, nil
+		}
+		n.Unusual = n.Unusual || len(keys) > 0 && hasUnusual(pieces.Bytes(), keys)
+	}
+	return n, pieces.Err()
+}
+
+func numberEnd(text []byte, from int) int {
+	for from < len(text) && inNumber(text[from]) {
+		from++
+	}
+	return from
+}
+
+func hasLong(text []byte) bool {
+	for {
+		start := bytes.IndexByte(text, '.')
+		if start < 0 {
+			return false
+		}
+		end := numberEnd(text, start)
+		for start > 0 && inNumber(text[start-1]) {
+			start--
+		}
+		if (end == len(text) || text[end] <= ' ' || text[end] == ',' || text[end] == ']' || text[end] == '}') && isLong(text[start:end]) {
+			return true
+		}
+		text = text[end:]
+	}
+}
+
+func hasUnusual(text []byte, keys map[string]NumberKinds) bool {
+	var lower []byte
+	for at := 0; ; {
+		next := bytes.IndexByte(text[at:], ':')
+		if next < 0 {
+			return false
+		}
+		end := at + next
+		for at = end + 1; end > 0 && text[end-1] <= ' '; {
+			end--
+		}
+		if end--; end < 0 || text[end] != '"' {
+			continue
+		}
+		lower = lower[:0]
+		for _, c := range text[bytes.LastIndexByte(text[:end], '"')+1 : end] {
+			if 'A' <= c && c <= 'Z' {
+				c += 'a' - 'A'
+			} else if c == '\\' {
+				return true // the key may be a numeric one in another spelling
 			}
-			end := start
-			for start > 0 && inNumber(rest[start-1]) {
-				start--
-			}
-			for end < len(rest) && inNumber(rest[end]) {
-				end++
-			}
-			if (end == len(rest) || bytes.IndexByte([]byte(",]} \t\r\n"), rest[end]) >= 0) && isLong(rest[start:end]) {
-				return true, nil
-			}
-			rest = rest[end:]
+			lower = append(lower, c)
+		}
+		if kinds, numeric := keys[string(lower)]; numeric && isUnusual(text[at:], kinds) {
+			return true
 		}
 	}
-	return false, pieces.Err()
+}
+
+// isUnusual judges the value that text begins with. It leaves long fractions to hasLong.
+func isUnusual(text []byte, kinds NumberKinds) bool {
+	for len(text) > 0 && text[0] <= ' ' {
+		text = text[1:]
+	}
+	number := text[:numberEnd(text, 0)]
+	var fraction, exponent bool
+	for _, c := range number {
+		fraction, exponent = fraction || c == '.', exponent || c == 'e' || c == 'E'
+	}
+	switch {
+	case len(number) == 0:
+		return !bytes.HasPrefix(text, []byte("null"))
+	case kinds.Integer && (fraction || exponent):
+		return true
+	}
+	return kinds.Double && (exponent || !fraction) && !hive.FitsDouble(string(number))
 }
 
 // QuoteLongNumbers copies JSON text, and puts quotes around the fractions that a double cannot keep.
 func QuoteLongNumbers(w io.Writer, r io.Reader) error {
-	pieces, out := betweenNumbers(r), bufio.NewWriter(w)
+	pieces, out := betweenValues(r), bufio.NewWriter(w)
 	var inString, escaped bool
 	var copied []byte
 	for pieces.Scan() {
@@ -76,9 +144,7 @@ func QuoteLongNumbers(w io.Writer, r io.Reader) error {
 			case inString:
 				inString, escaped = escaped || c != '"', !escaped && c == '\\'
 			case inNumber(c):
-				for size < len(rest) && inNumber(rest[size]) {
-					size++
-				}
+				size = numberEnd(rest, 0)
 			default:
 				inString = c == '"'
 			}

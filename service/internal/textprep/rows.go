@@ -47,6 +47,7 @@ type Rows struct {
 
 	// What the rows so far have shown.
 	firstQuoted int  // the number of the first row with a quoted field, or 0
+	multiline   bool // a field has a line break
 	needsQuotes bool // a quoted field has a delimiter, a quote or a line break
 	unusual     bool // DuckDB might split the text differently
 }
@@ -87,6 +88,9 @@ func (r *Rows) Next() error {
 		return err
 	}
 	r.Number++
+	if rest, marked := bytes.CutPrefix(line, []byte("\uFEFF")); marked { // each of concatenated files may have one
+		line, r.unusual = rest, true
+	}
 	r.line, r.ends = withoutLineEnd(line), r.ends[:0]
 	r.unusual = r.unusual || bytes.IndexByte(r.line, '\r') >= 0
 	if len(r.line) > 0 && r.line[0] == ' ' && len(bytes.TrimLeft(r.line, " ")) == 0 {
@@ -147,7 +151,7 @@ func (r *Rows) quoted(line []byte) (rest []byte, err error) {
 			at = bytes.IndexAny(line, `"\`)
 		}
 		if at < 0 {
-			r.values = append(r.values, line...)
+			r.values, r.multiline = append(r.values, line...), true
 			if line, err = r.readLine(); err == io.EOF {
 				break
 			} else if err != nil {

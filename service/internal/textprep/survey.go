@@ -16,7 +16,6 @@ import (
 func HeaderNames(cells []string) []string {
 	names := make([]string, len(cells))
 	for i, cell := range cells {
-		cell = strings.TrimPrefix(cell, "\uFEFF")
 		names[i] = fmt.Sprintf("%.120s", strings.ToLower(strings.Join(strings.Fields(cell), " ")))
 	}
 	return names
@@ -24,10 +23,11 @@ func HeaderNames(cells []string) []string {
 
 // Survey is what a pass over a whole delimited file has found.
 type Survey struct {
-	Dialect Dialect // only its delimiter, header and footer count
-	Quoting Quoting
-	Quoted  bool // some field is quoted
-	Regular bool // DuckDB reads the file correctly without Standardize
+	Dialect   Dialect // only its delimiter, header and footer count
+	Quoting   Quoting
+	Quoted    bool // some field is quoted
+	Multiline bool // some field has a line break
+	Regular   bool // DuckDB reads the file correctly without Standardize
 
 	Skipped  [][]string // the header rows, as HeaderNames
 	Repeated int        // the number of the first later row that equals the last header row, or 0
@@ -65,7 +65,7 @@ func (s *Survey) read(rows *Rows, columns int) error {
 	for {
 		switch err := rows.Next(); {
 		case err == io.EOF:
-			s.Quoted, s.Last = rows.Quoted(), last.Fields()
+			s.Quoted, s.Multiline, s.Last = rows.Quoted(), rows.multiline, last.Fields()
 			s.Regular = !rows.unusual && !breaks && s.Quoting != Backslashed && s.Repeated == 0 && s.Dialect.Footer == 0
 			return tooWide
 		case err != nil:
@@ -91,8 +91,7 @@ func (s *Survey) read(rows *Rows, columns int) error {
 
 // repeats reports whether a row is the header again, as in files that were concatenated.
 func repeats(rows *Rows, header []string) bool {
-	first := bytes.TrimPrefix(rows.first(), []byte("\uFEFF"))
-	return len(header) > 0 && string(first) == header[0] && slices.Equal(rows.Fields()[1:], header[1:])
+	return len(header) > 0 && string(rows.first()) == header[0] && slices.Equal(rows.Fields()[1:], header[1:])
 }
 
 // each visits the rows that are neither empty lines nor headers.

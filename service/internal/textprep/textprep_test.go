@@ -146,8 +146,8 @@ func FuzzJSONRewrites(f *testing.F) {
 		if err := QuoteLongNumbers(&out, iotest.OneByteReader(strings.NewReader(in))); err != nil || !json.Valid([]byte(in)) {
 			return
 		}
-		if found, _ := HasLongNumbers(strings.NewReader(in)); !json.Valid(renamed) || !json.Valid(out.Bytes()) || out.String() != in && !found {
-			t.Errorf("got %s and %s; found long numbers: %t", renamed, &out, found)
+		if found, _ := CheckNumbers(strings.NewReader(in), map[string]NumberKinds{"t": {true, true}}); !json.Valid(renamed) || !json.Valid(out.Bytes()) || out.String() != in && !found.Long {
+			t.Errorf("got %s and %s; found %+v", renamed, &out, found)
 		}
 	})
 }

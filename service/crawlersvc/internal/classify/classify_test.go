@@ -91,6 +91,7 @@ func TestFiles(t *testing.T) {
 		{"csv,1 a=bigint b=double", "a, b\n1, 2\n3, NaN\n"},
 		{"csv,1 a=bigint b=bigint", "a,b\n", "a,b\n1,2\n"},
 		{`the header differs from that of the other files: it has the column "b" in the place of "a"`, "a,b\n1,2\n", "b,a\n1,2\n"},
+		{`the header differs from that of the other files: it has the column "zone" in the place of "city"`, "name,city\nann,paris\n", "name,zone,city\ncy,eu,oslo\n"},
 		{"json a=decimal(38,0) b=string c=double", `{"a":18446744073709551615,"b":9007199254740993,"c":1}`, `{"a":1,"b":1}`, `{"b":0.5,"c":0.5}`},
 		{"json e_3=bigint e=string e_2=boolean", `{"E":1,"e":"x"}`, `{"e_2":true}`},
 		{"csv,1 a=string b=string c=double", "a,b,c\n9007199254740993,0.12345678901234567891,0.10000000000000001\n0.5,1,1\n"},

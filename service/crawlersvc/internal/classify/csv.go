@@ -238,12 +238,17 @@ func (d dialect) merge(other dialect) (dialect, error) {
 		return d, fmt.Errorf("the delimiter is %q, but that of the other files is %q", other.delimiter, d.delimiter)
 	case d.preamble == other.preamble && n > 0 && slices.Equal(d.first[:n], other.first[:n]):
 		d.header, d.first = max(repeated, d.header, other.header), slices.Concat(d.first, other.first[n:])
-	case d.header == present || other.header == present:
+	case d.header == present || other.header == present, isInsertion(d.first, other.first), isInsertion(other.first, d.first):
 		return d, d.difference(other)
 	default:
 		d.words, d.header, d.first, d.preamble = d.wordColumns(other), absent, nil, 0
 	}
 	return d, nil
+}
+
+// isInsertion reports whether a first row has all words of another and more, which data rarely does.
+func isInsertion(narrow, wide []string) bool {
+	return len(narrow) > 1 && len(wide) > len(narrow) && !slices.ContainsFunc(narrow, func(name string) bool { return !slices.Contains(wide, name) })
 }
 
 // ErrHeader is the reason why two delimited files with different headers cannot be merged.

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,11 +18,12 @@ import (
 func (s *scanner) inspectCrawled(ctx context.Context, f *file, v verdict) (_ verdict, err error) {
 	switch format := f.folder.format; {
 	case v.layout.Kind == serde.JSON && !format.IgnoreMalformed:
+		var numbers textprep.Numbers
 		err = withText(ctx, f, v, func(text io.Reader) (err error) {
-			v.longNumbers, err = textprep.HasLongNumbers(text)
+			numbers, err = textprep.CheckNumbers(text, s.numericKeys)
 			return err
 		})
-		v.rewrite = v.rewrite || v.longNumbers
+		v.longNumbers, v.rewrite, v.layout.PlainNumbers = numbers.Long, v.rewrite || numbers.Long, !numbers.Unusual
 	case v.layout.Kind == serde.CSV && format.GuessQuoting:
 		return s.inspectRows(ctx, f, v)
 	}
@@ -37,6 +39,13 @@ func (s *scanner) inspectRows(ctx context.Context, f *file, v verdict) (verdict,
 	v.decode = v.decode || slices.Contains(head, '\r') && !slices.Contains(head, '\n') // lines may end in CR alone
 	text := func(use func(io.Reader) error) error { return withText(ctx, f, v, use) }
 	survey, err := textprep.SurveyRows(format.Dialect, len(s.names), text)
+	if err == nil && survey.Multiline && v.decode {
+		// Decoding would turn CRLF inside a value into LF, and UTF-8 needs none.
+		if raw, _ := readHead(ctx, f, verdict{layout: v.layout}); bytes.HasPrefix(raw, []byte("\uFEFF")) && bytes.Contains(raw, []byte("\r\n")) {
+			v.decode = false
+			survey, err = textprep.SurveyRows(format.Dialect, len(s.names), text)
+		}
+	}
 	if wrong := s.checkHeader(survey.Skipped, format.Header); wrong != nil {
 		return v, wrong
 	}

@@ -132,12 +132,13 @@ type scanner struct {
 
 // table is a table's definition, parsed.
 type table struct {
-	fields     []hive.Field      // in the files
-	names      []string          // of the fields, in lower case
-	types      [sha256.Size]byte // a digest of the fields' types
-	keys       []partition.Key
-	format     *serde.Format
-	projection *partition.Projection // nil if the partitions are in the catalog
+	fields      []hive.Field                    // in the files
+	names       []string                        // of the fields, in lower case
+	types       [sha256.Size]byte               // a digest of the fields' types
+	numericKeys map[string]textprep.NumberKinds // see serde.NumericKeys
+	keys        []partition.Key
+	format      *serde.Format
+	projection  *partition.Projection // nil if the partitions are in the catalog
 }
 
 func parseTable(in *catalog.TableInput) (*table, error) {
@@ -158,6 +159,7 @@ func parseTable(in *catalog.TableInput) (*table, error) {
 	for _, f := range t.fields {
 		t.names = append(t.names, strings.ToLower(f.Name))
 	}
+	t.numericKeys = serde.NumericKeys(t.fields)
 	t.types = sha256.Sum256([]byte(serde.TypeSQL(&hive.Type{Kind: hive.Struct, Fields: t.fields})))
 	keys, err := serde.ParseColumns(in.PartitionKeys)
 	if err != nil {

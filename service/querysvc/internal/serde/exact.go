@@ -3,8 +3,10 @@ package serde
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // These expressions accept what the crawler takes for a number, and what its type keeps unchanged. DuckDB's
@@ -16,7 +18,7 @@ const (
 
 	// This is hive.FitsDouble. The second argument is the double, and the third the significant digits of the text.
 	exactDoubleSQL = `CASE WHEN strlen(%[1]s) <= 15 AND (%[1]s >= '1' AND %[1]s < ':' OR prefix(%[1]s, '0.') OR %[1]s >= '-1' AND %[1]s < '-:')` +
-		` AND NOT contains(%[1]s, '_') AND isfinite(%[2]s) AND %[2]s <> 0 THEN %[2]s` +
+		` AND NOT contains(%[1]s, '_') AND NOT contains(%[1]s, 'e') AND NOT contains(%[1]s, 'E') THEN %[2]s` +
 		` WHEN CAST(%[2]s AS VARCHAR) = %[1]s OR %[1]s = '0' OR trim(%[1]s) IN ('NaN', 'Infinity', '-Infinity') THEN %[2]s` +
 		` WHEN regexp_matches(%[1]s, '^ *-?(0|[1-9]\d*) *$') THEN CASE WHEN abs(TRY_CAST(%[1]s AS HUGEINT)) <= 9007199254740992 THEN %[2]s END` +
 		` WHEN regexp_matches(%[1]s, '^ *-?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)? *$') AND isfinite(%[2]s) AND %[3]s IN (%[4]s, %[5]s) THEN %[2]s END`
@@ -27,6 +29,31 @@ const (
 	exactBooleanSQL = `CASE WHEN %[1]s = 'true' THEN true WHEN %[1]s = 'false' THEN false` +
 		` WHEN lower(trim(%[1]s)) IN ('true', 'false') THEN lower(trim(%[1]s)) = 'true' END`
 )
+
+func isNumericKey(f hive.Field) bool {
+	return (f.Type.Kind == hive.BigInt || f.Type.Kind == hive.Double) &&
+		!strings.ContainsFunc(f.Name, func(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(`"\,}`, r) })
+}
+
+// NumericKeys returns the names of the bigint and double columns and fields in lower case, with the kinds
+// that each name has. It leaves out names that a quick search of JSON text could miss.
+func NumericKeys(fields []hive.Field) map[string]textprep.NumberKinds {
+	keys := map[string]textprep.NumberKinds{}
+	var add func(t *hive.Type)
+	add = func(t *hive.Type) {
+		if t.Element != nil {
+			add(t.Element)
+		}
+		for _, f := range t.Fields {
+			if name := strings.ToLower(f.Name); isNumericKey(f) {
+				keys[name] = textprep.NumberKinds{Integer: keys[name].Integer || f.Type.Kind == hive.BigInt, Double: keys[name].Double || f.Type.Kind == hive.Double}
+			}
+			add(f.Type)
+		}
+	}
+	add(&hive.Type{Fields: fields})
+	return keys
+}
 
 // guessed reports whether a crawler chose the type of the column that is being converted.
 func (b *builder) guessed() bool { return b.Crawled || slices.Contains(b.addedByCrawler, b.column) }

@@ -24,7 +24,7 @@ func (b *builder) json(columns []hive.Field) string {
 	var types []string
 	list := b.selectList(columns, func(_ int, c hive.Field) string {
 		key := duckdb.Identifier(b.keys(c, true)[0])
-		stored, value := b.native(c.Type, key)
+		stored, value := b.nativeField(c, key)
 		types = append(types, key+": "+duckdb.Literal(stored))
 		return value
 	})
@@ -67,6 +67,14 @@ func (b *builder) matchesNatively(fields []hive.Field, top bool) bool {
 	return true
 }
 
+// nativeField is native for a column or a field of a struct. It leaves numbers that are known to be plain to DuckDB.
+func (b *builder) nativeField(f hive.Field, v string) (stored, value string) {
+	if _, mapped := b.mappings[strings.ToLower(f.Name)]; b.from.PlainNumbers && isNumericKey(f) && !mapped {
+		return TypeSQL(f.Type), v
+	}
+	return b.native(f.Type, v)
+}
+
 // native returns the type in which read_json should read a value, and the expression that converts
 // v from that type.
 func (b *builder) native(t *hive.Type, v string) (stored, value string) {
@@ -89,7 +97,7 @@ func (b *builder) native(t *hive.Type, v string) (stored, value string) {
 		var types []string
 		value = "CASE WHEN " + v + " IS NOT NULL THEN " + packStruct(t.Fields, func(_ int, f hive.Field) string {
 			key := b.keys(f, false)[0]
-			stored, value := b.native(f.Type, b.spend(v+"["+duckdb.Literal(key)+"]"))
+			stored, value := b.nativeField(f, b.spend(v+"["+duckdb.Literal(key)+"]"))
 			types = append(types, duckdb.Identifier(key)+" "+stored)
 			return value
 		}) + " END"

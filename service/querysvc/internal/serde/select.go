@@ -29,6 +29,8 @@ type Layout struct {
 	Array        bool // a JSON file is one array of records
 	Lines        bool // a JSON file seems to have one record on each line
 	Standardized bool // a CSV file is the output of Dialect.Standardize
+	// PlainNumbers says that in a JSON file all values of NumericKeys fit their types without a conversion.
+	PlainNumbers bool
 	// Fractional has the integer columns that a Parquet file stores with fractions, each between NUL bytes.
 	Fractional string
 	Quoted     bool // a CSV file has quoted fields; it is set only with Format.GuessQuoting
