@@ -10,26 +10,33 @@ import (
 
 	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/service/internal/textprep"
-	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
 )
 
-// inspectCrawled reads a whole text file of a crawled table. The crawler saw only the file's beginning, or
-// nothing of a newer file, so its choices must be checked where DuckDB would misread the file without an error.
-func (s *scanner) inspectCrawled(ctx context.Context, f *file, v verdict) (_ verdict, err error) {
-	switch format := f.folder.format; {
-	case v.layout.Kind == serde.JSON && !format.IgnoreMalformed:
-		var numbers textprep.Numbers
-		err = withText(ctx, f, v, func(text io.Reader) (err error) {
-			numbers, err = textprep.CheckNumbers(text, s.numericKeys)
-			return err
-		})
-		v.longNumbers, v.rewrite, v.layout.PlainNumbers = numbers.Long, v.rewrite || numbers.Long, !numbers.Unusual
-	case v.layout.Kind == serde.CSV && format.GuessQuoting:
-		return s.inspectRows(ctx, f, v)
-	}
+// A crawler saw only the beginning of a file, or nothing of a newer one. The functions in this file read
+// whole files, to check its choices where DuckDB would misread a file without an error.
+
+// inspectNumbers also serves declared tables with long decimals, which the lenient reader would round.
+func (s *scanner) inspectNumbers(ctx context.Context, f *file, v verdict) (verdict, error) {
+	var numbers textprep.Numbers
+	err := withText(ctx, f, v, func(text io.Reader) (err error) {
+		numbers, err = textprep.CheckNumbers(text, s.numericKeys)
+		return err
+	})
+	v.longNumbers, v.rewrite, v.layout.PlainNumbers = numbers.Long, v.rewrite || numbers.Long, !numbers.Unusual
 	return v, err
 }
 
+func hasLongDecimal(fields []hive.Field) bool {
+	return slices.ContainsFunc(fields, func(f hive.Field) bool {
+		t := f.Type
+		for t.Element != nil {
+			t = t.Element
+		}
+		return t.Kind == hive.Decimal && t.Precision > hive.DoubleDigits && t.Scale > 0 || hasLongDecimal(t.Fields)
+	})
+}
+
+// inspectRows finds how a file is quoted, and rejects it if its rows do not fit the columns.
 func (s *scanner) inspectRows(ctx context.Context, f *file, v verdict) (verdict, error) {
 	format := f.folder.format
 	head, err := readHead(ctx, f, v)

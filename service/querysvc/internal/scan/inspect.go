@@ -33,8 +33,7 @@ type verdict struct {
 	decode  bool // the text has a byte-order mark, or is not in UTF-8
 	rewrite bool // DuckDB cannot read the file as it is
 
-	// Only the files of crawled tables have these.
-	survey      *textprep.Survey // of delimited text that must be rewritten
+	survey      *textprep.Survey // of a crawled table's delimited text that must be rewritten
 	longNumbers bool             // JSON has numbers that DuckDB would round
 }
 
@@ -52,8 +51,10 @@ func (s *scanner) verdict(ctx context.Context, f *file) (v verdict, err error) {
 	v, err = inspect(ctx, f, columns)
 	if err == nil && v.layout.Kind == serde.Parquet {
 		v, err = s.inspectParquet(f, v)
-	} else if err == nil && format.Crawled {
-		v, err = s.inspectCrawled(ctx, f, v)
+	} else if err == nil && v.layout.Kind == serde.JSON && !format.IgnoreMalformed && (format.Crawled || hasLongDecimal(s.fields)) {
+		v, err = s.inspectNumbers(ctx, f, v)
+	} else if err == nil && v.layout.Kind == serde.CSV && format.GuessQuoting {
+		v, err = s.inspectRows(ctx, f, v)
 	}
 	if err == nil && old && v.layout.Compression == textprep.Gzip && !v.rewrite {
 		// DuckDB 1 reads a truncated gzip file without an error.
@@ -156,7 +157,7 @@ func inspectCSV(ctx context.Context, f *file, v verdict, head []byte, columns []
 		}
 	}
 	if f.folder.format.GuessQuoting {
-		return v, nil // inspectCrawled follows
+		return v, nil // inspectRows follows
 	}
 	if header := reorderedHeader(head, d, columns); header != nil {
 		return v, fmt.Errorf("its header has the table's columns in another order (%.300s), but CSV is read by position", strings.Join(header, ", "))

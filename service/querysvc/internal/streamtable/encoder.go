@@ -89,6 +89,10 @@ func (e *encoder) add(ctx context.Context, stored *shardscan.Record) error {
 	return nil
 }
 
+// nonFinite replaces the numbers that Python writes and JSON lacks with text of the same length, which is valid
+// only as a value or inside a string.
+var nonFinite = strings.NewReplacer("NaN", "[ ]", "-Infinity", "[       ]", "Infinity", "[      ]")
+
 // split writes a row for each JSON object at the start of data, and one for any other text after them.
 func (e *encoder) split(r *shardscan.Record, data []byte) error {
 	if !utf8.Valid(data) {
@@ -97,7 +101,7 @@ func (e *encoder) split(r *shardscan.Record, data []byte) error {
 	if isObject := bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")); !isObject || json.Valid(data) {
 		return e.row(r, data, isObject)
 	}
-	for d := json.NewDecoder(bytes.NewReader(data)); ; {
+	for d := json.NewDecoder(strings.NewReader(nonFinite.Replace(string(data)))); ; {
 		var object json.RawMessage
 		switch rest := bytes.TrimLeft(data[d.InputOffset():], " \t\r\n"); {
 		case len(rest) == 0:
@@ -105,7 +109,7 @@ func (e *encoder) split(r *shardscan.Record, data []byte) error {
 		case rest[0] != '{' || d.Decode(&object) != nil:
 			return e.row(r, rest, false)
 		}
-		if err := e.row(r, object, true); err != nil {
+		if err := e.row(r, data[int(d.InputOffset())-len(object):d.InputOffset()], true); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/internal/hive"
 )
 
-// normalize appends a valid JSON object to line, without white space and with keys in lower case. It
+// normalize appends a valid JSON object, which may have NaN and Infinity, to line, without white space and with keys in lower case. It
 // appends the object's shape to shape: the same text with the original keys, and with one fixed value
 // for each type.
 func normalize(line, shape, object []byte) (_, _ []byte) {
@@ -23,6 +23,9 @@ func normalize(line, shape, object []byte) (_, _ []byte) {
 			} else {
 				line, shape = appendValue(line, token), append(shape, `""`...)
 			}
+		case c == 'N' || c == 'I' || c == '-' && object[1] == 'I':
+			token = object[:bytes.IndexAny(object, ",]} \t\r\n")]
+			line, shape = append(line, token...), append(shape, "0.5"...)
 		case c == '-' || '0' <= c && c <= '9':
 			token = object[:bytes.IndexAny(object, ",]} \t\r\n")]
 			line, shape = appendNumber(line, shape, token)

@@ -25,6 +25,28 @@ func TestSchemaIsBounded(t *testing.T) {
 	t.Error("4 MB of distinct keys were accepted")
 }
 
+func TestValuesAreKept(t *testing.T) {
+	var out bytes.Buffer
+	e := newEncoder(&out, nil)
+	record := ` {"x": NaN, "s": "NaN", "id": 18446744073709551615} {"x": -Infinity, "p": 0.12345678901234567891, "k": 1, "K": 2}`
+	if err := e.split(&shardscan.Record{}, []byte(record)); err != nil {
+		t.Fatal(err)
+	}
+	const want = `{"r":{"x":NaN,"s":"NaN","id":18446744073709551615}}
+{"r":{"x":-Infinity,"p":"0.12345678901234567891","k":1,"k":2}}
+`
+	if out.String() != want {
+		t.Errorf("got %s", &out)
+	}
+	var columns string
+	for _, c := range e.schema.Columns() {
+		columns += c.Name + " " + c.Type + "; "
+	}
+	if columns != "x double; s string; id decimal(38,0); p string; k bigint; " || e.twinNames()["K"] != "k_2" {
+		t.Errorf("got the columns %s and the twins %v", columns, e.twinNames())
+	}
+}
+
 // FuzzNormalize checks that a record, its normal form and its shape all have the same columns.
 func FuzzNormalize(f *testing.F) {
 	f.Add([]byte("{ \"A\" :\n[1, -2e3, null], \"\\u00c9\": {\"B\\\"\": \"x\\\\\", \"c\": 99999999999999999999}, \"d\": true, \"e\": \"\\ud800\"} "))
