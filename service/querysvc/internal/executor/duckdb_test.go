@@ -140,7 +140,7 @@ func TestStreamAsTable(t *testing.T) {
 	arrived, _ := f.print(t.Context(), all(`SELECT "$arrival_time" AS t FROM "web-logs"`))
 	first, err := time.Parse("t:timestamp\n2006-01-02 15:04:05.000\n", arrived)
 	f.Must(err)
-	f.Put("Web-logs", "{\n\"n\": 2.5, \"N\": 9, \"v\": [true]}", `{"n":3,"r":1}{"n":4} rest`)
+	f.Put("Web-logs", "{\n\"n\": 2.5, \"n\": 9, \"v\": [true]}", `{"n":3,"r":1}{"n":4} rest`)
 	put(string(packing.Join([]client.Record{{PartitionKey: "x", Data: packing.Compress([]byte(`{"n":5}` + strings.Repeat(" ", 999)))}, {PartitionKey: "y", Data: []byte("\xff")}})))
 
 	f.expect(t, all(`SELECT n, w.user.name, v, r, COLUMNS('data') FROM "web-logs" w ORDER BY ALL`),
@@ -151,6 +151,9 @@ func TestStreamAsTable(t *testing.T) {
 	f.expect(t, over(first.Add(time.Millisecond), time.Time{}, `SELECT count(*) FROM "web-logs" WHERE n = 1`), "\n0\n")
 	f.expect(t, over(first.Add(time.Hour), first, `FROM "web-logs"`), "error: the time range ends before it begins")
 	f.expect(t, all(`CREATE TABLE saved WITH (location = 's3://lake/saved') AS SELECT a.n FROM "web-logs" a JOIN "web-logs" b USING (n)`), "5 rows in")
+	put(`{"n":6,"N":7}`) // from here on, the first record's N is not n either
+	f.expect(t, all(`SELECT sum(n), sum(n_2) FROM "web-logs"`), "\n20.5|8\n")
+	f.expect(t, all(`SELECT "N" FROM "web-logs"`), `the key "N" is column n_2`)
 	elsewhere := all(`FROM "web-logs"`)
 	elsewhere.Caller.Account = "222222222222"
 	f.expect(t, elsewhere, "error: stream 222222222222/us-east-1/Web-logs not found")
