@@ -10,14 +10,20 @@ import json
 import os
 import pathlib
 import socket
+import struct
 import subprocess
+import urllib.parse
+import urllib.request
 import zipfile
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 import pytest
 from analytics import COPY, ROLE, SESSION, Functions, output, reference, runnel, source
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
 from botocore.config import Config
+from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 from conftest import ACCOUNT, active, new_name, until
 from nodes import Node, running
@@ -59,6 +65,21 @@ class Caller:
         if done.returncode:
             raise Refused(done.stderr)
         return done.stdout
+
+    def browse(self) -> None:
+        """Signs in to the console, and reads the stream orders as its Records page does."""
+        console, headers = self.node.endpoint + "/_console/", {"X-Runnel-Console": "1"}
+        sign_in = AWSRequest("POST", console + "session", headers)
+        SigV4Auth(Credentials(self.key["id"], self.key["secret"]), "runnel-console", self.region).add_auth(sign_in)
+        browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+        browser.open(urllib.request.Request(sign_in.url, headers=dict(sign_in.headers), method="POST")).close()
+        name = f"{ACCOUNT}/{self.region}/orders".encode()
+        frame = struct.pack(">BIBB", 0, len(name) + 2, 0x0A, len(name)) + name  # a gRPC-Web frame with protobuf field 1
+        headers["Content-Type"] = "application/grpc-web+proto"
+        with browser.open(urllib.request.Request(console + "api/runnel.v1.BrowseService/BrowseRecords", frame, headers)) as response:
+            answer = urllib.parse.unquote(f"{response.headers}{response.read()}")
+        if '{"n": 1}' not in answer:
+            raise Refused(answer)
 
     def query(self, sql: str, **more: Any) -> str:
         query = self.athena.start_query_execution(QueryString=sql, **more)["QueryExecutionId"]
@@ -321,6 +342,7 @@ ROWS = [
         lambda c: c.kinesis.subscribe_to_shard(ConsumerARN=c.consumer(), ShardId="shardId-000000000000", StartingPosition={"Type": "LATEST"})["EventStream"].close()),
     Row("gRPC Subscribe", [allow("kinesis:*")], deny("kinesis:SubscribeToShard kinesis:GetRecords", ORDERS),
         lambda c: c.cli("tail", "orders", "--from", "horizon", "--no-follow")),
+    Row("browsing", [allow("kinesis:Get*")], READING, Caller.browse),
     Row("gRPC region", [allow("kinesis:*")], REGIONAL, lambda c: c.cli("put", "orders", "--random-key", stdin='{"n": 1}\n')),
     Row("trigger, stream", TRIGGERS, READING, Caller.trigger),
     Row("trigger, consumer", TRIGGERS, deny("kinesis:Get* kinesis:SubscribeToShard", ORDERS), lambda c: c.trigger(c.consumer())),
