@@ -153,7 +153,7 @@ func TestStreamAsTable(t *testing.T) {
 	f.expect(t, all(`CREATE TABLE saved WITH (location = 's3://lake/saved') AS SELECT a.n FROM "web-logs" a JOIN "web-logs" b USING (n)`), "5 rows in")
 	put(`{"n":6,"N":7}`) // from here on, the first record's N is not n either
 	f.expect(t, all(`SELECT sum(n), sum(n_2) FROM "web-logs"`), "\n20.5|8\n")
-	f.expect(t, all(`SELECT "N" FROM "web-logs"`), `the key "N" is column n_2`)
+	f.expect(t, all(`SELECT "N" FROM "web-logs"`), `error: stream Web-logs: the key "N" is column n_2`)
 	elsewhere := all(`FROM "web-logs"`)
 	elsewhere.Caller.Account = "222222222222"
 	f.expect(t, elsewhere, "error: stream 222222222222/us-east-1/Web-logs not found")
