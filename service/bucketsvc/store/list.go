@@ -49,6 +49,9 @@ func (b *Bucket) List(ctx context.Context, q Query) (Page, error) {
 		return Page{}, err
 	}
 	defer func() { <-b.store.listings }()
+	if top != "" && errors.Is(b.checkKey(top), errSpelling) {
+		return Page{}, nil
+	}
 	l := &lister{Query: q, bucket: b, from: max(q.Prefix, q.After+"\x00")}
 	l.page.Epoch = uint64(b.store.index.Resume(dirindex.Epoch(q.Epoch)))
 	if group := q.Group(q.After); group != "" {

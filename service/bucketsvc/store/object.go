@@ -60,7 +60,7 @@ func (o *Object) Send(w io.Writer, offset, length int64) (int64, error) {
 
 // Open opens an object, which the caller must close.
 func (b *Bucket) Open(key string) (*Object, error) {
-	if err := CheckKey(key); err != nil {
+	if err := b.checkKey(key); err != nil {
 		return nil, err
 	}
 	parent, name := split(key)

@@ -47,7 +47,7 @@ func (b *Bucket) put(ctx context.Context, info Info, body Body, c Condition) (In
 // precheck rejects a write before its data is transferred. The condition is checked again under the lock.
 func (b *Bucket) precheck(key string, c Condition) error {
 	if c == (Condition{}) {
-		return CheckKey(key)
+		return b.checkKey(key)
 	}
 	o, err := b.current(key, c)
 	o.Close()

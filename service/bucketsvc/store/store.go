@@ -69,6 +69,7 @@ type Store struct {
 	statfs   func(fd int, st *unix.Statfs_t) error
 	setxattr func(fd int, name string, value []byte, flags int) error
 	sync     func(*os.File) error
+	lookup   func(dir folder, name string) (*unix.Stat_t, error)
 }
 
 // Open opens an existing directory. It writes nothing.
@@ -83,7 +84,7 @@ func Open(dir string) (*Store, error) {
 	}
 	s := &Store{
 		root: root, top: folder{top}, pipelines: make(chan struct{}, 8), listings: make(chan struct{}, 16),
-		statfs: unix.Fstatfs, setxattr: unix.Fsetxattr, sync: (*os.File).Sync,
+		statfs: unix.Fstatfs, setxattr: unix.Fsetxattr, sync: (*os.File).Sync, lookup: folder.stat,
 	}
 	s.durable.open = map[folderEntry]folder{}
 	s.index = dirindex.New(s.scratch)
