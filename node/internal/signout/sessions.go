@@ -25,6 +25,7 @@ const timeout = 10 * time.Second
 var (
 	errRevoked   = &auth.Error{Code: auth.CodeUnrecognized, Message: "You have signed out of this session. Sign in with an access key."}
 	errNoLeader  = stream.Errorf(stream.CodeUnavailable, "this node cannot reach the leader of the cluster's metadata, which knows the revoked sessions")
+	errTooOften  = stream.Errorf(stream.CodeUnavailable, "too many sessions of this access key are signing out at once")
 	errOldFormat = stream.Errorf(stream.CodeValidation, `revoking a session needs format version %d; upgrade every node, then run "runnel cluster finalize"`, metadata.VersionRepair)
 )
 
@@ -41,6 +42,7 @@ type Metadata interface {
 type Sessions struct {
 	meta Metadata
 	auth auth.Config
+	pace pacer
 }
 
 // New returns the sessions of the access keys in cfg.
@@ -49,7 +51,7 @@ func New(meta Metadata, cfg auth.Config) *Sessions {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	return &Sessions{meta, cfg}
+	return &Sessions{meta: meta, auth: cfg}
 }
 
 // revocable reports whether every node knows the format of session IDs and revocations.
@@ -173,6 +175,8 @@ func (s *Sessions) revoke(ctx context.Context, session *auth.Session, token stri
 		return errOldFormat
 	case covers(doc, session, token):
 		return nil
+	case !s.pace.allow(session.Caller.AccessKeyID, s.auth.Now()):
+		return errTooOften
 	}
 	list, _ := decode(doc) // covers has decoded it
 	list.dropExpired(s.auth.Now())

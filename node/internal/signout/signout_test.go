@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
@@ -147,6 +148,30 @@ func TestRevocationsAreBoundedAndExpire(t *testing.T) {
 	if w.must(w.sweep(t.Context())); len(w.docs) > 0 {
 		t.Error("the document of a deleted key stays")
 	}
+}
+
+func TestOneKeyCannotFloodTheMetadata(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.auth.Now, w.keys["BOB"] = time.Now, auth.Key{Secret: "other"}
+		const count = 20
+		begun := time.Now()
+		for range count {
+			token := w.signIn()
+			if w.must(w.signOut(token)); w.valid(token) {
+				t.Fatal("a sign-out that had to wait has not revoked its session")
+			}
+		}
+		took := time.Since(begun)
+		if took < (count-1)*writeInterval {
+			t.Errorf("%d writes took only %s", count, took)
+		}
+		other, err := w.Begin(t.Context(), &auth.Caller{AccessKeyID: "BOB"})
+		w.must(err)
+		if w.must(w.signOut(other)); time.Since(begun) != took {
+			t.Error("another key has had to wait")
+		}
+	})
 }
 
 // No change to a revoked token, such as another ID or none, makes it valid again.
