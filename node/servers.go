@@ -65,7 +65,6 @@ func (n *Node) serveAdmin() {
 	s.admin = &http.Server{
 		Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
-		BaseContext: origin.BaseContext,
 	}
 	s.run(n, "admin", func() error { return s.admin.Serve(l) })
 }

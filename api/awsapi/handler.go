@@ -166,7 +166,9 @@ func (h *Handler) serveOther(a *answer, r *http.Request) bool {
 	}
 	// Browsers send GET without an Origin. A verified signature makes that harmless.
 	err := h.origins.CheckRead(r)
-	if err == nil && to.api.Protocol == RESTXML { // a client must not be able to write objects that it cannot read
+	// Athena's GET routes return the content of buckets too. S3 writes are included, so that no client
+	// stores objects that it cannot read.
+	if err == nil && (to.api.Protocol == RESTXML || to.api.Protocol == RESTJSON && r.Method == http.MethodGet) {
 		err = h.origins.CheckForeignHost(r)
 	}
 	if err != nil && (!h.guard.Decides() || to.op != nil && to.op.Public) {

@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/origin"
 	"github.com/runnel-io/runnel/internal/tracing/otlp"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
@@ -189,6 +190,7 @@ func startNode(ctx context.Context, std stdio, cfg *config.Node, nc node.Config,
 			nc.Peer = *l.to
 		}
 	}
+	nc.HTTP = origin.Named(nc.HTTP, cfg.HTTP)
 	advertise(&nc)
 	if cfg.TraceTo != "" {
 		if nc.Trace, err = otlp.Open(ctx, otlp.Config{Endpoint: cfg.TraceTo, Sampled: cfg.TraceSample, Version: buildVersion(), Logger: nc.Logger}); err != nil {

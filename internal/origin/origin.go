@@ -2,8 +2,8 @@
 //
 // A node on loopback is reachable by every page that its user opens, either across origins or,
 // after DNS rebinding, under the page's own host name. Pages served from loopback are allowed;
-// the operator lists any others. The checks of the Host header also apply to clients that are not
-// browsers, because a page can pose as one.
+// the operator lists any others. MayBeRebound, CheckHost and CheckForeignHost also apply to clients that
+// are not browsers, because a page can pose as one.
 package origin
 
 import (
@@ -78,11 +78,6 @@ func (p Policy) CheckOrigin(r *http.Request) error {
 // CheckRead is CheckOrigin for a server that responds to GET, which browsers may send without
 // an Origin header.
 func (p Policy) CheckRead(r *http.Request) error {
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		if err := p.CheckForeignHost(r); err != nil {
-			return err
-		}
-	}
 	if p.all || r.Header.Get("Origin") != "" || !fromBrowser(r) {
 		return p.CheckOrigin(r)
 	}

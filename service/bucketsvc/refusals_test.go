@@ -35,15 +35,17 @@ func TestForeignHostOnLoopback(t *testing.T) {
 	s3.expect("PUT /lake", "", 200, "")
 	s3.expect("PUT /lake/k", "private", 200, "")
 	const foreign = "rebound.example.net:4567"
-	for _, request := range []string{"GET /lake/k", "GET /lake?uploads", "PUT /lake/k", "DELETE /lake/k", "GET /?Action=ListMetrics&Version=2010-08-01"} {
+	for _, request := range []string{"GET /lake/k", "GET /lake?uploads", "PUT /lake/k", "DELETE /lake/k"} {
 		s3.expectForHost(foreign, request, 403, "--cors-origin")
 	}
 	s3.expectForHost(foreign, "HEAD /lake/k", 403, "")
-	admin.expectForHost(foreign, "GET /metrics", 403, "--cors-origin")
-	admin.expectForHost(foreign, "GET /healthz", 200, "alive")
+	s3.expectForHost(foreign, "GET /query-executions/1/results?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=K/20260101/us-east-1/athena/aws4_request"+
+		"&X-Amz-Date=20260101T000000Z&X-Amz-Expires=60&X-Amz-SignedHeaders=host&X-Amz-Signature="+strings.Repeat("0", 64), 403, "--cors-origin")
+	// Monitors reach a node through proxies, under any name.
+	admin.expectForHost(foreign, "GET /metrics", 200, "runnel_")
+	s3.expectForHost(foreign, "GET /?Action=GetCallerIdentity&Version=2011-06-15", 200, "<Account>")
 	for _, host := range []string{"runnel", "proxy.example.com", "s3.localhost.localstack.cloud:4566"} {
 		s3.expectForHost(host, "GET /lake/k", 200, "private")
-		admin.expectForHost(host, "GET /metrics", 200, "runnel_")
 	}
 }
 
