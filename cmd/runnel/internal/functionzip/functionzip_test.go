@@ -75,10 +75,17 @@ func TestPack(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(in("f.zip"), folder.Zip, 0o600))
 
-	if got := string(folder.source("link")); got != "x" {
+	p := newPacker()
+	must(t, p.addLink("link", "app.py"))
+	linked, err := p.finish(p.add(os.DirFS(dir), "f/app.py", "app.py"))
+	must(t, err)
+	must(t, os.WriteFile(in("linked.zip"), linked, 0o600))
+	code, err := Pack(in("linked.zip"))
+	must(t, err)
+	if got := string(code.source("link")); got != "x" {
 		t.Errorf("the source behind a link is %q", got)
 	}
-	const contents = "app.py:644 lib/.libs/a:644 lib/up:1000000777 link:1000000777 settings:644 "
+	const contents = "app.py:644 lib/.libs/a:644 lib/up:1000000777 link:644 settings:644 "
 	for name, want := range map[string]string{"f": contents, "f.zip": contents, "f/app.py": "app.py:644 ", "tool": "bootstrap:755 "} {
 		code, err := Pack(in(name))
 		must(t, err)

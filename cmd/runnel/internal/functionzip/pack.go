@@ -101,15 +101,16 @@ func skipped(name string) bool {
 	return name != "." && name[0] == '.' || filepath.Base(name) == "__pycache__"
 }
 
-// packedTarget returns the target of a link that also works inside the zip file. Such links stay
-// links, because Node.js looks for a module's dependencies beside its real path.
+// packedTarget returns the target of a link to a packed directory. Such links stay links, because Node.js
+// looks for a module's dependencies beside its real path. A link to a file is packed as a copy: the file
+// then finds the neighbours of the link, and nodes that reject links accept the zip file.
 func packedTarget(root *os.Root, name string) (string, bool) {
 	target, err := root.Readlink(name)
 	if err != nil {
 		return "", false
 	}
-	_, err = root.Stat(name)
-	return target, err == nil && !skipped(filepath.Join(filepath.Dir(name), target))
+	info, err := root.Stat(name)
+	return target, err == nil && info.IsDir() && !skipped(filepath.Join(filepath.Dir(name), target))
 }
 
 func (p *packer) addLink(name, target string) error {
