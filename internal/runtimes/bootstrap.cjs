@@ -103,8 +103,12 @@ function newContext(headers) {
   };
 }
 
+// A handler such as `(event) => https.get(...)` returns its request or timer by accident.
+const isPendingWork = (value) => typeof value?.on === "function" || typeof value?.unref === "function";
+
 // The first outcome that a handler reports counts. A handler that reports none is finished when it has
-// nothing left to wait for. Before Node.js 24, Lambda ignores a returned value that is not a promise.
+// nothing left to wait for, and its result is the value that it returned. Lambda drops that value before
+// Node.js 24, but functions written for Runnel rely on it.
 function invoke(handler, event, context) {
   let onEmptyLoop;
   return new Promise((resolve, reject) => {
@@ -127,7 +131,7 @@ function invoke(handler, event, context) {
     const returned = handler(event, Object.assign(context, { done: (error, value) => settle(error, value), succeed, fail }), callback);
     promised = typeof returned?.then === "function";
     if (promised) returned.then(succeed, since24 ? reject : fail);
-    else if (since24 && handler.length < 3) succeed(returned);
+    else if (!reported && handler.length < 3 && !isPendingWork(returned)) result = returned;
   }).finally(() => process.off("beforeExit", onEmptyLoop));
 }
 

@@ -66,7 +66,7 @@ class LambdaContext:
             given = json.loads(text)
             self._w3c, client = given.get("w3c"), given.get("client")
             if client is not None:
-                client = SimpleNamespace(**{name: client.get(name) for name in CLIENT_FIELDS})
+                client = SimpleNamespace(**{**dict.fromkeys(CLIENT_FIELDS), **client})
             self.client_context = SimpleNamespace(custom=given.get("custom"), env=given.get("env"), client=client)
         self._deadline_ms = int(headers["Lambda-Runtime-Deadline-Ms"])
 
@@ -131,7 +131,8 @@ def encode(value: Any, parents: set[int]) -> str:
     if id(value) in parents:
         raise ValueError("Circular reference detected")
     parents.add(id(value))
-    members = value._asdict() if callable(getattr(value, "_asdict", None)) else value
+    # Ask the type, because a dict with attribute access may raise KeyError for an unknown name.
+    members = value._asdict() if callable(getattr(type(value), "_asdict", None)) else value
     if isinstance(members, dict):
         text = "{" + ", ".join([f"{encode_key(k)}: {encode(v, parents)}" for k, v in members.items()]) + "}"
     elif isinstance(value, (list, tuple)):

@@ -60,5 +60,12 @@ function inModulePackage(dir) {
 exports.loadFile = (file) => {
   const isModule = file.endsWith(".mjs") || (file.endsWith(".js") && inModulePackage(path.dirname(file)));
   installHook(isModule);
-  return isModule ? import(pathToFileURL(file)) : require(file);
+  if (isModule) return import(pathToFileURL(file));
+  try {
+    return require(file);
+  } catch (error) {
+    // Node.js also recognizes an ES module by its syntax, but cannot require one with a top-level await.
+    if (error?.code !== "ERR_REQUIRE_ASYNC_MODULE") throw error;
+    return import(pathToFileURL(file));
+  }
 };

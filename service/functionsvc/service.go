@@ -132,9 +132,9 @@ func (s *Service) open() (err error) {
 	s.runner, err = runner.New(runner.Config{
 		Dir: s.dir, Runtimes: cfg.Runtimes, Readable: cfg.Readable, Hidden: append([]string{deps.DataDir, deps.Delivery.BucketPlace().Dir}, cfg.Hidden...),
 		Processes: cfg.Processes, MemoryBytes: cfg.MemoryBytes, DeniedPorts: deps.DeniedPorts, Logger: env.Logger.With("part", "functions"),
-		Endpoint: func() string { return deps.Endpoint },
-		Output:   func(f *runner.Function, line runner.Line) { s.logs.Append(f.ARN, line.RequestID, line.Text) },
-		Monitor:  monitor,
+		Endpoint: func() string { return deps.Endpoint }, StrictAuth: deps.Guard != nil && deps.Guard.Decides(),
+		Output:  func(f *runner.Function, line runner.Line) { s.logs.Append(f.ARN, line.RequestID, line.Text) },
+		Monitor: monitor,
 	})
 	if err != nil {
 		return err

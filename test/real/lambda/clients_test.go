@@ -135,7 +135,7 @@ func TestNodeAgreesWithAWSClient(t *testing.T) {
 				"[context.awsRequestId, context.logStreamName, context.xRayTraceId, context.getRemainingTimeInMillis(), console.fatal, awslambda].map((v) => typeof v)",
 				"[process.env._X_AMZN_TRACE_ID.slice(0, 7), process.cwd(), __filename]")
 			p.compare(t, p.create(t, runtime, "app.handler", "app.js", "exports.handler = (event) => eval(event)"),
-				"'not a promise'", "throw new Error('at once')", "({ then: (resolve) => { resolve(5); return Promise.resolve() } })")
+				"setTimeout(() => {}, 1), undefined", "throw new Error('at once')", "({ then: (resolve) => { resolve(5); return Promise.resolve() } })")
 			const ok = "async () => 'ok'"
 			for _, c := range [][]string{
 				{"app.handler", "app.js", "require('absent')"},
@@ -154,6 +154,8 @@ func TestNodeAgreesWithAWSClient(t *testing.T) {
 			}
 		})
 	}
+	// The older client drops this value. Runnel keeps it for every runtime.
+	p.compare(t, p.create(t, "nodejs24.x", "app.handler", "app.js", "exports.handler = (event) => event"), "not a promise")
 	p.compare(t, p.create(t, "nodejs22.x", "app.handler", "app.js", "exports.handler = (event, context, callback) => eval(event)"),
 		"callback(null, 1)", "callback()", "callback('no')", "callback(new Error('no'), 1)", "callback(0)", "callback(null, 1); callback(null, 2)",
 		"callback(null, 1); context.succeed(2)", "context.succeed(1); context.fail('late')", "context.fail()", "context.fail({})", "context.done(null, 3)",

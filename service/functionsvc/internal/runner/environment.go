@@ -55,7 +55,6 @@ func reservedVariables(f *Function, dirs paths, apiAddr string) map[string]strin
 	return map[string]string{
 		"_HANDLER":                        f.Handler,
 		"LAMBDA_TASK_ROOT":                dirs.task,
-		"LAMBDA_RUNTIME_DIR":              dirs.runtime,
 		"AWS_LAMBDA_RUNTIME_API":          apiAddr,
 		"AWS_REGION":                      f.Region,
 		"AWS_DEFAULT_REGION":              f.Region,
@@ -74,16 +73,19 @@ func (r *Runner) environment(p *process, runtime runtimes.Runtime) (list []strin
 	f, dirs := p.function, p.paths
 	env := map[string]string{
 		"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": dirs.tmp, "TMPDIR": dirs.tmp, "PWD": dirs.task, "LANG": "C.UTF-8", "TZ": ":UTC",
-		"LD_LIBRARY_PATH":  dirs.task + ":" + filepath.Join(dirs.task, "lib"),
-		"PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1", "PYTHONIOENCODING": "utf-8:backslashreplace",
+		"LD_LIBRARY_PATH":    dirs.task + ":" + filepath.Join(dirs.task, "lib"),
+		"LAMBDA_RUNTIME_DIR": dirs.runtime, // not reserved, because a stored function may set it
+		"PYTHONUNBUFFERED":   "1", "PYTHONDONTWRITEBYTECODE": "1", "PYTHONIOENCODING": "utf-8:backslashreplace",
 		// SDKs send no request without a key. This one works only if the node does not verify signatures.
 		"AWS_ACCESS_KEY_ID": "function", "AWS_SECRET_ACCESS_KEY": "function", "AWS_SESSION_TOKEN": "function",
 		"AWS_EC2_METADATA_DISABLED": "true",
 		// The X-Ray SDKs need these. They send nothing, because no invocation is sampled.
 		"AWS_XRAY_CONTEXT_MISSING": "LOG_ERROR", "AWS_XRAY_DAEMON_ADDRESS": "127.0.0.1:2000",
 	}
-	if f.Environment["AWS_ACCESS_KEY_ID"] != "" {
-		env["AWS_SESSION_TOKEN"] = "" // the node rejects a real key that comes with another's token
+	// A real key is rejected if it comes with another's token. Under strict auth every working key is
+	// real, and the handler may put one into its environment itself.
+	if r.cfg.StrictAuth || f.Environment["AWS_ACCESS_KEY_ID"] != "" {
+		env["AWS_SESSION_TOKEN"] = ""
 	}
 	if r.cfg.Endpoint != nil {
 		env["AWS_ENDPOINT_URL"] = r.cfg.Endpoint()

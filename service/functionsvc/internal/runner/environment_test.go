@@ -20,6 +20,12 @@ func TestLambdaVariables(t *testing.T) {
 	f = x.evaluator()
 	f.Environment = map[string]string{"AWS_ACCESS_KEY_ID": "own"}
 	x.expect(f, "[os.environ['AWS_SESSION_TOKEN']]", "", `[""]`)
+
+	x = newFixture(t, Config{StrictAuth: true})
+	f = x.evaluator()
+	f.Environment = map[string]string{"LAMBDA_RUNTIME_DIR": "/own"}
+	must(t, x.Check(f))
+	x.expect(f, "os.environ['AWS_SESSION_TOKEN'], os.environ['LAMBDA_RUNTIME_DIR']", "", `["", "/own"]`)
 }
 
 func TestInstalledSDKs(t *testing.T) {

@@ -90,6 +90,22 @@ func TestNode(t *testing.T) {
 	x.expect(f, "context.callbackWaitsForEmptyEventLoop = false; setInterval(() => {}, 1000); callback(null, 8)", "", "8")
 }
 
+func TestNodeHandlerWithoutPromise(t *testing.T) {
+	x := newFixture(t, Config{})
+	for _, runtime := range []string{nodejs, "nodejs24.x"} {
+		f := x.function(nodejs, "app.js", "exports.handler = (event, context) => eval(event)")
+		f.Runtime = runtime
+		x.expect(f, "({ total: 15 })", "", `{"total":15}`)
+		x.expect(f, "setTimeout(() => context.succeed(7), 1)", "", "7")
+		x.expect(f, "setTimeout(() => {}, 1)", "", "null")
+	}
+}
+
+func TestPythonDictWithAttributes(t *testing.T) {
+	x := newFixture(t, Config{})
+	x.expect(x.evaluator(), "type('Row', (dict,), {'__getattr__': dict.__getitem__})(id=1)", "", `{"id": 1}`)
+}
+
 func TestNodeModules(t *testing.T) {
 	testenv.IntegrationOnly(t)
 	x := newFixture(t, Config{})
@@ -97,7 +113,11 @@ func TestNodeModules(t *testing.T) {
 	for _, files := range [][]string{{"app.mjs", module}, {"app.js", module, "package.json", `{"type":"module"}`}} {
 		x.expect(x.function(nodejs, append(files, "node_modules/dep/index.js", "module.exports = 42")...), "", "", "42")
 	}
-	nested := x.function(nodejs, "src/app.js", "exports.api = { get: async (event) => event }")
+	// Newer versions of Node.js need no package.json to recognize an ES module.
+	if exec.Command("node", "-e", "process.exit(process.features.require_module ? 0 : 1)").Run() == nil {
+		x.expect(x.function(nodejs, "app.js", module, "node_modules/dep/index.js", "module.exports = 42"), "", "", "42")
+	}
+	nested := x.function(nodejs, "src/app.js", "exports.api = { get: (event) => event }")
 	nested.Handler = "src/app.api.get"
 	x.expect(nested, "echo", "", "echo")
 	for source, want := range map[string]string{

@@ -42,6 +42,8 @@ type Config struct {
 	Hidden []string
 	// Endpoint returns the URL of the node's AWS API, for AWS_ENDPOINT_URL. It may be nil.
 	Endpoint func() string
+	// StrictAuth says that the node verifies the signatures of requests to Endpoint.
+	StrictAuth bool
 	// DeniedPorts returns the TCP ports that functions must not use, in a stable order. A process gets
 	// no further event once they have changed. It may be nil.
 	DeniedPorts func() []uint16
