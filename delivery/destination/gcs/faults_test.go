@@ -96,6 +96,9 @@ func TestUploadFaults(t *testing.T) {
 		"forbidden":       {10, []step{post(429, ""), post(403, "")}, "refused"},
 		"lost, forbidden": {10, []step{post(0, ""), post(403, "")}, "failed"},
 		"policy":          {10, []step{post(412, "conditionNotMet: Request violates constraint 'constraints/gcp.restrictNonCmekServices'")}, "refused"},
+		"bucket setting":  {10, []step{post(412, `{"message":"The token requires that Uniform Bucket Level Access be enabled.","reason":"conditionNotMet"}`)}, "refused"},
+		"generic status":  {10, []step{post(412, `{"message":"The key is disabled.","status":"FAILED_PRECONDITION"}`)}, "refused"},
+		"emulator":        {10, []step{post(412, `{"error":{"code":412,"message":"Precondition failed"}}`)}, ""},
 		"other 412":       {10, []step{post(412, "crc32c validation failed")}, "refused"},
 		"final 201":       {large, []step{post(503, ""), open, firstPart, lastPart(201)}, ""},
 		"partly stored": {large, []step{

@@ -45,14 +45,15 @@ func statusOf(err error) int {
 }
 
 // alreadyExists reports whether an upload has failed its precondition. Servers also return 412 for other
-// reasons, such as a policy of the organization, and those must not pass for a stored object.
+// reasons, such as a policy of the organization or a setting of the bucket, and those must not pass for
+// a stored object. Google gives all of them the reason conditionNotMet, so only the message tells them apart.
 func alreadyExists(err error) bool {
 	e, ok := errors.AsType[*statusError](err)
 	return ok && e.status == http.StatusPreconditionFailed && (e.text == "" || aboutPrecondition.MatchString(e.text) && !aboutPolicy.MatchString(e.text))
 }
 
 var (
-	aboutPrecondition = regexp.MustCompile(`(?i)pre-?condition|conditionNotMet|ifGenerationMatch`)
+	aboutPrecondition = regexp.MustCompile(`(?i)pre-?conditions? (you specified|failed)|ifGenerationMatch`)
 	aboutPolicy       = regexp.MustCompile(`(?i)constraint|policy|enforcement`)
 )
 

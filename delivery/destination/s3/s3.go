@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"sync/atomic"
 	"time"
 
@@ -65,7 +66,7 @@ func (s *Store) Put(ctx context.Context, o destination.Object) error {
 	if err == nil {
 		err = u.finish()
 	}
-	if err == nil || status(err) == http.StatusPreconditionFailed { // it is there
+	if err == nil || alreadyExists(err) {
 		err = nil
 	} else {
 		if refused(err) {
@@ -75,6 +76,15 @@ func (s *Store) Put(ctx context.Context, o destination.Object) error {
 	}
 	return errors.Join(err, u.abort())
 }
+
+// alreadyExists reports whether an upload has failed its precondition. Google's S3-compatible API returns
+// the same status and code when a policy or a setting of the bucket forbids the upload.
+func alreadyExists(err error) bool {
+	e, ok := errors.AsType[smithy.APIError](err)
+	return status(err) == http.StatusPreconditionFailed && (!ok || !aboutSetting.MatchString(e.ErrorMessage()))
+}
+
+var aboutSetting = regexp.MustCompile(`(?i)violates constraint|requires that`)
 
 // regionHint names the bucket's region if S3 has redirected a request that went to another one.
 func regionHint(err error) string {

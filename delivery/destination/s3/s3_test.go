@@ -2,7 +2,9 @@ package s3
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -127,4 +129,24 @@ func TestGet(t *testing.T) {
 
 func TestArchive(t *testing.T) {
 	deliverytest.Archive(t, New(deliverytest.NewBucket(t).Client(), "bucket", ""))
+}
+
+// Google's S3-compatible API returns the error of an existing object for settings that forbid the upload.
+func TestOtherFailedPreconditions(t *testing.T) {
+	for message, exists := range map[string]bool{
+		"At least one of the pre-conditions you specified did not hold":         true,
+		"Request violates constraint 'constraints/gcp.restrictNonCmekServices'": false,
+		"The operation requires that Uniform Bucket Level Access be enabled.":   false,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusPreconditionFailed)
+			fmt.Fprintf(w, "<Error><Code>PreconditionFailed</Code><Message>%s</Message></Error>", message)
+		}))
+		client := s3.New(s3.Options{BaseEndpoint: &server.URL, Region: "auto", UsePathStyle: true, Credentials: aws.AnonymousCredentials{}})
+		o, _ := deliverytest.Content("object", 10)
+		if err := New(client, "bucket", "").Put(t.Context(), o); (err == nil) != exists {
+			t.Errorf("%s: got %v", message, err)
+		}
+		server.Close()
+	}
 }
