@@ -126,14 +126,19 @@ func decimal(of *Type, v raw) (any, error) {
 }
 
 // isFloatNoise reports whether a number differs from its rounded value only as the result of arithmetic
-// on doubles does, such as 0.30000000000000004. A double is printed with at most 17 digits, of which 15 are reliable.
+// on doubles does, such as 0.30000000000000004. exact and rounded are in units of the last decimal place.
 func isFloatNoise(text string, exact *big.Rat, rounded *big.Int) bool {
 	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
-	if len(strings.Trim(strings.Replace(mantissa, ".", "", 1), "+-0")) > 17 {
-		return false
+	digits := len(strings.Trim(strings.Replace(mantissa, ".", "", 1), "+-0"))
+	difference, _ := new(big.Rat).Sub(exact, new(big.Rat).SetInt(rounded)).Float64()
+	difference = math.Abs(difference)
+	// Sums and differences lose more than the last digits: 20 - 19.99 is 0.010000000000001563.
+	if digits >= 13 && difference < 1e-6 {
+		return true
 	}
-	difference := new(big.Rat).Sub(exact, new(big.Rat).SetInt(rounded))
-	return difference.Abs(difference.Quo(difference, exact)).Cmp(big.NewRat(1, 1e15)) <= 0
+	// The noise of a large amount comes closer to the last place. A double has 15 reliable digits of 17.
+	size, _ := exact.Float64()
+	return digits <= 17 && difference < 0.1 && difference <= math.Abs(size)*1e-15
 }
 
 func unpacked(v raw) (any, error) {
