@@ -327,3 +327,28 @@ func TestParseColumns(t *testing.T) {
 		}
 	}
 }
+
+// Spark and other readers of the Glue API ignore projection, so a table that has partitions must get all.
+func TestAddPartitionWithProjection(t *testing.T) {
+	c, _ := newCatalog()
+	ctx := t.Context()
+	must(t, c.CreateDatabase(ctx, home, DatabaseInput{Name: "web"}))
+	must(t, c.CreateTable(ctx, home, "web", TableInput{
+		Name: "clicks", PartitionKeys: []Column{{Name: "day", Type: "int"}}, Parameters: map[string]string{"Projection.Enabled": "TRUE"},
+	}))
+	add := func(day string, want int) {
+		t.Helper()
+		must(t, c.AddPartition(ctx, home, "web", "clicks", []string{day}, "s3://lake/day="+day))
+		if all, _, err := c.Partitions(ctx, home, "web", "clicks"); err != nil || len(all) != want {
+			t.Fatalf("after day %s: %d partitions, %v; want %d", day, len(all), err, want)
+		}
+	}
+	add("1", 0)
+	failed, err := c.CreatePartitions(ctx, home, "web", "clicks", []Partition{{Values: []string{"1"}}})
+	must(t, errors.Join(append(failed, err)...))
+	add("2", 2)
+	for _, day := range []string{"1", "2"} {
+		must(t, c.DeletePartition(ctx, home, "web", "clicks", []string{day}))
+	}
+	add("3", 0)
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -102,6 +103,9 @@ func (c *Catalog) insert(now *content, p Partition) error {
 // AddPartition says that files of a table lie at a location, as who writes them does. The
 // values are those of the partition keys. What is there already stays as it is, so the call
 // may be made for every file.
+//
+// A table with partition projection gets none while it has none, which saves space. If it has some,
+// it gets all: readers that ignore projection, such as Spark, would otherwise miss the new files.
 func (c *Catalog) AddPartition(ctx context.Context, of stream.Realm, database, table string, values []string, location string) error {
 	h, err := c.history(ctx, of, database, table)
 	if err != nil {
@@ -115,11 +119,26 @@ func (c *Catalog) AddPartition(ctx context.Context, of stream.Realm, database, t
 	if _, found := find(there.Partitions, values); found {
 		return nil
 	}
+	if projected(&h.latest().TableInput) {
+		if existing, err := c.cfg.Store.Documents(ctx, place(partitions, of, database, table, h.ID)+"/"); err != nil || len(existing) == 0 {
+			return err
+		}
+	}
 	failed, err := c.CreatePartitions(ctx, of, database, table, []Partition{{Values: values, StorageDescriptor: &StorageDescriptor{Location: location}}})
 	if err == nil && stream.CodeOf(failed[0]) != stream.CodeInUse {
 		err = failed[0]
 	}
 	return err
+}
+
+// projected reports whether queries compute the table's partitions and ignore the registered ones.
+func projected(t *TableInput) bool {
+	for name, value := range t.Parameters {
+		if strings.EqualFold(name, "projection.enabled") && strings.EqualFold(strings.TrimSpace(value), "true") {
+			return true
+		}
+	}
+	return false
 }
 
 // Partitions are those of a table, by their values. What one does not say of its files is

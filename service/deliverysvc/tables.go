@@ -56,7 +56,7 @@ func (f *deliveredFile) register(ctx context.Context, c *catalog.Catalog) error 
 	if stream.CodeOf(err) == stream.CodeNotFound {
 		return nil
 	}
-	if err != nil || len(found.PartitionKeys) == 0 || projected(&found) {
+	if err != nil || len(found.PartitionKeys) == 0 {
 		return err
 	}
 	parts := strings.Split(path.Dir(f.Object), "/")
@@ -76,14 +76,4 @@ func (f *deliveredFile) register(ctx context.Context, c *catalog.Catalog) error 
 		return nil // the right to write to a bucket must not be enough to add files to any table
 	}
 	return c.AddPartition(ctx, f.Realm, f.Database, f.Table, values, at)
-}
-
-// projected reports whether queries compute the table's partitions and ignore the registered ones.
-func projected(t *catalog.Table) bool {
-	for name, value := range t.Parameters {
-		if strings.EqualFold(name, "projection.enabled") && strings.EqualFold(strings.TrimSpace(value), "true") {
-			return true
-		}
-	}
-	return false
 }
