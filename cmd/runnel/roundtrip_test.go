@@ -74,7 +74,7 @@ func TestRoundTrip(t *testing.T) {
 		return reading{query(u, g, "query", "--stream", g.name), g.name + "|record"}
 	})
 	leg("sql", tables, func(u awsUser, g generatedTable) reading {
-		return reading{query(u, g, "sql", "--no-follow"), g.name + "|rejected: .*; in ."}
+		return reading{query(u, g, "sql", "--no-follow"), "rejected: .*column .*; in .|The columns of " + g.name} // a note names the stream too, but excuses no row
 	})
 }
 
@@ -175,6 +175,11 @@ func (r reading) check(t *testing.T, g generatedTable) (whole bool) {
 	}
 	if len(missing) == 0 && r.code == exitOK {
 		return true
+	}
+	for _, row := range g.rows[:g.sampled] {
+		if id := cellText(row[0]); missing[id] != nil && r.code == exitOK {
+			return fail("the query succeeded without row %s, which fits the sample", id)
+		}
 	}
 	column := regexp.MustCompile(`(?i)(column|key|field|member)s?\W+(` + strings.Join(g.queryNames(), "|") + `)\b`)
 	if !column.MatchString(r.err) || !regexp.MustCompile(r.place).MatchString(r.err) {
