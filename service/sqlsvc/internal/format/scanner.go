@@ -199,7 +199,11 @@ func (s *scanner) array(i int, n *node, depth int) int {
 	index := -1
 	return s.elements(i, func(i int) int {
 		index++
-		return s.value(i, n.elements[index], depth)
+		child := n.elements[index]
+		if child == nil && n.elements != nil && n.watcher != nil {
+			n.watcher.unknownElement(index)
+		}
+		return s.value(i, child, depth)
 	})
 }
 

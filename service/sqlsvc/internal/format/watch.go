@@ -33,6 +33,9 @@ func (d *Decoder) watchMembers() {
 			watch(child, watcher{w.losses, memberPath(w.path, key), w.inArray})
 		}
 	}
+	if m.root.members == nil { // the sample had only arrays, so every member of an object is unknown
+		m.root.members = map[string]*node{}
+	}
 	watch(&m.root, watcher{losses: &d.losses, path: "$"})
 	if m.expanded != nil {
 		watch(&m.element, watcher{&d.losses, m.expandedPath + "[0:]", true})
@@ -52,6 +55,13 @@ func (w *watcher) unknownMember(n *node, key string) {
 	}
 	if report {
 		w.losses.Ignore(memberPath(w.path, key[:min(len(key), maxKeyBytes)]))
+	}
+}
+
+// unknownElement reports a position that no path selects in an array that is read by position.
+func (w *watcher) unknownElement(index int) {
+	if !w.inArray && !w.losses.IgnoredIsFull() {
+		w.losses.Ignore(step{index: index}.below(w.path))
 	}
 }
 
