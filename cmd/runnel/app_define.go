@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -137,10 +138,15 @@ func (f *appFlags) define(ctx context.Context, c *client.Client, name string, d 
 	if err := f.applyOutputs(ctx, c, d); err != nil {
 		return err
 	}
+	stored := d.Input.Schema != nil
 	if err := f.completeSchemas(ctx, c, d); err != nil {
 		return err
 	}
-	checked, err := c.SQL().ValidateSql(ctx, &runnelv1.ValidateSqlRequest{Definition: d, Region: f.region})
+	validate := &runnelv1.ValidateSqlRequest{Definition: d, Region: f.region}
+	checked, err := c.SQL().ValidateSql(ctx, validate)
+	if len(checked.GetErrors()) > 0 && stored && f.offerNestedMembers(ctx, c, d.Input) {
+		checked, err = c.SQL().ValidateSql(ctx, validate)
+	}
 	if err != nil {
 		return err
 	}
@@ -217,6 +223,24 @@ func (f *appFlags) completeSchemas(ctx context.Context, c *client.Client, d *run
 	return err
 }
 
+// offerNestedMembers samples the source again for the optional columns of an inferred schema, which an
+// application does not store. It reports whether there are any.
+func (f *appFlags) offerNestedMembers(ctx context.Context, c *client.Client, in *runnelv1.SqlInput) bool {
+	if !slices.ContainsFunc(in.Schema.GetColumns(), (*runnelv1.SqlColumn).GetInferred) {
+		return false
+	}
+	found, err := c.SQL().DiscoverInputSchema(ctx, &runnelv1.DiscoverInputSchemaRequest{
+		Source: in.Source, Preprocessor: in.Preprocessor, WideTypes: true, Region: f.region,
+	})
+	if err != nil {
+		return false // the error in the code is the one to report
+	}
+	in.Schema.OptionalColumns = slices.DeleteFunc(found.GetSchema().GetOptionalColumns(), func(offered *runnelv1.SqlColumn) bool {
+		return slices.ContainsFunc(in.Schema.Columns, func(old *runnelv1.SqlColumn) bool { return old.GetName() == offered.GetName() })
+	})
+	return len(in.Schema.OptionalColumns) > 0
+}
+
 // discover returns an error if no schema was found, and then also the response.
 func (r *remote) discover(ctx context.Context, c *client.Client, req *runnelv1.DiscoverInputSchemaRequest) (*runnelv1.DiscoverInputSchemaResponse, error) {
 	req.WideTypes, req.Region = true, r.region
@@ -259,6 +283,12 @@ in the format of the AWS API. Text and integer columns get the widest types, so 
 		}
 		schema, rows := found.GetSchema(), found.GetRows()
 		if r.json() {
+			if len(schema.GetHeader()) > 0 {
+				r.printNotes("a schema file cannot mark a header, so with this file the header is read like any other line")
+			}
+			for _, column := range schema.GetOptionalColumns() {
+				r.printNotes(fmt.Sprintf("the file omits the column %q %s %s; add it if the code needs it", column.GetName(), column.GetType(), column.GetMapping()))
+			}
 			return printJSON(std.out, sqltext.FileOf(schema))
 		}
 		t := newTable(std.out, "COLUMN", "TYPE", "FROM "+sqltext.FormatName(schema.GetFormat()))

@@ -47,6 +47,28 @@ func TestSQLOnNestedRecords(t *testing.T) {
 	u.describes("whole", "rejected 1 row", "ignored $.Total")
 }
 
+func TestAppUpdateExpandsOnlyNamedArrays(t *testing.T) {
+	t.Parallel()
+	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off"), "")
+	u.expect("stream create orders", exitOK)
+	u.putLines("orders", nestedOrders)
+	u.expect("app discover orders --output json", exitOK, `omits the column "qty" BIGINT $.lines[0:].qty`)
+	for name, c := range map[string]struct{ before, after, want string }{
+		"fewer": {"id, qty", "id, total", "id,total\n1,8\n2,3\n"},
+		"more":  {"id", "id, qty", "id,qty\n1,2\n1,3\n2,1\n"},
+		"other": {"id, qty", "id, text", "id,text\n1,late\n2,\n"},
+		"same":  {"id, qty", "qty, total", "qty,total\n2,8\n3,8\n1,3\n"},
+	} {
+		u.expect("stream create "+name+"s --shards 1", exitOK)
+		u.expect("app create "+name+" --source orders --to "+name+"s --sql ^SELECT "+c.before+" FROM orders^", exitOK)
+		u.expect("app update "+name+" --sql ^SELECT "+c.after+" FROM orders^", exitOK)
+		u.expect("app start "+name+" --from horizon", exitOK)
+		testenv.Eventually(t, name+" has the rows "+c.want, func() bool {
+			return call(t, "", words("sql --no-follow --output csv ^SELECT * FROM "+name+"s^")...).out == c.want
+		})
+	}
+}
+
 // describes waits until "app describe" prints all texts.
 func (u awsUser) describes(app string, texts ...string) {
 	u.t.Helper()
@@ -80,4 +102,9 @@ func TestSQLCountsCutText(t *testing.T) {
 	u.expect("app start copy --from horizon", exitOK)
 	u.describes("copy", cuts...)
 	u.expect("app describe copy --output json", exitOK, `"cutValues": 13`) // the CAST is not counted
+
+	// An update replays the old table before it loads the new one.
+	u.expect("app update copy", exitOK)
+	u.putLines("words", `{"w":"saucers"}`)
+	u.describes("copy", `1 value too long for input column`, `1 value too long for reference column`)
 }

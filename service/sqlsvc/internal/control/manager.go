@@ -8,12 +8,14 @@ package control
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -118,6 +120,16 @@ func (m *Manager) admitSchemas(ctx context.Context, d *app.Definition) error {
 		}
 	}
 	return nil
+}
+
+// SchemaNotes warns if storing d now would make declared schemas of its inferred ones.
+func (m *Manager) SchemaNotes(d *app.Definition) []string {
+	if m.Broker.Topology().Version >= metadata.VersionRepair || !slices.ContainsFunc(d.Schemas(), (*format.Schema).IsInferred) {
+		return nil
+	}
+	return []string{`the cluster's upgrade is not finalized, so an application that is saved now converts by AWS's rules: ` +
+		`"007" becomes 7, "yes" becomes FALSE, a CSV header is not skipped, and new members and fields are not reported; ` +
+		`to avoid that, create it after "runnel cluster finalize"`}
 }
 
 func invalid(format string, args ...any) error {

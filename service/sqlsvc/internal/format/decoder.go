@@ -57,7 +57,8 @@ func NewDecoder(s Schema, used []bool) (*Decoder, error) {
 	d := &Decoder{columns: make([]column, len(columns)), width: max(len(columns), len(used)), origin: "input"}
 	for i, c := range columns {
 		d.columns[i] = column{name: c.Name, index: i, typ: c.Type, kind: c.Type.Kind, used: i >= len(used) || used[i]}
-		d.columns[i].inferred = s.Columns[i].Inferred
+		// A client that does not know Inferred leaves it set when it changes the type.
+		d.columns[i].inferred = s.Columns[i].Inferred && isWideKind(c.Type.Kind)
 	}
 	if s.Format == CSV {
 		d.csv = newCSVReader(s.RowDelimiter, s.ColumnDelimiter)

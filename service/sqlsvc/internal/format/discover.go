@@ -137,7 +137,10 @@ func newDiscovery(s Schema, samples []string, warnings []string) (*Discovery, er
 			warnings = append(warnings, fmt.Sprintf("%s means the built-in column; the records' own value is the column %s", key, quote(c.Name)))
 		}
 	}
-	result := &Discovery{Schema: s, Warnings: warnings[:min(len(warnings), maxWarnings)]}
+	if shown := maxWarnings - 1; len(warnings) > maxWarnings {
+		warnings = append(warnings[:shown], fmt.Sprintf("%d more notes about the sample are not shown; check the names and types of the columns", len(warnings)-shown))
+	}
+	result := &Discovery{Schema: s, Warnings: warnings}
 	for row := range slices.Chunk(values, d.width) {
 		texts := make([]*string, len(row))
 		for i, source := range row {
@@ -250,6 +253,11 @@ func (f inference) wideType() string {
 		return value.BigInt.String()
 	}
 	return f.kind.String()
+}
+
+// isWideKind reports whether wideType can return a type of that kind.
+func isWideKind(k value.Kind) bool {
+	return k == value.BigInt || k == value.Double || k == value.Boolean || k == value.Timestamp || k == value.VarChar
 }
 
 // appendWarning adds a warning if wideType may make text of numbers, which changes their order.

@@ -62,6 +62,8 @@ func TestPlainSchemasChangeNoValue(t *testing.T) {
 		{`{"v":1}`, `{"V":2}`, `{"v":null} ignored [$.V]`},
 		{`{"o":{"v":1}}`, `{"o":{"v":1,"a b":2}}`, `{"v":1} ignored [$.o['a b']]`},
 		{`{"o":{"v":1}}`, `{"o":"none"}`, `{"v":null} ignored [$.o]`},
+		{`[1,2]`, `[1,2,3,4]`, `{"COL0":1,"COL1":2} ignored [$[2] $[3]]`},
+		{`[1,2]`, `{"v":1}`, `{"COL0":null,"COL1":null} ignored [$.v]`},
 		{`{"v":null}`, `{"v":10}`, `{"v":"10"} $.v has no value in the sample`},
 		{`{"current_date":"a"}`, `{"current_date":"b"}`, `current_date means the built-in column`},
 		{"1,5;2,5\n3,5;4,5", "1,5;2,5", `fields are split at ",", but ";" would also fit`},
@@ -105,6 +107,17 @@ func TestExpandedArrayReportsOtherSpellings(t *testing.T) {
 	values, errs := d.Decode(nil, []byte(`{"lines":[{"qty":1,"sku":"a"},{"Qty":2}]} {"lines":{"qty":3}}`))
 	if ignored := d.TakeLosses().Ignored; len(values) != 2*d.Width() || len(errs) != 1 || !slices.Equal(ignored, []string{"$.lines[0:].Qty"}) {
 		t.Errorf("%d values, errors %v, ignored %v", len(values), errs, ignored)
+	}
+}
+
+func TestOmittedWarningsAreCounted(t *testing.T) {
+	var members []string
+	for i := range 30 {
+		members = append(members, fmt.Sprintf(`"k%d":null`, i))
+	}
+	warnings := discoverPlain(t, "{"+strings.Join(members, ",")+"}").Warnings
+	if len(warnings) != maxWarnings || !strings.HasPrefix(warnings[maxWarnings-1], "11 more notes") {
+		t.Errorf("got %q", warnings)
 	}
 }
 

@@ -48,6 +48,30 @@ func compileWithOptional(ctx context.Context, d *app.Definition, compile Compile
 	return nil, context.Cause(ctx)
 }
 
+// DropUnneededArrays removes the inferred members of arrays from each schema of d without which the code
+// compiles. Earlier code named them, and they would still multiply the rows. It is for definitions that
+// are being edited, because a stored one must compile as it runs.
+func (p *Pool) DropUnneededArrays(ctx context.Context, d *app.Definition, compile Compiler) {
+	for i, s := range d.Schemas() {
+		rest := slices.DeleteFunc(slices.Clone(s.Columns), func(c format.Column) bool { return c.Inferred && c.ExpandedArray() != "" })
+		if len(rest) == len(s.Columns) || len(rest) == 0 {
+			continue
+		}
+		trial := *d // with its own schemas, which Compile changes
+		if d.Input != nil {
+			trial.Input = new(*d.Input)
+		}
+		if d.Reference != nil {
+			trial.Reference = new(*d.Reference)
+		}
+		trial.Schemas()[i].Columns = rest
+		if code, err := p.Compile(ctx, &trial, compile); err == nil {
+			code.Release()
+			s.Columns = rest
+		}
+	}
+}
+
 // takeOptional removes the optional column that a name most likely means.
 func takeOptional(d *app.Definition, name syntax.Name) (addition, bool) {
 	spelled := func(c format.Column) bool { return c.Name == name.Text || !name.Quoted && c.Name == name.Spelling }

@@ -191,12 +191,13 @@ func (s *Server) UpdateApplication(ctx context.Context, req *runnelv1.UpdateAppl
 // be a draft with errors.
 func (s *Server) definitionToStore(ctx context.Context, of stream.Realm, m *runnelv1.SqlDefinition) (app.Definition, error) {
 	d := definitionOf(of, m)
-	if !slices.ContainsFunc(d.Schemas(), func(s *format.Schema) bool { return len(s.Optional) > 0 }) {
+	if !slices.ContainsFunc(d.Schemas(), func(s *format.Schema) bool { return len(s.Optional) > 0 || s.IsInferred() }) {
 		return d, nil
 	}
 	if err := s.Manager.Validate(of, &d); err != nil {
 		return d, err
 	}
+	s.Previews.DropUnneededArrays(ctx, &d, preview.CompileAny)
 	_, err := s.check(ctx, &d, preview.CompileAny)
 	return d, err
 }

@@ -79,6 +79,11 @@ func formatOf(f runnelv1.SqlFormat) format.Kind {
 func schemaOf(m *runnelv1.SqlSchema) format.Schema {
 	s := format.Schema{Format: formatOf(m.GetFormat()), RowPath: m.GetRowPath(), RowDelimiter: m.GetRowDelimiter(), ColumnDelimiter: m.GetColumnDelimiter()}
 	s.Columns, s.Optional = schemaColumnsOf(m.GetColumns()), schemaColumnsOf(m.GetOptionalColumns())
+	for i, c := range s.Columns { // a client that does not know optional columns sets the type of one by adding it
+		if c.Mapping == "" {
+			s.Columns[i].Mapping = s.TakeOptional(c.Name).Mapping
+		}
+	}
 	s.Header, s.MinFields, s.MaxFields = m.GetHeader(), int(min(m.GetMinFields(), format.MaxColumns)), int(min(m.GetMaxFields(), format.MaxColumns))
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -38,5 +39,24 @@ func TestUpdateKeepsAWSSettings(t *testing.T) {
 	keepAWSSettings(&got, a.Definition)
 	if !reflect.DeepEqual(got, a.Definition) {
 		t.Errorf("got %+v with input %+v\nwant %+v with input %+v", got, got.Input, a.Definition, a.Input)
+	}
+}
+
+// A released client edits a discovered schema without knowing the fields inferred and optional_columns.
+func TestSchemaEditedByReleasedClient(t *testing.T) {
+	record := []byte(`{"due":"2025-01-02","lines":[{"qty":2}]}`)
+	found, err := format.Discover([][]byte{record}, format.Plain)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := schemaMessage(found.Schema)
+	m.Columns[0].Type = "DATE"
+	m.Columns = append(m.Columns, &runnelv1.SqlColumn{Name: "qty", Type: "INTEGER"})
+	d, err := format.NewDecoder(schemaOf(m), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if row, errs := d.Decode(nil, record); len(row) != 3 || row[0].IsNull() || row[2].IsNull() || row[2].Int() != 2 {
+		t.Errorf("got %v and the errors %v", row, errs)
 	}
 }

@@ -79,8 +79,13 @@ func (s *Server) ValidateSql(ctx context.Context, req *runnelv1.ValidateSqlReque
 	if err := s.Manager.Validate(realm, &d); err != nil {
 		return nil, wire.Status(err)
 	}
+	s.Previews.DropUnneededArrays(ctx, &d, preview.CompileAsApplication)
 	resp, err := s.check(ctx, &d, preview.CompileAsApplication)
-	return resp, wire.Status(err)
+	if err != nil {
+		return nil, wire.Status(err)
+	}
+	resp.Notes = append(resp.Notes, s.Manager.SchemaNotes(&d)...)
+	return resp, nil
 }
 
 // check compiles a valid definition, and reports errors in its code as a result.

@@ -65,6 +65,7 @@ func (c *previewCall) run(ctx context.Context) error {
 	if err := c.out.Send(&runnelv1.PreviewSqlResponse{Event: &runnelv1.PreviewSqlResponse_Input{Input: c.inputMessage(c.of, d.Input)}}); err != nil {
 		return err
 	}
+	c.Previews.DropUnneededArrays(ctx, d, preview.CompileAny)
 	code, err := c.Previews.Compile(ctx, d, preview.CompileAny)
 	if err != nil {
 		return err

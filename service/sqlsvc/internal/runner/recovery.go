@@ -189,7 +189,11 @@ func (s *session) replay(program *engine.Program, last *setup, log [][]byte) err
 	}
 	err := s.newMachine(program).Resume(log[0])
 	if err == nil && last.object != nil {
-		err = s.setTable(last.Definition.Reference, last.object, func(*value.RowError, []byte) {})
+		var losses value.Losses
+		losses, err = s.setTable(last.Definition.Reference, last.object, func(*value.RowError, []byte) {})
+		if last.Generation == s.app.Generation { // a new generation loads and counts the table again
+			s.meter.lost(losses)
+		}
 	}
 	for _, entry := range log[1:] {
 		var batch *source.Batch
@@ -209,18 +213,16 @@ func (s *session) replay(program *engine.Program, last *setup, log [][]byte) err
 	return nil
 }
 
-func (s *session) setTable(ref *app.Reference, object []byte, reject func(*value.RowError, []byte)) error {
-	var losses value.Losses
+func (s *session) setTable(ref *app.Reference, object []byte, reject func(*value.RowError, []byte)) (losses value.Losses, err error) {
 	rows, err := format.DecodeTable(ref.Schema, object, s.runner.cfg.StateLimit, reject, &losses)
 	if err != nil {
-		return err
+		return losses, err
 	}
-	s.meter.lost(losses)
 	m := s.machine
 	before := m.instance.StateBytes()
 	err = m.instance.SetTable(rows)
 	m.hasTable, m.tableBytes = true, m.instance.StateBytes()-before
-	return err
+	return losses, err
 }
 
 // loadTable tries to load the reference table if the code lacks it, and reports whether it still does.
@@ -249,9 +251,11 @@ func (s *session) loadTable() (waiting bool, err error) {
 	if !s.app.Run.ArrivalTime {
 		rejected.Bound = max(s.progress.TimeMs, s.runner.cfg.Source.Now().UnixMilli())
 	}
-	if err := s.setTable(ref, object, func(cause *value.RowError, row []byte) { rejected.Reject(rejected.Bound, cause, row) }); err != nil {
+	losses, err := s.setTable(ref, object, func(cause *value.RowError, row []byte) { rejected.Reject(rejected.Bound, cause, row) })
+	if err != nil {
 		return false, failure{describe(err)}
 	}
+	s.meter.lost(losses)
 	// The setup must be stored before a step that can close a window and join its rows.
 	if err := s.execute(step{batch: &source.Batch{Bound: s.progress.TimeMs}, cursor: s.progress.Cursor, setup: s.setup(object)}); err != nil {
 		return false, err
