@@ -218,7 +218,19 @@ func (s *Store) Repair(ctx context.Context, n ddl.Name) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	found = slices.DeleteFunc(found, func(p catalog.Partition) bool { return Find(known, p.Values) != nil })
+	// A folder may be registered under other values than its name gives. Its rows must not count twice.
+	registered := map[string]bool{}
+	for _, p := range known {
+		if p.StorageDescriptor == nil {
+			continue
+		}
+		if at, err := lake.Parse(p.StorageDescriptor.Location); err == nil {
+			registered[at.Folder().String()] = true
+		}
+	}
+	found = slices.DeleteFunc(found, func(p catalog.Partition) bool {
+		return Find(known, p.Values) != nil || registered[p.StorageDescriptor.Location]
+	})
 	for _, p := range found {
 		r.add("Repair: Added partition to metastore " + t.Name + ":" + partition.Path(t.PartitionKeys, p.Values))
 	}
