@@ -13,6 +13,7 @@ type Dialect struct {
 	Delimiter      string
 	Quote, Escape  byte // 0 if there is none
 	Header, Footer int  // rows to skip in each file
+	Nulls          bool // an empty field without quotes is NULL, and so is an empty line in text with one column
 }
 
 // Irregular reports whether text has escapes, an unpaired quote, or text after a closing quote.
@@ -53,7 +54,7 @@ func (d Dialect) Standardize(w io.Writer, r io.Reader) error {
 		if _, err := in.Peek(1); err == io.EOF {
 			return out.Flush()
 		}
-		blank := consume(in, "\n")
+		blank := !d.Nulls && consume(in, "\n")
 		if !blank {
 			var err error
 			if row, err = d.appendRow(row[:0], in); err != nil {
@@ -76,10 +77,16 @@ func (d Dialect) Standardize(w io.Writer, r io.Reader) error {
 	}
 }
 
-// appendRow converts one row, quoting every field.
+// appendRow converts one row, quoting every field except NULL.
 func (d Dialect) appendRow(row []byte, in *bufio.Reader) ([]byte, error) {
 	row = append(row, '"')
-	start, quoted := len(row), false
+	start, quoted, hadQuotes := len(row), false, false
+	endField := func(separator byte) []byte {
+		if d.Nulls && !hadQuotes && len(row) == start {
+			return append(row[:start-1], separator)
+		}
+		return append(row, '"', separator)
+	}
 	for len(row) < MaxRecordBytes {
 		c, err := in.ReadByte()
 		isQuote := c == d.Quote && c != 0
@@ -87,7 +94,7 @@ func (d Dialect) appendRow(row []byte, in *bufio.Reader) ([]byte, error) {
 		case err == io.EOF && quoted:
 			return nil, errors.New("a quoted field has no closing quote")
 		case err == io.EOF, err == nil && c == '\n' && !quoted:
-			return append(row, '"', '\n'), nil
+			return endField('\n'), nil
 		case err != nil:
 			return nil, err
 		case c == d.Escape && c != 0:
@@ -97,11 +104,11 @@ func (d Dialect) appendRow(row []byte, in *bufio.Reader) ([]byte, error) {
 			quoted = false
 			continue
 		case isQuote && len(bytes.TrimRight(row[start:], " ")) == 0:
-			row, quoted = row[:start], true
+			row, quoted, hadQuotes = row[:start], true, true
 			continue
 		case !quoted && c == d.Delimiter[0] && consume(in, d.Delimiter[1:]):
-			row = append(row, `","`...)
-			start = len(row)
+			row = append(endField(','), '"')
+			start, hadQuotes = len(row), false
 			continue
 		}
 		if row = append(row, c); c == '"' {

@@ -92,6 +92,36 @@ func RenameKeys(text []byte, depth int, names map[string]string) (renamed []byte
 	return append(renamed, text[copied:]...)
 }
 
+// DropRepeatedKeys returns valid JSON text in which each object has only the last of the members with one key.
+func DropRepeatedKeys(text []byte) []byte {
+	type member struct {
+		object int
+		name   string
+	}
+	starts, latest := map[member]int{}, map[int]int{} // of the last key with a name, and of the last key in an object
+	next := map[int]int{}                             // the start of the key that follows a key in its object
+	var dropped []int
+	eachKey(text, AnyDepth, func(k key) {
+		if start, found := starts[member{k.object, k.name}]; found {
+			dropped = append(dropped, start)
+		}
+		next[latest[k.object]] = k.start
+		starts[member{k.object, k.name}], latest[k.object] = k.start, k.start
+	})
+	if dropped == nil {
+		return text
+	}
+	slices.Sort(dropped)
+	var kept []byte
+	copied := 0
+	for _, start := range dropped {
+		if start >= copied { // otherwise it is inside a dropped member
+			kept, copied = append(kept, text[copied:start]...), next[start]
+		}
+	}
+	return append(kept, text[copied:]...)
+}
+
 type key struct {
 	name       string
 	depth      int

@@ -3,14 +3,13 @@ package textprep
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"io"
 
 	"github.com/runnel-io/runnel/internal/hive"
 )
 
 // DuckDB parses a JSON number with a fraction as a double, even for a string column. The functions in this
-// file find the numbers that would lose digits, and turn them into strings.
+// file find the numbers that would lose digits or their spelling, and turn them into strings.
 
 func inNumber(c byte) bool {
 	return '0' <= c && c <= '9' || c == '.' || c == '-' || c == '+' || c == 'e' || c == 'E'
@@ -18,6 +17,13 @@ func inNumber(c byte) bool {
 
 func isLong(number []byte) bool {
 	return len(number) > hive.DoubleDigits+1 && bytes.Count(number, []byte(".")) == 1 && !hive.FitsDouble(string(number))
+}
+
+// isRespelled reports whether DuckDB might print a fraction without an exponent in another way.
+func isRespelled(number []byte) bool {
+	number = bytes.TrimPrefix(number, []byte("-"))
+	return len(number) > hive.DoubleDigits+1 || bytes.HasPrefix(number, []byte("0.0000")) ||
+		bytes.HasSuffix(number, []byte("0")) && !bytes.HasSuffix(number, []byte(".0"))
 }
 
 // betweenValues returns a scanner of large pieces of text, none of which ends inside a number or before a value.
@@ -40,21 +46,21 @@ func betweenValues(r io.Reader) *bufio.Scanner {
 // Numbers describes the numbers in JSON text. For speed, CheckNumbers does not follow strings, so text in a
 // string can set a flag too.
 type Numbers struct {
-	Long    bool // a fraction has more digits than a double keeps
+	Long    bool // a fraction has more digits than a double keeps, or would be spelled differently in a string
 	Unusual bool // a numeric key has a value that DuckDB would convert, such as 0.5 for an integer, or true
 }
 
 // NumberKinds are the types that a key's values must fit.
-type NumberKinds struct{ Integer, Double bool }
+type NumberKinds struct{ Integer, Double, Text bool }
 
-// CheckNumbers reads JSON text. The numeric keys are in lower case.
-func CheckNumbers(r io.Reader, keys map[string]NumberKinds) (n Numbers, err error) {
+// CheckNumbers reads JSON text. The numeric keys are in lower case. Long fractions of other keys than those
+// of strings count only with anyLong.
+func CheckNumbers(r io.Reader, keys map[string]NumberKinds, anyLong bool) (n Numbers, err error) {
 	pieces := betweenValues(r)
 	for pieces.Scan() {
-		if hasLong(pieces.Bytes()) {
+		if n.checkKeys(pieces.Bytes(), keys); n.Long || anyLong && hasLong(pieces.Bytes()) {
 			return Numbers{Long: true, Unusual: true}, nil
 		}
-		n.Unusual = n.Unusual || len(keys) > 0 && hasUnusual(pieces.Bytes(), keys)
 	}
 	return n, pieces.Err()
 }
@@ -83,12 +89,12 @@ func hasLong(text []byte) bool {
 	}
 }
 
-func hasUnusual(text []byte, keys map[string]NumberKinds) bool {
+func (n *Numbers) checkKeys(text []byte, keys map[string]NumberKinds) {
 	var lower []byte
-	for at := 0; ; {
+	for at := 0; len(keys) > 0; {
 		next := bytes.IndexByte(text[at:], ':')
 		if next < 0 {
-			return false
+			return
 		}
 		end := at + next
 		for at = end + 1; end > 0 && text[end-1] <= ' '; {
@@ -102,18 +108,18 @@ func hasUnusual(text []byte, keys map[string]NumberKinds) bool {
 			if 'A' <= c && c <= 'Z' {
 				c += 'a' - 'A'
 			} else if c == '\\' {
-				return true // the key may be a numeric one in another spelling
+				n.Unusual = true // the key may be a numeric one in another spelling
 			}
 			lower = append(lower, c)
 		}
-		if kinds, numeric := keys[string(lower)]; numeric && isUnusual(text[at:], kinds) {
-			return true
+		if kinds, numeric := keys[string(lower)]; numeric {
+			n.checkValue(text[at:], kinds)
 		}
 	}
 }
 
-// isUnusual judges the value that text begins with. It leaves long fractions to hasLong.
-func isUnusual(text []byte, kinds NumberKinds) bool {
+// checkValue judges the value that text begins with. It leaves long fractions to hasLong.
+func (n *Numbers) checkValue(text []byte, kinds NumberKinds) {
 	for len(text) > 0 && text[0] <= ' ' {
 		text = text[1:]
 	}
@@ -124,40 +130,10 @@ func isUnusual(text []byte, kinds NumberKinds) bool {
 	}
 	switch {
 	case len(number) == 0:
-		return !bytes.HasPrefix(text, []byte("null"))
-	case kinds.Integer && (fraction || exponent):
-		return true
+		n.Unusual = n.Unusual || (kinds.Integer || kinds.Double) && !bytes.HasPrefix(text, []byte("null"))
+	case kinds.Text && (exponent || fraction && isRespelled(number)):
+		n.Long = true
+	case kinds.Integer && (fraction || exponent), kinds.Double && (exponent || !fraction) && !hive.FitsDouble(string(number)):
+		n.Unusual = true
 	}
-	return kinds.Double && (exponent || !fraction) && !hive.FitsDouble(string(number))
-}
-
-// QuoteLongNumbers copies JSON text, and puts quotes around the fractions that a double cannot keep.
-func QuoteLongNumbers(w io.Writer, r io.Reader) error {
-	pieces, out := betweenValues(r), bufio.NewWriter(w)
-	var inString, escaped bool
-	var copied []byte
-	for pieces.Scan() {
-		copied = copied[:0]
-		for rest := pieces.Bytes(); len(rest) > 0; {
-			size := 1
-			switch c := rest[0]; {
-			case inString:
-				inString, escaped = escaped || c != '"', !escaped && c == '\\'
-			case inNumber(c):
-				size = numberEnd(rest, 0)
-			default:
-				inString = c == '"'
-			}
-			if isLong(rest[:size]) {
-				copied = append(append(append(copied, '"'), rest[:size]...), '"')
-			} else {
-				copied = append(copied, rest[:size]...)
-			}
-			rest = rest[size:]
-		}
-		if _, err := out.Write(copied); err != nil {
-			return err
-		}
-	}
-	return errors.Join(pieces.Err(), out.Flush())
 }

@@ -169,21 +169,31 @@ func (s *Sums) Add(row []string) {
 func (s *Sums) Match(row []string) int {
 	for i, cell := range row[:min(len(row), len(s.totals))] {
 		n, err := strconv.ParseFloat(strings.TrimSpace(cell), 64)
-		if err == nil && n != 0 && s.counts[i] >= 2 && math.Abs(n-s.totals[i]) <= 1e-9*math.Abs(n) {
+		if err != nil || n == 0 || s.counts[i] < 2 || math.Abs(n-s.totals[i]) > 1e-9*math.Abs(n) {
+			continue
+		}
+		// In a full row, a 3 before the label is the row's number, although it is also 1 + 2.
+		if numbered := n == 3 && s.counts[i] == 2 && i < TotalLabel(row) && !slices.Contains(row, ""); !numbered {
 			return i
 		}
 	}
 	return -1
 }
 
-// Totals returns the column in which the file's last row has the sum of the rows above, or -1.
+// Totals returns the column in which the file's last row has the sum of the rows above, or -1. A label
+// that an earlier row has too is an ordinary value.
 func (s *Survey) Totals(r io.Reader) (int, error) {
 	var sums Sums
 	var previous []string
+	label, ordinary := TotalLabel(s.Last), false
 	err := s.each(r, func(fields []string) error {
+		ordinary = ordinary || 0 <= label && label < len(previous) && previous[label] == s.Last[label]
 		sums.Add(previous)
 		previous = fields
 		return nil
 	})
+	if ordinary {
+		return -1, err
+	}
 	return sums.Match(previous), err
 }

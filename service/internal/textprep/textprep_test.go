@@ -143,10 +143,10 @@ func FuzzJSONRewrites(f *testing.F) {
 		var out bytes.Buffer
 		_ = twins.Find([]byte(in), AnyDepth)
 		renamed := RenameKeys([]byte(in), AnyDepth, TwinNames(twins.Keys(), map[string]bool{}))
-		if err := QuoteLongNumbers(&out, iotest.OneByteReader(strings.NewReader(in))); err != nil || !json.Valid([]byte(in)) {
+		if err := QuoteNumbers(&out, iotest.OneByteReader(strings.NewReader(in)), nil); err != nil || !json.Valid([]byte(in)) {
 			return
 		}
-		if found, _ := CheckNumbers(strings.NewReader(in), map[string]NumberKinds{"t": {true, true}}); !json.Valid(renamed) || !json.Valid(out.Bytes()) || out.String() != in && !found.Long {
+		if found, _ := CheckNumbers(strings.NewReader(in), map[string]NumberKinds{"t": {Integer: true, Double: true}}, true); !json.Valid(renamed) || !json.Valid(out.Bytes()) || out.String() != in && !found.Long {
 			t.Errorf("got %s and %s; found %+v", renamed, &out, found)
 		}
 	})

@@ -77,6 +77,9 @@ func (p *parser) createTable() Statement {
 			p.check(invalid("partition key %q takes its type from the query; remove %.100s", key.Name, key.Type))
 		}
 	}
+	if d.SerdeInfo.SerializationLibrary == CSVSerDe { // the statement quotes every value except NULL
+		t.Parameters["runnel.csv.nulls"] = cmp.Or(t.Parameters["runnel.csv.nulls"], "true")
+	}
 	s.verb = "CREATE_TABLE_AS_SELECT"
 	s.Query, s.NoData = p.tableQuery()
 	return s

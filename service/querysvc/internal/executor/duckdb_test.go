@@ -140,7 +140,7 @@ func TestStreamAsTable(t *testing.T) {
 	arrived, _ := f.print(t.Context(), all(`SELECT "$arrival_time" AS t FROM "web-logs"`))
 	first, err := time.Parse("t:timestamp\n2006-01-02 15:04:05.000\n", arrived)
 	f.Must(err)
-	f.Put("Web-logs", "{\n\"n\": 2.5, \"n\": 9, \"v\": [true]}", `{"n":3,"r":1}{"n":4} rest`)
+	f.Put("Web-logs", "{\n\"n\": 9, \"n\": 2.5, \"v\": [true]}", `{"n":3,"r":1}{"n":4} rest`)
 	put(string(packing.Join([]client.Record{{PartitionKey: "x", Data: packing.Compress([]byte(`{"n":5}` + strings.Repeat(" ", 999)))}, {PartitionKey: "y", Data: []byte("\xff")}})))
 
 	f.expect(t, all(`SELECT n, w.user.name, v, r, COLUMNS('data') FROM "web-logs" w ORDER BY ALL`),
@@ -154,6 +154,8 @@ func TestStreamAsTable(t *testing.T) {
 	put(`{"n":6,"N":7}`) // from here on, the first record's N is not n either
 	f.expect(t, all(`SELECT sum(n), sum(n_2) FROM "web-logs"`), "\n20.5|8\n")
 	f.expect(t, all(`SELECT "N" FROM "web-logs"`), `error: stream Web-logs: the key "N" is column n_2`)
+	put(`{"version":"beta","o":{"v":"x"}}{"version":1.10,"o":{"v":2.0e1}}`)
+	f.expect(t, all(`SELECT version, o.v FROM "web-logs" WHERE version < 'a'`), "\n1.10|2.0e1\n")
 	elsewhere := all(`FROM "web-logs"`)
 	elsewhere.Caller.Account = "222222222222"
 	f.expect(t, elsewhere, "error: stream 222222222222/us-east-1/Web-logs not found")

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/internal/hive"
 	"github.com/runnel-io/runnel/service/internal/textprep"
@@ -15,14 +17,19 @@ import (
 // A crawler saw only the beginning of a file, or nothing of a newer one. The functions in this file read
 // whole files, to check its choices where DuckDB would misread a file without an error.
 
-// inspectNumbers also serves declared tables with long decimals, which the lenient reader would round.
+// inspectNumbers also serves declared tables with long decimals, which the lenient reader would round, and
+// those with strings, in which DuckDB would read 1.10 as 1.1.
 func (s *scanner) inspectNumbers(ctx context.Context, f *file, v verdict) (verdict, error) {
+	exact := f.folder.format.Crawled || hasLongDecimal(s.fields)
+	if !exact && !slices.ContainsFunc(slices.Collect(maps.Values(s.numericKeys)), func(k textprep.NumberKinds) bool { return k.Text }) {
+		return v, nil
+	}
 	var numbers textprep.Numbers
 	err := withText(ctx, f, v, func(text io.Reader) (err error) {
-		numbers, err = textprep.CheckNumbers(text, s.numericKeys)
+		numbers, err = textprep.CheckNumbers(text, s.numericKeys, exact)
 		return err
 	})
-	v.longNumbers, v.rewrite, v.layout.PlainNumbers = numbers.Long, v.rewrite || numbers.Long, !numbers.Unusual
+	v.longNumbers, v.rewrite, v.layout.PlainNumbers = numbers.Long, v.rewrite || numbers.Long, exact && !numbers.Unusual
 	return v, err
 }
 
@@ -69,14 +76,14 @@ func (s *scanner) inspectRows(ctx context.Context, f *file, v verdict) (verdict,
 	if survey.Repeated > 0 && s.allText() { // otherwise the row cannot be data, and Standardize leaves it out
 		return v, fmt.Errorf("row %d repeats the header, and would be a value of column %s; crawl again, or remove the row", survey.Repeated, s.names[0])
 	}
-	if format.Dialect.Footer == 0 && textprep.TotalLabel(survey.Last) >= 0 {
+	if !format.FooterDeclared && textprep.TotalLabel(survey.Last) >= 0 {
 		column := -1
 		if err := text(func(r io.Reader) (err error) { column, err = survey.Totals(r); return err }); err != nil {
 			return v, err
 		}
 		if column >= 0 {
 			return v, fmt.Errorf("its last row has the total of column %s, which would count twice; "+
-				"remove the row, or set the table property skip.footer.line.count to 1 if every file has one", s.columnAt(column))
+				"remove the row, or set the table property skip.footer.line.count to 1 if every file has one, or to 0 if the row is data", s.columnAt(column))
 		}
 	}
 	if v.rewrite = v.rewrite || v.decode; survey.Regular {
@@ -110,11 +117,14 @@ func (s *scanner) checkHeader(skipped [][]string, crawled []string) (err error) 
 	return err
 }
 
+// wordJoints makes user_id, user id and userid the same name.
+var wordJoints = strings.NewReplacer("_", "", " ", "")
+
 // mismatch returns the first position at which a header does not fit the table, or -1.
 func (s *scanner) mismatch(header, crawled []string) int {
 	for i, name := range header {
 		switch {
-		case i < len(crawled) && name != crawled[i]:
+		case i < len(crawled) && wordJoints.Replace(name) != wordJoints.Replace(crawled[i]):
 			return i
 		case crawled != nil || i >= len(s.names) || name == s.names[i] || fmt.Sprint(name, "_", i) == s.names[i]:
 		// Without a recorded header, a user may have renamed the column. Only a name that has moved is certainly wrong.

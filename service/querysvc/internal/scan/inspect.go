@@ -43,15 +43,15 @@ var verdicts = recent.Map[[sha256.Size]byte, verdict]{Size: 20_000}
 
 func (s *scanner) verdict(ctx context.Context, f *file) (v verdict, err error) {
 	format, columns, old := f.folder.format, s.names, isVersion1(s.Session)
-	key := sha256.Sum256(fmt.Appendf(nil, "%q %d %d %s %t %v %q %t %t %t %q %s", f.path, f.Size, f.Modified.UnixNano(),
-		format.Kind, format.IgnoreMalformed, format.Dialect, columns, old, format.Crawled, format.GuessQuoting, format.Header, s.types))
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %d %d %s %t %v %q %t %t %t %t %q %s", f.path, f.Size, f.Modified.UnixNano(),
+		format.Kind, format.IgnoreMalformed, format.Dialect, columns, old, format.Crawled, format.GuessQuoting, format.FooterDeclared, format.Header, s.types))
 	if v, ok := verdicts.Get(key); ok {
 		return v, nil
 	}
 	v, err = inspect(ctx, f, columns)
 	if err == nil && v.layout.Kind == serde.Parquet {
 		v, err = s.inspectParquet(f, v)
-	} else if err == nil && v.layout.Kind == serde.JSON && !format.IgnoreMalformed && (format.Crawled || hasLongDecimal(s.fields)) {
+	} else if err == nil && v.layout.Kind == serde.JSON {
 		v, err = s.inspectNumbers(ctx, f, v)
 	} else if err == nil && v.layout.Kind == serde.CSV && format.GuessQuoting {
 		v, err = s.inspectRows(ctx, f, v)

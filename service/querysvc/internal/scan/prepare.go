@@ -9,6 +9,9 @@ import (
 	"os"
 	"runtime"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/internal/supervise"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -62,8 +65,10 @@ func (s *scanner) rewrite(ctx context.Context, f *file, v verdict) error {
 		switch {
 		case v.survey != nil:
 			err = v.survey.Standardize(w, text)
+		case v.longNumbers && f.folder.format.IgnoreMalformed && !v.layout.Array:
+			err = s.blankAndQuote(ctx, w, text)
 		case v.longNumbers:
-			err = textprep.QuoteLongNumbers(w, text)
+			err = textprep.QuoteNumbers(w, text, s.fields)
 		case v.layout.Standardized:
 			err = f.folder.format.Dialect.Standardize(w, text)
 		case f.folder.format.IgnoreMalformed && !v.layout.Array:
@@ -75,6 +80,20 @@ func (s *scanner) rewrite(ctx context.Context, f *file, v verdict) error {
 	})
 	f.path, f.layout.Compression = out.Name(), textprep.Plain
 	return cmp.Or(err, out.Close())
+}
+
+// blankAndQuote removes malformed records first, because an unclosed string would hide the numbers after it.
+func (s *scanner) blankAndQuote(ctx context.Context, w io.Writer, text io.Reader) error {
+	records, blanked := io.Pipe()
+	var blanking errgroup.Group
+	blanking.Go(supervise.ErrFunc(ctx, func() (err error) {
+		defer func() { blanked.CloseWithError(err) }()
+		_, err = textprep.BlankMalformed(ctx, blanked, text)
+		return err
+	}))
+	err := textprep.QuoteNumbers(w, records, s.fields)
+	records.CloseWithError(err)
+	return cmp.Or(blanking.Wait(), err)
 }
 
 // reservingWriter counts what a file expands to against the query's scratch space.

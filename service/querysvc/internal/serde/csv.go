@@ -31,6 +31,9 @@ func (b *builder) csv(columns []hive.Field) string {
 	arguments := fmt.Sprintf("auto_detect = false, header = false, strict_mode = false, null_padding = true, "+
 		"skip = %d, delim = %s, quote = %s, escape = %[3]s, nullstr = %s, columns = {%s}",
 		d.Header, duckdb.Literal(d.Delimiter), duckdb.Literal(strings.Trim(string(d.Quote), "\x00")), duckdb.Literal(b.null), types)
+	if b.Dialect.Nulls {
+		arguments += ", allow_quoted_nulls = false"
+	}
 	if b.from.Lenient { // the parallel scanner cannot pad rows if fields contain line breaks
 		arguments += fmt.Sprintf(", parallel = false, max_line_size = %d, buffer_size = %d", textprep.MaxRecordBytes, 2*textprep.MaxRecordBytes)
 	}

@@ -14,14 +14,20 @@ import (
 // values the regular expressions.
 const (
 	exactIntegerSQL = `CASE WHEN CAST(TRY_CAST(%[1]s AS %[2]s) AS VARCHAR) = %[1]s THEN TRY_CAST(%[1]s AS %[2]s)` +
-		` WHEN regexp_matches(%[1]s, '^ *-?(0|[1-9]\d*|(0|[1-9]\d{0,14})\.0*) *$') THEN TRY_CAST(%[1]s AS %[2]s) END`
+		` WHEN regexp_matches(%[1]s, '^ *-?(0|[1-9]\d*|(0|[1-9]\d{0,14})\.0*) *$') THEN TRY_CAST(%[1]s AS %[2]s)` +
+		` WHEN regexp_matches(%[1]s, '^ *-?\d(\.\d*)?[eE]\+?\d\d? *$') AND strlen(rtrim(` + mantissaSQL + `, '0')) <= ` + wholeDigitsSQL +
+		` THEN TRY_CAST(regexp_extract(%[1]s, '-') || rpad(` + mantissaSQL + `, ` + wholeDigitsSQL + `, '0') AS %[2]s) END`
+
+	// For a number such as 1.5e+05, these are its digits, and how many it has before the point when written out.
+	mantissaSQL    = `regexp_replace(%[1]s, '[eE].*|\D', '', 'g')`
+	wholeDigitsSQL = `TRY_CAST(regexp_extract(%[1]s, '[eE]\+?(\d\d?)', 1) AS INTEGER) + 1`
 
 	// This is hive.FitsDouble. The second argument is the double, and the third the significant digits of the text.
 	exactDoubleSQL = `CASE WHEN strlen(%[1]s) <= 15 AND (%[1]s >= '1' AND %[1]s < ':' OR prefix(%[1]s, '0.') OR %[1]s >= '-1' AND %[1]s < '-:')` +
 		` AND NOT contains(%[1]s, '_') AND NOT contains(%[1]s, 'e') AND NOT contains(%[1]s, 'E') THEN %[2]s` +
-		` WHEN CAST(%[2]s AS VARCHAR) = %[1]s OR %[1]s = '0' OR trim(%[1]s) IN ('NaN', 'Infinity', '-Infinity') THEN %[2]s` +
+		` WHEN CAST(%[2]s AS VARCHAR) = %[1]s OR %[1]s = '0' OR lower(trim(%[1]s)) IN ('nan', 'inf', '-inf', 'infinity', '-infinity') THEN %[2]s` +
 		` WHEN regexp_matches(%[1]s, '^ *-?(0|[1-9]\d*) *$') THEN CASE WHEN abs(TRY_CAST(%[1]s AS HUGEINT)) <= 9007199254740992 THEN %[2]s END` +
-		` WHEN regexp_matches(%[1]s, '^ *-?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)? *$') AND isfinite(%[2]s) AND %[3]s IN (%[4]s, %[5]s) THEN %[2]s END`
+		` WHEN regexp_matches(%[1]s, '^ *(-?((0|[1-9]\d*)(\.\d*)?|\.\d+)|\+(0|[1-9]\d*)\.\d+)([eE][-+]?\d+)? *$') AND isfinite(%[2]s) AND %[3]s IN (%[4]s, %[5]s) THEN %[2]s END`
 
 	// This converts the text of a float or decimal that is a whole number.
 	wholeNumberSQL = `CASE WHEN TRY_CAST(%[1]s AS DOUBLE) = TRY_CAST(%[1]s AS %[2]s) AND NOT regexp_matches(%[1]s, '\.\d*[1-9]\d*$') THEN TRY_CAST(%[1]s AS %[2]s) END`
@@ -31,11 +37,14 @@ const (
 )
 
 func isNumericKey(f hive.Field) bool {
-	return (f.Type.Kind == hive.BigInt || f.Type.Kind == hive.Double) &&
-		!strings.ContainsFunc(f.Name, func(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(`"\,}`, r) })
+	return (f.Type.Kind == hive.BigInt || f.Type.Kind == hive.Double) && isPlainKey(f.Name)
 }
 
-// NumericKeys returns the names of the bigint and double columns and fields in lower case, with the kinds
+func isPlainKey(name string) bool {
+	return !strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(`"\,}`, r) })
+}
+
+// NumericKeys returns the names of the bigint, double and string columns and fields in lower case, with the kinds
 // that each name has. It leaves out names that a quick search of JSON text could miss.
 func NumericKeys(fields []hive.Field) map[string]textprep.NumberKinds {
 	keys := map[string]textprep.NumberKinds{}
@@ -45,8 +54,9 @@ func NumericKeys(fields []hive.Field) map[string]textprep.NumberKinds {
 			add(t.Element)
 		}
 		for _, f := range t.Fields {
-			if name := strings.ToLower(f.Name); isNumericKey(f) {
-				keys[name] = textprep.NumberKinds{Integer: keys[name].Integer || f.Type.Kind == hive.BigInt, Double: keys[name].Double || f.Type.Kind == hive.Double}
+			if name := strings.ToLower(f.Name); isNumericKey(f) || f.Type.Kind == hive.String && isPlainKey(name) {
+				k, kind := keys[name], f.Type.Kind
+				keys[name] = textprep.NumberKinds{Integer: k.Integer || kind == hive.BigInt, Double: k.Double || kind == hive.Double, Text: k.Text || kind == hive.String}
 			}
 			add(f.Type)
 		}

@@ -43,6 +43,8 @@ type Format struct {
 	// GuessQuoting says that nobody has declared how the fields of a crawled table are quoted.
 	GuessQuoting bool
 	Header       []string // the header of the crawled files, if the crawler has recorded it
+	// FooterDeclared says that the table states how many rows at the end of a file are not data, even if none.
+	FooterDeclared bool
 
 	addedByCrawler []string // columns of a table that a user declared
 
@@ -129,6 +131,7 @@ func ParseFormat(t *catalog.TableInput, storage *catalog.StorageDescriptor) (*Fo
 func (f *Format) readCrawled(p *properties) {
 	f.Crawled = p.values[strings.ToLower(crawler.UpdatedBy)] != ""
 	f.Header, f.addedByCrawler = p.list(crawler.HeaderProperty), p.list(crawler.AddedProperty)
+	f.FooterDeclared = p.values["skip.footer.line.count"] != ""
 	d := &f.Dialect
 	f.GuessQuoting = f.Crawled && f.Kind == CSV && len(d.Delimiter) == 1 && (d.Quote == 0 || d.Quote == '"') &&
 		(d.Escape == 0 || d.Quote != 0 && p.values["escapechar"] == "")
@@ -169,6 +172,9 @@ func (f *Format) readOpenCSV(p *properties) {
 	f.Kind, f.null = CSV, noNull
 	d := &f.Dialect
 	d.Delimiter, d.Quote, d.Escape = p.character("separatorchar", ","), p.ascii("quotechar", `"`), p.ascii("escapechar", `\`)
+	if d.Nulls = p.flag("runnel.csv.nulls", false); d.Nulls {
+		f.null = ""
+	}
 	if d.Escape == d.Quote {
 		d.Escape = 0 // doubled quotes are always understood
 	}

@@ -31,7 +31,9 @@ func (b *builder) json(columns []hive.Field) string {
 	if !b.caseSensitive {
 		arguments += ", case_insensitive_keys = true"
 	}
-	return list + fmt.Sprintf("%s FROM read_json(%s, records = true, columns = {%s})", fileNumber, arguments, strings.Join(types, ", "))
+	// DuckDB checks that records are objects only if it reads a column. The condition is always true, and makes it read one.
+	return list + fmt.Sprintf(`%s FROM read_json(%s, records = true, columns = {%s, "$any": 'VARCHAR'}) WHERE coalesce(strlen("$any"), 0) >= 0`,
+		fileNumber, arguments, strings.Join(types, ", "))
 }
 
 // keys returns the JSON keys that a field reads, best first. OpenX applies a mapping at every

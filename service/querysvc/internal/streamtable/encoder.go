@@ -127,8 +127,7 @@ func (e *encoder) row(r *shardscan.Record, data []byte, isObject bool) error {
 		if e.renamed != nil {
 			data = textprep.RenameKeys(data, textprep.AnyDepth, e.renamed)
 		}
-		e.line, e.shape = normalize(e.line, e.shape[:0], data)
-		if err := e.learn(); err != nil {
+		if err := e.object(data); err != nil {
 			return stream.Errorf(stream.CodeInvalidArgument, "cannot infer columns at sequence number %s: %v", r.Sequence, err)
 		}
 	} else {
@@ -144,14 +143,27 @@ func (e *encoder) member(name, value string) {
 	e.line = fmt.Appendf(e.line, `"%s":%s,`, name, quote(value))
 }
 
-func (e *encoder) learn() error {
+// object appends a JSON object to the line.
+func (e *encoder) object(data []byte) error {
+	start := len(e.line)
+	e.line, e.shape = normalize(e.line, e.shape[:0], data)
 	sum := maphash.Bytes(e.seed, e.shape)
 	if e.shapes[sum] {
 		return nil
 	}
+	// DuckDB would take the first value of a repeated key, but tables take the last.
+	if kept := textprep.DropRepeatedKeys(data); len(kept) < len(data) {
+		e.line = e.line[:start]
+		return e.object(kept)
+	}
 	if len(e.shapes) < maxShapes {
 		e.shapes[sum] = true
 	}
+	return e.learn()
+}
+
+// learn adds the current shape to the schema.
+func (e *encoder) learn() error {
 	if err := e.twins.Find(e.shape, textprep.AnyDepth); err != nil {
 		return err
 	}

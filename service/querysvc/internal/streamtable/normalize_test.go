@@ -47,6 +47,19 @@ func TestValuesAreKept(t *testing.T) {
 	}
 }
 
+func TestLastOfRepeatedKeysWins(t *testing.T) {
+	var out bytes.Buffer
+	e := newEncoder(&out, nil)
+	record := `{"a":{"x":1,"x":2},"b":[{"y":1,"y":2,"y":3},{"y":4}],"a":5}`
+	if err := e.split(&shardscan.Record{}, []byte(record+record)); err != nil {
+		t.Fatal(err)
+	}
+	const want = `{"r":{"b":[{"y":3},{"y":4}],"a":5}}` + "\n"
+	if out.String() != want+want {
+		t.Errorf("got %s", &out)
+	}
+}
+
 // FuzzNormalize checks that a record, its normal form and its shape all have the same columns.
 func FuzzNormalize(f *testing.F) {
 	f.Add([]byte("{ \"A\" :\n[1, -2e3, null], \"\\u00c9\": {\"B\\\"\": \"x\\\\\", \"c\": 99999999999999999999}, \"d\": true, \"e\": \"\\ud800\"} "))

@@ -79,6 +79,9 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 			err = stream.Errorf(stream.CodeInvalidArgument, "stream %s has the keys %.200q, which cannot get columns of their own", req.Stream, rows.twins.Keys())
 		}
 	}
+	if err == nil {
+		path, err = req.keepSpellings(path, rows.schema.Columns())
+	}
 	if err != nil {
 		return duckdb.Relation{}, err
 	}
