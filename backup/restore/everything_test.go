@@ -207,6 +207,9 @@ func populate(t *testing.T, c *cluster) {
 	_, err := c.client.PutOnce(ctx, "orders", once, []client.Record{{PartitionKey: "k", Data: []byte("encrypted, with a producer ID")}})
 	check(t, err)
 
+	// Signing out writes such a document, but needs strict mode.
+	check(t, c.nodes[0].Broker().SetDocument(ctx, "console/signed-out/RNLKEY", 0, []byte(`{"through":4102444800}`)))
+
 	// The event stays in its outbox, because the stream does not exist.
 	txn := kv.Txn{
 		If: []kv.Condition{{Key: []byte("k")}}, Put: []kv.Put{{Key: []byte("k"), Value: []byte("v")}},

@@ -54,6 +54,7 @@ var fates = map[string]fate{
 	"MetaAccessKey":           omitted,
 	"MetaConsumer":            copied,
 	"MetaDelivery":            rewritten,
+	"MetaDocument console":    copied,
 	"MetaDocument crawler":    copied,
 	"MetaDocument database":   copied,
 	"MetaDocument definition": copied,

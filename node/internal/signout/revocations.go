@@ -25,6 +25,8 @@ const (
 	sweepInterval = time.Hour
 )
 
+func documentName(keyID string) string { return documentPrefix + keyID }
+
 // revocations are the revoked sessions of one access key. Times are in seconds since 1970.
 type revocations struct {
 	Sessions map[string]int64 `json:"sessions,omitempty"` // the expiry, by nameOf
@@ -105,13 +107,14 @@ func (s *Sessions) sweep(ctx context.Context) error {
 		value := list.encode()
 		// An empty document stays while its key exists. Deleting it would reset its version, and a
 		// slow node's conditional write could then overwrite a new revocation.
-		if _, exists := s.auth.Keys.Key(strings.TrimPrefix(doc.Name, documentPrefix)); !exists {
+		keyID := strings.TrimPrefix(doc.Name, documentPrefix)
+		if _, exists := s.auth.Keys.Key(keyID); !exists {
 			value = nil
 		}
 		if slices.Equal(value, doc.Value) {
 			continue
 		}
-		if err := s.meta.SetDocument(ctx, doc.Name, doc.Version, value); stream.CodeOf(err) != stream.CodeFenced {
+		if err := s.meta.SetDocument(ctx, documentName(keyID), doc.Version, value); stream.CodeOf(err) != stream.CodeFenced {
 			errs = append(errs, err)
 		}
 	}

@@ -119,7 +119,7 @@ func (s *Sessions) Resume(r *http.Request, token, region string) (auth.Session, 
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	doc, err := s.meta.Document(ctx, documentPrefix+session.Caller.AccessKeyID)
+	doc, err := s.meta.Document(ctx, documentName(session.Caller.AccessKeyID))
 	if err != nil {
 		return session, errNoLeader
 	}
@@ -131,7 +131,7 @@ func (s *Sessions) Resume(r *http.Request, token, region string) (auth.Session, 
 
 // Revoked implements console.Sessions.
 func (s *Sessions) Revoked(session *auth.Session, token string) bool {
-	return covers(s.meta.LocalDocument(documentPrefix+session.Caller.AccessKeyID), session, token)
+	return covers(s.meta.LocalDocument(documentName(session.Caller.AccessKeyID)), session, token)
 }
 
 // covers reports whether doc revokes a session. A document that cannot be read revokes all.
@@ -166,8 +166,8 @@ func (s *Sessions) End(r *http.Request, token string) (auth.Session, error) {
 
 // revoke makes one attempt, and is safe to repeat.
 func (s *Sessions) revoke(ctx context.Context, session *auth.Session, token string) error {
-	name := documentPrefix + session.Caller.AccessKeyID
-	doc, err := s.meta.Document(ctx, name)
+	keyID := session.Caller.AccessKeyID
+	doc, err := s.meta.Document(ctx, documentName(keyID))
 	switch {
 	case err != nil:
 		return errNoLeader
@@ -175,7 +175,7 @@ func (s *Sessions) revoke(ctx context.Context, session *auth.Session, token stri
 		return errOldFormat
 	case covers(doc, session, token):
 		return nil
-	case !s.pace.allow(session.Caller.AccessKeyID, s.auth.Now()):
+	case !s.pace.allow(keyID, s.auth.Now()):
 		return errTooOften
 	}
 	list, _ := decode(doc) // covers has decoded it
@@ -185,5 +185,5 @@ func (s *Sessions) revoke(ctx context.Context, session *auth.Session, token stri
 	if doc != nil {
 		version = doc.Version
 	}
-	return s.meta.SetDocument(ctx, name, version, list.encode())
+	return s.meta.SetDocument(ctx, documentName(keyID), version, list.encode())
 }
