@@ -18,7 +18,7 @@ func (d documents) SetDocument(ctx context.Context, name string, version uint32,
 			return err
 		}
 	}
-	if err := (space{d.broker}).admit(name, value); err != nil {
+	if err := space(d).admit(name, value); err != nil {
 		return err
 	}
 	return d.broker.SetDocument(ctx, name, version, value)
