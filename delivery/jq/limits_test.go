@@ -26,7 +26,6 @@ func TestLimits(t *testing.T) {
 		`.a * 1e9`:                             errBytes,
 		`[] | .[1e9] = 1`:                      errBytes,
 		`.b as $b | .a | gsub("a"; $b)`:        errBytes,
-		`0 | strftime("%1000Y" * 1e6)`:         errBytes,
 		shared + `tojson`:                      errBytes,
 		shared + `.`:                           errBytes,
 		strings.Repeat(`@base64 | `, 40) + `.`: errBytes,
@@ -50,6 +49,18 @@ func TestLimits(t *testing.T) {
 	}
 	if len(heavySlots) > 0 {
 		t.Error("a query has kept its slot")
+	}
+}
+
+// The result would have a gigabyte. As in jq 1.6, it may be only a little longer than its format.
+func TestStrftimeDoesNotExpand(t *testing.T) {
+	q := compile(t, `{k: (0 | strftime("%1000Y" * 1e6))}`)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := q.Object(t.Context(), []byte("{}"))
+	runtime.ReadMemStats(&after)
+	if total := after.TotalAlloc - before.TotalAlloc; err == nil || !strings.Contains(err.Error(), "strftime/1") || total > maxBytes {
+		t.Errorf("the query allocates %d MiB, and its error is %v", total>>20, err)
 	}
 }
 
