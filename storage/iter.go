@@ -68,7 +68,7 @@ func (s *Store) Get(k []byte) ([]byte, io.Closer, error) {
 	if key.IsBlock(k) {
 		defer s.collector.Pin().Release()
 	}
-	return s.get(s.db.Reader(), k)
+	return s.get(s.newest, k)
 }
 
 // NewIter implements Reader.
@@ -78,7 +78,7 @@ func (s *Store) NewIter(lower, upper []byte) (*Iter, error) {
 		pin = s.collector.Pin()
 	}
 	defer pin.Viewed()
-	return s.newIter(s.db.Reader(), pin, lower, upper)
+	return s.newIter(s.newest, pin, lower, upper)
 }
 
 // Iter walks rows in key order. A move that returns false has reached the end

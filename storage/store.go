@@ -153,6 +153,9 @@ type Store struct {
 	opened  atomic.Bool
 	closed  atomic.Bool
 	readers readers.Gate
+
+	replacements readers.Replacements
+	newest       opaque.Reader // reads db, and waits for replacements
 }
 
 func dbOf(s *Store) *pebble.DB { return opaque.UnwrapDB(s.db) }
@@ -290,6 +293,7 @@ func (s *Store) openDB() (opaque.DB, error) {
 	}); err != nil {
 		return opaque.DB{}, err
 	}
+	s.newest = s.replacements.Guard(opaque.WrapDB(db))
 	return opaque.WrapDB(db), nil
 }
 

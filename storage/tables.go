@@ -183,6 +183,7 @@ func (s *Store) ingest(t *Tables, empty Span) error {
 		return err
 	}
 	defer s.snaps.void(empty)()
+	defer s.replacements.Begin(empty.Lo, empty.Hi)()
 	_, err := dbOf(s).IngestAndExcise(context.Background(), t.w.Paths, nil, nil, pebble.KeyRange{Start: empty.Lo, End: empty.Hi})
 	return err
 }

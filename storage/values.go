@@ -52,7 +52,7 @@ func (s *Store) startValues() error {
 	if s.cfg.ReadOnly {
 		return nil
 	}
-	if err := s.collector.Start(s.db.Reader()); err != nil {
+	if err := s.collector.Start(s.newest); err != nil {
 		return fmt.Errorf("list the value files in %s: %w", s.cfg.Dir, asKnown(err))
 	}
 	s.sweeper.Start(s.db)

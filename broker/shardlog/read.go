@@ -242,7 +242,7 @@ func (c *cursor) seek(p stream.Position) bool {
 	if c.it.SeekLT(c.at(p+1)) && c.load() && c.block.Last() >= p {
 		return true
 	}
-	if c.err != nil {
+	if c.err != nil || c.it.Error() != nil { // another seek would clear the error, and pass over the block
 		return false
 	}
 	return c.seekGE(p)

@@ -25,6 +25,3 @@ func UnwrapDB(db DB) *pebble.DB           { return db.value.(*pebble.DB) }
 func UnwrapReader(r Reader) pebble.Reader { return r.value.(pebble.Reader) }
 func UnwrapBatch(b Batch) *pebble.Batch   { return b.value.(*pebble.Batch) }
 func UnwrapIter(it Iter) *pebble.Iterator { return it.value.(*pebble.Iterator) }
-
-// Reader returns a handle for reading the newest rows of db.
-func (db DB) Reader() Reader { return Reader(db) }

@@ -1,5 +1,6 @@
 // Package readers keeps reads away from a closed Pebble, which panics. A read can outlive the component that
-// began it, for example while it waits for an object store.
+// began it, for example while it waits for an object store. The package also keeps reads away from rows that
+// are being replaced.
 package readers
 
 import (
