@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -18,11 +19,21 @@ var privateDomains = []string{"localhost", "localdomain", "local", "internal", "
 // instructions of AWS emulators use them as endpoints.
 var loopbackDomains = []string{"localhost.localstack.cloud", "localhost.floci.io", "localtest.me", "lvh.me"}
 
+// accountLabel is what clients of S3 Control put before the endpoint's host, even if that is an IP
+// address. Terraform reads the tags of buckets in that way.
+var accountLabel = regexp.MustCompile(`^[0-9]{12}\.`)
+
 // MayBeRebound reports whether r came without TLS for an unlisted name that a stranger could register.
 // That excludes the names of services in Docker and Kubernetes, and the node's own names.
 func (p Policy) MayBeRebound(r *http.Request) bool {
 	if r.TLS != nil || p.CheckHost(r) == nil {
 		return false
+	}
+	if account := accountLabel.FindString(r.Host); account != "" {
+		endpoint := *r
+		if endpoint.Host = r.Host[len(account):]; p.CheckHost(&endpoint) == nil {
+			return false
+		}
 	}
 	host := strings.TrimSuffix(hostOf(r), ".")
 	if slices.Contains(serverOf(r).names, host) {

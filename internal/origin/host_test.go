@@ -27,6 +27,7 @@ func TestCheckForeignHost(t *testing.T) {
 		"box.corp.example:4567": true, "dev.example.org.": true, "corp.example": false, "a.dev.example.org": false,
 
 		"page.example:4567": false, "page.example.": false, "localhost.page.example": false, "127.0.0.1.page.example": false, "a.proxy.example.com": false,
+		"000000000000.127.0.0.1:4567": true, "000000000000.proxy.example.com": true, "000000000000.com": false, "000000000000.page.example": false,
 		"localstack.cloud": false, "xlocalhost.localstack.cloud": false, "localhost.localstack.cloud.page.example": false, "notlvh.me": false,
 	} {
 		for ip, guarded := range map[string]bool{"127.0.0.1": true, "::1": true, "0.0.0.0": false, "::": false, "10.0.0.1": false} {
