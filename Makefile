@@ -174,7 +174,7 @@ delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Ap
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v $(ISOLATED) ./test/delivery/java
 
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
-	$(GO) run ./internal/seeded/overlay bin/seeded
+	$(GO) run ./internal/testkit/seeded/overlay bin/seeded
 	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) RUNNEL_SIM_TIER_WORLDS=$(SIM_TIER_WORLDS) RUNNEL_SIM_QUEUE_WORLDS=$(SIM_QUEUE_WORLDS) \
 		RUNNEL_SIM_CLIENT_WORLDS=$(SIM_CLIENT_WORLDS) \
 		$(GO) test -tags grpcnotrace,integration,seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout $(SIM_TIMEOUT) -v -run '^TestSimulation(WithTier)?$$' $(addprefix ./,$(SIM_PACKAGE))

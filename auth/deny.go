@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/auth/policy"
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 // queueStreams is implemented by Keys that know queues.

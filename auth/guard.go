@@ -23,7 +23,7 @@ import (
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/auth/sigv4"
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/damage"
-	"github.com/runnel-io/runnel/internal/tier"
+	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/domain/tier"
 )
 
 // Token names a backup to the cluster while it is taken.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 

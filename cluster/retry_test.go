@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/leaderwait"
+	"github.com/runnel-io/runnel/internal/domain/leaderwait"
 )
 
 // waited returns how long a Retry keeps trying.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
 // renewSession records that the coordinator has received a heartbeat that was sent at the given time. Unless another

@@ -26,7 +26,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination/objects"
 	"github.com/runnel-io/runnel/delivery/objectname"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // trouble is what is wrong with a destination.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"github.com/runnel-io/runnel/internal/varint"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
 var errMalformed = errors.New("malformed data")

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/seeded"
-	"github.com/runnel-io/runnel/internal/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/seeded"
+	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/stream"

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/fault"
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // points are those at which nodes have been crashed.
@@ -41,7 +41,7 @@ func (p *points) count(at fault.Point) int {
 // declared are the points that package fault names.
 func declared(t *testing.T) (all []fault.Point) {
 	t.Helper()
-	f, err := parser.ParseFile(token.NewFileSet(), "../internal/fault/fault.go", nil, 0)
+	f, err := parser.ParseFile(token.NewFileSet(), "../internal/lib/fault/fault.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

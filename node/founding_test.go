@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/cert"
-	"github.com/runnel-io/runnel/internal/peer"
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/domain/peer"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/damage"
-	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/storage"
 )
 

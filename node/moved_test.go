@@ -4,8 +4,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // Nodes that come back at other addresses are found there: one after the other, and all at once.

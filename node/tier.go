@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/memory"
-	"github.com/runnel-io/runnel/internal/tier"
+	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/node/internal/tiercheck"
 	"github.com/runnel-io/runnel/objectstore"
 	"github.com/runnel-io/runnel/storage"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 )
 
 // progress is how the followers answer this node while it leads.

@@ -21,7 +21,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 func fixed(key aws.Credentials) aws.CredentialsProvider {

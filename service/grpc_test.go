@@ -17,7 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 type message = wrapperspb.StringValue

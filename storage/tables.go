@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage/internal/collector"
 	"github.com/runnel-io/runnel/storage/internal/tables"
 	"github.com/runnel-io/runnel/storage/internal/values"

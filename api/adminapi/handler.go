@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/runnel-io/runnel/internal/origin"
+	"github.com/runnel-io/runnel/internal/lib/origin"
 )
 
 // readyTimeout is how long a node may take to show that it takes records. It is

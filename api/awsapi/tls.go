@@ -7,8 +7,8 @@ import (
 	"net"
 
 	"github.com/runnel-io/runnel/api/awsapi/internal/secure"
-	"github.com/runnel-io/runnel/internal/reload"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/reload"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // TLS names the files (PEM) of a server's certificate, with those that vouch for it, and

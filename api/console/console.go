@@ -22,7 +22,7 @@ import (
 	"github.com/runnel-io/runnel/api/console/internal/grpcweb"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/auth/sigv4"
-	"github.com/runnel-io/runnel/internal/origin"
+	"github.com/runnel-io/runnel/internal/lib/origin"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/tracing"
+	"github.com/runnel-io/runnel/internal/domain/tracing"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"

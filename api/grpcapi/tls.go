@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/runnel-io/runnel/internal/reload"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/reload"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // TLS names the files (PEM) of a server's certificate, with those that vouch for it, and

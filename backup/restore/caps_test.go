@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/internal/caps"
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 func (c *cluster) expireAbove(t *testing.T, name string, bytes int64) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"

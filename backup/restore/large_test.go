@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
 

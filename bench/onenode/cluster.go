@@ -13,7 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/onenode/internal/host"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
 // evenAfter is for how long nothing must have moved in a new cluster.

@@ -11,7 +11,7 @@ import (
 	loads "github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/bench/overaws"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -3,7 +3,7 @@ package metadata
 import (
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/runnel-io/runnel/internal/prefetch"
+	"github.com/runnel-io/runnel/internal/lib/prefetch"
 	"github.com/runnel-io/runnel/stream"
 )
 

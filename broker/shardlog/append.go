@@ -5,8 +5,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/tailcache"
-	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/internal/prefetch"
+	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/prefetch"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"

@@ -1,7 +1,7 @@
 package shardlog
 
 import (
-	"github.com/runnel-io/runnel/internal/prefetch"
+	"github.com/runnel-io/runnel/internal/lib/prefetch"
 	"github.com/runnel-io/runnel/stream"
 )
 

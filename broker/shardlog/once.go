@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 

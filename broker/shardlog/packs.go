@@ -6,7 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/contents"
 	"github.com/runnel-io/runnel/broker/tailcache"
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"

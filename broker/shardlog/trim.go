@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"

@@ -13,7 +13,7 @@ import (
 	"unicode"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // Bounds of what is remembered. What has more members than these is a map whose keys are

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 type avroSchema struct {

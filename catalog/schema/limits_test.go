@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/avro"
 	"github.com/valyala/fastjson"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // refused tells whether an error has the words, and whether it took less memory than most to find out.

@@ -6,7 +6,7 @@ package schema
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // Format is what the records are, in the words of the Glue Schema Registry.

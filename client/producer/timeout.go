@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 

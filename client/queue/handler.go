@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/runnel-io/runnel/client/packing"
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 

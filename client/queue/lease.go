@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 )
 
 // job is a record that the worker has received.

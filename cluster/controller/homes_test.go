@@ -10,8 +10,8 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/clustertest"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 var joinElsewhere = &metadata.Join{Node: metadata.Node{ID: elsewhere, Supports: metadata.ProgramVersion}}

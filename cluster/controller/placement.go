@@ -8,8 +8,8 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/fault"
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 )
 
 func caughtUp(found map[string]cluster.NodeStatus, group uint32, node string, lead cluster.GroupReport) bool {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/scrape"
-	"github.com/runnel-io/runnel/internal/health"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 )
 

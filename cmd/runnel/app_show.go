@@ -13,7 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
-	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/domain/config"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // No node is running, so these are reported before any load starts.

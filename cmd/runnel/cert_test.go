@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 func TestCertCluster(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/domain/config"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // firstWrite closes written at the first write.

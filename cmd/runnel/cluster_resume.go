@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // statusOutput runs "cluster status", and checks that its exit code fits the kind of node.

@@ -8,8 +8,8 @@ import (
 	"os"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // credentialsOf are the options of a client that speaks TLS and signs, as far as cfg and

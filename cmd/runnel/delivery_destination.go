@@ -11,8 +11,8 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/pack"
-	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // bucketAndPrefix parses --to: BUCKET/PREFIX, with or without s3:// or the start of an ARN.

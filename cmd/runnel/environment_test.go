@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // clearEnvironment removes the settings of the user who runs the tests.

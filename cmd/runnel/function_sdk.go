@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/domain/runtimes"
 )
 
 func newFunctionInstallSDK(std stdio) *cobra.Command {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // maxTextFile limits the decoded size of a file that is read whole.

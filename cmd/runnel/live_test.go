@@ -16,7 +16,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -13,8 +13,8 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // the container has no file of them
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
-	"github.com/runnel-io/runnel/internal/sandbox"
-	"github.com/runnel-io/runnel/internal/termsafe"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/lib/termsafe"
 )
 
 func main() {

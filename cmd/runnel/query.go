@@ -11,7 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
-	"github.com/runnel-io/runnel/internal/sqltoken"
+	"github.com/runnel-io/runnel/internal/lib/sqltoken"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

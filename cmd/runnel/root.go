@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
-	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
 func newRoot(std stdio) *cobra.Command {

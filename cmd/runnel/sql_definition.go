@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
-	"github.com/runnel-io/runnel/internal/termsafe"
+	"github.com/runnel-io/runnel/internal/lib/termsafe"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

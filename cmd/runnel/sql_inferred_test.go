@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const nestedOrders = `{"buyer":{"id":70},"id":1,"total":8,"lines":[{"sku":"a","qty":2},{"sku":"b","qty":3}],"notes":[{"by":"x","text":"late"}],"t":1,"T":2}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/top"
-	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
 // topCmd is what `runnel top` can be told.

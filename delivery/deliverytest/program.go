@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/freeport"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // Program runs a server of somebody else until the test ends, and gives its address. The test is

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // asFunction has this program be a function.

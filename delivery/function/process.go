@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/runtimeapi"
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/runtimeapi"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
 // process is a program that runs as a custom runtime of AWS Lambda: it asks its Runtime API,

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 // patternTime fills every numeric field of a time to its greatest width.

@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // Directory is a directory of secrets. Files are read whenever they are needed, so that a

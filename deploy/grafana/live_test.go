@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/freeport"
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // patience is for a cluster, and for a Prometheus that has seen it for a while.

@@ -15,15 +15,15 @@ var layers = [][]string{
 	{"service"},
 	{"api", "objectstore"},
 	{"delivery"},
-	{"catalog", "internal/simcluster"},
+	{"catalog", "internal/testkit/simcluster"},
 	{"broker", "client"},
 	{"kv"},
-	{"internal/clustertest"},
+	{"internal/testkit/clustertest"},
 	{"cluster"},
 	{"broker/placement"},
 	{"broker/metadata"},
 	{"raftlog"},
-	{"storage", "internal/envelope"},
+	{"storage", "internal/domain/envelope"},
 	{"auth", "keyring", "proto"},
 	{"internal"},
 	{"stream"},
@@ -31,12 +31,12 @@ var layers = [][]string{
 
 // misplaced gives the reason for each package that layers lists apart from its folder.
 var misplaced = map[string]string{
-	"client/clienttest":    "it starts a whole node for the tests of the client's users, who look for it beside the client",
-	"internal/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
-	"internal/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
-	"internal/envelope":    "kv and the services share it, it needs keyring, and outside internal/ its names would be frozen",
-	"broker/metadata":      "the metadata group also holds the topology, which cluster needs, and its import path is released",
-	"broker/placement":     "it also places replicas and leaders for cluster, and its import path is released",
+	"client/clienttest":            "it starts a whole node for the tests of the client's users, who look for it beside the client",
+	"internal/testkit/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
+	"internal/testkit/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
+	"internal/domain/envelope":     "kv and the services share it, it needs keyring, and outside internal/ its names would be frozen",
+	"broker/metadata":              "the metadata group also holds the topology, which cluster needs, and its import path is released",
+	"broker/placement":             "it also places replicas and leaders for cluster, and its import path is released",
 }
 
 // layerOf returns the most specific entry of layers that contains pkg, and the index of its layer.

@@ -31,7 +31,7 @@ func TestLayersCanFail(t *testing.T) {
 		{"client", "client/clienttest"},
 		{"broker/metadata", "broker"},
 		{"cluster", "broker/shardlog"},
-		{"internal/config", "auth"},
+		{"internal/domain/config", "auth"},
 		{"node", "unlisted"},
 	} {
 		if mayImport(c[0], c[1]) {

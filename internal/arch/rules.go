@@ -39,7 +39,7 @@ func standard(imp string) bool {
 // testOnly are libraries that any test may use.
 func testOnly(imp string) bool {
 	return imp == "pgregory.net/rapid" || imp == "go.uber.org/goleak" || imp == "github.com/cockroachdb/datadriven" ||
-		imp == self+"internal/testenv"
+		imp == self+"internal/testkit/testenv"
 }
 
 // stateMachines lists the packages that hold a state machine, each with its files that are not part of it.
@@ -135,7 +135,7 @@ var rules = []rule{
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
 			if mine {
-				return under(o, "auth", "stream", "internal/deny")
+				return under(o, "auth", "stream", "internal/domain/deny")
 			}
 			return standard(imp)
 		},
@@ -157,16 +157,16 @@ var rules = []rule{
 		applies: func(p string) bool { return under(p, "client") && p != "client/clienttest" },
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
-			return !mine || under(o, "client", "stream", "proto/runnel", "internal/planted")
+			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/planted")
 		},
 		planted: planted{"client", self + "broker"},
 	},
 	{
 		name:    "planted bugs bring no dependency",
-		why:     "the client imports internal/planted, so it is compiled into users' programs",
-		applies: func(p string) bool { return p == "internal/planted" },
+		why:     "the client imports internal/lib/planted, so it is compiled into users' programs",
+		applies: func(p string) bool { return p == "internal/lib/planted" },
 		allows:  func(imp string) bool { return imp == "os" }, // only with the tag planted
-		planted: planted{"internal/planted", "testing"},
+		planted: planted{"internal/lib/planted", "testing"},
 	},
 	{
 		name:    "the node for tests is for tests",
@@ -177,9 +177,9 @@ var rules = []rule{
 	},
 	{
 		name: "flags belong to cmd",
-		why:  "only cmd and internal/config read flags; a library that does cannot be embedded",
+		why:  "only cmd and internal/domain/config read flags; a library that does cannot be embedded",
 		applies: func(p string) bool {
-			return !under(p, "cmd", "internal/config", "internal/testenv", "bench", "test", "demo")
+			return !under(p, "cmd", "internal/domain/config", "internal/testkit/testenv", "bench", "test", "demo")
 		},
 		allows:  func(imp string) bool { return imp != "flag" && imp != "github.com/spf13/cobra" },
 		planted: planted{"broker", "flag"},

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/cert"
-	"github.com/runnel-io/runnel/internal/health"
-	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
 )
 
 // SlowSync is the sync latency above which a disk is reported as slow.

@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 
 // RegisterCertificates tells when the certificates expire that a node uses. expiries are

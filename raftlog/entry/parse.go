@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/prefetch"
+	"github.com/runnel-io/runnel/internal/lib/prefetch"
 )
 
 // Parsed is an encoded entry taken apart. Command and rows alias the buffer.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )

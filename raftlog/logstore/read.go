@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	faults "github.com/runnel-io/runnel/internal/damage"
+	faults "github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/storage"
 )
 

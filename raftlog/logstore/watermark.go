@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 )
 
 // A watermark says how far a log was known to reach on disk, in which term, and

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/glue"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/service"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 
 var millisBehind = prometheus.NewDesc("aws_firehose_kinesis_millis_behind_latest",

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/firehose"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 	"github.com/runnel-io/runnel/stream"
 )
 

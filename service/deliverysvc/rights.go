@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 // authorizeUse returns an error unless the caller may use the functions and the destination stream

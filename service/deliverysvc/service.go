@@ -29,7 +29,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/routes"
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // These tests pin behaviour that DynamoDB's documentation leaves open, and that public test suites

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/api/awsapi"
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/dynamodb"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
-	"github.com/runnel-io/runnel/internal/testnet"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
 // view is the model of the table or of an index.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/client/queue"
-	"github.com/runnel-io/runnel/internal/seeded"
-	"github.com/runnel-io/runnel/internal/simcluster"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/seeded"
+	"github.com/runnel-io/runnel/internal/testkit/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 	"github.com/runnel-io/runnel/test/internal/workload"
 )
 

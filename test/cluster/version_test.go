@@ -9,7 +9,7 @@ import (
 	"time"
 
 	formats "github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // nextProgram is a program that supports the next version of formats.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/simcluster"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
 )

@@ -28,7 +28,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination/s3"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // place is where buckets are.

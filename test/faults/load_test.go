@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/checker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 	"github.com/runnel-io/runnel/test/internal/workload"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
 // node is one run of "runnel dev".

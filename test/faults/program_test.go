@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 var programs string // the directory of what is built

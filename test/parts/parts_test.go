@@ -76,7 +76,7 @@ func TestNoSuiteIsLeftOut(t *testing.T) {
 		}
 		return string(text)
 	}
-	for _, match := range regexp.MustCompile(`(?m)^\S+ +\./(\S+)`).FindAllStringSubmatch(read("internal/planted/suites.txt"), -1) {
+	for _, match := range regexp.MustCompile(`(?m)^\S+ +\./(\S+)`).FindAllStringSubmatch(read("internal/lib/planted/suites.txt"), -1) {
 		if !selects(plantedPackages, match[1]) {
 			t.Errorf("%s has a planted bug but is not in plantedPackages", match[1])
 		}
@@ -113,7 +113,7 @@ func TestAffected(t *testing.T) {
 		{"service/queuesvc/internal/ledger/ledger.go", "queue-kills simulation-state full-services releases", "faults sql-kills full-storage"},
 		{"service/queuesvc/internal/ledger/testdata/new", "full-services race-services fuzz-services", "*"},
 		{"api/console/assets/dist/index.html", "image full-other", "full-broker"},
-		{"internal/processes/new.go", "cluster releases sql-kills", "full-storage"},
+		{"internal/testkit/processes/new.go", "cluster releases sql-kills", "full-storage"},
 	} {
 		got, has := names(affected(parts, modulePackages(t), []string{c.file})), strings.Fields(c.has)
 		for _, p := range parts {

@@ -45,7 +45,7 @@ var (
 	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
 )
 
-// plantedPackages are the packages in internal/planted/suites.txt.
+// plantedPackages are the packages in internal/lib/planted/suites.txt.
 var plantedPackages = []string{
 	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi", "client/producer", "node",
 	"service/queuesvc/internal/simulation", "test/damage", "test/clientsim",
@@ -92,16 +92,16 @@ var parts = []part{
 
 	{
 		name: "simulation-streams", about: "brokers in simulated time, on the patched Go runtime",
-		command: "make simulation SIM_PACKAGE=broker", packages: []string{"broker", "!broker/internal", "internal/seeded"},
+		command: "make simulation SIM_PACKAGE=broker", packages: []string{"broker", "!broker/internal", "internal/testkit/seeded"},
 	},
 	{
 		name: "simulation-state", about: "the same for the key-value store, queues and bare Raft groups",
 		command:  "make simulation SIM_PACKAGE='kv service/queuesvc/internal/simulation raftlog'",
-		packages: []string{"kv", "service/queuesvc/internal/simulation", "raftlog", "internal/seeded"},
+		packages: []string{"kv", "service/queuesvc/internal/simulation", "raftlog", "internal/testkit/seeded"},
 	},
 	{
 		name: "simulation-clients", about: "the same for the Go client's producer, consumer, follower and queue worker, against whole nodes",
-		command: "make simulation SIM_PACKAGE=test/clientsim", packages: []string{"test/clientsim", "internal/seeded"},
+		command: "make simulation SIM_PACKAGE=test/clientsim", packages: []string{"test/clientsim", "internal/testkit/seeded"},
 	},
 	{
 		name: "planted-1", about: "half of the deliberate bugs, each of which a test must catch",

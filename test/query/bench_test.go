@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/duckdbcli"
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 )
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // endless keeps a core busy and writes no output, so a closed pipe does not end it.

@@ -14,8 +14,8 @@ import (
 	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/client/queue"
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // securedName is the name of the stream and of its queue, which are outside the cluster's own region.

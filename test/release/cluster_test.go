@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const metadataGroup = 0

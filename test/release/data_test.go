@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
 // TestReleasedData fills a standalone node of a release. The current binary must find everything in

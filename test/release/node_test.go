@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // site holds the files that a cluster keeps outside its data directories.

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // TestPrepare fills bin/release/COMMIT with the source and the binary of each checked release. The

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
 var (

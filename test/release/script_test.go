@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/freeport"
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
 // step is a command line, and the exit code that the release gives it. LINES, COLUMNS, CODE and BACKUP

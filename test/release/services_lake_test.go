@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

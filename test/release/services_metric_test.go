@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const customMetric = `"MetricName": "Orders", "Unit": "Count", "Dimensions": [{"Name": "shop", "Value": "north"}]`

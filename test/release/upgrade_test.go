@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // TestRollingUpgrade upgrades a released cluster one node at a time, rolls it back, and upgrades it

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // tiering is a workload without clients of its own: the nodes move the records of all the others to

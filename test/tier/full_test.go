@@ -9,7 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
 // fullDisk lets an outage last until a node's disk is full. It mounts a tmpfs, so it needs root.

@@ -3,7 +3,7 @@ package eventstream
 import (
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {

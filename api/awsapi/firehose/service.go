@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/caps"
+	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/stream"
 )
 

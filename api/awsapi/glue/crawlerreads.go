@@ -10,8 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/crawler"
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 const crawlersPerPage = 100

@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 var databaseInput = input("DatabaseInput",

@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/catalog/schema"
-	"github.com/runnel-io/runnel/internal/deny"
+	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 func schemaARN(r *awsapi.Request) (string, error) {

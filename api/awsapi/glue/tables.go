@@ -9,8 +9,8 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/deny"
-	"github.com/runnel-io/runnel/internal/namepattern"
+	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/lib/namepattern"
 	"github.com/runnel-io/runnel/stream"
 )
 

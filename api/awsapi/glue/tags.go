@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/domain/crawler"
 )
 
 var (

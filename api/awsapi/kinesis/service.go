@@ -14,7 +14,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 

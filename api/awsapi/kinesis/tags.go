@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/tagtext"
+	"github.com/runnel-io/runnel/internal/domain/tagtext"
 )
 
 // tagErrors are the errors of all operations on tags.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 

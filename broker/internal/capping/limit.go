@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
-	"github.com/runnel-io/runnel/internal/caps"
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/caps"
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/stream"
 )
 

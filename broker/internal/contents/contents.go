@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/varint"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/stream"
 )
 

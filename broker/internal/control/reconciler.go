@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )

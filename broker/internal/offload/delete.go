@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 )
 
 // expire queues for deletion the objects that have expired, that belong to deleted streams, or whose

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/quota"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // write is what a writer offers every millisecond with the given probability.

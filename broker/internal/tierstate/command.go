@@ -1,7 +1,7 @@
 package tierstate
 
 import (
-	"github.com/runnel-io/runnel/internal/varint"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
 // Op is what a Command does. The numbers are stored.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/planted"
-	"github.com/runnel-io/runnel/internal/tier"
+	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -6,7 +6,7 @@ import (
 	"math"
 	"math/big"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // Kinds of streams, by their numbers in the format.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/hive"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const columns = "struct<z:int,tiny:tinyint,name:string,price:decimal(9,2),big:decimal(38,10),day:date,at:timestamp,ok:boolean,f:float,d:double," +

@@ -14,8 +14,8 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
 
-	"github.com/runnel-io/runnel/internal/hive"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const columns = "struct<z:int,name:string,price:decimal(9,2),big:decimal(38,10),day:date,at:timestamp,ok:boolean,f:float,d:double," +

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // NewTable is what a table is to be.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // metadata is what a catalog tells of a table, as far as it is needed here.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // partitioning says which partition of a table a row is in. The zero value has one for all.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // at is the PostgreSQL of these tests, "" if this machine has none.

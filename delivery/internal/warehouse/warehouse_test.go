@@ -32,7 +32,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/reach"
 	"github.com/runnel-io/runnel/delivery/routes"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/runnel-io/runnel/internal/envelope"
-	"github.com/runnel-io/runnel/internal/varint"
+	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -1,8 +1,8 @@
 package admission
 
 import (
-	"github.com/runnel-io/runnel/internal/health"
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 )
 
 // Conditions reports sustained refusals, which clients hide by retrying.

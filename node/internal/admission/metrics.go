@@ -3,8 +3,8 @@ package admission
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/memory"
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 
 // RegisterMetrics registers the metrics of a plan and its shares.

@@ -3,8 +3,8 @@ package doctorapi
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/health"
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 
 // conditionMetrics counts a board's conditions. Subjects are not labels, because the admin address

@@ -3,8 +3,8 @@ package repairapi
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/damage"
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 
 func metrics(stats func() damage.Stats) prometheus.Collector {

@@ -5,7 +5,7 @@ import (
 	"bytes"
 	"io"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // DuckDB parses a JSON number with a fraction as a double, even for a string column. The functions in this

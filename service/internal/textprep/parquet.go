@@ -10,7 +10,7 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 )
 
 // QuoteNumbers copies JSON records that have the given columns. It puts quotes around the fractions that a

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/runnel-io/runnel/internal/fault"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 )
 
 // maxBufferedBytes is how much may wait in memory before Throttle holds callers up.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 )
 
 // Recover removes what an interrupted Writer has left, and returns the numbers

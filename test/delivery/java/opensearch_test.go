@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/search"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
 // searchServer is one of OpenSearch.

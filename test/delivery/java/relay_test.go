@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
-	"github.com/runnel-io/runnel/internal/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
 // relay is an address before a server, with the moods of a deliverytest.Line. It loses the answers

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/queuetest"
+	"github.com/runnel-io/runnel/internal/testkit/queuetest"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )

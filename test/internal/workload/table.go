@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/tabletest"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/tabletest"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // Table runs the conditional writes and the checks of package tabletest.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/freeport"
-	"github.com/runnel-io/runnel/internal/processes"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/freeport"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 type object = map[string]any

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // cluster is a Kubernetes control plane on loopback. It has no nodes and runs no

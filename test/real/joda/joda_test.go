@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/joda"
+	"github.com/runnel-io/runnel/internal/lib/joda"
 )
 
 // ask sends requests to Oracle.java and returns its responses.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/processes"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
 func absolute(t *testing.T, path string) string {

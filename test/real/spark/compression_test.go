@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // Hadoop selects a codec by the object's name, so this tests the extensions too.

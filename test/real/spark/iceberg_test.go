@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // Spark creates each table and a twin. The node appends to the table, and Spark inserts the same

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 )
 
 func TestWaitingBatchesAreLimited(t *testing.T) {

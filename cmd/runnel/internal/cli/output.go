@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
-	"github.com/runnel-io/runnel/internal/termsafe"
+	"github.com/runnel-io/runnel/internal/lib/termsafe"
 )
 
 // PrintJSON writes v as indented JSON.

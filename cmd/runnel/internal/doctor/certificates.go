@@ -8,9 +8,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/cert"
-	"github.com/runnel-io/runnel/internal/config"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 func (f *findings) certificates(cfg *config.Server, now time.Time) {

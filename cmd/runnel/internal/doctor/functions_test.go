@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
 func TestFunctions(t *testing.T) {

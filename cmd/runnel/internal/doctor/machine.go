@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/runnel-io/runnel/internal/duckdbcli"
-	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
 )
 
 // Machine is what the configuration is held against.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/duckdbcli"
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 )
 
 func findDuckDB(name string) (duckdbcli.Program, error) {

@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // layout is what the first documents have shown about the input. It decides whether a line that

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // Format selects how input is split into records. Every format but Raw decodes the input with

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/cert"
+	"github.com/runnel-io/runnel/internal/domain/cert"
 )
 
 // authorityLife is that of "runnel cert ca".

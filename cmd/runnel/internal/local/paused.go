@@ -3,7 +3,7 @@ package local
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/node/recovery"
 )
 

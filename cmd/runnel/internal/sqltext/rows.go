@@ -13,7 +13,7 @@ import (
 
 	"github.com/rivo/uniseg"
 
-	"github.com/runnel-io/runnel/internal/termsafe"
+	"github.com/runnel-io/runnel/internal/lib/termsafe"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

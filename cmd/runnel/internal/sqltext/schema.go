@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

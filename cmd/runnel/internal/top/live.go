@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/termsafe"
+	"github.com/runnel-io/runnel/internal/lib/termsafe"
 )
 
 // Screen is a terminal that sends every key as it is pressed.

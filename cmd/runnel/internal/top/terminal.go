@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/runnel-io/runnel/internal/termsafe"
+	"github.com/runnel-io/runnel/internal/lib/termsafe"
 )
 
 // ErrNoTerminal tells that nobody looks, or can press a key.

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog/infer"
-	"github.com/runnel-io/runnel/internal/hive"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 

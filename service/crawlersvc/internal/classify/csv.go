@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 

@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/crawler"
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/runnel-io/runnel/internal/caps"
+	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"

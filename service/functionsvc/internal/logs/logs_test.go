@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/clustertest"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 )
 
 func TestGoldenCalls(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/health"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/metric"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 
 // counters count a mapping's records on this node.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/sandbox"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 func TestConfinement(t *testing.T) {

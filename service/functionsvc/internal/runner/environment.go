@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/domain/runtimes"
 )
 
 func (f *Function) memoryBytes() int64     { return int64(cmp.Or(f.MemoryMB, 128)) << 20 }

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/sandbox"
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
 const (

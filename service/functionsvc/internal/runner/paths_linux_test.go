@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/sandbox"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 func needViews(t *testing.T) {

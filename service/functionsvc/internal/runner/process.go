@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/runtimeapi"
-	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/domain/runtimeapi"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
 )
 
 // errStale means that a reused process failed before it took the event, so another one may take it.

@@ -20,9 +20,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/runnel-io/runnel/internal/runtimes"
-	"github.com/runnel-io/runnel/internal/sandbox"
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/domain/runtimes"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/runtimeapi"
-	"github.com/runnel-io/runnel/internal/runtimes"
-	"github.com/runnel-io/runnel/internal/sandbox"
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/runtimeapi"
+	"github.com/runnel-io/runnel/internal/domain/runtimes"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
 // systemPaths are readable for every function: programs, libraries, and what name resolution and TLS

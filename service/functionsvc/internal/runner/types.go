@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
 // MaxPayloadBytes limits an event and a response.

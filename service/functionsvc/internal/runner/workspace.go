@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/runnel-io/runnel/internal/runtimes"
+	"github.com/runnel-io/runnel/internal/domain/runtimes"
 )
 
 // packageScope ends Node.js's search for the package.json of a handler. Otherwise a project that

@@ -7,7 +7,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/runnel-io/runnel/internal/varint"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
 // Times are counted in whole minutes or hours since 1970.

@@ -4,7 +4,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/firehose"
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/internal/supervise"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
 

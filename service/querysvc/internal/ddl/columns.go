@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/sqltoken"
+	"github.com/runnel-io/runnel/internal/lib/sqltoken"
 )
 
 // duckDBTypes are the Hive types for those of DuckDB that the catalog does not know. The sum of

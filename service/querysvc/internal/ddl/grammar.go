@@ -3,7 +3,7 @@ package ddl
 import (
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/sqltoken"
+	"github.com/runnel-io/runnel/internal/lib/sqltoken"
 )
 
 func (p *parser) statement() Statement {

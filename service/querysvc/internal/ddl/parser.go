@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/runnel-io/runnel/internal/sqltoken"
+	"github.com/runnel-io/runnel/internal/lib/sqltoken"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/runnel-io/runnel/internal/duckdbcli"
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 )
 
 // ErrNotInstalled is wrapped by errors that mean there is no usable DuckDB. They say how to install it.

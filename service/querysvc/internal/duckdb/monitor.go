@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/memory"
-	"github.com/runnel-io/runnel/internal/sandbox"
+	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/sandbox"
 )
 
 const (

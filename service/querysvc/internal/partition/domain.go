@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/joda"
+	"github.com/runnel-io/runnel/internal/lib/joda"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/timepattern"
 )

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/auth/recent"
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
 )

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/crawler"
+	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/timepattern"
 )

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/hive"
+	"github.com/runnel-io/runnel/internal/domain/hive"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
 	"github.com/runnel-io/runnel/stream"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/tagtext"
+	"github.com/runnel-io/runnel/internal/domain/tagtext"
 	"github.com/runnel-io/runnel/stream"
 )
 

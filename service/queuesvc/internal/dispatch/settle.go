@@ -3,7 +3,7 @@ package dispatch
 import (
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/planted"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 )
 

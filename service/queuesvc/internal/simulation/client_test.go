@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/queuetest"
+	"github.com/runnel-io/runnel/internal/testkit/queuetest"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 )

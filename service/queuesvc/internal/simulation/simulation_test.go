@@ -15,9 +15,9 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/queuetest"
-	"github.com/runnel-io/runnel/internal/seeded"
-	"github.com/runnel-io/runnel/internal/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/queuetest"
+	"github.com/runnel-io/runnel/internal/testkit/seeded"
+	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"

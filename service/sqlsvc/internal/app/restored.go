@@ -3,7 +3,7 @@ package app
 import (
 	"bytes"
 
-	"github.com/runnel-io/runnel/internal/health"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/kv"
 )
 

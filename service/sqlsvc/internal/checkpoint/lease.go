@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/envelope"
+	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )

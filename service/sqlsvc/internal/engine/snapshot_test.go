@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/state"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )

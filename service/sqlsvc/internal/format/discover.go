@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/textfile"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 

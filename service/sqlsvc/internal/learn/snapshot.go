@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/runnel-io/runnel/internal/varint"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
 // The encodings are drawn in docs/format/sql-models.md.

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/envelope"
+	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/auth/recent"
-	"github.com/runnel-io/runnel/internal/caps"
-	"github.com/runnel-io/runnel/internal/envelope"
-	"github.com/runnel-io/runnel/internal/memory"
+	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/stream"

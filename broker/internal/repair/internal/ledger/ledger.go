@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/damage"
+	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/runnel-io/runnel/internal/sqltoken"
+	"github.com/runnel-io/runnel/internal/lib/sqltoken"
 )
 
 // Kind classifies a token.
