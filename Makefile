@@ -49,7 +49,7 @@ run: build ## a node on localhost
 	bin/runnel dev
 
 demo: build ## shop metrics and a log file through a node, and the SQL pipeline of examples/shop-metrics
-	demo/run.sh bin/runnel
+	test/demo/run.sh bin/runnel
 
 console-tools: console/node_modules/.package-lock.json
 	cd console && npm run -s generate

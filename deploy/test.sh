@@ -94,7 +94,7 @@ inside() {
 	tell "the demo, from outside of the containers"
 	docker cp "$(compose ps -q one):/runnel" "$dir/runnel"
 	docker cp "$(compose ps -q one):/etc/runnel/certs/ca.crt" "$dir/ca.crt"
-	RUNNEL_TLS_CA=$dir/ca.crt AWS_CA_BUNDLE=$dir/ca.crt demo/run.sh "$dir/runnel" https://127.0.0.1:4567 127.0.0.1:7080 \
+	RUNNEL_TLS_CA=$dir/ca.crt AWS_CA_BUNDLE=$dir/ca.crt test/demo/run.sh "$dir/runnel" https://127.0.0.1:4567 127.0.0.1:7080 \
 		"$(docker volume inspect -f '{{.Mountpoint}}' runnel_delivery)"
 
 	tell "records, while nodes go and come"

@@ -179,7 +179,7 @@ var rules = []rule{
 		name: "flags belong to cmd",
 		why:  "only cmd and internal/domain/config read flags; a library that does cannot be embedded",
 		applies: func(p string) bool {
-			return !under(p, "cmd", "internal/domain/config", "internal/testkit/testenv", "bench", "test", "demo")
+			return !under(p, "cmd", "internal/domain/config", "internal/testkit/testenv", "bench", "test")
 		},
 		allows:  func(imp string) bool { return imp != "flag" && imp != "github.com/spf13/cobra" },
 		planted: planted{"broker", "flag"},

@@ -209,12 +209,12 @@ var parts = []part{
 
 	{
 		name: "image", about: "the container image, and the Compose cluster with nodes killed and replaced",
-		command: "make test-deploy", server: everyService, files: []string{"Dockerfile", ".dockerignore", "deploy/test.sh", "deploy/compose", "demo"},
+		command: "make test-deploy", server: everyService, files: []string{"Dockerfile", ".dockerignore", "deploy/test.sh", "deploy/compose", "test/demo"},
 	},
 	{
 		name: "package", about: "the Debian package under systemd; the demo; the binary's use of reflection",
 		command: "make -o build test-package; .ci/isolated make -o build demo; .ci/linker", server: everyService,
-		files: []string{"deploy/package", "demo", "examples", ".ci/linker"},
+		files: []string{"deploy/package", "test/demo", "examples", ".ci/linker"},
 	},
 	{
 		name: "chart", about: "the Helm chart, also on a Kubernetes control plane",

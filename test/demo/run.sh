@@ -5,9 +5,9 @@
 # came out. Then examples/shop-metrics, for which boto3 is installed into bin/ unless
 # $RUNNEL_PYTHON or python3 has it. About 30 s.
 #
-# usage: demo/run.sh [path to runnel]
-#        demo/run.sh PATH AWS GRPC DIRECTORY   use a running cluster at these addresses that
-#                                              delivers to DIRECTORY; no node is killed
+# usage: test/demo/run.sh [path to runnel]
+#        test/demo/run.sh PATH AWS GRPC DIRECTORY   use a running cluster at these addresses that
+#                                                   delivers to DIRECTORY; no node is killed
 set -euo pipefail
 runnel=$(realpath "${1:-bin/runnel}")
 aws=${2-} grpc=${3-} delivered_to=${4-}
@@ -78,7 +78,7 @@ has_boto3() { "$python" -c 'import boto3; from datetime import UTC' 2>/dev/null;
 
 # install_boto3 switches to a virtual environment that has it.
 install_boto3() {
-	local base=$python venv=$here/../bin/demo-venv
+	local base=$python venv=$here/../../bin/demo-venv
 	python=$venv/bin/python
 	has_boto3 && return
 	echo "installing boto3 into bin/demo-venv" | show
@@ -184,7 +184,7 @@ fi
 if [ -n "$node" ]; then
 	tell "Split the metrics with a SQL application and deliver them to a bucket, with boto3 in eu-central-1"
 	if has_boto3 || { install_boto3 && has_boto3; }; then
-		"$python" -u "$here/../examples/shop-metrics/pipeline.py" "$aws" | show
+		"$python" -u "$here/../../examples/shop-metrics/pipeline.py" "$aws" | show
 		"$runnel" app list | show
 	else
 		echo "SKIPPED: examples/shop-metrics needs Python 3.11 or later with boto3" | show
