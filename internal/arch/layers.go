@@ -26,11 +26,12 @@ var layers = [][]string{
 	{"storage", "internal/domain/envelope"},
 	{"auth", "keyring", "proto"},
 	{"internal"},
-	{"stream"},
+	{"stream", "api/awsapi/shape"},
 }
 
 // misplaced gives the reason for each package that layers lists apart from its folder.
 var misplaced = map[string]string{
+	"api/awsapi/shape":             "it imports nothing of Runnel, internal/domain/shapes builds on it for api and the services, and its import path is released",
 	"client/clienttest":            "it starts a whole node for the tests of the client's users, who look for it beside the client",
 	"internal/testkit/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
 	"internal/testkit/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
