@@ -3,6 +3,7 @@
 The Java and Terraform examples run with the other tests of those clients."""
 
 import gzip
+import json
 import os
 import pathlib
 import re
@@ -44,12 +45,15 @@ def test_readme(tmp_path):
     follow(text, tmp_path)
 
 
+@needs_duckdb
 @pytest.mark.parametrize("lost", [1, 2, 3] if os.environ.get("RUNNEL_FULL") else [1])
 def test_getting_started(tmp_path, lost):
     text = script(STARTED)
-    assert "\nlost=1\n" in text and "prints 2000 " in text
+    assert "\nlost=1\n" in text and "prints 2000 " in text and "prints 'total 500500' " in text
     build = block("README.md", "go build").splitlines()[0]
-    assert "b'hello'" in follow(build + "\n" + text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
+    printed = follow(build + "\n" + text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
+    assert "b'hello'" in printed
+    assert re.search(r"\bjam +1$", printed, re.MULTILINE), "streaming SQL printed no total"
 
 
 def test_aws_cli():
@@ -81,7 +85,7 @@ def flags_of(line):
 
 
 def numbers(text):
-    return sorted(map(int, text.splitlines()))
+    return sorted(json.loads(line)["id"] for line in text.splitlines())
 
 
 @pytest.mark.skipif(not shutil.which("weed"), reason="needs SeaweedFS: micromamba create -p DIR -c conda-forge seaweedfs")
