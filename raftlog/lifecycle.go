@@ -16,7 +16,7 @@ import (
 )
 
 // What the library is run with. Shorter timeouts cause elections when a disk is
-// slow; longer ones delay failover (docs/decisions/0007-raft-timeouts.md).
+// slow; longer ones delay failover (docs/design/replication.md).
 const (
 	heartbeatTimeout = 1200 * time.Millisecond
 	leaderLease      = 900 * time.Millisecond

@@ -14,7 +14,7 @@
 //  3. The state that the scan saw is durable.
 //  4. Every reader that may see an older state has been closed.
 //
-// docs/decisions/0067-value-reclamation.md gives the reasons.
+// docs/design/storage.md#reclaiming-space gives the reasons.
 package collector
 
 import (
