@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
@@ -66,6 +67,10 @@ type Config struct {
 	Plan   *memory.Plan    // if set, records take their memory from it
 	Trace  *tracing.Tracer // nil: nothing is traced
 	Logger *slog.Logger
+	// Logs, if set, receives each text that becomes a Status.LastError, under the ARN that Home gives
+	// the delivery stream.
+	Logs logsink.Sink
+	Home stream.Realm
 }
 
 // DefaultMemory is how much memory records take at most.

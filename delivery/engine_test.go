@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/objects"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -389,6 +390,22 @@ func TestGiveBack(t *testing.T) {
 			t.Errorf("ten workers that need 5 s each stop after %v", took)
 		}
 	})
+}
+
+func TestErrorsReachTheLogSink(t *testing.T) {
+	var got []logsink.Entry
+	home := stream.Realm{Account: "111122223333", Region: "eu-west-1"}
+	p := newPipeline(New(Config{Home: home, Logs: logsink.Func(func(e logsink.Entry) { got = append(got, e) })}), new(orders(0)))
+	p.failed(t.Context(), "shard delivery failed", errors.New("no bucket"))
+	p.delivered([]Record{{}}, []destination.Failure{{Code: "TooLarge", Message: "2 MiB"}}, nil)
+	const arn = "arn:aws:firehose:eu-west-1:111122223333:deliverystream/orders"
+	want := []logsink.Entry{
+		{ARN: arn, Text: "shard delivery failed: no bucket", System: true},
+		{ARN: arn, Text: "a record was dead-lettered: TooLarge: 2 MiB", System: true},
+	}
+	if !slices.Equal(got, want) || p.status().LastError != want[1].Text {
+		t.Errorf("got %v, and the status has %q", got, p.status().LastError)
+	}
 }
 
 // An error that is cut short is still text, or gRPC would refuse it.

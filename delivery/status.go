@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -142,14 +143,15 @@ func (p *pipeline) delivered(records []Record, failed []destination.Failure, sam
 		p.counts.lastSuccess = time.Now()
 	}
 	for i := range failed {
-		p.counts.setAside(&failed[i])
+		p.logError("a record was dead-lettered: " + p.counts.setAside(&failed[i]) + ": " + failed[i].Message)
 	}
 	p.counts.samples = append(p.counts.samples, samples...)
 	p.counts.samples = slices.Clone(p.counts.samples[max(0, len(p.counts.samples)-mostSamples):])
 }
 
-func (c *counts) setAside(f *destination.Failure) {
-	code := short(cmp.Or(f.Code, f.Kind)) // some are what servers say
+// setAside counts a dead-lettered record, and returns the code under which it is counted.
+func (c *counts) setAside(f *destination.Failure) (code string) {
+	code = short(cmp.Or(f.Code, f.Kind)) // some are what servers say
 	if c.failed == nil {
 		c.failed = map[string]uint64{}
 	}
@@ -157,7 +159,15 @@ func (c *counts) setAside(f *destination.Failure) {
 		code = "other"
 	}
 	c.failed[code]++
-	c.lastError, c.lastFailure = short("a record was dead-lettered: "+code+": "+f.Message), time.Now()
+	return code
+}
+
+// logError adds to the error log that the delivery stream's owner sees. The caller holds p.mu.
+func (p *pipeline) logError(text string) {
+	p.counts.lastError, p.counts.lastFailure = short(text), time.Now()
+	if cfg := &p.engine.cfg; cfg.Logs != nil {
+		cfg.Logs.Write(logsink.Entry{ARN: cfg.Home.DeliveryARN(p.stream.Load().Name), Text: p.counts.lastError, System: true})
+	}
 }
 
 // short cuts a text that is told.
@@ -183,5 +193,5 @@ func (p *pipeline) failed(ctx context.Context, what string, err error) {
 	p.engine.cfg.Logger.Warn(what, "stream", p.stream.Load().Name, "error", err)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.counts.lastError, p.counts.lastFailure = short(what+": "+err.Error()), time.Now()
+	p.logError(what + ": " + err.Error())
 }

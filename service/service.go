@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/kv"
@@ -60,5 +61,6 @@ type Env struct {
 	Stopping <-chan struct{}
 	Now      func() time.Time
 	Logger   *slog.Logger
+	Logs     logsink.Sink    // receives the logs of users' resources; nil if nothing stores them
 	Trace    *tracing.Tracer // nil if nothing is traced
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 )
 
 // Directory has functions: NAME.wasm, a program NAME, or a directory NAME with a program
@@ -31,6 +32,11 @@ type Config struct {
 	Region  string        // that functions are told
 	Timeout time.Duration // of a call; 0 is processing.LongestCall
 	Logger  *slog.Logger  // gets what functions write, at level debug
+}
+
+// output returns a writer that logs what a function prints, line by line.
+func (c *Config) output(name string) *logsink.Lines {
+	return &logsink.Lines{Emit: func(text string, _ int) { c.Logger.Debug("function output", "function", name, "text", text) }}
 }
 
 // Open makes a Directory. Nothing is started before it is called.

@@ -77,7 +77,8 @@ func (m *Modules) Invoke(ctx context.Context, f processing.Function, event []byt
 	}
 	defer m.running.Done()
 	var answer bounded
-	log := &lines{log: m.cfg.Logger.With("function", f.Name)}
+	log := m.cfg.output(f.Name)
+	defer log.Flush()
 	instance, err := runtime.InstantiateModule(ctx, code, wazero.NewModuleConfig().WithName("").WithArgs(f.Name).
 		WithStdin(bytes.NewReader(event)).WithStdout(&answer).WithStderr(log).WithSysWalltime().WithSysNanotime())
 	if instance != nil {

@@ -6,12 +6,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -42,7 +40,7 @@ func start(ctx context.Context, cfg *Config, program, name string) (*process, er
 	}
 	api.Start(nil)
 	p := &process{api: api, of: changed(program), exited: make(chan struct{})}
-	log := &lines{log: cfg.Logger.With("function", name)}
+	log := cfg.output(name)
 	p.cmd = exec.Command(program)
 	p.cmd.Dir = filepath.Dir(program)
 	p.cmd.Stdout, p.cmd.Stderr = log, log
@@ -161,30 +159,4 @@ func (p *process) end() (err error) {
 		p.api.Close()
 	})
 	return err
-}
-
-// lines logs what a function writes, line by line.
-type lines struct {
-	log *slog.Logger
-	mu  sync.Mutex
-	cut []byte // the beginning of a line
-}
-
-const longestLine = 8 << 10
-
-func (l *lines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.cut = append(l.cut, b...)
-	for {
-		line, rest, found := bytes.Cut(l.cut, []byte("\n"))
-		if !found && len(l.cut) < longestLine {
-			return len(b), nil
-		}
-		if !found {
-			line, rest = l.cut, nil
-		}
-		l.log.Debug("function output", "text", strings.ToValidUTF8(string(line[:min(len(line), longestLine)]), "?"))
-		l.cut = rest
-	}
 }

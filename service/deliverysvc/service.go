@@ -124,7 +124,7 @@ func (s *Service) Register(r *service.Registry) error {
 	s.engine = delivery.New(delivery.Config{
 		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c), Open: places.Open, Paused: s.PauseReason, Node: s.env.NodeID,
 		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Plan: s.env.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
-		ReadBarrier: s.broker.Cluster().ReadBarrier,
+		ReadBarrier: s.broker.Cluster().ReadBarrier, Logs: s.env.Logs, Home: home,
 	})
 	registerEngineMetrics(r.Metrics(), s.engine.Status, s.broker.GroupLags)
 	return nil

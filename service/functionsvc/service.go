@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
@@ -129,12 +130,12 @@ func warnOfMachine(log *slog.Logger, landlock bool, noViews error) {
 func (s *Service) open() (err error) {
 	env, cfg, deps := s.env, s.cfg, s.deps
 	monitor := env.Broker.Cluster().Supervisor().Service(supervise.Functions)
+	output := logsink.Tee(&s.logs.Store, env.Logs)
 	s.runner, err = runner.New(runner.Config{
 		Dir: s.dir, Runtimes: cfg.Runtimes, Readable: cfg.Readable, Hidden: append([]string{deps.DataDir, deps.Delivery.BucketPlace().Dir}, cfg.Hidden...),
 		Processes: cfg.Processes, MemoryBytes: cfg.MemoryBytes, DeniedPorts: deps.DeniedPorts, Logger: env.Logger.With("part", "functions"),
 		Endpoint: func() string { return deps.Endpoint }, StrictAuth: deps.Guard != nil && deps.Guard.Decides(),
-		Output:  func(f *runner.Function, line runner.Line) { s.logs.Append(f.ARN, line.RequestID, line.Text) },
-		Monitor: monitor,
+		Output: output, Monitor: monitor,
 	})
 	if err != nil {
 		return err
@@ -143,7 +144,7 @@ func (s *Service) open() (err error) {
 	env.Memory.OnBalance(supervise.Func(monitor.Context(context.Background()), func() { s.logs.Balance(env.Memory.Share(memory.FunctionLogs)) }))
 	s.store = store.New(env.KV, env.Now)
 	s.invoker = invoker.New(invoker.Config{
-		Store: s.store, Runner: s.runner, Logs: &s.logs.Store, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,
+		Store: s.store, Runner: s.runner, Logs: output, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,
 		Memory: env.Memory,
 	})
 	s.control = control.New(s.store, s.invoker, env.Now)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -38,7 +39,7 @@ func (v *Invoker) Enqueue(ctx context.Context, ref store.Ref, requestID string, 
 		defer release()
 		if reason := v.deliver(ref, Request{ID: requestID, Payload: payload, Background: true}); reason != "" {
 			v.metrics.droppedEvents.Inc()
-			v.cfg.Logs.Append(ref.ARN(), requestID, "The asynchronous event was dropped because "+reason+".")
+			v.cfg.Logs.Write(logsink.Entry{ARN: ref.ARN(), RequestID: requestID, Text: "The asynchronous event was dropped because " + reason + ".", System: true})
 		}
 	}))
 	return nil

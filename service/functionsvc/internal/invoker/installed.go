@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -40,7 +41,7 @@ func (v *Invoker) runInstalled(ctx context.Context, ref store.Ref, req Request) 
 	default:
 		return Result{}, stream.Errorf(stream.CodeUnavailable, "This node cannot run function %s: %v", ref.Name, err)
 	}
-	v.cfg.Logs.Append(ref.ARN(), req.ID, failure.Error())
+	v.cfg.Logs.Write(logsink.Entry{ARN: ref.ARN(), RequestID: req.ID, Text: failure.Error(), System: true})
 	result.Failed = true
 	result.Payload, err = json.Marshal(map[string]string{"errorType": failure.Code, "errorMessage": failure.Error()})
 	return result, err

@@ -15,9 +15,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -38,7 +38,7 @@ var errStopping error = stream.Errorf(stream.CodeUnavailable, "The node is shutt
 type Config struct {
 	Store   *store.Store
 	Runner  *runner.Runner
-	Logs    *logs.Store
+	Logs    logsink.Sink
 	Home    stream.Realm
 	Memory  *memory.Plan // may be nil
 	Uploads bool         // uploaded functions may run on this node

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -67,7 +68,7 @@ func (v *Invoker) record(ctx context.Context, ref store.Ref, requestID string, r
 	case stream.CodeOf(err) == stream.CodeOverloaded:
 		outcome = "throttled"
 	default:
-		v.cfg.Logs.Append(ref.ARN(), requestID, err.Error())
+		v.cfg.Logs.Write(logsink.Entry{ARN: ref.ARN(), RequestID: requestID, Text: err.Error(), System: true})
 	}
 	v.metrics.invocations.WithLabelValues(name, outcome).Inc()
 }

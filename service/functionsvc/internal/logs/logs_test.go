@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 )
 
@@ -21,7 +22,7 @@ func TestGoldenCalls(t *testing.T) {
 
 func TestLinesAreBoundedText(t *testing.T) {
 	var s Store
-	s.Append("f", "id", "a\r\n\n\xff\nx"+strings.Repeat("é", MaxLineBytes)+"\n")
+	s.Write(logsink.Entry{ARN: "f", RequestID: "id", Text: "a\r\n\n\xff\nx" + strings.Repeat("é", MaxLineBytes) + "\n"})
 	lines := s.read(readRequest{Function: "f", Limit: MaxLines}).Lines
 	if len(lines) != 4 || lines[0].Text != "a" || lines[1].Text != "" || lines[2].Text != "\uFFFD" {
 		t.Fatalf("got %.20v", lines)
@@ -33,11 +34,11 @@ func TestLinesAreBoundedText(t *testing.T) {
 
 func TestFloodSparesQuietFunctions(t *testing.T) {
 	var s Store
-	s.Append("quiet", "", "kept")
+	s.Write(logsink.Entry{ARN: "quiet", Text: "kept"})
 	line := strings.Repeat("x", 8000)
 	for i := range 3000 {
 		name := fmt.Sprint(i / 150)
-		if s.Append(name, "", line); s.bytes > nodeBytes || s.buffers[name].bytes > functionBytes {
+		if s.Write(logsink.Entry{ARN: name, Text: line}); s.bytes > nodeBytes || s.buffers[name].bytes > functionBytes {
 			t.Fatalf("the node holds %d bytes, and one function %d", s.bytes, s.buffers[name].bytes)
 		}
 	}
@@ -57,8 +58,8 @@ func TestFollowAcrossNodes(t *testing.T) {
 		write := func(lines string) { // each line begins with its node
 			for line := range strings.FieldsSeq(lines) {
 				time.Sleep(time.Millisecond)
-				stores[line[:1]].Append("f", "", line)
-				stores[line[:1]].Append("other", "", "foreign")
+				stores[line[:1]].Write(logsink.Entry{ARN: "f", Text: line})
+				stores[line[:1]].Write(logsink.Entry{ARN: "other", Text: "foreign"})
 			}
 		}
 		q := Query{Function: "f", Limit: 3}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 )
 
@@ -50,11 +51,11 @@ type Store struct {
 	lastNs  int64
 }
 
-// Append adds one or more lines to the output of the function with the given unqualified ARN. It
-// copies text, and never waits for readers.
-func (s *Store) Append(function, requestID, text string) {
-	for line := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
-		s.add(function, Line{RequestID: requestID, Text: clean(line)})
+// Write implements logsink.Sink. It adds one or more lines to the output of a function, copies the
+// text, and never waits for readers.
+func (s *Store) Write(e logsink.Entry) {
+	for line := range strings.SplitSeq(strings.TrimSuffix(e.Text, "\n"), "\n") {
+		s.add(e.ARN, Line{RequestID: e.RequestID, Text: clean(line)})
 	}
 }
 

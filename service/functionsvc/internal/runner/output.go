@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"context"
 	"os"
-	"strings"
 	"sync"
 	"syscall"
-	"time"
-	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
 const (
-	maxLineBytes = 8 << 10
-	tailBytes    = 4 << 10
+	tailBytes = 4 << 10
 	// lineCostBytes is charged for each line besides its text, which limits the number of short lines.
 	lineCostBytes = 64
 )
@@ -27,12 +24,13 @@ type output struct {
 	raw        syscall.RawConn
 	limitBytes int
 	stop       func(error)
-	emit       func(Line)
+	logs       logsink.Sink
+	arn        string
 	reader     sync.WaitGroup
 
 	mu        sync.Mutex
 	buffer    [64 << 10]byte // the capacity of a pipe
-	partial   []byte
+	lines     logsink.Lines
 	tail      []byte
 	last      string
 	requestID string
@@ -40,13 +38,15 @@ type output struct {
 }
 
 // newOutput also returns the end of the pipe for the process.
-func newOutput(limitBytes int, stop func(error), emit func(Line)) (*output, *os.File, error) {
+func newOutput(logs logsink.Sink, arn string, limitBytes int, stop func(error)) (*output, *os.File, error) {
 	pipe, sink, err := os.Pipe()
 	if err != nil {
 		return nil, nil, err
 	}
 	raw, _ := pipe.SyscallConn() // fails only for a nil file
-	return &output{pipe: pipe, raw: raw, limitBytes: limitBytes, stop: stop, emit: emit}, sink, nil
+	o := &output{pipe: pipe, raw: raw, limitBytes: limitBytes, stop: stop, logs: logs, arn: arn}
+	o.lines.Emit = o.addPrinted
+	return o, sink, nil
 }
 
 // begin starts an invocation. The output of initialization belongs to the first one.
@@ -114,10 +114,7 @@ func (o *output) follow() {
 
 func (o *output) flush() {
 	_ = o.raw.Control(func(fd uintptr) { _, _ = o.read(fd) })
-	if len(o.partial) > 0 {
-		o.addPrinted(o.partial)
-		o.partial = o.partial[:0]
-	}
+	o.lines.Flush()
 }
 
 func (o *output) read(fd uintptr) (int, error) {
@@ -125,33 +122,18 @@ func (o *output) read(fd uintptr) (int, error) {
 	if n <= 0 {
 		return 0, err
 	}
-	o.partial = append(o.partial, o.buffer[:n]...)
-	for rest := o.partial; ; {
-		line, after, complete := bytes.Cut(rest, []byte("\n"))
-		if len(line) > maxLineBytes {
-			cut := maxLineBytes
-			for cut > maxLineBytes-utf8.UTFMax && !utf8.RuneStart(rest[cut]) {
-				cut--
-			}
-			line, after = rest[:cut], rest[cut:]
-		} else if !complete {
-			o.partial = append(o.partial[:0], rest...)
-			return n, nil
-		}
-		o.addPrinted(line)
-		rest = after
-	}
+	return o.lines.Write(o.buffer[:n])
 }
 
-func (o *output) addPrinted(line []byte) {
+func (o *output) addPrinted(text string, written int) {
 	if o.usedBytes > o.limitBytes {
 		return
 	}
-	if o.usedBytes += len(line) + lineCostBytes; o.usedBytes > o.limitBytes {
+	if o.usedBytes += written + lineCostBytes; o.usedBytes > o.limitBytes {
 		o.stop(limitFault("Runtime.OutputLimitExceeded", "the function printed more than %d MiB in one invocation", o.limitBytes>>20))
 		return
 	}
-	o.last = strings.ToValidUTF8(strings.TrimSuffix(string(line), "\r"), "?")
+	o.last = text
 	o.add(o.last, false)
 }
 
@@ -160,5 +142,5 @@ func (o *output) add(text string, system bool) {
 		o.tail = append(o.tail[:0], o.tail[len(o.tail)-tailBytes:]...)
 	}
 	o.tail = append(append(o.tail, text...), '\n')
-	o.emit(Line{Time: time.Now(), RequestID: o.requestID, Text: text, System: system})
+	o.logs.Write(logsink.Entry{ARN: o.arn, RequestID: o.requestID, Text: text, System: system})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/runtimes"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
@@ -58,6 +59,7 @@ func New(cfg Config) (*Runner, error) {
 		return nil, err
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	cfg.Output = logsink.Tee(cfg.Output)
 	if cfg.DeniedPorts == nil {
 		cfg.DeniedPorts = func() []uint16 { return nil }
 	}

@@ -20,6 +20,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/runtimes"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -52,17 +53,17 @@ type fixture struct {
 	t testing.TB
 
 	linesMu sync.Mutex
-	lines   []Line
+	lines   []logsink.Entry
 }
 
 func newFixture(t testing.TB, cfg Config) *fixture {
 	x := &fixture{t: t}
 	cfg.Dir = cmp.Or(cfg.Dir, filepath.Join(t.TempDir(), "functions"))
-	cfg.Output = func(_ *Function, line Line) {
+	cfg.Output = logsink.Func(func(line logsink.Entry) {
 		x.linesMu.Lock()
 		defer x.linesMu.Unlock()
 		x.lines = append(x.lines, line)
-	}
+	})
 	var err error
 	x.Runner, err = New(cfg)
 	must(t, err)
@@ -73,7 +74,7 @@ func newFixture(t testing.TB, cfg Config) *fixture {
 	return x
 }
 
-func (x *fixture) output() []Line {
+func (x *fixture) output() []logsink.Entry {
 	x.linesMu.Lock()
 	defer x.linesMu.Unlock()
 	return slices.Clone(x.lines)
@@ -82,7 +83,7 @@ func (x *fixture) output() []Line {
 func (x *fixture) awaitOutput(text string) {
 	x.t.Helper()
 	testenv.Eventually(x.t, "the output has "+text, func() bool {
-		return slices.ContainsFunc(x.output(), func(l Line) bool { return strings.Contains(l.Text, text) })
+		return slices.ContainsFunc(x.output(), func(l logsink.Entry) bool { return strings.Contains(l.Text, text) })
 	})
 }
 
@@ -268,7 +269,7 @@ func TestLongAndInvalidLines(t *testing.T) {
 	result := x.expect(x.evaluator(), `print('€' * 50000), os.write(2, b'\xff\r\n')`, "", "")
 	var text string
 	for _, line := range x.output() {
-		if len(line.Text) > maxLineBytes {
+		if len(line.Text) > logsink.MaxLineBytes {
 			t.Errorf("a line has %d bytes", len(line.Text))
 		} else if !line.System {
 			text += line.Text

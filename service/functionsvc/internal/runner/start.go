@@ -76,12 +76,7 @@ func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtim
 		return err
 	}
 	var sink *os.File
-	p.output, sink, err = newOutput(r.limits.outputBytes, p.stop, func(line Line) {
-		if r.cfg.Output != nil {
-			r.cfg.Output(f, line)
-		}
-	})
-	if err != nil {
+	if p.output, sink, err = newOutput(r.cfg.Output, f.ARN, r.limits.outputBytes, p.stop); err != nil {
 		return err
 	}
 	defer sink.Close()

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
 
@@ -54,8 +55,9 @@ type Config struct {
 	MemoryBytes int64
 	CacheBytes  int64 // unpacked code
 
-	// Output receives what functions print, and the runner's reports. It must not block, and may be nil.
-	Output func(*Function, Line)
+	// Output receives each line that a function prints. Its System entries are START, END, REPORT, and
+	// why a process was stopped. It may be nil.
+	Output logsink.Sink
 	Logger *slog.Logger
 
 	Monitor *supervise.Monitor // receives the panics of background work; may be nil
@@ -107,14 +109,6 @@ type Result struct {
 	LogTail   []byte  // the last 4 KiB of output
 	Duration  time.Duration
 	ColdStart bool
-}
-
-// Line is one line of output, in valid UTF-8 and of at most 8 KiB.
-type Line struct {
-	Time      time.Time
-	RequestID string // empty between invocations
-	Text      string
-	System    bool // written by the runner: START, END, REPORT, or why a process was stopped
 }
 
 // Stats describes the current load of a Runner.
