@@ -23,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/auth/sigv4"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -112,7 +113,9 @@ func (c *Caller) AsOwner() Caller {
 }
 
 // ARN is the caller's as a user of his account.
-func (c *Caller) ARN() string { return "arn:aws:iam::" + c.Account + ":user/" + c.User }
+func (c *Caller) ARN() string {
+	return awsarn.New("iam", stream.Realm{Account: c.Account}, "user/"+c.User)
+}
 
 // Error is why a caller is refused, beside those of *stream.Error.
 type Error = sigv4.Error

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // Token names a backup to the cluster while it is taken.
@@ -326,9 +327,7 @@ func (t *taking) freeze(ctx context.Context) (Frozen, error) {
 			return f, err
 		}
 		t.tell(fmt.Sprintf("waiting for %d streams to finish updating", f.Pending))
-		select {
-		case <-time.After(retryPending):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, retryPending) {
 			return f, fmt.Errorf("%d streams are still updating: %w", f.Pending, ctx.Err())
 		}
 	}

@@ -18,6 +18,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -107,7 +109,7 @@ func exactly(kind string, of stream.Realm, names ...string) string {
 
 // ARN is that of a table, without one of a database, and without that of the whole catalogue.
 func ARN(of stream.Realm, database, table string) string {
-	arn := "arn:aws:glue:" + of.Region + ":" + of.Account + ":"
+	arn := awsarn.New("glue", of, "")
 	switch {
 	case database == "":
 		return arn + "catalog"
@@ -198,9 +200,7 @@ func (c *Catalog) set(ctx context.Context, name string, version uint32, value []
 		if stream.CodeOf(err) != stream.CodeOverloaded {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -24,12 +25,12 @@ const maxRegistries = 100
 
 // RegistryARN is that of a registry, and SchemaARN that of a schema in it.
 func RegistryARN(of stream.Realm, registry string) string {
-	return "arn:aws:glue:" + of.Region + ":" + of.Account + ":registry/" + registry
+	return awsarn.New("glue", of, "registry/"+registry)
 }
 
 // SchemaARN is that of a schema.
 func SchemaARN(of stream.Realm, registry, schema string) string {
-	return "arn:aws:glue:" + of.Region + ":" + of.Account + ":schema/" + registry + "/" + schema
+	return awsarn.New("glue", of, "schema/"+registry+"/"+schema)
 }
 
 // CreateRegistry makes a registry.
@@ -117,11 +118,9 @@ func (c *Catalog) DeleteRegistry(ctx context.Context, of stream.Realm, name stri
 
 // ParseSchemaARN takes apart what SchemaARN has made.
 func ParseSchemaARN(arn string) (of stream.Realm, registry, schema string, err error) {
-	parts := strings.SplitN(arn, ":", 6) // arn:aws:glue:region:account:schema/registry/name
-	if len(parts) == 6 && parts[2] == "glue" {
-		if names := strings.Split(parts[5], "/"); len(names) == 3 && names[0] == "schema" {
-			return stream.Realm{Region: parts[3], Account: parts[4]}, names[1], names[2], nil
-		}
+	if realm, path, ok := awsarn.Parse(arn, "glue", "schema/"); ok && strings.Count(path, "/") == 1 {
+		registry, schema, _ = strings.Cut(path, "/")
+		return realm, registry, schema, nil
 	}
 	return of, "", "", stream.Errorf(stream.CodeInvalidArgument, "%.600q is not a schema ARN", arn)
 }

@@ -6,10 +6,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
@@ -170,9 +170,7 @@ func (c *Cluster) leadsOrFollows(ctx context.Context) error {
 		if err == nil || !errors.Is(err, raftlog.ErrNotLeader) || c.Standalone() {
 			return err
 		}
-		select {
-		case <-time.After(RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, RetryInterval) {
 			return ctx.Err()
 		}
 	}

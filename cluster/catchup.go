@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -28,9 +29,7 @@ func (c *Cluster) CaughtUp(ctx context.Context) error {
 			c.caughtUp.Store(true)
 			return nil
 		}
-		select {
-		case <-time.After(RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, RetryInterval) {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}
@@ -78,9 +77,7 @@ func (c *Cluster) waitForLeaderIndex(ctx context.Context, g *raftlog.Group, lead
 		if applied >= lead.Applied {
 			return nil
 		}
-		select {
-		case <-time.After(RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, RetryInterval) {
 			return fmt.Errorf("group %d is %d entries behind its leader", g.ID(), lead.Applied-applied)
 		}
 	}

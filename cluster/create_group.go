@@ -3,10 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -83,9 +83,7 @@ func (c *Cluster) waitCreated(ctx context.Context, id uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
 	for !c.meta.Bootstrapped(id) {
-		select {
-		case <-time.After(appliedPollInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, appliedPollInterval) {
 			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "timed out waiting for the metadata to confirm the new group")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -111,9 +112,7 @@ func (c *Cluster) handOver(ctx context.Context, g transferable) error {
 		if err == nil {
 			continue
 		}
-		select {
-		case <-time.After(RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, RetryInterval) {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -63,9 +64,7 @@ func (c *Cluster) announce(ctx context.Context) {
 			c.rejection.Store(&err)
 			delay = rejectedAfter
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, delay) {
 			return
 		}
 	}

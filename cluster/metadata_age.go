@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -46,9 +48,7 @@ func refreshLoop(ctx context.Context, freshen func(context.Context) error) {
 		if freshen(ctx) != nil {
 			next = refreshRetry
 		}
-		select {
-		case <-time.After(next):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, next) {
 			return
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -38,9 +38,7 @@ func (c *Cluster) clusterReady(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-time.After(RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, RetryInterval) {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -270,7 +271,7 @@ func (e *Engine) again(ctx context.Context, of *Stream, route *Route, b *destina
 		if failed, err = a.run(ctx); err == nil || n == triesAgain {
 			return failed, err
 		}
-		if stopped := sleep(ctx, pause(n)); stopped != nil {
+		if stopped := retry.Wait(ctx, pause(n)); stopped != nil {
 			return nil, errors.Join(err, stopped)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -234,16 +235,5 @@ func (s *Stream) of(version int) (*definition.Definition, error) {
 // pause is how long to wait after so many failures in a row.
 func pause(failures int) time.Duration {
 	const least, most = time.Second, time.Minute
-	return min(most, least<<min(failures-1, 10))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Backoff(least, most, failures)
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -70,7 +71,7 @@ func (e *Engine) AwaitPause(ctx context.Context, id uint64) error {
 	}
 	for p.pausedFor() == "" && e.cfg.Paused(id) != "" {
 		p.hurry()
-		if err := sleep(ctx, stoppedPoll); err != nil {
+		if err := retry.Wait(ctx, stoppedPoll); err != nil {
 			return err
 		}
 	}

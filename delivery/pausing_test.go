@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -20,7 +21,7 @@ import (
 type delayed struct{ destination.Destination }
 
 func (d delayed) Deliver(ctx context.Context, b *destination.Batch) ([]destination.Failure, error) {
-	if err := sleep(ctx, 50*time.Second); err != nil {
+	if err := retry.Wait(ctx, 50*time.Second); err != nil {
 		return nil, err
 	}
 	return d.Destination.Deliver(ctx, b)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -105,7 +106,7 @@ func (h hindered) Subscribe(ctx context.Context, name, shard string, from client
 func TestSlowReaderIsNotGivenUpForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := newMemoryCluster(t, 1), newShelf(t)
-		_, _, stop := start(hindered{c, func(ctx context.Context) error { return sleep(ctx, 10*linger) }}, s, 0, orders(0))
+		_, _, stop := start(hindered{c, func(ctx context.Context) error { return retry.Wait(ctx, 10*linger) }}, s, 0, orders(0))
 		defer stop()
 		c.put(0, "a")
 		time.Sleep(100 * linger)

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -87,7 +88,7 @@ func (w *worker) work(ctx context.Context) (idle bool) {
 		}
 		w.p.failed(ctx, "shard delivery failed", fmt.Errorf("%s: %w", w.lease.Shard, err))
 		// A stream that gets the name of one that is gone has other positions: it needs a new lease.
-		if sleep(ctx, pause(failures)) != nil || gone {
+		if !retry.Sleep(ctx, pause(failures)) || gone {
 			return false
 		}
 	}

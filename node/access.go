@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/queuesvc"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -45,11 +46,11 @@ func (a access) QueueStream(arn string) string { return a.queues.StreamOf(arn) }
 
 // ResourcePolicy finds the policy of a stream, consumer or queue by its ARN.
 func (a access) ResourcePolicy(arn string) string {
-	parts := strings.SplitN(arn, ":", 6) // arn:partition:kinesis:region:account:stream/name
-	if len(parts) != 6 || parts[2] != "kinesis" {
+	realm, resource, ok := awsarn.Parse(arn, "kinesis", "")
+	if !ok {
 		return ""
 	}
-	name, ok := strings.CutPrefix(parts[5], "stream/")
+	name, ok := strings.CutPrefix(resource, "stream/")
 	if !ok {
 		return a.queues.Policy(arn)
 	}
@@ -57,6 +58,6 @@ func (a access) ResourcePolicy(arn string) string {
 	consumer, second, _ := strings.Cut(consumer, ":")
 	created, _ := strconv.ParseInt(second, 10, 64) // 0 is whichever bears the name
 	return a.Broker.ResourcePolicy(broker.Resource{
-		Stream: a.home.Full(stream.Realm{Region: parts[3], Account: parts[4]}, name), Consumer: consumer, CreatedSec: created,
+		Stream: a.home.Full(realm, name), Consumer: consumer, CreatedSec: created,
 	})
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/console/internal/grpcweb"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
@@ -87,9 +88,7 @@ func (h *handler) callContext(r *http.Request, s auth.Session) (context.Context,
 	go func() {
 		defer revoke(errSignedOut) // has no effect on a call that has ended
 		for !h.Sessions.Revoked(&s, token) {
-			select {
-			case <-time.After(revocationPoll):
-			case <-ctx.Done():
+			if !retry.Sleep(ctx, revocationPoll) {
 				return
 			}
 		}

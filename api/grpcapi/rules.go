@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -210,7 +211,7 @@ func wholeAccount(context.Context, *gate, any) (string, error) { return "*", nil
 
 // theCluster belongs to the account of the cluster: policies of others' keys never reach it.
 func theCluster(_ context.Context, g *gate, _ any) (string, error) {
-	return "arn:aws:runnel:" + g.cfg.Home.Region + ":" + g.cfg.Home.Account + ":cluster", nil
+	return awsarn.New("runnel", g.cfg.Home, "cluster"), nil
 }
 
 func (g *gate) arn(name string) (string, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -196,25 +197,14 @@ func (p *pusher[S]) ready(ctx context.Context) (have uint64, err error) {
 		if rest <= 0 {
 			return have, nil
 		}
-		if err := pause(ctx, min(rest, p.service.cfg.IdleEvery)); err != nil {
-			return 0, err
+		if !retry.Sleep(ctx, min(rest, p.service.cfg.IdleEvery)) {
+			return 0, context.Cause(ctx)
 		}
 		if rest > p.service.cfg.IdleEvery {
 			if err := p.send(nil, max(1, p.behind), p.sub.Idle(), nil); err != nil {
 				return 0, err
 			}
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }
 

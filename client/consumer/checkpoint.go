@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -157,7 +158,7 @@ func (c *Consumer) keep() {
 		case <-c.working.Done():
 			return
 		}
-		if !c.storeAll() && sleep(c.working, pauseBelow(500*time.Millisecond)) {
+		if !c.storeAll() && retry.Sleep(c.working, pauseBelow(500*time.Millisecond)) {
 			signal(c.dirty)
 		}
 	}

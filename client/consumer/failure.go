@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -64,7 +65,7 @@ func (r *reader) attempt(records []Record) error {
 		if cfg.base <= cfg.max>>(n-1) {
 			pause = cfg.base << (n - 1)
 		}
-		if !sleep(r.reading, pauseBelow(pause)) {
+		if !retry.Sleep(r.reading, pauseBelow(pause)) {
 			return errAsked
 		}
 	}
@@ -136,7 +137,7 @@ func (r *reader) bury(records []Record) error {
 		if len(results) > 0 {
 			letters = left
 		}
-		if !sleep(r.reading, pauseBelow(time.Second)) {
+		if !retry.Sleep(r.reading, pauseBelow(time.Second)) {
 			return context.Cause(r.reading)
 		}
 	}

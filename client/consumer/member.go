@@ -177,15 +177,3 @@ func (c *Consumer) leave() {
 }
 
 func pauseBelow(most time.Duration) time.Duration { return rand.N(most) + time.Millisecond }
-
-// sleep waits, at most until ctx ends, and tells whether it did not.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/internal/testlink"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -90,7 +91,7 @@ func (e *exclusive) taking(d time.Duration, done func(context.Context, Record) e
 		}
 		e.live[r.Shard] = work
 		e.mu.Unlock()
-		if !sleep(ctx, d) {
+		if !retry.Sleep(ctx, d) {
 			return context.Cause(ctx)
 		}
 		return done(ctx, r)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -131,7 +132,7 @@ func (r *reader) subscribe() (*client.Subscription, error) {
 	}
 	for {
 		sub, err := r.c.client.Subscribe(r.reading, r.c.stream, r.lease.Shard, from, opts...)
-		if err == nil || hopeless(err) || !sleep(r.reading, pauseBelow(time.Second)) {
+		if err == nil || hopeless(err) || !retry.Sleep(r.reading, pauseBelow(time.Second)) {
 			return sub, err
 		}
 	}
@@ -158,7 +159,7 @@ func (r *reader) gone(err error) error {
 		return errAsked
 	case stream.CodeOf(err) == stream.CodeNotFound:
 		// The shard has expired, or the stream is gone: the next heartbeat tells.
-		sleep(r.reading, pauseBelow(time.Second))
+		retry.Sleep(r.reading, pauseBelow(time.Second))
 	default:
 		r.c.fail(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -52,7 +53,7 @@ func (o *backoff) succeed() {
 func (o *backoff) pause() time.Duration {
 	limit := o.throttled
 	if limit == 0 {
-		limit = min(firstPause<<min(o.failures, 10), longestPause)
+		limit = retry.Backoff(firstPause, longestPause, o.failures+1)
 		o.failures++
 	}
 	o.throttled = 0

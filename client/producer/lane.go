@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -122,12 +123,12 @@ func (l *lane) pause(failure error) {
 		l.failLate(failure)
 	}
 	if l.unsure == nil {
-		sleep(l.p.ctx, l.backoff.pause())
+		retry.Sleep(l.p.ctx, l.backoff.pause())
 		return
 	}
 	ctx, cancel := l.bound(l.unsure)
 	defer cancel()
-	sleep(ctx, l.backoff.pause())
+	retry.Sleep(ctx, l.backoff.pause())
 	l.failLate(failure)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -29,7 +30,7 @@ func (p *Producer) startSweeps() {
 	if !p.sweeping && !planted.On(planted.ProducerNoSweep) {
 		p.sweeping = true
 		p.wg.Go(func() {
-			for sleep(p.ctx, p.cfg.sweepInterval()) && p.sweep() {
+			for retry.Sleep(p.ctx, p.cfg.sweepInterval()) && p.sweep() {
 			}
 		})
 	}
@@ -105,16 +106,4 @@ func (l *lane) failLate(why error) {
 	}
 	b.records, b.places = waiting, places
 	l.p.fail(late, why)
-}
-
-// sleep reports whether d has passed before ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // maxWindow limits concurrency, and prefetch.
@@ -96,11 +97,7 @@ func newConfig(name string, opts []Option) (config, error) {
 
 // backoff returns the delay after a number of consecutive failures, starting at 1.
 func backoff(base, most time.Duration, failures int) time.Duration {
-	d := base
-	for ; failures > 1 && d > 0 && d < most; failures-- {
-		d *= 2
-	}
-	d = min(d, most)
+	d := retry.Backoff(base, most, failures)
 	return d - rand.N(d/2+1)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -91,7 +92,7 @@ func Create(ctx context.Context, c *client.Client, name string, spec Spec) (_ *Q
 	info := infoOf(resp.GetQueue())
 	q := New(c, info.ARN)
 	for info.Status == client.StatusCreating {
-		sleep(ctx, 100*time.Millisecond)
+		retry.Sleep(ctx, 100*time.Millisecond)
 		if info, err = q.Describe(ctx); err != nil {
 			return nil, err
 		}
@@ -180,12 +181,4 @@ func (q *Queue) Stats(ctx context.Context) (Stats, error) {
 
 func invalid(format string, args ...any) error {
 	return stream.Errorf(stream.CodeValidation, format, args...)
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

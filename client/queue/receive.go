@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -29,7 +30,7 @@ func (w *worker) receive(ctx, handling context.Context) {
 		case ctx.Err() != nil:
 		case transient(err):
 			w.report(fmt.Errorf("cannot receive, will retry: %w", err))
-			sleep(ctx, retryDelay(failures))
+			retry.Sleep(ctx, retryDelay(failures))
 		default:
 			w.fail(err)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // extendInterval is how often the worker looks for visibility timeouts to extend. It must be well
@@ -62,7 +64,7 @@ func (w *worker) settle(ctx context.Context, stopping <-chan struct{}) {
 		}
 		failures++
 		w.report(fmt.Errorf("cannot update received records, will retry: %w", err))
-		sleep(ctx, retryDelay(failures))
+		retry.Sleep(ctx, retryDelay(failures))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -144,20 +145,9 @@ func (t *transformer) transform(ctx context.Context, records []destination.Recor
 		if attempts > t.retries {
 			return t.failAll(records, err, attempts)
 		}
-		if err := sleep(ctx, min(time.Second<<min(attempts-1, 10), longestPause)); err != nil {
+		if err := retry.Wait(ctx, retry.Backoff(time.Second, longestPause, attempts)); err != nil {
 			return outcome{err: err}
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

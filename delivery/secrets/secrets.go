@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
@@ -42,25 +43,25 @@ func (d *Directory) Read(arn string, members ...string) (values []string, err er
 	if d == nil {
 		return nil, errors.New("secrets are not available: they require --delivery-secrets on the nodes, and a delivery stream in the cluster's own account")
 	}
-	parts := strings.SplitN(arn, ":", 7) // arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME
-	if len(parts) != 7 || parts[2] != "secretsmanager" || parts[5] != "secret" {
+	_, secret, ok := awsarn.Parse(arn, "secretsmanager", "secret:")
+	if !ok {
 		return nil, fmt.Errorf("%.300q is not a secret ARN", arn)
 	}
-	content, err := d.file(parts[6])
-	if errors.Is(err, os.ErrNotExist) && suffix.MatchString(parts[6]) {
-		content, err = d.file(suffix.ReplaceAllString(parts[6], ""))
+	content, err := d.file(secret)
+	if errors.Is(err, os.ErrNotExist) && suffix.MatchString(secret) {
+		content, err = d.file(suffix.ReplaceAllString(secret, ""))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("secret %.300q: %w", parts[6], err)
+		return nil, fmt.Errorf("secret %.300q: %w", secret, err)
 	}
 	var said map[string]any
 	if json.Unmarshal(content, &said) != nil { // whose error would quote it
-		return nil, fmt.Errorf("secret %.300q is not a JSON object", parts[6])
+		return nil, fmt.Errorf("secret %.300q is not a JSON object", secret)
 	}
 	for _, name := range members {
 		text, ok := said[name].(string)
 		if !ok || text == "" {
-			return nil, fmt.Errorf("secret %.300q has no member %q", parts[6], name)
+			return nil, fmt.Errorf("secret %.300q has no member %q", secret, name)
 		}
 		values = append(values, text)
 	}

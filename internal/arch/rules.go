@@ -3,7 +3,9 @@
 // their reasons only; its tests run them over the whole module.
 package arch
 
-import "strings"
+import (
+	"strings"
+)
 
 const self = "github.com/runnel-io/runnel/"
 
@@ -135,7 +137,7 @@ var rules = []rule{
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
 			if mine {
-				return under(o, "auth", "stream", "internal/domain/deny")
+				return under(o, "auth", "stream", "internal/domain/deny", "internal/domain/awsarn")
 			}
 			return standard(imp)
 		},
@@ -157,7 +159,7 @@ var rules = []rule{
 		applies: func(p string) bool { return under(p, "client") && p != "client/clienttest" },
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
-			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/planted")
+			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/planted", "internal/lib/retry")
 		},
 		planted: planted{"client", self + "broker"},
 	},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/browsesvc/internal/match"
@@ -179,9 +180,7 @@ func (b *browse) tail(ctx context.Context, from shardscan.Cursor) error {
 			sent = time.Now()
 		}
 		credit = min(credit-len(p.Records)+int(tailRate*rest.Seconds()), tailBurst)
-		select {
-		case <-time.After(rest):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, rest) {
 			return ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
@@ -22,7 +23,6 @@ import (
 )
 
 const (
-	arnPrefix      = "arn:aws:s3:::"
 	entriesPerPage = 1000
 	bytesPerRead   = 256 << 10
 	// usualResponseBytes covers a read with its summary, and a page of keys of ordinary length.
@@ -72,18 +72,18 @@ func resourceOf(_ context.Context, req regionRequest) (string, error) {
 	case !optionalRegion.MatchString(req.GetRegion()):
 		return "", stream.Errorf(stream.CodeValidation, "invalid region %.100q: use a name such as eu-west-1", req.GetRegion())
 	case !ok:
-		return arnPrefix + "*", nil
+		return awsarn.S3 + "*", nil
 	case !bucketInARN.MatchString(b.GetBucket()):
 		return "", stream.Errorf(stream.CodeValidation, "invalid bucket name %.300q", b.GetBucket())
 	}
 	o, ok := req.(objectRequest)
 	if !ok {
-		return arnPrefix + b.GetBucket(), nil
+		return awsarn.S3 + b.GetBucket(), nil
 	}
 	if err := store.CheckKey(o.GetKey()); err != nil {
 		return "", stream.Errorf(stream.CodeValidation, "%v", err)
 	}
-	return arnPrefix + o.GetBucket() + "/" + o.GetKey(), nil
+	return awsarn.S3 + o.GetBucket() + "/" + o.GetKey(), nil
 }
 
 // status returns the gRPC error for err.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/internal/lib/metric"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3api"
@@ -86,9 +87,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if hour%24 == 1 {
 			sweep(objects.SweepSidecars)
 		}
-		select {
-		case <-time.After(time.Hour):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, time.Hour) {
 			return nil
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -172,7 +173,7 @@ func (r *runner) watch(ctx context.Context, j job, cancel context.CancelCauseFun
 	const safe = crawler.Lease * 3 / 4
 	expiry := time.AfterFunc(safe, supervise.Func(ctx, func() { cancel(errLeaseLost) }))
 	defer expiry.Stop()
-	for renewed := time.Now(); sleep(ctx, pollInterval); {
+	for renewed := time.Now(); retry.Sleep(ctx, pollInterval); {
 		begun := time.Now()
 		switch c, err := r.store.Get(ctx, j.id); {
 		case err != nil:

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -92,7 +93,7 @@ func (c *cluster) crawl(ctx context.Context, _ *crawler.Crawler) (crawler.Result
 		c.t.Error("two crawls run at once")
 	}
 	defer c.running.Add(-1)
-	sleep(ctx, 5*time.Minute)
+	retry.Sleep(ctx, 5*time.Minute)
 	return crawler.Result{Tables: crawler.Changes{Added: 1}}, ctx.Err()
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
@@ -62,21 +63,11 @@ func (s *Service) Run(ctx context.Context) error {
 
 func (r *runner) schedule(ctx context.Context) {
 	for {
-		if now := r.store.Now(); !sleep(ctx, now.Truncate(time.Minute).Add(time.Minute+100*time.Millisecond).Sub(now)) {
+		if now := r.store.Now(); !retry.Sleep(ctx, now.Truncate(time.Minute).Add(time.Minute+100*time.Millisecond).Sub(now)) {
 			return
 		}
 		if err := r.store.StartDue(ctx); err != nil && ctx.Err() == nil && !crawl.Transient(err) {
 			r.log.Warn("cannot start a scheduled crawl; trying again in a minute", "error", err)
 		}
-	}
-}
-
-// sleep reports whether d has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

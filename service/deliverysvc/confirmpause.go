@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -88,9 +89,7 @@ func (s *Service) confirmNode(ctx context.Context, node string, id uint64) error
 		if err == nil || s.outsideGroup(ctx, node, id) {
 			return nil
 		}
-		select {
-		case <-time.After(askInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, askInterval) {
 			return err
 		}
 	}
@@ -119,9 +118,7 @@ func errUnconfirmed(why string) error {
 // that is replaying the log after joining, would otherwise deliver what has since been paused.
 func (s *Service) awaitMetadata(ctx context.Context) {
 	for s.broker.Cluster().ReadBarrier(ctx) != nil {
-		select {
-		case <-time.After(cluster.RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, cluster.RetryInterval) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
@@ -24,8 +25,6 @@ const (
 	messageBytes   = 2 << 10
 	usualPageBytes = 256 << 10
 	pageTimeout    = time.Minute
-
-	bucketARNPrefix = "arn:aws:s3:::"
 )
 
 func (s *statusServer) ReadDeadLetters(ctx context.Context, req *runnelv1.ReadDeadLettersRequest) (*runnelv1.ReadDeadLettersResponse, error) {
@@ -67,7 +66,7 @@ func (s *statusServer) errorOutput(ctx context.Context, name string) (*setaside.
 			return nil, "", stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 		}
 	}
-	return output, bucket, grpcapi.Authorize(ctx, "s3:ListBucket", bucketARNPrefix+bucket)
+	return output, bucket, grpcapi.Authorize(ctx, "s3:ListBucket", awsarn.S3+bucket)
 }
 
 // readPage opens only the objects that output lists, never a key that the caller has sent.
@@ -82,7 +81,7 @@ func readPage(ctx context.Context, output *setaside.Output, bucket string, from 
 		if object == "" {
 			return resp, nil
 		}
-		if err := grpcapi.Authorize(ctx, "s3:GetObject", bucketARNPrefix+bucket+"/"+object); err != nil {
+		if err := grpcapi.Authorize(ctx, "s3:GetObject", awsarn.S3+bucket+"/"+object); err != nil {
 			return nil, err
 		}
 		var line uint32

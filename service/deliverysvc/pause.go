@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/paused"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -108,9 +109,7 @@ func (d pauses) change(ctx context.Context, edit func(paused.Set)) error {
 		if err = b.SetDocument(ctx, paused.Document, doc.Version, value); stream.CodeOf(err) != stream.CodeFenced {
 			return err
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 10*time.Millisecond) {
 			return errors.Join(err, ctx.Err())
 		}
 	}

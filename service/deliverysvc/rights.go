@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
@@ -40,7 +41,7 @@ func (s *Service) checkInvocations(name string, d *definition.Definition, author
 			if p.Name != "LambdaArn" || !found {
 				continue
 			}
-			arn := "arn:aws:lambda:" + owner.Region + ":" + owner.Account + ":function:" + function
+			arn := awsarn.New("lambda", owner, "function:"+function)
 			if err := deny.Check(authorize, arn, "lambda:InvokeFunction"); err != nil {
 				return err
 			}

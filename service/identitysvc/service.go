@@ -7,7 +7,9 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // New returns the service.
@@ -33,7 +35,7 @@ func (identity) Run(context.Context) error { return nil }
 func getCallerIdentity(_ context.Context, r *awsapi.Request) (shape.Reply, error) {
 	account, id, arn := r.Caller.Account, r.Caller.AccessKeyID, r.Caller.ARN()
 	if id == "" { // an unsigned request, which only --auth off accepts
-		id, arn = account, "arn:aws:iam::"+account+":root"
+		id, arn = account, awsarn.New("iam", stream.Realm{Account: account}, "root")
 	}
 	return func(o shape.Out) {
 		o.Text("UserId", id)

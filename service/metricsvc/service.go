@@ -22,6 +22,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/standin"
@@ -212,7 +213,7 @@ func (s *metrics) firstHour() int64 {
 }
 
 func (s *metrics) expireLoop(ctx context.Context) {
-	for wait := firstExpiry; sleep(ctx, wait); wait = expireEvery {
+	for wait := firstExpiry; retry.Sleep(ctx, wait); wait = expireEvery {
 		s.local.collect()
 		s.local.custom.Release(s.env.Now().UnixMilli() - idleMs)
 		if !standin.LeadsMetadata(s.local.cluster, supervise.Metrics) { // one node is enough
@@ -279,14 +280,4 @@ func (s *metrics) endMarkers(ctx context.Context) error {
 func isConflict(err error) bool {
 	_, ok := errors.AsType[*kv.ConditionError](err)
 	return ok
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

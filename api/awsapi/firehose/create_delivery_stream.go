@@ -3,12 +3,12 @@ package firehose
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -131,7 +131,6 @@ func (s service) latest(ctx context.Context, name string) (broker.StreamInfo, er
 // streamOf is the stream of an ARN that fits its shape, by its full name. In which partition it is
 // makes no difference.
 func (s service) streamOf(arn string) (of stream.Realm, full string) {
-	parts := strings.SplitN(arn, ":", 6) // arn:aws:kinesis:region:account:stream/name
-	of = stream.Realm{Region: parts[3], Account: parts[4]}
-	return of, s.home.Full(of, strings.TrimPrefix(parts[5], "stream/"))
+	of, name, _ := awsarn.Parse(arn, "kinesis", "stream/")
+	return of, s.home.Full(of, name)
 }

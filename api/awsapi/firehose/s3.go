@@ -9,10 +9,10 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 )
 
 const (
-	s3Prefix                 = "arn:aws:s3:::"
 	defaultPartitionRetrySec = 300
 )
 
@@ -123,7 +123,7 @@ func describeS3(o shape.Out, d *definition.Definition) { describeBucket(o, d.S3)
 // describeBucket writes what S3DestinationDescription has.
 func describeBucket(o shape.Out, b *definition.S3) {
 	o.Text("RoleARN", b.Role)
-	o.Text("BucketARN", s3Prefix+b.Bucket)
+	o.Text("BucketARN", awsarn.S3+b.Bucket)
 	if b.Prefix != "" {
 		o.Text("Prefix", b.Prefix)
 	}

@@ -8,18 +8,18 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
 const (
-	s3Prefix = "arn:aws:s3:::"
 	// noCompression is what pack.None is called here.
 	noCompression = "NONE"
 	defaultClass  = "STANDARD"
 )
 
 func channelARNOf(of stream.Realm, name string) string {
-	return "arn:aws:kinesis:" + of.Region + ":" + of.Account + ":channel/" + name
+	return awsarn.New("kinesis", of, "channel/"+name)
 }
 
 // channelNamed is the full name of the delivery stream that a channel of the caller's is.
@@ -117,7 +117,7 @@ func (s service) channelDescription(r *awsapi.Request, c describedChannel) shape
 func describeLetters(o shape.Out, d *definition.Definition) {
 	o.Int("DataFreshnessInSeconds", int64(d.Channel.FreshnessSec))
 	o.Struct("DeadLetterQueueS3Configuration", func(o shape.Out) {
-		o.Text("BucketARN", s3Prefix+d.Backup.Bucket)
+		o.Text("BucketARN", awsarn.S3+d.Backup.Bucket)
 		o.Text("ExpectedBucketOwner", d.Channel.BackupOwner)
 		o.Text("ErrorOutputPrefix", d.Backup.ErrorPrefix)
 	})
@@ -127,7 +127,7 @@ func describeToS3(o shape.Out, d *definition.Definition) {
 	to := d.Channel
 	describeLetters(o, d)
 	o.Struct("StorageConfiguration", func(o shape.Out) {
-		o.Text("BucketARN", s3Prefix+to.Bucket)
+		o.Text("BucketARN", awsarn.S3+to.Bucket)
 		o.Text("ExpectedBucketOwner", to.Owner)
 		if to.KeyTemplate != "" {
 			o.Text("OutputKeyTemplate", to.KeyTemplate)

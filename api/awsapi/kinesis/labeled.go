@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 )
 
 // ResourceLabels gives access to the tags and the policy of one resource.
@@ -39,7 +40,7 @@ func (s service) resource(r *awsapi.Request) (labeled, error) {
 	realm, name := a.realm, a.stream
 	return labeled{
 		ResourceLabels: s.queueLabels(realm, name),
-		arn:            fmt.Sprintf("arn:aws:kinesis:%s:%s:queue/%s", realm.Region, realm.Account, name),
+		arn:            awsarn.New("kinesis", realm, "queue/"+name),
 		description:    fmt.Sprintf("queue %s under account %s", name, realm.Account),
 	}, inRegion(r, "ResourceARN", realm)
 }

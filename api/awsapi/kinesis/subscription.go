@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -108,10 +109,7 @@ func (f *feed) rested(ctx context.Context) bool {
 	if rest == 0 {
 		return true
 	}
-	select {
-	case <-time.After(min(rest, idleEvery)):
-	case <-ctx.Done():
-	}
+	retry.Sleep(ctx, min(rest, idleEvery))
 	return rest <= idleEvery && ctx.Err() == nil
 }
 

@@ -10,11 +10,10 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/stream"
 )
-
-const bucketARN = "arn:aws:s3:::"
 
 // Write returns an error if a policy explicitly denies the caller an object or table that the delivery
 // stream or channel with the given full name can write, or a file that it reads in order to write. No
@@ -27,7 +26,7 @@ func (c Caller) Write(name string, d *definition.Definition) error {
 		return err
 	}
 	for _, object := range objects {
-		if err := deny.Check(c.Authorize, bucketARN+object, "s3:PutObject"); err != nil {
+		if err := deny.Check(c.Authorize, awsarn.S3+object, "s3:PutObject"); err != nil {
 			return explain(err, "The destination can write objects with such names; choose another bucket or prefix.")
 		}
 	}
@@ -144,7 +143,7 @@ func (c Caller) appendRows(of stream.Realm, to *definition.Iceberg, p definition
 		}
 	}
 	if folder, ok := strings.CutPrefix(to.Warehouse, "s3://"); ok {
-		return deny.Check(c.Authorize, bucketARN+strings.TrimSuffix(folder, "/")+"/"+deny.AnyText, "s3:PutObject")
+		return deny.Check(c.Authorize, awsarn.S3+strings.TrimSuffix(folder, "/")+"/"+deny.AnyText, "s3:PutObject")
 	}
 	return nil
 }
@@ -152,7 +151,7 @@ func (c Caller) appendRows(of stream.Realm, to *definition.Iceberg, p definition
 // createTable covers a channel's table, which is both an Iceberg table and a table of S3 Tables.
 func (c Caller) createTable(of stream.Realm, t *definition.ChannelTable) error {
 	// Only the name of the table bucket is used, so the rest of the given ARN must not matter.
-	bucket := "arn:aws:s3tables:" + of.Region + ":" + of.Account + ":bucket/" + t.Warehouse()
+	bucket := awsarn.New("s3tables", of, "bucket/"+t.Warehouse())
 	return cmp.Or(
 		deny.Check(c.Authorize, catalog.ARN(of, t.Namespace, t.Name), "glue:CreateTable", "glue:UpdateTable"),
 		deny.Check(c.Authorize, bucket, "s3tables:CreateTable"),
@@ -168,7 +167,7 @@ func (c Caller) readJSONPaths(to *definition.Redshift) error {
 	}
 	// With options that only Redshift knows, the node does not read the file.
 	if f, err := command.Format(); err == nil && f.PathsBucket != "" {
-		return deny.Check(c.Authorize, bucketARN+f.PathsBucket+"/"+f.PathsKey, "s3:GetObject")
+		return deny.Check(c.Authorize, awsarn.S3+f.PathsBucket+"/"+f.PathsKey, "s3:GetObject")
 	}
 	return nil
 }
@@ -180,6 +179,6 @@ func (c Caller) readSecret(of stream.Realm, arn string) error {
 	if !found {
 		return nil
 	}
-	arn = "arn:aws:secretsmanager:" + of.Region + ":" + of.Account + ":secret:" + path.Clean(name)
+	arn = awsarn.New("secretsmanager", of, "secret:"+path.Clean(name))
 	return deny.Check(c.Authorize, arn, "secretsmanager:GetSecretValue")
 }

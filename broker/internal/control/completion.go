@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // MaxCompletionWait bounds how long a call waits for its change under Config.AwaitChanges.
@@ -33,10 +34,7 @@ func (svc *Service) awaitChange(ctx context.Context, request any) {
 	defer context.AfterFunc(svc.cluster.Context(), cancel)()
 	// Until this node has applied the change, its metadata would show nothing pending.
 	for svc.cluster.ReadBarrier(ctx) != nil && ctx.Err() == nil {
-		select {
-		case <-time.After(minBackoff):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, minBackoff)
 	}
 	for changed := pending(); changed != nil; changed = pending() {
 		select {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -154,7 +155,7 @@ func (r *reconciler) release(id stream.StreamID, after time.Duration, steps int,
 	}
 	if err != nil {
 		w.failed++
-		after = min(minBackoff<<min(w.failed, 10), maxBackoff)
+		after = retry.Backoff(minBackoff, maxBackoff, w.failed+1)
 		r.svc.log.Warn("a stream operation failed; will retry", "stream", uint64(id), "error", err, "after", after)
 	}
 	switch {

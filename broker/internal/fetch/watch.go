@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -112,7 +113,7 @@ func (ws *watches) asking(group uint32, more func()) (all []*watch) {
 // watchLoop polls a group's leader while the group has watches.
 func (svc *Service) watchLoop(group uint32) {
 	for svc.askOnce(group) {
-		sleep(svc.cluster.Context(), watchPause)
+		retry.Sleep(svc.cluster.Context(), watchPause)
 	}
 }
 
@@ -184,7 +185,7 @@ func (svc *Service) handleWatch(ctx context.Context, c watchCall) ([]int, error)
 		if named := readablePlaces(g, c.Places); len(named) > 0 {
 			return named, nil
 		}
-		sleep(ctx, watchPause)
+		retry.Sleep(ctx, watchPause)
 		select {
 		case <-changed:
 		case <-time.After(leadershipPollInterval):
@@ -205,12 +206,4 @@ func readablePlaces(g *shardgroup.Group, places []Place) (named []int) {
 		}
 	}
 	return named
-}
-
-// sleep waits for d or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

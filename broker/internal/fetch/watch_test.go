@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -64,7 +65,7 @@ func firstOnes(ctx context.Context, c watchCall) (named []int, err error) {
 			named = append(named, i)
 		}
 	}
-	if sleep(ctx, watchGrace/2); len(named) == 0 {
+	if retry.Sleep(ctx, watchGrace/2); len(named) == 0 {
 		<-ctx.Done()
 	}
 	if ctx.Err() != nil {

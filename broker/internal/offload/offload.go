@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -115,10 +116,7 @@ const (
 func (o *Offloader) Run(ctx context.Context) {
 	defer o.node.remove(o)
 	for ctx.Err() == nil {
-		select {
-		case <-time.After(o.pass(ctx)):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, o.pass(ctx))
 	}
 }
 

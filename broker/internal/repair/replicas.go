@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cluster/controller"
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage/key"
@@ -64,7 +65,7 @@ func (r rebuild) dispensable() bool { return time.Since(r.vouched) < vouchedFor 
 // watchReplicas enters quarantined replicas into the ledger, and keeps the roster current.
 func (s *Service) watchReplicas(ctx context.Context) {
 	roster, _ := s.store.ReadFile(damage.RosterFile) // it is written again if it is unreadable
-	for recovered := s.cfg.Node == nil; sleep(ctx, watchEvery) == nil; {
+	for recovered := s.cfg.Node == nil; retry.Sleep(ctx, watchEvery); {
 		if !s.noteQuarantined() && !recovered && s.hostsAll() {
 			recovered = true
 			s.cfg.Node.Recovered()

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -84,7 +85,7 @@ func (s *Service) restart(ctx context.Context, reason error, losesStore bool) (e
 	}
 	// Each node sets its flag before it reads the others', so two never leave together. The delay keeps
 	// them from giving way to each other again and again.
-	if err := sleep(ctx, rand.N(time.Second)); err != nil || s.leaving.Swap(true) {
+	if err := retry.Wait(ctx, rand.N(time.Second)); err != nil || s.leaving.Swap(true) {
 		return errRestarting
 	}
 	if err := errors.Join(s.noOtherLeaves(ctx), s.othersServe(ctx, groups...)); err != nil {
@@ -178,7 +179,7 @@ func (s *Service) ReleaseMetadata(ctx context.Context) error {
 			s.repairs.Add(1)
 			return nil
 		}
-		if sleep(ctx, hedgeDelay) != nil {
+		if !retry.Sleep(ctx, hedgeDelay) {
 			return errors.New("it is rebuilt when this node starts while a majority of the cluster runs without it")
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -109,7 +110,7 @@ func (s *Service) handleRows(ctx context.Context, c rowsCall) (p page, err error
 		if g := s.running(r.group); g == nil || g.Applied() == 0 {
 			return page{Next: c.Lo, Unreadable: "no running replica"}, nil
 		}
-		if sleep(ctx, cluster.RetryInterval) != nil {
+		if !retry.Sleep(ctx, cluster.RetryInterval) {
 			return p, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 // scrubLoop begins a paced pass once per period.
 func (s *Service) scrubLoop(ctx context.Context) {
 	period := s.cfg.ScrubPeriod
-	for sleep(ctx, min(startDelay, period/10)) == nil {
+	for retry.Sleep(ctx, min(startDelay, period/10)) {
 		at, now := s.ledger.Progress(), s.cluster.NowMs()
 		age := time.Duration(now-at.BegunMs) * time.Millisecond // negative if the clock was set back
 		if !at.Running {
@@ -49,7 +50,7 @@ func (s *Service) scrub(ctx context.Context, from ledger.Progress, within time.D
 		}
 		due = due.Add(time.Duration(float64(bytes) / rate * float64(time.Second)))
 		if wait := time.Until(due); wait > 50*time.Millisecond {
-			return sleep(ctx, wait)
+			return retry.Wait(ctx, wait)
 		}
 		return ctx.Err()
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -208,18 +209,10 @@ func (s *Service) placeholdersAllowed() error {
 	return nil
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}
-
 // poll returns when done reports true.
 func poll(ctx context.Context, done func() bool) error {
 	for !done() {
-		if err := sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := retry.Wait(ctx, 20*time.Millisecond); err != nil {
 			return err
 		}
 	}

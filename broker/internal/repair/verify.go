@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -222,7 +223,7 @@ func (s *Service) settle(ctx context.Context, group uint32) (findings []damage.F
 	}
 	lost := map[ledger.Subject]bool{}
 	for progressed := time.Now(); time.Since(progressed) < giveUpAfter; {
-		retry := false
+		again := false
 		for _, e := range open() {
 			if lost[e.Subject] {
 				continue
@@ -232,9 +233,9 @@ func (s *Service) settle(ctx context.Context, group uint32) (findings []damage.F
 				progressed = time.Now()
 			}
 			lost[e.Subject] = errors.Is(err, ledger.ErrLost) || err != nil && s.alone(raftlog.MetadataGroup)
-			retry = retry || !lost[e.Subject]
+			again = again || !lost[e.Subject]
 		}
-		if !retry || len(open()) == 0 || sleep(ctx, reportDelay) != nil {
+		if !again || len(open()) == 0 || !retry.Sleep(ctx, reportDelay) {
 			break
 		}
 	}

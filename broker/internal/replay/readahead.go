@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -127,7 +128,7 @@ func (r *Reader) share(ctx context.Context, from stream.Position, reads, misses 
 	}
 	defer r.call.waitedSince(time.Now())
 	if finish == nil && running == nil {
-		return sleep(ctx, r.call.scheduler.restAfterMisses(r.call.priority, misses))
+		return retry.Wait(ctx, r.call.scheduler.restAfterMisses(r.call.priority, misses))
 	}
 	if finish != nil {
 		defer finish()
@@ -159,7 +160,7 @@ func (r *Reader) readAhead(ctx context.Context, from stream.Position) {
 		if awaited.Len() > 0 && awaited.ReadAt(probe[:], awaited.Len()-1) != nil {
 			return
 		}
-		if sleep(ctx, r.call.scheduler.restAfter(time.Since(begun), max(writingStep, awaited.Len()))) != nil {
+		if retry.Wait(ctx, r.call.scheduler.restAfter(time.Since(begun), max(writingStep, awaited.Len()))) != nil {
 			return
 		}
 	}

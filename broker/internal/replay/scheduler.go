@@ -13,6 +13,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -145,7 +147,7 @@ func (s *Scheduler) pace(ctx context.Context) error {
 		return err
 	}
 	defer func() { <-s.turn }()
-	return sleep(ctx, s.reserve())
+	return retry.Wait(ctx, s.reserve())
 }
 
 // AdmitReader delays the creation of an iterator if many are created at once while the node takes
@@ -160,19 +162,7 @@ func (s *Scheduler) AdmitReader(ctx context.Context) error {
 	wait := min(max(s.admitted.Add(interval).Sub(now), -readerBurst*interval), maxReaderDelay)
 	s.admitted = now.Add(wait)
 	s.mu.Unlock()
-	return sleep(ctx, wait)
-}
-
-func sleep(ctx context.Context, wait time.Duration) error {
-	if wait <= 0 {
-		return nil
-	}
-	select {
-	case <-time.After(wait):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Wait(ctx, wait)
 }
 
 // reserve books the next start and returns the time until then.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -83,9 +84,7 @@ func (s *Store) retry(ctx context.Context, attempt func() error) error {
 		if err == nil || !transient(err) || n >= s.maxAttempts {
 			return err
 		}
-		select {
-		case <-time.After(pause/2 + rand.N(pause/2+1)):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause/2+rand.N(pause/2+1)) {
 			if errors.Is(err, ctx.Err()) {
 				return err
 			}

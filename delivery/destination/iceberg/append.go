@@ -9,13 +9,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
+	mathrand "math/rand/v2"
 	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -195,19 +196,7 @@ func (d *Destination) commit(ctx context.Context, w *rows, manifest file) error 
 // wait waits longer from try to try, and not as long as others do.
 func wait(ctx context.Context, try int) error {
 	const first, most = 50 * time.Millisecond, 3 * time.Second
-	longest := min(first<<min(try, 10), most)
-	pause, err := rand.Int(rand.Reader, big.NewInt(int64(longest)))
-	if err != nil {
-		return err
-	}
-	t := time.NewTimer(time.Duration(pause.Int64()))
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Wait(ctx, mathrand.N(retry.Backoff(first, most, try+1)))
 }
 
 // snapshot makes the snapshot that has a manifest beside all those of the current one, and

@@ -16,6 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/reach"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // Codes of errors, in the words of Firehose.
@@ -85,10 +86,8 @@ func (d *Destination) await(ctx context.Context, r *request) *fault {
 		case f != nil && ctx.Err() == nil: // the server may come back, and know of it
 			last = f.message
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return &fault{again: true, code: codeAckTimeout, message: "Splunk did not acknowledge the records in time: " + last}
-		case <-time.After(pause):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -29,7 +30,7 @@ type ID struct {
 
 // ARN returns the crawler's ARN.
 func (id ID) ARN() string {
-	return "arn:aws:glue:" + id.Region + ":" + id.Account + ":crawler/" + id.Name
+	return awsarn.New("glue", id.Realm, "crawler/"+id.Name)
 }
 
 func (id ID) document() string { return prefix + id.Account + "/" + id.Region + "/" + id.Name }

@@ -14,6 +14,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const minBackoff, maxBackoff = time.Second, time.Minute
@@ -92,9 +94,7 @@ func Retry(ctx context.Context, f func(context.Context) error) {
 		if m.Report(err); time.Since(began) > maxBackoff {
 			pause = minBackoff
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return
 		}
 	}

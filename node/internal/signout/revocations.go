@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -81,9 +82,7 @@ func (s *Sessions) Run(stop <-chan struct{}, log *slog.Logger) {
 		cancel()
 	}()
 	for {
-		select {
-		case <-time.After(sweepInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, sweepInterval) {
 			return
 		}
 		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {

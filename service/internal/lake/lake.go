@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -88,7 +89,7 @@ func (v *View) bucket(ctx context.Context, action string, at Location) (Bucket, 
 	if err := at.check(); err != nil {
 		return nil, err
 	}
-	arn := "arn:aws:s3:::" + at.Bucket
+	arn := awsarn.S3 + at.Bucket
 	if action != ActionList {
 		arn += "/" + at.Key
 	}

@@ -17,10 +17,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 )
-
-const arnPrefix = "arn:aws:s3:::"
 
 // API serves S3's operations.
 type API struct {
@@ -108,7 +107,7 @@ func (a *API) bind(op operation) awsapi.Operation {
 }
 
 func bucketName(r *http.Request) string {
-	return cmp.Or(r.PathValue("Bucket"), strings.TrimPrefix(r.PathValue("Arn"), arnPrefix))
+	return cmp.Or(r.PathValue("Bucket"), strings.TrimPrefix(r.PathValue("Arn"), awsarn.S3))
 }
 
 // resource is the access rule of every operation. A bucket's ARN names no account, so policies are
@@ -120,7 +119,7 @@ func resource(r *awsapi.Request) (string, error) {
 
 // arn cuts off names that are too long to be valid, which bounds policy matching and audit lines.
 func arn(bucket, key string) string {
-	text := arnPrefix + bucket[:min(len(bucket), 256)]
+	text := awsarn.S3 + bucket[:min(len(bucket), 256)]
 	if key != "" {
 		text += "/" + key[:min(len(key), 1025)]
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -50,7 +51,7 @@ func (v *Invoker) deliver(ref store.Ref, req Request) (reason string) {
 	ctx, cancel := context.WithTimeout(v.life, maxEventAge)
 	defer cancel()
 	failures := 0
-	for pause := time.Duration(0); sleep(ctx, pause); {
+	for pause := time.Duration(0); retry.Sleep(ctx, pause); {
 		switch result, err := v.Invoke(ctx, ref, req); {
 		case err != nil && stream.CodeOf(err) == stream.CodeNotFound:
 			return "the function was deleted"

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -97,7 +98,7 @@ func New(cfg Config) *Invoker {
 // invocations.
 func (v *Invoker) Run(ctx context.Context) {
 	supervise.Loop(ctx, func(ctx context.Context) {
-		for sleep(ctx, time.Minute) {
+		for retry.Sleep(ctx, time.Minute) {
 			v.refreshAll(ctx)
 		}
 	})
@@ -105,16 +106,6 @@ func (v *Invoker) Run(ctx context.Context) {
 	v.stop()
 	v.mu.Unlock()
 	v.pending.Wait()
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // Enabled returns an error unless this node accepts and runs uploaded code.

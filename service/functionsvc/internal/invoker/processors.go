@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -103,7 +104,7 @@ func (p processors) invokeUploaded(ctx context.Context, ref store.Ref, event []b
 	defer cancel()
 	req := Request{Payload: event, Background: true}
 	result, err := p.invoker.Invoke(ctx, ref, req)
-	for transient(err) && sleep(ctx, time.Second) {
+	for transient(err) && retry.Sleep(ctx, time.Second) {
 		result, err = p.invoker.Invoke(ctx, ref, req)
 	}
 	switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -55,9 +56,7 @@ func (w *Watcher) lastCondition(m *Mapping) (c health.Condition, ok bool) {
 // Run checks the mappings periodically until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	for pause := watchInterval; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return
 		}
 		began, stalled := time.Now(), map[mappingVersion]health.Condition{}

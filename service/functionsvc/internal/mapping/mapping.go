@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -100,7 +101,7 @@ func IsARN(text string) bool { return mappingARN.MatchString(text) }
 
 // ARN returns the ARN of a mapping, which need not exist.
 func ARN(realm stream.Realm, id string) string {
-	return "arn:aws:lambda:" + realm.Region + ":" + realm.Account + ":event-source-mapping:" + id
+	return awsarn.New("lambda", realm, "event-source-mapping:"+id)
 }
 
 // ARN returns the mapping's ARN. A mapping is in the account and region of its function.

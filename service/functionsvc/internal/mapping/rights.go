@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -86,7 +87,7 @@ func (r *Registry) PutReport(ctx context.Context, m *Mapping, key string, conten
 }
 
 func (r *Registry) inFailureBucket(m *Mapping, key string, use func(*lake.View, lake.Location) error) error {
-	path, ok := strings.CutPrefix(m.OnFailure, "arn:aws:s3:::")
+	path, ok := strings.CutPrefix(m.OnFailure, awsarn.S3)
 	if !ok {
 		return invalid("The OnFailure destination must be a bucket, arn:aws:s3:::BUCKET, not %.350q. SQS, SNS and Kafka are not supported.", m.OnFailure)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
@@ -229,5 +230,5 @@ func (l *lane) pause(err error) {
 		}
 		l.update(func() { l.problems[l.index], l.note.ResultMs = problem, l.env.Now().UnixMilli() })
 	}
-	sleep(l.polling, backoff(l.stalls))
+	retry.Sleep(l.polling, backoff(l.stalls))
 }

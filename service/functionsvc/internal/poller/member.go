@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
@@ -79,7 +80,7 @@ func (m *member) run(node, current context.Context) {
 	defer context.AfterFunc(current, supervise.Func(ctx, m.beatNow.notify))()
 	defer context.AfterFunc(node, supervise.Func(ctx, func() {
 		m.drain(shutdownGrace)
-		sleep(ctx, shutdownTimeout)
+		retry.Sleep(ctx, shutdownTimeout)
 		cancel()
 	}))()
 
@@ -203,7 +204,7 @@ func (m *member) saveRegularly(ctx context.Context) {
 		select {
 		case <-m.progressed:
 			m.save(ctx)
-			sleep(ctx, checkpointInterval)
+			retry.Sleep(ctx, checkpointInterval)
 		case <-ctx.Done():
 			return
 		}

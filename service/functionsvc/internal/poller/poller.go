@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
@@ -138,7 +139,7 @@ func (p *Poller) serve(node, current context.Context, t *task) {
 	switch {
 	case t.def.Deleted:
 		for failures := 1; current.Err() == nil && p.mappings.Purge(current, t.def) != nil; failures++ {
-			sleep(current, backoff(failures))
+			retry.Sleep(current, backoff(failures))
 		}
 	case t.def.Enabled:
 		if m, err := newMember(p, t); err != nil {
@@ -156,15 +157,8 @@ func transient(err error) bool {
 
 // backoff returns the pause after a number of consecutive failures: from 100 ms to 10 s, with jitter.
 func backoff(failures int) time.Duration {
-	d := min(50*time.Millisecond<<min(failures, 8), 10*time.Second)
+	d := retry.Backoff(50*time.Millisecond, 10*time.Second, failures+1)
 	return d - rand.N(d/4)
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // signal wakes one goroutine. It needs a capacity of 1.

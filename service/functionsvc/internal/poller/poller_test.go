@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
@@ -54,7 +55,7 @@ func TestUnusedPollerWritesNothing(t *testing.T) {
 func TestDisablingLetsAnInvocationFinish(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.handle(func(ctx context.Context, _ batch) (invoker.Result, error) {
-			sleep(ctx, 2*session)
+			retry.Sleep(ctx, 2*session)
 			return invoker.Result{}, ctx.Err()
 		})
 		w.put("ab")

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -81,7 +82,7 @@ func (s *shard) checkParents() {
 		group, err := s.env.Broker.ConsumerGroup(ctx, s.def.Stream, s.def.Group())
 		if cancel(); err != nil {
 			s.warn("an event source mapping cannot check whether a parent shard has expired; retrying", "error", err)
-			sleep(s.polling, backoff(failures))
+			retry.Sleep(s.polling, backoff(failures))
 			continue
 		}
 		if i := slices.IndexFunc(group.Shards, func(g broker.GroupShard) bool { return g.Shard == s.id.Index }); i >= 0 {

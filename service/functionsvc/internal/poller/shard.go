@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -74,7 +75,7 @@ func startShard(ctx, current context.Context, m *member, lease broker.GroupLease
 		s.stopInvoking()
 		m.save(ctx)
 		if s.isUnsaved() { // saveRegularly tries again, which may spare the next holder some duplicates
-			sleep(ctx, time.Second)
+			retry.Sleep(ctx, time.Second)
 		}
 	})
 	return s

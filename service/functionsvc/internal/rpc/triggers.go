@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
@@ -15,7 +16,6 @@ import (
 )
 
 const (
-	bucketARNPrefix = "arn:aws:s3:::"
 
 	// Reading the progress of a trigger calls the leaders of all its shards.
 	maxProgressReads = 100
@@ -40,8 +40,8 @@ func (s *Server) CreateTrigger(ctx context.Context, req *runnelv1.CreateTriggerR
 	if spec.StartMs != 0 && spec.Start != mapping.AtTimestamp {
 		return nil, invalid("from.timestamp_ms needs KIND_AT_TIMESTAMP")
 	}
-	if !strings.HasPrefix(req.Source, "arn:") {
-		spec.StreamARN = "arn:aws:kinesis:" + ref.Region + ":" + ref.Account + ":stream/" + req.Source
+	if !awsarn.Is(req.Source) {
+		spec.StreamARN = awsarn.New("kinesis", ref.Realm, "stream/"+req.Source)
 	}
 	apply(&spec.Settings, req.Settings)
 	caller, _ := s.caller(ctx, req) // ref has checked the region
@@ -132,7 +132,7 @@ func triggerOf(m *mapping.Mapping) *runnelv1.Trigger {
 			Enabled: new(m.Enabled), BatchSize: new(int32(m.BatchSize)), BatchWindowSeconds: new(int32(m.WindowSeconds)),
 			Parallelization: new(int32(m.Parallelization)), MaxRetries: new(int32(m.MaxRetries)), MaxRecordAgeSeconds: new(int32(m.MaxAgeSeconds)),
 			Bisect: new(m.Bisect), PartialFailures: new(m.ReportFailures), Filters: &runnelv1.TriggerSettings_Filters{Patterns: m.Filters},
-			FailureBucket: new(strings.TrimPrefix(m.OnFailure, bucketARNPrefix)),
+			FailureBucket: new(strings.TrimPrefix(m.OnFailure, awsarn.S3)),
 		},
 	}
 }
@@ -152,7 +152,7 @@ func apply(to *mapping.Settings, from *runnelv1.TriggerSettings) {
 	set(&to.ReportFailures, from.PartialFailures)
 	set(&to.OnFailure, from.FailureBucket)
 	if from.GetFailureBucket() != "" {
-		to.OnFailure = bucketARNPrefix + *from.FailureBucket
+		to.OnFailure = awsarn.S3 + *from.FailureBucket
 	}
 	if from.Filters != nil {
 		to.Filters = from.Filters.Patterns

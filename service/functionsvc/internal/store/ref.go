@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -39,7 +40,7 @@ func (r Ref) CheckQualifier(qualifier string) error {
 
 // ARN returns the canonical ARN, against which policies are evaluated.
 func (r Ref) ARN() string {
-	return "arn:aws:lambda:" + r.Region + ":" + r.Account + ":function:" + r.Name
+	return awsarn.New("lambda", r.Realm, "function:"+r.Name)
 }
 
 // NotFound returns the error for a function that does not exist.

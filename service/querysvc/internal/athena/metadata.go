@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/internal/lib/namepattern"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -23,7 +24,7 @@ func checkCatalog(name string) error {
 }
 
 func catalogARN(r *awsapi.Request) (string, error) {
-	return "arn:aws:athena:" + r.Caller.Region + ":" + r.Caller.Account + ":datacatalog/" + catalogName, nil
+	return awsarn.New("athena", r.Caller.Realm, "datacatalog/"+catalogName), nil
 }
 
 // authorizeGlue checks a request's catalog, and the right that the same call needs in the Glue API.

@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -44,7 +45,7 @@ type Chart struct {
 
 // ARN returns the resource by which policies name a chart.
 func ARN(realm stream.Realm, name string) string {
-	return "arn:aws:runnel:" + realm.Region + ":" + realm.Account + ":chart/" + name
+	return awsarn.New("runnel", realm, "chart/"+name)
 }
 
 // CheckName returns an error unless name is a valid name of a chart.

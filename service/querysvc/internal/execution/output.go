@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/internal/lake"
@@ -182,7 +183,7 @@ func (m *Manager) OpenResult(ctx context.Context, caller executor.Caller, r *Rec
 		return results.Exactly(object, r.Result.Bytes-offset), err
 	}
 	if r.Output != "" {
-		if err := caller.Authorize(lake.ActionGet, "arn:aws:s3:::"+strings.TrimPrefix(r.Output, "s3://")); err != nil {
+		if err := caller.Authorize(lake.ActionGet, awsarn.S3+strings.TrimPrefix(r.Output, "s3://")); err != nil {
 			return nil, err
 		}
 	}

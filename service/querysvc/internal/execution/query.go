@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -145,9 +146,7 @@ func (m *Manager) persist(write func(context.Context) error) error {
 		if code := stream.CodeOf(err); err == nil || code != stream.CodeUnavailable && code != stream.CodeOverloaded && !kv.OutcomeUnknown(err) {
 			return err
 		}
-		select {
-		case <-time.After(persistPause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, persistPause) {
 			return err
 		}
 	}

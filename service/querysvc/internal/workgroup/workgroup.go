@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -34,7 +35,7 @@ const (
 
 // ARN returns the ARN of a workgroup.
 func ARN(realm stream.Realm, name string) string {
-	return "arn:aws:athena:" + realm.Region + ":" + realm.Account + ":workgroup/" + name
+	return awsarn.New("athena", realm, "workgroup/"+name)
 }
 
 // WorkGroup holds the settings of a set of queries.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -39,18 +40,15 @@ func ParseStreamARN(arn string) (stream.Realm, string, error) {
 }
 
 func parseARN(arn, kind string) (Ref, error) {
-	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && parts[0] == "arn" && parts[2] == "kinesis" {
-		prefix, name, _ := strings.Cut(parts[5], "/")
-		if r := (Ref{stream.Realm{Region: parts[3], Account: parts[4]}, name}); prefix == kind && r.valid() {
-			return r, nil
-		}
+	if realm, name, ok := awsarn.Parse(arn, "kinesis", kind+"/"); ok && (Ref{realm, name}).valid() {
+		return Ref{realm, name}, nil
 	}
 	return Ref{}, stream.Errorf(stream.CodeInvalidArgument, "%.300q is not a valid %s ARN: expected arn:aws:kinesis:REGION:ACCOUNT:%[2]s/NAME.", arn, kind)
 }
 
 // ARN returns the queue's ARN.
 func (r Ref) ARN() string {
-	return "arn:aws:kinesis:" + r.Realm.Region + ":" + r.Realm.Account + ":queue/" + r.Name
+	return awsarn.New("kinesis", r.Realm, "queue/"+r.Name)
 }
 
 func (r Ref) path() string { return r.Realm.Account + "/" + r.Realm.Region + "/" + r.Name }

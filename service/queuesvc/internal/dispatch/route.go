@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
@@ -45,9 +46,7 @@ func (m *Manager) route(ctx context.Context, r request) (resp response, err erro
 		if stream.CodeOf(err) != stream.CodeUnavailable || time.Until(until) <= 0 {
 			return resp, err
 		}
-		select {
-		case <-time.After(cluster.RetryInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, cluster.RetryInterval) {
 			return resp, err
 		}
 	}

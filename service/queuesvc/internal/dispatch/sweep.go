@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
@@ -19,9 +20,7 @@ const sweepInterval = time.Hour
 // depend on it: they stop with the cluster, so that acknowledgements work while the servers drain.
 func (m *Manager) Run(ctx context.Context) error {
 	for {
-		select {
-		case <-time.After(sweepInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, sweepInterval) {
 			return nil
 		}
 		for first := range ledger.Keys(ledger.Partitions) {

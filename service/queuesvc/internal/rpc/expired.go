@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
@@ -16,9 +17,7 @@ const expiredInterval = 2 * time.Second
 func (c *session) pushExpired(ctx context.Context) error {
 	var sent map[dispatch.Expired]bool
 	for {
-		select {
-		case <-time.After(expiredInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, expiredInterval) {
 			return nil
 		}
 		q, err := c.current(ctx)

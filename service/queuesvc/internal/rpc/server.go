@@ -4,10 +4,10 @@ package rpc
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
@@ -110,7 +110,7 @@ func (s *Server) target(req any) (control.Ref, error) {
 	case interface{ GetQueue() string }:
 		name = r.GetQueue()
 	}
-	if strings.HasPrefix(name, "arn:") {
+	if awsarn.Is(name) {
 		return control.ParseARN(name)
 	}
 	if stream.CheckFullName(name) != nil {
@@ -131,7 +131,7 @@ func invalid(format string, args ...any) error {
 // parseStream returns the realm and the full name of a stream that is given by name or ARN.
 func (s *Server) parseStream(text string) (realm stream.Realm, full string, err error) {
 	var name string
-	if strings.HasPrefix(text, "arn:") {
+	if awsarn.Is(text) {
 		realm, name, err = control.ParseStreamARN(text)
 	} else if err = stream.CheckFullName(text); err == nil {
 		realm, name = s.Home.Split(text)

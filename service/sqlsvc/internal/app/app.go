@@ -13,6 +13,7 @@
 package app
 
 import (
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -40,7 +41,7 @@ type Key struct {
 
 // ARN returns the application's ARN.
 func (k Key) ARN() string {
-	return "arn:aws:kinesisanalytics:" + k.Realm.Region + ":" + k.Realm.Account + ":application/" + k.Name
+	return awsarn.New("kinesisanalytics", k.Realm, "application/"+k.Name)
 }
 
 // Summary is the small part of an application, which is enough to list and schedule it.

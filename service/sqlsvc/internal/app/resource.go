@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -43,7 +44,7 @@ var arnForms = map[Kind]arnForm{
 // NewResource returns the resource with a plain name in a realm.
 func NewResource(kind Kind, of stream.Realm, name string) Resource {
 	form := arnForms[kind]
-	return Resource{Kind: kind, ARN: "arn:aws:" + form.service + ":" + of.Region + ":" + of.Account + ":" + form.prefix + name}
+	return Resource{Kind: kind, ARN: awsarn.New(form.service, of, form.prefix+name)}
 }
 
 // Split returns the realm and the plain name, which for a function may end in ":QUALIFIER". The name

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 )
 
@@ -107,9 +108,7 @@ func (l *Lease) awaitKey(ctx context.Context, use func() error) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-time.After(keyPause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, keyPause) {
 			return ctx.Err()
 		}
 	}

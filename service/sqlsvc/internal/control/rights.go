@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
@@ -35,7 +36,7 @@ func (may Authorize) invoke(function app.Resource) error {
 }
 
 func (may Authorize) readObject(o app.Object) error {
-	return may("s3:GetObject", "arn:aws:s3:::"+o.Bucket()+"/"+o.Key)
+	return may("s3:GetObject", awsarn.S3+o.Bucket()+"/"+o.Key)
 }
 
 func (may Authorize) write(to app.Resource) error {

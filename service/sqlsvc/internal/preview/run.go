@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -243,9 +244,7 @@ func nextBatch(ctx context.Context, feed *source.Feed, timerMs int64) (*source.B
 		if !known.Code.Retryable() || attempt == readAttempts {
 			return nil, err
 		}
-		select {
-		case <-time.After(readPause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, readPause) {
 			return nil, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
@@ -54,7 +55,7 @@ func resourceOf(of stream.Realm, m *runnelv1.SqlResource) app.Resource {
 }
 
 func namedResource(kind app.Kind, of stream.Realm, name string) app.Resource {
-	if strings.HasPrefix(name, "arn:") {
+	if awsarn.Is(name) {
 		return app.Resource{Kind: kind, ARN: name}
 	}
 	of, name = of.Split(name)
@@ -69,7 +70,7 @@ func processorOf(of stream.Realm, name string) *app.Resource {
 }
 
 func objectOf(m *runnelv1.SqlObject) app.Object {
-	return app.Object{BucketARN: "arn:aws:s3:::" + m.GetBucket(), Key: m.GetKey()}
+	return app.Object{BucketARN: awsarn.S3 + m.GetBucket(), Key: m.GetKey()}
 }
 
 func formatOf(f runnelv1.SqlFormat) format.Kind {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -157,7 +158,7 @@ func (c *previewCall) discover(ctx context.Context, name string, sample control.
 			notice := fmt.Sprintf("%s is empty; waiting for a record from which to discover its schema", name)
 			err = c.out.Send(&runnelv1.PreviewSqlResponse{Event: &runnelv1.PreviewSqlResponse_Waiting{Waiting: notice}})
 		default:
-			err = pause(ctx, resamplePause)
+			err = retry.Wait(ctx, resamplePause)
 		}
 		if err != nil {
 			return format.Schema{}, err

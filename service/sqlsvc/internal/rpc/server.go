@@ -188,11 +188,3 @@ func invalid(format string, args ...any) error {
 
 // validText is for text that may quote a record, because a protobuf string must be UTF-8.
 func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
@@ -28,7 +29,7 @@ func (s *Server) TailApplication(req *runnelv1.TailApplicationRequest, out runne
 				if err := s.tailVersion(ctx, may, key, req, out); err != nil && stream.CodeOf(err) != stream.CodeUnavailable {
 					return err
 				}
-				if err := pause(ctx, reattachPause); err != nil {
+				if err := retry.Wait(ctx, reattachPause); err != nil {
 					return err
 				}
 			}

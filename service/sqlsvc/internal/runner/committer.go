@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
@@ -187,7 +188,7 @@ func (c *committer) awaitRoom(ctx context.Context, t checkpoint.Target) error {
 		if err == nil && waited > reportAfter {
 			s.meter.report(subject, fmt.Errorf("the input is paused, because %d bytes of output wait for a slow or failing destination", bytes))
 		}
-		if !sleep(ctx, min(settlePause+waited/4, time.Second)) {
+		if !retry.Sleep(ctx, min(settlePause+waited/4, time.Second)) {
 			return ctx.Err()
 		}
 	}

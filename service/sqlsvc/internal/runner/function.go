@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
@@ -65,7 +66,7 @@ func (f *functionSender) run() error {
 		}
 		f.retry(func() error { return queue.Remove(s.ctx) })
 		if !more {
-			sleep(s.stopping, time.Until(next))
+			retry.Sleep(s.stopping, time.Until(next))
 		}
 	}
 	return nil

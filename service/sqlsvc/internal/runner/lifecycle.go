@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/stream"
@@ -111,7 +112,7 @@ func (r *Runner) awaitDelivery(ctx context.Context, id string, targets []checkpo
 	for _, t := range targets {
 		for (t.Queue != "") == queues {
 			bytes, problem, err := checkpoint.Backlog(ctx, r.cfg.KV, id, t)
-			if err != nil || bytes == 0 || problem != "" || !sleep(ctx, settlePause) {
+			if err != nil || bytes == 0 || problem != "" || !retry.Sleep(ctx, settlePause) {
 				break
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 )
@@ -39,5 +40,5 @@ func (s *session) markPanic(err error) error {
 // awaitRestart reports an application as blocked during the pause after its nth panic in a row.
 func (r *Runner) awaitRestart(ctx context.Context, id string, p *panicked, n int) {
 	defer r.showWaiting(id, p.activity, fmt.Sprintf("it will restart from its checkpoint after a failure: %v", p))()
-	sleep(ctx, min(time.Second<<min(n-1, 6), time.Minute))
+	retry.Sleep(ctx, retry.Backoff(time.Second, time.Minute, n))
 }

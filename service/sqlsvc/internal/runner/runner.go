@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -176,7 +177,7 @@ func (r *Runner) applications() []app.Summary {
 // follow keeps the list of applications current.
 func (r *Runner) follow(ctx context.Context, reloaded signal) {
 	var seen uint64
-	for woken := false; ctx.Err() == nil; sleep(ctx, settlePause) {
+	for woken := false; ctx.Err() == nil; retry.Sleep(ctx, settlePause) {
 		pause := reloadInterval
 		if woken || r.cfg.KV.InUse() {
 			if revision, err := r.reload(ctx, seen); err != nil {
@@ -232,6 +233,6 @@ func (r *Runner) announce(ctx context.Context, changed <-chan struct{}) {
 				_, _ = callWake.At(ctx, r.broker, node.ID, cluster.Empty{}) // the node also polls
 			}))
 		}
-		sleep(ctx, settlePause)
+		retry.Sleep(ctx, settlePause)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
@@ -212,7 +213,7 @@ func (s *session) retainSource() {
 	}
 	hold := s.runner.cfg.Source.NewHold(s.app.Input.Source, s.app.ID)
 	s.helpers.Go(supervise.Func(s.ctx, func() {
-		for ok := true; ok; ok = sleep(s.stopping, interval) {
+		for ok := true; ok; ok = retry.Sleep(s.stopping, interval) {
 			if err := hold.Move(s.stopping, s.committer.cursor()); s.stopping.Err() == nil {
 				s.meter.report("input retention", err)
 			}

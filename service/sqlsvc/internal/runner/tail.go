@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
@@ -47,7 +48,7 @@ const callTail broker.ServiceCall[tailRequest, tailResponse] = "sql.tail"
 func (r *Runner) Tail(ctx context.Context, a app.Summary, name string, f func(TailBatch) error) error {
 	req := tailRequest{Application: a.ID, Version: a.Version, Stream: name}
 	var columns []value.Column
-	for ; ; sleep(ctx, settlePause) {
+	for ; ; retry.Sleep(ctx, settlePause) {
 		resp, err := atOwner(ctx, r, a, callTail, req)
 		if ctx.Err() != nil {
 			return ctx.Err()

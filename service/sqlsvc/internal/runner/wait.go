@@ -3,6 +3,8 @@ package runner
 import (
 	"context"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // signal wakes one goroutine. Notifications are kept until they are received, but do not add up.
@@ -17,21 +19,11 @@ func (s signal) notify() {
 	}
 }
 
-// sleep reports whether d has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // backoff is the last pause between attempts. The zero value precedes the first.
 type backoff time.Duration
 
 // wait reports whether the next pause has passed before ctx ended.
 func (b *backoff) wait(ctx context.Context) bool {
 	*b = min(max(*b*2, backoff(10*time.Millisecond)), backoff(2*time.Second))
-	return sleep(ctx, time.Duration(*b))
+	return retry.Sleep(ctx, time.Duration(*b))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -117,7 +118,7 @@ func (r *reader) read(ctx context.Context, limit int, untilMs int64, deadline ti
 		if ctx.Err() == nil && (!stream.CodeOf(err).Retryable() || time.Since(failingSince) > outageTimeout) {
 			return nil, err
 		}
-		sleep(ctx, retryPause)
+		retry.Sleep(ctx, retryPause)
 	}
 	return nil, ctx.Err()
 }
@@ -231,7 +232,7 @@ func (r *reader) fetchShard(ctx context.Context, s *shard) error {
 		return err
 	}
 	if p.Next == s.next && !p.Ended {
-		sleep(ctx, retryPause) // the shard is closed, but its children are not in the map yet
+		retry.Sleep(ctx, retryPause) // the shard is closed, but its children are not in the map yet
 	}
 	s.info, s.buffer, s.next, s.boundMs = p.Shard, p.Blocks, p.Next, max(s.boundMs, p.ArrivedMs)
 	s.readable, s.ended = p.MillisBehind > 0 && !p.Ended, p.Ended

@@ -113,10 +113,3 @@ func (e Env) ReadObject(ctx context.Context, account string, o app.Object, maxBy
 	}
 	return data, err
 }
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -44,11 +45,11 @@ func keyARN(realm stream.Realm, t *store.Table) string {
 		return ""
 	}
 	name := t.Encryption.KeyName
-	if strings.HasPrefix(name, "arn:") {
+	if awsarn.Is(name) {
 		return name
 	}
 	if !strings.HasPrefix(name, "alias/") {
 		name = "key/" + name
 	}
-	return "arn:aws:kms:" + realm.Region + ":" + realm.Account + ":" + name
+	return awsarn.New("kms", realm, name)
 }

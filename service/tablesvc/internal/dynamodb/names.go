@@ -3,10 +3,10 @@ package dynamodb
 import (
 	"context"
 	"regexp"
-	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -36,7 +36,7 @@ func isName[T string | []byte](name T) bool {
 
 // TableARN returns the canonical ARN of a table. Policies see only this spelling.
 func TableARN(realm stream.Realm, name string) string {
-	return "arn:aws:dynamodb:" + realm.Region + ":" + realm.Account + ":table/" + name
+	return awsarn.New("dynamodb", realm, "table/"+name)
 }
 
 func indexARN(tableARN, index string) string { return tableARN + "/index/" + index }
@@ -57,7 +57,7 @@ func nameInARN(realm stream.Realm, arn, service, kind string) (string, error) {
 
 // tableName returns the name of the table that a request gives by name or ARN.
 func tableName(realm stream.Realm, name string) (_ string, err error) {
-	if strings.HasPrefix(name, "arn:") {
+	if awsarn.Is(name) {
 		if name, err = nameInARN(realm, name, "dynamodb", "table"); err != nil {
 			return "", err
 		}

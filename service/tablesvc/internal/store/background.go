@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/stream"
@@ -29,9 +30,7 @@ func (s *Store) Run(ctx context.Context) {
 	var sweptAt time.Time
 	quietSince := time.Now()
 	for pause := minPause; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return
 		}
 		if !s.cfg.KV.InUse() {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -207,7 +208,7 @@ func (l *Ledger) Record(before Entry, err error, groups []uint32, lost []damage.
 	case errors.Is(err, ErrLost):
 		e.Due = time.Now().Add(lostRetry)
 	default:
-		e.Due = time.Now().Add(min(firstRetry<<min(e.failures, 10), lastRetry))
+		e.Due = time.Now().Add(retry.Backoff(firstRetry, lastRetry, e.failures+1))
 		e.failures++
 	}
 	if result := fmt.Sprintf("%.500v", err.Error()); result != e.Result {
@@ -320,10 +321,7 @@ func (l *Ledger) SaveLoop(ctx context.Context) {
 			if WriteFile(l.store, damage.LedgerFile, b) {
 				l.saved = b
 			}
-			select {
-			case <-time.After(saveEvery):
-			case <-ctx.Done():
-			}
+			retry.Sleep(ctx, saveEvery)
 		}
 		if stopping {
 			return
