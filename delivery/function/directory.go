@@ -1,17 +1,22 @@
 package function
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 )
 
 // Directory has functions: NAME.wasm, a program NAME, or a directory NAME with a program
@@ -19,10 +24,12 @@ import (
 type Directory struct {
 	cfg Config
 
-	mu     sync.Mutex
-	pools  map[string]*pool // by program
-	closed bool
+	opening sync.Once
+	pool    *procpool.Pool // use processes
 }
+
+// mostProcesses run of one function at a time; further calls wait.
+const mostProcesses = 4
 
 var _ processing.Functions = (*Directory)(nil)
 
@@ -34,9 +41,9 @@ type Config struct {
 	Logger  *slog.Logger  // gets what functions write, at level debug
 }
 
-// output returns a writer that logs what a function prints, line by line.
-func (c *Config) output(name string) *logsink.Lines {
-	return &logsink.Lines{Emit: func(text string, _ int) { c.Logger.Debug("function output", "function", name, "text", text) }}
+// logOutput logs a line that a function has printed.
+func (c *Config) logOutput(name, text string) {
+	c.Logger.Debug("function output", "function", name, "text", text)
 }
 
 // Open makes a Directory. Nothing is started before it is called.
@@ -51,7 +58,7 @@ func Open(cfg Config) (*Directory, error) {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = processing.LongestCall
 	}
-	return &Directory{cfg: cfg, pools: make(map[string]*pool)}, nil
+	return &Directory{cfg: cfg}, nil
 }
 
 // find returns the program of a function, "" if there is none. Names have no dots and slashes.
@@ -76,38 +83,67 @@ func (d *Directory) Invoke(ctx context.Context, f processing.Function, event []b
 	if program == "" {
 		return nil, missing(f)
 	}
-	p, err := d.pool(program, f.Name)
-	if err != nil {
-		return nil, err
-	}
-	answer, err := p.invoke(ctx, f, event)
-	if err != nil {
+	result, err := d.processes(ctx).Invoke(ctx, d.describe(f, program), procpool.Request{ID: rand.Text(), Payload: event})
+	if err = cmp.Or(err, errorOf(result)); err != nil {
 		return nil, outOfTime(ctx, err)
 	}
-	return answer, nil
+	return result.Payload, nil
 }
 
-func (d *Directory) pool(program, name string) (*pool, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.closed {
-		return nil, errors.New("the node is shutting down")
+// processes creates the pool on first use, because only the context of a call names the service that
+// supervises it.
+func (d *Directory) processes(ctx context.Context) *procpool.Pool {
+	d.opening.Do(func() {
+		d.pool = procpool.NewUnconfined(ctx, logsink.Func(func(e logsink.Entry) {
+			if !e.System {
+				d.cfg.logOutput(nameOf(e.ARN), e.Text)
+			}
+		}))
+	})
+	return d.pool
+}
+
+// nameOf returns the name in a function's ARN, which may end with a version or an alias.
+func nameOf(arn string) string {
+	_, qualified, _ := strings.Cut(arn, ":function:")
+	name, _, _ := strings.Cut(qualified, ":")
+	return name
+}
+
+// describe returns f as the pool needs it. A program that has changed gets new processes. Of the node's
+// environment, which can hold secrets, it gets only where programs are and where it may write.
+func (d *Directory) describe(f processing.Function, program string) *procpool.Function {
+	var changed time.Time
+	if info, err := os.Stat(program); err == nil {
+		changed = info.ModTime()
 	}
-	if d.pools[program] == nil {
-		d.pools[program] = &pool{cfg: &d.cfg, program: program, name: name, places: make(chan struct{}, mostProcesses)}
+	return &procpool.Function{
+		ID: program, Revision: changed.String(), Name: f.Name, ARN: f.ARN, Program: program, Timeout: d.cfg.Timeout, Concurrency: mostProcesses,
+		Environment: map[string]string{
+			"PATH": os.Getenv("PATH"), "HOME": os.TempDir(), "TMPDIR": os.TempDir(), "LANG": "en_US.UTF-8", "TZ": ":UTC",
+			"LAMBDA_TASK_ROOT": filepath.Dir(program), "_HANDLER": f.Name, "AWS_REGION": d.cfg.Region, "AWS_DEFAULT_REGION": d.cfg.Region,
+			"AWS_LAMBDA_FUNCTION_NAME": f.Name, "AWS_LAMBDA_FUNCTION_VERSION": "$LATEST", "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": "1024",
+			"AWS_LAMBDA_LOG_GROUP_NAME": "/aws/lambda/" + f.Name, "AWS_LAMBDA_LOG_STREAM_NAME": "runnel",
+		},
 	}
-	return d.pools[program], nil
+}
+
+// errorOf returns the failure of an invocation, or nil.
+func errorOf(r procpool.Result) error {
+	switch {
+	case r.Failure == "":
+		return nil
+	case r.Failure == procpool.TimedOut:
+		return errTimedOut
+	case r.Failure == procpool.InitError:
+		return fmt.Errorf("the function failed to initialize: %.500s", bytes.ToValidUTF8(r.Payload, []byte("?")))
+	case r.Failure == procpool.Crashed:
+		return fmt.Errorf("the function exited (%v); its output is in the node's log at level debug", r.Cause)
+	case r.Cause != nil:
+		return failed("cannot read the function's response: %w", r.Cause)
+	}
+	return failed("the function failed: %.500s", r.Payload)
 }
 
 // Close ends all processes. Calls that are under way fail.
-func (d *Directory) Close() error {
-	d.mu.Lock()
-	d.closed = true
-	pools := d.pools
-	d.mu.Unlock()
-	var errs []error
-	for _, p := range pools {
-		errs = append(errs, p.close())
-	}
-	return errors.Join(errs...)
-}
+func (d *Directory) Close() error { return d.processes(context.Background()).Close() }

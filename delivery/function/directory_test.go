@@ -2,6 +2,8 @@ package function
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -58,6 +60,8 @@ func serve() error {
 			answer = strings.Join(os.Environ(), "\n")
 		case "arn":
 			answer = resp.Header.Get("Lambda-Runtime-Invoked-Function-Arn")
+		case "deadline":
+			answer = resp.Header.Get("Lambda-Runtime-Deadline-Ms")
 		case "fail":
 			what = "/error"
 		case "die":
@@ -165,6 +169,42 @@ func TestProcess(t *testing.T) {
 	}
 	if !strings.Contains(log.String(), "as it was told") {
 		t.Errorf("the log has no output: %s", log)
+	}
+}
+
+func TestProgramIsUnconfined(t *testing.T) {
+	dir, outside := t.TempDir(), filepath.Join(t.TempDir(), "written")
+	program(t, filepath.Join(dir, "upper"), "echo started; pwd >"+outside+"; "+self(t))
+	d, log := open(t, dir, time.Hour)
+	deadline := time.Now().Add(time.Minute)
+	ctx, cancel := context.WithDeadline(t.Context(), deadline)
+	defer cancel()
+	for event, want := range map[string]string{"": "", "deadline": fmt.Sprint(deadline.UnixMilli())} {
+		if got, err := d.Invoke(ctx, theFunction, []byte(event)); string(got) != want || err != nil {
+			t.Errorf("%q: %q, %v, want %q", event, got, err, want)
+		}
+	}
+	if text, err := os.ReadFile(outside); !strings.HasSuffix(string(text), dir+"\n") {
+		t.Errorf("the program wrote %q: %v", text, err)
+	}
+	if text := log.String(); !strings.Contains(text, "function=upper text=started") || strings.Contains(text, "RequestId") {
+		t.Errorf("the log has %s", text)
+	}
+}
+
+func TestChangedProgramGetsNewProcesses(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "upper")
+	program(t, file, self(t))
+	d, _ := open(t, dir, time.Minute)
+	old, err := d.Invoke(t.Context(), theFunction, []byte("pid"))
+	program(t, file, "exit 3")
+	if err := errors.Join(err, os.Chtimes(file, time.Time{}, time.Unix(1, 0))); err != nil {
+		t.Fatal(err)
+	}
+	const want = "the function exited (exit status 3); its output is in the node's log at level debug"
+	if _, err := d.Invoke(t.Context(), theFunction, nil); fmt.Sprint(err) != want || alive(t, string(old)) {
+		t.Errorf("got %v; the old process is alive: %v", err, alive(t, string(old)))
 	}
 }
 

@@ -56,10 +56,12 @@ func missing(f processing.Function) error {
 	return &processing.FunctionError{Code: processing.CodeNoFunction, Err: fmt.Errorf("function %s does not exist on this server", f.Name)}
 }
 
+var errTimedOut error = &processing.FunctionError{Code: processing.CodeTimedOut, Err: errors.New("the function timed out")}
+
 // outOfTime tells a function that took too long from a caller who does not wait any more.
 func outOfTime(ctx context.Context, err error) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return &processing.FunctionError{Code: processing.CodeTimedOut, Err: errors.New("the function timed out")}
+		return errTimedOut
 	}
 	return err
 }

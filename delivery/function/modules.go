@@ -15,6 +15,7 @@ import (
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 )
 
 const (
@@ -77,7 +78,7 @@ func (m *Modules) Invoke(ctx context.Context, f processing.Function, event []byt
 	}
 	defer m.running.Done()
 	var answer bounded
-	log := m.cfg.output(f.Name)
+	log := &logsink.Lines{Emit: func(text string, _ int) { m.cfg.logOutput(f.Name, text) }}
 	defer log.Flush()
 	instance, err := runtime.InstantiateModule(ctx, code, wazero.NewModuleConfig().WithName("").WithArgs(f.Name).
 		WithStdin(bytes.NewReader(event)).WithStdout(&answer).WithStderr(log).WithSysWalltime().WithSysNanotime())

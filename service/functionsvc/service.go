@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/origin"
@@ -26,7 +27,6 @@ import (
 	"github.com/runnel-io/runnel/service/functionsvc/internal/lambda"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -72,7 +72,7 @@ type Service struct {
 
 	// Register sets the rest.
 	store    *store.Store
-	runner   *runner.Runner
+	runner   *procpool.Pool
 	invoker  *invoker.Invoker
 	control  *control.Manager
 	mappings *mapping.Registry
@@ -80,7 +80,7 @@ type Service struct {
 
 // New returns the function service.
 func New(env *service.Env, cfg Config, deps Deps) *Service {
-	cfg.MemoryBytes = memory.ForFunctions(os.DirFS("/"), cmp.Or(cfg.MemoryBytes, runner.DefaultMemoryBytes), deps.RunsQueries)
+	cfg.MemoryBytes = memory.ForFunctions(os.DirFS("/"), cmp.Or(cfg.MemoryBytes, procpool.DefaultMemoryBytes), deps.RunsQueries)
 	s := &Service{env: env, cfg: cfg, deps: deps, logs: deps.Peers.logs}
 	// The directory is deleted at will, so it avoids a name that an operator may have chosen for --functions.
 	s.dir = filepath.Join(deps.DataDir, "function-cache")
@@ -131,7 +131,7 @@ func (s *Service) open() (err error) {
 	env, cfg, deps := s.env, s.cfg, s.deps
 	monitor := env.Broker.Cluster().Supervisor().Service(supervise.Functions)
 	output := logsink.Tee(&s.logs.Store, env.Logs)
-	s.runner, err = runner.New(runner.Config{
+	s.runner, err = procpool.New(procpool.Config{
 		Dir: s.dir, Runtimes: cfg.Runtimes, Readable: cfg.Readable, Hidden: append([]string{deps.DataDir, deps.Delivery.BucketPlace().Dir}, cfg.Hidden...),
 		Processes: cfg.Processes, MemoryBytes: cfg.MemoryBytes, DeniedPorts: deps.DeniedPorts, Logger: env.Logger.With("part", "functions"),
 		Endpoint: func() string { return deps.Endpoint }, StrictAuth: deps.Guard != nil && deps.Guard.Decides(),

@@ -19,6 +19,9 @@ type Policy struct {
 
 	Env []string // the whole environment, on every system
 
+	// Unconfined is for the operator's own programs. Only Env applies then, and the child still ends with its parent.
+	Unconfined bool
+
 	// Application is for arbitrary programs. They may use IP sockets, list the directories that they can
 	// read, and run and link files in Write. They cannot leave their process group, signal or reconfigure
 	// other processes, or change the owners of files. Only in a View can they change modes and times.

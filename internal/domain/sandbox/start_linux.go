@@ -20,6 +20,12 @@ func (p *Process) start(policy Policy) error {
 		_, _ = unix.Close(lifeline[0]), unix.Close(lifeline[1])
 		p.reapOrphans()
 	}
+	if policy.Unconfined {
+		if err := p.cmd.Start(); err != nil {
+			return err
+		}
+		return attachLifeline(lifeline, p.cmd.Process.Pid)
+	}
 	launch, err := p.fork(policy)
 	if err != nil {
 		return err

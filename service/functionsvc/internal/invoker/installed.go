@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -35,9 +35,9 @@ func (v *Invoker) runInstalled(ctx context.Context, ref store.Ref, req Request) 
 	case ctx.Err() != nil:
 		return Result{}, ctx.Err()
 	case isFailure && failure.Code == processing.CodeTimedOut:
-		result.failure = runner.TimedOut
+		result.failure = procpool.TimedOut
 	case isFailure && failure.Code == processing.CodeFailed:
-		result.failure = runner.HandlerError
+		result.failure = procpool.HandlerError
 	default:
 		return Result{}, stream.Errorf(stream.CodeUnavailable, "This node cannot run function %s: %v", ref.Name, err)
 	}

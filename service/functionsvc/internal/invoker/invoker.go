@@ -17,9 +17,10 @@ import (
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -28,7 +29,7 @@ const (
 	// Action is the right to invoke a function. The callers of an Invoker check it.
 	Action = "lambda:InvokeFunction"
 	// MaxPayloadBytes limits an event and a response.
-	MaxPayloadBytes = runner.MaxPayloadBytes
+	MaxPayloadBytes = procpool.MaxPayloadBytes
 	// capacityWait is how long a client's invocation waits for a process before it is throttled.
 	capacityWait = 10 * time.Second
 )
@@ -38,7 +39,7 @@ var errStopping error = stream.Errorf(stream.CodeUnavailable, "The node is shutt
 // Config configures an Invoker.
 type Config struct {
 	Store   *store.Store
-	Runner  *runner.Runner
+	Runner  *procpool.Pool
 	Logs    logsink.Sink
 	Home    stream.Realm
 	Memory  *memory.Plan // may be nil
@@ -69,7 +70,7 @@ type Result struct {
 	Tail      []byte
 	Duration  time.Duration
 
-	failure runner.Failure
+	failure procpool.Failure
 }
 
 // Invoker is safe for concurrent use. It authorizes nothing.
@@ -194,15 +195,15 @@ func (v *Invoker) run(ctx context.Context, f *store.Function, req Request) (Resu
 	if f.Concurrency != nil && *f.Concurrency == 0 {
 		return Result{}, throttled("the reserved concurrency of function %s is 0", f.Name)
 	}
-	call := runner.Request{ID: req.ID, Payload: req.Payload, ClientContext: req.ClientContext}
+	call := procpool.Request{ID: req.ID, Payload: req.Payload, ClientContext: req.ClientContext}
 	if !req.Background {
 		call.MaxWait = capacityWait
 	}
 	r, err := v.cfg.Runner.Invoke(ctx, v.revision(f), call)
 	switch {
-	case errors.Is(err, runner.ErrThrottled):
+	case errors.Is(err, procpool.ErrThrottled):
 		return Result{}, throttled("%v", err)
-	case errors.Is(err, runner.ErrClosed):
+	case errors.Is(err, procpool.ErrClosed):
 		return Result{}, errStopping
 	case err != nil && ctx.Err() == nil && stream.CodeOf(err) == stream.CodeInternal:
 		return Result{}, stream.Errorf(stream.CodeUnavailable, "This node cannot run function %s: %v", f.Name, err)
@@ -216,17 +217,19 @@ func throttled(format string, args ...any) error {
 	return stream.Errorf(stream.CodeOverloaded, "Rate exceeded: %s.", fmt.Sprintf(format, args...))
 }
 
-// revision returns f as the runner needs it.
-func (v *Invoker) revision(f *store.Function) *runner.Function {
-	return &runner.Function{
+// revision returns f as the pool needs it.
+func (v *Invoker) revision(f *store.Function) *procpool.Function {
+	return &procpool.Function{
 		ID: f.ID, Revision: f.RevisionID, Name: f.Name, ARN: f.ARN(), Region: f.Region,
 		Runtime: f.Runtime, Handler: f.Handler, Environment: f.Environment,
 		Timeout: time.Duration(f.TimeoutSeconds) * time.Second, MemoryMB: f.MemoryMiB, ScratchMB: f.ScratchMiB,
 		Concurrency: *cmp.Or(f.Concurrency, new(0)), CodeSHA256: hex.EncodeToString(f.Code.SHA256),
-		Code: func(ctx context.Context) ([]byte, error) {
+		Code: func(ctx context.Context) (procpool.Archive, error) {
 			zip := bytes.NewBuffer(make([]byte, 0, f.Code.Bytes))
-			err := v.cfg.Store.CopyCode(ctx, zip, f.Code)
-			return zip.Bytes(), err
+			if err := v.cfg.Store.CopyCode(ctx, zip, f.Code); err != nil {
+				return nil, err
+			}
+			return archive.Open(zip.Bytes())
 		},
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
@@ -79,7 +79,7 @@ func TestUploadedFunctionPrecedesTheRemoteOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, ctx, remote := testbroker.Start(t), t.Context(), errors.New("reached the remote server")
 		functions, f := store.New(n.KV, time.Now), processing.Function{ARN: ref.ARN(), Name: ref.Name}
-		r, err := runner.New(runner.Config{Dir: t.TempDir()})
+		r, err := procpool.New(procpool.Config{Dir: t.TempDir()})
 		n.Must(err)
 		defer r.Close()
 		v := New(Config{Store: functions, Runner: r, Home: ref.Realm, Logs: new(logs.Store), Uploads: true, Remote: handler(func() error { return remote })})

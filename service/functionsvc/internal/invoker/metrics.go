@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 	"github.com/runnel-io/runnel/internal/lib/metric"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -41,14 +41,14 @@ func (m metrics) forget(function string) {
 // RegisterMetrics exports the metrics of invocations and of the runner.
 func (v *Invoker) RegisterMetrics(r prometheus.Registerer) {
 	m := v.metrics
-	r.MustRegister(m.invocations, m.duration, m.pendingEvents, m.droppedEvents, &metric.Collector[runner.Stats]{
-		Items: func(yield func(runner.Stats, ...string)) { yield(v.cfg.Runner.Stats()) },
-		Metrics: []metric.Scraped[runner.Stats]{
-			metric.Gauge("runnel_function_busy_processes", "Function processes that handle an invocation.", nil, func(s runner.Stats) float64 { return float64(s.Busy) }),
-			metric.Gauge("runnel_function_idle_processes", "Function processes that wait for an invocation.", nil, func(s runner.Stats) float64 { return float64(s.Idle) }),
-			metric.Gauge("runnel_function_waiting_invocations", "Invocations that wait for a process.", nil, func(s runner.Stats) float64 { return float64(s.Waiting) }),
-			metric.Gauge("runnel_function_reserved_memory_bytes", "Sum of the memory sizes of the function processes.", nil, func(s runner.Stats) float64 { return float64(s.MemoryBytes) }),
-			metric.Gauge("runnel_function_cache_bytes", "Disk space of unpacked code.", nil, func(s runner.Stats) float64 { return float64(s.CacheBytes) }),
+	r.MustRegister(m.invocations, m.duration, m.pendingEvents, m.droppedEvents, &metric.Collector[procpool.Stats]{
+		Items: func(yield func(procpool.Stats, ...string)) { yield(v.cfg.Runner.Stats()) },
+		Metrics: []metric.Scraped[procpool.Stats]{
+			metric.Gauge("runnel_function_busy_processes", "Function processes that handle an invocation.", nil, func(s procpool.Stats) float64 { return float64(s.Busy) }),
+			metric.Gauge("runnel_function_idle_processes", "Function processes that wait for an invocation.", nil, func(s procpool.Stats) float64 { return float64(s.Idle) }),
+			metric.Gauge("runnel_function_waiting_invocations", "Invocations that wait for a process.", nil, func(s procpool.Stats) float64 { return float64(s.Waiting) }),
+			metric.Gauge("runnel_function_reserved_memory_bytes", "Sum of the memory sizes of the function processes.", nil, func(s procpool.Stats) float64 { return float64(s.MemoryBytes) }),
+			metric.Gauge("runnel_function_cache_bytes", "Disk space of unpacked code.", nil, func(s procpool.Stats) float64 { return float64(s.CacheBytes) }),
 		},
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/procpool"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -110,7 +110,7 @@ func (p processors) invokeUploaded(ctx context.Context, ref store.Ref, event []b
 	switch {
 	case transient(err):
 		return nil, &processing.FunctionError{Code: processing.CodeThrottled, Err: err}
-	case result.failure == runner.TimedOut || errors.Is(err, context.DeadlineExceeded):
+	case result.failure == procpool.TimedOut || errors.Is(err, context.DeadlineExceeded):
 		return nil, &processing.FunctionError{Code: processing.CodeTimedOut, Err: errors.New("the function timed out")}
 	case result.Failed:
 		return nil, &processing.FunctionError{Code: processing.CodeFailed, Err: fmt.Errorf("the function failed: %.500s", result.Payload)}

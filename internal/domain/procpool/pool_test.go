@@ -1,8 +1,6 @@
-package runner
+package procpool
 
 import (
-	"archive/zip"
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -16,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -49,7 +48,7 @@ func must(t testing.TB, err error) {
 }
 
 type fixture struct {
-	*Runner
+	*Pool
 	t testing.TB
 
 	linesMu sync.Mutex
@@ -65,7 +64,7 @@ func newFixture(t testing.TB, cfg Config) *fixture {
 		x.lines = append(x.lines, line)
 	})
 	var err error
-	x.Runner, err = New(cfg)
+	x.Pool, err = New(cfg)
 	must(t, err)
 	if cfg.Runtimes == nil {
 		x.runtimes = &installed
@@ -87,6 +86,18 @@ func (x *fixture) awaitOutput(text string) {
 	})
 }
 
+// archive is code whose files are all executable, as those of an upload are.
+type archive fstest.MapFS
+
+func (a archive) DiskBytes() (n int64) {
+	for _, file := range a {
+		n += int64(len(file.Data)) + 8192
+	}
+	return n
+}
+
+func (a archive) Unpack(_ context.Context, dir string) error { return os.CopyFS(dir, fstest.MapFS(a)) }
+
 // function takes pairs of file names and contents.
 func (x *fixture) function(runtime string, files ...string) *Function {
 	if program := map[string]string{python: "python3", nodejs: "node"}[runtime]; program != "" {
@@ -94,19 +105,14 @@ func (x *fixture) function(runtime string, files ...string) *Function {
 			testenv.Missing(x.t, program, "install it on PATH")
 		}
 	}
-	var code bytes.Buffer
-	w := zip.NewWriter(&code)
+	code := archive{}
 	for file := range slices.Chunk(files, 2) {
-		entry, err := w.CreateHeader(&zip.FileHeader{Name: file[0]})
-		must(x.t, err)
-		_, err = entry.Write([]byte(file[1]))
-		must(x.t, err)
+		code[file[0]] = &fstest.MapFile{Data: []byte(file[1]), Mode: 0o700}
 	}
-	must(x.t, w.Close())
 	return &Function{
 		ID: rand.Text(), Name: "orders", ARN: "arn:aws:lambda:eu-west-1:111122223333:function:orders", Region: "eu-west-1",
 		Runtime: runtime, Handler: "app.handler", Timeout: longWait,
-		CodeSHA256: rand.Text(), Code: func(context.Context) ([]byte, error) { return code.Bytes(), nil },
+		CodeSHA256: rand.Text(), Code: func(context.Context) (Archive, error) { return code, nil },
 	}
 }
 
@@ -243,7 +249,7 @@ func TestConcurrentInvocationsKeepTheirOutput(t *testing.T) {
 	f := x.evaluator()
 	var loads atomic.Int32
 	code := f.Code
-	f.Code = func(ctx context.Context) ([]byte, error) { loads.Add(1); return code(ctx) }
+	f.Code = func(ctx context.Context) (Archive, error) { loads.Add(1); return code(ctx) }
 	var callers sync.WaitGroup
 	for range 100 {
 		callers.Go(func() {
@@ -284,7 +290,7 @@ func TestCodeCacheIsBounded(t *testing.T) {
 	x := newFixture(t, Config{CacheBytes: 10_000}) // enough for one function
 	first, second := x.evaluator(), x.evaluator()
 	unavailable := *first
-	unavailable.Code = func(context.Context) ([]byte, error) { return nil, os.ErrDeadlineExceeded }
+	unavailable.Code = func(context.Context) (Archive, error) { return nil, os.ErrDeadlineExceeded }
 	if _, err := x.Invoke(t.Context(), &unavailable, Request{}); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("without code: %v", err)
 	}

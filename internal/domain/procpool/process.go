@@ -1,4 +1,4 @@
-package runner
+package procpool
 
 import (
 	"cmp"
@@ -16,29 +16,31 @@ import (
 // errStale means that a reused process failed before it took the event, so another one may take it.
 var errStale = errors.New("the process is no longer usable")
 
-// A fault is a failure of a function that the runner detected.
+// A fault is a failure of a function that the pool detected.
 type fault struct {
 	failure Failure
+	exit    error  // of a process that has ended by itself
 	Type    string `json:"errorType"`
 	Message string `json:"errorMessage"`
 }
 
 func (f *fault) Error() string { return f.Type + ": " + f.Message }
 
-func exitFault(err error) *fault {
-	if err == nil {
-		return &fault{Crashed, "Runtime.ExitError", "Runtime exited without providing a reason"}
-	}
-	return &fault{Crashed, "Runtime.ExitError", "Runtime exited with error: " + err.Error()}
+func newFault(failure Failure, errorType, format string, args ...any) *fault {
+	return &fault{failure: failure, Type: errorType, Message: fmt.Sprintf(format, args...)}
 }
 
-func limitFault(errorType, format string, args ...any) *fault {
-	return &fault{LimitExceeded, errorType, fmt.Sprintf(format, args...)}
+func exitFault(err error) *fault {
+	if err == nil {
+		return newFault(Crashed, "Runtime.ExitError", "Runtime exited without providing a reason")
+	}
+	return &fault{failure: Crashed, exit: err, Type: "Runtime.ExitError", Message: "Runtime exited with error: " + err.Error()}
 }
 
 // process is one instance of a function. It belongs either to one invocation or to the idle list.
 type process struct {
 	function *Function
+	confined bool // otherwise it has no code, scratch or paths
 	code     *code
 	scratch  string
 	paths    paths
@@ -52,7 +54,7 @@ type process struct {
 	stop        context.CancelCauseFunc // kills the process; the first cause is reported
 	invocations atomic.Int64
 
-	// Guarded by Runner.mu.
+	// Guarded by Pool.mu.
 	idleSince          time.Time
 	suspended, retired bool
 
@@ -70,6 +72,9 @@ func (p *process) invoke(ctx context.Context, req Request, initTime time.Duratio
 		ID: req.ID, FunctionARN: p.function.ARN, ClientContext: req.ClientContext, Event: req.Payload,
 		Deadline: func() time.Time { return time.Now().Add(timeout) }, Done: make(chan runtimeapi.Response, 1),
 	}
+	if deadline, ok := ctx.Deadline(); ok && !p.confined {
+		call.Deadline = func() time.Time { return deadline }
+	}
 	p.output.begin(ctx, req.ID, result.ColdStart)
 	begun := time.Now()
 	initError, err := p.deliver(ctx, call, initTime)
@@ -81,8 +86,8 @@ func (p *process) invoke(ctx context.Context, req Request, initTime time.Duratio
 	case err == nil:
 		var response runtimeapi.Response
 		response, err = p.await(ctx, call, timeout)
-		result.Duration, result.Payload = time.Since(delivered), response.Body
-		if response.Failed {
+		result.Duration, result.Payload, result.Cause = time.Since(delivered), response.Body, response.Err
+		if response.Failed || response.Err != nil {
 			result.Failure = HandlerError
 		}
 	case !result.ColdStart && ctx.Err() == nil:
@@ -97,11 +102,11 @@ func (p *process) invoke(ctx context.Context, req Request, initTime time.Duratio
 			p.output.end("The invocation was canceled, and its process was stopped.")
 			return Result{}, err
 		}
-		result.Failure = failure.failure
+		result.Failure, result.Cause = failure.failure, cmp.Or(result.Cause, failure.exit)
 		result.Payload, _ = json.Marshal(failure) // strings always encode
 		p.output.report(failure.Error())
 	}
-	if result.Failure != "" {
+	if result.Failure != "" && p.confined {
 		result.Payload = p.addHint(result.Payload)
 	}
 	result.LogTail = p.output.end("END RequestId: "+req.ID, p.summary(result, delivered.Sub(begun)))
@@ -121,7 +126,7 @@ func (p *process) deliver(ctx context.Context, call *runtimeapi.Call, limit time
 		}
 		return nil, context.Cause(p.alive)
 	case <-time.After(limit):
-		return nil, &fault{InitError, "Sandbox.Timedout", fmt.Sprintf("The runtime did not ask for an event within %.0f seconds", limit.Seconds())}
+		return nil, newFault(InitError, "Sandbox.Timedout", "The runtime did not ask for an event within %.0f seconds", limit.Seconds())
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -133,7 +138,7 @@ func (p *process) await(ctx context.Context, call *runtimeapi.Call, timeout time
 	case <-p.alive.Done():
 		err = context.Cause(p.alive)
 	case <-time.After(timeout):
-		err = &fault{TimedOut, "Sandbox.Timedout", fmt.Sprintf("Task timed out after %.2f seconds", timeout.Seconds())}
+		err = newFault(TimedOut, "Sandbox.Timedout", "Task timed out after %.2f seconds", timeout.Seconds())
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
@@ -142,12 +147,13 @@ func (p *process) await(ctx context.Context, call *runtimeapi.Call, timeout time
 	}
 	p.output.report() // the last output may exceed the limit
 	switch stopped, ok := errors.AsType[*fault](context.Cause(p.alive)); {
+	case !p.confined: // the operator's program keeps running after a response that cannot be read
 	case ok && stopped.failure == LimitExceeded:
 		err = stopped
 	case errors.Is(response.Err, runtimeapi.ErrTooLarge):
-		err = &fault{HandlerError, "Function.ResponseSizeTooLarge", response.Err.Error()}
+		err = newFault(HandlerError, "Function.ResponseSizeTooLarge", "%v", response.Err)
 	case response.Err != nil:
-		err = cmp.Or[error](context.Cause(p.alive), &fault{Crashed, "Runtime.TruncatedResponse", "cannot read the response: " + response.Err.Error()})
+		err = cmp.Or[error](context.Cause(p.alive), newFault(Crashed, "Runtime.TruncatedResponse", "cannot read the response: %v", response.Err))
 	}
 	return response, err
 }

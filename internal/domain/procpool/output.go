@@ -1,4 +1,4 @@
-package runner
+package procpool
 
 import (
 	"bytes"
@@ -66,7 +66,7 @@ func (o *output) begin(ctx context.Context, requestID string, first bool) {
 	o.add("START RequestId: "+requestID+" Version: $LATEST", true)
 }
 
-// report adds lines of the runner after what the process has written.
+// report adds lines of the pool after what the process has written.
 func (o *output) report(lines ...string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -130,7 +130,7 @@ func (o *output) addPrinted(text string, written int) {
 		return
 	}
 	if o.usedBytes += written + lineCostBytes; o.usedBytes > o.limitBytes {
-		o.stop(limitFault("Runtime.OutputLimitExceeded", "the function printed more than %d MiB in one invocation", o.limitBytes>>20))
+		o.stop(newFault(LimitExceeded, "Runtime.OutputLimitExceeded", "the function printed more than %d MiB in one invocation", o.limitBytes>>20))
 		return
 	}
 	o.last = text

@@ -1,4 +1,4 @@
-package runner
+package procpool
 
 import (
 	"context"
@@ -33,54 +33,58 @@ var systemPaths = []string{
 
 // start returns a new process. If the function's own program cannot run, the process has already
 // failed, and its first invocation reports why.
-func (r *Runner) start(ctx context.Context, f *Function) (*process, error) {
-	runtime, err := r.runtimes.Find(f.Runtime)
+func (pool *Pool) start(ctx context.Context, f *Function) (*process, error) {
+	if !pool.confined {
+		return pool.startProgram(f)
+	}
+	runtime, err := pool.runtimes.Find(f.Runtime)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.workspace.prepare(append([]runtimes.Script{runtime.Bootstrap}, runtime.Support...)); err != nil {
+	if err := pool.workspace.prepare(append([]runtimes.Script{runtime.Bootstrap}, runtime.Support...)); err != nil {
 		return nil, err
 	}
-	p := &process{function: f, deniedPorts: r.cfg.DeniedPorts()}
-	if p.code, err = r.cache.acquire(ctx, f); err != nil {
+	p := &process{function: f, confined: true, deniedPorts: pool.cfg.DeniedPorts()}
+	if p.code, err = pool.cache.acquire(ctx, f); err != nil {
 		return nil, err
 	}
 	p.alive, p.stop = context.WithCancelCause(context.Background())
-	if err := r.launch(ctx, p, runtime); err != nil {
+	if err := pool.launch(ctx, p, runtime); err != nil {
 		if failure, ok := errors.AsType[*fault](err); ok {
 			p.stop(failure)
 			return p, nil
 		}
-		r.dispose(p)
+		pool.dispose(p)
 		return nil, fmt.Errorf("start function %s: %w", f.Name, err)
 	}
 	p.api.Start(p.child.Dialed)
-	context.AfterFunc(p.alive, supervise.Func(r.closing, func() { _ = p.child.Stop() }))
-	supervise.Go(r.closing, func() {
-		p.child.AwaitExit()
-		p.stop(exitFault(p.child.Stop()))
-	})
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.processes = append(r.processes, p)
-	r.wakeMonitor()
+	pool.adopt(p)
 	return p, nil
 }
 
-func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtime) (err error) {
-	f := p.function
-	if p.scratch, err = os.MkdirTemp(r.cfg.Dir, "tmp-"); err != nil {
+// adopt adds a process that has started to the pool, and watches for its exit.
+func (pool *Pool) adopt(p *process) {
+	context.AfterFunc(p.alive, supervise.Func(pool.closing, func() { _ = p.child.Stop() }))
+	supervise.Go(pool.closing, func() {
+		p.child.AwaitExit()
+		p.stop(exitFault(p.child.Stop()))
+	})
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	pool.processes = append(pool.processes, p)
+	pool.wakeMonitor()
+}
+
+func (pool *Pool) launch(ctx context.Context, p *process, runtime runtimes.Runtime) (err error) {
+	if p.scratch, err = os.MkdirTemp(pool.cfg.Dir, "tmp-"); err != nil {
 		return err
 	}
-	if p.api, err = listenOutside(p.deniedPorts); err != nil {
-		return err
-	}
-	var sink *os.File
-	if p.output, sink, err = newOutput(r.cfg.Output, f.ARN, r.limits.outputBytes, p.stop); err != nil {
+	sink, err := pool.connect(p)
+	if err != nil {
 		return err
 	}
 	defer sink.Close()
-	policy := r.confine(p, runtime)
+	policy := pool.confine(p, runtime)
 	args := p.command(runtime)
 	for {
 		cmd := &exec.Cmd{Path: args[0], Args: args, Dir: p.paths.task, Stdout: sink, Stderr: sink}
@@ -97,6 +101,15 @@ func (r *Runner) launch(ctx context.Context, p *process, runtime runtimes.Runtim
 	return err
 }
 
+// connect opens the Runtime API and the output of a process. It returns the process's end of the output.
+func (pool *Pool) connect(p *process) (sink *os.File, err error) {
+	if p.api, err = listenOutside(p.deniedPorts); err != nil {
+		return nil, err
+	}
+	p.output, sink, err = newOutput(pool.cfg.Output, p.function.ARN, pool.limits.outputBytes, p.stop)
+	return sink, err
+}
+
 // paths are the directories of a process, as it sees them.
 type paths struct {
 	task, runtime, tmp string
@@ -105,24 +118,24 @@ type paths struct {
 }
 
 // confine returns the policy of a process, and sets its paths.
-func (r *Runner) confine(p *process, runtime runtimes.Runtime) sandbox.Policy {
-	f, scripts, sdk := p.function, r.workspace.scriptDir(), runtimes.SDKFor(p.function.Runtime)
-	shared := slices.Concat(systemPaths, runtime.Readable, r.cfg.Readable, []string{sdk})
+func (pool *Pool) confine(p *process, runtime runtimes.Runtime) sandbox.Policy {
+	f, scripts, sdk := p.function, pool.workspace.scriptDir(), runtimes.SDKFor(p.function.Runtime)
+	shared := slices.Concat(systemPaths, runtime.Readable, pool.cfg.Readable, []string{sdk})
 	policy := sandbox.Policy{
 		Application: true, DeniedPorts: p.deniedPorts, Write: p.scratch, FileBytes: f.scratchBytes(),
-		Execute: sandbox.Without(shared, append([]string{r.cfg.Dir}, r.cfg.Hidden...)),
+		Execute: sandbox.Without(shared, append([]string{pool.cfg.Dir}, pool.cfg.Hidden...)),
 		// Thread stacks and allocators reserve far more than they use, so this only stops huge
 		// allocations. The monitor enforces the memory size.
 		DataBytes: 2*f.memoryBytes() + 4<<30,
 	}
-	if r.limits.checkViews() == nil {
+	if pool.limits.checkViews() == nil {
 		p.paths = paths{task: "/var/task", runtime: "/var/runtime", tmp: "/tmp", sdk: sdk, private: true}
 		policy.View = &sandbox.View{Var: map[string]string{"task": p.code.dir, "runtime": scripts}, Links: shared}
 	} else {
 		p.paths = paths{task: p.code.dir, runtime: scripts, tmp: p.scratch, sdk: sdk}
-		policy.Execute, policy.Read = append(policy.Execute, p.code.dir), []string{scripts, filepath.Join(r.cfg.Dir, packageScope)}
+		policy.Execute, policy.Read = append(policy.Execute, p.code.dir), []string{scripts, filepath.Join(pool.cfg.Dir, packageScope)}
 	}
-	policy.Env = r.environment(p, runtime)
+	policy.Env = pool.environment(p, runtime)
 	return policy
 }
 
@@ -166,5 +179,5 @@ func explainEntrypoint(program string, err error) error {
 	default:
 		return err
 	}
-	return &fault{InitError, "Runtime.InvalidEntrypoint", message}
+	return newFault(InitError, "Runtime.InvalidEntrypoint", "%s", message)
 }

@@ -1,4 +1,4 @@
-package runner
+package procpool
 
 import (
 	"cmp"
@@ -21,8 +21,8 @@ func (f *Function) scratchBytes() int64    { return int64(cmp.Or(f.ScratchMB, 51
 func (f *Function) timeout() time.Duration { return cmp.Or(f.Timeout, 3*time.Second) }
 
 // Check returns an error for the user if this node cannot run f: its Runtime, Handler, Environment or MemoryMB.
-func (r *Runner) Check(f *Function) error {
-	runtime, err := r.runtimes.Find(f.Runtime)
+func (pool *Pool) Check(f *Function) error {
+	runtime, err := pool.runtimes.Find(f.Runtime)
 	if err != nil {
 		return err
 	}
@@ -41,11 +41,11 @@ func (r *Runner) Check(f *Function) error {
 			return fmt.Errorf("environment variable %q has an invalid name or contains a NUL character", name)
 		}
 	}
-	return r.checkMemory(f)
+	return pool.checkMemory(f)
 }
 
-func (r *Runner) checkMemory(f *Function) error {
-	if limit := min(r.admission.limit.memoryBytes, max(128<<20, r.admission.limit.quarters(3).memoryBytes)); f.memoryBytes() > limit {
+func (pool *Pool) checkMemory(f *Function) error {
+	if limit := min(pool.admission.limit.memoryBytes, max(128<<20, pool.admission.limit.quarters(3).memoryBytes)); f.memoryBytes() > limit {
 		return fmt.Errorf("the memory size of %d MB exceeds this node's limit of %d MB; raise --function-memory and any memory limit of the node's container", f.memoryBytes()>>20, limit>>20)
 	}
 	return nil
@@ -69,7 +69,7 @@ func reservedVariables(f *Function, dirs paths, apiAddr string) map[string]strin
 }
 
 // environment returns all variables of a process. None comes from the node's environment.
-func (r *Runner) environment(p *process, runtime runtimes.Runtime) (list []string) {
+func (pool *Pool) environment(p *process, runtime runtimes.Runtime) (list []string) {
 	f, dirs := p.function, p.paths
 	env := map[string]string{
 		"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": dirs.tmp, "TMPDIR": dirs.tmp, "PWD": dirs.task, "LANG": "C.UTF-8", "TZ": ":UTC",
@@ -84,11 +84,11 @@ func (r *Runner) environment(p *process, runtime runtimes.Runtime) (list []strin
 	}
 	// A real key is rejected if it comes with another's token. Under strict auth every working key is
 	// real, and the handler may put one into its environment itself.
-	if r.cfg.StrictAuth || f.Environment["AWS_ACCESS_KEY_ID"] != "" {
+	if pool.cfg.StrictAuth || f.Environment["AWS_ACCESS_KEY_ID"] != "" {
 		env["AWS_SESSION_TOKEN"] = ""
 	}
-	if r.cfg.Endpoint != nil {
-		env["AWS_ENDPOINT_URL"] = r.cfg.Endpoint()
+	if pool.cfg.Endpoint != nil {
+		env["AWS_ENDPOINT_URL"] = pool.cfg.Endpoint()
 	}
 	var globalModules string
 	if len(runtime.Command) > 0 {

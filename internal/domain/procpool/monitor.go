@@ -1,4 +1,4 @@
-package runner
+package procpool
 
 import (
 	"context"
@@ -31,72 +31,78 @@ type samples struct {
 }
 
 // wakeMonitor is called under mu by a running invocation.
-func (r *Runner) wakeMonitor() {
-	if !r.monitoring {
-		r.monitoring = true
-		r.work.Go(supervise.Func(r.closing, func() { supervise.Loop(r.closing, func(context.Context) { r.monitor() }) }))
+func (pool *Pool) wakeMonitor() {
+	if !pool.monitoring {
+		pool.monitoring = true
+		pool.work.Go(supervise.Func(pool.closing, func() { supervise.Loop(pool.closing, func(context.Context) { pool.monitor() }) }))
 	}
 	select {
-	case r.resumed <- struct{}{}:
+	case pool.resumed <- struct{}{}:
 	default:
 	}
 }
 
 // monitor enforces limits, and suspends and stops idle processes. It returns when no process is left.
-func (r *Runner) monitor() {
+func (pool *Pool) monitor() {
 	for {
 		select {
 		case <-time.After(activeInterval):
-		case <-r.closing.Done():
+		case <-pool.closing.Done():
 			return
 		}
-		processes, active := r.tendIdle()
+		processes, active := pool.tendIdle()
 		if len(processes) == 0 {
 			return
 		}
-		children := make([]*sandbox.Process, len(processes))
-		for i, p := range processes {
-			children[i] = p.child
+		if pool.confined {
+			pool.enforceAll(processes)
 		}
-		for i, usage := range sandbox.Measure(children) {
-			r.enforce(processes[i], usage)
-		}
-		if !active {
+		if !active || !pool.confined {
 			select {
 			case <-time.After(suspendedInterval):
-			case <-r.resumed:
-			case <-r.closing.Done():
+			case <-pool.resumed:
+			case <-pool.closing.Done():
 			}
 		}
 	}
 }
 
 // tendIdle suspends or stops idle processes. It returns all processes, and whether any is not suspended.
-func (r *Runner) tendIdle() (processes []*process, active bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	expired := func(p *process) bool { return p.alive.Err() != nil || time.Since(p.idleSince) > r.limits.stopAfter }
-	for _, p := range r.idle {
+func (pool *Pool) tendIdle() (processes []*process, active bool) {
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	expired := func(p *process) bool { return p.alive.Err() != nil || time.Since(p.idleSince) > pool.limits.stopAfter }
+	for _, p := range pool.idle {
 		if expired(p) {
-			r.work.Go(supervise.Func(r.closing, func() { r.stopIdle(expired) })) // deleting files must not delay the next sample
-		} else if time.Since(p.idleSince) > r.limits.suspendAfter {
+			pool.work.Go(supervise.Func(pool.closing, func() { pool.stopIdle(expired) })) // deleting files must not delay the next sample
+		} else if p.confined && time.Since(p.idleSince) > pool.limits.suspendAfter {
 			p.suspended = true
 			p.child.Suspend(true)
 		}
 	}
-	r.monitoring = len(r.processes) > 0
-	return slices.Clone(r.processes), slices.ContainsFunc(r.processes, func(p *process) bool { return !p.suspended })
+	pool.monitoring = len(pool.processes) > 0
+	return slices.Clone(pool.processes), slices.ContainsFunc(pool.processes, func(p *process) bool { return !p.suspended })
 }
 
-func (r *Runner) enforce(p *process, usage sandbox.GroupUsage) {
+func (pool *Pool) enforceAll(processes []*process) {
+	children := make([]*sandbox.Process, len(processes))
+	for i, p := range processes {
+		children[i] = p.child
+	}
+	for i, usage := range sandbox.Measure(children) {
+		pool.enforce(processes[i], usage)
+	}
+}
+
+func (pool *Pool) enforce(p *process, usage sandbox.GroupUsage) {
 	s, limit := &p.samples, p.function.memoryBytes()
 	// Memory is counted twice between vfork and exec, so a moderate excess must last for two samples.
 	if usage.MemoryBytes > 2*limit || usage.MemoryBytes > limit && s.overMemory {
-		p.stop(limitFault("Runtime.OutOfMemory", "the function used %d MB of memory; its MemorySize is %d MB", usage.MemoryBytes>>20, limit>>20))
+		p.stop(newFault(LimitExceeded, "Runtime.OutOfMemory", "the function used %d MB of memory; its MemorySize is %d MB", usage.MemoryBytes>>20, limit>>20))
 	}
 	s.overMemory = usage.MemoryBytes > limit
-	if usage.Threads > r.limits.threads {
-		p.stop(limitFault("Runtime.ThreadLimitExceeded", "the function has more than %d processes and threads", r.limits.threads))
+	if usage.Threads > pool.limits.threads {
+		p.stop(newFault(LimitExceeded, "Runtime.ThreadLimitExceeded", "the function has more than %d processes and threads", pool.limits.threads))
 	}
 	if n := p.invocations.Load(); n != s.invocation {
 		s.invocation, s.cpuBefore = n, usage.CPU
@@ -104,13 +110,13 @@ func (r *Runner) enforce(p *process, usage sandbox.GroupUsage) {
 		p.child.LowerPriority()
 	}
 	if s.walking.CompareAndSwap(false, true) {
-		r.work.Go(supervise.Func(r.closing, func() {
+		pool.work.Go(supervise.Func(pool.closing, func() {
 			defer s.walking.Store(false)
 			begun := time.Now()
 			p.enforceScratch(usage.UnlinkedBytes)
 			select { // a directory with many files is measured less often
 			case <-time.After(min(20*time.Since(begun), suspendedInterval)):
-			case <-r.closing.Done():
+			case <-pool.closing.Done():
 			}
 		}))
 	}
@@ -124,10 +130,10 @@ func (p *process) enforceScratch(unlinkedBytes int64) {
 	var disk syscall.Statfs_t
 	switch {
 	case err != nil:
-		p.stop(limitFault(errorType, "cannot measure the function's temporary directory: %.300q", err))
+		p.stop(newFault(LimitExceeded, errorType, "cannot measure the function's temporary directory: %.300q", err))
 	case used > limit:
-		p.stop(limitFault(errorType, "the function's temporary files exceed its EphemeralStorage of %d MB", limit>>20))
+		p.stop(newFault(LimitExceeded, errorType, "the function's temporary files exceed its EphemeralStorage of %d MB", limit>>20))
 	case used > smallScratchBytes && syscall.Statfs(p.scratch, &disk) == nil && int64(disk.Bavail)*int64(disk.Bsize) < minFreeBytes:
-		p.stop(limitFault(errorType, "the function has %d MB of temporary files, and the node's disk is nearly full", used>>20))
+		p.stop(newFault(LimitExceeded, errorType, "the function has %d MB of temporary files, and the node's disk is nearly full", used>>20))
 	}
 }

@@ -1,6 +1,13 @@
-// Package runner runs uploaded functions on one node, in pools of confined processes that speak the
-// Runtime API of AWS Lambda.
-package runner
+// Package procpool runs functions on one node, in processes that speak the Runtime API of AWS Lambda.
+//
+// Describe a function with a [Function] and pass it to [Pool.Invoke]. The pool waits for capacity,
+// reuses an idle process of the same revision or starts one, and stops processes that fail or stay
+// idle. No process outlives the node.
+//
+// A pool from [New] is for callers' code: it unpacks the code, confines each process with package
+// sandbox and enforces limits. A pool from [NewUnconfined] is for the operator's own programs. The
+// choice belongs to the pool, so that no field of a Function can lift its confinement.
+package procpool
 
 import (
 	"context"
@@ -30,9 +37,9 @@ var (
 	ErrClosed = errors.New("the node is shutting down")
 )
 
-// Config configures a Runner. Zero limits select the defaults.
+// Config configures a Pool. Zero limits select the defaults.
 type Config struct {
-	// Dir holds unpacked code and scratch directories. The Runner deletes its contents.
+	// Dir holds unpacked code and scratch directories. The Pool deletes its contents.
 	Dir string
 	// Runtimes has the operator's mappings, each "NAME=COMMAND ARG...". NAME may contain "*".
 	Runtimes []string
@@ -76,8 +83,20 @@ type Function struct {
 	ScratchMB         int // EphemeralStorage; 0 means 512
 	Concurrency       int // if positive, a further limit on the function's processes on this node
 
-	CodeSHA256 string                                // the key of the code in the cache, in any encoding
-	Code       func(context.Context) ([]byte, error) // loads the zip file if it is not cached
+	CodeSHA256 string                                 // the key of the code in the cache, in any encoding
+	Code       func(context.Context) (Archive, error) // loads the code if it is not cached
+
+	// Program is the executable file that an unconfined pool runs in place of Runtime and Code.
+	// Its variables are those of Environment, and AWS_LAMBDA_RUNTIME_API.
+	Program string
+}
+
+// Archive is the code of a function.
+type Archive interface {
+	// DiskBytes estimates the disk space that Unpack needs.
+	DiskBytes() int64
+	// Unpack writes the files into an empty directory.
+	Unpack(ctx context.Context, dir string) error
 }
 
 // Request is one invocation.
@@ -109,9 +128,11 @@ type Result struct {
 	LogTail   []byte  // the last 4 KiB of output
 	Duration  time.Duration
 	ColdStart bool
+	// Cause is how a crashed process exited, or why the response could not be read. It may be nil.
+	Cause error
 }
 
-// Stats describes the current load of a Runner.
+// Stats describes the current load of a Pool.
 type Stats struct {
 	Busy, Idle, Waiting     int
 	MemoryBytes, CacheBytes int64 // MemoryBytes is reserved memory

@@ -1,4 +1,4 @@
-package runner
+package procpool
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
 )
 
 // codeCache keeps unpacked code on disk. Nothing in it is reused after a restart, so it needs no syncs.
@@ -70,11 +69,7 @@ func (c *codeCache) unpack(ctx context.Context, f *Function, e *code) error {
 		return err
 	}
 	defer c.unpacking.Release(1)
-	data, err := f.Code(ctx)
-	if err != nil {
-		return err
-	}
-	files, err := archive.Open(data)
+	files, err := f.Code(ctx)
 	if err != nil {
 		return err
 	}
