@@ -142,7 +142,7 @@ func (s *Service) open() (err error) {
 	}
 	installed, remote := deps.Delivery.OperatorFunctions()
 	env.Memory.OnBalance(supervise.Func(monitor.Context(context.Background()), func() { s.logs.Balance(env.Memory.Share(memory.FunctionLogs)) }))
-	s.store = store.New(env.KV, env.Now)
+	s.store = store.New(env)
 	s.invoker = invoker.New(invoker.Config{
 		Store: s.store, Runner: s.runner, Logs: output, Home: env.Home, Uploads: cfg.Enabled, Installed: installed, Remote: remote, Monitor: monitor,
 		Memory: env.Memory,

@@ -8,7 +8,6 @@ import (
 )
 
 func (s *Service) registerGRPC(r *service.Registry) {
-	server := &rpc.Server{Queries: s.queries, Charts: charts.NewStore(s.env.KV), Home: s.env.Home, Stopping: s.env.Stopping}
-	server.Charts.Regions = s.env.Broker.CheckRegion
+	server := &rpc.Server{Queries: s.queries, Charts: charts.NewStore(s.env), Home: s.env.Home, Stopping: s.env.Stopping}
 	runnelv1.RegisterQueryServiceServer(r.GRPC(server.Rules()), server)
 }

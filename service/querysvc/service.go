@@ -79,8 +79,7 @@ func New(env *service.Env, cfg Config, dir string, peers Peers, tables *catalog.
 
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
-	groups := workgroup.NewStore(s.env.KV)
-	groups.Regions = s.env.Broker.CheckRegion
+	groups := workgroup.NewStore(s.env)
 	if err := s.open(groups); err != nil {
 		return fmt.Errorf("start the query service: %w", err)
 	}

@@ -39,7 +39,7 @@ type Service struct {
 func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *bucketsvc.Service, metrics *metricsvc.Recorder) *Service {
 	m := &control.Manager{
 		Env:       source.Env{Broker: env.Broker, Home: env.Home, Strict: env.Strict, FunctionsOf: delivery.FunctionsOf, OpenObject: buckets.OpenObject, Now: env.Now},
-		Apps:      app.NewStore(env.KV),
+		Apps:      app.NewStore(env),
 		Memory:    env.Memory,
 		ClusterID: func() string { return fmt.Sprintf("%x", env.Broker.Cluster().Metadata().Cluster()) },
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/procpool"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
@@ -78,7 +79,7 @@ func TestHangingFunctionsLeaveBudgetForOthers(t *testing.T) {
 func TestUploadedFunctionPrecedesTheRemoteOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, ctx, remote := testbroker.Start(t), t.Context(), errors.New("reached the remote server")
-		functions, f := store.New(n.KV, time.Now), processing.Function{ARN: ref.ARN(), Name: ref.Name}
+		functions, f := store.New(&service.Env{KV: n.KV, Now: time.Now}), processing.Function{ARN: ref.ARN(), Name: ref.Name}
 		r, err := procpool.New(procpool.Config{Dir: t.TempDir()})
 		n.Must(err)
 		defer r.Close()

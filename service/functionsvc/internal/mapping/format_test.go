@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -52,11 +53,11 @@ func FuzzParseNote(f *testing.F) {
 func TestFullRegistryStillAllowsDeletion(t *testing.T) {
 	old := &Mapping{UUID: "old", Stream: "s"}
 	others := slices.Repeat([]*Mapping{{Stream: "other"}}, maxMappings-1)
-	for _, s := range []snapshot{{mappings: append(others, old)}, {mappings: []*Mapping{old}, bytes: maxTotalBytes}} {
-		if err := s.admit(&Mapping{UUID: "new"}); stream.CodeOf(err) != stream.CodeLimitExceeded {
+	for _, s := range []*resource.Snapshot[Mapping]{{All: append(others, old)}, {All: []*Mapping{old}, Bytes: maxTotalBytes}} {
+		if err := admit(s, &Mapping{UUID: "new"}); stream.CodeOf(err) != stream.CodeLimitExceeded {
 			t.Errorf("one more mapping: got %v", err)
 		}
-		if err := s.admit(&Mapping{UUID: "old", Stream: "s", Deleted: true}); err != nil {
+		if err := admit(s, &Mapping{UUID: "old", Stream: "s", Deleted: true}); err != nil {
 			t.Error(err)
 		}
 	}

@@ -36,7 +36,7 @@ type mappingVersion struct {
 
 // Conditions is a health.Source. It relies on the poller to keep the registry's cache current.
 func (w *Watcher) Conditions() (all []health.Condition) {
-	for _, m := range w.Registry.cached.Load().mappings {
+	for _, m := range w.Registry.rows.Cached().All {
 		if m.restored {
 			all = append(all, m.asPaused().Condition())
 		} else if c, ok := w.lastCondition(m); ok && !m.Deleted {
@@ -60,7 +60,7 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		}
 		began, stalled := time.Now(), map[mappingVersion]health.Condition{}
-		for _, m := range w.Registry.cached.Load().mappings {
+		for _, m := range w.Registry.rows.Cached().All {
 			if c, ok := w.check(ctx, m); ok {
 				stalled[mappingVersion{m.UUID, m.Version}] = c
 			}

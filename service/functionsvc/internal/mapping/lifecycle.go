@@ -36,7 +36,7 @@ func (r *Registry) Create(ctx context.Context, caller *auth.Caller, spec Spec) (
 	}
 	err := r.createGroup(ctx, m, from)
 	if err == nil {
-		_, err = r.save(ctx, func(*snapshot) (*Mapping, error) { return m, nil })
+		_, err = r.rows.Create(ctx, stream.Realm{}, m.UUID, m)
 	}
 	if err != nil && !kv.OutcomeUnknown(err) {
 		_ = r.deleteGroup(context.WithoutCancel(ctx), m) // an unused group does no harm
@@ -72,7 +72,7 @@ func (r *Registry) Purge(ctx context.Context, m *Mapping) error {
 	if err := r.deleteGroup(ctx, m); err != nil {
 		return err
 	}
-	_, err := r.rows.Store.Commit(ctx, partition, kv.Txn{Delete: [][]byte{[]byte(rowPrefix + m.UUID)}, Put: []kv.Put{{Key: []byte(revisionKey)}}})
+	_, err := r.rows.Change(ctx, stream.Realm{}, m.UUID, func(*Mapping, *kv.Txn) (*Mapping, error) { return nil, nil })
 	return err
 }
 

@@ -1,7 +1,6 @@
 package mapping
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -36,13 +35,12 @@ func (m *Mapping) asPaused() health.Paused {
 // PausedIn returns the mappings that a restore has disabled. read returns all items of a partition.
 func PausedIn(read func(kv.Partition) ([]kv.Item, error), cluster string) (all []health.Paused, _ error) {
 	rows, err := read(partition)
-	for _, row := range rows {
-		if !bytes.HasPrefix(row.Key, []byte(rowPrefix)) {
-			continue
-		}
-		if m, err := decode(row, cluster); err != nil {
-			return nil, err
-		} else if m.restored {
+	if err != nil {
+		return nil, err
+	}
+	mappings, err := definition(func() string { return cluster }).Among(rows)
+	for _, m := range mappings {
+		if m.restored {
 			all = append(all, m.asPaused())
 		}
 	}

@@ -1,13 +1,16 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,50 +25,50 @@ type usage struct {
 
 // Store holds the functions of all accounts. It is safe for concurrent use, and authorizes nothing.
 type Store struct {
-	docs  kvdoc.Partition
-	now   func() time.Time
-	limit usage
+	functions *resource.Collection[Function]
+	docs      kvdoc.Partition
+	now       func() time.Time
+	limit     usage
+}
+
+var functions = resource.Definition[Function]{
+	Partition: "functions", Kind: "function",
+	NotFound: func(of stream.Realm, name string) error { return Ref{of, name}.NotFound() },
+	Layout:   resource.Layout[Function]{Parts: []string{kv.SecretPrefix + "environment"}, Encode: encode, Decode: decode},
 }
 
 // New returns a Store. It writes nothing until the first upload.
-func New(s *kv.Store, now func() time.Time) *Store {
-	return &Store{docs: kvdoc.Partition{Store: s, Name: "functions"}, now: now, limit: usage{Functions: 1000, CodeBytes: 2 << 30}}
+func New(env *service.Env) *Store {
+	return &Store{resource.New(env, functions), kvdoc.Partition{Store: env.KV, Name: functions.Partition}, env.Now, usage{Functions: 1000, CodeBytes: 2 << 30}}
 }
 
-func functionKey(r Ref) []byte    { return kvdoc.Key("function", r.Realm, r.Name) }
-func environmentKey(r Ref) []byte { return kvdoc.Key(kv.SecretPrefix+"environment", r.Realm, r.Name) }
-
-// Get returns the current definition of a function, or an error with stream.CodeNotFound.
-func (s *Store) Get(ctx context.Context, ref Ref) (*Function, error) {
-	f, _, err := s.read(ctx, ref)
-	if f == nil && err == nil {
-		err = ref.NotFound()
+func encode(f *Function) ([][]byte, error) {
+	if f.Environment != nil {
+		f.Variables = slices.Sorted(maps.Keys(f.Environment))
 	}
-	return f, err
-}
-
-// read returns a function or nil, and the condition that it is unchanged.
-func (s *Store) read(ctx context.Context, ref Ref) (*Function, kv.Condition, error) {
-	key := functionKey(ref)
-	items, err := s.docs.Store.Lookup(ctx, s.docs.Name, [][]byte{key, environmentKey(ref)})
-	if err != nil {
-		return nil, kv.Condition{}, err
+	if len(f.Environment) == 0 {
+		f.Environment = nil
+		return [][]byte{kvdoc.Encode(f), nil}, nil
 	}
-	f, err := decode(items[0], items[1])
-	return f, kv.Condition{Key: key, Revision: items[0].Revision}, err
+	return [][]byte{kvdoc.Encode(f), kvdoc.Encode(f.Environment)}, nil
 }
 
-func decode(definition, environment kv.Item) (*Function, error) {
-	f, err := kvdoc.Decode[Function](definition)
-	if f == nil || len(environment.Value) == 0 {
+func decode(rows []kv.Item) (*Function, error) {
+	f, err := kvdoc.Decode[Function](rows[0])
+	if err != nil || len(rows[1].Value) == 0 {
 		return f, err
 	}
-	variables, err := kvdoc.Decode[map[string]string](environment)
+	variables, err := kvdoc.Decode[map[string]string](rows[1])
 	if err != nil {
 		return nil, err
 	}
 	f.Environment = *variables
 	return f, nil
+}
+
+// Get returns the current definition of a function, or an error with stream.CodeNotFound.
+func (s *Store) Get(ctx context.Context, ref Ref) (*Function, error) {
+	return s.functions.Get(ctx, ref.Realm, ref.Name)
 }
 
 // List returns a realm's functions whose names follow after. next is the value of after for the
@@ -74,67 +77,21 @@ func (s *Store) List(ctx context.Context, realm stream.Realm, after string, limi
 	if limit <= 0 || limit > MaxPage {
 		limit = MaxPage
 	}
-	names, next, err := s.docs.Names(ctx, functionKey(Ref{Realm: realm}), kvdoc.Page{After: after, Limit: limit})
-	if len(names) == 0 {
-		return nil, "", err
-	}
-	var keys [][]byte // the definitions are read again, so that each matches its environment
-	for _, name := range names {
-		keys = append(keys, functionKey(Ref{realm, name}), environmentKey(Ref{realm, name}))
-	}
-	items, err := s.docs.Store.Lookup(ctx, s.docs.Name, keys)
-	for pair := range slices.Chunk(items, 2) {
-		if f, err := decode(pair[0], pair[1]); err != nil {
-			return nil, "", err
-		} else if f != nil {
-			all = append(all, f)
-		}
-	}
-	return all, next, err
+	return s.functions.List(ctx, realm, resource.Page{After: after, Limit: limit})
 }
 
 // Update atomically replaces a function by the result of change, which may modify its argument and
 // may be called several times. On either side, nil means that the function does not exist.
 // New code must come from Upload, and replaced code is deleted.
-func (s *Store) Update(ctx context.Context, ref Ref, change func(*Function) (*Function, error)) (f *Function, err error) {
-	err = s.docs.Update(ctx, func(txn *kv.Txn) error {
-		old, unchanged, err := s.read(ctx, ref)
+func (s *Store) Update(ctx context.Context, ref Ref, change func(*Function) (*Function, error)) (*Function, error) {
+	return s.functions.Change(ctx, ref.Realm, ref.Name, func(old *Function, txn *kv.Txn) (*Function, error) {
+		before := cmp.Or(old, &Function{}).Code
+		f, err := change(old)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		txn.If = append(txn.If, unchanged)
-		var before, after Code
-		if old != nil {
-			before = old.Code
-		}
-		if f, err = change(old); err != nil {
-			return err
-		}
-		if f == nil {
-			txn.Delete = append(txn.Delete, functionKey(ref), environmentKey(ref))
-		} else {
-			after = f.Code
-			put(txn, f)
-		}
-		return s.replaceCode(ctx, txn, ref.Account, before, after)
+		return f, s.replaceCode(ctx, txn, ref.Account, before, cmp.Or(f, &Function{}).Code)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return f, nil
-}
-
-func put(txn *kv.Txn, f *Function) {
-	if f.Environment != nil {
-		f.Variables = slices.Sorted(maps.Keys(f.Environment))
-	}
-	if len(f.Environment) > 0 {
-		kvdoc.Put(txn, environmentKey(f.Ref), f.Environment)
-	} else {
-		f.Environment = nil
-		txn.Delete = append(txn.Delete, environmentKey(f.Ref))
-	}
-	kvdoc.Put(txn, functionKey(f.Ref), f)
 }
 
 // replaceCode adds to txn the deletion of before, the adoption of after, and the account's new

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -27,7 +28,7 @@ type fixture struct {
 func withStore(t *testing.T, test func(*testing.T, *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fixture{Node: testbroker.Start(t), t: t, clock: time.UnixMilli(1000)}
-		s.Store = New(s.KV, func() time.Time { return s.clock })
+		s.Store = New(&service.Env{KV: s.KV, Now: func() time.Time { return s.clock }})
 		test(t, s)
 	})
 }

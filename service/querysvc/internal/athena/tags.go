@@ -66,10 +66,11 @@ func (a *api) changeTags(change func(*awsapi.Request, *workgroup.WorkGroup)) fun
 		if err != nil {
 			return nil, err
 		}
-		return empty, a.groups.Update(ctx, r.Caller.Realm, name, func(g *workgroup.WorkGroup) error {
+		_, err = a.groups.Update(ctx, r.Caller.Realm, name, func(g *workgroup.WorkGroup) error {
 			change(r, g)
 			return nil
 		})
+		return empty, err
 	}
 }
 

@@ -83,7 +83,8 @@ func (a *api) workGroupOperations() []awsapi.Operation {
 		Input:    input(requiredGroup, description, optional("State", enum("ENABLED", "DISABLED"), "a disabled workgroup accepts no queries"), configurationUpdates),
 		Resource: groupARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			return empty, a.groups.Update(ctx, r.Caller.Realm, groupOf(r), func(g *workgroup.WorkGroup) error { return applyUpdates(r, g) })
+			_, err := a.groups.Update(ctx, r.Caller.Realm, groupOf(r), func(g *workgroup.WorkGroup) error { return applyUpdates(r, g) })
+			return empty, err
 		},
 	}, {
 		Name: "DeleteWorkGroup", Route: "DELETE /workgroups/{WorkGroup}", Doc: "Deletes a workgroup other than `primary`.",
@@ -117,7 +118,8 @@ func (a *api) createWorkGroup(ctx context.Context, r *awsapi.Request) (shape.Rep
 	if err := applySettings(r, g, c, c.Inner("ResultConfiguration"), c.Inner("ManagedQueryResultsConfiguration")); err != nil {
 		return nil, err
 	}
-	return empty, a.groups.Create(ctx, r.Caller.Realm, g)
+	_, err := a.groups.Create(ctx, r.Caller.Realm, g.Name, g)
+	return empty, err
 }
 
 func applyUpdates(r *awsapi.Request, g *workgroup.WorkGroup) error {

@@ -5,9 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -28,20 +29,19 @@ type accountRow struct {
 	Counts       map[string]int `json:"counts"` // by region
 }
 
-func chartKey(realm stream.Realm, name string) []byte { return kvdoc.Key("c", realm, name) }
-func accountKey(realm stream.Realm) []byte            { return []byte("a/" + realm.Account) }
+var charts = resource.Definition[chartRow]{Partition: "query/charts", Kind: "c"}
+
+func accountKey(realm stream.Realm) []byte { return []byte("a/" + realm.Account) }
 
 // Store keeps the charts of all accounts and regions. It is safe for concurrent use.
 type Store struct {
-	// Regions, unless nil, restricts where charts are created.
-	Regions caps.RegionCheck
-
-	rows kvdoc.Partition
+	charts *resource.Collection[chartRow]
+	rows   kvdoc.Partition
 }
 
-// NewStore returns the charts in a key-value store.
-func NewStore(store *kv.Store) *Store {
-	return &Store{rows: kvdoc.Partition{Store: store, Name: "query/charts"}}
+// NewStore returns the charts in a node's key-value store.
+func NewStore(env *service.Env) *Store {
+	return &Store{resource.New(env, charts), kvdoc.Partition{Store: env.KV, Name: charts.Partition}}
 }
 
 // Put stores a chart. Unless createOnly is set, it replaces one with the same name and keeps its position.
@@ -49,33 +49,20 @@ func (s *Store) Put(ctx context.Context, realm stream.Realm, c Chart, createOnly
 	if err := c.Check(); err != nil {
 		return err
 	}
-	key := chartKey(realm, c.Name)
-	return s.rows.Update(ctx, func(txn *kv.Txn) error {
-		old, err := kvdoc.Get[chartRow](ctx, s.rows, key, txn)
-		if err != nil {
-			return err
-		}
-		if old != nil {
-			if createOnly {
-				return stream.Errorf(stream.CodeInUse, "a chart named %q already exists", c.Name)
-			}
-			kvdoc.Put(txn, key, chartRow{c, old.Position})
-			return nil
+	_, err := s.charts.Change(ctx, realm, c.Name, func(old *chartRow, txn *kv.Txn) (*chartRow, error) {
+		if old != nil && createOnly {
+			return nil, stream.Errorf(stream.CodeInUse, "a chart named %q already exists", c.Name)
+		} else if old != nil {
+			return &chartRow{c, old.Position}, nil
 		}
 		account, err := s.account(ctx, realm, txn)
-		if err != nil {
-			return err
+		if err == nil {
+			err = account.add(realm.Region)
 		}
-		if err := s.Regions.Check(realm); err != nil {
-			return err
-		}
-		if err := account.add(realm.Region); err != nil {
-			return err
-		}
-		kvdoc.Put(txn, key, chartRow{c, account.LastPosition})
 		kvdoc.Put(txn, accountKey(realm), account)
-		return nil
+		return &chartRow{c, account.LastPosition}, err
 	})
+	return err
 }
 
 // Delete removes a chart, or returns an error with stream.CodeNotFound.
@@ -83,38 +70,23 @@ func (s *Store) Delete(ctx context.Context, realm stream.Realm, name string) err
 	if err := CheckName(name); err != nil {
 		return err
 	}
-	key := chartKey(realm, name)
-	return s.rows.Update(ctx, func(txn *kv.Txn) error {
-		old, err := kvdoc.Get[chartRow](ctx, s.rows, key, txn)
-		if err != nil {
-			return err
-		}
+	_, err := s.charts.Change(ctx, realm, name, func(old *chartRow, txn *kv.Txn) (*chartRow, error) {
 		if old == nil {
-			return stream.Errorf(stream.CodeNotFound, "no chart in %s is named %q", realm.Region, name)
+			return nil, stream.Errorf(stream.CodeNotFound, "no chart in %s is named %q", realm.Region, name)
 		}
 		account, err := s.account(ctx, realm, txn)
-		if err != nil {
-			return err
-		}
 		account.remove(realm.Region)
-		txn.Delete = [][]byte{key}
 		kvdoc.Put(txn, accountKey(realm), account)
-		return nil
+		return nil, err
 	})
+	return err
 }
 
 // List returns the charts of a realm in the order of their creation.
 func (s *Store) List(ctx context.Context, realm stream.Realm) ([]Chart, error) {
-	var rows []*chartRow
-	for page := (kvdoc.Page{}); ; {
-		more, next, err := kvdoc.Documents[chartRow](ctx, s.rows, chartKey(realm, ""), page)
-		if err != nil {
-			return nil, err
-		}
-		rows = append(rows, more...)
-		if page.After = next; next == "" {
-			break
-		}
+	rows, err := s.charts.All(ctx, realm)
+	if err != nil {
+		return nil, err
 	}
 	slices.SortFunc(rows, func(a, b *chartRow) int { return cmp.Compare(a.Position, b.Position) })
 	all := make([]Chart, len(rows))

@@ -12,7 +12,7 @@ func TestStoredFormat(t *testing.T) {
 	realm := stream.Realm{Account: "111111111111", Region: "eu-west-1"}
 	chart := Chart{Name: "a/b", Type: Line, SQL: "SELECT 1<2", Database: "d", WorkGroup: "w", X: "x", Y: []string{"y"}, Series: "s", Stream: "t", StreamSeconds: 60}
 	for want, got := range map[string][]byte{
-		"c/111111111111/eu-west-1/a/b": chartKey(realm, chart.Name),
+		"c/111111111111/eu-west-1/a/b": kvdoc.Key(charts.Kind, realm, chart.Name),
 		"a/111111111111":               accountKey(realm),
 
 		"\x01" + `{"lastPosition":7,"counts":{"eu-west-1":2}}`: kvdoc.Encode(accountRow{7, map[string]int{realm.Region: 2}}),

@@ -43,7 +43,8 @@ func TestGoldenDocuments(t *testing.T) {
 func TestGoldenKeys(t *testing.T) {
 	simulate(t, func(t *testing.T, n *node) {
 		ctx, groups := t.Context(), n.cfg.WorkGroups
-		must(t, groups.Create(ctx, realm, &workgroup.WorkGroup{Name: "team"}))
+		_, err := groups.Create(ctx, realm, "team", &workgroup.WorkGroup{Name: "team"})
+		must(t, err)
 		must(t, groups.CreateNamedQuery(ctx, realm, workgroup.NamedQuery{ID: "id", WorkGroup: "team"}))
 		must(t, groups.PutStatement(ctx, realm, "team", workgroup.Statement{Name: "name"}, func(error) error { return nil }))
 		req := n.request("1h")

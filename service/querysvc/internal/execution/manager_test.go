@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
@@ -47,7 +48,7 @@ func simulate(t *testing.T, test func(*testing.T, *node)) {
 		must(t, err)
 		n := &node{t: t}
 		n.Manager = New(Config{
-			Execute: n.execute, KV: store, Peers: peers, WorkGroups: workgroup.NewStore(store), Spool: spool,
+			Execute: n.execute, KV: store, Peers: peers, WorkGroups: workgroup.NewStore(&service.Env{KV: store}), Spool: spool,
 			Now: time.Now, Logger: slog.New(slog.DiscardHandler), Concurrency: 1, Timeout: timeout, ResultBytes: 1 << 20,
 		})
 		ctx, cancel := context.WithCancel(t.Context())

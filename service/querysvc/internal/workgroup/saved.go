@@ -3,9 +3,11 @@ package workgroup
 import (
 	"context"
 	"regexp"
+	"strings"
 
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -19,51 +21,46 @@ type NamedQuery struct {
 	SQL         string `json:"sql"`
 }
 
-// NamedQuery returns a named query.
-func (s *Store) NamedQuery(ctx context.Context, realm stream.Realm, id string) (*NamedQuery, error) {
-	return s.namedQuery(ctx, realm, id, nil)
+var namedQueries = resource.Definition[NamedQuery]{
+	Partition: partition, Kind: "n", Noun: "NamedQuery",
+	Repeats: func(stored, q *NamedQuery) bool { return *stored == *q },
+	Exists: func(stream.Realm, string) error {
+		return stream.Errorf(stream.CodeInvalidArgument, "Idempotent parameters do not match: the ClientRequestToken was used for another named query.")
+	},
 }
 
-func (s *Store) namedQuery(ctx context.Context, realm stream.Realm, id string, txn *kv.Txn) (*NamedQuery, error) {
-	q, err := kvdoc.Get[NamedQuery](ctx, s.docs, kvdoc.Key(kindNamed, realm, id), txn)
-	if q == nil && err == nil {
-		err = stream.Errorf(stream.CodeNotFound, "NamedQuery %s does not exist.", id)
-	}
-	return q, err
+// indexKey is the key of the empty row that lists a named query in its workgroup.
+func indexKey(realm stream.Realm, group, id string) []byte { return kvdoc.Key("i", realm, group, id) }
+
+// NamedQuery returns a named query.
+func (s *Store) NamedQuery(ctx context.Context, realm stream.Realm, id string) (*NamedQuery, error) {
+	return s.named.Get(ctx, realm, id)
 }
 
 // NamedQueryIDs returns a page of a workgroup's named queries, and the token of the next page.
 func (s *Store) NamedQueryIDs(ctx context.Context, realm stream.Realm, group string, page kvdoc.Page) ([]string, string, error) {
-	return s.docs.Names(ctx, kvdoc.Key(kindNamedIndex, realm, group, ""), page)
+	return s.rows.Names(ctx, indexKey(realm, group, ""), page)
 }
 
 // CreateNamedQuery stores a named query. Storing an identical one again succeeds.
 func (s *Store) CreateNamedQuery(ctx context.Context, realm stream.Realm, q NamedQuery) error {
-	return s.update(ctx, realm, q.WorkGroup, func(g *WorkGroup, txn *kv.Txn) error {
-		key := kvdoc.Key(kindNamed, realm, q.ID)
-		switch old, err := kvdoc.Get[NamedQuery](ctx, s.docs, key, txn); {
-		case err != nil || old != nil && *old == q:
-			return err
-		case old != nil:
-			return stream.Errorf(stream.CodeInvalidArgument, "Idempotent parameters do not match: the ClientRequestToken was used for another named query.")
+	return s.changeContents(ctx, realm, q.WorkGroup, func(g *WorkGroup, txn *kv.Txn) error {
+		stored, err := s.named.In(txn).Create(ctx, realm, q.ID, &q)
+		if stored == &q {
+			g.NamedQueries++
+			txn.Put = append(txn.Put, kv.Put{Key: indexKey(realm, g.Name, q.ID)})
 		}
-		g.NamedQueries++
-		kvdoc.Put(txn, key, q)
-		txn.Put = append(txn.Put, kv.Put{Key: kvdoc.Key(kindNamedIndex, realm, q.WorkGroup, q.ID)})
-		return nil
+		return err
 	})
 }
 
 // UpdateNamedQuery changes a named query. change must keep its ID and workgroup.
 func (s *Store) UpdateNamedQuery(ctx context.Context, realm stream.Realm, id string, change func(*NamedQuery)) error {
-	return s.docs.Update(ctx, func(txn *kv.Txn) error {
-		q, err := s.namedQuery(ctx, realm, id, txn)
-		if err == nil {
-			change(q)
-			kvdoc.Put(txn, kvdoc.Key(kindNamed, realm, id), q)
-		}
-		return err
+	_, err := s.named.Update(ctx, realm, id, func(q *NamedQuery) error {
+		change(q)
+		return nil
 	})
+	return err
 }
 
 // DeleteNamedQuery deletes a named query.
@@ -72,11 +69,10 @@ func (s *Store) DeleteNamedQuery(ctx context.Context, realm stream.Realm, id str
 	if err != nil {
 		return err
 	}
-	return s.update(ctx, realm, q.WorkGroup, func(g *WorkGroup, txn *kv.Txn) error {
-		_, err := s.namedQuery(ctx, realm, id, txn)
+	return s.changeContents(ctx, realm, q.WorkGroup, func(g *WorkGroup, txn *kv.Txn) error {
 		g.NamedQueries--
-		txn.Delete = [][]byte{kvdoc.Key(kindNamed, realm, id), kvdoc.Key(kindNamedIndex, realm, g.Name, id)}
-		return err
+		txn.Delete = append(txn.Delete, indexKey(realm, g.Name, id))
+		return s.named.In(txn).Delete(ctx, realm, id)
 	})
 }
 
@@ -90,18 +86,20 @@ type Statement struct {
 
 var statementName = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_@:]{0,255}$`)
 
+// statements are named WORKGROUP/NAME.
+var statements = resource.Definition[Statement]{Partition: partition, Kind: "p", NotFound: func(_ stream.Realm, path string) error {
+	group, name, _ := strings.Cut(path, "/")
+	return stream.Errorf(stream.CodeNotFound, "PreparedStatement %s was not found in workgroup %s.", name, group)
+}}
+
 // Statement returns a prepared statement.
 func (s *Store) Statement(ctx context.Context, realm stream.Realm, group, name string) (*Statement, error) {
-	found, err := kvdoc.Get[Statement](ctx, s.docs, kvdoc.Key(kindStatement, realm, group, name), nil)
-	if found == nil && err == nil {
-		err = stream.Errorf(stream.CodeNotFound, "PreparedStatement %s was not found in workgroup %s.", name, group)
-	}
-	return found, err
+	return s.statements.Get(ctx, realm, group+"/"+name)
 }
 
 // Statements returns a page of a workgroup's prepared statements, and the token of the next page.
 func (s *Store) Statements(ctx context.Context, realm stream.Realm, group string, page kvdoc.Page) ([]*Statement, string, error) {
-	return kvdoc.Documents[Statement](ctx, s.docs, kvdoc.Key(kindStatement, realm, group, ""), page)
+	return s.statements.List(ctx, realm, page, group)
 }
 
 // PutStatement creates or replaces a prepared statement, unless allow returns an error. allow
@@ -110,24 +108,23 @@ func (s *Store) PutStatement(ctx context.Context, realm stream.Realm, group stri
 	if !statementName.MatchString(statement.Name) {
 		return stream.Errorf(stream.CodeInvalidArgument, "The name of a prepared statement must match %s.", statementName)
 	}
-	return s.update(ctx, realm, group, func(g *WorkGroup, txn *kv.Txn) error {
-		_, err := s.Statement(ctx, realm, group, statement.Name)
-		if stream.CodeOf(err) == stream.CodeNotFound {
+	path := group + "/" + statement.Name
+	return s.changeContents(ctx, realm, group, func(g *WorkGroup, txn *kv.Txn) error {
+		_, err := s.statements.In(txn).Change(ctx, realm, path, func(old *Statement, _ *kv.Txn) (*Statement, error) {
+			if old != nil {
+				return &statement, allow(nil)
+			}
 			g.Statements++
-		} else if err != nil {
-			return err
-		}
-		kvdoc.Put(txn, kvdoc.Key(kindStatement, realm, group, statement.Name), statement)
-		return allow(err)
+			return &statement, allow(statements.NotFound(realm, path))
+		})
+		return err
 	})
 }
 
 // DeleteStatement deletes a prepared statement.
 func (s *Store) DeleteStatement(ctx context.Context, realm stream.Realm, group, name string) error {
-	return s.update(ctx, realm, group, func(g *WorkGroup, txn *kv.Txn) error {
-		_, err := s.Statement(ctx, realm, group, name)
+	return s.changeContents(ctx, realm, group, func(g *WorkGroup, txn *kv.Txn) error {
 		g.Statements--
-		txn.Delete = [][]byte{kvdoc.Key(kindStatement, realm, group, name)}
-		return err
+		return s.statements.In(txn).Delete(ctx, realm, group+"/"+name)
 	})
 }

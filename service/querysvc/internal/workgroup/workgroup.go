@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -24,14 +25,7 @@ const (
 	maxSaved      = 1000 // named queries, and prepared statements, in a workgroup
 )
 
-// The kinds of keys.
-const (
-	kindGroup      = "g"
-	kindGroupCount = "c"
-	kindNamed      = "n"
-	kindNamedIndex = "i"
-	kindStatement  = "p"
-)
+const partition = "query/workgroups"
 
 // ARN returns the ARN of a workgroup.
 func ARN(realm stream.Realm, name string) string {
@@ -61,13 +55,9 @@ type WorkGroup struct {
 	// workgroup while it is being deleted.
 	NamedQueries int `json:"namedQueries,omitempty"`
 	Statements   int `json:"statements,omitempty"`
-
-	implicit bool // it is the primary workgroup, which is created by its first change
 }
 
-func defaultPrimary() *WorkGroup {
-	return &WorkGroup{Name: Primary, ManagedResults: true, implicit: true}
-}
+func defaultPrimary() *WorkGroup { return &WorkGroup{Name: Primary, ManagedResults: true} }
 
 // Location returns the output location of a query that asks for the given one. "" means managed results.
 func (g *WorkGroup) Location(requested string) string {
@@ -89,39 +79,44 @@ func (g *WorkGroup) check() error {
 	return nil
 }
 
+var workGroups = resource.Definition[WorkGroup]{
+	Partition: partition, Kind: "g", Layout: resource.Layout[WorkGroup]{CountKind: "c"},
+	NotFound: func(_ stream.Realm, name string) error {
+		// Terraform recognizes a deleted workgroup by the words "is not found".
+		return stream.Errorf(stream.CodeNotFound, "WorkGroup %s is not found.", name)
+	},
+	Exists: func(_ stream.Realm, name string) error {
+		return stream.Errorf(stream.CodeInUse, "WorkGroup %s is already created.", name)
+	},
+	Quota: resource.Quota{Limit: maxWorkGroups, Exceeded: func(stream.Realm, string) error {
+		return stream.Errorf(stream.CodeInvalidArgument, "An account can create at most %d workgroups in a region.", maxWorkGroups)
+	}},
+	Check: func(_ context.Context, _ *kv.Txn, g *WorkGroup) error { return g.check() },
+	Builtin: func(name string) *WorkGroup {
+		if name != Primary {
+			return nil
+		}
+		return defaultPrimary()
+	},
+}
+
 // Store holds the workgroups of all accounts and regions. It is safe for concurrent use.
 type Store struct {
-	// Regions, unless nil, restricts where workgroups are created.
-	Regions caps.RegionCheck
+	*resource.Collection[WorkGroup]
 
-	docs kvdoc.Partition
+	named      *resource.Collection[NamedQuery]
+	statements *resource.Collection[Statement]
+	rows       kvdoc.Partition
 }
 
-// NewStore returns the workgroups in a key-value store.
-func NewStore(store *kv.Store) *Store {
-	return &Store{docs: kvdoc.Partition{Store: store, Name: "query/workgroups"}}
-}
-
-// Get returns a workgroup.
-func (s *Store) Get(ctx context.Context, realm stream.Realm, name string) (*WorkGroup, error) {
-	return s.get(ctx, realm, name, nil)
-}
-
-func (s *Store) get(ctx context.Context, realm stream.Realm, name string, txn *kv.Txn) (*WorkGroup, error) {
-	g, err := kvdoc.Get[WorkGroup](ctx, s.docs, kvdoc.Key(kindGroup, realm, name), txn)
-	switch {
-	case g != nil || err != nil:
-		return g, err
-	case name == Primary:
-		return defaultPrimary(), nil
-	}
-	// Terraform recognizes a deleted workgroup by the words "is not found".
-	return nil, stream.Errorf(stream.CodeNotFound, "WorkGroup %s is not found.", name)
+// NewStore returns the workgroups in a node's key-value store.
+func NewStore(env *service.Env) *Store {
+	return &Store{resource.New(env, workGroups), resource.New(env, namedQueries), resource.New(env, statements), kvdoc.Partition{Store: env.KV, Name: partition}}
 }
 
 // List returns a page of workgroups by name, and the token of the next page.
 func (s *Store) List(ctx context.Context, realm stream.Realm, page kvdoc.Page) ([]*WorkGroup, string, error) {
-	groups, next, err := kvdoc.Documents[WorkGroup](ctx, s.docs, kvdoc.Key(kindGroup, realm, ""), page)
+	groups, next, err := s.Collection.List(ctx, realm, page)
 	at, stored := slices.BinarySearchFunc(groups, Primary, func(g *WorkGroup, name string) int { return strings.Compare(g.Name, name) })
 	if !stored && page.After < Primary && (next == "" || next > Primary) {
 		groups = slices.Insert(groups, at, defaultPrimary())
@@ -132,54 +127,6 @@ func (s *Store) List(ctx context.Context, realm stream.Realm, page kvdoc.Page) (
 	return groups, next, err
 }
 
-// Create stores a new workgroup.
-func (s *Store) Create(ctx context.Context, realm stream.Realm, g *WorkGroup) error {
-	return s.docs.Update(ctx, func(txn *kv.Txn) error {
-		if _, err := s.get(ctx, realm, g.Name, txn); err == nil {
-			return stream.Errorf(stream.CodeInUse, "WorkGroup %s is already created.", g.Name)
-		} else if stream.CodeOf(err) != stream.CodeNotFound {
-			return err
-		}
-		if err := s.Regions.Check(realm); err != nil {
-			return err
-		}
-		countKey := kvdoc.Key(kindGroupCount, realm)
-		count, err := s.docs.Store.Get(ctx, s.docs.Name, countKey)
-		if err != nil {
-			return err
-		}
-		if count.Counter() >= maxWorkGroups {
-			return stream.Errorf(stream.CodeInvalidArgument, "An account can create at most %d workgroups in a region.", maxWorkGroups)
-		}
-		txn.If = append(txn.If, kv.Condition{Key: countKey, Revision: count.Revision})
-		txn.Add = []kv.Add{{Key: countKey, Delta: 1}}
-		kvdoc.Put(txn, kvdoc.Key(kindGroup, realm, g.Name), g)
-		return g.check()
-	})
-}
-
-// Update changes a workgroup atomically. change may be called more than once.
-func (s *Store) Update(ctx context.Context, realm stream.Realm, name string, change func(*WorkGroup) error) error {
-	return s.update(ctx, realm, name, func(g *WorkGroup, _ *kv.Txn) error { return change(g) })
-}
-
-func (s *Store) update(ctx context.Context, realm stream.Realm, name string, change func(*WorkGroup, *kv.Txn) error) error {
-	return s.docs.Update(ctx, func(txn *kv.Txn) error {
-		g, err := s.get(ctx, realm, name, txn)
-		if err != nil {
-			return err
-		}
-		if err := change(g, txn); err != nil {
-			return err
-		}
-		if err := s.Regions.Check(realm); err != nil && g.implicit {
-			return err
-		}
-		kvdoc.Put(txn, kvdoc.Key(kindGroup, realm, name), g)
-		return g.check()
-	})
-}
-
 // NotEmpty returns the error for deleting a workgroup that has contents.
 func NotEmpty(name string) error {
 	return stream.Errorf(stream.CodeInUse, "WorkGroup %s is not empty. Set RecursiveDeleteOption to delete its saved queries and its history too.", name)
@@ -187,23 +134,32 @@ func NotEmpty(name string) error {
 
 // Delete deletes a workgroup other than Primary. Unless recursive is set, it must be empty.
 func (s *Store) Delete(ctx context.Context, realm stream.Realm, name string, recursive bool) error {
-	return s.docs.Update(ctx, func(txn *kv.Txn) error {
-		g, err := s.get(ctx, realm, name, txn)
-		if err != nil {
-			return err
+	_, err := s.Change(ctx, realm, name, func(g *WorkGroup, txn *kv.Txn) (*WorkGroup, error) {
+		if g == nil {
+			return nil, workGroups.NotFound(realm, name)
 		}
 		if !recursive && g.NamedQueries+g.Statements > 0 {
-			return NotEmpty(name)
+			return nil, NotEmpty(name)
 		}
 		ids, _, err := s.NamedQueryIDs(ctx, realm, name, kvdoc.Page{Limit: maxSaved})
 		for _, id := range ids {
-			txn.Delete = append(txn.Delete, kvdoc.Key(kindNamed, realm, id), kvdoc.Key(kindNamedIndex, realm, name, id))
+			txn.Delete = append(txn.Delete, kvdoc.Key(namedQueries.Kind, realm, id), indexKey(realm, name, id))
 		}
 		if g.Statements > 0 {
-			txn.DeleteRanges = []kv.Range{kv.Prefix(kvdoc.Key(kindStatement, realm, name, ""))}
+			txn.DeleteRanges = []kv.Range{kv.Prefix(kvdoc.Key(statements.Kind, realm, name, ""))}
 		}
-		txn.Delete = append(txn.Delete, kvdoc.Key(kindGroup, realm, name))
-		txn.Add = []kv.Add{{Key: kvdoc.Key(kindGroupCount, realm), Delta: -1}}
-		return err
+		return nil, err
 	})
+	return err
+}
+
+// changeContents lets change add writes to a transaction that also stores the workgroup's new counts.
+func (s *Store) changeContents(ctx context.Context, realm stream.Realm, name string, change func(*WorkGroup, *kv.Txn) error) error {
+	_, err := s.Change(ctx, realm, name, func(g *WorkGroup, txn *kv.Txn) (*WorkGroup, error) {
+		if g == nil {
+			return nil, workGroups.NotFound(realm, name)
+		}
+		return g, change(g, txn)
+	})
+	return err
 }

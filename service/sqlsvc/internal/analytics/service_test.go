@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
@@ -32,7 +33,7 @@ func simulate(t *testing.T, f func(*server)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := testbroker.Start(t)
 		m := &control.Manager{
-			Env: source.Env{Broker: n.Broker, Home: testbroker.Home, Now: time.Now}, Apps: app.NewStore(n.KV), ClusterID: func() string { return "c" },
+			Env: source.Env{Broker: n.Broker, Home: testbroker.Home, Now: time.Now}, Apps: app.NewStore(&service.Env{Broker: n.Broker, KV: n.KV}), ClusterID: func() string { return "c" },
 		}
 		s := &server{Node: n, t: t, apps: m.Apps, v1: V1(m), v2: V2(m)}
 		s.handler = awsapi.New(awsapi.Config{Services: []awsapi.Service{s.v1, s.v2}})
@@ -71,7 +72,7 @@ func TestCallsDuringATransition(t *testing.T) {
 
 		all, err := s.apps.All(s.t.Context())
 		s.Must(err)
-		otherNode := app.NewStore(s.KV)
+		otherNode := app.NewStore(&service.Env{Broker: s.Broker, KV: s.KV})
 		time.AfterFunc(time.Second, func() { s.Must(otherNode.Started(s.t.Context(), all[0])) })
 		s.expect(s.v2, "UpdateApplication", current, `"ApplicationStatus":"UPDATING"`)
 

@@ -1,8 +1,6 @@
 package app
 
 import (
-	"bytes"
-
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/kv"
 )
@@ -20,29 +18,17 @@ func (a *Application) PausedByRestore(cluster string) bool {
 }
 
 // AsPaused names the application in a list of paused resources.
-func (k Key) AsPaused() health.Paused { return health.Paused{Type: "SQL application", Name: k.path()} }
+func (k Key) AsPaused() health.Paused {
+	return health.Paused{Type: "SQL application", Name: k.Realm.Account + "/" + k.Realm.Region + "/" + k.Name}
+}
 
 // PausedIn returns the applications among the items of Partition that a restore has paused.
 func PausedIn(items []kv.Item, cluster string) (all []health.Paused, _ error) {
-	byKey := map[string]kv.Item{}
-	for _, item := range items {
-		byKey[string(item.Key)] = item
-	}
-	for _, item := range items {
-		if !bytes.HasPrefix(item.Key, []byte(summaryPrefix)) {
-			continue
-		}
-		var s Summary
-		if err := decodeRow(item, &s); err != nil {
-			return nil, err
-		}
-		a, err := decodeApplication(s.Key, item, byKey[string(s.detailKey())])
-		if err != nil {
-			return nil, err
-		}
+	apps, err := applications.Among(items)
+	for _, a := range apps {
 		if a.PausedByRestore(cluster) {
 			all = append(all, a.AsPaused())
 		}
 	}
-	return all, nil
+	return all, err
 }

@@ -1,26 +1,34 @@
 package app
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Partition holds the applications of all realms.
 const Partition kv.Partition = "sql/apps"
 
-const (
-	rowVersion    = 1
-	summaryPrefix = "s/"
-	changesKey    = "changes"
-)
+const rowVersion = 1
 
-func (k Key) path() string       { return k.Realm.Account + "/" + k.Realm.Region + "/" + k.Name }
-func (k Key) summaryKey() []byte { return []byte(summaryPrefix + k.path()) }
-func (k Key) detailKey() []byte  { return []byte("d/" + k.path()) }
-func (k Key) countKey() []byte   { return []byte("n/" + k.Realm.Account) }
+// applications keeps the summary in the main row, and the rest in a part.
+var applications = resource.Definition[Application]{
+	Partition: Partition, Kind: "s", Noun: "Application", Watched: true,
+	NotFound: func(of stream.Realm, name string) error {
+		return stream.Errorf(stream.CodeNotFound, "Application %s under account %s not found.", name, of.Account)
+	},
+	Quota: resource.Quota{Limit: MaxPerAccount, AllRegions: true, Exceeded: func(of stream.Realm, _ string) error {
+		return stream.Errorf(stream.CodeLimitExceeded, "Account %s has reached the limit of %d applications.", of.Account, MaxPerAccount)
+	}},
+	Layout: resource.Layout[Application]{
+		Parts: []string{"d"}, Encode: encodeApplication, Decode: decodeApplication, Unique: true,
+		CountKind: "n", ChangesKey: "changes", ChangesCall: "sql.wake",
+	},
+}
 
 // detailRow is an application without its summary.
 type detailRow struct {
@@ -47,17 +55,28 @@ func decodeRow(item kv.Item, row any) error {
 	return nil
 }
 
-// decodeApplication decodes the summary row and the detail row of k.
-func decodeApplication(k Key, summary, detail kv.Item) (*Application, error) {
-	if summary.Revision == 0 {
-		return nil, stream.Errorf(stream.CodeNotFound, "Application %s under account %s not found.", k.Name, k.Realm.Account)
+func encodeApplication(a *Application) ([][]byte, error) {
+	definition, err := encodeRow(a.Definition)
+	if err != nil {
+		return nil, err
 	}
+	if len(definition) > maxDefinitionBytes {
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "The application's code and schemas take %d bytes as JSON; the limit is %d.", len(definition), maxDefinitionBytes)
+	}
+	detail, err := encodeRow(detailRow{a, rand.Text()})
+	if err != nil {
+		return nil, err
+	}
+	summary, err := encodeRow(a.Summary)
+	return [][]byte{summary, detail}, err
+}
+
+// decodeApplication decodes the summary row and, if it was read, the detail row.
+func decodeApplication(rows []kv.Item) (*Application, error) {
 	a := &Application{}
-	if err := decodeRow(summary, &a.Summary); err != nil {
-		return nil, err
+	err := decodeRow(rows[0], &a.Summary)
+	if err == nil && len(rows) > 1 {
+		err = decodeRow(rows[1], &detailRow{Application: a})
 	}
-	if err := decodeRow(detail, &detailRow{Application: a}); err != nil {
-		return nil, err
-	}
-	return a, nil
+	return a, err
 }

@@ -2,12 +2,17 @@ package app
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -33,7 +38,20 @@ func TestGoldenRows(t *testing.T) {
 	}
 	summary, _ := encodeRow(a.Summary)
 	detail, _ := encodeRow(detailRow{a, "W"})
-	got := strings.Join([]string{string(a.summaryKey()), string(summary), string(a.detailKey()), string(detail), string(a.countKey()), ""}, "\n")
+	var got string
+	synctest.Test(t, func(t *testing.T) {
+		n := testbroker.Start(t)
+		_, err := NewStore(&service.Env{Broker: n.Broker, KV: n.KV}).apps.Create(t.Context(), realm, a.Name, a)
+		n.Must(err)
+		page, err := n.KV.Scan(t.Context(), Partition, kv.Query{})
+		n.Must(err)
+		if rows := page.Items; len(rows) != 4 || string(rows[0].Key) != "changes" || rows[0].Counter() != 1 || rows[2].Counter() != 1 {
+			t.Fatalf("stored %q", rows)
+		}
+		d, count, s := page.Items[1], page.Items[2], page.Items[3]
+		got = fmt.Sprintf("%s\n%s\n%s\n%s\n%s\n", s.Key, s.Value, d.Key, d.Value, count.Key)
+		got = regexp.MustCompile(`"write":"\w{26}"`).ReplaceAllString(got, `"write":"W"`)
+	})
 	got = strings.ReplaceAll(got, "\x01", "01 ")
 	const file = "testdata/rows.golden"
 	if *update {
@@ -46,7 +64,7 @@ func TestGoldenRows(t *testing.T) {
 	}
 
 	decode := func(detail []byte) (*Application, error) {
-		return decodeApplication(a.Key, kv.Item{Value: summary, Revision: 1}, kv.Item{Value: detail})
+		return decodeApplication([]kv.Item{{Value: summary, Revision: 1}, {Value: detail}})
 	}
 	if decoded, err := decode(detail); !reflect.DeepEqual(decoded, a) {
 		t.Errorf("decoded %+v, %v", decoded, err)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -13,7 +14,7 @@ import (
 func TestLateCompletionsChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := testbroker.Start(t)
-		ctx, s, k := t.Context(), NewStore(n.KV), Key{realm, "a"}
+		ctx, s, k := t.Context(), NewStore(&service.Env{Broker: n.Broker, KV: n.KV}), Key{realm, "a"}
 		request := func(status Status) Summary {
 			a, err := s.Update(ctx, k, func(a *Application) error {
 				a.Status, a.Generation = status, a.Generation+1
@@ -49,8 +50,8 @@ func TestLateCompletionsChangeNothing(t *testing.T) {
 func TestAccountLimitHoldsAcrossRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := testbroker.Start(t)
-		ctx, s := t.Context(), NewStore(n.KV)
-		_, err := n.KV.Commit(ctx, Partition, kv.Txn{Add: []kv.Add{{Key: Key{Realm: realm}.countKey(), Delta: MaxPerAccount - 3}}})
+		ctx, s := t.Context(), NewStore(&service.Env{Broker: n.Broker, KV: n.KV})
+		_, err := n.KV.Commit(ctx, Partition, kv.Txn{Add: []kv.Add{{Key: []byte("n/" + realm.Account), Delta: MaxPerAccount - 3}}})
 		n.Must(err)
 		create := func(account, region string) error {
 			return s.Create(ctx, &Application{Summary: Summary{Key: Key{stream.Realm{Account: account, Region: region}, "a"}, Status: Deleting}})

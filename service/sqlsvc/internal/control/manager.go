@@ -44,13 +44,6 @@ func (m *Manager) Create(ctx context.Context, may Authorize, k app.Key, d app.De
 		return nil, err
 	}
 	m.awaitTransition(ctx, k)
-	if denied := m.Broker.CheckRegion(k.Realm); denied != nil { // if the application exists, Create reports that
-		if _, err := m.Apps.Get(ctx, k); stream.CodeOf(err) == stream.CodeNotFound {
-			return nil, denied
-		} else if err != nil {
-			return nil, err
-		}
-	}
 	if err := m.Apps.Create(ctx, a); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -66,7 +67,7 @@ func simulate(t *testing.T, cfg Config, f func(*testing.T, *world)) {
 		w.Create("in", 1)
 		w.Create("out", 1)
 		cfg.Source = source.Env{Broker: w.Broker, Home: testbroker.Home, Now: time.Now, FunctionsOf: func(stream.Realm) processing.Functions { return &w.handler }, OpenObject: w.openObject, Strict: true}
-		cfg.KV, cfg.Apps, cfg.Logger, cfg.ClusterID = w.KV, app.NewStore(w.KV), slog.New(slog.DiscardHandler), func() string { return "" }
+		cfg.KV, cfg.Apps, cfg.Logger, cfg.ClusterID = w.KV, app.NewStore(&service.Env{Broker: w.Broker, KV: w.KV, Logger: slog.Default()}), slog.New(slog.DiscardHandler), func() string { return "" }
 		w.runner = New(cfg)
 		w.run(w.runner)
 		f(t, w)
