@@ -110,7 +110,7 @@ def test_postgresql(tmp_path, monkeypatch):
             return run("psql", f"postgresql://{user}:{password}@{address}/{database}", "-Atc", text)
 
         query("postgres", "CREATE DATABASE shop")
-        shell(node, block(MIGRATING, "CREATE TABLE clicks").replace("127.0.0.1:5432", address))
+        shell(node, block("docs/delivery/postgresql.md", "CREATE TABLE clicks").replace("127.0.0.1:5432", address))
         until(lambda: query("shop", "TABLE clicks") == "1|home\n")
 
 
