@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -142,7 +143,7 @@ func TestScheduleRunsOncePerCluster(t *testing.T) {
 func TestStopFromAnotherNode(t *testing.T) {
 	simulate(t, func(ctx context.Context, c *cluster, a, b *testNode) {
 		c.ok(a.store.Start(ctx, id))
-		c.after(3*time.Minute+pollInterval/2, "1 RUNNING")
+		c.after(3*time.Minute+jobs.PollInterval/2, "1 RUNNING")
 		c.rejected(b.store.Start(ctx, id), "is running")
 		c.rejected(b.store.Delete(ctx, id), "is running")
 		c.rejected(b.store.Update(ctx, id, crawler.Owner{}, func(*crawler.Definition) error { return nil }), "is running")

@@ -1,24 +1,22 @@
 // Package crawlersvc runs Glue crawlers, which find the tables and partitions in folders of buckets.
 //
-// The catalog service stores crawlers and serves their API. This package schedules and supervises crawls,
+// The catalog service stores crawlers and serves their API. This package runs crawls as jobs,
 // internal/crawl does one crawl, and internal/classify finds the schema of one file.
 package crawlersvc
 
 import (
 	"context"
-	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/lib/cron"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -47,27 +45,25 @@ func New(env *service.Env, catalog *catalogsvc.Service, buckets *bucketsvc.Servi
 func (s *Service) Register(r *service.Registry) error {
 	r.Metrics().MustRegister(s.runner.ended, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "runnel_crawls_active", Help: "Crawls that are running or waiting on this node.",
-	}, func() float64 { return float64(len(s.runner.admitted)) }))
+	}, func() float64 { return float64(s.runner.launcher.Admitted()) }))
 	return nil
 }
 
 // Run implements service.Service. It starts the crawlers that are due at the beginning of each minute.
 func (s *Service) Run(ctx context.Context) error {
 	r := s.runner
-	var crawls sync.WaitGroup
-	crawls.Go(supervise.Func(ctx, func() { r.serve(ctx) }))
-	supervise.Loop(ctx, r.schedule)
-	crawls.Wait()
-	return nil
-}
-
-func (r *runner) schedule(ctx context.Context) {
-	for {
-		if now := r.store.Now(); !retry.Sleep(ctx, now.Truncate(time.Minute).Add(time.Minute+100*time.Millisecond).Sub(now)) {
-			return
-		}
-		if err := r.store.StartDue(ctx); err != nil && ctx.Err() == nil && !crawl.Transient(err) {
-			r.log.Warn("cannot start a scheduled crawl; trying again in a minute", "error", err)
-		}
+	everyMinute, err := cron.Parse("cron(* * * * ? *)")
+	if err != nil {
+		return err
 	}
+	r.launcher.Serve(ctx, jobs.Task{
+		Schedule: jobs.Cron(everyMinute, r.store.Now), Logger: r.log, Warning: "cannot start a scheduled crawl; trying again in a minute",
+		Run: func(ctx context.Context) error {
+			if err := r.store.StartDue(ctx); !crawl.Transient(err) {
+				return err
+			}
+			return nil
+		},
+	}.Repeat)
+	return nil
 }

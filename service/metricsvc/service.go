@@ -22,10 +22,9 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/standin"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/store"
@@ -119,14 +118,14 @@ func (s *metrics) add(data []series.Datum) (next *round, fallBack func(), err er
 }
 
 func (s *metrics) Run(ctx context.Context) error {
-	var background sync.WaitGroup
-	background.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, s.expireLoop) }))
-	background.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, s.watchMembers) }))
+	expiry := jobs.Task{
+		Schedule: jobs.Every(expireEvery), First: firstExpiry, Run: s.expire,
+		Logger: s.log, Warning: "cannot delete expired custom metrics; retrying in an hour",
+	}
 	if s.local.markers.unreported.Load() {
 		s.local.signal()
 	}
-	supervise.Loop(ctx, s.saveLoop)
-	background.Wait()
+	jobs.Run(ctx, s.saveLoop, expiry.Repeat, s.watchMembers)
 
 	s.admit.Lock()
 	s.stopped = true // nothing would save what is put after this
@@ -212,17 +211,16 @@ func (s *metrics) firstHour() int64 {
 	return max(0, s.env.Now().UnixMilli()/series.HourMs-store.RetentionHours)
 }
 
-func (s *metrics) expireLoop(ctx context.Context) {
-	for wait := firstExpiry; retry.Sleep(ctx, wait); wait = expireEvery {
-		s.local.collect()
-		s.local.custom.Release(s.env.Now().UnixMilli() - idleMs)
-		if !standin.LeadsMetadata(s.local.cluster, supervise.Metrics) { // one node is enough
-			continue
-		}
-		if err := s.store.Expire(ctx, s.firstHour()); err != nil && ctx.Err() == nil && !isConflict(err) {
-			s.log.Warn("cannot delete expired custom metrics; retrying in an hour", "error", err)
-		}
+func (s *metrics) expire(ctx context.Context) error {
+	s.local.collect()
+	s.local.custom.Release(s.env.Now().UnixMilli() - idleMs)
+	if owner := (jobs.Owner{KV: s.env.KV, Service: supervise.Metrics}); !owner.OwnsMetadata() { // one node is enough
+		return nil
 	}
+	if err := s.store.Expire(ctx, s.firstHour()); !isConflict(err) {
+		return err
+	}
+	return nil
 }
 
 // watchMembers notes when a node is removed, because its built-in metrics go with it. It ends markers

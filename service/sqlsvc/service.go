@@ -5,12 +5,11 @@ package sqlsvc
 import (
 	"context"
 	"fmt"
-	"sync"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -63,11 +62,10 @@ func (s *Service) Register(r *service.Registry) error {
 
 // Run implements service.Service.
 func (s *Service) Run(ctx context.Context) error {
-	var reporting sync.WaitGroup
-	reporting.Go(supervise.Func(ctx, func() {
-		supervise.Loop(ctx, func(ctx context.Context) { s.usage.run(ctx, s.runner.Local) })
-	}))
-	s.runner.Run(ctx)
-	reporting.Wait()
+	report := jobs.Task{Schedule: jobs.Every(usageInterval), Run: func(context.Context) error {
+		s.usage.reportAll(s.runner.Local)
+		return nil
+	}}
+	jobs.Run(ctx, s.runner.Run, report.Repeat)
 	return nil
 }

@@ -1,7 +1,6 @@
 package sqlsvc
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -26,17 +25,6 @@ type usageReporter struct {
 type counterSet struct {
 	app.Key
 	sinceMs int64
-}
-
-func (u *usageReporter) run(ctx context.Context, local func() []runner.Activity) {
-	for tick := time.Tick(usageInterval); ; {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
-		u.reportAll(local)
-	}
 }
 
 func (u *usageReporter) reportAll(local func() []runner.Activity) {

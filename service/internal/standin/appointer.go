@@ -1,3 +1,8 @@
+// Package standin finds other nodes for the work of the services that a node has disabled.
+//
+// Work that belongs to the leader of a Raft group would not be done if the leader does not run the
+// service. Such a node appoints another as its stand-in, and tells all members every second. If all
+// nodes run all services, nothing is sent. Services do not read appointments: they ask package jobs.
 package standin
 
 import (
@@ -24,8 +29,13 @@ const (
 	alarmAfter = 30 * time.Second
 )
 
-// leaderBound lists the services that use this package.
-var leaderBound = []string{supervise.Metrics, supervise.Queries, supervise.Queues, supervise.SQL, supervise.Tables}
+// unbound lists the services that tie no work to a leader.
+var unbound = []string{
+	supervise.Browse, supervise.Buckets, supervise.Catalog, supervise.Crawlers, supervise.Delivery, supervise.Functions, supervise.Identity, supervise.Traffic,
+}
+
+// leaderBound lists all others, so that a new service cannot lack stand-ins by oversight.
+var leaderBound = slices.DeleteFunc(slices.Clone(supervise.Optional), func(name string) bool { return slices.Contains(unbound, name) })
 
 const callAppoint broker.ServiceCall[request, response] = "streams.appoint"
 

@@ -24,9 +24,9 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/internal/lake"
-	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
@@ -252,28 +252,22 @@ func (m *Manager) DeleteWorkGroup(ctx context.Context, realm stream.Realm, group
 // Maintain expires history and results until ctx ends. Then it fails the active queries.
 func (m *Manager) Maintain(ctx context.Context) {
 	defer m.shutDown()
-	supervise.Loop(ctx, m.maintain)
+	m.cfg.Spool.Expire()
+	jobs.Run(ctx, jobs.Task{
+		Schedule: jobs.Every(maintenanceInterval), Wake: m.trimNow, Run: m.expire,
+		Logger: m.cfg.Logger, Warning: "cannot trim the query history; will retry",
+	}.Repeat)
 }
 
-func (m *Manager) maintain(ctx context.Context) {
-	tick := time.NewTicker(maintenanceInterval)
-	defer tick.Stop()
-	for {
-		m.cfg.Spool.Expire()
-		select {
-		case <-ctx.Done():
-			return
-		case <-m.trimNow:
-		case <-tick.C:
-			if !m.cfg.KV.InUse() || !standin.Leads(m.cfg.KV, supervise.Queries, m.history.Name) {
-				continue
-			}
-		}
-		m.untrimmed.Store(0)
-		if err := m.history.trimAll(ctx, m.cfg.Now()); err != nil && ctx.Err() == nil {
-			m.cfg.Logger.Warn("cannot trim the query history; will retry", "error", err)
-		}
+// expire deletes this node's old results. It trims the history if this node owns it, or has written much of it.
+func (m *Manager) expire(ctx context.Context) error {
+	m.cfg.Spool.Expire()
+	owner := jobs.Owner{KV: m.cfg.KV, Service: supervise.Queries}
+	if m.untrimmed.Load() <= trimEveryBytes && !owner.Owns(m.history.Name) {
+		return nil
 	}
+	m.untrimmed.Store(0)
+	return m.history.trimAll(ctx, m.cfg.Now())
 }
 
 func (m *Manager) shutDown() {

@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-var jobs = Ref{testbroker.Home, "jobs"}
+var jobsRef = Ref{testbroker.Home, "jobs"}
 
 func allowAll(string, string) error { return nil }
 
@@ -49,27 +49,27 @@ func TestLifecycle(t *testing.T) {
 		ctx := t.Context()
 		passes := func(status stream.Status, serves bool) {
 			t.Helper()
-			q, err := m.Describe(ctx, jobs)
+			q, err := m.Describe(ctx, jobsRef)
 			n.Must(err)
-			if _, err := m.Serving(ctx, jobs); m.Status(q) != status || (err == nil) != serves {
+			if _, err := m.Serving(ctx, jobsRef); m.Status(q) != status || (err == nil) != serves {
 				t.Errorf("status %s, want %s; Serving: %v", m.Status(q), status, err)
 			}
-			_, err = m.Update(ctx, jobs, Settings{})
+			_, err = m.Update(ctx, jobsRef, Settings{})
 			wantCode(t, err, stream.CodeInUse)
 			wantCode(t, n.Broker.DeleteStream(ctx, "s", true), stream.CodeInUse)
 			time.Sleep(3 * delay)
 		}
-		_, err := m.Create(ctx, Spec{Ref: jobs, Stream: "s"}, allowAll)
+		_, err := m.Create(ctx, Spec{Ref: jobsRef, Stream: "s"}, allowAll)
 		n.Must(err)
 		passes(stream.StatusCreating, false)
-		_, err = m.Update(ctx, jobs, Settings{MaxReceiveCount: new(0)})
+		_, err = m.Update(ctx, jobsRef, Settings{MaxReceiveCount: new(0)})
 		n.Must(err)
 		passes(stream.StatusUpdating, true)
-		n.Must(m.Delete(ctx, jobs))
-		n.Must(m.Delete(ctx, jobs))
-		wantCode(t, m.Labels(jobs).SetPolicy(ctx, ""), stream.CodeInUse)
+		n.Must(m.Delete(ctx, jobsRef))
+		n.Must(m.Delete(ctx, jobsRef))
+		wantCode(t, m.Labels(jobsRef).SetPolicy(ctx, ""), stream.CodeInUse)
 		passes(stream.StatusDeleting, false)
-		_, err = m.Describe(ctx, jobs)
+		_, err = m.Describe(ctx, jobsRef)
 		wantCode(t, err, stream.CodeNotFound)
 		n.Must(n.Broker.DeleteStream(ctx, "s", false))
 	})
@@ -82,18 +82,18 @@ func TestConcurrentChanges(t *testing.T) {
 		var created atomic.Int32
 		for i := range writers {
 			wg.Go(func() {
-				if _, err := m.Create(t.Context(), Spec{Ref: jobs, Stream: "s"}, allowAll); err == nil {
+				if _, err := m.Create(t.Context(), Spec{Ref: jobsRef, Stream: "s"}, allowAll); err == nil {
 					created.Add(1)
 				} else {
 					wantCode(t, err, stream.CodeInUse)
 				}
-				if err := m.Labels(jobs).ChangeTags(t.Context(), []broker.Tag{{Key: strconv.Itoa(i)}}, nil); err != nil {
+				if err := m.Labels(jobsRef).ChangeTags(t.Context(), []broker.Tag{{Key: strconv.Itoa(i)}}, nil); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		wg.Wait()
-		tags, err := m.Labels(jobs).Tags(t.Context())
+		tags, err := m.Labels(jobsRef).Tags(t.Context())
 		if n.Must(err); created.Load() != 1 || len(tags) != writers {
 			t.Errorf("%d creations succeeded; tags: %v", created.Load(), tags)
 		}
@@ -104,13 +104,13 @@ func TestConcurrentChanges(t *testing.T) {
 func TestInvalidSpecs(t *testing.T) {
 	simulate(t, 0, func(t *testing.T, _ *testbroker.Node, m *Manager) {
 		for _, spec := range []Spec{
-			{Ref: Ref{jobs.Realm, "a/b"}},
-			{Ref: jobs, Start: "AT_SEQUENCE_NUMBER"},
-			{Ref: jobs, TimestampMs: 1},
-			{Ref: jobs, Settings: Settings{VisibilitySeconds: new(MaxVisibilitySeconds + 1)}},
-			{Ref: jobs, Settings: Settings{MaxReceiveCount: new(MaxReceiveCount + 1)}},
-			{Ref: jobs, Tags: map[string]string{"": "v"}},
-			{Ref: jobs, Tags: map[string]string{"k": strings.Repeat("v", maxTagValueLength+1)}},
+			{Ref: Ref{jobsRef.Realm, "a/b"}},
+			{Ref: jobsRef, Start: "AT_SEQUENCE_NUMBER"},
+			{Ref: jobsRef, TimestampMs: 1},
+			{Ref: jobsRef, Settings: Settings{VisibilitySeconds: new(MaxVisibilitySeconds + 1)}},
+			{Ref: jobsRef, Settings: Settings{MaxReceiveCount: new(MaxReceiveCount + 1)}},
+			{Ref: jobsRef, Tags: map[string]string{"": "v"}},
+			{Ref: jobsRef, Tags: map[string]string{"k": strings.Repeat("v", maxTagValueLength+1)}},
 		} {
 			spec.Stream = "s"
 			_, err := m.Create(t.Context(), spec, allowAll)
@@ -124,10 +124,10 @@ func TestInvalidSpecs(t *testing.T) {
 
 func TestUnreadableDefinitionIsListed(t *testing.T) {
 	simulate(t, 0, func(t *testing.T, n *testbroker.Node, m *Manager) {
-		q, err := m.Create(t.Context(), Spec{Ref: jobs, Stream: "s"}, allowAll)
+		q, err := m.Create(t.Context(), Spec{Ref: jobsRef, Stream: "s"}, allowAll)
 		n.Must(err)
 		n.Must(m.replace(t.Context(), q, []byte(`{"format":2}`)))
-		_, err = m.Serving(t.Context(), jobs)
+		_, err = m.Serving(t.Context(), jobsRef)
 		wantCode(t, err, stream.CodeCorrupt)
 		if live := m.listLive(); len(live) != 1 || live[0].Name != "" {
 			t.Errorf("got %+v, want the zero queue that keeps the sweep from deleting its state", live)
@@ -155,7 +155,7 @@ func TestStoredFormat(t *testing.T) {
 }
 
 func FuzzParseARN(f *testing.F) {
-	for _, arn := range []string{jobs.ARN(), jobs.ARN() + "/x", "arn:aws-cn:kinesis:a:000000000000:queue/q", "arn:aws:kinesis:::queue/"} {
+	for _, arn := range []string{jobsRef.ARN(), jobsRef.ARN() + "/x", "arn:aws-cn:kinesis:a:000000000000:queue/q", "arn:aws:kinesis:::queue/"} {
 		f.Add(arn)
 	}
 	f.Fuzz(func(t *testing.T, arn string) {

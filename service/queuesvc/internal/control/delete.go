@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -62,7 +60,7 @@ func (m *Manager) completeDeletions(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if deleting, _ := m.deleting(); standin.LeadsMetadata(m.cfg.Broker.Cluster(), supervise.Queues) {
+		if deleting, _ := m.deleting(); m.Records.Owner.OwnsMetadata() {
 			for _, q := range deleting {
 				m.removeIfDue(ctx, q)
 			}

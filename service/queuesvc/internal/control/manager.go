@@ -16,7 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -46,12 +46,8 @@ func New(cfg dispatch.Config) *Manager {
 
 // Run runs the data plane, and completes delayed or interrupted deletions, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	var deletions sync.WaitGroup
-	defer deletions.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	deletions.Go(supervise.Func(ctx, func() { supervise.Loop(ctx, m.completeDeletions) }))
-	return m.Records.Run(ctx)
+	jobs.Run(ctx, m.Records.Run, m.completeDeletions)
+	return nil
 }
 
 func (m *Manager) lookupLive(fullName string) (dispatch.Queue, bool) {

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
@@ -42,6 +43,8 @@ type Config struct {
 // CodeOverloaded. A handle expires when its record is received again, dead-lettered or restored.
 // If the whole call fails with a retryable error, it may have taken effect and is safe to repeat.
 type Manager struct {
+	Owner jobs.Owner // decides which node serves a queue
+
 	cfg     Config
 	cluster *cluster.Cluster
 	ctx     context.Context // ends when the cluster closes
@@ -58,7 +61,7 @@ type Manager struct {
 
 // New returns a Manager and registers its peer calls. It starts no goroutine.
 func New(cfg Config) *Manager {
-	m := &Manager{cfg: cfg, cluster: cfg.Broker.Cluster(), dispatchers: map[uint64]*dispatcher{}}
+	m := &Manager{Owner: jobs.Owner{KV: cfg.KV, Service: supervise.Queues}, cfg: cfg, cluster: cfg.Broker.Cluster(), dispatchers: map[uint64]*dispatcher{}}
 	m.ctx = m.cluster.Supervisor().Service(supervise.Queues).Context(m.cluster.Context())
 	m.cfg.Logger = cmp.Or(cfg.Logger, m.cluster.Logger())
 	m.budget.Limit = cmp.Or(cfg.ReadAheadBytes, 32<<20)

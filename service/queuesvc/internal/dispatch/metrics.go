@@ -9,7 +9,6 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/metric"
-	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 )
 
@@ -52,7 +51,7 @@ func (m *Manager) eachStats(yield func(*Stats, ...string)) {
 	var calls errgroup.Group
 	calls.SetLimit(scrapeConcurrency)
 	for i, q := range queues {
-		if q.Name != "" && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && standin.LeadsMetadata(m.cluster, supervise.Queues)) {
+		if q.Name != "" && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && m.Owner.OwnsMetadata()) {
 			calls.Go(supervise.ErrFunc(ctx, func() error {
 				stats, err := m.Stats(ctx, q)
 				if err == nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -20,7 +19,7 @@ const callQueue broker.RawServiceCall = "queue.call"
 // ForwardsTo returns the ID of the node to which this one forwards a queue's calls. It returns "" if
 // this node serves them itself or knows no leader. A client that calls that node saves a hop.
 func (m *Manager) ForwardsTo(q Queue) string {
-	return standin.Resolve(m.cluster, supervise.Queues, m.cfg.KV.KnownLeader(ledger.Keys(q.ID).Partition()))
+	return m.Owner.Node(ledger.Keys(q.ID).Partition())
 }
 
 // route runs a request on the queue's dispatcher. A long poll outlasts changes of leader.
@@ -35,7 +34,7 @@ func (m *Manager) route(ctx context.Context, r request) (resp response, err erro
 		}
 	}
 	for {
-		err = standin.WithLeader(ctx, m.cfg.KV, supervise.Queues, keys.Partition(), func(ctx context.Context, node string) (err error) {
+		err = m.Owner.WithNode(ctx, keys.Partition(), func(ctx context.Context, node string) (err error) {
 			if r.wait = max(0, time.Until(until)); node == "" {
 				resp, err = m.serve(ctx, r)
 			} else {
@@ -106,7 +105,7 @@ func (m *Manager) dispatcher(id uint64, name string) (*dispatcher, error) {
 }
 
 func (m *Manager) leads(keys ledger.Keys) bool {
-	return m.cluster.Standalone() || standin.Leads(m.cfg.KV, supervise.Queues, keys.Partition())
+	return m.cluster.Standalone() || m.Owner.Owns(keys.Partition())
 }
 
 var (

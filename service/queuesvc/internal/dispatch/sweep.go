@@ -6,10 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/standin"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -18,17 +16,16 @@ const sweepInterval = time.Hour
 
 // Run removes the state of deleted queues and of expired records until ctx ends. Dispatchers do not
 // depend on it: they stop with the cluster, so that acknowledgements work while the servers drain.
-func (m *Manager) Run(ctx context.Context) error {
-	for {
-		if !retry.Sleep(ctx, sweepInterval) {
-			return nil
-		}
-		for first := range ledger.Keys(ledger.Partitions) {
-			if err := m.sweep(ctx, first.Partition()); err != nil && ctx.Err() == nil {
-				m.cfg.Logger.Warn("cannot clean up the state of queues; will retry", "error", err)
+func (m *Manager) Run(ctx context.Context) {
+	jobs.Task{
+		Schedule: jobs.Every(sweepInterval), Logger: m.cfg.Logger, Warning: "cannot clean up the state of queues; will retry",
+		Run: func(ctx context.Context) (err error) {
+			for first := range ledger.Keys(ledger.Partitions) {
+				err = errors.Join(err, m.sweep(ctx, first.Partition()))
 			}
-		}
-	}
+			return err
+		},
+	}.Repeat(ctx)
 }
 
 // Delete removes the state of a queue that Config.Lookup no longer finds. If it fails, Run does so later.
@@ -42,9 +39,9 @@ func (m *Manager) Delete(ctx context.Context, q Queue) error {
 	return err
 }
 
-// sweep visits the queues that have rows in a partition, if this node leads it.
+// sweep visits the queues that have rows in a partition, if this node owns it.
 func (m *Manager) sweep(ctx context.Context, p kv.Partition) error {
-	if !standin.Leads(m.cfg.KV, supervise.Queues, p) {
+	if !m.Owner.Owns(p) {
 		return nil
 	}
 	ids, err := m.storedQueues(ctx, p)

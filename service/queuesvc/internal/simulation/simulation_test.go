@@ -99,11 +99,7 @@ func (p *process) Start() (stop func()) {
 		Stopping: ctx.Done(), ReadAheadBytes: p.world.readAhead, ParkAbove: p.world.parkAbove, Logger: p.Logger,
 	})
 	var running sync.WaitGroup
-	running.Go(func() {
-		if err := p.queues.Run(ctx); err != nil && !p.Dead.Load() {
-			p.world.t.Errorf("the queues have stopped: %v", err)
-		}
-	})
+	running.Go(func() { p.queues.Run(ctx) })
 	return func() { cancel(); running.Wait() }
 }
 

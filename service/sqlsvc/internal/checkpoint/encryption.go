@@ -32,7 +32,7 @@ func (l *Lease) sealer(ctx context.Context, ref *envelope.Ref) (s sealer, err er
 	if ref == nil {
 		return s, nil
 	}
-	s.partition = l.partition
+	s.partition = l.Partition
 	err = l.awaitKey(ctx, func() (err error) {
 		s.key, err = l.keys.Get(ctx, *ref)
 		return err
@@ -78,7 +78,7 @@ func (l *Lease) openChunks(ctx context.Context, prefix string, s span, chunks []
 	}
 	for n := s.Next - s.Sealed; n < s.Next; n++ {
 		err := l.awaitKey(ctx, func() error {
-			chunk, err := l.keys.Open(ctx, chunks[n-s.First], place(l.partition, numberedKey(prefix, n)))
+			chunk, err := l.keys.Open(ctx, chunks[n-s.First], place(l.Partition, numberedKey(prefix, n)))
 			if err == nil {
 				chunks[n-s.First] = chunk
 			}

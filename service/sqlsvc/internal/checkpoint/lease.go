@@ -1,19 +1,15 @@
 package checkpoint
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
-	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 )
 
 const (
@@ -28,25 +24,21 @@ const (
 )
 
 // ErrFenced means that another owner, or a later generation, has the application.
-var ErrFenced = errors.New("another node has taken over the application")
+var ErrFenced = jobs.ErrFenced
 
 // Lease is the right to change a checkpoint. It ends when someone else acquires one, so safety
 // depends on no clock. It is not safe for concurrent use, and must be dropped after any error.
 type Lease struct {
-	// OnRetry, if set, receives each temporary error of a commit, and nil after a success.
-	OnRetry func(error)
+	jobs.Fence // on the head
 
-	store     *kv.Store
-	keys      *envelope.Keys
-	partition kv.Partition
-	head      head
-	revision  uint64
+	keys *envelope.Keys
+	head head
 }
 
 // Acquire takes the lease of an application for one of its generations.
 func Acquire(ctx context.Context, store *kv.Store, keys *envelope.Keys, id string, generation int64) (*Lease, error) {
-	l := &Lease{store: store, keys: keys, partition: Partition(id)}
-	item, err := store.Get(ctx, l.partition, []byte(headKey))
+	l := &Lease{Fence: jobs.Fence{KV: store, Partition: Partition(id), Key: []byte(headKey)}, keys: keys}
+	item, err := store.Get(ctx, l.Partition, l.Fence.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -56,11 +48,11 @@ func Acquire(ctx context.Context, store *kv.Store, keys *envelope.Keys, id strin
 	if l.head.Generation > generation {
 		return nil, ErrFenced
 	}
-	l.revision, l.head.Owner, l.head.Generation = item.Revision, rand.Text(), generation
+	l.Revision, l.head.Owner, l.head.Generation = item.Revision, rand.Text(), generation
 	var txn kv.Txn
 	for prefix, s := range map[string]span{setupPrefix: l.head.Setup, logPrefix: l.head.Log} {
 		uncommitted := span{First: s.Next, Next: math.MaxUint64}.keys(prefix)
-		page, err := store.Scan(ctx, l.partition, kv.Query{Range: uncommitted, MaxItems: 1})
+		page, err := store.Scan(ctx, l.Partition, kv.Query{Range: uncommitted, MaxItems: 1})
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +87,7 @@ func (l *Lease) Log(ctx context.Context) ([][]byte, error) { return l.read(ctx, 
 func (l *Lease) read(ctx context.Context, prefix string, s span) ([][]byte, error) {
 	var chunks [][]byte
 	for q := (&kv.Query{Range: s.keys(prefix)}); q != nil && s.First < s.Next; {
-		page, err := l.store.Scan(ctx, l.partition, *q)
+		page, err := l.KV.Scan(ctx, l.Partition, *q)
 		if err != nil {
 			return nil, err
 		}
@@ -190,39 +182,17 @@ func (s *span) write(txn *kv.Txn, prefix string, data []byte, replace, sealed bo
 	}
 }
 
-// commit applies txn together with a new head. Repeating it is safe, because the head falsifies
-// the condition.
+// commit applies txn together with a new head. Its owner and sequence make each head unique.
 func (l *Lease) commit(ctx context.Context, next head, txn kv.Txn) error {
 	next.Sequence = l.head.Sequence + 1
 	row, err := next.encode()
 	if err != nil {
 		return err
 	}
-	txn.If = []kv.Condition{{Key: []byte(headKey), Revision: l.revision}}
-	txn.Put = append(txn.Put, kv.Put{Key: []byte(headKey), Value: row})
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		revision, err := l.store.Commit(ctx, l.partition, txn)
-		if _, changed := errors.AsType[*kv.ConditionError](err); changed {
-			var item kv.Item
-			if item, err = l.store.Get(ctx, l.partition, []byte(headKey)); err == nil && !bytes.Equal(item.Value, row) {
-				return ErrFenced
-			}
-			revision = item.Revision // an earlier attempt was applied
-		}
-		if err != nil && (ctx.Err() != nil || !stream.CodeOf(err).Retryable()) {
-			return err
-		}
-		if l.OnRetry != nil {
-			l.OnRetry(err)
-		}
-		if err == nil {
-			l.head, l.revision = next, revision
-			return nil
-		}
-		if !retry.Sleep(ctx, pause) {
-			return ctx.Err()
-		}
+	if err = l.Fence.Commit(ctx, row, txn); err == nil {
+		l.head = next
 	}
+	return err
 }
 
 // Delete removes the checkpoint and the undelivered output, which ends the lease.
@@ -232,6 +202,6 @@ func (l *Lease) Delete(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err := l.store.Commit(ctx, l.partition, kv.Txn{DeleteRanges: []kv.Range{{}}})
+	_, err := l.KV.Commit(ctx, l.Partition, kv.Txn{DeleteRanges: []kv.Range{{}}})
 	return err
 }

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -84,7 +82,7 @@ func atOwner[Req, Resp any](ctx context.Context, r *Runner, a app.Summary, call 
 	if !a.Status.Active() {
 		return resp, notRunning(a)
 	}
-	err = standin.WithLeader(ctx, r.cfg.KV, supervise.SQL, checkpoint.Partition(a.ID), func(ctx context.Context, node string) (err error) {
+	err = r.owner.WithNode(ctx, checkpoint.Partition(a.ID), func(ctx context.Context, node string) (err error) {
 		resp, err = call.At(ctx, r.broker, node, req)
 		return err
 	})

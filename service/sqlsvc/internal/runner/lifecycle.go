@@ -3,9 +3,11 @@ package runner
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/stream"
@@ -20,48 +22,55 @@ type failure struct{ error }
 
 func (f failure) Unwrap() error { return f.error }
 
-// serve does what one generation of an application requires, until that is done or ctx ends.
-func (r *Runner) serve(ctx context.Context, a app.Summary) {
-	log := r.cfg.Logger.With("application", r.fullName(a.Key))
-	var reason string
-	var panics int // in a row
-	for pause := backoff(0); ; {
-		var err error
+// jobOf returns the job that does what one generation of an application requires, if anything.
+func (r *Runner) jobOf(a app.Summary) *jobs.Job {
+	if a.Status == app.Ready {
+		return nil
+	}
+	g := &generation{runner: r, app: a, log: r.cfg.Logger.With("application", r.fullName(a.Key))}
+	return &jobs.Job{
+		ID: a.ID, Version: a.Generation, Partition: checkpoint.Partition(a.ID), Run: g.run,
+		Logger: g.log, Warning: "cannot run a SQL application; will retry",
+		BeforeRetry: func(ctx context.Context, err error) {
+			if short, ok := errors.AsType[*shortage](err); ok {
+				r.awaitMemory(ctx, a.ID, short)
+			}
+		},
+	}
+}
+
+// generation is what a job remembers between its attempts.
+type generation struct {
+	runner     *Runner
+	app        app.Summary
+	log        *slog.Logger
+	panics     int    // in a row
+	stopReason string // set by a failure
+}
+
+func (g *generation) run(ctx context.Context) error {
+	if g.stopReason == "" {
 		began := time.Now()
-		if reason != "" {
-			err = r.cfg.Apps.Stopped(ctx, a, reason)
-		} else {
-			err = r.attempt(ctx, a)
-		}
+		err := g.runner.attempt(ctx, g.app)
 		p, hasPanicked := errors.AsType[*panicked](err)
-		if time.Since(began) > time.Minute && (!hasPanicked || !p.starting) {
-			pause, panics = 0, 0
+		if time.Since(began) > jobs.HealthyAfter && (!hasPanicked || !p.starting) {
+			g.panics = 0
 		}
 		if hasPanicked {
-			if panics++; p.starting && panics >= maxStartPanics {
+			if g.panics++; p.starting && g.panics >= maxStartPanics {
 				err = failure{p}
 			} else {
-				r.awaitRestart(ctx, a.ID, p, panics)
+				g.runner.awaitRestart(ctx, g.app.ID, p, g.panics)
 			}
 		}
-		if f, failed := errors.AsType[failure](err); failed {
-			reason = f.Error()
-			log.Error("stopping a SQL application", "reason", reason)
-			continue
+		f, failed := errors.AsType[failure](err)
+		if !failed {
+			return err
 		}
-		if err == nil || ctx.Err() != nil {
-			return
-		}
-		if !errors.Is(err, checkpoint.ErrFenced) && !stream.CodeOf(err).Retryable() {
-			log.Warn("cannot run a SQL application; will retry", "error", err)
-		}
-		if short, ok := errors.AsType[*shortage](err); ok {
-			r.awaitMemory(ctx, a.ID, short)
-		}
-		if !pause.wait(ctx) {
-			return
-		}
+		g.stopReason = f.Error()
+		g.log.Error("stopping a SQL application", "reason", g.stopReason)
 	}
+	return g.runner.cfg.Apps.Stopped(ctx, g.app, g.stopReason)
 }
 
 func (r *Runner) attempt(ctx context.Context, seen app.Summary) error {

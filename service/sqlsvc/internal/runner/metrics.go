@@ -3,9 +3,7 @@ package runner
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/metric"
-	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 )
 
@@ -40,7 +38,7 @@ func (r *Runner) Collector() prometheus.Collector {
 		},
 		Items: func(yield func(float64, ...string)) {
 			for _, a := range r.applications() {
-				if standin.Leads(r.cfg.KV, supervise.SQL, checkpoint.Partition(a.ID)) {
+				if r.owner.Owns(checkpoint.Partition(a.ID)) {
 					yield(float64(min(len(a.StopReason), 1)), r.fullName(a.Key))
 				}
 			}

@@ -1,8 +1,7 @@
 // Package runner runs SQL applications.
 //
-// An application runs on the node that leads the key-value group of its checkpoint. Raft therefore
-// detects failures and chooses the successor, an idle application sends no heartbeats, and commits
-// are not forwarded. Two nodes may believe that they lead; the checkpoint's lease fences one.
+// An application is a job of the node that owns the partition of its checkpoint; see package jobs.
+// Two nodes may believe that they do; the checkpoint's lease fences one.
 //
 //	source.Feed -> session (engine) -> committer -> checkpoint -> outbox -> stream
 //	                                                           -> queue  -> function
@@ -23,15 +22,14 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/standin"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
-	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
 
 const (
-	// leadershipInterval is how often a node checks which applications are its own.
-	leadershipInterval = 250 * time.Millisecond
+	// retryInterval is the pause after a failed reload.
+	retryInterval = 250 * time.Millisecond
 	// reloadInterval is how often it looks for changes whose announcement it has missed.
 	reloadInterval = 2 * time.Second
 	// unusedInterval replaces it while other services use the store, but no application was ever created.
@@ -70,6 +68,7 @@ type Config struct {
 type Runner struct {
 	cfg    Config
 	broker *broker.Broker
+	owner  jobs.Owner
 	budget *budget
 	wake   signal
 
@@ -86,7 +85,10 @@ func New(cfg Config) *Runner {
 	share := cfg.Plan.ShareOr(memory.SQL, cmp.Or(cfg.Memory, 1<<30))
 	cfg.StateLimit = min(cmp.Or(cfg.StateLimit, share.Max()), share.Max(), maxStateLimit)
 	cfg.BacklogBytes = cmp.Or(cfg.BacklogBytes, defaultBacklogBytes)
-	r := &Runner{cfg: cfg, broker: cfg.Source.Broker, budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}, waiting: map[string]Activity{}}
+	r := &Runner{
+		cfg: cfg, broker: cfg.Source.Broker, owner: jobs.Owner{KV: cfg.KV, Service: supervise.SQL},
+		budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}, waiting: map[string]Activity{},
+	}
 	callWake.Handle(r.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
 		r.wake.notify()
 		return cluster.Empty{}, nil
@@ -96,76 +98,12 @@ func New(cfg Config) *Runner {
 	return r
 }
 
-// worker is the goroutine that serves one generation of an application.
-type worker struct {
-	generation int64
-	stop       context.CancelFunc
-	done       chan struct{}
-}
-
 // Run runs applications until ctx ends, and then lets each commit what it has processed.
-func (r *Runner) Run(ctx context.Context) { supervise.Loop(ctx, r.run) }
+func (r *Runner) Run(ctx context.Context) { jobs.Each(r.owner, r.watch, r.jobOf)(ctx) }
 
-func (r *Runner) run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	changed, reloaded := r.cfg.Apps.Changed(), newSignal()
-	running.Go(supervise.Func(ctx, func() { r.announce(ctx, changed) }))
-	running.Go(supervise.Func(ctx, func() { r.follow(ctx, reloaded) }))
-	workers := map[string]worker{}
-	for ctx.Err() == nil {
-		own, anyBusy := r.own()
-		for id, w := range workers {
-			if a, ok := own[id]; !ok || a.Generation != w.generation {
-				w.stop()
-			}
-			select {
-			case <-w.done:
-				w.stop()
-				delete(workers, id)
-			default:
-			}
-		}
-		for id, a := range own {
-			if _, ok := workers[id]; ok {
-				continue
-			}
-			ctx, stop := context.WithCancel(ctx)
-			w := worker{a.Generation, stop, make(chan struct{})}
-			workers[id] = w
-			running.Go(supervise.Func(ctx, func() {
-				supervise.Loop(ctx, func(ctx context.Context) { r.serve(ctx, *a) })
-				<-ctx.Done() // until the list shows the result, so that it is not served again
-				close(w.done)
-				reloaded.notify()
-			}))
-		}
-		var tick <-chan time.Time
-		if anyBusy {
-			tick = time.After(leadershipInterval)
-		}
-		select {
-		case <-reloaded:
-		case <-tick:
-		case <-ctx.Done():
-		}
-	}
-}
-
-// own returns the applications that this node must serve, and whether any node has some.
-func (r *Runner) own() (own map[string]*app.Summary, anyBusy bool) {
-	own = map[string]*app.Summary{}
-	known := r.applications()
-	for i := range known {
-		if a := &known[i]; a.Status != app.Ready {
-			if anyBusy = true; standin.Leads(r.cfg.KV, supervise.SQL, checkpoint.Partition(a.ID)) {
-				own[a.ID] = a
-			}
-		}
-	}
-	return own, anyBusy
+func (r *Runner) watch(ctx context.Context, update func([]app.Summary)) {
+	changed := r.cfg.Apps.Changed()
+	jobs.Run(ctx, func(ctx context.Context) { r.announce(ctx, changed) }, func(ctx context.Context) { r.follow(ctx, update) })
 }
 
 func (r *Runner) applications() []app.Summary {
@@ -175,16 +113,16 @@ func (r *Runner) applications() []app.Summary {
 }
 
 // follow keeps the list of applications current.
-func (r *Runner) follow(ctx context.Context, reloaded signal) {
+func (r *Runner) follow(ctx context.Context, update func([]app.Summary)) {
 	var seen uint64
 	for woken := false; ctx.Err() == nil; retry.Sleep(ctx, settlePause) {
 		pause := reloadInterval
 		if woken || r.cfg.KV.InUse() {
 			if revision, err := r.reload(ctx, seen); err != nil {
-				pause = leadershipInterval
+				pause = retryInterval
 			} else if revision != seen {
 				seen = revision
-				reloaded.notify()
+				update(r.applications())
 			} else if revision == 0 {
 				pause = unusedInterval
 			}

@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/standin"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -25,34 +24,41 @@ const (
 )
 
 // Run backfills indexes, expires items and watches destinations in the partitions that this node
-// leads, until ctx ends. Every step is a conditional commit, so two nodes may safely overlap.
+// owns, until ctx ends. Every step is a conditional commit, so two nodes may safely overlap.
 func (s *Store) Run(ctx context.Context) {
-	var sweptAt time.Time
-	quietSince := time.Now()
-	for pause := minPause; ; {
-		if !retry.Sleep(ctx, pause) {
-			return
-		}
-		if !s.cfg.KV.InUse() {
-			continue
-		}
-		began, now := time.Now(), s.cfg.Now()
-		p := pass{sweep: now.Sub(sweptAt).Abs() >= sweepInterval}
-		err := p.run(ctx, s)
-		if p.sweep && !p.sweepFailed {
-			sweptAt = now
-		}
-		if err == nil {
-			quietSince = began
-		} else if time.Since(quietSince) >= warnInterval && ctx.Err() == nil { // an election is not worth a warning
-			quietSince = began
-			s.cfg.Logger.Warn("background work on tables is failing; will retry", "error", err)
-		}
-		pause = min(max(idleFactor*time.Since(began), minPause), maxPause)
-		if p.more {
-			pause = 0
-		}
+	u := &upkeep{store: s, pause: minPause, quietSince: time.Now()}
+	jobs.Task{
+		Schedule: func() time.Duration { return u.pause }, Run: u.run,
+		Logger: s.cfg.Logger, Warning: "background work on tables is failing; will retry",
+	}.Repeat(ctx)
+}
+
+// upkeep is what the background work remembers between passes.
+type upkeep struct {
+	store               *Store
+	pause               time.Duration // before the next pass
+	sweptAt, quietSince time.Time
+}
+
+// run makes a pass. It returns an error at most once in warnInterval, because an election is not worth a warning.
+func (u *upkeep) run(ctx context.Context) error {
+	if !u.store.cfg.KV.InUse() {
+		return nil
 	}
+	began, now := time.Now(), u.store.cfg.Now()
+	p := pass{sweep: now.Sub(u.sweptAt).Abs() >= sweepInterval}
+	err := p.run(ctx, u.store)
+	if p.sweep && !p.sweepFailed {
+		u.sweptAt = now
+	}
+	if u.pause = min(max(idleFactor*time.Since(began), minPause), maxPause); p.more {
+		u.pause = 0
+	}
+	if err != nil && time.Since(u.quietSince) < warnInterval {
+		return nil
+	}
+	u.quietSince = began
+	return err
 }
 
 // Captures returns the recent status of the destinations in the partitions that this node leads.
@@ -78,11 +84,12 @@ func (p *pass) note(what string, err error) {
 }
 
 func (p *pass) run(ctx context.Context, s *Store) error {
+	owner := jobs.Owner{KV: s.cfg.KV, Service: supervise.Tables}
 	p.note("list partitions", eachPage(ctx, s.cfg.KV, registry, kv.Range{}, func(rows []kv.Item) error {
 		for _, row := range rows {
 			partition := kv.Partition(row.Key)
 			// The names differ for an account and region that have since become the cluster's own.
-			if session := s.Session(s.realmOf(partition)); session.partition == partition && standin.Leads(s.cfg.KV, supervise.Tables, partition) {
+			if session := s.Session(s.realmOf(partition)); session.partition == partition && owner.Owns(partition) {
 				p.note(string(partition), p.partition(ctx, session))
 			}
 		}
